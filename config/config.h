@@ -169,6 +169,7 @@ struct NodeConfig {
   Access access;
   struct P2p {
     std::string access = "on";
+    std::string encryption = "off";
   } p2p;
   Log log;
   Threads threads;
@@ -236,6 +237,7 @@ struct AgentConfig {
   } agent;
   struct P2p {
     Duration grace = 24h;
+    std::string encryption = "off";
   } p2p;
   Cluster cluster;
   struct Hosts {

@@ -206,6 +206,11 @@ Result<> check_host(const std::string& key, const std::string& host) {
   return {};
 }
 
+Result<> check_encryption(const std::string& encryption, const Tls& tls) {
+  if (encryption != "on" || tls.has_certificate()) return {};
+  return fail(Code::kInvalidArgument, "p2p.encryption needs tls.dir: peers know each other by their certificates (docs/security.md)");
+}
+
 Result<> check_tls(const Tls& tls) {
   if (tls.server.cert.path.empty() && !tls.server.key.path.empty())
     return fail(Code::kInvalidArgument, "tls.server.key names a key without a certificate; tls.server.cert names it");
@@ -301,6 +306,7 @@ std::string AgentConfig::cache_dir() const {
 
 Result<> check(const NodeConfig& config) {
   KR_CHECK(check_bind("node.host", config.node.host, config.tls));
+  KR_CHECK(check_encryption(config.p2p.encryption, config.tls));
   KR_CHECK(check_access(config.access, config.tls));
   KR_CHECK(check_hashstate(config.hashstate));
   KR_CHECK(check_ports({{"proxy.port", config.proxy.port},
@@ -343,6 +349,7 @@ Result<> check(const NodeConfig& config) {
 
 Result<> check(const AgentConfig& config) {
   KR_CHECK(check_bind("agent.host", config.agent.host, config.tls));
+  KR_CHECK(check_encryption(config.p2p.encryption, config.tls));
   KR_CHECK(check_host("agent.peer_host", config.agent.peer_host));
   if (is_every_address(config.agent.peer_host)) {
     return fail(Code::kInvalidArgument, "agent.peer_host is {}, which nobody can dial; name one address, or leave it out", config.agent.peer_host);

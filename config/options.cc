@@ -404,6 +404,7 @@ std::vector<Option<NodeConfig>> make_node_options() {
   KR_OPTION(access.audit.file, reloads(path("A file that gets a JSON line for each write, refusal and wrong password, before it is answered. Empty: none is kept.")));
   KR_OPTION(access.audit.required, reloads(boolean("Refuse writes with 503 while that file cannot be written.")));
   KR_OPTION(access.realm, text("Where clients fetch tokens. Empty: /token at the address that they ask.", "a proxy in front of the nodes ends TLS: https://registry.example.com/token"));
+  KR_OPTION(p2p.encryption, choice({"on", "off"}, "`on`: pieces come and go over TLS alone, between hosts with certificates ([security.md](../security.md#encrypted-pieces)). After all agents have it.", "others can read the network"));
   KR_OPTION(p2p.access, reloads(choice({"on", "off"}, "With the section access: whether pieces go to those peers alone that show a right to the blob ([security.md](../security.md#pieces-between-peers)). Agents hear of it within half a minute. `off`: private images go to whoever asks a peer for them. The same on every node.", "agents of an earlier release, or stock's, are still there")));
   KR_OPTION(admin.port, port("Health, metrics, status, admin calls, inspect of a running node."));
   KR_OPTION(backends, {Kind::kBackends, "Services that keep what is pushed too, and from which comes what the cluster lacks: the first entry whose `namespace` is found in a repository's name counts (backends.md). The same on every node.", "images must outlive the cluster, or are elsewhere already"});
@@ -441,6 +442,7 @@ std::vector<Option<AgentConfig>> make_agent_options() {
   KR_OPTION(agent.tags, choice({"strict", "stale_without_quorum"}, "What a pull by tag is answered with while the cluster gives no certain answer: 503, or within a second what a node's replica has or this agent remembers, with its age in a Warning header.", "availability matters more than the newest tag"));
   KR_OPTION(agent.access, choice({"host", "repository"}, "What of its cache the agent gives whom. `host`: everything, by whatever name, to whoever reaches its port. `repository`: a blob only by the name of a repository through which a node lets this agent pull it; that is asked again after an hour.", "something in front of the agent decides by the repository's name who may pull"));
   KR_OPTION(agent.direct_max, bytes(0, 1 * kGiB, "Blobs up to this size are fetched from a holder over HTTP, without the swarm."));
+  KR_OPTION(p2p.encryption, choice({"on", "off"}, "`on`: pieces come and go over TLS alone, between hosts with certificates ([security.md](../security.md#encrypted-pieces)). Before the nodes have it.", "others can read the network"));
   KR_OPTION(p2p.grace, time(0, 365 * 24 * kHour, "Where peers have to show a right to what they fetch, it ends an hour after a node gave it; while no node answers this agent takes it for so much longer."));
   KR_OPTION(cluster.hosts, list("Any nodes of the cluster; the default ports are used."));
   KR_OPTION(cluster.dns, text("A name that resolves to the nodes; instead of cluster.hosts."));

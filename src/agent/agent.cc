@@ -112,7 +112,8 @@ PeerId peer_id(const config::AgentConfig& config, const net::ToldAddress& told) 
   return is_own && config.peer_id_factory != "random" ? peer_id_of_address(told.text, config.agent.peer_port) : random_peer_id();
 }
 
-p2p::SchedulerOptions peer_options(const config::AgentConfig& config, net::OwnAddress& own, const p2p::Admission& admission) {
+p2p::SchedulerOptions peer_options(const config::AgentConfig& config, net::OwnAddress& own, const p2p::Admission& admission,
+                                   std::shared_ptr<const net::Certificates> certificates) {
   auto options = scheduler_options(config.scheduler);
   const net::ToldAddress told = own.told();
   options.host = told.text;
@@ -120,6 +121,7 @@ p2p::SchedulerOptions peer_options(const config::AgentConfig& config, net::OwnAd
   options.port = config.agent.peer_port;
   options.peer_id = peer_id(config, told);
   options.admission = &admission;
+  options.encryption = {.certificates = std::move(certificates), .is_on = config.p2p.encryption == "on"};
   return options;
 }
 
@@ -152,7 +154,7 @@ class Running final : public Agent {
         peer_access_(std::filesystem::path(config_.cache_dir()) / kPeerAccessName, config_.p2p.grace),
         neighbours_(cluster_, peer_access_),
         admission_(certificates_, [this] { return peer_access_.rule(cluster_.heard(), system_clock().monotonic()); }),
-        options_(peer_options(config_, *own_, admission_)),
+        options_(peer_options(config_, *own_, admission_, certificates_)),
         scheduler_(loops.at(loops.size() - 1), pool, options_, *storage_, &neighbours_),
         named_blobs_(cluster_, config_.agent.access == "repository", config_.p2p.grace),
         blobs_(*storage_, scheduler_, cluster_, tags_, named_blobs_, config_.agent.direct_max, loops.at(0).executor()),

@@ -90,7 +90,9 @@ Result<> Certificates::take(const Files& files) {
   }
   if (!files.server.certificate.path.empty()) {
     KR_TRY(const auto facts, read_certificates(files.server.certificate));
+    KR_TRY(auto peer_client, TlsClient::make(files.server, false, ""));
     KR_TRY(server_, TlsServer::make(files.server));
+    peer_client_ = std::move(peer_client);
     files_ = files.server;
     from_ = facts.front().from;
     until_ = facts.front().until;
@@ -128,6 +130,11 @@ std::shared_ptr<const TlsServer> Certificates::server() const {
 std::shared_ptr<const TlsClient> Certificates::client() const {
   const std::scoped_lock lock(mutex_);
   return client_;
+}
+
+std::shared_ptr<const TlsClient> Certificates::peer_client() const {
+  const std::scoped_lock lock(mutex_);
+  return peer_client_;
 }
 
 std::string Certificates::identity() const {

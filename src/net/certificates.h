@@ -29,6 +29,9 @@ class Certificates {
   std::shared_ptr<const TlsServer> server() const;
   /// For who is dialled within the cluster. Null: plainly, as where there is neither a certificate nor an authority.
   std::shared_ptr<const TlsClient> client() const;
+  /// For a peer, which is no server of tls.name: it trusts our authorities alone, and shows what `server` does. Null
+  /// where that is.
+  std::shared_ptr<const TlsClient> peer_client() const;
   /// Our own in the cluster, "kraken://<cluster>/node/<label>"; "": the certificate has none.
   std::string identity() const;
   /// What `server` is made of.
@@ -66,6 +69,7 @@ class Certificates {
   std::shared_ptr<const TlsServer> server_;
   TlsFiles files_;  // of server_
   std::shared_ptr<const TlsClient> client_;
+  std::shared_ptr<const TlsClient> peer_client_;
   std::string identity_;
   WallTime from_;
   WallTime until_;

@@ -417,6 +417,7 @@ void Node::Impl::make_roles() {
   options.port = config_.origin.peer_port;
   options.peer_id = peer_id_of_address(own_host(), config_.origin.peer_port);
   options.origin = true;
+  options.encryption = {.certificates = certificates_, .is_on = config_.p2p.encryption == "on"};
   set_limits(options, config_.origin.scheduler);
   if (gate_) {
     set_peers(config_);

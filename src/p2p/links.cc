@@ -34,7 +34,7 @@ PeerInfo as_it_comes(const net::Socket& socket, PeerInfo peer) {
 
 // --- Inbox
 
-net::Task<void> Inbox::fill(net::Socket& socket, std::size_t bytes) {
+net::Task<void> Inbox::fill(net::Stream& stream, std::size_t bytes) {
   if (bytes_.size() < std::max(bytes, kInboxBytes)) bytes_.resize(std::max(bytes, kInboxBytes));
   if (begin_ > 0 && (begin_ == end_ || begin_ + bytes > bytes_.size())) {
     std::memmove(bytes_.data(), bytes_.data() + begin_, end_ - begin_);
@@ -43,18 +43,18 @@ net::Task<void> Inbox::fill(net::Socket& socket, std::size_t bytes) {
   }
   while (end_ - begin_ < bytes) {
     const std::span<char> room(bytes_.data() + end_, bytes_.size() - end_);
-    KR_CO_TRY(const auto n, co_await net::read_some(socket, room));
+    KR_CO_TRY(const auto n, co_await net::read_some(stream, room));
     end_ += n;
   }
   co_return Result<>{};
 }
 
-net::Task<Decoded<std::string_view>> Inbox::frame(net::Socket& socket) {
-  KR_CO_CHECK(co_await fill(socket, kFrameHeadBytes));
+net::Task<Decoded<std::string_view>> Inbox::frame(net::Stream& stream) {
+  KR_CO_CHECK(co_await fill(stream, kFrameHeadBytes));
   const auto length = decode_frame_head({bytes_.data() + begin_, kFrameHeadBytes});
   if (!length) co_return Decoded<std::string_view>(std::unexpected(length.error()));
   begin_ += kFrameHeadBytes;
-  KR_CO_CHECK(co_await fill(socket, *length));
+  KR_CO_CHECK(co_await fill(stream, *length));
   const std::string_view body(bytes_.data() + begin_, *length);
   begin_ += *length;
   co_return Decoded<std::string_view>(body);
@@ -84,13 +84,18 @@ Handshake Scheduler::Impl::handshake_of(const Session& session, bool with_namesp
 
 bool Scheduler::Impl::admits(const Digest& digest, const PeerInfo& peer, const std::string& capability) {
   if (options.admission == nullptr) return true;
-  const auto checked = options.admission->check(digest, peer, capability, system_clock().wall());
-  if (checked) return true;
+  auto checked = options.admission->check(digest, peer, capability, system_clock().wall());
+  if (!checked) checked = fail(Code::kDenied, "{}: {}", digest.str(), checked.error().detail);
+  return note_denial(peer, std::move(checked)).has_value();
+}
+
+Result<> Scheduler::Impl::note_denial(const PeerInfo& peer, Result<> result) {
+  if (result || result.error().code != Code::kDenied) return result;
   counters.denied.add();
-  if (now() - denial_told < kTellEvery) return false;
+  if (now() - denial_told < kTellEvery) return result;
   denial_told = now();
-  log::info("p2p.denied", "peer={} ip={} digest={} error=\"{}\"", peer.peer_id.hex(), peer.ip, digest.str(), checked.error().detail);
-  return false;
+  log::info("p2p.denied", "peer={} ip={} error=\"{}\"", peer.peer_id.hex(), peer.ip, result.error().detail);
+  return result;
 }
 
 net::Task<void> Scheduler::Impl::accept_loop() {
@@ -120,10 +125,11 @@ net::Task<void> Scheduler::Impl::inbound(net::Socket socket) {
   co_return Result<>{};
 }
 
-net::Task<void> Scheduler::Impl::shake_inbound(net::Socket socket) {
-  PeerInfo peer = as_it_comes(socket, {});
+net::Task<void> Scheduler::Impl::shake_inbound(net::Stream stream) {
+  PeerInfo peer = as_it_comes(stream.socket(), {});
+  KR_CO_CHECK(note_denial(peer, co_await options.encryption.accepted(stream)));
   Inbox inbox;
-  KR_CO_TRY(const auto frame, co_await inbox.frame(socket));
+  KR_CO_TRY(const auto frame, co_await inbox.frame(stream));
   auto message = frame ? decode(*frame) : Decoded<Message>(std::unexpected(frame.error()));
   if (message && !std::holds_alternative<Handshake>(*message))
     message = std::unexpected(Violation{Breach::kBadHandshake, "the first message is no handshake"});
@@ -145,7 +151,7 @@ net::Task<void> Scheduler::Impl::shake_inbound(net::Socket socket) {
     breach(peer, bitfield.error());
     co_return Result<>{};
   }
-  auto link = std::make_shared<Link>(swarm::ConnectionId(next_connection++), std::move(socket), session);
+  auto link = std::make_shared<Link>(swarm::ConnectionId(next_connection++), std::move(stream), session);
   link->peer = peer;
   link->inbox = std::move(inbox);
   if (!session->swarm.connected(now(), link->id, peer, false, *std::move(bitfield))) {
@@ -173,10 +179,12 @@ net::Task<void> Scheduler::Impl::outbound(SessionPtr session, PeerInfo peer) {
 
 net::Task<void> Scheduler::Impl::shake_outbound(SessionPtr session, PeerInfo peer, swarm::DialFailure& failure) {
   KR_CO_TRY(auto socket, co_await net::dial(peer.ip, peer.port, options.handshake_timeout));
+  net::Stream stream(std::move(socket));
+  KR_CO_CHECK(note_denial(peer, co_await options.encryption.dialled(stream, peer)));
   const std::string hello = encode(handshake_of(*session, true));
-  KR_CO_CHECK(co_await net::write_all(socket, hello));
+  KR_CO_CHECK(co_await net::write_all(stream, hello));
   Inbox inbox;
-  auto frame = co_await inbox.frame(socket);
+  auto frame = co_await inbox.frame(stream);
   if (!frame) {
     if (frame.error().code == Code::kClosed) failure = swarm::DialFailure::kRefused;
     co_return std::unexpected(frame.error());
@@ -198,13 +206,13 @@ net::Task<void> Scheduler::Impl::shake_outbound(SessionPtr session, PeerInfo pee
   // Who has all of it takes nothing, and shows nothing.
   const bool has_all = bitfield->all();
   const bool is_asked = options.admission != nullptr && options.admission->is_on();
-  const bool may_take = !is_asked || (!has_all && admits(handshake->digest, as_it_comes(socket, peer), handshake->capability));
+  const bool may_take = !is_asked || (!has_all && admits(handshake->digest, as_it_comes(stream.socket(), peer), handshake->capability));
   if (!may_take && !has_all) {
     failure = swarm::DialFailure::kRefused;
     co_return fail(Code::kDenied, "it has no right to the blob");
   }
   if (session->failed) co_return Result<>{};
-  auto link = std::make_shared<Link>(swarm::ConnectionId(next_connection++), std::move(socket), session);
+  auto link = std::make_shared<Link>(swarm::ConnectionId(next_connection++), std::move(stream), session);
   link->peer = peer;
   link->may_take = may_take;
   link->inbox = std::move(inbox);
@@ -231,7 +239,7 @@ void Scheduler::Impl::close(const LinkPtr& link) {
   if (link->closed) return;
   link->closed = true;
   boost::system::error_code ec;
-  link->socket.close(ec);
+  link->stream.socket().close(ec);
   link->wake.notify();
   link->out.clear();
   giver.disconnected(link->id);
@@ -279,7 +287,7 @@ std::optional<Violation> Scheduler::Impl::handle(const LinkPtr& link, const Mess
 net::Task<void> Scheduler::Impl::read_loop(LinkPtr link) {
   const SessionPtr session = link->session;
   while (!link->closed) {
-    auto frame = co_await link->inbox.frame(link->socket);
+    auto frame = co_await link->inbox.frame(link->stream);
     if (!frame) break;
     auto message = *frame ? decode(**frame) : Decoded<Message>(std::unexpected((*frame).error()));
     std::optional<Violation> violation;
@@ -307,7 +315,7 @@ net::Task<void> Scheduler::Impl::read_loop(LinkPtr link) {
 
 net::Task<void> Scheduler::Impl::write_loop(LinkPtr link) {
   const SessionPtr session = link->session;
-  net::Watchdog watchdog(link->socket);
+  net::Watchdog watchdog(link->stream.socket());
   while (!link->closed) {
     const auto seen = link->wake.version();
     if (!link->out.empty()) {
@@ -315,7 +323,7 @@ net::Task<void> Scheduler::Impl::write_loop(LinkPtr link) {
       for (const std::string& frame : link->out) batch += frame;
       link->out.clear();
       watchdog.arm(kStall);
-      auto written = co_await net::write_all(link->socket, batch, &watchdog);
+      auto written = co_await net::write_all(link->stream, batch, &watchdog);
       watchdog.disarm();
       if (!written) break;
     } else if (link->upload) {
@@ -356,10 +364,10 @@ net::Task<void> Scheduler::Impl::send_piece(LinkPtr link, std::uint32_t piece) {
       co_return Result<>{};
     }
   }
-  net::Watchdog watchdog(link->socket);
+  net::Watchdog watchdog(link->stream.socket());
   watchdog.expect(kSendBytes, kStall);
   const std::string head = encode(PiecePayload{piece, static_cast<std::uint32_t>(bytes)});
-  KR_CO_CHECK(co_await net::write_all(link->socket, net::Pieces{.first = head, .more = true}, &watchdog));
+  KR_CO_CHECK(co_await net::write_all(link->stream, net::Pieces{.first = head, .more = true}, &watchdog));
   for (std::uint64_t left = bytes; left > 0;) {
     std::uint64_t step = std::min(left, kSendBytes);
     if (egress.limited()) {
@@ -367,7 +375,7 @@ net::Task<void> Scheduler::Impl::send_piece(LinkPtr link, std::uint32_t piece) {
       const Duration wait = egress.take(now(), step);
       if (wait > Duration::zero()) KR_CO_CHECK(co_await net::sleep_for(wait));
     }
-    KR_CO_CHECK(co_await net::send_file(link->socket, pool, torrent->fd(), offset, step, &watchdog));
+    KR_CO_CHECK(co_await net::send_file(link->stream, pool, torrent->fd(), offset, step, &watchdog));
     offset += step;
     left -= step;
     giver.progress(now(), link->id);

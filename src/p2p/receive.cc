@@ -83,7 +83,7 @@ net::Task<void> Scheduler::Impl::read_chunk(LinkPtr link, std::span<char> into) 
   }
   into = into.subspan(link->inbox.drain(into));
   while (!into.empty()) {
-    KR_CO_TRY(const auto n, co_await net::read_some(link->socket, into));
+    KR_CO_TRY(const auto n, co_await net::read_some(link->stream, into));
     into = into.subspan(n);
     link->session->swarm.payload_progress(now(), link->id);
   }

@@ -26,7 +26,7 @@ Metrics::Metrics()
       discarded(metrics::counter("kr_p2p_discarded_pieces_total", "Pieces that came twice")),
       dials_failed(metrics::counter("kr_p2p_dials_failed_total", "Outgoing connections that came to nothing")),
       refused(metrics::counter("kr_p2p_refused_total", "Handshakes refused for want of room")),
-      denied(metrics::counter("kraken_p2p_denied_total", "Handshakes refused since the peer showed no right to the blob")),
+      denied(metrics::counter("kraken_p2p_denied_total", "Handshakes refused since the peer showed no right to the blob, or no good certificate")),
       downloads_done(metrics::counter("kr_p2p_downloads_total", "Downloads that ended", {{"result", "done"}})),
       downloads_failed(metrics::counter("kr_p2p_downloads_total", "Downloads that ended", {{"result", "failed"}})),
       links(metrics::gauge("kr_p2p_connections", "Open peer connections")),
@@ -278,6 +278,7 @@ net::Task<void> reconfigure_here(Scheduler::Impl* impl, SchedulerOptions options
   options.origin = impl->options.origin;
   options.buffers_max = impl->options.buffers_max;
   options.admission = impl->options.admission;
+  options.encryption = impl->options.encryption;
   impl->options = options;
   impl->egress = TokenBucket(options.egress_bytes_per_second);
   impl->ingress = TokenBucket(options.ingress_bytes_per_second);

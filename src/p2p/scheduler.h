@@ -17,6 +17,7 @@
 #include "src/net/task.h"
 #include "src/p2p/admission.h"
 #include "src/p2p/announcer.h"
+#include "src/p2p/encryption.h"
 #include "src/p2p/piece_store.h"
 #include "src/p2p/swarm/giver.h"
 #include "src/p2p/swarm/swarm.h"
@@ -45,6 +46,7 @@ struct SchedulerOptions {
   std::uint32_t connections_max = 1024;            // of all torrents; beyond, inbound ones are closed silently
   std::uint32_t buffers_max = 48;
   const Admission* admission = nullptr;            // who may have pieces; null: whoever asks. Outlives the scheduler
+  Encryption encryption;
 };
 
 struct SchedulerStats {

@@ -71,7 +71,7 @@ struct Scheduler::Impl {
   // --- links.cc
   net::Task<void> accept_loop();
   net::Task<void> inbound(net::Socket socket);
-  net::Task<void> shake_inbound(net::Socket socket);
+  net::Task<void> shake_inbound(net::Stream stream);
   net::Task<void> outbound(SessionPtr session, PeerInfo peer);
   net::Task<void> shake_outbound(SessionPtr session, PeerInfo peer, swarm::DialFailure& failure);
   Handshake handshake_of(const Session& session, bool with_namespace) const;
@@ -85,6 +85,8 @@ struct Scheduler::Impl {
   void breach(const PeerInfo& peer, const Violation& violation);
   /// Whether the peer may have pieces of the blob; counted where not.
   bool admits(const Digest& digest, const PeerInfo& peer, const std::string& capability);
+  /// Passes the result on; a kDenied is counted, and now and then logged.
+  Result<> note_denial(const PeerInfo& peer, Result<> result);
 
   // --- receive.cc
   net::Task<std::optional<Violation>> receive(LinkPtr link, PiecePayload payload);

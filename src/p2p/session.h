@@ -13,6 +13,7 @@
 
 #include "src/core/digest.h"
 #include "src/net/event.h"
+#include "src/net/stream.h"
 #include "src/p2p/piece_store.h"
 #include "src/p2p/protocol.h"
 #include "src/p2p/swarm/swarm.h"
@@ -25,23 +26,23 @@ struct Session;
 class Inbox {
  public:
   /// The next frame's bytes, valid until the next call. A violation and an I/O error are told apart.
-  net::Task<Decoded<std::string_view>> frame(net::Socket& socket);
+  net::Task<Decoded<std::string_view>> frame(net::Stream& stream);
   /// Bytes of a payload that came with the frame before it: moved out, at most into.size().
   std::size_t drain(std::span<char> into);
 
  private:
-  net::Task<void> fill(net::Socket& socket, std::size_t bytes);
+  net::Task<void> fill(net::Stream& stream, std::size_t bytes);
   std::string bytes_;
   std::size_t begin_ = 0;
   std::size_t end_ = 0;
 };
 
 struct Link {
-  Link(swarm::ConnectionId link_id, net::Socket link_socket, std::shared_ptr<Session> of)
-      : id(link_id), socket(std::move(link_socket)), session(std::move(of)) {}
+  Link(swarm::ConnectionId link_id, net::Stream link_stream, std::shared_ptr<Session> of)
+      : id(link_id), stream(std::move(link_stream)), session(std::move(of)) {}
 
   swarm::ConnectionId id;
-  net::Socket socket;
+  net::Stream stream;
   std::shared_ptr<Session> session;
   PeerInfo peer;
   Inbox inbox;

@@ -78,7 +78,7 @@ class Blob:
         answer = request("GET", node.host, 15003, f"/namespace/{repository.replace('/', '%2F')}/blobs/{self.digest}/metainfo", headers=basic("root"))
         self.metainfo = answer.json()
 
-    def first_bytes(self, process: Process, shown: str, peer: bytes = SELF, source: str = "") -> bytes:
+    def first_bytes(self, process: Process, shown: str, peer: bytes = SELF, source: str = "", tls: ssl.SSLContext | None = None) -> bytes:
         """What this process gives a peer that asks for the first piece and shows that; b"": it closes the connection."""
 
         def field(number: int, body: bytes) -> bytes:
@@ -91,13 +91,14 @@ class Blob:
         hello = field(3, body + (field(100, shown.encode()) if shown else b""))
         wanted = b"\x10\x01" + field(4, b"\x20" + varint(min(info["PieceLength"], info["Length"])))
         port = 15001 if process.role == "node" else 16001
-        with socket.create_connection((process.host, port), 30 * SLACK, (source, 0) if source else None) as connection:
+        plain = socket.create_connection((process.host, port), 30 * SLACK, (source, 0) if source else None)
+        with tls.wrap_socket(plain, server_hostname=process.host) if tls else plain as connection:
             try:
                 connection.sendall(with_length(hello) + with_length(wanted))
                 for _ in ("its handshake", "the head of the piece"):
                     read_exactly(connection, struct.unpack(">I", read_exactly(connection, 4))[0])
                 return read_exactly(connection, 100)
-            except ConnectionError:
+            except (ConnectionError, ssl.SSLEOFError):
                 return b""
 
 
@@ -222,6 +223,35 @@ def test_an_agent_may_go_by_the_repositorys_name(kraken: str) -> None:
         cluster.nodes[0].kill()
         assert answers(by_name)[0] == 200
         assert by_name.registry("GET", f"/v2/team-b/app/blobs/{blob.digest}").status == 503
+
+
+def test_a_fleet_comes_to_encrypt_its_pieces_host_by_host(kraken: str) -> None:
+    with guarded(kraken) as cluster:
+        cluster.start()
+        wait_for_word(cluster, "on")
+        node, first = cluster.nodes[0], cluster.agents[0]
+        for step, process in enumerate([*cluster.agents, node]):
+            process.stop()
+            with open(process.config, "a", encoding="utf-8") as file:
+                file.write("p2p: {encryption: on}\n")
+            process.start()
+            cluster.wait_ready()
+            blob = Blob(cluster, f"team-b/app{step}", random_bytes(40_000_000 if process is node else 9_000_000, step))
+            given = sum(agent.metric("kr_p2p_given_bytes_total") for agent in cluster.agents)
+            for agent in cluster.agents:
+                assert agent.pull_blob(blob.repository, blob.digest) == blob.content, (process.name, agent.name)
+        assert sum(agent.metric("kr_p2p_given_bytes_total") for agent in cluster.agents) > given, "agents give to each other over TLS"
+
+        pki = os.path.join(cluster.folder, "pki")
+        nameless, certified = (ssl.create_default_context(cafile=f"{pki}/ca.crt") for _ in range(2))
+        certified.load_cert_chain(f"{pki}/agent1/agent.crt", f"{pki}/agent1/agent.key")
+        good = capability(f"{pki}/node0", blob.digest)
+        for giver in (node, first):
+            assert blob.first_bytes(giver, good, tls=certified) == blob.content[:100], giver.name
+            assert blob.first_bytes(giver, good) == b"", f"{giver.name} gives a piece without TLS"
+            assert blob.first_bytes(giver, good, tls=nameless) == b"", f"{giver.name} gives a piece to who has no certificate"
+            assert blob.first_bytes(giver, "", tls=certified) == b"", "a certificate is no right to the blob"
+        wait_for(lambda: "comes without TLS" in node.log_text(), 30, "the log says why")
 
 
 if __name__ == "__main__":
