@@ -124,6 +124,7 @@ class Reader {
         if (must) out_.must_ready = *must;
       } else if (key == "delete") {
         out_.deletes = value.scalar != "never";  // doubts.cc says what else does not happen
+        out_.purges = value.scalar == "all";
       } else if (key == "tls") {
         read_tls(value);
       } else if (key == "concurrency") {
@@ -388,6 +389,7 @@ Tree tree_of(const std::vector<Backend>& backends) {
     if (!backend.allow_redirect.empty()) entry.at_path("allow_redirect") = written(backend.allow_redirect);
     if (backend.must_ready) entry.at_path("must_ready") = written(true);
     if (!backend.deletes) entry.at_path("delete") = written(std::string("never"));
+    if (backend.purges) entry.at_path("delete") = written(std::string("all"));
     if (backend.bandwidth != Backend::Bandwidth{}) {
       entry.at_path("bandwidth.enable") = written(true);
       entry.at_path("bandwidth.egress_bits_per_sec") =

@@ -41,6 +41,7 @@ struct Backend {
   std::vector<std::string> allow_redirect;
   bool must_ready = false;           // a node is not ready while it does not answer
   bool deletes = true;               // YAML: delete: tags. A deleted tag is deleted there too; never: only hidden here
+  bool purges = false;               // YAML: delete: all. So is a blob that was collected
   std::optional<bool> durable;       // whether what is there may be the only copy; none: as the type is
   std::vector<std::string> ignored;  // sentences: what this version lacks
   std::vector<std::string> wrong;    // sentences: what was surely meant otherwise

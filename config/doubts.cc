@@ -53,11 +53,11 @@ std::string doubt_of_scalar(Kind kind, const std::string& text) {
 /// this one would learn too late that nothing happened. Nodes with such a file have been running, so it keeps none from
 /// starting.
 std::string doubt_of_backend(const std::string& key, const Tree& value) {
-  if (key != "delete" || value.kind == Tree::Kind::kNull || value.scalar == "tags" || value.scalar == "never")
-    return {};
+  if (key != "delete" || value.kind == Tree::Kind::kNull) return {};
+  if (value.scalar == "tags" || value.scalar == "never" || value.scalar == "all") return {};
   return fmt::format(
-      "is \"{}\", which this version does not do: a deleted tag is deleted there too, and blobs stay; take the line "
-      "away, or say `delete: tags`, or `never`, which leaves tags there too",
+      "is \"{}\", which counts as `tags`: a deleted tag is deleted there too, and blobs stay. `all` deletes collected "
+      "blobs too, `never` nothing",
       value.scalar);
 }
 

@@ -169,6 +169,7 @@ json describe(const StatusDeps& deps, const Condition& condition) {
   if (!condition.conflicts.empty()) out["conflicts"] = condition.conflicts;
   if (!condition.certificate.empty()) out["certificate"] = condition.certificate;
   if (!condition.open_peers.empty()) out["open_peers"] = condition.open_peers;
+  if (!condition.foreign_backends.empty()) out["foreign_backends"] = condition.foreign_backends;
   json roles = json::object();
   for (const auto& [name, port] : deps.roles) roles[name] = port;
   out["roles"] = std::move(roles);

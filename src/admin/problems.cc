@@ -79,6 +79,7 @@ std::vector<Problem> own_problems(const json& node) {
     all.push_back({"backend", label,
                    fmt::format("what was pushed waits for the backend {}: {}", backend.value("name", ""),
                                backend.value("why", ""))});
+  for (const json& why : list(node, "foreign_backends")) all.push_back({"backend", label, why.get<std::string>()});
   for (const json& remote : list(node, "remotes")) add_remote(all, remote, label);
   add_text(all, "certificate", node, "certificate");
   add_text(all, "open_peers", node, "open_peers");

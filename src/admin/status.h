@@ -73,6 +73,7 @@ struct Condition {
   std::vector<std::string> conflicts = {};  // pushes that another cluster's replaced lately
   std::string certificate = {};             // what is wrong with it; empty: nothing
   std::string open_peers = {};              // kOpenPeers; empty: pieces go to those who may have them
+  std::vector<std::string> foreign_backends = {};  // sentences: why collected blobs stay there
 };
 
 struct StatusDeps {

@@ -167,6 +167,8 @@ net::Task<void> Service::Impl::refresh_now(std::string name, Digest digest, std:
       co_return Result<>();
     }
   }
+  KR_CO_TRY(const bool is_going, co_await is_being_purged(*place, metadata_, digest));
+  if (is_going) co_return fail(Code::kNotFound, "no blob {}", digest.str());
   const std::string key = place->layout.blob(name, digest);
   auto opened = co_await place->backend->open(key, 0);
   if (!opened) co_return failed(*place, std::move(opened).error());
@@ -202,7 +204,7 @@ net::Task<void> Service::Impl::refresh_now(std::string name, Digest digest, std:
   }
   counters().refreshed_bytes.add(static_cast<double>(*appended));
   if (place->is_written && metadata_.notes_backends()) {
-    const auto noted = co_await metadata_.backed(digest, place->name);
+    const auto noted = co_await note_source(*place, metadata_, digest);
     if (!noted) log::warn("blobs.refreshed_not_noted", "digest={} error=\"{}\"", digest.str(), noted.error().detail);
   }
   log::info("blobs.refreshed", "digest={} bytes={} backend={}", digest.str(), *appended, place->name);

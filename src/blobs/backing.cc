@@ -20,7 +20,24 @@ const backend::Place* durable_place(const backend::Backends& backends, const met
 
 }  // namespace
 
+net::Task<bool> is_being_purged(const backend::Place& place, metadata::Client& metadata, Digest digest) {
+  if (!place.purges) co_return false;
+  KR_CO_TRY(const auto task, co_await metadata.get_purge(digest, place.name));
+  co_return task.has_value();
+}
+
+net::Task<void> note_source(const backend::Place& place, metadata::Client& metadata, Digest digest) {
+  // An earlier record of the blob may have been collected while the bytes came.
+  KR_CO_TRY(const bool is_going, co_await is_being_purged(place, metadata, digest));
+  if (is_going) co_return Result<>();
+  if (place.purges) KR_CO_CHECK(co_await place.backend->stat(place.layout.blob("", digest)));
+  KR_CO_CHECK(co_await metadata.backed(digest, place.name));
+  co_return Result<>();
+}
+
 net::Task<bool> bring(const backend::Place& place, metadata::Client& metadata, backend::File file) {
+  KR_CO_TRY(const bool is_going, co_await is_being_purged(place, metadata, file.digest));
+  if (is_going) co_return fail(Code::kPending, "blob {} is still being deleted from {}", file.digest.str(), place.title());
   const std::string key = place.layout.blob("", file.digest);
   const auto there = co_await place.backend->stat(key);
   if (!there && there.error().code != Code::kNotFound) co_return std::unexpected(there.error());

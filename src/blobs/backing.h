@@ -9,7 +9,14 @@ namespace kraken::blobs {
 
 /// Brings a blob to a backend and notes it in the blob's record. An object that is there already counts only with a
 /// proof of its content: one of the right name and size may be cut or damaged all the same. True: the bytes were sent.
+/// kPending: it is still being deleted there.
 net::Task<bool> bring(const backend::Place& place, metadata::Client& metadata, backend::File file);
+
+/// Notes in the record that the backend has a blob which has just come from there.
+net::Task<void> note_source(const backend::Place& place, metadata::Client& metadata, Digest digest);
+
+/// Whether a delete may yet take what the backend has under this digest.
+net::Task<bool> is_being_purged(const backend::Place& place, metadata::Client& metadata, Digest digest);
 
 /// kConflict: the store's copy has to stay, whatever the backends say. kNotFound: no such blob.
 Result<> may_leave(const Digest& digest, const metadata::BlobFound& found, const StoreId& store);

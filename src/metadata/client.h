@@ -67,6 +67,8 @@ struct ClientOptions {
   Duration hold = state::kHold;
   /// How long it can then still be had back by whoever was told that it is there.
   Duration grace = state::kGrace;
+  /// The backends that collected blobs leave too, as records name them.
+  std::vector<std::string> purged_backends = {};
   /// Whether an index there may name manifests that the cluster does not have. Empty: nowhere.
   std::function<bool(const Repository&)> sparse_indexes = {};
   /// Whether a backend may have this tag, or without one the repository's manifests. Empty: none has.
@@ -245,6 +247,8 @@ class Client {
   net::Task<> unref(Digest digest, state::RefName ref);
   /// A task of kind kCollect. The record as it is then; none: it went.
   net::Task<std::optional<BlobRow>> collect(state::Task task);
+  /// The task that deletes the blob from that backend; none: no delete can take effect there.
+  net::Task<std::optional<state::TaskKey>> get_purge(Digest digest, std::string backend);
   /// Whether tasks collect what nothing needs: since version 2 of the cluster.
   bool collects() const { return knows(2); }
   /// How long what a deleted tag named is remembered: as long as its blobs are there in any case. Zero before version 2.

@@ -209,11 +209,18 @@ net::Task<state::NamesAnswer> Client::get_names(Repository repository, Digest ma
 
 net::Task<std::optional<BlobRow>> Client::collect(state::Task task) {
   const Digest digest = task.row.digest;
-  state::Collect command{digest, task.key, task.row.revision, options_.grace};
+  state::Collect command{digest, task.key, task.row.revision, options_.grace, options_.purged_backends};
   KR_CO_TRY(auto outcome, co_await propose(std::move(command)));
   if (!outcome.done())
     co_return std::unexpected(state::error_of(outcome, fmt::format("collection of {}", digest.str())));
   co_return std::move(outcome.blob);
+}
+
+net::Task<std::optional<state::TaskKey>> Client::get_purge(Digest digest, std::string backend) {
+  if (!knows(2)) co_return std::nullopt;
+  state::GetPurge question{digest, std::move(backend)};
+  KR_CO_TRY(const auto answer, co_await ask(shards_.of(digest), std::move(question), Read::kLinearizable));
+  co_return answer.row ? std::optional(answer.row->task) : std::nullopt;
 }
 
 net::Task<state::BlobsAnswer> Client::list_blobs(ShardId shard, state::ListBlobs query, Read read) {

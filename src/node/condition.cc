@@ -75,7 +75,8 @@ admin::Condition Node::Impl::condition() const {
           .remotes = replication_ ? replication_->states() : std::vector<remotes::RemoteState>{},
           .conflicts = conflicts_.latest(),
           .certificate = certificates_->problem(),
-          .open_peers = std::string(gate_ && !checks_peers_ ? admin::kOpenPeers : "")};
+          .open_peers = std::string(gate_ && !checks_peers_ ? admin::kOpenPeers : ""),
+          .foreign_backends = purge_->foreign()};
 }
 
 }  // namespace kraken::node

@@ -46,6 +46,7 @@
 #include "src/remotes/notifier.h"
 #include "src/tasks/backend_repair.h"
 #include "src/tasks/executor.h"
+#include "src/tasks/purge.h"
 #include "src/tasks/repair.h"
 #include "src/tasks/retention.h"
 #include "src/tasks/upgrade_walk.h"
@@ -137,6 +138,7 @@ class Node::Impl {
   std::string owner_of_blobs() const;
   blobs::Orphans orphans() const;
   void bind_blobs() const;
+  net::Task<void> write_back_blob(Digest digest, std::string backend);
   net::Task<void> report_satisfied(kv::ShardId shard, std::uint64_t epoch);
   void tell_leadership(kv::ShardId shard, bool leads);
   void make_servers();
@@ -203,6 +205,7 @@ class Node::Impl {
   remotes::Conflicts conflicts_;
   std::unique_ptr<blobs::HttpPeers> blob_peers_;
   std::unique_ptr<blobs::Service> blobs_;
+  std::unique_ptr<tasks::Purge> purge_;
   std::unique_ptr<tasks::WriteBack> write_back_;
   net::Loop* tasks_loop_ = nullptr;
   std::unique_ptr<remotes::Replication> replication_;

@@ -223,6 +223,8 @@ Result<void> Node::Impl::open_groups() {
   outside_ = std::make_unique<http::Client>(*pool_);
   if (auto backends = backend::Backends::make(config_, *outside_, *pool_); !backends.empty()) {
     backends_ = std::make_unique<const backend::Backends>(std::move(backends));
+    for (const auto& place : backends_->places())
+      if (place->purges) reads.purged_backends.push_back(place->name);
     reads.backing = [this](const Repository& repository, const std::optional<TagName>& tag) {
       const backend::Place* const blobs = backends_->for_blobs(repository.str());
       const backend::Place* const tags = tag ? backends_->for_tag(repository, *tag) : nullptr;
@@ -371,11 +373,18 @@ metadata::ManifestReader Node::Impl::manifest_reader() {
   return [this](Repository repository, Digest digest) { return registry_blobs_->read(std::move(repository), digest, kManifestBytesMax); };
 }
 
+net::Task<void> Node::Impl::write_back_blob(Digest digest, std::string backend) {
+  KR_CO_CHECK(co_await purge_->claim(backend));
+  co_return co_await blobs_->write_back(digest, std::move(backend));
+}
+
 void Node::Impl::make_roles() {
   tasks_loop_ = &loops_->next();
   tasks_ = std::make_unique<tasks::Executor>(tasks::Options{.collects = !config_.gc.disabled}, *metadata_, *blobs_, *tasks_loop_);
+  purge_ = std::make_unique<tasks::Purge>(tasks::WriteBack::Options{}.late_max, *metadata_, backends_.get());
+  purge_->add_to(*tasks_);
   if (backends_) {
-    const auto write_blob = [this](Digest digest, std::string backend) { return blobs_->write_back(digest, std::move(backend)); };
+    const auto write_blob = [this](Digest digest, std::string backend) { return write_back_blob(digest, std::move(backend)); };
     write_back_ = std::make_unique<tasks::WriteBack>(tasks::WriteBack::Options{}, *metadata_, write_blob, *backends_);
     write_back_->add_to(*tasks_);
     backend_repair_ = std::make_unique<tasks::BackendRepair>(*metadata_, *backends_, loops_->next());

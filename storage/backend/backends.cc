@@ -78,7 +78,7 @@ Backends Backends::make(const config::NodeConfig& config, http::Client& client, 
                                                  pace_of(entry.bandwidth.ingress_bits_per_sec, nodes));
         out.places_.push_back(std::make_unique<const Place>(
             name, of_type->is_written, made.keeps_blobs, made.keeps_tags, entry.must_ready, std::move(of_type->layout),
-            std::move(watched), entry.deletes));
+            std::move(watched), entry.deletes, entry.purges && of_type->is_written && made.keeps_blobs));
         made.place = out.places_.back().get();
       }
       out.entries_.push_back(std::move(made));

@@ -32,6 +32,7 @@ struct Place {
   Layout layout;
   std::unique_ptr<Backend> backend;
   bool deletes = true;  // else what is deleted here stays there, and is hidden
+  bool purges = false;  // blobs that were collected are deleted there too
   /// The manifest that it names under a tag. kCorrupt: what stands there is no digest.
   net::Task<Digest> tag(Repository repository, TagName tag) const;
   /// Of what it could keep and nobody has: to be asked whether it answers.

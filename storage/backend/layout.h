@@ -25,6 +25,11 @@ class Layout {
   /// Its value is the manifest's digest as text.
   std::string tag(const Repository& repository, const TagName& tag) const;
 
+  /// What all keys begin with. REQUIRES: no upstream.
+  const std::string& root() const { return root_; }
+  /// Its value is the id of the cluster that alone keeps things below the root. No repository can have this name.
+  std::string owner() const { return root_ + "_kraken_owner"; }
+
   /// What the tags' names follow (Backend::names).
   std::string tags(const Repository& repository) const;
   /// What the names of the folders below a repository, or a part of its name, follow; "": of the first ones. Among

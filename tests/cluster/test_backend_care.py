@@ -163,5 +163,21 @@ def test_where_nothing_is_to_be_deleted_a_deleted_tag_stays_hidden(kraken):
         wait_for(lambda: made.store.tag("library/app", "v1") == again, 60, "what was pushed since is there")
 
 
+def test_with_delete_all_collected_blobs_leave_the_backend_too(kraken):
+    with site(kraken, entry_more=", delete: all", node_yaml="gc: {hold: 2s, grace: 2s}\n") as made:
+        made.store.start()
+        node = made.cluster.start().nodes[0]
+        kept, _ = node.push_image("library/app", "kept", [b"shared"])
+        gone, (shared, own) = node.push_image("library/app", "gone", [b"shared", b"its own"])
+        wait_for(lambda: made.store.tag("library/app", "gone") and made.store.tag("library/app", "kept"), 60, "both are in the backend")
+        assert node.registry("DELETE", f"/v2/library/app/manifests/{gone}").status == 202
+        wait_for(lambda: not any(os.path.exists(stored(made, digest)) for digest in (gone, own)), 60, "what was collected has left the backend")
+        assert all(os.path.exists(stored(made, digest)) for digest in (kept, shared))
+        assert node.registry("GET", f"/v2/library/app/blobs/{own}").status == 404
+        assert node.push_image("library/app", "gone", [b"shared", b"its own"])[0] == gone
+        assert made.cluster.nodes[1].pull_blob("library/app", own) == b"its own"
+        assert node.status()["problems"] == []
+
+
 if __name__ == "__main__":
     run_tests(globals())

@@ -110,6 +110,7 @@ class Applier {
   /// A task, in place of the one that there may be.
   void plan_collection(const Digest& digest, Duration delay, bool is_kept = false);
   void forget_collection(const Digest& digest);
+  void plan_purge(const Digest& digest, const std::string& backend);
   /// Whether a task looks at the blob once its last reference has gone.
   bool is_watched(const Digest& digest) const;
   /// One step to the blob's end; when there is more to do, or none: nothing to wait for.

@@ -324,6 +324,7 @@ void Applier::on(const Backed& command) {
   if (!row) return refuse(Refusal::kNoRecord);
   if (row->state != BlobState::kLive) return refuse(Refusal::kWrongState);
   if (command.backend.empty() || command.backend.size() > 255) return malformed("a backend without a name");
+  if (read<PurgeRow>(Family::kBlob, keys::purge(at_.shard, command.digest, command.backend))) return refuse(Refusal::kWrongState);
   const auto at = std::ranges::lower_bound(row->backends, command.backend);
   if (at == row->backends.end() || *at != command.backend) {
     if (row->backends.size() >= kHoldersMax) return malformed("too many backends");

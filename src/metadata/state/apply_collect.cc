@@ -3,6 +3,8 @@
 // What was pushed before version 2 has no such row, and no task but for its delete by name, until the shard's walk has
 // come to blobs.
 
+#include <algorithm>
+
 #include "src/metadata/state/applier.h"
 #include "src/metadata/state/mutants.h"
 
@@ -37,6 +39,15 @@ void Applier::plan_collection(const Digest& digest, Duration delay, bool is_kept
   task.digest = digest;
   const CollectionRow row{.task = add_task(std::move(task), delay), .is_kept = is_kept};
   rows_.put(Family::kBlob, keys::collection(at_.shard, digest), encode(row));
+}
+
+void Applier::plan_purge(const Digest& digest, const std::string& backend) {
+  TaskRow task;
+  task.kind = TaskKind::kPurge;
+  task.digest = digest;
+  task.target = backend;
+  const PurgeRow row{add_task(std::move(task), Duration::zero())};
+  rows_.put(Family::kBlob, keys::purge(at_.shard, digest, backend), encode(row));
 }
 
 std::optional<Duration> Applier::collect(const Digest& digest, Duration grace, bool is_kept) {
@@ -79,6 +90,7 @@ void Applier::on(const Collect& command) {
   if (!task) return;
   if (task->kind != TaskKind::kCollect || task->digest != command.digest) return malformed("another task");
   out_.blob = blob(command.digest);
+  const std::vector<std::string> backends = out_.blob ? out_.blob->backends : std::vector<std::string>();
   const bool is_kept = collection(command.digest).value_or(CollectionRow{}).is_kept;
   const auto next = collect(command.digest, command.grace, is_kept);
   out_.task_key.reset();
@@ -89,7 +101,9 @@ void Applier::on(const Collect& command) {
               encode(CollectionRow{.task = next_task, .is_kept = is_kept}));
   };
   if (!next) {
-    if (out_.blob) watch(std::nullopt);
+    if (out_.blob) return watch(std::nullopt);
+    for (const std::string& backend : backends)
+      if (std::ranges::find(command.purge, backend) != command.purge.end()) plan_purge(command.digest, backend);
     return;
   }
   task->revision = at_.index;

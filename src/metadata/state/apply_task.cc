@@ -56,6 +56,10 @@ void Applier::moved(const TaskRow& task, const TaskKey& from, std::optional<Task
     rows_.put(Family::kBlob, keys::collection(at_.shard, task.digest), encode(*row));
     return;
   }
+  if (task.kind == TaskKind::kPurge) {
+    const std::string key = keys::purge(at_.shard, task.digest, task.target);
+    return to ? rows_.put(Family::kBlob, key, encode(PurgeRow{*to})) : rows_.erase(Family::kBlob, key);
+  }
   if (task.kind == TaskKind::kForgetTag && !to) {
     const std::string key = keys::deleted_tag(at_.shard, task.repository, task.tag);
     const auto row = read<DeletedTagRow>(Family::kTag, key);
@@ -73,6 +77,7 @@ void Applier::on(const AddTask& command) {
   if (task.target.size() > 1024 || task.digests.size() > kManifestReferencesMax + 1) return malformed("too large");
   if (task.kind == TaskKind::kVerifyRef) return malformed("verify tasks come with their reference");
   if (task.kind == TaskKind::kCollect) return malformed("collect tasks come with their blob");
+  if (task.kind == TaskKind::kPurge) return malformed("a blob leaves its backend by collection alone");
   out_.task_key = add_task(task, command.delay);
 }
 

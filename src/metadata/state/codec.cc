@@ -5,7 +5,7 @@ namespace kraken::metadata::state::codec {
 bool valid(BlobState state) { return state >= BlobState::kArriving && state <= BlobState::kCondemned; }
 
 bool valid(TaskKind kind) {
-  return (kind >= TaskKind::kCopy && kind <= TaskKind::kCollect) ||
+  return (kind >= TaskKind::kCopy && kind <= TaskKind::kPurge) ||
          (kind >= TaskKind::kRemoveRefs && kind <= TaskKind::kNotify);
 }
 

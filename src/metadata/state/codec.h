@@ -64,6 +64,7 @@ auto fields(Is<MarkRow> auto& s) { return std::tie(s.deadline); }
 auto fields(Is<GoneRow> auto& s) { return std::tie(s.time); }
 auto fields(Is<MemberRow> auto& s) { return std::tie(s.time); }
 auto fields(Is<CollectionRow> auto& s) { return std::tie(s.task, s.is_kept); }
+auto fields(Is<PurgeRow> auto& s) { return std::tie(s.task); }
 auto fields(Is<TagRow> auto& s) { return std::tie(s.digest, s.revision, s.time, s.tombstone); }
 auto fields(Is<ManifestRow> auto& s) {
   return std::tie(s.media_type, s.size, s.references, s.subject, s.push, s.revision, s.time, s.tombstone);
@@ -184,6 +185,7 @@ auto fields(Is<ListPulled> auto& s) { return std::tie(s.repository, s.after); }
 auto fields(Is<GetWalk> auto&) { return std::tie(); }
 auto fields(Is<ListIndexes> auto& s) { return std::tie(s.after, s.limit); }
 auto fields(Is<ListDeletedTags> auto& s) { return std::tie(s.repository, s.only, s.after); }
+auto fields(Is<GetPurge> auto& s) { return std::tie(s.digest, s.backend); }
 auto fields(Is<GetNeeds> auto& s) { return std::tie(s.digest); }
 auto fields(Is<GetNames> auto& s) { return std::tie(s.repository, s.manifest); }
 auto fields(Is<NamedManifest> auto& s) { return std::tie(s.repository, s.manifest); }
@@ -200,6 +202,7 @@ auto fields(Is<WalkAnswer> auto& s) { return std::tie(s.now, s.row); }
 auto fields(Is<IndexesAnswer> auto& s) { return std::tie(s.now, s.indexes, s.last); }
 auto fields(Is<DeletedTag> auto& s) { return std::tie(s.tag, s.row); }
 auto fields(Is<DeletedTagsAnswer> auto& s) { return std::tie(s.now, s.tags, s.more); }
+auto fields(Is<PurgeAnswer> auto& s) { return std::tie(s.now, s.row); }
 auto fields(Is<NeedsAnswer> auto& s) { return std::tie(s.now, s.row, s.refs, s.marks, s.gone, s.collection); }
 auto fields(Is<NamesAnswer> auto& s) { return std::tie(s.now, s.tags, s.indexes); }
 auto fields(Is<AliasAnswer> auto& s) { return std::tie(s.now, s.row); }
@@ -227,6 +230,7 @@ auto fields(Is<ErrorAnswer> auto& s) { return std::tie(s.now, s.code, s.detail);
 /// A command's field that came after its first release: the last of its bytes, and only there if it is not empty. So a command without it
 /// keeps its bytes, which nodes of version 1 read too; and one with it they do not take for the other.
 auto& later_field(Is<AddRef> auto& s) { return s.members_only; }
+auto& later_field(Is<Collect> auto& s) { return s.purge; }
 auto& later_field(Is<PutManifest> auto& s) { return s.keep; }
 auto& later_field(Is<PutReferrer> auto& s) { return s.keep; }
 auto& later_field(Is<Retag> auto& s) { return s.keep; }

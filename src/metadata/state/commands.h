@@ -152,6 +152,7 @@ struct Collect {
   TaskKey task;
   std::uint64_t revision = 0;
   Duration grace = kGrace;
+  std::vector<std::string> purge = {};  // backends: when the row goes, a task deletes the blob from each of these that it names
   friend bool operator==(const Collect&, const Collect&) = default;
 };
 
@@ -199,7 +200,7 @@ struct Suspect {
   friend bool operator==(const Suspect&, const Suspect&) = default;
 };
 
-/// That backend has the blob's bytes.
+/// That backend has the blob's bytes. Refused while the blob is being deleted there (PurgeRow).
 struct Backed {
   Digest digest;
   std::string backend;

@@ -104,6 +104,8 @@ std::string line(const CollectionRow& row) {
          (row.task ? fmt::format("; task {} due {}", row.task->id(), seconds(row.task->due)) : std::string());
 }
 
+std::string line(const PurgeRow& row) { return fmt::format("task {} due {}", row.task.id(), seconds(row.task.due)); }
+
 std::string line(const WalkRow& row) {
   if (row.stage == WalkStage::kDone) return "done";
   if (row.stage == WalkStage::kIndexed) return "waits for the indexes of other shards";
@@ -264,6 +266,10 @@ Described describe(kv::Family family, std::string_view key, std::string_view val
   if (kind == keys::kCollection && family == Family::kBlob) {
     if (const auto digest = keys::parse_collection(key))
       return {fmt::format("{} {} collection", front, digest->str()), value_line<CollectionRow>(value)};
+  }
+  if (kind == keys::kPurge && family == Family::kBlob) {
+    if (const auto parts = keys::parse_purge(key))
+      return {fmt::format("{} {} being deleted from {}", front, parts->digest.str(), parts->backend), value_line<PurgeRow>(value)};
   }
   if (kind == keys::kWalk && family == Family::kBlob)
     return {front + " walk for what version 1 left behind", value_line<WalkRow>(value)};

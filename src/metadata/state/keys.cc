@@ -228,6 +228,10 @@ std::string collection(ShardId shard, const Digest& digest) {
 
 Range collections(ShardId shard) { return all_behind(begin(shard, kCollection)); }
 
+std::string purge(ShardId shard, const Digest& digest, std::string_view backend) {
+  return std::move(begin(shard, kPurge).raw(digest.raw()).raw(backend)).take();
+}
+
 std::string walk(ShardId shard) { return begin(shard, kWalk).take(); }
 
 std::string metainfo(ShardId shard, const Digest& digest) { return blob(shard, digest); }
@@ -408,6 +412,13 @@ std::optional<Digest> parse_collection(std::string_view key) {
   const Digest parsed = digest(in);
   if (!in.finish("collection key")) return std::nullopt;
   return parsed;
+}
+
+std::optional<PurgeParts> parse_purge(std::string_view key) {
+  Reader in = open(key, kPurge);
+  PurgeParts parts{digest(in), std::string(in.rest())};
+  if (!in.ok() || parts.backend.empty()) return std::nullopt;
+  return parts;
 }
 
 std::optional<RefParts> parse_ref(std::string_view key) {

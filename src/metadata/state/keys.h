@@ -21,6 +21,7 @@
 //             [shard:2][05]                                                          -> WalkRow
 //             [shard:2][06][digest:32][repository][00]                               -> MemberRow; without a repository:
 //             every one has it
+//             [shard:2][07][digest:32][backend]                                      -> PurgeRow
 //   metainfo  [shard:2][01][digest:32]                                               -> MetainfoRow
 //             [shard:2][02][key of a DigestName:32]                                  -> AliasRow
 //   ref       [shard:2][01][digest:32][repository][00][manifest:32][push:16]         -> RefRow
@@ -54,6 +55,7 @@ inline constexpr std::uint8_t kCollection = 0x04;
 inline constexpr std::uint8_t kDeletedTag = 0x05;
 inline constexpr std::uint8_t kWalk = 0x05;
 inline constexpr std::uint8_t kMember = 0x06;
+inline constexpr std::uint8_t kPurge = 0x07;
 inline constexpr std::uint8_t kPulled = 0x06;
 inline constexpr std::uint8_t kSetting = 0x07;
 
@@ -110,6 +112,7 @@ std::string member(ShardId shard, const Digest& digest, const Repository& reposi
 Range members(ShardId shard, const Digest& digest);
 std::string collection(ShardId shard, const Digest& digest);
 Range collections(ShardId shard);
+std::string purge(ShardId shard, const Digest& digest, std::string_view backend);
 std::string walk(ShardId shard);
 
 std::string metainfo(ShardId shard, const Digest& digest);
@@ -155,6 +158,10 @@ struct GoneParts {
   Digest digest;
   Repository repository;
 };
+struct PurgeParts {
+  Digest digest;
+  std::string backend;
+};
 struct MemberParts {
   Digest digest;
   Repository repository;  // "": every one
@@ -189,6 +196,7 @@ std::optional<MarkParts> parse_mark(std::string_view key);
 std::optional<GoneParts> parse_gone(std::string_view key);
 std::optional<MemberParts> parse_member(std::string_view key);
 std::optional<Digest> parse_collection(std::string_view key);
+std::optional<PurgeParts> parse_purge(std::string_view key);
 std::optional<RefParts> parse_ref(std::string_view key);
 std::optional<TaskKey> parse_task(std::string_view key);
 std::optional<PeerParts> parse_peer(std::string_view key);

@@ -34,6 +34,7 @@ constexpr std::array<codec::Type, std::variant_size_v<Query>> kQueries{{
     {32, "get_members"},
     {33, "list_settings"},
     {34, "list_pulled"},
+    {35, "get_purge"},
 }};
 constexpr std::array<codec::Type, std::variant_size_v<Answer>> kAnswers{{
     {1, "tag"},
@@ -62,6 +63,7 @@ constexpr std::array<codec::Type, std::variant_size_v<Answer>> kAnswers{{
     {32, "members"},
     {33, "settings"},
     {34, "pulled"},
+    {35, "purge"},
 }};
 
 }  // namespace

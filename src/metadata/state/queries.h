@@ -370,6 +370,18 @@ struct GetNeeds {
   friend bool operator==(const GetNeeds&, const GetNeeds&) = default;
 };
 
+struct PurgeAnswer : AnswerBase {
+  std::optional<PurgeRow> row;
+  friend bool operator==(const PurgeAnswer&, const PurgeAnswer&) = default;
+};
+/// Whether the blob is being deleted from that backend. Since version 2.
+struct GetPurge {
+  using Answer = PurgeAnswer;
+  Digest digest;
+  std::string backend;
+  friend bool operator==(const GetPurge&, const GetPurge&) = default;
+};
+
 struct NamesAnswer : AnswerBase {
   std::vector<TagName> tags;     // the first kNeedsShown, as of the others
   std::vector<Digest> indexes;
@@ -446,12 +458,12 @@ struct ErrorAnswer : AnswerBase {
 using Query = std::variant<GetTag, ListTags, ListRepositories, GetManifest, GetBlob, GetMetainfo, ListBlobs, ListTasks,
                            ListPeers, GetTime, ListReferrers, GetBlobIn, GetAlias, GetPushedTag, GetElsewhere,
                            ListTombstones, GetTagVersion, ListUntagged, ListUnneeded, GetNeeds, GetNames, GetWalk,
-                           ListIndexes, ListDeletedTags, GetMembers, ListSettings, ListPulled>;
+                           ListIndexes, ListDeletedTags, GetMembers, ListSettings, ListPulled, GetPurge>;
 using Answer = std::variant<TagAnswer, TagsAnswer, RepositoriesAnswer, ManifestAnswer, BlobAnswer, MetainfoAnswer,
                             BlobsAnswer, TasksAnswer, PeersAnswer, TimeAnswer, ErrorAnswer, ReferrersAnswer, AliasAnswer,
                             PushedTagAnswer, ElsewhereAnswer, TagVersionAnswer, UntaggedAnswer, UnneededAnswer, NeedsAnswer,
                             NamesAnswer, WalkAnswer, IndexesAnswer, DeletedTagsAnswer, MembersAnswer,
-                            SettingsAnswer, PulledAnswer>;
+                            SettingsAnswer, PulledAnswer, PurgeAnswer>;
 
 std::string encode(const Query& query);
 Result<Query> decode_query(std::string_view bytes);

@@ -39,6 +39,7 @@ class Reading {
   Result<Answer> on(const ListUntagged& query) const;
   Result<Answer> on(const ListUnneeded& query) const;
   Result<Answer> on(const GetNeeds& query) const;
+  Result<Answer> on(const GetPurge& query) const;
   Result<Answer> on(const GetNames& query) const;
   Result<Answer> on(const GetWalk& query) const;
   Result<Answer> on(const ListIndexes& query) const;
@@ -493,6 +494,12 @@ Result<Answer> Reading::on(const GetNeeds& query) const {
            return keys::parse_gone(key).transform([](keys::GoneParts parts) { return std::move(parts.repository); });
          }));
   KR_TRY(answer.marks, marks_of(query.digest));
+  return answer;
+}
+
+Result<Answer> Reading::on(const GetPurge& query) const {
+  PurgeAnswer answer{{now_}, {}};
+  KR_TRY(answer.row, read<PurgeRow>(Family::kBlob, keys::purge(shard_, query.digest, query.backend)));
   return answer;
 }
 

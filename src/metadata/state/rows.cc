@@ -66,6 +66,8 @@ std::string_view name(TaskKind kind) {
       return "write_back_blob";
     case TaskKind::kCollect:
       return "collect";
+    case TaskKind::kPurge:
+      return "delete_backend_blob";
     case TaskKind::kRemoveRefs:
       return "remove_refs";
     case TaskKind::kWriteBackTag:
@@ -89,6 +91,7 @@ std::string encode(const MarkRow& row) { return codec::encode_struct(row); }
 std::string encode(const GoneRow& row) { return codec::encode_struct(row); }
 std::string encode(const MemberRow& row) { return codec::encode_struct(row); }
 std::string encode(const CollectionRow& row) { return codec::encode_struct(row); }
+std::string encode(const PurgeRow& row) { return codec::encode_struct(row); }
 std::string encode(const TagRow& row) { return codec::encode_struct(row); }
 std::string encode(const ManifestRow& row) { return codec::encode_struct(row); }
 std::string encode(const ReferrerRow& row) {
@@ -132,6 +135,10 @@ Result<MemberRow> decode<MemberRow>(std::string_view bytes) {
 template <>
 Result<CollectionRow> decode<CollectionRow>(std::string_view bytes) {
   return codec::decode_struct<CollectionRow>(bytes, "collection row");
+}
+template <>
+Result<PurgeRow> decode<PurgeRow>(std::string_view bytes) {
+  return codec::decode_struct<PurgeRow>(bytes, "purge row");
 }
 template <>
 Result<TagRow> decode<TagRow>(std::string_view bytes) {

@@ -103,6 +103,13 @@ struct CollectionRow {
   friend bool operator==(const CollectionRow&, const CollectionRow&) = default;
 };
 
+/// Family `blob`: the blob was collected, and its object in this backend is being deleted. While the row stands the object counts for nothing, since
+/// a delete may still take it. Goes with its task.
+struct PurgeRow {
+  TaskKey task;
+  friend bool operator==(const PurgeRow&, const PurgeRow&) = default;
+};
+
 /// Where a shard's walk for what version 1 left behind is. Persisted: do not renumber.
 enum class WalkStage : std::uint8_t {
   kIndexes = 1,  // the images that version 1's indexes name become manifests of their repository
@@ -250,6 +257,7 @@ enum class TaskKind : std::uint8_t {
   kVerifyRef = 2,          // digest, repository, manifest, push: keep or remove the reference      (digest's shard)
   kWriteBackBlob = 3,      // digest; target = namespace                                            (digest's shard)
   kCollect = 4,            // digest: condemn it if nothing needs it, then let its row go            (digest's shard)
+  kPurge = 5,              // digest; target = the backend from which it is deleted                 (digest's shard)
   kRemoveRefs = 16,        // digests, repository, manifest, push: the row that held them is gone   (repository's shard)
   kWriteBackTag = 17,      // repository, tag, revision of the tag it was added for; or manifest    (repository's shard)
   kReplicateTag = 18,      // repository, tag, revision; target = remote                            (repository's shard)
@@ -304,6 +312,7 @@ std::string encode(const MarkRow& row);
 std::string encode(const GoneRow& row);
 std::string encode(const MemberRow& row);
 std::string encode(const CollectionRow& row);
+std::string encode(const PurgeRow& row);
 std::string encode(const WalkRow& row);
 std::string encode(const DeletedTagRow& row);
 std::string encode(const PulledRow& row);
@@ -334,6 +343,8 @@ template <>
 Result<MemberRow> decode(std::string_view bytes);
 template <>
 Result<CollectionRow> decode(std::string_view bytes);
+template <>
+Result<PurgeRow> decode(std::string_view bytes);
 template <>
 Result<WalkRow> decode(std::string_view bytes);
 template <>

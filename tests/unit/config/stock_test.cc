@@ -87,13 +87,16 @@ backends: [{namespace: .*, backend: {testfs: {addr: "localhost:14000"}}},
   EXPECT_THAT(loaded.warnings, Not(Contains(HasSubstr("hashring.max_replica"))));
 }
 
-TEST_F(Stock, ABackendWhoseBlobsNobodyDeletesIsUsedAndTheCheckSaysSo) {
+TEST_F(Stock, ABackendSaysWhatIsDeletedThere) {
   const std::string entry = "backends: [{namespace: .*, backend: {testfs: {addr: \"localhost:14000\"}}, delete: ";
   EXPECT_THAT(node(kEveryRole + entry + "tags}]").doubts, IsEmpty());
   EXPECT_THAT(node(kEveryRole + entry + "never}]").doubts, IsEmpty());
   EXPECT_FALSE(node(kEveryRole + entry + "never}]").config.backends.front().deletes);
-  const auto loaded = node(kEveryRole + entry + "all}]");
-  EXPECT_THAT(loaded.doubts, Contains(HasSubstr("backends.delete is \"all\", which this version does not do")));
+  EXPECT_THAT(node(kEveryRole + entry + "all}]").doubts, IsEmpty());
+  EXPECT_TRUE(node(kEveryRole + entry + "all}]").config.backends.front().purges);
+  const auto loaded = node(kEveryRole + entry + "blobs}]");
+  EXPECT_THAT(loaded.doubts, Contains(HasSubstr("backends.delete is \"blobs\", which counts as `tags`")));
+  EXPECT_FALSE(loaded.config.backends.front().purges);
   EXPECT_TRUE(loaded.config.backends.front().keeps_blobs());
 }
 

@@ -190,7 +190,7 @@ class Some {
       case 30:
         return DeleteIn{digest(), repository(), time(), flag()};
       case 31:
-        return Collect{digest(), task_key(), number(), time()};
+        return Collect{digest(), task_key(), number(), time(), list([this] { return text(); })};
       case 33:
         return Unbacked{digest(), text()};
       case 34:
@@ -286,6 +286,8 @@ class Some {
         return ListSettings{text(), text()};
       case 26:
         return ListPulled{repository(), text()};
+      case 27:
+        return GetPurge{digest(), text()};
       default:
         return GetPushedTag{repository(), tag()};
     }
@@ -349,6 +351,8 @@ class Some {
         return SettingsAnswer{base, list([this] { return NamedSetting{text(), {text(), number()}}; }), flag()};
       case 25:
         return PulledAnswer{base, list([this] { return TagPulled{tag(), {time()}}; }), flag()};
+      case 26:
+        return PurgeAnswer{base, maybe([this] { return PurgeRow{task_key()}; })};
       default:
         return PushedTagAnswer{{base, maybe([this] { return tag_row(); })}, text()};
     }
