@@ -17,6 +17,8 @@ from bench_consensus import Consensus  # noqa: E402
 from bench_consensus import FIGURES as CONSENSUS_FIGURES  # noqa: E402
 from bench_backends import FIGURES as BACKENDS_FIGURES  # noqa: E402
 from bench_backends import Backends  # noqa: E402
+from bench_collection import FIGURES as COLLECTION_FIGURES  # noqa: E402
+from bench_collection import Collection  # noqa: E402
 from bench_figure import HEAD, Figure  # noqa: E402
 from bench_released import FIGURES as RELEASED_FIGURES  # noqa: E402
 from bench_released import Released  # noqa: E402
@@ -242,7 +244,8 @@ def memory(bench):
 
 
 FIGURES = {function.__name__: function for function in (push, tag_put, tag_get, metainfo, pull_cached, pull_cold, pull_three, pull_tiny, memory)}
-GROUPS = {"consensus": CONSENSUS_FIGURES, "released": RELEASED_FIGURES, "backends": BACKENDS_FIGURES, "access": ACCESS_FIGURES}
+GROUPS = {"consensus": CONSENSUS_FIGURES, "released": RELEASED_FIGURES, "backends": BACKENDS_FIGURES, "access": ACCESS_FIGURES,
+          "collection": COLLECTION_FIGURES}
 
 
 def chosen(names):
@@ -269,6 +272,7 @@ def main():
     parser.add_argument("--runs", type=int, default=5)
     parser.add_argument("--seconds", type=float, default=SECONDS, help="of load, a run")
     parser.add_argument("--tags", type=int, default=1_000_000, help="of consensus/restart")
+    parser.add_argument("--old-tags", type=int, default=100_000, help="of collection, with ten manifests each")
     parser.add_argument("--faults", type=int, default=10, help="of consensus/leader_*")
     parser.add_argument("--metadata-mb", type=int, default=1000, help="of consensus/replace")
     parser.add_argument("--list", action="store_true")
@@ -279,7 +283,8 @@ def main():
         return 0
     bench = Bench(words.build, words.runs, words.seconds)
     consensus, released, backends, access = Consensus(words), Released(bench), Backends(bench), Access(bench, nginx)
-    measured = {"": bench, "consensus": consensus, "released": released, "backends": backends, "access": access}
+    measured = {"": bench, "consensus": consensus, "released": released, "backends": backends, "access": access,
+                "collection": Collection(bench, words.old_tags)}
     rows = []
     print(HEAD, flush=True)
     failures = []

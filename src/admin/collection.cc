@@ -176,7 +176,7 @@ struct Run {
 net::Task<void> run_page(http::Exchange& exchange, const CollectionDeps& deps, Run& run,
                          std::vector<tasks::DueGarbage> due) {
   if (!run.is_dry) {
-    const auto collect = [&](metadata::state::Task task) { return deps.blobs->collect(std::move(task)); };
+    const auto collect = [&](metadata::state::Task task) { return deps.blobs->collect({std::move(task)}); };
     KR_CO_TRY(due, co_await tasks::collect_now(*deps.metadata, collect, std::move(due)));
   }
   std::string lines;

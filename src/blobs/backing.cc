@@ -37,7 +37,8 @@ net::Task<void> note_source(const backend::Place& place, metadata::Client& metad
 
 net::Task<bool> bring(const backend::Place& place, metadata::Client& metadata, backend::File file) {
   KR_CO_TRY(const bool is_going, co_await is_being_purged(place, metadata, file.digest));
-  if (is_going) co_return fail(Code::kPending, "blob {} is still being deleted from {}", file.digest.str(), place.title());
+  if (is_going)
+    co_return fail(Code::kPending, "blob {} is still being deleted from {}", file.digest.str(), place.title());
   const std::string key = place.layout.blob("", file.digest);
   const auto there = co_await place.backend->stat(key);
   if (!there && there.error().code != Code::kNotFound) co_return std::unexpected(there.error());

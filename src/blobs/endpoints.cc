@@ -158,7 +158,14 @@ net::Task<void> coming(Service& service, http::Exchange& exchange) {
 
 net::Task<void> release(Service& service, http::Exchange& exchange) {
   KR_CO_TRY(const Digest digest, Digest::parse(exchange.param(0)));
-  KR_CO_CHECK(co_await service.release_here(digest));
+  std::vector<Digest> digests{digest};
+  const std::string also(exchange.request().query("also").value_or(""));
+  for (std::size_t at = 0; at < also.size();) {
+    const std::size_t end = std::min(also.find(',', at), also.size());
+    KR_CO_TRY(digests.emplace_back(), Digest::parse(std::string_view(also).substr(at, end - at)));
+    at = end + 1;
+  }
+  KR_CO_CHECK(co_await service.release_here(std::move(digests)));
   auto replied = co_await reply_store(exchange, service.store_id());
   co_return replied;
 }

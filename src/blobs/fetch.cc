@@ -127,46 +127,6 @@ net::Task<void> Service::Impl::repair(Digest digest) {
   co_return fetched;
 }
 
-net::Task<void> Service::Impl::remove(Digest digest) {
-  KR_CO_TRY(auto found, co_await metadata_.get_blob(digest));
-  if (!found.readable()) co_return fail(Code::kNotFound, "no blob {}", digest.str());
-  KR_CO_CHECK(co_await metadata_.delete_blob(digest));
-  co_return co_await tell_holders(digest, std::move(found.row->holders));
-}
-
-net::Task<void> Service::Impl::collect(metadata::state::Task task) {
-  const Digest digest = task.row.digest;
-  // Whom to tell, no more.
-  KR_CO_TRY(auto found, co_await metadata_.get_blob(digest, false, metadata::Read::kLocal));
-  KR_CO_TRY(const auto left, co_await metadata_.collect(std::move(task)));
-  if (!found.readable()) co_return Result<>();
-  if (left && left->state == metadata::BlobState::kCondemned && found.row->state == metadata::BlobState::kLive) counters().condemned.add();
-  if (left) co_return Result<>();
-  counters().collected.add();
-  counters().collected_bytes.add(static_cast<double>(found.row->size));
-  log::info("blobs.collected", "digest={} bytes={}", digest.str(), found.row->size);
-  co_return co_await tell_holders(digest, std::move(found.row->holders));
-}
-
-/// To be quick about the space; a holder that does not hear it finds the file when it scrubs.
-net::Task<void> Service::Impl::tell_holders(Digest digest, std::vector<metadata::Holder> holders) {
-  for (const metadata::Holder& holder : holders) {
-    if (holder.label != options_.self) scope().spawn("blobs.release", peers_.release(holder.label, digest));
-  }
-  auto released = co_await release_here(digest);
-  if (!released) log::warn("blobs.release_failed", "digest={} error={}", digest.str(), released.error().to_string());
-  co_return Result<>();
-}
-
-net::Task<void> Service::Impl::release_here(Digest digest) {
-  KR_CO_TRY(auto guard, co_await locks_.acquire(digest, kLockTimeout));
-  KR_CO_TRY(auto found, co_await metadata_.get_blob(digest));
-  if (found.row) co_return Result<>();  // whatever its state: it is no orphan
-  auto removed = co_await file_pool_.run([this, digest] { return store_.remove(digest); });
-  if (!removed && removed.error().code == Code::kNotFound) co_return Result<>();
-  co_return removed;
-}
-
 net::Task<void> Service::Impl::stage_here(std::string transfer, Digest digest, std::optional<std::uint64_t> bytes,
                                           BodyReader body) {
   {
@@ -212,6 +172,7 @@ net::Task<StoreId> Service::Impl::place_here(std::string transfer, Digest digest
   }
   KR_CO_TRY(auto guard, co_await locks_.acquire(digest, kLockTimeout));
   KR_CO_CHECK(co_await file_pool_.run([staged] { return staged->upload->place(); }));
+  pushed_at_ = system_clock().monotonic();
   co_return store_.id();
 }
 

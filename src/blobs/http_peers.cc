@@ -218,8 +218,9 @@ net::Task<Coming> HttpPeers::open_coming(std::string label, std::string name, Di
   co_return coming;
 }
 
-net::Task<void> HttpPeers::release(std::string label, Digest digest) {
-  Ask what{.method = http::Method::kPost, .target = blob_target(digest) + "/release"};
+net::Task<void> HttpPeers::release(std::string label, std::vector<Digest> digests) {
+  Ask what{.method = http::Method::kPost, .target = blob_target(digests.front()) + "/release"};
+  for (std::size_t i = 1; i < digests.size(); ++i) what.target += (i == 1 ? "?also=" : ",") + digests[i].str();
   auto done = co_await ask_store(std::move(label), std::move(what));
   if (!done) co_return std::unexpected(std::move(done).error());
   co_return Result<>();

@@ -161,12 +161,15 @@ class Service::Impl : public std::enable_shared_from_this<Service::Impl> {
   net::Task<void> check_local(Digest digest);
   net::Task<void> repair(Digest digest);
   void damaged(const Digest& digest);
-  net::Task<void> remove(Digest digest);
-  net::Task<void> collect(metadata::state::Task task);
-  net::Task<void> tell_holders(Digest digest, std::vector<metadata::Holder> holders);
   net::Task<void> stage_here(std::string transfer, Digest digest, std::optional<std::uint64_t> bytes, BodyReader body);
   net::Task<StoreId> place_here(std::string transfer, Digest digest);
-  net::Task<void> release_here(Digest digest);
+
+  // collect.cc
+  net::Task<void> remove(Digest digest);
+  net::Task<void> collect(std::vector<metadata::state::Task> tasks);
+  net::Task<std::vector<metadata::Holder>> collect_record(metadata::state::Task task);
+  net::Task<void> tell_holders(std::map<std::string, std::vector<Digest>> by_label);
+  net::Task<void> release_here(std::vector<Digest> digests);
 
   // members.cc
   net::Task<bool> claim(Repository repository, Digest digest);
@@ -237,6 +240,7 @@ class Service::Impl : public std::enable_shared_from_this<Service::Impl> {
   MetaInfoCache metainfo_cache_;
   Runs runs_;
   std::atomic<bool> evicts_{false};
+  std::atomic<MonotonicTime> pushed_at_{};
   std::atomic<std::uint32_t> write_backs_{0};  // that run here
 
   mutable std::mutex mutex_;  // the tables; never across a wait

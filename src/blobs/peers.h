@@ -10,6 +10,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <vector>
 
 #include "src/base/error.h"
 #include "src/core/digest.h"
@@ -48,6 +49,8 @@ struct Held {
   StoreId store;
   std::uint64_t bytes = 0;
 };
+
+inline constexpr std::size_t kReleasedMax = 128;  // their names fit the head of a request
 
 class Peers {
  public:
@@ -89,8 +92,8 @@ class Peers {
   /// The same, and the bytes [offset, offset + length) as they come: Service::open_coming_here.
   virtual net::Task<Coming> open_coming(std::string label, std::string name, Digest digest, std::uint64_t offset,
                                         std::optional<std::uint64_t> length) = 0;
-  /// The record may be gone: the node looks, and unlinks its file if it is.
-  virtual net::Task<void> release(std::string label, Digest digest) = 0;
+  /// The records may be gone: the node looks, and unlinks the files of those that are. One to kReleasedMax of them.
+  virtual net::Task<void> release(std::string label, std::vector<Digest> digests) = 0;
 };
 
 }  // namespace kraken::blobs

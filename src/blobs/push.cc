@@ -311,6 +311,7 @@ net::Task<StoreId> Service::Impl::place_on(std::string label, std::shared_ptr<Se
   if (label == options_.self) {
     KR_CO_TRY(auto guard, co_await locks_.acquire(digest, kLockTimeout));
     KR_CO_CHECK(co_await file_pool_.run([upload] { return upload->place(); }));
+    pushed_at_ = system_clock().monotonic();
     co_return store_.id();
   }
   for (const auto& follower : session->followers) {

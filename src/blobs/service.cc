@@ -140,7 +140,9 @@ net::Task<void> Service::remove(Digest digest) { return impl_->remove(digest); }
 net::Task<void> Service::remove_from(Repository repository, Digest digest) {
   return impl_->metadata_.delete_blob_in(std::move(repository), digest);
 }
-net::Task<void> Service::collect(metadata::state::Task task) { return impl_->collect(std::move(task)); }
+net::Task<void> Service::collect(std::vector<metadata::state::Task> tasks) { return impl_->collect(std::move(tasks)); }
+
+MonotonicTime Service::pushed_at() const { return impl_->pushed_at_; }
 net::Task<void> Service::write_back(Digest digest, std::string place) { return impl_->write_back(digest, std::move(place)); }
 net::Task<void> Service::refresh(std::string name, Digest digest, Duration patience) { return impl_->refresh(std::move(name), digest, patience); }
 net::Task<std::uint64_t> Service::evict(Digest digest) { return impl_->evict(digest); }
@@ -210,7 +212,7 @@ net::Task<void> Service::discard_here(std::string transfer) {
   co_return Result<>();
 }
 
-net::Task<void> Service::release_here(Digest digest) { return impl_->release_here(digest); }
+net::Task<void> Service::release_here(std::vector<Digest> digests) { return impl_->release_here(std::move(digests)); }
 net::Task<void> Service::let_go_here(Digest digest, std::uint64_t epoch) { return impl_->let_go_here(digest, epoch); }
 net::Task<Scrubbed> Service::scrub(Digest digest, Orphans orphans) { return impl_->scrub(digest, orphans); }
 

@@ -235,8 +235,10 @@ class Service {
   net::Task<void> remove(Digest digest);
   /// The repository has it no more. kConflict: a manifest of the repository needs it. kNotFound: it had none.
   net::Task<void> remove_from(Repository repository, Digest digest);
-  /// A task of kind kCollect, which may be the blob's end. Holders are told.
-  net::Task<void> collect(metadata::state::Task task);
+  /// Tasks of kind kCollect, kReleasedMax at most; each may be its blob's end. Holders are told. One that fails stops no other.
+  net::Task<void> collect(std::vector<metadata::state::Task> tasks);
+  /// When a push last put a blob on this node's disk.
+  MonotonicTime pushed_at() const;
   /// This store is no owner in the ring (of this epoch or a later one): leaves the record and unlinks, once every owner has
   /// said that it has the file. kConflict: it is an owner. kUnavailable: not every owner has it, or this node has not
   /// adopted that ring. kNotFound: there is nothing to let go of. After any error the file is still there.
@@ -291,7 +293,7 @@ class Service {
   net::Task<void> stage_here(std::string transfer, Digest digest, std::optional<std::uint64_t> bytes, BodyReader body);
   net::Task<StoreId> place_here(std::string transfer, Digest digest);
   net::Task<void> discard_here(std::string transfer);
-  net::Task<void> release_here(Digest digest);
+  net::Task<void> release_here(std::vector<Digest> digests);
 
   class Impl;  // src/blobs/impl.h, private to this folder
 

@@ -7,8 +7,6 @@
 namespace kraken::metadata {
 namespace {
 
-constexpr std::size_t kAtOnce = 64;
-
 // The command ended the task, unless there was no such reference any more: then it still stands.
 net::Task<> end_task(Client& client, ShardId shard, state::Task task) {
   auto ended = co_await client.finish_task(shard, task.key, task.row.revision);
@@ -49,7 +47,7 @@ net::Task<Swept> remove_refs(Client& client, state::Task task) {
   const state::RefName ref{task.row.repository, task.row.manifest, task.row.push};
   std::vector<net::Task<>> removals;
   for (const Digest& digest : task.row.digests) removals.push_back(client.unref(digest, ref));
-  const auto removed = co_await net::parallel(std::move(removals), kAtOnce);
+  const auto removed = co_await net::parallel(std::move(removals), kRefsAtOnce);
   for (const auto& one : removed) KR_CO_CHECK(one);
   const ShardId shard = client.shards().of(task.row.repository);
   KR_CO_CHECK(co_await end_task(client, shard, std::move(task)));

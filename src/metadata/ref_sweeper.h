@@ -16,6 +16,7 @@ enum class Swept : std::uint8_t {
 /// A kVerifyRef task of the digest's shard. A linearizable read in the repository's shard decides.
 net::Task<Swept> verify_ref(Client& client, state::Task task);
 
+inline constexpr std::size_t kRefsAtOnce = 64;  // of one task
 /// A kRemoveRefs task of the repository's shard: each digest's reference goes, then the task. kRemoved.
 net::Task<Swept> remove_refs(Client& client, state::Task task);
 

@@ -12,7 +12,9 @@
 #include "src/blobs/service.h"
 #include "src/metadata/ref_sweeper.h"
 #include "src/net/event.h"
+#include "src/net/parallel.h"
 #include "src/net/scope.h"
+#include "src/tasks/backlog.h"
 
 namespace kraken::tasks {
 
@@ -26,11 +28,20 @@ constexpr std::uint32_t kPage = 100;
 constexpr Duration kRestForPage = std::chrono::milliseconds(50);
 constexpr std::size_t kWaitingFew = 16;  // of a shard: then each is run again when it said, not at the next look at all shards
 constexpr Duration kCollectLater = std::chrono::hours(6);
+constexpr std::uint32_t kEntriesAtOnce = 512;  // of a page of a backlog
+constexpr Duration kPushesGoOn = std::chrono::milliseconds(500);  // after the last one
 constexpr int kPagesMax = 100;  // of one look; what lies behind comes when these have gone
 
 metrics::Counter& ended(TaskKind kind, bool well) {
   return metrics::counter("kr_tasks_run_total", "Tasks that were run",
                           {{"kind", std::string(metadata::state::name(kind))}, {"result", well ? "done" : "again"}});
+}
+
+/// Entries about tasks. That one is not found is no error: another leader has run it.
+net::Task<void> propose_all(std::vector<net::Task<void>> entries) {
+  for (const auto& done : co_await net::parallel(std::move(entries), kEntriesAtOnce))
+    if (!done && done.error().code != Code::kNotFound) co_return done;
+  co_return Result<>();
 }
 
 }  // namespace
@@ -44,6 +55,9 @@ struct Executor::Impl : std::enable_shared_from_this<Impl> {
     std::optional<MonotonicTime> tick_at;  // when its replicated time, moved, makes the next task due
     Duration time{};                       // the shard's, which stands still while nobody writes there
     MonotonicTime time_since{};            // when this node first saw it so
+    // Looks begin here. What lies before is a backlog's, and later leaves the store with as many deleted rows to pass over.
+    Backlog::Place after;
+    MonotonicTime after_until{};  // then one look begins at the beginning, for a task that came to lie before
     bool looking = false;
     bool again = false;  // asked for while looking
   };
@@ -72,10 +86,21 @@ struct Executor::Impl : std::enable_shared_from_this<Impl> {
       return [this, run](Due due) { return ending(this, run, std::move(due)); };
     };
     add(TaskKind::kCopy, options.running_max, own(&Impl::copy));
-    add(TaskKind::kVerifyRef, options.running_max, own(&Impl::sweep));
-    add(TaskKind::kRemoveRefs, options.running_max, own(&Impl::sweep));
-    add(TaskKind::kCollect, options.collecting_max, own(&Impl::collect));
-    add(TaskKind::kForgetTag, options.running_max, own(&Impl::forget_tag));
+    add(TaskKind::kVerifyRef, options.running_max, own(&Impl::verify_ref));
+    add_backlog(TaskKind::kRemoveRefs, kEntriesAtOnce, &Impl::remove_refs);
+    add_backlog(TaskKind::kCollect, blobs::kReleasedMax, &Impl::collect);
+    add_backlog(TaskKind::kForgetTag, kEntriesAtOnce, &Impl::finish);  // its end is all that there is to do
+  }
+
+  using RunPage = net::Task<void> (Impl::*)(ShardId, Backlog::Page);
+  void add_backlog(TaskKind kind, std::uint32_t page_max, RunPage run) {
+    Backlog::Work work{.kind = kind,
+                       .page_max = page_max,
+                       .run = [this, run](ShardId shard, Backlog::Page page) { return run_page(run, shard, std::move(page)); },
+                       .clients_push = [this] { return now() - blobs.pushed_at() < kPushesGoOn; },
+                       .retry_after = options.backoff_min};
+    backlogs.try_emplace(kind, std::move(work), metadata);
+    for (const bool well : {false, true}) ended(kind, well);  // served from the start
   }
 
   void add(TaskKind kind, std::uint32_t running_max, Runner runner) {
@@ -89,13 +114,17 @@ struct Executor::Impl : std::enable_shared_from_this<Impl> {
   net::Task<void> run_task(ShardId shard, Task task);
   static net::Task<std::optional<Duration>> ending(Impl* impl, net::Task<void> (Impl::*run)(Due), Due due);
   net::Task<void> copy(Due due);
-  net::Task<void> sweep(Due due);
-  net::Task<void> collect(Due due);
-  net::Task<void> forget_tag(Due due);
+  net::Task<void> verify_ref(Due due);
+  net::Task<void> run_page(RunPage run, ShardId shard, Backlog::Page page);
+  net::Task<void> remove_refs(ShardId shard, Backlog::Page page);
+  net::Task<void> collect(ShardId shard, Backlog::Page page);
+  net::Task<void> finish(ShardId shard, Backlog::Page page);
+  Backlog::Place first_place(ShardId shard);
   net::Task<bool> answers(std::string label);
   net::Task<bool> hopeless(std::vector<std::string> labels);
   MonotonicTime next_again(ShardId shard) const;
   void defer(const Id& id, Duration least);
+  void look_soon(ShardId shard);
   void look_where_tasks_were_passed_over();
   static MonotonicTime now() { return system_clock().monotonic(); }
 
@@ -104,10 +133,11 @@ struct Executor::Impl : std::enable_shared_from_this<Impl> {
   blobs::Service& blobs;
   net::Loop& loop;
   net::Event event;
-  std::size_t running_all_max = options.running_max + options.collecting_max;  // tasks at a time, of all kinds
+  std::size_t running_all_max = options.running_max;  // tasks at a time, of all kinds
   std::map<TaskKind, Kind> kinds;  // their numbers of running tasks on the loop alone
   // On the loop alone:
   std::map<ShardId, Led> led;
+  std::map<TaskKind, Backlog> backlogs;
   std::set<Id> running;
   std::map<Id, Deferred> deferred;
   std::map<std::string, Probe> probes;
@@ -136,15 +166,20 @@ net::Task<void> Executor::Impl::run() {
   }
 }
 
+void Executor::Impl::look_soon(ShardId shard) {
+  const auto found = led.find(shard);
+  if (found == led.end()) return;
+  found->second.look_at = MonotonicTime{};
+  if (found->second.looking) found->second.again = true;
+  event.notify();
+}
+
 /// One shard for each kind of which one more may run. If it has none left, the end of its look asks for the next.
 void Executor::Impl::look_where_tasks_were_passed_over() {
   for (auto& [name, kind] : kinds) {
     if (kind.running >= kind.running_max || kind.passed_over.empty() || (kind.may_run && !kind.may_run())) continue;
-    const auto found = led.find(kind.passed_over.front());
+    look_soon(kind.passed_over.front());
     kind.passed_over.pop_front();
-    if (found == led.end()) continue;
-    found->second.look_at = MonotonicTime{};
-    if (found->second.looking) found->second.again = true;
   }
   event.notify();
 }
@@ -166,17 +201,36 @@ net::Task<void> Executor::Impl::look(ShardId shard) {
   co_return Result<>();
 }
 
+Backlog::Place Executor::Impl::first_place(ShardId shard) {
+  const auto found = led.find(shard);
+  if (found == led.end()) return std::nullopt;
+  if (found->second.after_until <= now()) found->second.after.reset();
+  return found->second.after;
+}
+
 net::Task<void> Executor::Impl::look_now(ShardId shard) {
   if (const auto found = led.find(shard); found != led.end() && found->second.tick_at && *found->second.tick_at <= now()) {
     found->second.tick_at.reset();
     found->second.time_since = {};
     KR_CO_CHECK(co_await metadata.tick(shard));
   }
-  metadata::state::ListTasks query{.runnable = true, .kind = std::nullopt, .after = std::nullopt, .limit = kPage};
+  metadata::state::ListTasks query{.runnable = true, .kind = std::nullopt, .after = first_place(shard), .limit = kPage};
+  int pages_passed = 0;  // that the next look reads again
   for (int page = 0; page < kPagesMax; ++page) {
-    if (const auto found = led.find(shard); page > 0 && found != led.end()) found->second.rest_until = now() + page * kRestForPage;
+    if (const auto found = led.find(shard); pages_passed > 0 && found != led.end()) found->second.rest_until = now() + pages_passed * kRestForPage;
     KR_CO_TRY(const auto answer, co_await metadata.list_tasks(shard, query));
     for (const Task& task : answer.tasks) {
+      const Backlog::Place before = std::exchange(query.after, task.key);
+      if (const auto backlog = backlogs.find(task.row.kind); backlog != backlogs.end()) {
+        const auto found = led.find(shard);
+        if (found == led.end()) co_return Result<>();
+        backlog->second.add(shard, before);
+        if (Led& state = found->second; state.after == before) {
+          if (!before) state.after_until = now() + options.backoff_max;
+          state.after = task.key;
+        }
+        continue;
+      }
       const auto kind = kinds.find(task.row.kind);
       if (kind == kinds.end()) continue;
       if (kind->second.running >= kind->second.running_max) {
@@ -212,7 +266,8 @@ net::Task<void> Executor::Impl::look_now(ShardId shard) {
       if (answer.next_due) state.tick_at = state.time_since + std::max(*answer.next_due - answer.now, Duration::zero());
       break;
     }
-    query.after = answer.tasks.back().key;
+    if (const auto found = led.find(shard); found != led.end() && found->second.after != query.after) ++pages_passed;
+    KR_CO_CHECK(co_await net::yield());  // a local read waits for nothing, and clients share this loop
   }
   co_return Result<>();
 }
@@ -290,30 +345,41 @@ net::Task<std::optional<Duration>> Executor::Impl::ending(Impl* impl, net::Task<
   co_return std::nullopt;
 }
 
-net::Task<void> Executor::Impl::collect(Due due) {
-  // Moved on, so that the tasks behind are seen however many of these there are.
-  const bool waits = !options.collects || metadata.references_lost();
-  auto collected = co_await (waits ? metadata.postpone_task(due.shard, due.task.key, due.task.row.revision, kCollectLater, "")
-                                   : blobs.collect(std::move(due.task)));
-  if (!collected && collected.error().code == Code::kNotFound) co_return Result<>();  // another leader did it
-  co_return collected;
+net::Task<void> Executor::Impl::run_page(RunPage run, ShardId shard, Backlog::Page page) {
+  const TaskKind kind = page.front().row.kind;
+  const auto count = static_cast<double>(page.size());
+  auto done = co_await (this->*run)(shard, std::move(page));
+  ended(kind, done.has_value()).add(count);
+  look_soon(shard);  // it finds out when those that moved are due
+  co_return done;
 }
 
-/// Its end is all that there is to do.
-net::Task<void> Executor::Impl::forget_tag(Due due) {
-  auto finished = co_await metadata.finish_task(due.shard, due.task.key, due.task.row.revision);
-  if (!finished && finished.error().code == Code::kNotFound) co_return Result<>();
-  co_return finished;
+net::Task<void> Executor::Impl::collect(ShardId shard, Backlog::Page page) {
+  if (options.collects && !metadata.references_lost()) co_return co_await blobs.collect(std::move(page));
+  std::vector<net::Task<void>> moves;
+  for (const Task& task : page) moves.push_back(metadata.postpone_task(shard, task.key, task.row.revision, kCollectLater, ""));
+  co_return co_await propose_all(std::move(moves));
 }
 
-net::Task<void> Executor::Impl::sweep(Due due) {
-  Result<metadata::Swept> swept = metadata::Swept::kLater;
-  if (due.task.row.kind == TaskKind::kVerifyRef) {
-    swept = co_await metadata::verify_ref(metadata, std::move(due.task));
-  } else {
-    swept = co_await metadata::remove_refs(metadata, std::move(due.task));
+net::Task<void> Executor::Impl::finish(ShardId shard, Backlog::Page page) {
+  std::vector<net::Task<void>> ends;
+  for (const Task& task : page) ends.push_back(metadata.finish_task(shard, task.key, task.row.revision));
+  return propose_all(std::move(ends));
+}
+
+net::Task<void> Executor::Impl::remove_refs(ShardId, Backlog::Page page) {
+  std::size_t widest = 1;
+  std::vector<net::Task<metadata::Swept>> removals;
+  for (Task& task : page) {
+    widest = std::max(widest, std::min(task.row.digests.size(), metadata::kRefsAtOnce));
+    removals.push_back(metadata::remove_refs(metadata, std::move(task)));
   }
-  if (!swept) co_return std::unexpected(std::move(swept).error());
+  for (const auto& removed : co_await net::parallel(std::move(removals), kEntriesAtOnce / widest)) KR_CO_CHECK(removed);
+  co_return Result<>();
+}
+
+net::Task<void> Executor::Impl::verify_ref(Due due) {
+  KR_CO_CHECK(co_await metadata::verify_ref(metadata, std::move(due.task)));
   co_return Result<>();
 }
 
@@ -368,7 +434,10 @@ void Executor::add(TaskKind kind, std::uint32_t running_max, Runner runner, std:
   impl_->kinds[kind].may_run = std::move(may_run);
 }
 
-void Executor::start() { impl_->scope.spawn("tasks", impl_->run()); }
+void Executor::start() {
+  impl_->scope.spawn("tasks", impl_->run());
+  for (auto& [kind, backlog] : impl_->backlogs) impl_->scope.spawn("tasks.backlog", backlog.run());
+}
 
 void Executor::stop() { impl_->scope.stop_and_wait(); }
 
@@ -379,6 +448,7 @@ void Executor::leadership(ShardId shard, bool leads) {
       if (is_new) at->second.since = Impl::now();
     } else {
       impl->led.erase(shard);
+      for (auto& [kind, backlog] : impl->backlogs) backlog.drop(shard);
       std::erase_if(impl->deferred, [&](const auto& entry) { return entry.first.first == shard; });
     }
     impl->event.notify();
@@ -386,13 +456,7 @@ void Executor::leadership(ShardId shard, bool leads) {
 }
 
 void Executor::wake(ShardId shard) {
-  impl_->loop.post([impl = impl_, shard] {
-    const auto found = impl->led.find(shard);
-    if (found == impl->led.end()) return;
-    found->second.look_at = MonotonicTime{};
-    if (found->second.looking) found->second.again = true;
-    impl->event.notify();
-  });
+  impl_->loop.post([impl = impl_, shard] { impl->look_soon(shard); });
 }
 
 }  // namespace kraken::tasks

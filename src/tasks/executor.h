@@ -9,6 +9,7 @@
 //   remove_refs  the same
 //   collect      a blob that nothing may need any more: condemned, and a grace later gone, if that is so (docs/lifecycle.md)
 //   forget_tag   what a deleted tag named cannot be had back any more
+// The last three run in pages (backlog.h), and no other task waits for them.
 // Others are added by whoever runs them (write_back.h). Tasks of kinds that nobody runs stay where they are.
 //
 // Threads: one loop; leadership() and wake() from any, also the group's and the apply thread. Lifetime: stop() before the
@@ -35,8 +36,7 @@ struct Options {
   Duration probe_interval = std::chrono::seconds(2);  // how often a node that does not answer is asked whether it does
   Duration backoff_min = std::chrono::seconds(1);     // after a failure, doubled with each
   Duration backoff_max = std::chrono::minutes(1);
-  std::uint32_t collecting_max = 8;  // blobs at a time, on top of the others, which never wait for them
-  bool collects = true;              // else what nothing needs waits until it does
+  bool collects = true;  // else what nothing needs waits until it does
 };
 
 /// When a shard is looked at again after a look at `now`: at most `interval` later, and at the same moment as every other shard. So an idle

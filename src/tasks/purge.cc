@@ -49,7 +49,8 @@ net::Task<void> Purge::claim(std::string backend) {
   if (is_first && owner.empty()) {
     const auto keys = co_await place->backend->list(place->layout.root(), 1);
     if (!keys && keys.error().code != Code::kTooLarge) co_return std::unexpected(keys.error());
-    if (keys && keys->empty()) KR_CO_CHECK(co_await place->backend->put(place->layout.owner(), metadata_.here().cluster));
+    if (keys && keys->empty())
+      KR_CO_CHECK(co_await place->backend->put(place->layout.owner(), metadata_.here().cluster));
   }
   KR_CO_CHECK(co_await is_own(*place));
   co_return Result<>();

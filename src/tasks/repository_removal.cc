@@ -12,7 +12,7 @@ using metadata::state::NamedManifest;
 using metadata::state::UntaggedManifest;
 
 constexpr std::uint32_t kPage = 500;
-constexpr std::size_t kAtOnce = 8;
+constexpr std::size_t kAtOnce = 256;  // entries of one shard, which share their syncs
 constexpr Duration kWorkMax = std::chrono::seconds(30);
 
 /// A page of the repository's manifests that nothing names; `after` moves on, and none is left when it is empty.
@@ -78,10 +78,12 @@ class Pass {
     std::optional after = NamedManifest{repository_, Digest()};
     while (after && !is_over()) {
       KR_CO_TRY(const auto page, co_await next_untagged(metadata_, repository_, after));
-      for (const UntaggedManifest& one : page) {
-        if (one.time > began_) continue;
-        KR_CO_TRY(const bool has_gone, co_await metadata_.delete_unneeded(repository_, one.manifest));
-        removal_.manifests += has_gone ? 1 : 0;
+      std::vector<net::Task<bool>> deletes;
+      for (const UntaggedManifest& one : page)
+        if (one.time <= began_) deletes.push_back(metadata_.delete_unneeded(repository_, one.manifest));
+      for (const auto& has_gone : co_await net::parallel(std::move(deletes), kAtOnce)) {
+        KR_CO_CHECK(has_gone);
+        removal_.manifests += *has_gone ? 1 : 0;
       }
     }
     co_return Result<>{};

@@ -195,11 +195,16 @@ void Store::note_read(const Blob& blob) const {
 
 bool Store::has(const Digest& digest) const { return size_of(digest).has_value(); }
 
-Result<> Store::remove(const Digest& digest) {
+Result<> Store::remove_orphan(const Digest& digest) {
   const std::filesystem::path path = path_of(digest);
   if (::unlink(path.c_str()) != 0) return fail_errno(errno, fmt::format("remove {}", path.string()));
   doubt(digest);
-  return options_.sync ? file::sync_folder(path.parent_path()) : Result<>{};
+  return {};
+}
+
+Result<> Store::remove(const Digest& digest) {
+  KR_CHECK(remove_orphan(digest));
+  return options_.sync ? file::sync_folder(path_of(digest).parent_path()) : Result<>{};
 }
 
 Result<> Store::set_aside(const Digest& digest) {

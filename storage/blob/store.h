@@ -152,6 +152,8 @@ class Store {
   void note_read(const Blob& blob) const;
   /// kNotFound where there is no such file. Synced. REQUIRES: the digest's lock, and the right to (lifecycle §3 "Holder").
   Result<> remove(const Digest& digest);
+  /// The same without the sync, for a file that has no record: if a power cut brings it back, the scrub finds it.
+  Result<> remove_orphan(const Digest& digest);
   /// Renames the file out of what is served.
   Result<> set_aside(const Digest& digest);
   /// In order of digest; stops when `each` answers false.

@@ -188,5 +188,29 @@ def test_under_load_only_garbage_goes(kraken):
         assert first.status()["problems"] == [], first.status()["problems"]
 
 
+def test_a_power_cut_in_the_middle_of_a_collection_loses_nothing_and_leaves_nothing(kraken, shim):
+    with Cluster(kraken, shim=shim, node_yaml="gc: {hold: 3s, grace: 1s}\n") as cluster:
+        first = cluster.start().nodes[0]
+        shared = random_bytes(50_000, 6)
+        kept, _ = first.push_image("team/kept", "v1", [shared])
+        needed = blobs_on_disk(cluster)
+        manifests = [first.push_image("team/old", f"v{n}", [shared, random_bytes(1000, n)])[0] for n in range(30)]
+        for manifest in manifests:  # spread out, so that the cut finds blobs at every step
+            delete_manifest(first, "team/old", manifest)
+            time.sleep(0.1)
+        wait_for(lambda: any(node.metric("kraken_gc_deleted_total") for node in cluster.nodes), 60, "the first blobs go")
+        for node in cluster.nodes:
+            node.pause()
+        for node in cluster.nodes:
+            node.kill()
+        assert sum(cluster.forget_unsynced(node) for node in cluster.nodes) > 0
+        assert blobs_on_disk(cluster) > needed
+        cluster.start()
+        wait_for(lambda: blobs_on_disk(cluster) == needed, 120, "all garbage has gone, and nothing else")
+        for node in cluster.nodes:
+            assert digest_of(node.pull_manifest("team/kept", "v1").body) == kept
+            assert node.pull_blob("team/kept", digest_of(shared)) == shared
+
+
 if __name__ == "__main__":
     sys.exit(run_tests(globals()))

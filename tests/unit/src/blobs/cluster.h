@@ -65,7 +65,7 @@ class Wire final : public Peers {
   net::Task<Coming> open_coming(std::string label, std::string name, Digest digest, std::uint64_t offset,
                                 std::optional<std::uint64_t> length) override
       KR_WIRE_CALL(open_coming(label, name, digest, offset, length))
-  net::Task<void> release(std::string label, Digest digest) override KR_WIRE_CALL(release(label, digest))
+  net::Task<void> release(std::string label, std::vector<Digest> digests) override KR_WIRE_CALL(release(label, digests))
 #undef KR_WIRE_CALL
 };
 

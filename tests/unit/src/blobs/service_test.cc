@@ -732,11 +732,11 @@ TEST(Release, UnlinksOnlyWhatHasNoRecord) {
   Cluster cluster(1);
   const std::string content = pattern(1000);
   ASSERT_TRUE(cluster.push(0, content));
-  ASSERT_TRUE(cluster.run(cluster.service(0).release_here(Digest::of(content))));
+  ASSERT_TRUE(cluster.run(cluster.service(0).release_here({Digest::of(content)})));
   EXPECT_TRUE(cluster.holds(0, Digest::of(content)));
   ASSERT_TRUE(cluster.run(cluster.service(0).stage_here("orphan", Digest::of("x"), 1, Cluster::body("x"))));
   ASSERT_TRUE(cluster.run(cluster.service(0).place_here("orphan", Digest::of("x"))));
-  ASSERT_TRUE(cluster.run(cluster.service(0).release_here(Digest::of("x"))));
+  ASSERT_TRUE(cluster.run(cluster.service(0).release_here({Digest::of("x")})));
   EXPECT_FALSE(cluster.holds(0, Digest::of("x")));
 }
 

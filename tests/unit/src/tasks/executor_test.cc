@@ -129,6 +129,33 @@ TEST_F(ExecutorTest, ShardsOfOtherLeadersAreLeftAlone) {
   EXPECT_EQ(tasks(digest), 1U);
 }
 
+TEST_F(ExecutorTest, ABacklogEndsThoughSomeOfItsEntriesFailAndHoldsUpNoOtherTask) {
+  metadata::state::TaskRow task;
+  task.kind = metadata::state::TaskKind::kForgetTag;
+  task.repository = Repository::parse("library/app").value();
+  task.tag = TagName::parse("v1").value();
+  const ShardId led = cluster_.port().shards().of(task.repository);
+  for (int i = 0; i < 600; ++i) ASSERT_TRUE(cluster_.run(cluster_.metadata().add_task(led, task)));
+  task.kind = metadata::state::TaskKind::kForgetVersion;
+  ASSERT_TRUE(cluster_.run(cluster_.metadata().add_task(led, task)));
+  std::atomic<bool> has_run = false;
+  std::atomic<int> entries = 0;
+  cluster_.port().before([&](ShardId, const std::string&) -> Result<> {
+    if (!has_run || ++entries % 100 == 0) return fail(Code::kUnavailable, "no quorum");
+    return {};
+  });
+  Executor executor({.look_interval = std::chrono::hours(1), .backoff_min = std::chrono::milliseconds(10)}, cluster_.metadata(), cluster_.service(0),
+                    cluster_.loops().at(0));
+  executor.add(task.kind, 1, [&](Due) -> net::Task<std::optional<Duration>> {
+    has_run = true;
+    co_return std::chrono::hours(1);
+  });
+  executor.start();
+  executor.leadership(led, true);
+  EXPECT_TRUE(Cluster::eventually([&] { return cluster_.run(cluster_.metadata().list_tasks(led, {})).value().tasks.size() == 1; }));
+  executor.stop();
+}
+
 TEST(Looks, AreOfAllShardsAtTheSameMoments) {
   using std::chrono::seconds;
   EXPECT_EQ(next_look(seconds(11), seconds(5)), seconds(15));

@@ -43,7 +43,8 @@ class PurgeTest : public ::testing::Test {
       // Put off by the executor or not, it is the blob's only task.
       cluster_.port().advance(wait);
       ASSERT_TRUE(Cluster::eventually([&] {
-        const metadata::state::ListTasks all{.runnable = false, .kind = metadata::state::TaskKind::kCollect, .after = {}};
+        const metadata::state::ListTasks all{
+            .runnable = false, .kind = metadata::state::TaskKind::kCollect, .after = {}};
         const auto found = cluster_.run(metadata_.list_tasks(metadata_.shards().of(digest_), all)).value();
         return cluster_.run(metadata_.collect(found.tasks.at(0))).has_value();
       }));
@@ -71,7 +72,10 @@ class PurgeTest : public ::testing::Test {
   Cluster cluster_{3, 3, {}, 256 * 1024, {}, blob_options()};
   metadata::Client metadata_{cluster_.port(), cluster_.port().shards(), client_options()};
   Purge purge_{kLate, metadata_, &backends_};
-  Executor executor_{{.look_interval = std::chrono::milliseconds(20), .collects = false}, metadata_, cluster_.service(0), cluster_.loops().at(0)};
+  Executor executor_{{.look_interval = std::chrono::milliseconds(20), .collects = false},
+                     metadata_,
+                     cluster_.service(0),
+                     cluster_.loops().at(0)};
 };
 
 TEST_F(PurgeTest, NobodyCountsOnTheObjectWhileADeleteMayStillTakeIt) {

@@ -1,0 +1,83 @@
+#include "src/tasks/backlog.h"
+
+#include "src/base/log.h"
+#include "src/net/deadline.h"
+
+namespace kraken::tasks {
+namespace {
+
+// While clients push: so many tasks, and then a rest of so many times what they took.
+constexpr std::uint32_t kShortPage = 8;
+constexpr int kRestFactor = 40;
+constexpr Duration kRestMax = std::chrono::milliseconds(250);  // garbage goes also where disks are slow
+
+}  // namespace
+
+void Backlog::add(metadata::ShardId shard, Place from) {
+  shards_.try_emplace(shard, Waiting{.after = from}).first->second.is_added = true;
+  added_.notify();
+}
+
+std::optional<metadata::ShardId> Backlog::next_shard() const {
+  const MonotonicTime now = system_clock().monotonic();
+  std::optional<metadata::ShardId> first;
+  for (const auto& [shard, waiting] : shards_) {
+    if (waiting.not_before > now) continue;
+    if (shard > last_) return shard;
+    if (!first) first = shard;
+  }
+  return first;
+}
+
+net::Task<void> Backlog::run() {
+  for (;;) {
+    const std::uint64_t seen = added_.version();
+    const auto shard = next_shard();
+    if (!shard) {
+      auto waited = co_await added_.wait(seen, shards_.empty() ? std::chrono::hours(1) : work_.retry_after);
+      if (!waited && waited.error().code == Code::kCancelled) co_return waited;
+      continue;
+    }
+    last_ = *shard;
+    const bool gives_way = work_.clients_push();
+    const MonotonicTime began = system_clock().monotonic();
+    KR_CO_TRY(const bool has_more, co_await run_page(*shard, gives_way ? kShortPage : work_.page_max));
+    const Duration rest = std::min((system_clock().monotonic() - began) * kRestFactor, kRestMax);
+    KR_CO_CHECK(co_await (gives_way && has_more ? net::sleep_for(rest) : net::yield()));
+  }
+}
+
+net::Task<bool> Backlog::run_page(metadata::ShardId shard, std::uint32_t limit) {
+  shards_.at(shard).is_added = false;
+  // Of all kinds: a read that passes over the others has no bound.
+  metadata::state::ListTasks query{.runnable = true, .kind = {}, .after = shards_.at(shard).after, .limit = limit};
+  auto listed = co_await metadata_.list_tasks(shard, query);
+  Result<> done;
+  if (listed) {
+    if (!listed->tasks.empty()) query.after = listed->tasks.back().key;
+    std::erase_if(listed->tasks, [&](const auto& task) { return task.row.kind != work_.kind; });
+    if (!listed->tasks.empty()) done = co_await work_.run(shard, std::move(listed->tasks));
+  } else {
+    done = std::unexpected(listed.error());
+  }
+  if (!done && done.error().code == Code::kCancelled) co_return std::unexpected(done.error());
+
+  const auto found = shards_.find(shard);
+  if (found == shards_.end()) co_return false;
+  Waiting& waiting = found->second;
+  waiting.after = query.after;
+  if (!done) {
+    waiting.has_failed = true;
+    waiting.not_before = system_clock().monotonic() + work_.retry_after;
+    log::debug("tasks.again", "shard={} kind={} error={}", shard.value(), name(work_.kind), done.error().to_string());
+  }
+  if (listed && listed->more) co_return true;
+  if (std::exchange(waiting.has_failed, false)) {
+    waiting.after.reset();
+  } else if (!waiting.is_added) {
+    shards_.erase(found);
+  }
+  co_return false;
+}
+
+}  // namespace kraken::tasks
