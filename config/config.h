@@ -106,7 +106,8 @@ struct NodeConfig {
     std::string hash = "murmur3";
   } hashring;
   struct Metainfogen {
-    std::map<std::uint64_t, std::uint64_t> piece_lengths{{0, 4 * kMiB}};  // blob size from which on -> piece length
+    // Blob size from which on -> piece length. Small blobs gain nothing from short pieces, and keep the infohash that stock gives them.
+    std::map<std::uint64_t, std::uint64_t> piece_lengths{{0, 4 * kMiB}, {16 * kMiB, kMiB}, {4 * kGiB, 4 * kMiB}, {20 * kGiB, 32 * kMiB}};
   } metainfogen;
   struct Raft {
     std::uint16_t port = 14001;

@@ -352,7 +352,7 @@ std::vector<Option<NodeConfig>> make_node_options() {
   KR_OPTION(cluster.token, {Kind::kSecret, "A word that all nodes of one cluster share, so that two clusters cannot mix by mistake.", "two clusters can reach each other"});
   KR_OPTION(hashring.max_replica, number(1, 16, "How many nodes hold each blob, or all of them if they are fewer.", "2 saves a third of the disk and still survives the loss of one"));
   KR_OPTION(hashring.hash, choice({"murmur3", "sha256", "md5"}, "The hash of the weighted rendezvous scores. The same on all nodes, for ever."));
-  KR_OPTION(metainfogen.piece_lengths, {Kind::kPieceLengths, "Piece length by blob size: the entry with the largest size that is not above the blob's. One table for the cluster, or swarms split.", "a swarm of stock agents uses another table"});
+  KR_OPTION(metainfogen.piece_lengths, {Kind::kPieceLengths, "Piece length by blob size: the entry with the largest size that is not above the blob's. One table for the cluster, or swarms split. The default counts from version 2 of the cluster on, and `{0: 4MB}` until then; a blob keeps the pieces that it has.", "a swarm of stock agents uses another table"});
   KR_OPTION(raft.port, port("Raft and snapshots, node to node."));
   KR_OPTION(raft.shards, number(1, 4096, "Raft groups the metadata is spread over, a power of two. Fixed when the cluster is born.", "512 suits more than 12 nodes"));
   KR_OPTION(raft.beat, time(kMillisecond, 10 * kSecond, "Time between a leader's heartbeats."));

@@ -228,6 +228,7 @@ class Service::Impl : public std::enable_shared_from_this<Service::Impl> {
   void end(const std::shared_ptr<Session>& session, const std::shared_ptr<Ending>& ending, Result<bool> outcome);
   static std::string new_name();
   std::uint64_t blob_bytes_max() const;
+  const PieceLengths& piece_lengths() const;
 
   const Options options_;
   const ring::CurrentRing& ring_;

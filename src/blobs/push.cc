@@ -156,7 +156,7 @@ net::Task<bool> Service::Impl::push(std::shared_ptr<Session> session, Digest dig
   session->complete = true;
   session->grown.notify();
   MetaInfo metainfo{.digest = digest, .length = upload->bytes(), .piece_length = 0, .piece_sums = {}};
-  metainfo.piece_length = options_.piece_lengths.of(metainfo.length);
+  metainfo.piece_length = piece_lengths().of(metainfo.length);
   metainfo.piece_sums = upload->piece_sums(metainfo.piece_length);
   KR_CO_CHECK(metainfo.check());
 

@@ -49,6 +49,7 @@ struct Options {
   std::string self;                                // this node's label
   std::size_t max_replica = 3;
   PieceLengths piece_lengths;
+  std::optional<PieceLengths> version_1_piece_lengths;  // in their place while that version is in force
   std::uint32_t uploads_max = 512;                 // sessions with bytes at a time
   Duration upload_moves = std::chrono::minutes(1);  // one that was written to within this gives its place to no other
   Duration upload_ttl = std::chrono::hours(6);     // a session, or staged bytes, that nobody touched for this long go

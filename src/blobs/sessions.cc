@@ -85,9 +85,14 @@ std::string Service::Impl::new_name() {
   return to_hex(std::span(reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size()));
 }
 
+const PieceLengths& Service::Impl::piece_lengths() const {
+  const auto& version = metadata_.options().version;
+  return options_.version_1_piece_lengths && version && version() == 1 ? *options_.version_1_piece_lengths : options_.piece_lengths;
+}
+
 std::uint64_t Service::Impl::blob_bytes_max() const {
   std::uint64_t longest = 0;
-  for (const auto& [size, length] : options_.piece_lengths.table()) longest = std::max(longest, length);
+  for (const auto& [size, length] : piece_lengths().table()) longest = std::max(longest, length);
   return longest * kPiecesMax;
 }
 
@@ -168,7 +173,7 @@ void Service::Impl::end(const std::shared_ptr<Session>& session, const std::shar
 
 net::Task<UploadId> Service::Impl::start_upload(UploadHints hints) {
   if (hints.bytes && *hints.bytes > 0) {
-    const std::uint64_t piece_length = options_.piece_lengths.of(*hints.bytes);
+    const std::uint64_t piece_length = piece_lengths().of(*hints.bytes);
     if ((*hints.bytes - 1) / piece_length >= kPiecesMax) {
       co_return fail(Code::kTooLarge, "{} bytes in pieces of {} are more than {} pieces; raise metainfogen.piece_lengths",
                      *hints.bytes, piece_length, kPiecesMax);

@@ -264,6 +264,7 @@ Result<void> Node::Impl::open_blobs() {
   options.self = label_;
   options.max_replica = config_.hashring.max_replica;
   KR_TRY(options.piece_lengths, PieceLengths::make(config_.metainfogen.piece_lengths));
+  if (config_.metainfogen.piece_lengths == config::NodeConfig().metainfogen.piece_lengths) options.version_1_piece_lengths = PieceLengths();
   options.uploads_max = config_.blobs.uploads_max;
   options.backends = backends_.get();
   options.upload_ttl = config_.blobs.upload_ttl;

@@ -134,7 +134,7 @@ def lie(peer, infohash, name, pieces, peer_id):
 
     read_exactly(peer, struct.unpack(">I", read_exactly(peer, 4))[0])
     send(message(3, message(2, infohash.encode()) + message(3, name.encode()) + message(4, peer_id.encode())
-                 + message(5, struct.pack(">QQ", pieces, (1 << pieces) - 1))))
+                 + message(5, struct.pack(">Q", pieces) + b"".join(struct.pack(">Q", (1 << min(64, left)) - 1) for left in range(pieces, 0, -64)))))
     while True:
         request = read_exactly(peer, struct.unpack(">I", read_exactly(peer, 4))[0])
         if request[:2] != b"\x10\x01":
