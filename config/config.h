@@ -83,6 +83,8 @@ struct Scheduler {
       bool enable = false;
       std::uint64_t egress_bits_per_sec = 0;
       std::uint64_t ingress_bits_per_sec = 0;
+      std::uint64_t torrent_egress_bits_per_sec = 0;
+      std::uint64_t torrent_ingress_bits_per_sec = 0;
     } bandwidth;
   } conn;
   struct Dispatch {

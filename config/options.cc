@@ -303,6 +303,8 @@ void add_scheduler(Table<C>& table, const std::string& prefix, F at) {
   KR_UNDER(conn.bandwidth.enable, reloads(boolean("Limit what the peers of this process send and receive.")));
   KR_UNDER(conn.bandwidth.egress_bits_per_sec, reloads(bits("Piece bytes sent, all connections together; 0 is no limit.", "the network is shared with the application")));
   KR_UNDER(conn.bandwidth.ingress_bits_per_sec, reloads(bits("Piece bytes received, all connections together; 0 is no limit.")));
+  KR_UNDER(conn.bandwidth.torrent_egress_bits_per_sec, reloads(bits("Piece bytes sent of each blob; 0 is no limit.", "one large image is not to take all from the others")));
+  KR_UNDER(conn.bandwidth.torrent_ingress_bits_per_sec, reloads(bits("Piece bytes received of each blob; 0 is no limit.")));
 }
 
 /// What only those have who download.

@@ -21,6 +21,8 @@ p2p::SchedulerOptions scheduler_options(const config::Scheduler& config) {
   if (config.conn.bandwidth.enable) {
     options.egress_bytes_per_second = config.conn.bandwidth.egress_bits_per_sec / 8;
     options.ingress_bytes_per_second = config.conn.bandwidth.ingress_bits_per_sec / 8;
+    options.torrent_egress_bytes_per_second = config.conn.bandwidth.torrent_egress_bits_per_sec / 8;
+    options.torrent_ingress_bytes_per_second = config.conn.bandwidth.torrent_ingress_bits_per_sec / 8;
   }
   return options;
 }
@@ -102,6 +104,8 @@ Result<config::Scheduler> parse_scheduler_config(std::string_view json) {
       bandwidth.read("Enable", made.conn.bandwidth.enable);
       bandwidth.read("EgressBitsPerSec", made.conn.bandwidth.egress_bits_per_sec);
       bandwidth.read("IngressBitsPerSec", made.conn.bandwidth.ingress_bits_per_sec);
+      bandwidth.read("TorrentEgressBitsPerSec", made.conn.bandwidth.torrent_egress_bits_per_sec);
+      bandwidth.read("TorrentIngressBitsPerSec", made.conn.bandwidth.torrent_ingress_bits_per_sec);
     });
   });
   top.section("Dispatch", [&](Fields& fields) {

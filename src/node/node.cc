@@ -38,6 +38,8 @@ void set_limits(p2p::SchedulerOptions& options, const config::Scheduler& schedul
   if (!scheduler.conn.bandwidth.enable) return;
   options.egress_bytes_per_second = scheduler.conn.bandwidth.egress_bits_per_sec / 8;
   options.ingress_bytes_per_second = scheduler.conn.bandwidth.ingress_bits_per_sec / 8;
+  options.torrent_egress_bytes_per_second = scheduler.conn.bandwidth.torrent_egress_bits_per_sec / 8;
+  options.torrent_ingress_bytes_per_second = scheduler.conn.bandwidth.torrent_ingress_bits_per_sec / 8;
 }
 
 }  // namespace

@@ -370,10 +370,9 @@ net::Task<void> Scheduler::Impl::send_piece(LinkPtr link, std::uint32_t piece) {
   KR_CO_CHECK(co_await net::write_all(link->stream, net::Pieces{.first = head, .more = true}, &watchdog));
   for (std::uint64_t left = bytes; left > 0;) {
     std::uint64_t step = std::min(left, kSendBytes);
-    if (egress.limited()) {
+    if (egress.limited() || session->egress.limited()) {
       step = std::min(step, kQuantumBytes);
-      const Duration wait = egress.take(now(), step);
-      if (wait > Duration::zero()) KR_CO_CHECK(co_await net::sleep_for(wait));
+      KR_CO_CHECK(co_await pace(session->egress, egress, step));
     }
     KR_CO_CHECK(co_await net::send_file(link->stream, pool, torrent->fd(), offset, step, &watchdog));
     offset += step;

@@ -77,10 +77,6 @@ net::Task<void> until_landed(std::shared_ptr<Receipt> receipt, std::uint32_t pen
 }  // namespace
 
 net::Task<void> Scheduler::Impl::read_chunk(LinkPtr link, std::span<char> into) {
-  if (ingress.limited()) {
-    const Duration wait = ingress.take(now(), into.size());
-    if (wait > Duration::zero()) KR_CO_CHECK(co_await net::sleep_for(wait));
-  }
   into = into.subspan(link->inbox.drain(into));
   while (!into.empty()) {
     KR_CO_TRY(const auto n, co_await net::read_some(link->stream, into));
@@ -106,8 +102,9 @@ net::Task<std::optional<Violation>> Scheduler::Impl::receive(LinkPtr link, Piece
   const auto receipt = std::make_shared<Receipt>();
   const std::uint64_t start = session->metainfo().piece_offset(piece);
   for (std::uint64_t offset = 0; offset < payload.length;) {
-    KR_CO_TRY(auto buffer, co_await buffers.acquire());
     const std::size_t bytes = static_cast<std::size_t>(std::min<std::uint64_t>(payload.length - offset, BufferPool::kBufferBytes));
+    KR_CO_CHECK(co_await pace(session->ingress, ingress, bytes));  // without a buffer, which other torrents may need
+    KR_CO_TRY(auto buffer, co_await buffers.acquire());
     const auto span = buffer.span().first(bytes);
     KR_CO_CHECK(co_await read_chunk(link, span));
     take = take && !session->failed && session->swarm.may_write(link->id, piece);

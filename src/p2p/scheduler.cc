@@ -282,7 +282,10 @@ net::Task<void> reconfigure_here(Scheduler::Impl* impl, SchedulerOptions options
   impl->options = options;
   impl->egress = TokenBucket(options.egress_bytes_per_second);
   impl->ingress = TokenBucket(options.ingress_bytes_per_second);
-  for (const auto& [digest, session] : impl->sessions) session->swarm.options() = options.swarm;
+  for (const auto& [digest, session] : impl->sessions) {
+    session->swarm.options() = options.swarm;
+    impl->set_limits(*session);
+  }
   close_all(impl);
   co_return Result<>{};
 }

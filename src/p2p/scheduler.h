@@ -43,6 +43,8 @@ struct SchedulerOptions {
   Duration leecher_tti = std::chrono::minutes(5);  // a download that gets nothing for so long fails
   std::uint64_t egress_bytes_per_second = 0;       // 0: no limit
   std::uint64_t ingress_bytes_per_second = 0;
+  std::uint64_t torrent_egress_bytes_per_second = 0;  // the same for each torrent
+  std::uint64_t torrent_ingress_bytes_per_second = 0;
   std::uint32_t connections_max = 1024;            // of all torrents; beyond, inbound ones are closed silently
   std::uint32_t buffers_max = 48;
   const Admission* admission = nullptr;            // who may have pieces; null: whoever asks. Outlives the scheduler

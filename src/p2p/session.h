@@ -11,6 +11,7 @@
 #include <set>
 #include <string>
 
+#include "src/base/token_bucket.h"
 #include "src/core/digest.h"
 #include "src/net/event.h"
 #include "src/net/stream.h"
@@ -74,6 +75,8 @@ struct Session {
   std::map<std::uint32_t, std::uint32_t> writes;  // piece -> jobs on the pool that write to it
   net::Event written;                          // a piece has no more jobs
   std::set<PeerId> contributors;               // agents whose pieces are in the file
+  TokenBucket egress;                          // of this torrent alone
+  TokenBucket ingress;
   MonotonicTime progress_at{};                 // of a download
   MonotonicTime used_at{};
   MonotonicTime given_at{};                    // a piece to a peer

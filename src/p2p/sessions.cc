@@ -4,6 +4,7 @@
 #include "src/base/file.h"
 #include "src/base/log.h"
 #include "src/base/rng.h"
+#include "src/net/deadline.h"
 #include "src/p2p/scheduler_impl.h"
 
 namespace kraken::p2p {
@@ -121,8 +122,22 @@ SessionPtr Scheduler::Impl::make_session(std::shared_ptr<Torrent> torrent, std::
   session->ns = std::move(ns);
   if (!finished) session->capability = session->torrent->capability();
   session->used_at = session->progress_at = now();
+  set_limits(*session);
   advance_prefix(*session);
   return session;
+}
+
+void Scheduler::Impl::set_limits(Session& session) const {
+  session.egress = TokenBucket(options.torrent_egress_bytes_per_second);
+  session.ingress = TokenBucket(options.torrent_ingress_bytes_per_second);
+}
+
+net::Task<void> Scheduler::Impl::pace(TokenBucket& of_torrent, TokenBucket& of_process, std::uint64_t bytes) const {
+  for (TokenBucket* bucket : {&of_torrent, &of_process}) {
+    const Duration wait = bucket->take(now(), bytes);
+    if (wait > Duration::zero()) KR_CO_CHECK(co_await net::sleep_for(wait));
+  }
+  co_return Result<>{};
 }
 
 void Scheduler::Impl::advance_prefix(Session& session) {
