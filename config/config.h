@@ -230,6 +230,7 @@ struct AgentConfig {
   struct Agent {
     std::string host = "127.0.0.1";
     std::string label;      // empty: the host's name
+    std::string zone;       // empty: all peers are equally near
     std::string peer_host;  // empty: found by the way to the cluster
     std::uint16_t registry_port = 16000;
     std::uint16_t peer_port = 16001;

@@ -436,6 +436,7 @@ std::vector<Option<NodeConfig>> make_node_options() {
 std::vector<Option<AgentConfig>> make_agent_options() {
   Table<AgentConfig> table;
   KR_OPTION(agent.host, text("The address or name of this host, which the agent's ports bind, and loopback besides. 127.0.0.1, and a name that is only loopback here, stand for the address on the way to the cluster as well, where tls.server.disabled allows it (operations.md, \"Addresses\").", "the host has several networks, or several agents"));
+  KR_OPTION(agent.zone, text("Any name for the part of the network that this host is in: it takes most pieces from hosts of the same ([swarm.md](../swarm.md#zones)).", "links between data centres or availability zones are narrow, or cost money"));
   KR_OPTION(agent.label, text("The name under which `kraken status` lists this agent. Empty: the host's name.", "several agents run on one host"));
   KR_OPTION(agent.peer_host, text("The address under which other agents dial agent.peer_port. Empty: agent.host, or the address on the way to the cluster.", "the agent runs in a container, or behind another translation of addresses: the outer address"));
   KR_OPTION(agent.registry_port, port("Registry v2, pull only."));

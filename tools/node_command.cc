@@ -62,7 +62,7 @@ constexpr StockOption kAgentOptions[] = {{"--peer-ip", "agent.peer_host", "Inste
                                          {"--peer-port", "agent.peer_port", "Instead of agent.peer_port"},
                                          {"--agent-server-port", "agent.server_port", "Instead of agent.server_port"},
                                          {"--agent-registry-port", "agent.registry_port", "Instead of agent.registry_port"},
-                                         {"--zone", nullptr, kNoLabel},
+                                         {"--zone", "agent.zone", "Instead of agent.zone"},
                                          {"--cluster", nullptr, kNoLabel},
                                          {"--mutex-profile-fraction", nullptr, kNoMutexes}};
 

@@ -30,6 +30,7 @@
 #include "src/net/loop.h"
 #include "src/net/own_address.h"
 #include "src/net/scope.h"
+#include "src/p2p/swarm/zone.h"
 #include "src/registry/answers.h"
 #include "src/registry/registry.h"
 
@@ -109,7 +110,8 @@ http::Limits limits_of(const config::Http& config) {
 /// other host tells the same; nothing on the disk goes into it, since disks are cloned.
 PeerId peer_id(const config::AgentConfig& config, const net::ToldAddress& told) {
   const bool is_own = !told.text.empty() && !told.is_local && config.agent.peer_port != 0;
-  return is_own && config.peer_id_factory != "random" ? peer_id_of_address(told.text, config.agent.peer_port) : random_peer_id();
+  const PeerId id = is_own && config.peer_id_factory != "random" ? peer_id_of_address(told.text, config.agent.peer_port) : random_peer_id();
+  return p2p::swarm::in_zone(id, config.agent.zone);
 }
 
 p2p::SchedulerOptions peer_options(const config::AgentConfig& config, net::OwnAddress& own, const p2p::Admission& admission,

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "src/p2p/swarm/zone.h"
+
 namespace kraken::p2p::swarm {
 
 namespace {
@@ -49,6 +51,7 @@ std::vector<PeerInfo> KnownPeers::choose(MonotonicTime now, const Options& optio
   }
   for (std::size_t i = candidates.size(); i > 1; --i) std::swap(candidates[i - 1], candidates[rng.below(i)]);
   if (lonely) std::ranges::partition(candidates, [](const Known* known) { return known->info.complete; });
+  prefer_own_zone(candidates, options);
   if (candidates.size() > count) candidates.resize(count);
   std::vector<PeerInfo> chosen;
   for (Known* known : candidates) {
@@ -59,6 +62,23 @@ std::vector<PeerInfo> KnownPeers::choose(MonotonicTime now, const Options& optio
     chosen.push_back(known->info);
   }
   return chosen;
+}
+
+/// Of other zones only as many are left as this host is to have, and those come first: without them a zone would get
+/// nothing but from the nodes. They are more while its own zone has too few to exchange with.
+void KnownPeers::prefer_own_zone(std::vector<Known*>& candidates, const Options& options) const {
+  const auto is_near = [this](const Known* known) { return !are_apart(self_, known->info.peer_id); };
+  std::vector<Known*> others;
+  std::ranges::remove_copy_if(candidates, std::back_inserter(others), is_near);
+  if (others.empty()) return;
+  std::erase_if(candidates, std::not_fn(is_near));
+  std::ptrdiff_t near = std::ssize(candidates);
+  std::ptrdiff_t far = 0;
+  for (const auto& [id, known] : known_)
+    if (known.dialing || known.connected) ++(is_near(&known) ? near : far);
+  const std::ptrdiff_t wanted = std::max<std::ptrdiff_t>(options.far_links, options.dial_until / 3 - near);
+  const std::ptrdiff_t more = std::clamp<std::ptrdiff_t>(wanted - far, 0, std::ssize(others));
+  candidates.insert(candidates.begin(), others.begin(), others.begin() + more);
 }
 
 void KnownPeers::dial_ended(Known& known) {

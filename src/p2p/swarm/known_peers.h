@@ -59,6 +59,7 @@ class KnownPeers {
     MonotonicTime paused_at{};
     MonotonicTime not_before{};
   };
+  void prefer_own_zone(std::vector<Known*>& candidates, const Options& options) const;
   void dial_ended(Known& known);
   static void pause(MonotonicTime now, const Options& options, Known& known, Duration duration);
 

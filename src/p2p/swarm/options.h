@@ -16,6 +16,7 @@ using ConnectionId = Strong<std::uint32_t, struct ConnectionIdTag>;
 struct Options {
   std::uint32_t dial_until = 12;       // connections of the torrent up to which this host dials
   std::uint32_t connections_max = 24;  // in and out
+  std::uint32_t far_links = 1;         // to other zones, up to which it dials
   std::uint32_t outstanding = 8;       // whole-piece requests wanted under way over all useful connections
   std::uint32_t outstanding_each_max = 5;
   std::uint32_t candidates_max = 256;  // pieces looked at for one choice

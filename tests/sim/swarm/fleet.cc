@@ -4,6 +4,7 @@
 #include <cstring>
 #include <utility>
 
+#include "src/p2p/swarm/zone.h"
 #include "src/tracker/handout.h"
 
 namespace kraken::swarm_sim {
@@ -68,7 +69,8 @@ Fleet::Fleet(Shape shape, std::uint64_t seed)
 void Fleet::add_host(std::uint32_t number) {
   const bool origin = number < shape_.origins;
   Host& host = hosts_.emplace_back();
-  host.id = make_id(rng_, number);
+  const bool says_zone = shape_.zones > 1 && shape_.knows_zones && !origin;
+  host.id = swarm::in_zone(make_id(rng_, number), says_zone ? std::to_string(number % shape_.zones) : "");
   host.giver = swarm::Giver(shape_.giver);
   host.origin = origin;
   host.up = shape_.bytes_per_second / 1e9;

@@ -37,6 +37,7 @@ struct Outcome {
 struct Measured {
   std::vector<Outcome> hosts;   // origins are left out
   double copies = 0;            // of all layers, that the origins gave
+  double crossed = 0;           // copies that went from one zone to another
   std::uint64_t discarded = 0;  // pieces that came twice
   std::uint64_t taken_away = 0;
   std::uint64_t connections = 0;  // ever made

@@ -33,6 +33,25 @@ TEST(SwarmSim, ASeedDecidesTheRun) {
   EXPECT_NE(times(first), times(Fleet(small(40), 8).run(60s)));
 }
 
+TEST(SwarmSim, HostsThatKnowTheirZonesSendLittleBetweenThem) {
+  Shape shape = small(60);
+  shape.zones = 2;
+  shape.between_zones = 1;
+  const Measured knowing = Fleet(shape, 1).run(60s);
+  shape.knows_zones = false;
+  EXPECT_LT(knowing.crossed, Fleet(shape, 1).run(60s).crossed / 2);
+  EXPECT_EQ(std::ranges::count(times(knowing), 0), 0);
+}
+
+TEST(SwarmSim, AHostThatIsAloneInItsZoneTakesFromOthers) {
+  Shape shape = small(30);
+  shape.zones = 30;
+  shape.between_zones = 10;
+  const Measured measured = Fleet(shape, 1).run(60s);
+  EXPECT_EQ(std::ranges::count(times(measured), 0), 0);
+  EXPECT_LT(measured.copies, 10);
+}
+
 TEST(SwarmSim, AnEventComesAtItsTimeAndAmongEqualsInTurn) {
   enum class Kind : std::uint8_t { kAny };
   EventQueue<Kind> queue(1s);

@@ -57,6 +57,9 @@ int run(int argc, char** argv) {
   const auto* most =
       app.add_option("--connections", changes.swarm.connections_max, "Connections of a host for a layer");
   const auto* outstanding = app.add_option("--outstanding", changes.swarm.outstanding, "Requests under way");
+  const auto* far =
+      app.add_option("--far", changes.swarm.far_links, "Connections to other zones up to which a host dials");
+  const auto* blind = app.add_flag("--blind")->description("Hosts do not know their zones");
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
@@ -74,6 +77,8 @@ int run(int argc, char** argv) {
   if (dial->count() > 0) shape->swarm.dial_until = changes.swarm.dial_until;
   if (most->count() > 0) shape->swarm.connections_max = changes.swarm.connections_max;
   if (outstanding->count() > 0) shape->swarm.outstanding = changes.swarm.outstanding;
+  if (far->count() > 0) shape->swarm.far_links = changes.swarm.far_links;
+  if (blind->count() > 0) shape->knows_zones = false;
   bool met = true;
   for (std::uint64_t i = 0; i < wanted.seeds; ++i) met = simulate(*shape, wanted.seed + i) && met;
   return met ? 0 : 1;

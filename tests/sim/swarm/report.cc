@@ -100,6 +100,7 @@ Report report(const Shape& shape, const Measured& measured) {
   made.text +=
       fmt::format("origins gave {:.1f} copies; {} pieces came twice, {} requests were taken from silent givers\n",
                   measured.copies, measured.discarded, measured.taken_away);
+  if (shape.zones > 1) made.text += fmt::format("{:.1f} copies went between zones\n", measured.crossed);
   if (unfinished > 0) {
     made.text += fmt::format("{} hosts never had everything\n", unfinished);
     made.met = false;

@@ -40,6 +40,7 @@ struct Shape {
   double vanish = 0;  // share of the hosts that are gone at some time before the floor, half of them without a word
 
   std::uint32_t zones = 1;   // hosts by turns; origins are all in the first
+  bool knows_zones = true;   // each host has agent.zone
   double between_zones = 0;  // of what the hosts of one zone can send, each way
 
   Bars bars;

@@ -90,6 +90,7 @@ void Fleet::sent(std::uint32_t number) {
   if (from == to) {
     reach(number ^ 1, parcel);
   } else {
+    result_.crossed += static_cast<double>(quantum_bytes_) / static_cast<double>(shape_.bytes());
     MonotonicTime& free = zone_link_free_[from * shape_.zones + to];
     free = std::max(free, queue_.now()) + time_for(quantum_bytes_, zone_link_speed_);
     queue_.at(free, Kind::kCrossed, number ^ 1, parcel);
