@@ -32,6 +32,7 @@ std::uint64_t OpenBlob::bytes() const {
 net::Task<> BlobStream::select(std::uint64_t first, std::uint64_t count) {
   at_ = first;
   end_ = first + count;
+  if (blob_.download && count > 0) blob_.download->want(first, count);
   co_return Result<>{};
 }
 

@@ -71,6 +71,11 @@ class Handle final : public Download {
   blob::PieceChecks& checks() const override { return session_->torrent->checks(); }
   bool complete() const override { return session_->torrent->finished(); }
 
+  void want(std::uint64_t offset, std::uint64_t bytes) override {
+    const auto first = static_cast<std::uint32_t>(offset / metainfo().piece_length);
+    const auto last = static_cast<std::uint32_t>((offset + bytes - 1) / metainfo().piece_length);
+    boost::asio::post(executor_, [session = session_, reader = reader_, first, last] { session->swarm.reader_wants(reader, first, last + 1); });
+  }
   net::Task<std::uint64_t> readable(std::uint64_t offset, Duration timeout) override {
     return net::on(executor_, readable_here(offset, timeout));
   }

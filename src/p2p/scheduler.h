@@ -78,7 +78,9 @@ class Download {
   /// What of the file may go out as it is.
   virtual blob::PieceChecks& checks() const = 0;
   virtual bool complete() const = 0;
-  /// How many bytes from `offset` on may be handed out now, at least one: pieces that were checked, the last piece only
+  /// The reader wants just these bytes, so they come before all others. REQUIRES: they are some, and of the blob.
+  virtual void want(std::uint64_t offset, std::uint64_t bytes) = 0;
+  /// How many bytes from `offset` on may be handed out now, at least one: pieces that were checked, one of them only
   /// after the SHA-256 of the whole matched. Pieces from `offset` on are fetched first from now on. 0 only at the end
   /// of the blob. Fails with what the download failed with, or kDeadlineExceeded if nothing came within `timeout`.
   virtual net::Task<std::uint64_t> readable(std::uint64_t offset, Duration timeout) = 0;

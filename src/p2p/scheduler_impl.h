@@ -69,7 +69,7 @@ struct Scheduler::Impl {
   net::Task<void> pace(TokenBucket& of_torrent, TokenBucket& of_process, std::uint64_t bytes) const;
   void advance_prefix(Session& session);
   /// How many bytes from `offset` on a reader may have.
-  static std::uint64_t readable(const Session& session, std::uint64_t offset);
+  static std::uint64_t readable(Session& session, std::uint64_t offset);
 
   // --- links.cc
   net::Task<void> accept_loop();

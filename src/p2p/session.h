@@ -72,6 +72,7 @@ struct Session {
   std::uint32_t readers = 0;                   // handles that are alive
   std::uint32_t next_reader = 0;
   std::uint32_t prefix = 0;                    // pieces [0, prefix) are here
+  std::uint32_t held_back = 0;                 // the piece that no reader gets before the whole was verified
   std::map<std::uint32_t, std::uint32_t> writes;  // piece -> jobs on the pool that write to it
   net::Event written;                          // a piece has no more jobs
   std::set<PeerId> contributors;               // agents whose pieces are in the file

@@ -122,6 +122,7 @@ SessionPtr Scheduler::Impl::make_session(std::shared_ptr<Torrent> torrent, std::
   session->ns = std::move(ns);
   if (!finished) session->capability = session->torrent->capability();
   session->used_at = session->progress_at = now();
+  session->held_back = std::max(session->metainfo().piece_count(), 1U) - 1;
   set_limits(*session);
   advance_prefix(*session);
   return session;
@@ -145,16 +146,20 @@ void Scheduler::Impl::advance_prefix(Session& session) {
   while (session.prefix < have.size() && have.test(session.prefix)) ++session.prefix;
 }
 
-std::uint64_t Scheduler::Impl::readable(const Session& session, std::uint64_t offset) {
+std::uint64_t Scheduler::Impl::readable(Session& session, std::uint64_t offset) {
   const MetaInfo& metainfo = session.metainfo();
   if (offset >= metainfo.length) return 0;
   if (session.swarm.is_verified()) return metainfo.length - offset;
-  // The last piece is held back until the whole was verified, so that nobody ever has all the bytes of a wrong blob.
-  const std::uint32_t last = metainfo.piece_count() - 1;
-  auto piece = static_cast<std::uint32_t>(offset / metainfo.piece_length);
-  if (piece < session.prefix) piece = session.prefix;
-  while (piece < last && session.swarm.have().test(piece)) ++piece;
-  const std::uint64_t end = metainfo.piece_offset(std::min(piece, last));
+  // One piece is held back until the whole was verified, so that nobody ever has all the bytes of a wrong blob. It is the last, until somebody
+  // reads there first, as for a table of contents: then one that has not come yet takes its place.
+  const Bitfield& have = session.swarm.have();
+  const auto first = static_cast<std::uint32_t>(offset / metainfo.piece_length);
+  for (std::uint32_t other = have.size(); first == session.held_back && other-- > session.prefix;)
+    if (!have.test(other)) session.held_back = other;
+  const std::uint32_t limit = first <= session.held_back ? session.held_back : have.size();
+  std::uint32_t piece = std::max(first, session.prefix);
+  while (piece < limit && have.test(piece)) ++piece;
+  const std::uint64_t end = std::min(metainfo.piece_offset(std::min(piece, limit)), metainfo.length);
   return end > offset ? end - offset : 0;
 }
 

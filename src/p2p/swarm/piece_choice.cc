@@ -45,6 +45,7 @@ void PieceChoice::leecher_lost(std::uint32_t piece) {
 void PieceChoice::reader_at(MonotonicTime now, std::uint32_t reader, std::optional<std::uint32_t> piece) {
   if (!piece) {
     readers_.erase(reader);
+    ranges_.erase(reader);
     return;
   }
   auto [entry, added] = readers_.try_emplace(reader);
@@ -57,6 +58,7 @@ void PieceChoice::reader_at(MonotonicTime now, std::uint32_t reader, std::option
 std::optional<std::uint32_t> PieceChoice::choose(MonotonicTime now, const Options& options, Duration usual_service,
                                                  bool alone, const Bitfield& have, const Bitfield& theirs, Rng& rng) {
   const std::uint32_t count = have.size();
+  const bool strict = alone && leechers_ == 0;
   for (auto& [number, reader] : readers_) {
     std::uint32_t head = std::max(reader.position, reader.head);
     while (head < count && have.test(head)) ++head;
@@ -66,29 +68,37 @@ std::optional<std::uint32_t> PieceChoice::choose(MonotonicTime now, const Option
     }
     // With other leechers about, only what the reader has waited for comes out of turn: hosts that all read in order
     // would all ask for the same pieces, and the swarm would have nothing to exchange.
-    const bool strict = alone && leechers_ == 0;
     if (!strict && now - reader.head_since < std::max(options.urgent_after, usual_service * 4)) continue;
-    const std::uint32_t end = strict || head == count ? count : head + 1;
+    const std::uint32_t end = (strict && ranges_.empty()) || head == count ? count : head + 1;
     if (const auto piece = lowest(theirs, head, end)) return piece;
   }
-  return rarest(theirs, options.candidates_max, rng);
+  for (const auto& [number, range] : ranges_) {
+    const auto piece =
+        strict ? lowest(theirs, range.first, range.end) : rarest(theirs, range, options.candidates_max, rng);
+    if (piece) return piece;
+  }
+  return rarest(theirs, {.first = 0, .end = count}, options.candidates_max, rng);
+}
+
+std::uint64_t PieceChoice::open_in(std::uint32_t word, Range range) const {
+  std::uint64_t bits = open_[word];
+  if (word == range.first / 64) bits &= ~std::uint64_t{0} << (range.first % 64);
+  if (word == range.end / 64) bits &= ~(~std::uint64_t{0} << (range.end % 64));
+  return bits;
 }
 
 std::optional<std::uint32_t> PieceChoice::lowest(const Bitfield& theirs, std::uint32_t first,
                                                  std::uint32_t last) const {
   for (std::uint32_t word = first / 64; word * 64 < last; ++word) {
-    std::uint64_t bits = open_[word] & theirs.word(word);
-    if (word == first / 64) bits &= ~std::uint64_t{0} << (first % 64);
-    if (bits == 0) continue;
-    const std::uint32_t piece = word * 64 + static_cast<std::uint32_t>(std::countr_zero(bits));
-    if (piece < last) return piece;
-    return std::nullopt;
+    const std::uint64_t bits = open_in(word, {.first = first, .end = last}) & theirs.word(word);
+    if (bits != 0) return word * 64 + static_cast<std::uint32_t>(std::countr_zero(bits));
   }
   return std::nullopt;
 }
 
-std::optional<std::uint32_t> PieceChoice::rarest(const Bitfield& theirs, std::uint32_t candidates_max, Rng& rng) const {
-  const auto words = static_cast<std::uint32_t>(open_.size());
+std::optional<std::uint32_t> PieceChoice::rarest(const Bitfield& theirs, Range among, std::uint32_t candidates_max,
+                                                 Rng& rng) const {
+  const std::uint32_t words = (among.end + 63) / 64 - among.first / 64;
   if (words == 0) return std::nullopt;
   // From a word by chance on: where only some candidates are looked at, they are others each time.
   const auto turn = static_cast<std::uint32_t>(rng.below(words));
@@ -98,8 +108,8 @@ std::optional<std::uint32_t> PieceChoice::rarest(const Bitfield& theirs, std::ui
   std::uint16_t fewest = UINT16_MAX;
   std::uint32_t looked_at = 0;
   for (std::uint32_t i = 0; i < words && looked_at < candidates_max; ++i) {
-    const std::uint32_t word = turn + i < words ? turn + i : turn + i - words;
-    for (std::uint64_t bits = open_[word] & theirs.word(word); bits != 0; bits &= bits - 1) {
+    const std::uint32_t word = among.first / 64 + (turn + i < words ? turn + i : turn + i - words);
+    for (std::uint64_t bits = open_in(word, among) & theirs.word(word); bits != 0; bits &= bits - 1) {
       const std::uint32_t piece = word * 64 + static_cast<std::uint32_t>(std::countr_zero(bits));
       ++looked_at;
       const std::uint16_t having = leechers_having_[piece];

@@ -1,6 +1,7 @@
 #pragma once
 // PieceChoice: which of the pieces that nobody was asked for yet to ask a neighbour for. The one that a local reader
-// waits for, then the one that the fewest leechers among the neighbours have, ties by chance. Pure. Threads: one owner.
+// waits for, then one of a range that it has asked for, then the one that the fewest leechers among the neighbours
+// have, ties by chance. Pure. Threads: one owner.
 
 #include <cstdint>
 #include <map>
@@ -31,6 +32,8 @@ class PieceChoice {
 
   /// A local reader stands at `piece`; nullopt: it has gone.
   void reader_at(MonotonicTime now, std::uint32_t reader, std::optional<std::uint32_t> piece);
+  /// It has asked for just the pieces [first, end), which come before all others until it has gone.
+  void reader_wants(std::uint32_t reader, std::uint32_t first, std::uint32_t end) { ranges_[reader] = {first, end}; }
 
   /// Of what `theirs` has; nullopt: nothing of it is open. `alone`: no other leecher is about to be connected.
   std::optional<std::uint32_t> choose(MonotonicTime now, const Options& options, Duration usual_service, bool alone,
@@ -42,15 +45,23 @@ class PieceChoice {
     std::uint32_t head = 0;  // the first piece from position on that is missing
     MonotonicTime head_since{};
   };
+  struct Range {
+    std::uint32_t first = 0;
+    std::uint32_t end = 0;
+  };
+  /// The open pieces of this word that lie in the range.
+  std::uint64_t open_in(std::uint32_t word, Range range) const;
   void count_leecher(const Bitfield& bitfield, bool more);
   std::optional<std::uint32_t> lowest(const Bitfield& theirs, std::uint32_t first, std::uint32_t last) const;
-  std::optional<std::uint32_t> rarest(const Bitfield& theirs, std::uint32_t candidates_max, Rng& rng) const;
+  std::optional<std::uint32_t> rarest(const Bitfield& theirs, Range among, std::uint32_t candidates_max,
+                                      Rng& rng) const;
 
   std::vector<std::uint64_t> open_;  // a bit a piece
   std::uint32_t open_count_ = 0;
   std::vector<std::uint16_t> leechers_having_;  // empty on a host that lacks nothing
   std::uint32_t leechers_ = 0;
   std::map<std::uint32_t, Reader> readers_;
+  std::map<std::uint32_t, Range> ranges_;  // by reader
 };
 
 }  // namespace kraken::p2p::swarm

@@ -123,6 +123,8 @@ class Swarm {
 
   /// A local reader stands at `piece`; nullopt: it has gone. `reader` is the caller's number of it.
   void reader_at(MonotonicTime now, std::uint32_t reader, std::optional<std::uint32_t> piece);
+  /// It has asked for just the pieces [first, end), which come first. REQUIRES: first < end <= piece count.
+  void reader_wants(std::uint32_t reader, std::uint32_t first, std::uint32_t end) { choice_.reader_wants(reader, first, end); }
 
   void tick(MonotonicTime now);
 

@@ -1,6 +1,7 @@
 #include "tests/sim/swarm/fleet.h"
 
 #include <algorithm>
+#include <cmath>
 #include <cstring>
 #include <utility>
 
@@ -58,7 +59,10 @@ Fleet::Fleet(Shape shape, std::uint64_t seed)
     InfoHash::Raw raw{};
     raw[0] = static_cast<std::uint8_t>(layers_.size());
     const auto pieces = static_cast<std::uint32_t>((bytes + shape_.piece_bytes - 1) / shape_.piece_bytes);
-    layers_.push_back({.infohash = InfoHash(raw), .pieces = pieces, .holders = {}});
+    layers_.push_back({.infohash = InfoHash(raw),
+                       .pieces = pieces,
+                       .first_pieces = static_cast<std::uint32_t>(std::ceil(pieces * shape_.first_share)),
+                       .holders = {}});
   }
   const std::uint32_t all = shape_.origins + shape_.hosts;
   hosts_.reserve(all);
@@ -187,6 +191,8 @@ void Fleet::join(std::uint32_t number) {
   for (std::uint32_t layer = 0; layer < layers_.size(); ++layer) {
     const auto member = static_cast<std::uint32_t>(number * layers_.size() + layer);
     if (members_[member].reads) members_[member].swarm.reader_at(queue_.now(), kReader, 0);
+    if (const std::uint32_t end = layers_[layer].first_pieces; end > 0)
+      members_[member].swarm.reader_wants(kReader, 0, end);
     members_[member].swarm.start(queue_.now());
     settle(member);
   }
@@ -246,6 +252,10 @@ void Fleet::read_on(Member& member) {
   const std::uint32_t before = member.prefix;
   while (member.prefix < have.size() && have.test(member.prefix)) ++member.prefix;
   if (member.prefix != before) member.swarm.reader_at(queue_.now(), kReader, member.prefix);
+  const std::uint32_t first =
+      layers_[static_cast<std::size_t>(&member - members_.data()) % layers_.size()].first_pieces;
+  Outcome& outcome = result_.hosts[member.host - shape_.origins];
+  if (before < first && member.prefix >= first) outcome.started = queue_.now() - kBegin - outcome.joined;
 }
 
 void Fleet::carry_out(std::uint32_t number, const swarm::Action& action) {

@@ -31,6 +31,7 @@ struct Outcome {
   bool vanished = false;
   MonotonicTime joined{};             // since the beginning
   std::optional<Duration> completed;  // since it joined: all layers
+  Duration started{};                 // since it joined: what it asked for first
   MonotonicTime changed_at{};         // when it became slow or vanished; zero: never
 };
 
@@ -126,6 +127,7 @@ class Fleet {
   struct Layer {
     InfoHash infohash;
     std::uint32_t pieces = 0;
+    std::uint32_t first_pieces = 0;  // that are asked for as a range
     std::vector<PeerInfo> holders;
   };
   struct Parcel {  // a quantum on its way, as one number: the piece, and whether it is its first or its last

@@ -77,6 +77,7 @@ class Table {
 Report report(const Shape& shape, const Measured& measured) {
   std::vector<double> there;
   std::vector<double> late;
+  std::vector<double> started;
   std::vector<std::vector<double>> zones(shape.zones);
   std::size_t unfinished = 0;
   for (const Outcome& host : measured.hosts) {
@@ -86,10 +87,12 @@ Report report(const Shape& shape, const Measured& measured) {
       continue;
     }
     (host.late ? late : there).push_back(seconds(*host.completed));
+    if (shape.first_share > 0) started.push_back(seconds(host.started));
     zones[host.zone].push_back(seconds(*host.completed));
   }
   Table table(shape, measured);
   if (shape.zones == 1) {
+    table.add("first bytes, ", started, shape.first_bars);
     table.add("", there, shape.bars);
     table.add("late, ", late, shape.late_bars);
   } else {

@@ -32,6 +32,15 @@ std::vector<Shape> make_shapes() {
   failing.bars = {.p999 = 1.15};
   all.push_back(failing);
 
+  Shape lazy = fleet;
+  lazy.name = "lazy";
+  lazy.what = "3 GB to 10,000 hosts, which ask first for the 6 % that a container needs to start";
+  lazy.hosts = 10'000;
+  lazy.first_share = 0.06;
+  lazy.first_bars = {.p99 = 0.12};
+  lazy.bars = {.p99 = 1.05};
+  all.push_back(lazy);
+
   Shape large;
   large.name = "large";
   large.what = "100 GB to 10,000 hosts";

@@ -31,7 +31,8 @@ struct Shape {
   double bytes_per_second = 300e6;  // of each host, in and out each
   Duration latency = std::chrono::microseconds(250);
   Duration joins_within = std::chrono::milliseconds(100);
-  double readers = 1;  // share of the hosts whose client reads each layer in order, as docker does
+  double readers = 1;      // share of the hosts whose client reads each layer in order, as docker does
+  double first_share = 0;  // of each layer, from its beginning: what every host asks for as a range
 
   double late = 0;  // share of the hosts that join at some time within `late_within`
   Duration late_within{};
@@ -45,6 +46,7 @@ struct Shape {
 
   Bars bars;
   Bars late_bars;
+  Bars first_bars;  // until a host has `first_share`
 
   p2p::swarm::Options swarm;
   p2p::swarm::GiverOptions giver;

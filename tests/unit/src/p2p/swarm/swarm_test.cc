@@ -103,6 +103,15 @@ TEST(Swarm, AsksOneRequestOfEachOfManyAndMoreOfFew) {
   }
 }
 
+TEST(Swarm, AsksFirstForARangeThatAReaderWants) {
+  for (const char last : {'#', '.'}) {  // of a seeder, and of a leecher
+    Fixture f(std::string(200, '.'));
+    f.swarm.reader_wants(1, 126, 131);
+    f.connect(1, std::string(199, '#') + last);
+    EXPECT_EQ(asked_of(told(f.swarm), 1), (std::set<std::uint32_t>{126, 127, 128, 129, 130}));
+  }
+}
+
 TEST(Swarm, AsksForTheRarestPieceFirst) {
   Options one;
   one.outstanding = 1;
