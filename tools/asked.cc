@@ -18,6 +18,7 @@ struct Ports {
   std::uint16_t admin = 14002;
   std::uint16_t proxy = 15000;
   std::uint16_t agent = 16000;
+  std::uint16_t agent_api = 16002;
 };
 
 std::optional<std::string> process_environment(const std::string& name) {
@@ -49,10 +50,12 @@ class Places {
   Places(Asked asked, Ports ports) : asked_(asked), ports_(ports) {}
 
   void add_node(std::string_view host) {
+    if (asked_ == Asked::kOwnAgent) return;
     add(host, asked_ == Asked::kAnyNode || asked_ == Asked::kOwnNode ? ports_.admin : ports_.proxy);
   }
   void add_agent(std::string_view host) {
     if (asked_ == Asked::kPull) add(host, ports_.agent);
+    if (asked_ == Asked::kOwnAgent) add(host, ports_.agent_api);
   }
   /// An agent may run there, or a node.
   Result<> add_named(std::string_view text) {
@@ -134,6 +137,7 @@ Result<std::vector<Target>> places_to_ask(const std::string& host, Asked asked, 
   Ports ports;
   if (node) ports = {.admin = node->admin.port, .proxy = node->proxy.port, .agent = ports.agent};
   if (agent) ports.agent = agent->agent.registry_port;
+  if (agent) ports.agent_api = agent->agent.server_port;
   Places places(asked, ports);
   places.add_agent(agent ? agent->agent.host : kLoopback);
   if (node) {

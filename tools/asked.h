@@ -23,10 +23,11 @@ class Option;
 namespace kraken::tools {
 
 enum class Asked : std::uint8_t {
-  kAnyNode,  // the admin port of a node; each of them answers for the cluster
-  kOwnNode,  // the same, but of this host's node alone: what is asked for differs from node to node
-  kPush,     // a registry that takes pushes: a node's
-  kPull,     // a registry to pull from: this host's agent, else a node's
+  kAnyNode,   // the admin port of a node; each of them answers for the cluster
+  kOwnNode,   // the same, but of this host's node alone: what is asked for differs from node to node
+  kPush,      // a registry that takes pushes: a node's
+  kPull,      // a registry to pull from: this host's agent, else a node's
+  kOwnAgent,  // the API of this host's agent
 };
 
 /// `--host` on a subcommand; `host` stays empty where it is not given.

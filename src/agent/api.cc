@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <vector>
 
+#include <nlohmann/json.hpp>
+
 #include "http/errors.h"
 #include "http/router.h"
 #include "src/agent/scheduler_config.h"
@@ -134,6 +136,22 @@ net::Task<void> get_blacklist(Api api, http::Exchange& exchange) {
   co_return co_await exchange.reply(200, text_headers(), std::move(body));
 }
 
+net::Task<void> get_swarm(Api api, http::Exchange& exchange) {
+  using json = nlohmann::ordered_json;
+  KR_CO_TRY(const auto torrents, co_await api.scheduler->torrents());
+  json all = json::array();
+  for (const p2p::TorrentStatus& one : torrents) {
+    json neighbours = json::array();
+    for (const auto& [peer, share, from, to] : one.neighbours)
+      neighbours.push_back({{"peer_id", peer.peer_id.hex()}, {"ip", peer.ip}, {"origin", peer.origin}, {"share", share}, {"bytes_from", from}, {"bytes_to", to}});
+    all.push_back({{"digest", one.digest.str()}, {"repository", one.ns}, {"bytes", one.bytes}, {"bytes_here", one.bytes_here},
+                   {"bytes_from_origins", one.bytes_from_origins}, {"bytes_from_peers", one.bytes_from_peers}, {"bytes_given", one.bytes_given},
+                   {"complete", one.is_complete}, {"waits_for", one.waits_for}, {"neighbours", std::move(neighbours)}});
+  }
+  std::string body = json{{"torrents", std::move(all)}}.dump(-1, ' ', false, json::error_handler_t::replace) + "\n";
+  co_return co_await exchange.reply(200, {{"Content-Type", "application/json"}}, std::move(body));
+}
+
 net::Task<void> get_metrics(Api api, http::Exchange& exchange) {
   api.condition->measure();
   return exchange.reply(200, {{"Content-Type", "text/plain; version=0.0.4; charset=utf-8"}}, vitals::scrape());
@@ -164,6 +182,7 @@ void add_routes(http::Router& router, Api api) {
   add(router, kGet, "/preload/tags/<tag>", [api](http::Exchange& exchange) { return get_preload(api, exchange); });
   add(router, kPatch, "/x/config/scheduler", [api](http::Exchange& exchange) { return patch_scheduler(api, exchange); });
   add(router, kGet, "/x/blacklist", [api](http::Exchange& exchange) { return get_blacklist(api, exchange); });
+  add(router, kGet, "/x/swarm", [api](http::Exchange& exchange) { return get_swarm(api, exchange); });
   add(router, kGet, "/metrics", [api](http::Exchange& exchange) { return get_metrics(api, exchange); });
 }
 

@@ -382,6 +382,8 @@ net::Task<void> Scheduler::Impl::send_piece(LinkPtr link, std::uint32_t piece) {
   link->upload.reset();
   link->active_at = session->used_at = session->given_at = now();
   totals.bytes_given += bytes;
+  session->bytes_given += bytes;
+  link->bytes_to += bytes;
   ++totals.pieces_given;
   counters.given.add(static_cast<double>(bytes));
   counters.pieces_given.add();

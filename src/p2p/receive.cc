@@ -155,6 +155,8 @@ net::Task<std::optional<Violation>> Scheduler::Impl::receive(LinkPtr link, Piece
   }
   (peer.origin ? totals.bytes_from_origins : totals.bytes_from_peers) += payload.length;
   (peer.origin ? counters.from_origins : counters.from_peers).add(static_cast<double>(payload.length));
+  (peer.origin ? session->bytes_from_origins : session->bytes_from_peers) += payload.length;
+  link->bytes_from += payload.length;
   if (!peer.origin) session->contributors.insert(peer.peer_id);
   session->torrent->checks().arrived(piece, receipt->sums);
   session->swarm.piece_good(now(), link->id, piece);

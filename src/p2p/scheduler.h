@@ -62,6 +62,26 @@ struct SchedulerStats {
   std::uint64_t discarded_pieces = 0;
 };
 
+/// A torrent in memory, as it is now. Bytes count since it was opened, those of a neighbour since it was connected.
+struct TorrentStatus {
+  struct Neighbour {
+    PeerInfo peer;
+    double share = 0;  // of the blob that it has, 0 to 1
+    std::uint64_t bytes_from = 0;
+    std::uint64_t bytes_to = 0;
+  };
+  Digest digest;
+  std::string ns;
+  std::uint64_t bytes = 0;
+  std::uint64_t bytes_here = 0;
+  std::uint64_t bytes_from_origins = 0;
+  std::uint64_t bytes_from_peers = 0;
+  std::uint64_t bytes_given = 0;
+  bool is_complete = false;
+  std::string waits_for;  // in words; "": nothing but the next piece
+  std::vector<Neighbour> neighbours;
+};
+
 struct BlacklistEntry {
   PeerId peer_id;
   InfoHash infohash;
@@ -113,6 +133,7 @@ class Scheduler {
   net::Task<void> probe(Duration timeout);
   net::Task<std::vector<BlacklistEntry>> blacklist();
   net::Task<SchedulerStats> stats();
+  net::Task<std::vector<TorrentStatus>> torrents();
   /// This host is told under another address from now on. Connections under the old id end.
   net::Task<void> move(std::string host, PeerId peer_id);
   /// Stock's PATCH /x/config/scheduler replaces settings and drops all connections.

@@ -53,6 +53,8 @@ struct Link {
   bool closed = false;
   bool may_take = true;                       // pieces, by what it showed
   MonotonicTime active_at{};
+  std::uint64_t bytes_from = 0;               // of good pieces
+  std::uint64_t bytes_to = 0;
 };
 
 struct Session {
@@ -76,6 +78,10 @@ struct Session {
   std::map<std::uint32_t, std::uint32_t> writes;  // piece -> jobs on the pool that write to it
   net::Event written;                          // a piece has no more jobs
   std::set<PeerId> contributors;               // agents whose pieces are in the file
+  std::uint64_t bytes_from_origins = 0;
+  std::uint64_t bytes_from_peers = 0;
+  std::uint64_t bytes_given = 0;
+  std::string announce_error;                  // of the last announce; "": it was answered
   TokenBucket egress;                          // of this torrent alone
   TokenBucket ingress;
   MonotonicTime progress_at{};                 // of a download

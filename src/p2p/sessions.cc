@@ -249,6 +249,7 @@ net::Task<void> Scheduler::Impl::announce(SessionPtr session, bool complete) {
     auto keep = [torrent = session->torrent, text = std::move(reply->capability)] { return torrent->keep_capability(text); };
     scope.spawn("p2p.keep_capability", pool.run(std::move(keep)));
   }
+  session->announce_error = reply ? "" : reply.error().detail;
   if (reply) {
     session->swarm.handout(now(), reply->peers, reply->interval);
   } else {

@@ -1,0 +1,50 @@
+// What each torrent does, for those who watch.
+
+#include "src/net/deadline.h"
+#include "src/p2p/scheduler_impl.h"
+
+namespace kraken::p2p {
+namespace {
+
+std::string what_it_waits_for(const Session& session) {
+  if (session.swarm.is_verified()) return {};
+  if (session.swarm.has_all()) return "the check of its SHA-256";
+  if (!session.downloading) return "a client that asks for it";
+  if (session.swarm.useful() > 0) return {};
+  if (!session.announce_error.empty()) return "a tracker: " + session.announce_error;
+  return session.links.empty() ? "a peer that answers" : "a neighbour that gives what is missing";
+}
+
+TorrentStatus status_of(const Session& session) {
+  const MetaInfo& metainfo = session.metainfo();
+  const Bitfield& have = session.swarm.have();
+  TorrentStatus status{.digest = metainfo.digest,
+                       .ns = session.ns,
+                       .bytes = metainfo.length,
+                       .bytes_here = have.count() * metainfo.piece_length,
+                       .bytes_from_origins = session.bytes_from_origins,
+                       .bytes_from_peers = session.bytes_from_peers,
+                       .bytes_given = session.bytes_given,
+                       .is_complete = session.swarm.is_verified(),
+                       .waits_for = what_it_waits_for(session),
+                       .neighbours = {}};
+  if (have.count() > 0 && have.test(have.size() - 1))
+    status.bytes_here -= metainfo.piece_length - metainfo.piece_bytes(have.size() - 1);
+  for (const auto& [id, link] : session.links)
+    status.neighbours.push_back({link->peer, session.swarm.share_of(id), link->bytes_from, link->bytes_to});
+  return status;
+}
+
+net::Task<std::vector<TorrentStatus>> torrents_here(const Scheduler::Impl* impl) {
+  std::vector<TorrentStatus> all;
+  for (const auto& [digest, session] : impl->sessions) all.push_back(status_of(*session));
+  co_return all;
+}
+
+}  // namespace
+
+net::Task<std::vector<TorrentStatus>> Scheduler::torrents() {
+  return net::on(impl_->loop.executor(), torrents_here(impl_.get()));
+}
+
+}  // namespace kraken::p2p

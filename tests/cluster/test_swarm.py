@@ -1,0 +1,92 @@
+#!/usr/bin/env python3
+"""What real agents do while a layer arrives: ranges in any order, limits, zones, neighbours that die, and what `kraken swarm` shows of it."""
+
+import json
+import os
+import signal
+import subprocess
+import time
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any
+
+from kraken_cluster import Agent, Cluster, random_bytes, request, run_tests, wait_for
+from test_agent import pull_in_thread
+
+MIB = 1 << 20
+
+
+def limited(key: str, megabytes_per_second: int) -> str:
+    return f"scheduler: {{conn: {{bandwidth: {{enable: true, {key}_bits_per_sec: {8 * megabytes_per_second}Mbit}}}}}}\n"
+
+
+def torrent(agent: Agent) -> dict[str, Any]:
+    """Its only one."""
+    return wait_for(lambda: agent.api("GET", "/x/swarm").json()["torrents"], 30, "the download has begun")[0]
+
+
+def test_any_range_comes_before_the_rest_of_its_layer(kraken: str) -> None:
+    with Cluster(kraken, nodes=1, agents=1, agent_yaml=limited("torrent_ingress", 4)) as cluster:
+        node, agent = cluster.start().nodes[0], cluster.agents[0]
+        content = random_bytes(160 * MIB + 17, 1)
+        digest = node.push_blob("r/x", content)
+        assert request("GET", node.host, 15003, f"/namespace/r%2Fx/blobs/{digest}/metainfo").json()["Info"]["PieceLength"] == MIB
+
+        def check_range(first: int, count: int) -> None:
+            answer = agent.registry("GET", f"/v2/r/x/blobs/{digest}", headers={"Range": f"bytes={first}-{first + count - 1}"})
+            assert answer.status == 206 and answer.body == content[first : first + count], (first, count, answer.status)
+
+        # As a lazy client reads: the footer, the table of contents before it, then some files at once.
+        began = time.monotonic()
+        check_range(len(content) - 51, 51)
+        check_range(len(content) - 2 * MIB, 2 * MIB - 51)
+        with ThreadPoolExecutor() as pool:
+            list(pool.map(check_range, (90 * MIB + 5, 3, 41 * MIB - 1), (3 * MIB, 100, 2)))
+        here = torrent(agent)["bytes_here"]
+        assert here < len(content) / 2, here
+        assert here <= 4e6 * (time.monotonic() - began) + 2 * MIB, "the torrent's limit holds"
+
+        cluster.agent_yaml = ""
+        cluster.write_config(agent)
+        agent.process.send_signal(signal.SIGHUP)
+        assert agent.pull_blob("r/x", digest) == content
+        assert time.monotonic() - began < len(content) / 4e6, "and it ends while the download runs"
+
+
+def test_a_pull_outlives_half_of_the_swarm_and_can_be_watched(kraken: str) -> None:
+    def swarm(*words: str, code: int = 0) -> str:
+        done = subprocess.run([kraken, "swarm", *words], capture_output=True, text=True, timeout=60, check=False)
+        assert done.returncode == code, done
+        return done.stdout + done.stderr
+
+    with Cluster(kraken, nodes=1, agents=6, agent_yaml=limited("ingress", 8)) as cluster:
+        for agent in cluster.agents:
+            with open(agent.config, "r+", encoding="utf-8") as file:
+                text = file.read().replace("agent:\n", f"agent:\n  zone: {('east', 'west')[agent.index % 2]}\n")
+                file.seek(0)
+                file.write(text)
+        digest = cluster.start().nodes[0].push_blob("r/x", random_bytes(64 * MIB, 2))
+        first = cluster.agents[0]
+        assert "neither fetches nor gives" in swarm("ls", "--host", first.host)
+        results: dict[str, Any] = {}
+        threads = [pull_in_thread(agent, digest, results, agent.name) for agent in cluster.agents]
+        wait_for(lambda: torrent(first)["bytes_from_peers"], 60, "agents give to each other")
+        recorded = swarm("record", "--host", first.host, "--every", "0.5", "--count", "4")
+        for agent in cluster.agents[3:]:
+            agent.kill()
+        for thread in threads:
+            thread.join()
+        assert [results[agent.name] for agent in cluster.agents[:3]] == [digest] * 3
+
+        neighbours = json.loads(recorded.splitlines()[-1])["torrents"][0]["neighbours"]
+        assert len({peer["peer_id"][:16] for peer in neighbours if not peer["origin"]}) == 2, "it has neighbours in both zones"
+        path = os.path.join(cluster.folder, "pull.jsonl")
+        with open(path, "w", encoding="utf-8-sig", newline="\r\n") as file:
+            file.write(recorded)
+        shown = swarm("replay", path, "--speed", "100", "--peers")
+        print(shown[shown.rindex("repository") :])
+        assert digest[:19] in shown and "MB/s" in shown and "(node)" in shown, shown
+        assert "line 1: it is not what an agent says" in swarm("replay", first.config, code=1)
+
+
+if __name__ == "__main__":
+    run_tests(globals())

@@ -1,0 +1,169 @@
+// kraken swarm ls|watch|record|replay: what an agent fetches and gives, from whom, and what it waits for.
+
+#include <unistd.h>
+
+#include <CLI/CLI.hpp>
+#include <fstream>
+#include <nlohmann/json.hpp>
+#include <thread>
+
+#include "tools/asked.h"
+#include "tools/command.h"
+
+namespace kraken::tools {
+namespace {
+
+using json = nlohmann::ordered_json;
+using Rows = std::vector<std::vector<std::string>>;
+using Seconds = std::chrono::duration<double>;
+
+struct Words {
+  std::string host;
+  std::string file;
+  double every = 1;
+  std::uint32_t count = 0;  // of looks; 0: until it is interrupted
+  double speed = 1;
+  bool peers = false;
+};
+
+std::string percent(double part, double whole) {
+  return whole > 0 ? fmt::format("{:.0f} %", std::floor(100 * part / whole)) : "";
+}
+
+/// Shows one look after the other; rates are those since the one before.
+class Screen {
+ public:
+  Screen(bool with_peers, bool redraws) : with_peers_(with_peers), redraws_(redraws && ::isatty(STDOUT_FILENO) != 0) {}
+
+  Result<> show(const json& look) try {
+    const double time = look.at("seconds");
+    Rows rows{{"blob", "repository", "size", "here", "rate", "left", "from peers", "given", "neighbours", "waits for"}};
+    Rows neighbours{{"blob", "neighbour", "has", "gave", "got"}};
+    std::map<std::string, double> here;
+    for (const json& torrent : look.at("torrents")) {
+      rows.push_back(row_of(torrent, time - time_));
+      here[torrent.at("digest")] = torrent.at("bytes_here");
+      for (const json& peer : torrent.at("neighbours"))
+        neighbours.push_back(
+            {rows.back().front(), peer.value("ip", "") + (peer.value("origin", false) ? " (node)" : ""),
+             percent(peer.at("share"), 1), human_bytes(peer.at("bytes_from")), human_bytes(peer.at("bytes_to"))});
+    }
+    here_ = std::move(here);
+    time_ = time;
+    fmt::print("{}{}", redraws_ ? "\x1b[H\x1b[J" : "",
+               rows.size() > 1 ? format_table(rows) : "This agent neither fetches nor gives anything\n");
+    if (with_peers_ && neighbours.size() > 1) fmt::print("\n{}", format_table(neighbours));
+    return {};
+  } catch (const json::exception&) {
+    return fail(Code::kInvalidArgument, "it is not what an agent says of its torrents");
+  }
+
+ private:
+  std::vector<std::string> row_of(const json& torrent, double seconds) const {
+    constexpr std::size_t kNameLength = 19;
+    const std::string digest = torrent.at("digest");
+    const double bytes = torrent.at("bytes");
+    const double here = torrent.at("bytes_here");
+    const double from_peers = torrent.at("bytes_from_peers");
+    const auto before = here_.find(digest);
+    const double rate = before != here_.end() && seconds > 0 ? (here - before->second) / seconds : 0;
+    return {digest.substr(0, kNameLength),
+            torrent.at("repository"),
+            human_bytes(bytes),
+            percent(here, bytes),
+            rate > 0 ? human_bytes(rate) + "/s" : "",
+            rate > 0 && here < bytes ? human_duration((bytes - here) / rate) : "",
+            percent(from_peers, from_peers + torrent.at("bytes_from_origins").get<double>()),
+            human_bytes(torrent.at("bytes_given")),
+            std::to_string(torrent.at("neighbours").size()),
+            torrent.at("waits_for")};
+  }
+
+  const bool with_peers_;
+  const bool redraws_;
+  std::map<std::string, double> here_;  // bytes by digest, at `time_`
+  double time_ = 0;
+};
+
+int watch(const Words& words, Output output) {
+  Caller caller;
+  const auto target = find_asked(caller, words.host, Asked::kOwnAgent);
+  if (!target) return refused(target.error());
+  Screen screen(words.peers, words.count != 1);
+  const MonotonicTime began = system_clock().monotonic();
+  for (std::uint32_t looks = 1;; ++looks) {
+    const auto text = caller.get(target->host, target->port, "/x/swarm");
+    if (!text) return report(text.error(), "swarm");
+    json look = json::parse(*text, nullptr, false);
+    if (!look.is_object()) return report(Error{Code::kProtocol, "what answers there is not a kraken agent"});
+    look["seconds"] = Seconds(system_clock().monotonic() - began).count();
+    if (output == Output::kJson) {
+      fmt::print("{}\n", look.dump());
+    } else if (const auto shown = screen.show(look); !shown) {
+      return report(shown.error(), target->host);
+    }
+    if (std::fflush(stdout) != 0) return report(Error{Code::kIo, "the output takes no more"}, "swarm");
+    if (looks == words.count) return kExitOk;
+    std::this_thread::sleep_for(Seconds(words.every));
+  }
+}
+
+int replay(const Words& words) {
+  std::ifstream file(words.file);
+  if (!file) return report(Error{Code::kIo, "it cannot be read"}, words.file);
+  Screen screen(words.peers, true);
+  const auto began = std::chrono::steady_clock::now();
+  std::string line;
+  for (std::size_t number = 1; std::getline(file, line); ++number) {
+    if (line.find_first_not_of(" \r") == std::string::npos) continue;
+    const json look = json::parse(line, nullptr, false);
+    if (const auto time = look.find("seconds"); time != look.end() && time->is_number())
+      std::this_thread::sleep_until(began + Seconds(time->get<double>() / words.speed));
+    if (const auto shown = screen.show(look); !shown)
+      return report(shown.error(), fmt::format("{}, line {}", words.file, number));
+    std::fflush(stdout);
+  }
+  return kExitOk;
+}
+
+}  // namespace
+
+void add_swarm(CLI::App& app, Invocation& invocation) {
+  CLI::App* swarm = add_command(app, "swarm", "What an agent fetches and gives, and what it waits for");
+  swarm->require_subcommand(1);
+  const auto words = std::make_shared<Words>();
+  const auto add = [&](const std::string& name, const std::string& help, const std::string& example,
+                       std::function<int()> run) {
+    CLI::App* command = add_command(*swarm, name, help);
+    command->footer(fmt::format("Examples:\n  kraken swarm {} {}", name, example));
+    command->callback([&invocation, run = std::move(run)] { invocation.run = run; });
+    return command;
+  };
+  CLI::App* list = add("ls", "Its torrents, once", "--peers", [&invocation, words] {
+    words->count = 1;
+    return watch(*words, invocation.output);
+  });
+  CLI::App* live = add("watch", "The same again and again, with rates and the time left", "--every 0.5",
+                       [&invocation, words] { return watch(*words, invocation.output); });
+  CLI::App* record = add("record", "Prints a line of JSON for each look", "--count 60 > pull.jsonl",
+                         [words] { return watch(*words, Output::kJson); });
+  CLI::App* again =
+      add("replay", "Shows what was recorded", "pull.jsonl --speed 4", [words] { return replay(*words); });
+  for (CLI::App* command : {list, live, record})
+    add_host_option(*command, words->host, "An agent; host or host:port of its API");
+  for (CLI::App* command : {list, live, again})
+    command->add_flag("--peers", words->peers, "With each neighbour: what it has, gave and got");
+  for (CLI::App* command : {list, live}) add_output_option(*command, invocation);
+  for (CLI::App* command : {live, record}) {
+    command->add_option("--every", words->every, "Seconds between two looks")
+        ->check(CLI::Range(0.05, 3600.0))
+        ->capture_default_str();
+    command->add_option("--count", words->count, "Ends after so many looks");
+  }
+  again->add_option("file", words->file, "Of kraken swarm record")->required()->check(CLI::ExistingFile);
+  again->add_option("--speed", words->speed, "So many times as fast")
+      ->check(CLI::Range(0.01, 1000.0))
+      ->capture_default_str();
+}
+
+}  // namespace kraken::tools
