@@ -61,6 +61,7 @@ std::optional<Duration> Applier::collect(const Digest& digest, Duration grace, b
     else
       rows_.erase(Family::kBlob, key);
   }
+  if (marked_until && mutant(Mutant::kMarkEndsTask)) return std::nullopt;
   if (marked_until && !mutant(Mutant::kCollectsMarked)) return marked_until;
   // The last reference that goes adds a task again.
   if (rules_.delete_spares_others && has_refs(digest) && !mutant(Mutant::kCollectsNeeded)) return std::nullopt;
@@ -74,6 +75,7 @@ std::optional<Duration> Applier::collect(const Digest& digest, Duration grace, b
     row->state = BlobState::kCondemned;
     row->condemned_at = at_.now;
     put_blob(digest, *std::move(row));
+    if (mutant(Mutant::kCondemnedForgotten)) return std::nullopt;
     return at_.now + grace;
   }
   const Duration ends =

@@ -28,6 +28,9 @@ enum class Mutant : std::uint8_t {
   kWalkWaitsForNobody,    // old blobs are garbage before every shard has looked at what its old indexes need
   kUndeleteMovesTags,     // a tag that was pushed since it was deleted is set back
   kRunTakesEarly,         // `gc run` does not wait for the hold
+  kMarkEndsTask,          // a look that finds the mark of a push is the last one
+  kCondemnedForgotten,    // so is the one that condemns
+  kDeleteKeepsRefs,       // the references of a deleted manifest stay
   kCount,
 };
 
