@@ -7,6 +7,7 @@ import os
 import re
 import shutil
 import signal
+import socket
 import ssl
 import subprocess
 import sys
@@ -89,6 +90,31 @@ def test_the_page_as_it_is_typed(kraken: str) -> None:
             assert ask(node, port, "POST", upload, authority, headers=FORWARDED).status == 403, port
             assert ask(node, port, "POST", upload, authority, client, FORWARDED).status == 200, port
         assert ask(node, 15000, "POST", "/v2/library/app/blobs/uploads/", authority, headers=FORWARDED).status == 202
+
+
+def test_heads_that_are_slow_too_long_or_doubled_are_refused_over_tls(kraken: str) -> None:
+    with Cluster(kraken, nodes=1, node_yaml="http: {header_timeout: 1s}\n") as cluster:
+        node = cluster.nodes[0]
+        folder = cluster.certify()[node.name]
+        with open(node.config, "a", encoding="utf-8") as file:
+            file.write(f"tls: {{dir: {folder}}}\n")
+        cluster.start()
+        node.push_image("library/app", "v1", [b"a layer"])
+        context = ssl.create_default_context(cafile=f"{folder}/ca.crt")
+
+        def status(*records: bytes) -> int:
+            with context.wrap_socket(socket.create_connection((node.host, 15000), 60), server_hostname=node.host) as connection:
+                for record in records:
+                    connection.sendall(record)
+                return int(connection.recv(1000).split()[1])
+
+        begun = b"GET /v2/ HTTP/1.1\r\nHost: kraken\r\n"
+        assert status(*(bytes([byte]) for byte in begun + b"\r\n")) == 200, "a record for each byte"
+        assert status(begun) == 408
+        assert status(begun + b"Long: " + b"x" * 20_000 + b"\r\n\r\n") == 431
+        assert status(begun + b"Content-Length: 1\r\nContent-Length: 2\r\n\r\nab") == 400
+        assert status(begun + b"Content-Length: 5\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n") == 400
+        assert ask(node, 15000, "GET", "/v2/_catalog?n=1000000000", f"{folder}/ca.crt").json() == {"repositories": ["library/app"]}
 
 
 def test_a_new_certificate_is_taken_without_a_cut_connection(kraken: str) -> None:
