@@ -22,6 +22,7 @@ from bench_collection import Collection  # noqa: E402
 from bench_figure import HEAD, Figure  # noqa: E402
 from bench_released import FIGURES as RELEASED_FIGURES  # noqa: E402
 from bench_released import Released  # noqa: E402
+from bench_swarm import FIGURES as SWARM_FIGURES  # noqa: E402
 from kraken_cluster import Cluster, LockedSubnet, digest_of, random_bytes, request, wait_for  # noqa: E402
 
 BLOB_BYTES = 512 << 20
@@ -245,7 +246,7 @@ def memory(bench):
 
 FIGURES = {function.__name__: function for function in (push, tag_put, tag_get, metainfo, pull_cached, pull_cold, pull_three, pull_tiny, memory)}
 GROUPS = {"consensus": CONSENSUS_FIGURES, "released": RELEASED_FIGURES, "backends": BACKENDS_FIGURES, "access": ACCESS_FIGURES,
-          "collection": COLLECTION_FIGURES}
+          "collection": COLLECTION_FIGURES, "swarm": SWARM_FIGURES}
 
 
 def chosen(names):
@@ -284,7 +285,7 @@ def main():
     bench = Bench(words.build, words.runs, words.seconds)
     consensus, released, backends, access = Consensus(words), Released(bench), Backends(bench), Access(bench, nginx)
     measured = {"": bench, "consensus": consensus, "released": released, "backends": backends, "access": access,
-                "collection": Collection(bench, words.old_tags)}
+                "collection": Collection(bench, words.old_tags), "swarm": bench}
     rows = []
     print(HEAD, flush=True)
     failures = []

@@ -48,6 +48,12 @@ int run(int argc, char** argv) {
   Shape changes;
   const auto* hosts =
       app.add_option("--hosts", changes.hosts, "Another number of hosts")->check(CLI::Range(1U, 100'000U));
+  const auto* origins =
+      app.add_option("--origins", changes.origins, "Another number of nodes")->check(CLI::Range(1U, 100U));
+  const auto* layers =
+      app.add_option("--layer", changes.layers, "Bytes of a layer; once for each")->check(CLI::PositiveNumber);
+  const auto* rate = app.add_option("--rate", changes.bytes_per_second, "Bytes a second of each host, each way")
+                         ->check(CLI::PositiveNumber);
   const auto* readers = app.add_option("--readers", changes.readers, "Share of the hosts whose client reads in order")
                             ->check(CLI::Range(0.0, 1.0));
   const auto* pieces =
@@ -71,6 +77,9 @@ int run(int argc, char** argv) {
     return 2;
   }
   if (hosts->count() > 0) shape->hosts = changes.hosts;
+  if (origins->count() > 0) shape->origins = changes.origins;
+  if (layers->count() > 0) shape->layers = changes.layers;
+  if (rate->count() > 0) shape->bytes_per_second = changes.bytes_per_second;
   if (readers->count() > 0) shape->readers = changes.readers;
   if (pieces->count() > 0) shape->piece_bytes = changes.piece_bytes;
   if (slots->count() > 0) shape->giver.slots = changes.giver.slots;

@@ -1,0 +1,127 @@
+"""The figures of scripts/bench swarm: what a byte costs on its way through real agents, and whether they do what the simulator says."""
+
+import hashlib
+import http.client
+import re
+import subprocess
+import sys
+import time
+from collections.abc import Iterator
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).parent.parent / "tests" / "cluster"))
+from bench_consensus import cpu_seconds
+from bench_figure import Figure
+from kraken_cluster import Cluster, random_bytes
+from netns import Network
+
+BLOB_BYTES = 512 << 20
+CAPPED_BYTES = 256 << 20
+CAP = 20_000_000  # bytes a second: two cores carry sixteen hosts of it
+
+
+def push(bench, cluster: Cluster, size: int, seed: int = 1) -> str:
+    return bench.program("blob_push", "--to", f"{cluster.nodes[0].host}:15000", "--bytes", str(size), "--seed", str(seed))["digest"]
+
+
+def forget(cluster: Cluster, digest: str) -> None:
+    for agent in cluster.agents:
+        assert agent.api("DELETE", f"/blobs/{digest}").status == 200
+
+
+def hashing_rate() -> float:
+    """MB/s of SHA-256 on one core."""
+    unit, hasher = random_bytes(1 << 20, 1), hashlib.sha256()
+    began = time.monotonic()
+    for _ in range(BLOB_BYTES // len(unit)):
+        hasher.update(unit)
+    return BLOB_BYTES / 1e6 / (time.monotonic() - began)
+
+
+def one_agent(bench) -> Iterator[Figure]:
+    ours, hashed, first_bytes = [], [], []
+    with Cluster(bench.kraken, nodes=1, agents=1) as cluster:
+        agent = cluster.start().agents[0]
+        digest = push(bench, cluster, BLOB_BYTES)
+        for _ in range(bench.runs):
+            hashed.append(hashing_rate())
+            ours.append(bench.pull([agent], digest)["mb_per_second"])
+            forget(cluster, digest)
+        digest = push(bench, cluster, 1 << 30)
+        for _ in range(bench.runs):
+            connection = http.client.HTTPConnection(agent.host, 16000, timeout=60)
+            began = time.monotonic()
+            connection.request("GET", f"/v2/bench/push/blobs/{digest}")
+            answer = connection.getresponse()
+            assert answer.status == 200 and answer.read(1)
+            first_bytes.append((time.monotonic() - began) * 1e3)
+            while answer.read(1 << 20):
+                pass
+            connection.close()
+            forget(cluster, digest)
+    yield Figure("swarm/one_agent", "MB/s", ours, bar=0.6, peer="SHA-256, one core", peer_values=hashed)
+    yield Figure("swarm/first_byte", "ms", first_bytes, bar=10, at_most=True)
+
+
+def eight_agents(bench) -> Iterator[Figure]:
+    costs, copies = [], []
+    with Cluster(bench.kraken, agents=8, max_replica=2) as cluster:
+        cluster.start()
+        processes = [one.process for one in cluster.nodes + cluster.agents]
+        for run in range(bench.runs):
+            digest = push(bench, cluster, BLOB_BYTES, run)
+            cpu, given = cpu_seconds(processes), sum(node.metric("kr_p2p_given_bytes_total") for node in cluster.nodes)
+            delivered = bench.pull(cluster.agents, digest)["bytes"]
+            costs.append((cpu_seconds(processes) - cpu) / (delivered / 1e9))
+            copies.append((sum(node.metric("kr_p2p_given_bytes_total") for node in cluster.nodes) - given) / BLOB_BYTES)
+            forget(cluster, digest)
+    yield Figure("swarm/eight_agents_cpu", "s/GB", costs, bar=1.7, at_most=True)
+    yield Figure("swarm/eight_agents_copies", "copies", copies, bar=1.5, at_most=True)
+
+
+def torrents(bench) -> Iterator[Figure]:
+    with Cluster(bench.kraken, nodes=1, agents=1) as cluster:
+        node, agent = cluster.start().nodes[0], cluster.agents[0]
+        for number in range(1000):  # just too long to come straight from a node
+            agent.pull_blob("bench/many", node.push_blob("bench/many", random_bytes(1_100_000, number)))
+        assert agent.metric("kr_p2p_torrents") == 1000
+        yield Figure("swarm/1000_torrents", "MB", [agent.resident_bytes() / 1e6], bar=64, at_most=True)
+
+
+def simulated(bench, hosts: int, origins: int, seed: int) -> float:
+    """Seconds until the last host has the blob."""
+    words = f"fleet --hosts {hosts} --origins {origins} --layer {CAPPED_BYTES} --rate {CAP} --seed {seed}".split()
+    done = subprocess.run([Path(bench.programs).parent / "tests/sim/swarm/swarm_sim", *words], capture_output=True, text=True, check=False)
+    last = re.search(r"^last +([\d.]+)", done.stdout, re.MULTILINE)
+    assert last, done
+    return float(last[1])
+
+
+def capped(bench) -> Iterator[Figure]:
+    """Each host in a network namespace of its own, with the same limit each way."""
+    if why := Network.missing():
+        yield Figure("swarm/capped", "s", [], note=why)
+        return
+    plain = "tls: {server: {disabled: true}}\n"
+    limit = f"scheduler: {{conn: {{bandwidth: {{enable: true, egress_bits_per_sec: {8 * CAP}, ingress_bits_per_sec: {8 * CAP}}}}}}}"
+    floor = CAPPED_BYTES / CAP
+    for hosts in (8, 16):
+        real, model = [], []
+        with Network(3 + hosts) as network, Cluster(bench.kraken, agents=hosts, node_yaml=f"{plain}origin: {{{limit}}}\n", agent_yaml=f"{plain}{limit}\n") as cluster:
+            for process, place in zip(cluster.nodes + cluster.agents, network.places, strict=True):
+                process.host, process.prefix = place.address, place.prefix
+            for process in cluster.nodes + cluster.agents:
+                cluster.write_config(process)
+            cluster.start()
+            for run in range(bench.runs):
+                digest = push(bench, cluster, CAPPED_BYTES, run)
+                real.append(bench.pull(cluster.agents, digest)["seconds"])
+                model.append(simulated(bench, hosts, len(cluster.nodes), run + 1))
+                forget(cluster, digest)
+        name = f"swarm/capped_{hosts}"
+        yield Figure(name, "s", real, bar=1.1, peer="bytes / cap", peer_values=[floor], at_most=True)
+        yield Figure(f"{name}_simulated", "s", real, bar=1.15, peer="simulated", peer_values=model, at_most=True)
+        yield Figure(f"{name}_beyond_floor", "s", [one - floor for one in real], bar=1.3, peer="simulated", peer_values=[one - floor for one in model], at_most=True)
+
+
+FIGURES = {function.__name__: function for function in (one_agent, eight_agents, torrents, capped)}
