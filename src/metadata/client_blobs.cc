@@ -19,8 +19,11 @@ Result<BlobRow> blob_of(state::Outcome outcome, const std::string& what) {
 }  // namespace
 
 net::Task<BlobFound> Client::get_blob(Digest digest, bool with_metainfo, Read read) {
-  state::GetBlob question{digest, with_metainfo};
-  KR_CO_TRY(auto answer, co_await ask(shards_.of(digest), std::move(question), read));
+  const ShardId shard = shards_.of(digest);
+  // Asked in no repository's name, the row comes without a search for marks and references.
+  auto asking = knows(2) && !with_metainfo ? ask(shard, state::GetBlobIn{digest, Repository()}, read)
+                                           : ask(shard, state::GetBlob{digest, with_metainfo}, read);
+  KR_CO_TRY(auto answer, co_await std::move(asking));
   BlobFound found;
   found.row = std::move(answer.row);
   if (answer.metainfo) found.metainfo = answer.metainfo->metainfo(digest);

@@ -195,9 +195,18 @@ void Applier::remove_ref(const Digest& digest, const RefName& name, std::optiona
   if (!ref) return;
   if (ref->verify) erase_task(*ref->verify);
   rows_.erase(Family::kRef, key);
+  // From here on first. The store passes over erased rows one by one, and a base layer may just have lost a million before this one.
+  const auto other_in = [&](const keys::Range& range) {
+    const auto behind = keys_in(Family::kRef, {key, range.to}, 1);
+    return behind.empty() ? keys_in(Family::kRef, {range.from, key}, 1) : behind;
+  };
+  const auto other = other_in(keys::refs(at_.shard, digest));
+  const bool is_needed = !other.empty();
+  const keys::Range own = keys::refs(at_.shard, digest, name.repository);
+  const bool is_needed_here = is_needed && (other.front().starts_with(own.from) || !other_in(own).empty());
   // Whoever was told that the blob is there may name it in another manifest.
-  if (hold && !any(Family::kRef, keys::refs(at_.shard, digest, name.repository)) && blob(digest)) take_in(digest, name.repository);
-  if (!rules_.last_ref_collects || has_refs(digest) || mutant(Mutant::kLastRefForgotten)) return;
+  if (hold && !is_needed_here && blob(digest)) take_in(digest, name.repository);
+  if (!rules_.last_ref_collects || is_needed || mutant(Mutant::kLastRefForgotten)) return;
   // What was there before version 2 stays until the walk comes to blobs, unless somebody has deleted it by name: an index of version 1 may reach it
   // without a reference. And nodes of version 1 know neither tasks of this kind nor such rows.
   if (is_watched(digest) || any(Family::kBlob, keys::gone(at_.shard, digest))) plan_collection(digest, hold.value_or(Duration::zero()));

@@ -345,8 +345,6 @@ void Applier::on(const DeleteManifest& command) {
     return refuse(Refusal::kReferenced);
   }
   const keys::Range naming = keys::tags_by_manifest(at_.shard, command.repository, command.manifest);
-  if (command.only_untagged && any(Family::kTag, naming)) return refuse(Refusal::kTagged);
-
   std::vector<TagName> tags;
   const auto scanned =
       rows_.scan(Family::kTag, naming.from, naming.to, false, [&tags](std::string_view tag_key, std::string_view) {
@@ -354,6 +352,7 @@ void Applier::on(const DeleteManifest& command) {
         return true;
       });
   if (!scanned) unreadable(Family::kTag, naming.from, scanned.error());
+  if (command.only_untagged && !tags.empty()) return refuse(Refusal::kTagged);
   if (const auto& may_go = command.only.tags) {
     const auto other = std::ranges::find_if(tags, [&](const TagName& tag) { return std::ranges::find(*may_go, tag) == may_go->end(); });
     if (other != tags.end()) {

@@ -11,6 +11,7 @@
 #include <rocksdb/listener.h>
 #include <rocksdb/sst_file_reader.h>
 #include <rocksdb/table.h>
+#include <rocksdb/utilities/table_properties_collectors.h>
 #include <rocksdb/write_buffer_manager.h>
 
 #include "src/base/assert.h"
@@ -75,6 +76,9 @@ rocksdb::ColumnFamilyOptions family_options(Family family, const std::shared_ptr
     options.write_buffer_size = 4 << 20;
     options.max_write_buffer_number = 3;
     table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10, false));
+    // Scans pass over erased rows until a compaction drops them, and after a large delete nothing else may cause one.
+    constexpr std::size_t kErasedInARow = 50'000;
+    options.table_properties_collector_factories.push_back(rocksdb::NewCompactOnDeletionCollectorFactory(2 * kErasedInARow, kErasedInARow));
   }
   options.target_file_size_base = 16 << 20;
   options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
