@@ -16,6 +16,7 @@ namespace {
 constexpr std::uint64_t kHashStepBytes = 8u << 20;  // of one job, so that hashing does not keep a thread of the pool for long
 constexpr std::size_t kHashReadBytes = 256 * 1024;
 constexpr std::size_t kSuspectsMax = 64;            // blobs
+constexpr Duration kBurst = 200ms;                  // of a limit that was not used may be made up for: pieces come in waves
 constexpr Duration kRenewAfter = kCapabilityLasts / 2;
 constexpr std::size_t kQueuedFramesMax = 10000;     // as stock; a peer that reads nothing is closed
 
@@ -135,7 +136,7 @@ void Scheduler::Impl::set_limits(Session& session) const {
 
 net::Task<void> Scheduler::Impl::pace(TokenBucket& of_torrent, TokenBucket& of_process, std::uint64_t bytes) const {
   for (TokenBucket* bucket : {&of_torrent, &of_process}) {
-    const Duration wait = bucket->take(now(), bytes);
+    const Duration wait = bucket->take(now() - kBurst, bytes) - kBurst;
     if (wait > Duration::zero()) KR_CO_CHECK(co_await net::sleep_for(wait));
   }
   co_return Result<>{};
