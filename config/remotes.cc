@@ -11,6 +11,15 @@
 namespace kraken::config {
 namespace {
 
+struct TlsKey {
+  const char* path;
+  std::string RegistryBackend::* value;
+};
+constexpr std::array<TlsKey, 5> kTlsKeys{{{"security.tls.ca", &RegistryBackend::ca},
+                                          {"security.tls.name", &RegistryBackend::tls_name},
+                                          {"security.tls.client.cert.path", &RegistryBackend::certificate},
+                                          {"security.tls.client.key.path", &RegistryBackend::key},
+                                          {"security.tls.client.passphrase.path", &RegistryBackend::passphrase}}};
 constexpr std::array<std::string_view, 3> kTypes{"kraken", "registry", "stock"};
 constexpr std::size_t kNameMax = 200;
 
@@ -83,8 +92,8 @@ class Reader {
       out_.server.username = text;
     } else if (path == "security.basic.password") {
       out_.server.password.text = text;
-    } else if (path == "security.tls.ca") {
-      out_.server.ca = text;
+    } else if (const auto* key = std::ranges::find(kTlsKeys, path, &TlsKey::path); key != kTlsKeys.end()) {
+      out_.server.*key->value = text;
     } else if (path == "security.tls.client.disabled") {
       read_boolean(path, value, out_.server.plain);
     } else {
@@ -126,7 +135,8 @@ Tree tree_of(const std::vector<Remote>& remotes) {
       entry.at_path("security.basic.username") = Tree::text(remote.server.username);
       entry.at_path("security.basic.password") = Tree::text("***");
     }
-    if (!remote.server.ca.empty()) entry.at_path("security.tls.ca") = Tree::text(remote.server.ca);
+    for (const auto& [path, value] : kTlsKeys)
+      if (!(remote.server.*value).empty()) entry.at_path(path) = Tree::text(remote.server.*value);
     entry.at_path("security.tls.client.disabled") = yes_or_no(remote.server.plain);
     tree.map.emplace_back(remote.name, std::move(entry));
   }

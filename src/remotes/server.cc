@@ -22,7 +22,7 @@ http::ClientRequest request_of(http::Method method, std::string target) {
 void Server::address(http::ClientRequest& request) const {
   request.host = options_.address.host;
   request.port = options_.address.port;
-  if (options_.address.scheme == "https") request.tls = options_.tls;
+  request.tls = tls();
   // Times are for silence, never for length: a blob may take an hour.
   request.dial_timeout = 5s;
   request.idle_timeout = 30s;

@@ -17,6 +17,10 @@ class Server {
       : client_(client), options_(std::move(options)), registry_(client, options_) {}
 
   const std::string& host() const { return options_.address.host; }
+  /// Null: it is spoken to plainly.
+  std::shared_ptr<const net::TlsClient> tls() const {
+    return options_.address.scheme == "https" ? options_.tls : nullptr;
+  }
   /// The answer to GET /v2/ without a login, whatever it is.
   net::Task<http::ClientResponse> greet();
   /// Any answer; one that wants a login gets it, once. `request` needs a method, a target, headers and a body. A body

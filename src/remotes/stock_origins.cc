@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "http/url.h"
-#include "src/remotes/server.h"
 #include "storage/backend/http_service.h"
 #include "storage/backend/outside.h"
 
@@ -26,9 +25,10 @@ bool may_differ(Code code) {
 }  // namespace
 
 net::Task<http::ClientResponse> StockOrigins::ask(net::HostPort at, http::ClientRequest request) {
-  KR_CO_TRY(request.address, co_await backend::address_outside(build_index_, at.host, kDialTimeout));
+  KR_CO_TRY(request.address, co_await backend::address_outside(build_index_.host(), at.host, kDialTimeout));
   request.host = at.host;
   request.port = at.port;
+  request.tls = build_index_.tls();
   request.dial_timeout = kDialTimeout;
   request.timeout = 15min;  // of a commit, in which stock copies the blob to its other origins
   co_return co_await client_.send(std::move(request));

@@ -9,14 +9,15 @@
 #include "src/base/metrics.h"
 #include "src/net/dial.h"
 #include "src/remotes/content.h"
+#include "src/remotes/server.h"
 
 namespace kraken::remotes {
 
 class StockOrigins {
  public:
-  /// `build_index`: the configured host, by which is judged where origins that it names may be.
-  StockOrigins(http::Client& client, std::string build_index, const Content& content, metrics::Counter& bytes)
-      : client_(client), build_index_(std::move(build_index)), content_(content), bytes_(bytes) {}
+  /// `build_index`: by its host is judged where origins that it names may be; they get its TLS too.
+  StockOrigins(http::Client& client, const Server& build_index, const Content& content, metrics::Counter& bytes)
+      : client_(client), build_index_(build_index), content_(content), bytes_(bytes) {}
 
   /// Those that are to keep the blob, the best first, as `origin` says.
   net::Task<std::vector<net::HostPort>> locations(net::HostPort origin, Digest digest);
@@ -30,7 +31,7 @@ class StockOrigins {
   net::Task<void> send_to(net::HostPort at, std::string name, Digest digest, std::uint64_t size);
 
   http::Client& client_;
-  const std::string build_index_;
+  const Server& build_index_;
   const Content& content_;
   metrics::Counter& bytes_;
 };

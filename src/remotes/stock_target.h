@@ -15,7 +15,7 @@ class StockTarget final : public Target {
  public:
   StockTarget(const Remote& remote, Server& server, http::Client& client, const Content& content,
               metrics::Counter& bytes)
-      : remote_(remote), server_(server), content_(content), origins_(client, server.host(), content, bytes) {}
+      : remote_(remote), server_(server), content_(content), origins_(client, server, content, bytes) {}
 
   net::Task<void> send(Value value) override;
   net::Task<std::optional<Digest>> find(Repository repository, std::string reference) override;

@@ -4,8 +4,11 @@
 usage: test_remote_logins.py KRAKEN [TEST..]
 """
 
+import ssl
 import subprocess
 import tempfile
+import threading
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 from kraken_cluster import Cluster, random_bytes, request, run_tests, wait_for
 from registry_server import Authority, Registry, TokenServer
@@ -61,6 +64,49 @@ def test_logins_and_own_authorities(kraken):
             said = all_output(cluster)
             assert "library/app:v1" in said and not [word for word in (BASIC, TOKEN, WRONG, "Bearer ey", "Basic a3") if word in said]
         tokens.close()
+
+
+def test_stocks_origins_get_the_tls_and_the_certificate_of_their_build_index(kraken):
+    tags, offered = {}, set()
+
+    class Stock(BaseHTTPRequestHandler):
+        """Build-index and origin in one, which has every blob already."""
+
+        def answer(self, status, body=""):
+            self.send_response_only(status)
+            self.send_header("Origin-Locations", address)
+            self.send_header("Content-Length", str(len(body)))
+            self.end_headers()
+            self.wfile.write(body.encode())
+
+        def do_GET(self):
+            body = tags.get(self.path, "") if self.path.startswith("/tags/") else address
+            self.answer(200 if body else 404, body)
+
+        def do_POST(self):
+            offered.add(self.path.split("/")[4])
+            self.answer(409)
+
+        def do_PUT(self):
+            tag, digest = self.path.split("?")[0].split("/digest/")
+            tags[tag] = digest
+            self.answer(200)
+
+    with Cluster(kraken, nodes=1) as cluster, ThreadingHTTPServer((f"{cluster.subnet.prefix}.201", 0), Stock) as server:
+        address = "{}:{}".format(*server.server_address)
+        pki = cluster.certify()["node0"]
+        context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH, cafile=f"{pki}/ca.crt")
+        context.verify_mode = ssl.CERT_REQUIRED
+        context.load_cert_chain(f"{pki}/node.crt", f"{pki}/node.key")
+        server.socket = context.wrap_socket(server.socket, server_side=True)
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        tls = f"{{ca: {pki}/ca.crt, name: kraken, client: {{cert: {{path: {pki}/node.crt}}, key: {{path: {pki}/node.key}}}}}}"
+        cluster.node_yaml = f"remotes: {{old: {{address: '{address}', type: stock, match: [.*], security: {{tls: {tls}}}}}}}\n"
+        cluster.write_config(cluster.nodes[0])
+        manifest, (layer,) = cluster.start().nodes[0].push_image("library/app", "v1", [b"a layer"])
+        wait_for(lambda: manifest in tags.values(), 30, "the tag is there")
+        assert {manifest, layer} <= offered
+        server.shutdown()
 
 
 if __name__ == "__main__":
