@@ -88,7 +88,7 @@ Result<Made> make(const config::GcsBackend& settings, const config::Backend& ent
               layout_of(settings.name_path, settings.root_directory), true, true};
 }
 
-Result<Made> make(const config::RedisBackend& settings, const config::Backend&, const Means& means) {
+Result<Made> make(const config::RedisBackend& settings, const config::Backend& entry, const Means& means) {
   constexpr std::uint64_t kPasswordBytesMax = 4096;
   RedisCluster::Options servers{.files = means.files};
   servers.pace = means.writes;
@@ -103,7 +103,8 @@ Result<Made> make(const config::RedisBackend& settings, const config::Backend&, 
     KR_TRY(servers.login.password, file::read_all(settings.password_file, kPasswordBytesMax));
     while (servers.login.password.ends_with('\n')) servers.login.password.pop_back();
   }
-  const Redis::Options options{.part_bytes = settings.part_size, .ttl = settings.ttl};
+  const Redis::Options options{
+      .part_bytes = settings.part_size, .ttl = settings.ttl, .is_durable = entry.durable.value_or(false)};
   return Made{std::make_unique<Redis>(std::move(servers), options),
               layout_of(settings.name_path, settings.root_directory), true, false};
 }

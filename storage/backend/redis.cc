@@ -84,7 +84,26 @@ class Redis::Reading final : public Download {
   std::uint64_t offset_;
 };
 
+net::Task<void> Redis::check_durable() {
+  const auto refuse = [](std::string_view why) {
+    return fail(Code::kDenied, "its entry says `durable: true`, but {}; change either", why);
+  };
+  if (options_.ttl != Duration::zero()) co_return refuse("it has a ttl too");
+  KR_CO_TRY(const auto masters, co_await servers_.masters());
+  for (const net::HostPort& master : masters) {
+    KR_CO_TRY(const Reply info, co_await servers_.ask_node(master, {.words = {"INFO"}}));
+    if (!info.text.contains("maxmemory_policy:noeviction"))
+      co_return refuse(fmt::format("the maxmemory-policy of {}:{} is not noeviction", master.host, master.port));
+    if (info.text.contains("aof_enabled:1")) continue;
+    KR_CO_TRY(const Reply save, co_await servers_.ask_node(master, {.words = {"CONFIG", "GET", "save"}}));
+    if (save.items.size() != 2 || save.items[1].text.empty())
+      co_return refuse(fmt::format("{}:{} has neither appendonly nor save", master.host, master.port));
+  }
+  co_return Result<>();
+}
+
 net::Task<Object> Redis::stat(std::string key) {
+  if (options_.is_durable) KR_CO_CHECK(co_await check_durable());
   KR_CO_TRY(const Stored stored, co_await find(std::move(key)));
   co_return Object{.bytes = stored.bytes, .digest = stored.digest};
 }

@@ -21,12 +21,13 @@ class Redis final : public Backend {
   struct Options {
     std::uint64_t part_bytes = 32 << 20;  // at least 1, at most resp::kStringBytesMax
     Duration ttl{};                       // of all that is written; 0: it stays
+    bool is_durable = false;              // as its entry says
   };
 
   Redis(RedisCluster::Options servers, Options options) : options_(options), servers_(std::move(servers)) {}
 
   /// With a digest only where there is an index with one and every part has its length: whoever wrote them has read
-  /// them.
+  /// them. kDenied where the servers are said to be durable, and are not: nobody counts on a copy without asking this.
   net::Task<Object> stat(std::string key) override;
   net::Task<std::unique_ptr<Download>> open(std::string key, std::uint64_t offset) override;
   /// Looks at all that the servers have: kTooLarge beyond ten million keys.
@@ -48,6 +49,7 @@ class Redis final : public Backend {
     std::uint64_t length_of(std::uint64_t part) const { return std::min(part_bytes, bytes - part * part_bytes); }
   };
 
+  net::Task<void> check_durable();
   /// What the key itself says. kNotFound.
   net::Task<Stored> look(std::string key);
   net::Task<Stored> read_index(std::string key);
