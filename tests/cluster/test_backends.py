@@ -4,6 +4,8 @@
 usage: test_backends.py KRAKEN [TEST..]
 """
 
+import contextlib
+import json
 import os
 import re
 import shutil
@@ -288,6 +290,30 @@ def test_a_deleted_tag_does_not_come_back_from_the_backend(kraken):
         site.store.start()
         wait_for(lambda: site.store.tag("library/app", "v1") is None, 60, "the tag is deleted in the backend")
         assert site.cluster.nodes[2].pull_manifest("library/app", "v1").status == 404
+
+
+def test_an_image_of_a_real_registry_is_pulled_whole(kraken):
+    """Of Debian's docker-registry, or the one that KRAKEN_TEST_REGISTRY names, as https://host/repository:tag."""
+    with Cluster(kraken, nodes=1) as cluster, contextlib.ExitStack() as stack:
+        image = os.environ.get("KRAKEN_TEST_REGISTRY")
+        if not image:
+            other = Node(cluster, "node", 9, f"{cluster.subnet.prefix}.201")
+            other.registry_port = 5000
+            with open(other.config, "w", encoding="utf-8") as file:
+                file.write(f"version: 0.1\nstorage: {{filesystem: {{rootdirectory: {other.folder}}}}}\nhttp: {{addr: '{other.host}:5000'}}\n")
+            command = [docker_registry(cluster.folder), "serve", other.config]
+            stack.callback(stack.enter_context(subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)).kill)
+            wait_for(lambda: answers(other.host, 5000, "/v2/"), 30, "docker-registry answers")
+            other.push_image("library/app", "v1", [random_bytes(3_000_000, 12)])
+            image = f"http://{other.host}:5000/library/app:v1"
+        address, name = re.fullmatch(r"(\w+://[^/]+)/(.+)", image).groups()
+        login = {key: os.environ.get(f"KRAKEN_TEST_REGISTRY_{key.upper()}", "") for key in ("username", "password")}
+        cluster.node_yaml = f"backends: [{{namespace: .*, backend: {{registry_blob: {{address: '{address}', security: {{basic: {json.dumps(login)}}}}}}}}}]\n"
+        node = cluster.nodes[0]
+        cluster.write_config(node)
+        cluster.start()
+        # skopeo compares every blob with its digest.
+        subprocess.run(["skopeo", "copy", "--quiet", "--src-tls-verify=false", f"docker://{node.host}:15000/{name}", f"dir:{cluster.folder}/pulled"], check=True, timeout=300)
 
 
 def test_an_upstream_registry_is_read_and_may_die(kraken):

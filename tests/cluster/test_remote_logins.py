@@ -12,7 +12,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 from kraken_cluster import Cluster, random_bytes, request, run_tests, wait_for
 from registry_server import Authority, Registry, TokenServer
-from test_backends import docker_registry
+from test_backends import check_pull, docker_registry
 
 BASIC, TOKEN, WRONG = "kr4ken-s3cret-basic", "kr4ken-s3cret-token", "kr4ken-s3cret-wrong"
 BASIC_HASHED = "$2y$05$abcdefghijklmnopqrstuuP9FvzT/zYJibuZfo2Qxp6d5aonZHwtm"  # by bcrypt
@@ -63,6 +63,14 @@ def test_logins_and_own_authorities(kraken):
                          f"status says what is wrong with {remote}")
             said = all_output(cluster)
             assert "library/app:v1" in said and not [word for word in (BASIC, TOKEN, WRONG, "Bearer ey", "Basic a3") if word in said]
+            # The same two registries as upstreams of a cluster that has nothing.
+            for host, password in zip(hosts, (BASIC, TOKEN), strict=True):
+                security = f"{{basic: {{username: kraken, password: {password}}}, tls: {{cas: [{{path: '{authority.ca}'}}]}}}}"
+                entry = f"{{namespace: .*, backend: {{registry_blob: {{address: '{host}:5000', security: {security}}}}}}}"
+                with Cluster(kraken, nodes=1, node_yaml=f"backends: [{entry}]\n") as empty:
+                    check_pull(empty.start().nodes[0], "library/app", "v1", manifest, layers)
+                    assert empty.nodes[0].pull_manifest("library/app", "v9").status == 404
+                    assert password not in all_output(empty)
         tokens.close()
 
 

@@ -143,9 +143,20 @@ def moved_while_it_was_away(site):
     assert set(moves) == {digests[0].encode()} and len(moves) <= 2, moves
 
 
+def revoked_and_full(site):
+    for status in (403, 507):
+        site.store.status = status
+        name, layers = f"refused{status}", [random_bytes(1000, status)]
+        manifest, _ = site.nodes[0].push_image(name, "v1", layers)
+        wait_for(lambda status=status: f" {status}" in str(site.nodes[0].status()["problems"]), 60, f"the status tells of the {status}")
+        site.store.status = None
+        site.wait_stored(name, manifest, layers)
+
+
 def test_a_backend_that_cuts_truncates_and_refuses_has_all_in_the_end(kraken):
     with Site(kraken) as site:
         cut_and_truncated(site)
+        revoked_and_full(site)
         moved_while_it_was_away(site)
 
 
