@@ -15,6 +15,14 @@ using blobs::test::Cluster;
 using blobs::test::pattern;
 using namespace std::chrono_literals;
 
+/// While it is held it is as early as when it was made, however slow the machine is.
+struct HeldClock final : Clock {
+  MonotonicTime monotonic() const override { return is_held ? made : system_clock().monotonic(); }
+  WallTime wall() const override { return system_clock().wall(); }
+  const MonotonicTime made = system_clock().monotonic();
+  std::atomic<bool> is_held = false;
+};
+
 class WriteBackTest : public ::testing::Test {
  protected:
   void SetUp() override {
@@ -96,11 +104,13 @@ class WriteBackTest : public ::testing::Test {
   Cluster cluster_{3, 3, {}, 256 * 1024, {}, options(backends_)};
   const backend::Layout& layout_ = fill(backends_, store_, cluster_);
   metadata::Client metadata_{cluster_.port(), cluster_.port().shards(), client_options()};
+  HeldClock clock_;
   WriteBack write_back_{
       {.late_max = 300ms, .blobs_at_once = 4, .soon = 10ms},
       metadata_,
       [this](Digest digest, std::string place) { return cluster_.service(0).write_back(digest, std::move(place)); },
-      backends_};
+      backends_,
+      clock_};
   std::unique_ptr<Executor> executor_;
 };
 
@@ -139,10 +149,12 @@ TEST_F(WriteBackTest, OfATagThatMovedWhileTheServiceWasAwayTheLastValueArrives) 
 }
 
 TEST_F(WriteBackTest, WhatAnEarlierLeaderWritesLateDoesNotStay) {
+  clock_.is_held = true;
   const Image old = push(pattern(1000, 1), {v1_});
   const Image image = push(pattern(1000, 2), {v1_});
   ASSERT_TRUE(Cluster::eventually([&] { return stored(layout_.tag(app_, v1_)) == image.manifest.str(); }));
   ASSERT_TRUE(file::replace(store_.folder() / layout_.tag(app_, v1_), old.manifest.str()));
+  clock_.is_held = false;
   EXPECT_TRUE(Cluster::eventually([&] { return tasks() == 0; }));
   EXPECT_EQ(stored(layout_.tag(app_, v1_)), image.manifest.str());
 }
