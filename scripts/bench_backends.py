@@ -153,24 +153,25 @@ def resident_mb(cluster: Cluster) -> float:
 
 
 def tasks(backends: Backends) -> Iterator[Figure]:
-    """Tag puts while many tasks wait for a backend that is away."""
+    """Tag puts while many tasks wait for a backend that is away, and to a cluster without one, in turns."""
     costs: dict[str, list[float]] = {}
     memory: dict[str, float] = {}
-    for name, entry in (("without a backend", "{__noop__: {}}"), ("waiting", None)):
-        with Site(backends.bench.kraken, entries=[entry] if entry else None) as site:
+    loads = []
+    with Site(backends.bench.kraken, entries=["{__noop__: {}}"]) as without, Site(backends.bench.kraken) as waiting:
+        for name, site in (("without a backend", without), ("waiting", waiting)):
             site.cluster.start()
-            nodes = [node.process for node in site.cluster.nodes]
             digest = site.cluster.nodes[0].push_taggable("bench/waiting", b"one layer")
             target = "/tags/" + escaped("bench/waiting:t") + "{i}" + f"/digest/{digest}"
             to = ",".join(f"{node.host}:15004" for node in site.cluster.nodes)
             words = ["--to", to, "--clients", "64", "--method", "PUT", "--target", target]
-            backends.bench.program("http_rate", *words, "--keys", str(WAITING), "--seconds", "40")
+            backends.bench.program("http_rate", *words, "--keys", str(WAITING), "--requests", str(WAITING))
             memory[name] = resident_mb(site.cluster)
-            costs[name] = []
-            for _ in range(backends.bench.runs):
+            loads.append((name, [node.process for node in site.cluster.nodes], words))
+        for _ in range(backends.bench.runs):
+            for name, nodes, words in loads:
                 before = cpu_seconds(nodes)
                 rate = backends.bench.program("http_rate", *words, "--keys", "1000", "--seconds", str(backends.bench.seconds))
-                costs[name].append(1e6 * (cpu_seconds(nodes) - before) / rate["per_second"] / backends.bench.seconds)
+                costs.setdefault(name, []).append(1e6 * (cpu_seconds(nodes) - before) / rate["per_second"] / backends.bench.seconds)
     yield Figure("backends/tasks_cpu", "us", costs["waiting"], bar=1.05, peer="without a backend", peer_values=costs["without a backend"], at_most=True)
     yield Figure("backends/tasks_memory", "MB", [memory["waiting"] - memory["without a backend"]], bar=30, at_most=True)
 
