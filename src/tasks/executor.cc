@@ -169,9 +169,10 @@ net::Task<void> Executor::Impl::run() {
 void Executor::Impl::look_soon(ShardId shard) {
   const auto found = led.find(shard);
   if (found == led.end()) return;
-  found->second.look_at = MonotonicTime{};
-  if (found->second.looking) found->second.again = true;
-  event.notify();
+  Led& state = found->second;
+  if (state.looking) state.again = true;
+  // Every put asks for it while a backend is away, and the first one is enough.
+  if (std::exchange(state.look_at, MonotonicTime{}) != MonotonicTime{}) event.notify();
 }
 
 /// One shard for each kind of which one more may run. If it has none left, the end of its look asks for the next.
