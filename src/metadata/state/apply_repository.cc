@@ -378,7 +378,7 @@ void Applier::on(const DeleteManifest& command) {
       if (any(Family::kManifest, {listed, listed + '\0'})) rows_.erase(Family::kManifest, listed);
     }
   }
-  if (rules_.delete_adds_remove_tasks && !mutant(Mutant::kDeleteKeepsRefs)) add_remove_refs(command.repository, command.manifest, *row);
+  if (rules_.delete_adds_remove_tasks) add_remove_refs(command.repository, command.manifest, *row);
   if (command.tombstone) {
     ManifestRow left = *row;
     left.references.clear();

@@ -30,7 +30,6 @@ enum class Mutant : std::uint8_t {
   kRunTakesEarly,         // `gc run` does not wait for the hold
   kMarkEndsTask,          // a look that finds the mark of a push is the last one
   kCondemnedForgotten,    // so is the one that condemns
-  kDeleteKeepsRefs,       // the references of a deleted manifest stay
   kCount,
 };
 
