@@ -36,7 +36,11 @@ Result<> all_of(std::vector<Result<>> results) {
 
 net::Task<WriteBack::Again> WriteBack::alone(Run run, Due due) {
   if (!metadata_.notes_backends())
-    co_return kUntilFinished;  // nodes of the first release take any backend for a durable one
+    co_return kUntilFinished;    // nodes of the first release take any backend for a durable one
+  if (due.task.row.is_open()) {  // before the tag is read: what is put after that needs another task
+    KR_CO_TRY(due.task, co_await metadata_.claim_task(due.shard, due.task.key, due.task.row.revision, "leader",
+                                                      Duration::zero()));
+  }
   const auto& row = due.task.row;
   const std::string name =
       row.repository.str() + (row.tag.str().empty() ? "@" + row.manifest.str() : ":" + row.tag.str());

@@ -84,6 +84,7 @@ class Applier {
 
   template <class Row>
   std::optional<Row> read(kv::Family family, const std::string& key) const;
+  bool has(kv::Family family, const std::string& key) const;
   bool any(kv::Family family, const keys::Range& range) const { return !keys_in(family, range, 1).empty(); }
   std::vector<std::string> keys_in(kv::Family family, const keys::Range& range, std::size_t limit = SIZE_MAX) const;
 
@@ -164,6 +165,10 @@ class Applier {
   TaskKey add_task(TaskRow row, Duration delay);
   void put_task(const TaskKey& key, const TaskRow& row);
   void erase_task(const TaskKey& key);
+  /// Sees to it that a task will write the tag, as it is now, to its backend.
+  void plan_write_back(const Repository& repository, const TagName& tag, bool was_there);
+  /// An open task becomes one for the tag as it is now; the next put adds another.
+  void close(TaskRow& task);
   /// The task, if its revision is that one; else refuses.
   std::optional<TaskRow> task_at(const TaskKey& key, std::uint64_t revision);
   /// Tells the row that names the task; none: it has ended.

@@ -21,6 +21,12 @@ Outcome Applier::run(const Command& command, std::size_t command_bytes) {
   return std::move(out_);
 }
 
+bool Applier::has(kv::Family family, const std::string& key) const {
+  const auto value = rows_.get(family, key);
+  if (!value) unreadable(family, key, value.error());
+  return value->has_value();
+}
+
 std::vector<std::string> Applier::keys_in(kv::Family family, const keys::Range& range, std::size_t limit) const {
   std::vector<std::string> found;
   const auto scanned = rows_.scan(family, range.from, range.to, false, [&](std::string_view key, std::string_view) {

@@ -82,14 +82,11 @@ TagRow Applier::write_tag(const Repository& repository, const TagName& tag, cons
   rows_.put(Family::kTag, keys::tag(at_.shard, repository, tag), encode(row));
   if (moves || is_named(repository, manifest, tag))
     rows_.put(Family::kTag, keys::tag_by_manifest(at_.shard, repository, manifest, tag), "");
+  if (tasks.write_back) plan_write_back(repository, tag, old.has_value());
   TaskRow task;
   task.repository = repository;
   task.tag = tag;
   task.tag_revision = row.revision;
-  if (tasks.write_back) {
-    task.kind = TaskKind::kWriteBackTag;
-    add_task(task, Duration::zero());
-  }
   tell(std::move(task), tasks.replicate_to, manifest, false);
   return row;
 }
@@ -375,7 +372,7 @@ void Applier::on(const DeleteManifest& command) {
   if (Manifest::is_index_type(row->media_type)) {
     for (const Digest& manifest : row->references) {
       const std::string listed = keys::listed(at_.shard, command.repository, manifest, command.manifest);
-      if (any(Family::kManifest, {listed, listed + '\0'})) rows_.erase(Family::kManifest, listed);
+      if (has(Family::kManifest, listed)) rows_.erase(Family::kManifest, listed);
     }
   }
   if (rules_.delete_adds_remove_tasks) add_remove_refs(command.repository, command.manifest, *row);

@@ -46,6 +46,31 @@ std::optional<TaskRow> Applier::task_at(const TaskKey& key, std::uint64_t revisi
   return std::nullopt;
 }
 
+// Most tags are put once, and need no open task. Nodes of version 1 know none; they are gone where the shard's walk has begun.
+void Applier::plan_write_back(const Repository& repository, const TagName& tag, bool was_there) {
+  std::uint64_t revision = at_.index;
+  if (was_there) {
+    const std::string key = keys::open_task(at_.shard, repository, tag);
+    if (has(Family::kTag, key)) return;
+    if (has(Family::kBlob, keys::walk(at_.shard))) {
+      rows_.put(Family::kTag, key, "");
+      revision = kOpenRevision;
+    }
+  }
+  TaskRow task;
+  task.kind = TaskKind::kWriteBackTag;
+  task.repository = repository;
+  task.tag = tag;
+  task.tag_revision = revision;
+  add_task(std::move(task), Duration::zero());
+}
+
+void Applier::close(TaskRow& task) {
+  if (!task.is_open()) return;
+  rows_.erase(Family::kTag, keys::open_task(at_.shard, task.repository, task.tag));
+  task.tag_revision = live_tag(task.repository, task.tag).value_or(TagRow{}).revision;
+}
+
 // A reference knows its verify task, so that removing the one removes the other; and a blob the one that collects it, so that it has one alone.
 // What a deleted tag named is remembered until its task ends.
 void Applier::moved(const TaskRow& task, const TaskKey& from, std::optional<TaskKey> to) {
@@ -89,14 +114,17 @@ void Applier::on(const ClaimTask& command) {
     return refuse(Refusal::kTaskClaimed);
   row->claim = Claim{command.claimant, at_.now + command.lasts};
   row->revision = at_.index;
+  close(*row);
   put_task(command.task, *row);
+  out_.task->tag_revision = row->tag_revision;
   out_.task->claim = row->claim;
   out_.task->revision = row->revision;
 }
 
 void Applier::on(const FinishTask& command) {
-  const auto row = task_at(command.task, command.revision);
+  auto row = task_at(command.task, command.revision);
   if (!row) return;
+  close(*row);
   erase_task(command.task);
   moved(*row, command.task, std::nullopt);
   out_.task_key.reset();
@@ -107,6 +135,7 @@ void Applier::on(const PostponeTask& command) {
   auto row = task_at(command.task, command.revision);
   if (!row) return;
   erase_task(command.task);
+  close(*row);
   row->claim.reset();
   row->revision = at_.index;
   if (!command.error.empty()) {

@@ -227,6 +227,10 @@ Described describe(kv::Family family, std::string_view key, std::string_view val
     if (const auto parts = keys::parse_pulled(key))
       return {fmt::format("{} {}:{} last pulled", front, parts->repository.str(), parts->tag.str()), value_line<PulledRow>(value)};
   }
+  if (kind == keys::kOpenTask && family == Family::kTag) {
+    if (const auto parts = keys::parse_open_task(key))
+      return {fmt::format("{} {}:{} has an open task of write-back", front, parts->repository.str(), parts->tag.str()), ""};
+  }
   if (kind == keys::kSetting && family == Family::kTag) {
     if (const auto name = keys::parse_setting(key)) return {fmt::format("{} setting={}", front, in_quotes(*name)), value_line<SettingRow>(value)};
   }

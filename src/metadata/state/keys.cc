@@ -138,6 +138,10 @@ std::string pulled(ShardId shard, const Repository& repository, const TagName& t
 
 Range pulled(ShardId shard, const Repository& repository) { return of_repository(shard, kPulled, repository); }
 
+std::string open_task(ShardId shard, const Repository& repository, const TagName& tag) {
+  return of_tag(shard, kOpenTask, repository, tag);
+}
+
 std::string setting(std::string_view name) { return std::move(begin(kSystemShard, kSetting).raw(name)).take(); }
 
 Range settings(std::string_view prefix) {
@@ -307,6 +311,8 @@ std::optional<TagParts> parse_elsewhere(std::string_view key) { return named_tag
 std::optional<TagParts> parse_deleted_tag(std::string_view key) { return named_tag(key, kDeletedTag); }
 
 std::optional<TagParts> parse_pulled(std::string_view key) { return named_tag(key, kPulled); }
+
+std::optional<TagParts> parse_open_task(std::string_view key) { return named_tag(key, kOpenTask); }
 
 std::optional<std::string> parse_setting(std::string_view key) {
   Reader in = open(key, kSetting);

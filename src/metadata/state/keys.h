@@ -10,6 +10,7 @@
 //             [shard:2][05][repository][00][tag]                                     -> DeletedTagRow
 //             [shard:2][06][repository][00][tag]                                     -> PulledRow
 //             [0000][07][name]                                                       -> SettingRow
+//             [shard:2][08][repository][00][tag]                                     -> (empty): it has an open task
 //   manifest  [shard:2][01][repository][00][manifest:32]                             -> ManifestRow
 //             [shard:2][02][repository][00][subject as text][00][referrer:32]        -> ReferrerRow
 //             [shard:2][03][repository][00][image:32][index:32]                      -> (empty): which indexes list it
@@ -58,6 +59,7 @@ inline constexpr std::uint8_t kMember = 0x06;
 inline constexpr std::uint8_t kPurge = 0x07;
 inline constexpr std::uint8_t kPulled = 0x06;
 inline constexpr std::uint8_t kSetting = 0x07;
+inline constexpr std::uint8_t kOpenTask = 0x08;
 
 /// Where settings are.
 inline constexpr ShardId kSystemShard{0};
@@ -87,6 +89,8 @@ std::string tag_version(ShardId shard, const Repository& repository, const TagNa
 
 std::string pulled(ShardId shard, const Repository& repository, const TagName& tag);
 Range pulled(ShardId shard, const Repository& repository);
+
+std::string open_task(ShardId shard, const Repository& repository, const TagName& tag);
 
 std::string setting(std::string_view name);
 /// Of all whose names begin so.
@@ -178,6 +182,7 @@ std::optional<TagParts> parse_tag(std::string_view key);
 std::optional<TagParts> parse_elsewhere(std::string_view key);
 std::optional<TagParts> parse_deleted_tag(std::string_view key);
 std::optional<TagParts> parse_pulled(std::string_view key);
+std::optional<TagParts> parse_open_task(std::string_view key);
 /// Its name.
 std::optional<std::string> parse_setting(std::string_view key);
 std::optional<TagByManifestParts> parse_tag_by_manifest(std::string_view key);

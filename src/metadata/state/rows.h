@@ -277,6 +277,10 @@ struct Claim {
   friend bool operator==(const Claim&, const Claim&) = default;
 };
 
+/// The tag's revision in an open task of write-back, which stands for every put until it is claimed. So a tag that moves all day while its backend
+/// is away leaves two tasks.
+inline constexpr std::uint64_t kOpenRevision = UINT64_MAX;
+
 /// Family `task`. Fields that the kind does not name are empty. Durable, at least once: executors must be idempotent,
 /// and end a task by compare-and-swap on `revision`.
 struct TaskRow {
@@ -294,6 +298,7 @@ struct TaskRow {
   std::uint32_t failures = 0;
   std::string error;  // of the last failure, at most kTaskErrorBytesMax
   std::optional<Claim> claim;
+  bool is_open() const { return kind == TaskKind::kWriteBackTag && tag_revision == kOpenRevision; }
   friend bool operator==(const TaskRow&, const TaskRow&) = default;
 };
 inline constexpr std::size_t kTaskErrorBytesMax = 200;

@@ -212,6 +212,9 @@ void Backing::committed(ShardId shard, Index index, const group::Envelope& envel
     Tag& now = tags_.at(tag_key(gone->repository, gone->tag));
     now.digest.reset();
     now.deleted_at = raft::raw(index);
+  } else if (const auto* claim = std::get_if<state::ClaimTask>(&*command)) {
+    if (const auto task = write_tasks_.find({shard, claim->task.id()}); task != write_tasks_.end())
+      task->second.revision = outcome->task->tag_revision;
   } else if (const auto* finish = std::get_if<state::FinishTask>(&*command)) {
     check_tag_task(shard, finish->task);
   } else if (const auto* clear = std::get_if<state::ClearTombstone>(&*command); clear != nullptr && clear->tag) {

@@ -277,6 +277,28 @@ TEST(PutManifest, WithoutATagIsWrittenBackToo) {
   EXPECT_EQ(tasks[0].row.manifest, kManifest);
 }
 
+TEST(PutManifest, OfOneTagAgainAndAgainLeavesOneOpenTaskUntilThatIsClaimed) {
+  World world;
+  world.push_blob(kManifest, {1});
+  PutManifest put = world.put_command(kManifest, {}, world.push());
+  put.tasks.write_back = true;
+  std::uint64_t revision = 0;
+  const auto after_three_puts = [&] {
+    for (int i = 0; i < 3; ++i) revision = world.apply(put).tag->revision;
+    return world.tasks(TaskKind::kWriteBackTag);
+  };
+  ASSERT_EQ(after_three_puts().size(), 3u) << "nodes of version 1 may apply these too";
+  ASSERT_TRUE(world.apply(Enlist{}).done());
+  const auto tasks = after_three_puts();
+  ASSERT_EQ(tasks.size(), 4u);
+  const Outcome claimed = world.apply(ClaimTask{tasks[3].key, tasks[3].row.revision, "leader", Duration::zero()});
+  EXPECT_EQ(claimed.task->tag_revision, revision);
+  const auto later = after_three_puts();
+  ASSERT_EQ(later.size(), 5u);
+  ASSERT_TRUE(world.apply(FinishTask{later[4].key, later[4].row.revision}).done());
+  EXPECT_EQ(after_three_puts().size(), 5u) << "a task that was dropped stands for nothing";
+}
+
 TEST(PutManifest, ThatReplacesARowRemovesTheOldPushsReferences) {
   World world;
   image(world);
