@@ -1,5 +1,5 @@
-// What every backend does, whatever its service. A type joins by a line in kServices. What keeps tags alone is left out
-// of the first suite, and does all of the second.
+// What every backend does, whatever its service. A type joins by a line in kServices, which says what it keeps; there
+// is a suite for what keeps any key, one for what has blobs, one for tags, and one for what is only read.
 
 #include <fcntl.h>
 #include <gmock/gmock.h>
@@ -8,7 +8,9 @@
 #include <set>
 
 #include "src/base/file.h"
+#include "storage/backend/makers.h"
 #include "storage/backend/redis.h"
+#include "storage/backend/registry.h"
 #include "storage/backend/shadow.h"
 #include "storage/backend/sql.h"
 #include "storage/backend/sql_sqlite.h"
@@ -35,17 +37,87 @@ class Service {
   virtual Backend& backend() = 0;
   /// Nobody answers there any more.
   virtual void stop() = 0;
+  /// Of a service that is only read: the key of a blob that it has, which ends in the blob's SHA-256.
+  virtual std::string known_blob() { return {}; }
 };
+
+std::string named(const char* variable, const std::string& otherwise) {
+  const char* const value = std::getenv(variable);
+  return value == nullptr ? otherwise : value;
+}
 
 class TestFsService final : public Service {
  public:
-  Backend& backend() override { return backend_; }
-  void stop() override { server_.stop(); }
+  Backend& backend() override { return *backend_; }
+  void stop() override {
+    server_.stop();
+    backend_ = on(server_.address());
+  }
 
  private:
+  std::unique_ptr<Backend> on(const std::string& address) {
+    return std::make_unique<TestFs>(HttpService(client_, net::parse_host_port(address).value()));
+  }
   test::TestFsServer server_;
   http::Client client_{server_.pool()};
-  TestFs backend_{HttpService(client_, net::parse_host_port(server_.address()).value())};
+  std::unique_ptr<Backend> backend_ = on(named("KRAKEN_TEST_TESTFS", server_.address()));
+};
+
+/// A web server with one blob, where a registry has it.
+class OnlyRead : public Service {
+ public:
+  OnlyRead() { EXPECT_TRUE(server_.listen("127.0.0.1", 0)); }
+  ~OnlyRead() override { server_.stop(std::chrono::milliseconds(10)); }
+  Backend& backend() override { return *backend_; }
+
+ protected:
+  static constexpr std::string_view kContent = "the one blob of this server";
+  static http::Router routes() {
+    http::Router router;
+    for (const http::Method method : {http::Method::kHead, http::Method::kGet}) {
+      router.add(method, "/v2/app/blobs/<digest>", [](http::Exchange& exchange) {
+        return exchange.reply(exchange.param(0) == Digest::of(kContent).str() ? 200 : 404, {}, std::string(kContent));
+      });
+    }
+    return router;
+  }
+  std::string url() const { return fmt::format("http://127.0.0.1:{}", server_.port()); }
+
+  const test::ClosedPort closed_;
+  net::Loops loops_{1};
+  net::FilePool pool_{1, 64};
+  http::Server server_{loops_, pool_, routes(), http::Limits{}, nullptr, "blobs"};
+  http::Client client_{pool_};
+  std::unique_ptr<Backend> backend_;
+};
+
+class OnHttp final : public OnlyRead {
+ public:
+  OnHttp() { speak_to(named("KRAKEN_TEST_HTTP", url() + "/v2/app/blobs/sha256:%s")); }
+  void stop() override { speak_to("http://" + closed_.address() + "/%s"); }
+  std::string known_blob() override { return named("KRAKEN_TEST_HTTP_BLOB", Digest::of(kContent).hex()); }
+
+ private:
+  void speak_to(const std::string& url) {
+    config::Backend entry;
+    entry.type = "http";
+    entry.settings.emplace<config::HttpBackend>().download_url.text = url;
+    backend_ = make_backend(entry, {client_, pool_}).value().backend;
+  }
+};
+
+class OnRegistry final : public OnlyRead {
+ public:
+  OnRegistry() { speak_to(server_.port()); }
+  void stop() override { speak_to(net::parse_host_port(closed_.address()).value().port); }
+  std::string known_blob() override { return "app/blobs/" + Digest::of(kContent).str(); }
+
+ private:
+  void speak_to(std::uint16_t port) {
+    Registry::Options options;
+    options.address = {.scheme = "http", .host = "127.0.0.1", .port = port, .target = "/"};
+    backend_ = std::make_unique<Registry>(client_, std::move(options));
+  }
 };
 
 class OnS3 final : public Service {
@@ -166,7 +238,7 @@ class ShadowService final : public Service {
   Shadow backend_{side("active"), side("shadow")};
 };
 
-enum class Keeps : std::uint8_t { kAnyKey, kNoColons, kTags };
+enum class Keeps : std::uint8_t { kAnyKey, kNoColons, kTags, kWhatOthersWrote };
 
 struct Named {
   std::string name;
@@ -184,12 +256,15 @@ const Named kServices[] = {
     {"mysql", [] { return std::make_unique<OnMysql>(); }, Keeps::kTags},
     {"sqlite", [] { return std::make_unique<OnSqlite>(); }, Keeps::kTags},
     {"shadow", [] { return std::make_unique<ShadowService>(); }},
+    {"http", [] { return std::make_unique<OnHttp>(); }, Keeps::kWhatOthersWrote},
+    {"registry", [] { return std::make_unique<OnRegistry>(); }, Keeps::kWhatOthersWrote},
 };
 
-std::vector<Named> services_but(Keeps without) {
+auto services(const std::set<Keeps>& wanted) {
   std::vector<Named> out;
-  std::ranges::copy_if(kServices, std::back_inserter(out), [&](const Named& one) { return one.keeps != without; });
-  return out;
+  std::ranges::copy_if(kServices, std::back_inserter(out),
+                       [&](const Named& one) { return wanted.contains(one.keeps); });
+  return ::testing::ValuesIn(out);
 }
 
 class Contract : public ::testing::TestWithParam<Named> {
@@ -378,9 +453,47 @@ TEST_P(TagsContract, WhereNobodyAnswersNoTagIsMissing) {
   EXPECT_EQ(put("app:v1", "x").error().code, Code::kUnavailable);
 }
 
+class BlobsContract : public Contract {
+ protected:
+  void SetUp() override {
+    if (!key_.empty()) return;
+    key_ = "blobs/" + Digest::of(bytes(5000)).hex();
+    ASSERT_TRUE(write(key_, bytes(5000)));
+  }
+  std::string key_ = service_->known_blob();
+};
+
+TEST_P(BlobsContract, ABlobIsReadFromAnyOffset) {
+  const std::string content = read(key_).value();
+  EXPECT_TRUE(key_.ends_with(Digest::of(content).hex()));
+  EXPECT_EQ(run(backend().stat(key_)).value().bytes, content.size());
+  EXPECT_EQ(read(key_, content.size() / 2).value(), content.substr(content.size() / 2));
+}
+
+TEST_P(BlobsContract, ABlobIsMissingOnlyWhereTheServiceSaysSo) {
+  key_.back() = key_.back() == '0' ? '1' : '0';
+  EXPECT_EQ(run(backend().stat(key_)).error().code, Code::kNotFound);
+  EXPECT_EQ(read(key_).error().code, Code::kNotFound);
+  service_->stop();
+  EXPECT_EQ(run(backend().stat(key_)).error().code, Code::kUnavailable);
+  EXPECT_EQ(read(key_).error().code, Code::kUnavailable);
+}
+
+class OnlyReadContract : public BlobsContract {};
+
+TEST_P(OnlyReadContract, EveryChangeIsRefused) {
+  EXPECT_EQ(write(key_, "x").error().code, Code::kUnsupported);
+  EXPECT_EQ(run(backend().put(key_, "x")).error().code, Code::kUnsupported);
+  EXPECT_EQ(run(backend().remove(key_)).error().code, Code::kUnsupported);
+  EXPECT_TRUE(read(key_));
+}
+
+using enum Keeps;
 const auto kNameOf = [](const auto& info) { return info.param.name; };
-INSTANTIATE_TEST_SUITE_P(Backend, Contract, ::testing::ValuesIn(services_but(Keeps::kTags)), kNameOf);
-INSTANTIATE_TEST_SUITE_P(Backend, TagsContract, ::testing::ValuesIn(services_but(Keeps::kNoColons)), kNameOf);
+INSTANTIATE_TEST_SUITE_P(Backend, Contract, services({kAnyKey, kNoColons}), kNameOf);
+INSTANTIATE_TEST_SUITE_P(Backend, BlobsContract, services({kAnyKey, kNoColons, kWhatOthersWrote}), kNameOf);
+INSTANTIATE_TEST_SUITE_P(Backend, TagsContract, services({kAnyKey, kTags}), kNameOf);
+INSTANTIATE_TEST_SUITE_P(Backend, OnlyReadContract, services({kWhatOthersWrote}), kNameOf);
 
 }  // namespace
 }  // namespace kraken::backend
