@@ -280,6 +280,7 @@ net::Task<std::uint64_t> Redis::number(std::vector<std::string> words) {
 
 net::Task<void> Redis::change(RedisCommand command) {
   std::string key = command.words[1];
+  command.waits_for_replica = options_.is_durable;
   auto done = co_await servers_.ask(std::move(key), std::move(command));
   if (done) co_return Result<>();
   co_return std::unexpected(of_change(std::move(done).error()));

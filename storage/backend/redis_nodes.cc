@@ -20,6 +20,7 @@ constexpr std::size_t kBufferBytes = 64 << 10;
 constexpr std::size_t kBusyMax = 64;  // connections of one loop to one node
 constexpr std::size_t kIdleMax = 8;
 constexpr std::size_t kPoolsMax = 10'000;
+constexpr std::chrono::milliseconds kReplicaPatience{5000};
 
 }  // namespace
 
@@ -76,6 +77,9 @@ net::Task<resp::Reply> RedisNodes::ask(net::HostPort node, RedisCommand command,
       KR_CO_TRY(connection, co_await connect(node));
     }
     auto reply = co_await exchange(*connection, command, asking);
+    if (reply && reply->kind != resp::Reply::Kind::kError && command.waits_for_replica) {
+      if (auto waited = co_await wait_for_replica(*connection); !waited) reply = std::unexpected(waited.error());
+    }
     if (reply) {
       if (pool.idle.size() < kIdleMax) pool.idle.push_back(std::move(connection));
       co_return reply;
@@ -84,6 +88,17 @@ net::Task<resp::Reply> RedisNodes::ask(net::HostPort node, RedisCommand command,
     if (!was_kept || reply.error().code != Code::kClosed)
       co_return std::unexpected(std::move(reply).error().within(name));
   }
+}
+
+/// WAIT is about what its own connection has written. Without it, a replica that takes over may lack that.
+net::Task<void> RedisNodes::wait_for_replica(Connection& connection) {
+  KR_CO_TRY(const auto info, co_await exchange(connection, {.words = {"INFO", "replication"}}, false));
+  if (info.text.contains("connected_slaves:0")) co_return Result<>();
+  RedisCommand wait{.words = {"WAIT", "1", std::to_string(kReplicaPatience.count())}};
+  KR_CO_TRY(const auto replicas, co_await exchange(connection, std::move(wait), false));
+  if (replicas.kind == resp::Reply::Kind::kError) co_return fail(Code::kDenied, "WAIT: {}", replicas.text);
+  if (replicas.number > 0) co_return Result<>();
+  co_return fail(Code::kDeadlineExceeded, "no replica has the write after {} ms", kReplicaPatience.count());
 }
 
 net::Task<std::unique_ptr<RedisNodes::Connection>> RedisNodes::connect(net::HostPort node) {

@@ -32,6 +32,7 @@ struct RedisCommand {
   int fd = -1;
   std::uint64_t offset = 0;
   std::uint64_t bytes = 0;
+  bool waits_for_replica = false;  // it is done when a replica has it too, if the server has one
 };
 
 class RedisNodes {
@@ -57,6 +58,7 @@ class RedisNodes {
   net::Task<std::unique_ptr<Connection>> connect(net::HostPort node);
   Result<> check_place(const net::HostPort& node, const net::Socket& socket);
   net::Task<resp::Reply> exchange(Connection& connection, RedisCommand command, bool asking);
+  net::Task<void> wait_for_replica(Connection& connection);
 
   const std::vector<net::HostPort> addresses_;
   const RedisLogin login_;

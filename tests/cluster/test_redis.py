@@ -4,6 +4,7 @@
 import contextlib
 import os
 import shutil
+import signal
 import subprocess
 from collections.abc import Iterator
 
@@ -31,13 +32,18 @@ def server(cluster: Cluster, host: str, *options: str) -> Iterator[subprocess.Po
             process.kill()
 
 
+def write_back_to(cluster: Cluster, host: str) -> None:
+    """Starts its node, which takes that server for durable, and keeps nothing that it need not."""
+    entry = f"{{namespace: .*, durable: true, backend: {{redis_blob: {{redis: {{addr: '{host}:{PORT}'}}}}, name_path: identity}}}}"
+    cluster.node_yaml = f"  eviction: {{above: 1, down_to: 0, interval: 1s}}\nbackends: [{entry}]\n"  # any disk is fuller than that
+    cluster.write_config(cluster.nodes[0])
+    cluster.start()
+
+
 def test_a_redis_that_may_lose_a_blob_never_has_its_only_copy(kraken: str) -> None:
     with Cluster(kraken, nodes=1) as cluster, server(cluster, host := f"{cluster.subnet.prefix}.201", "--maxmemory-policy", "allkeys-lru"):
         node = cluster.nodes[0]
-        entry = f"{{namespace: .*, durable: true, backend: {{redis_blob: {{redis: {{addr: '{host}:{PORT}'}}}}, name_path: identity}}}}"
-        cluster.node_yaml = f"  eviction: {{above: 1, down_to: 0, interval: 1s}}\nbackends: [{entry}]\n"  # any disk is fuller than that
-        cluster.write_config(node)
-        cluster.start()
+        write_back_to(cluster, host)
         layer = random_bytes(1_000_000, 1)
         manifest, (digest,) = node.push_image("library/app", "v1", [layer])
         for told, cure in (("is not noeviction", ("maxmemory-policy", "noeviction")), ("neither appendonly nor save", ("appendonly", "yes"))):
@@ -46,6 +52,23 @@ def test_a_redis_that_may_lose_a_blob_never_has_its_only_copy(kraken: str) -> No
             assert "OK" in ask(host, "CONFIG", "SET", *cure)
         wait_for(lambda: not node.has_file(digest), 90, "the blob leaves the disk")
         check_pull(node, "library/app", "v1", manifest, [layer])
+
+
+def test_a_write_to_a_durable_redis_counts_when_its_replica_has_it(kraken: str) -> None:
+    with Cluster(kraken, nodes=1) as cluster, contextlib.ExitStack() as stack:
+        node = cluster.nodes[0]
+        master, behind = (f"{cluster.subnet.prefix}.{number}" for number in (201, 202))
+        stack.enter_context(server(cluster, master, "--appendonly", "yes", "--repl-diskless-sync-delay", "0"))
+        replica = stack.enter_context(server(cluster, behind, "--replicaof", master, str(PORT)))
+        wait_for(lambda: "state=online" in ask(master, "INFO", "replication"), 60, "the replica follows")
+        write_back_to(cluster, master)
+        replica.send_signal(signal.SIGSTOP)
+        _, (digest,) = node.push_image("library/app", "v1", [random_bytes(100_000, 1)])
+        wait_for(lambda: "no replica has the write" in str(node.status()["problems"]), 60, "the status says what is waited for")
+        assert node.has_file(digest)
+        replica.send_signal(signal.SIGCONT)
+        wait_for(lambda: not node.has_file(digest), 90, "the blob leaves the disk")
+        assert digest.removeprefix("sha256:") in ask(behind, "KEYS", "*")
 
 
 def test_a_cluster_of_six_takes_and_gives_everything_through_a_failover(kraken: str) -> None:
