@@ -181,8 +181,9 @@ std::shared_ptr<const Rules> Gate::rules() const {
 // ---- who asks ----
 
 bool Gate::is_node(const Way& way) const {
+  if (!way.is_certified) return false;
   const auto own = net::Identity::parse(certificates_->identity());
-  return way.is_certified && own && own->has_mate(way.identity, own->role);
+  return own && own->has_mate(way.identity, own->role);
 }
 
 /// Another authority of tls.cas may sign for anybody: only those of this cluster are somebody here.
@@ -225,8 +226,7 @@ net::Task<Gate::Caller> Gate::caller_of_issuer(std::string text, bool goes_on) {
   co_return Caller{.subject = token->subject, .token = *std::move(token)};
 }
 
-Gate::Caller Gate::caller_of_token(const std::string& text, bool goes_on) const {
-  auto token = tokens_.read(text, system_clock().wall(), goes_on ? kGrace : std::chrono::seconds::zero());
+Gate::Caller Gate::caller_of_token(Result<Token> token) const {
   if (!token) return {.subject = {}, .wrong = std::move(token).error().detail};
   constexpr std::string_view kUser = "user:";
   if (token->subject.starts_with(kUser) && token->mark != passwords_.mark_of(token->subject.substr(kUser.size())))
@@ -235,9 +235,14 @@ Gate::Caller Gate::caller_of_token(const std::string& text, bool goes_on) const 
 }
 
 net::Task<Gate::Caller> Gate::identify(const RequestHead& head, const Way& way, bool goes_on) {
-  if (const std::string token(credentials(head, "Bearer")); !token.empty()) {
-    if (issuers_.is_theirs(token)) co_return co_await caller_of_issuer(token, goes_on);
-    co_return caller_of_token(token, goes_on);
+  if (const std::string_view text = credentials(head, "Bearer"); !text.empty()) {
+    const WallTime now = system_clock().wall();
+    const std::chrono::seconds grace = goes_on ? kGrace : std::chrono::seconds::zero();
+    // Nearly every token was seen before, and to find out whose it is costs as much as a third of a request.
+    if (auto known = tokens_.known(text, now, grace)) co_return caller_of_token(*std::move(known));
+    const std::string token(text);
+    if (issuers_.known(token, now) || issuers_.is_theirs(token)) co_return co_await caller_of_issuer(token, goes_on);
+    co_return caller_of_token(tokens_.read(token, now, grace));
   }
   const auto basic = credentials(head, "Basic");
   if (basic.empty()) co_return Caller{.subject = subject_of(way)};

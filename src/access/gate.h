@@ -72,7 +72,7 @@ class Gate final : public http::Guard {
   std::shared_ptr<const Rules> rules() const;
   net::Task<Caller> caller_of_login(std::string login, std::string address);
   net::Task<Caller> caller_of_issuer(std::string token, bool goes_on);
-  Caller caller_of_token(const std::string& text, bool goes_on) const;
+  Caller caller_of_token(Result<Token> token) const;
   net::Task<Caller> identify(const http::RequestHead& head, const http::Way& way, bool goes_on);
   net::Task<std::optional<http::Answer>> refusal(http::RequestHead& head, const http::Way& way, const http::Need& need,
                                                  Caller& caller);

@@ -32,15 +32,19 @@ Passwords::Passwords()
       hashing_(kThreads, kWaitingMax, "passwords") {}
 
 void Passwords::set(Htpasswd users) {
+  std::map<std::string, std::string> marks;
+  for (const std::string& user : users.names())
+    marks[user] = Digest::of(users.hash_of(user)).hex().substr(0, kMarkLetters);
   auto next = std::make_shared<const Htpasswd>(std::move(users));
   const std::scoped_lock lock(mutex_);
   users_ = std::move(next);
+  marks_ = std::move(marks);
 }
 
 std::string Passwords::mark_of(const std::string& user) const {
   const std::scoped_lock lock(mutex_);
-  const std::string hash = users_->hash_of(user);
-  return hash.empty() ? hash : Digest::of(hash).hex().substr(0, kMarkLetters);
+  const auto found = marks_.find(user);
+  return found == marks_.end() ? std::string() : found->second;
 }
 
 /// A hash that has changed makes another key, so that what was right before is forgotten by itself.

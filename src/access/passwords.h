@@ -42,6 +42,7 @@ class Passwords {
   const std::string secret_;  // of this process: keys of what is remembered mean nothing elsewhere
   mutable std::mutex mutex_;
   std::shared_ptr<const Htpasswd> users_;
+  std::map<std::string, std::string> marks_;            // of users_
   std::map<std::string, std::shared_ptr<Look>> looks_;  // under way
   Remembered<bool> right_;
   net::FilePool hashing_;

@@ -157,6 +157,12 @@ Result<Token> Tokens::verify(const std::string& text, WallTime now) const {
                .until = WallTime(seconds(end->get<std::int64_t>()))};
 }
 
+std::optional<Token> Tokens::known(std::string_view text, WallTime now, seconds grace) const {
+  auto token = known_.find(std::string(Digest::of(text).raw()), now);
+  if (token && now > token->until + kSkew + grace) token.reset();
+  return token;
+}
+
 Result<Token> Tokens::read(const std::string& text, WallTime now, seconds grace) const {
   std::string key(Digest::of(text).raw());
   auto token = known_.find(key, now);

@@ -55,6 +55,8 @@ class Tokens {
   Result<std::string> sign(const Token& token, WallTime now) const;
   /// kDenied: it is none of this cluster. One that has ended is none either, unless it was good within `grace`.
   Result<Token> read(const std::string& text, WallTime now, std::chrono::seconds grace = {}) const;
+  /// The same, of one that was read before and is still good.
+  std::optional<Token> known(std::string_view text, WallTime now, std::chrono::seconds grace) const;
 
  private:
   Result<Token> verify(const std::string& text, WallTime now) const;
