@@ -42,7 +42,7 @@ class Bench:
             self.cluster.close(failed=failed)
 
     def program(self, name, *words):
-        done = subprocess.run([os.path.join(self.programs, name), *words], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, timeout=600)
+        done = subprocess.run([os.path.join(self.programs, name), *words], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, timeout=1800)
         if done.returncode != 0:
             raise RuntimeError(f"{name} {' '.join(words)}: {done.stderr.strip()} {done.stdout.strip()}")
         return json.loads(done.stdout)

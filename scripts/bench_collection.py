@@ -11,7 +11,7 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).parent.parent / "tests" / "cluster"))
 from bench_consensus import cpu_seconds
 from bench_figure import Figure
-from kraken_cluster import Cluster, wait_for
+from kraken_cluster import Cluster, request, wait_for
 
 REPOSITORY = "bench/old"
 HOLD_SECONDS = GRACE_SECONDS = 10
@@ -57,13 +57,24 @@ def is_quiet(cluster: Cluster) -> bool:
     return cpu_seconds(nodes) - before < seconds / 5
 
 
+def stop_when_walked(cluster: Cluster) -> None:
+    """Else the nodes take what is filled in for something that version 1 left behind."""
+
+    def is_walked() -> bool:
+        status = request("GET", cluster.nodes[0].host, 14002, "/gc").json()
+        return status["shards_looked_through"] == status["shards"]
+
+    wait_for(is_walked, 120, "every shard was looked through")
+    for node in cluster.nodes:
+        node.stop()
+
+
 def million(collection: Collection) -> Iterator[Figure]:
     bench = collection.bench
     # The scrub that follows a start is to be over before anything is measured.
     settings = f"  scrub_records_per_second: 1000000\ngc: {{hold: {HOLD_SECONDS}s, grace: {GRACE_SECONDS}s}}\n"
     with Cluster(bench.kraken, max_replica=2, node_yaml=settings) as cluster:
-        for node in cluster.start().nodes:
-            node.stop()
+        stop_when_walked(cluster.start())
         folders = [node.folder for node in cluster.nodes]
         manifests = bench.program("fill_repository", "--repository", REPOSITORY, "--tags", str(collection.tags), *folders)["manifests"]
         os.sync()
@@ -72,6 +83,8 @@ def million(collection: Collection) -> Iterator[Figure]:
         wait_for(lambda: is_quiet(cluster), 600, "the nodes have looked through what they have")
         before = pushes(cluster)
         resident = [node.resident_bytes() for node in cluster.nodes]
+        for node in cluster.nodes:
+            Path(f"/proc/{node.process.pid}/clear_refs").write_text("5", encoding="ascii")  # its peak counts from here
 
         began = time.monotonic()
         subprocess.run([bench.kraken, "repo", "rm", REPOSITORY, "--yes", "--host", cluster.nodes[0].host], check=True, stdout=subprocess.DEVNULL, timeout=3600)

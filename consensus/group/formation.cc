@@ -189,6 +189,7 @@ Engine::Group& Engine::start_group(ShardId shard, LoadedLog log) {
   options.election_max = options_.timings.election_max;
   options.election_rank = static_cast<std::uint32_t>(std::ranges::find(wanted, raft::member_of(log.boot.self)) - wanted.begin());
   options.max_uncommitted_bytes = options_.limits.uncommitted_bytes;
+  options.keep_tail_bytes = std::size_t{16} << 10;  // of each of 128 shards, for as long as the node runs
   auto made = std::make_unique<Group>(shard, raft::Core(group::group_of(shard), log.boot, options, LoadedTerms(log), random_seed()));
   Group& group = *made;
   deadlines_[shard.value()] = group.core.deadline();

@@ -12,7 +12,9 @@ using metadata::state::NamedManifest;
 using metadata::state::UntaggedManifest;
 
 constexpr std::uint32_t kPage = 500;
-constexpr std::size_t kAtOnce = 256;  // entries of one shard, which share their syncs
+// Entries that share their syncs. Far fewer than the collection has under way: each causes six of its entries, and on
+// busy nodes a removal that outruns it leaves a million tasks, and gives no room back meanwhile.
+constexpr std::size_t kAtOnce = 32;
 constexpr Duration kWorkMax = std::chrono::seconds(30);
 
 /// A page of the repository's manifests that nothing names; `after` moves on, and none is left when it is empty.

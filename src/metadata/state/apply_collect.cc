@@ -113,7 +113,6 @@ void Applier::on(const Collect& command) {
   out_.task_key = TaskKey{*next, command.task.index, command.task.ordinal};
   put_task(*out_.task_key, *task);
   watch(out_.task_key);
-  out_.task = std::move(task);
 }
 
 void Applier::on(const Enlist& command) {

@@ -73,9 +73,13 @@ rocksdb::ColumnFamilyOptions family_options(Family family, const std::shared_ptr
     options.level0_slowdown_writes_trigger = 40;
     options.level0_stop_writes_trigger = 80;
   } else {
-    options.write_buffer_size = 4 << 20;
+    options.write_buffer_size = 2 << 20;
     options.max_write_buffer_number = 3;
     table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10, false));
+    // Every read looks into the memtable and the few newest tables, and mostly finds nothing there.
+    options.memtable_whole_key_filtering = true;
+    options.memtable_prefix_bloom_size_ratio = 0.02;
+    table.pin_l0_filter_and_index_blocks_in_cache = true;
     // Scans pass over erased rows until a compaction drops them, and after a large delete nothing else may cause one.
     constexpr std::size_t kErasedInARow = 50'000;
     options.table_properties_collector_factories.push_back(rocksdb::NewCompactOnDeletionCollectorFactory(2 * kErasedInARow, kErasedInARow));
