@@ -52,7 +52,7 @@ net::Task<registry::Slice> BlobStream::next(std::span<char> buffer) {
       co_return got;
     }
     const Code code = got.error().code;
-    if (sources == kSourcesMax || blob_.passing || !may_go_on(code)) co_return got;
+    if (sources == kSourcesMax || blob_.passing || blob_.coming || !may_go_on(code)) co_return got;
     log::warn("agent.source_failed", "digest={} at={} error={}", digest_.str(), at_, got.error().to_string());
     if (code == Code::kDiskFull) {
       KR_CO_TRY(blob_, co_await blobs_.pass_through(ns_, digest_));
@@ -75,9 +75,13 @@ net::Task<registry::Slice> BlobStream::slice(std::span<char> buffer) {
     co_return co_await slice_of_file(blob_.download->fd(), blob_.download->checks(), *readable, into);
   }
   if (blob_.coming) {
-    // A range, or what comes after a pause, is read once all is there.
-    if (blob_.coming->at() != at_) {
+    // A range, or what comes after a pause, is read once all is there: only the end of the whole says that the bytes
+    // were right.
+    if (blob_.coming->at() != at_ || end_ < blob_.coming->bytes()) {
+      const std::uint64_t promised = blob_.coming->bytes();
       KR_CO_TRY(blob_, co_await blobs_.open_whole(ns_, digest_));
+      if (blob_.bytes() != promised)
+        co_return fail(Code::kUnavailable, "{} is not as long as its push said", digest_.str());
       co_return co_await slice(buffer);
     }
     KR_CO_TRY(const std::size_t bytes, co_await blob_.coming->read(into));

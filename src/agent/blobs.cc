@@ -73,6 +73,22 @@ net::Task<Blobs::Small> Blobs::fetch_small(std::string ns, Digest digest, std::u
 
 net::Task<OpenBlob> Blobs::open_coming(std::string ns, Digest digest) {
   KR_CO_TRY(auto response, co_await cluster_.coming(std::move(ns), digest));
+  co_return co_await open_answer(digest, std::move(response));
+}
+
+net::Task<OpenBlob> Blobs::open_named(std::string ns, Digest digest) {
+  KR_CO_CHECK(co_await check_name(ns, digest));
+  co_return co_await open_blob(std::move(ns), digest);
+}
+
+net::Task<OpenBlob> Blobs::open_arriving(std::string ns, Digest digest) {
+  auto response = co_await cluster_.arriving(http::Method::kGet, ns, digest);
+  if (response) co_return co_await open_answer(digest, *std::move(response));
+  if (response.error().code == Code::kPending) KR_CO_CHECK(co_await cluster_.metainfo_after_push(ns, digest));
+  co_return co_await open_named(std::move(ns), digest);  // a push may also have ended a moment ago
+}
+
+net::Task<OpenBlob> Blobs::open_answer(Digest digest, http::ClientResponse response) {
   auto file = co_await storage_.begin(response.content_length.value_or(0));
   if (!file) log::info("agent.not_kept", "digest={} error={}", digest.str(), file.error().to_string());
   co_return OpenBlob{.coming = std::make_unique<Coming>(std::move(response), file ? *std::move(file) : nullptr)};
@@ -83,7 +99,8 @@ void Blobs::keep(std::string ns, Digest digest, std::shared_ptr<Incoming> file) 
 }
 
 net::Task<void> Blobs::keep_now(std::string ns, Digest digest, std::shared_ptr<Incoming> file) {
-  auto metainfo = co_await net::with_deadline(kMetainfoMax, cluster_.metainfo(ns, digest));
+  auto metainfo = co_await net::with_deadline(kMetainfoMax, cluster_.metainfo_after_push(ns, digest));
+  if (!metainfo && metainfo.error().code == Code::kNotFound) co_return Result<>();  // its push failed
   if (!metainfo) log::info("agent.kept_for_itself", "digest={} error={}", digest.str(), metainfo.error().to_string());
   KR_CO_CHECK(co_await file->keep(digest, metainfo ? std::make_shared<const MetaInfo>(*std::move(metainfo)) : nullptr));
   if (metainfo) KR_CO_CHECK(co_await scheduler_.download(std::move(ns), digest));  // neighbours hear of it
@@ -115,7 +132,7 @@ net::Task<OpenBlob> Blobs::open_blob(std::string ns, Digest digest) {
 }
 
 net::Task<OpenBlob> Blobs::open_whole(std::string ns, Digest digest) {
-  KR_CO_CHECK(co_await cluster_.metainfo(ns, digest));
+  KR_CO_CHECK(co_await cluster_.metainfo_after_push(ns, digest));
   co_return co_await open_blob(std::move(ns), digest);
 }
 
@@ -169,9 +186,10 @@ net::Task<std::uint64_t> Blobs::stat(Repository repository, Digest digest) {
 }
 
 net::Task<std::unique_ptr<registry::BlobSource>> Blobs::open(Repository repository, Digest digest) {
-  KR_CO_CHECK(co_await check_name(repository.str(), digest));
-  KR_CO_TRY(auto blob, co_await open_blob(repository.str(), digest));
-  co_return std::make_unique<BlobStream>(*this, repository.str(), digest, std::move(blob));
+  auto blob = co_await open_named(repository.str(), digest);
+  if (!blob && blob.error().code == Code::kNotFound) blob = co_await open_arriving(repository.str(), digest);
+  if (!blob) co_return std::unexpected(std::move(blob).error());
+  co_return std::make_unique<BlobStream>(*this, repository.str(), digest, *std::move(blob));
 }
 
 net::Task<std::string> Blobs::read_all(std::unique_ptr<registry::BlobSource> source, std::uint64_t bytes_max) {

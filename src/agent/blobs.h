@@ -76,6 +76,11 @@ class Blobs final : public registry::BlobReader, public registry::Manifests, pub
   net::Task<Small> fetch_small_now(std::string ns, Digest digest, std::uint64_t bytes_max, std::shared_ptr<const MetaInfo> metainfo);
   /// What the cluster is still getting. kPending: it has to be whole first.
   net::Task<OpenBlob> open_coming(std::string ns, Digest digest);
+  /// What that repository has.
+  net::Task<OpenBlob> open_named(std::string ns, Digest digest);
+  /// What is being pushed to it.
+  net::Task<OpenBlob> open_arriving(std::string ns, Digest digest);
+  net::Task<OpenBlob> open_answer(Digest digest, http::ClientResponse response);
   net::Task<void> keep_now(std::string ns, Digest digest, std::shared_ptr<Incoming> file);
   net::Task<std::string> read_all(std::unique_ptr<registry::BlobSource> source, std::uint64_t bytes_max);
 

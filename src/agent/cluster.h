@@ -73,6 +73,10 @@ class Cluster final : public p2p::Announcer {
   net::Task<std::string> part(std::string ns, Digest digest, std::uint64_t offset, std::uint64_t bytes, std::size_t attempt);
   /// The whole of a blob that the cluster is still getting, as it comes: an answer with its length. kPending: it has to be whole first.
   net::Task<http::ClientResponse> coming(std::string ns, Digest digest);
+  /// The same of a blob that a client is pushing to some node. kNotFound: none says so soon. With HEAD, kPending is the other answer.
+  net::Task<http::ClientResponse> arriving(http::Method method, std::string ns, Digest digest);
+  /// Of a blob that may still be being pushed: waits for that to end.
+  net::Task<MetaInfo> metainfo_after_push(std::string ns, Digest digest);
   bool knows_origins() const { return !hosts_.origins->empty(); }
   /// GET /readiness of a build-index and of a tracker; the error says which is not.
   net::Task<void> build_index_ready();

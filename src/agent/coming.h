@@ -1,7 +1,7 @@
 #pragma once
-// Coming: a blob that the cluster itself is still getting from a backend. Its bytes go to the client as a node gives
-// them, and to the disk where there is room; the node gives the last of them once it has checked them all. Threads: one
-// owner, one call at a time.
+// Coming: a blob that the cluster itself is still getting from a backend or a client. Its bytes go to the client as a
+// node gives them, and to the disk where there is room; the node gives the last of them once it has checked them all.
+// Threads: one owner, one call at a time.
 
 #include <memory>
 #include <span>

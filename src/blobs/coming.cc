@@ -1,6 +1,6 @@
-// A blob that only a backend has, for a reader who does not wait for the whole of it: its bytes go out as they come in,
-// from the file of the upload that they fill, and the last of them once the digest matched. So whoever gets a proper
-// end has the right bytes.
+// A blob that comes from a backend or is being pushed, for a reader who does not wait for the whole of it: its bytes go
+// out as they come in, from the file of the upload that they fill, and the last of them once the digest matched. So
+// whoever gets a proper end has the right bytes.
 
 #include <algorithm>
 
@@ -13,23 +13,27 @@ constexpr std::uint64_t kHeldBackBytes = 256 << 10;
 /// A blob for a whole fleet goes out once to a few, and from them, by the swarm, to all others.
 constexpr int kReadersMax = 8;
 constexpr Duration kSilenceMax = std::chrono::minutes(6);  // more than any backend may take for its next byte
+constexpr Duration kPusherSilenceMax = std::chrono::seconds(30);
 
 /// From the upload on this node.
 class Growing final : public Source {
  public:
-  /// REQUIRES: the run fills an upload, and counts this reader.
-  explicit Growing(std::shared_ptr<Run> run) : run_(std::move(run)), session_(run_->upload) {}
+  Growing(std::shared_ptr<Session> session, Duration patience)
+      : session_(std::move(session)), patience_(patience), is_admitted_(++session_->readers <= kReadersMax) {}
   Growing(const Growing&) = delete;
   Growing& operator=(const Growing&) = delete;
-  ~Growing() override { --run_->readers; }
+  ~Growing() override { --session_->readers; }
+
+  bool is_admitted() const { return is_admitted_; }
 
   net::Task<Slice> next(std::span<char>) override {
     const std::uint64_t at = offset + given_;
     while (given_ < length) {
       const std::uint64_t seen = session_->grown.version();
-      const bool is_checked = session_->complete;
-      if (session_->abandoned && !is_checked)
-        co_return fail(Code::kUnavailable, "{} did not come whole from its backend", session_->hints.digest->str());
+      const bool has_ended = session_->abandoned || session_->complete;
+      const bool is_checked = session_->is_as_hinted;
+      if (has_ended && !is_checked)
+        co_return fail(Code::kUnavailable, "{} did not come whole", session_->hints.digest->str());
       std::uint64_t there = session_->received.load(std::memory_order_acquire);
       if (!is_checked) there = std::min(there, blob_bytes - std::min(blob_bytes, kHeldBackBytes));
       if (there > at) {
@@ -37,14 +41,15 @@ class Growing final : public Source {
         given_ += bytes;
         co_return Slice{.fd = session_->upload->fd(), .offset = at, .bytes = bytes};
       }
-      KR_CO_CHECK(co_await session_->grown.wait(seen, kSilenceMax));
+      KR_CO_CHECK(co_await session_->grown.wait(seen, patience_));
     }
     co_return Slice{};
   }
 
  private:
-  const std::shared_ptr<Run> run_;
   const std::shared_ptr<Session> session_;
+  const Duration patience_;  // for its next byte
+  const bool is_admitted_;
   std::uint64_t given_ = 0;
 };
 
@@ -66,6 +71,29 @@ class Relayed final : public Source {
 };
 
 }  // namespace
+
+Result<std::unique_ptr<Source>> Service::open_arriving(const Repository& repository, const Digest& digest) {
+  return impl_->open_arriving(repository, digest);
+}
+
+Result<std::unique_ptr<Source>> Service::Impl::open_arriving(const Repository& repository, const Digest& digest) {
+  const MonotonicTime given_up = system_clock().monotonic() - kPusherSilenceMax;
+  const std::scoped_lock lock(mutex_);
+  // A client that lost its connection begins anew, and leaves the old upload behind.
+  std::shared_ptr<Session> newest;
+  for (const auto& session : placed_) {
+    if (session->hints.digest != digest || session->hints.repository != repository) continue;
+    if (!session->busy && session->touched < given_up) continue;
+    if (!newest || std::pair(session->busy, session->touched) > std::pair(newest->busy, newest->touched))
+      newest = session;
+  }
+  if (!newest) return fail(Code::kNotFound, "nobody pushes {} to this node", digest.str());
+  const std::uint64_t bytes = newest->hints.bytes.value_or(0);
+  auto growing = std::make_unique<Growing>(newest, kPusherSilenceMax);
+  if (bytes == 0 || !growing->is_admitted()) return fail(Code::kPending, "{} is being pushed", digest.str());
+  KR_CHECK(select(*growing, digest, bytes, 0, std::nullopt));
+  return growing;
+}
 
 net::Task<std::unique_ptr<Source>> Service::Impl::open_coming(std::string name, Digest digest, std::uint64_t offset,
                                                               std::optional<std::uint64_t> length) {
@@ -99,11 +127,9 @@ net::Task<std::unique_ptr<Source>> Service::Impl::open_coming_here(std::string n
   for (;;) {
     const std::uint64_t seen = run->changed.version();
     if (run->fills && !run->ended) {
-      if (++run->readers > kReadersMax) {
-        --run->readers;
+      auto growing = std::make_unique<Growing>(run->upload, kSilenceMax);
+      if (!growing->is_admitted())
         co_return fail(Code::kPending, "{} goes on, and {} read it already", refresh, kReadersMax);
-      }
-      auto growing = std::make_unique<Growing>(run);
       KR_CO_CHECK(select(*growing, digest, *run->upload->hints.bytes, offset, length));
       co_return growing;
     }

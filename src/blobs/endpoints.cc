@@ -91,8 +91,10 @@ net::Task<void> put(Service& service, http::Exchange& exchange) {
 }
 
 net::Task<void> stage(Service& service, http::Exchange& exchange) {
-  KR_CO_TRY(const std::string written, text(exchange.request(), "digest"));
-  KR_CO_TRY(const Digest digest, Digest::parse(written));
+  std::optional<Digest> digest;
+  if (const auto written = exchange.request().query("digest")) {
+    KR_CO_TRY(digest, Digest::parse(*written));
+  }
   KR_CO_CHECK(co_await service.stage_here(exchange.param(0), digest, exchange.request().content_length, body_of(exchange)));
   auto replied = co_await reply_store(exchange, service.store_id());
   co_return replied;

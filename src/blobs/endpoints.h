@@ -13,7 +13,7 @@
 //   POST   /internal/v1/blobs/{digest}/refresh?namespace=&patience_ms=   from the backend into the cluster; the same
 //   GET    /internal/v1/blobs/{digest}/coming?namespace=&offset=[&length=]    the same, and the bytes as they come
 //   POST   /internal/v1/blobs/{digest}/release?also=D,D..   unlink those that have no record
-//   PUT    /internal/v1/transfers/{name}?digest={digest}    stage
+//   PUT    /internal/v1/transfers/{name}[?digest={digest}]  stage
 //   POST   /internal/v1/transfers/{name}/place?digest={digest}
 //   DELETE /internal/v1/transfers/{name}
 

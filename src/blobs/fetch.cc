@@ -127,7 +127,7 @@ net::Task<void> Service::Impl::repair(Digest digest) {
   co_return fetched;
 }
 
-net::Task<void> Service::Impl::stage_here(std::string transfer, Digest digest, std::optional<std::uint64_t> bytes,
+net::Task<void> Service::Impl::stage_here(std::string transfer, std::optional<Digest> digest, std::optional<std::uint64_t> bytes,
                                           BodyReader body) {
   {
     const std::scoped_lock lock(mutex_);
@@ -148,7 +148,7 @@ net::Task<void> Service::Impl::stage_here(std::string transfer, Digest digest, s
   Ingest to{.pool = ingest_pool_, .upload = staged->upload, .lease = {}, .grown = {}, .buffer_bytes = options_.buffer_bytes,
             .bytes_max = blob_bytes_max()};
   KR_CO_CHECK(co_await ingest(std::move(to), bytes, std::move(body)));
-  KR_CO_CHECK(co_await ingest_pool_.run([staged] { return staged->upload->finish(staged->digest); }));
+  if (digest) KR_CO_CHECK(co_await ingest_pool_.run([staged] { return staged->upload->finish(*staged->digest); }));
   staged->touched = system_clock().monotonic();
   const std::scoped_lock lock(mutex_);
   staged_[transfer] = staged;
@@ -160,7 +160,7 @@ net::Task<StoreId> Service::Impl::place_here(std::string transfer, Digest digest
   {
     const std::scoped_lock lock(mutex_);
     const auto found = staged_.find(transfer);
-    if (found != staged_.end() && found->second->digest == digest) {
+    if (found != staged_.end() && found->second->digest.value_or(digest) == digest) {
       staged = found->second;
       staged_.erase(found);
     }
@@ -170,6 +170,7 @@ net::Task<StoreId> Service::Impl::place_here(std::string transfer, Digest digest
     if (store_.has(digest)) co_return store_.id();
     co_return fail(Code::kNotFound, "no transfer {} of blob {} on this node", transfer, digest.str());
   }
+  if (!staged->digest) KR_CO_CHECK(co_await ingest_pool_.run([staged, digest] { return staged->upload->finish(digest); }));
   KR_CO_TRY(auto guard, co_await locks_.acquire(digest, kLockTimeout));
   KR_CO_CHECK(co_await file_pool_.run([staged] { return staged->upload->place(); }));
   pushed_at_ = system_clock().monotonic();

@@ -129,8 +129,8 @@ net::Task<Held> HttpPeers::have(std::string label, Digest digest) {
   co_return Held{.store = store, .bytes = response.content_length.value_or(0)};
 }
 
-net::Task<void> HttpPeers::stage(std::string label, std::string transfer, Digest digest, Body body) {
-  Ask what{.method = http::Method::kPut, .target = fmt::format("/internal/v1/transfers/{}?digest={}", transfer, digest.str()),
+net::Task<void> HttpPeers::stage(std::string label, std::string transfer, std::optional<Digest> digest, Body body) {
+  Ask what{.method = http::Method::kPut, .target = "/internal/v1/transfers/" + transfer + (digest ? "?digest=" + digest->str() : ""),
            .body = std::move(body), .timeout = kPlaceTimeout};
   auto done = co_await ask_store(std::move(label), std::move(what));
   if (!done) co_return std::unexpected(std::move(done).error());

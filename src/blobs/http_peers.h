@@ -24,7 +24,7 @@ class HttpPeers final : public Peers {
   net::Task<Seen> look(std::string label) override;
   net::Task<bool> has_room(std::string label) override;
   net::Task<Held> have(std::string label, Digest digest) override;
-  net::Task<void> stage(std::string label, std::string transfer, Digest digest, Body body) override;
+  net::Task<void> stage(std::string label, std::string transfer, std::optional<Digest> digest, Body body) override;
   net::Task<StoreId> place(std::string label, std::string transfer, Digest digest) override;
   net::Task<StoreId> put(std::string label, std::string transfer, Digest digest, Body body) override;
   net::Task<void> discard(std::string label, std::string transfer) override;

@@ -27,19 +27,22 @@ namespace kraken::blobs {
 struct Follower {
   std::string label;
   std::string transfer;  // its name there
+  std::optional<Digest> digest;
   net::Event ended_event;
   std::atomic<bool> ended{false};
   Result<> result;  // read once ended
-  std::atomic<bool> placed{false};
+  std::atomic<bool> is_needed{false};  // the push places what it sent, or will
 };
 
 struct Session {
   UploadId id;
-  UploadHints hints;
+  UploadHints hints;  // whoever has the lease may add digest and bytes, under Impl::mutex_
   std::shared_ptr<blob::Upload> upload;  // from the first bytes on
   std::atomic<std::uint64_t> received{0};
   net::Event grown;
   std::atomic<bool> complete{false};   // no more bytes come, and they are what the digest says
+  std::atomic<bool> is_as_hinted{false};  // once complete: a client may commit something else than it announced
+  std::atomic<int> readers{0};         // while it grows
   std::atomic<bool> abandoned{false};
   std::vector<std::shared_ptr<Follower>> followers;  // set by the first append
   bool following = false;
@@ -99,7 +102,7 @@ class Lease {
 
 /// Bytes that another node sent and that wait for `place`.
 struct Staged {
-  Digest digest;
+  std::optional<Digest> digest;
   std::shared_ptr<blob::Upload> upload;
   MonotonicTime touched{};
 };
@@ -128,7 +131,11 @@ class Service::Impl : public std::enable_shared_from_this<Service::Impl> {
   net::Task<void> open_file(std::shared_ptr<Session> session);
   /// The one whose place may be given to another; null: all of them move. REQUIRES: mutex_.
   std::shared_ptr<Session> longest_idle() const;
-  void follow(std::shared_ptr<Session> session);
+
+  // follow.cc
+  /// Begins the copies, if their owners can be known. `bytes`: so many the session will have at least.
+  void follow(const std::shared_ptr<Session>& session, std::optional<std::uint64_t> bytes);
+  net::Task<void> send_growing(std::shared_ptr<Session> session, std::shared_ptr<Follower> follower);
   net::Task<void> run_follower(std::shared_ptr<Session> session, std::shared_ptr<Follower> follower);
 
   // push.cc
@@ -161,7 +168,7 @@ class Service::Impl : public std::enable_shared_from_this<Service::Impl> {
   net::Task<void> check_local(Digest digest);
   net::Task<void> repair(Digest digest);
   void damaged(const Digest& digest);
-  net::Task<void> stage_here(std::string transfer, Digest digest, std::optional<std::uint64_t> bytes, BodyReader body);
+  net::Task<void> stage_here(std::string transfer, std::optional<Digest> digest, std::optional<std::uint64_t> bytes, BodyReader body);
   net::Task<StoreId> place_here(std::string transfer, Digest digest);
 
   // collect.cc
@@ -194,6 +201,7 @@ class Service::Impl : public std::enable_shared_from_this<Service::Impl> {
   net::Task<std::uint64_t> evict(Digest digest);
 
   // coming.cc
+  Result<std::unique_ptr<Source>> open_arriving(const Repository& repository, const Digest& digest);
   net::Task<std::unique_ptr<Source>> open_coming(std::string name, Digest digest, std::uint64_t offset,
                                                  std::optional<std::uint64_t> length);
   net::Task<std::unique_ptr<Source>> open_coming_here(std::string name, Digest digest, std::uint64_t offset,
@@ -243,6 +251,7 @@ class Service::Impl : public std::enable_shared_from_this<Service::Impl> {
   std::atomic<bool> evicts_{false};
   std::atomic<MonotonicTime> pushed_at_{};
   std::atomic<std::uint32_t> write_backs_{0};  // that run here
+  std::atomic<std::uint32_t> following_{0};    // followers that send
 
   mutable std::mutex mutex_;  // the tables; never across a wait
   std::map<UploadId, std::shared_ptr<Session>> sessions_;

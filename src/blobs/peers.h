@@ -68,7 +68,8 @@ class Peers {
   /// kNotFound: the node answers, and has no such file.
   virtual net::Task<Held> have(std::string label, Digest digest) = 0;
   /// The bytes into the node's uploads/, where they wait, checked against the digest, for `place`. kDigestMismatch, kDiskFull.
-  virtual net::Task<void> stage(std::string label, std::string transfer, Digest digest, Body body) = 0;
+  /// Without a digest it is `place` that checks them; nodes of the first release refuse that.
+  virtual net::Task<void> stage(std::string label, std::string transfer, std::optional<Digest> digest, Body body) = 0;
   /// What was staged into blobs/, synced. kNotFound: nothing was, or it is gone.
   /// REQUIRES for this and put: `Arrive`, or the record, was acknowledged.
   virtual net::Task<StoreId> place(std::string label, std::string transfer, Digest digest) = 0;

@@ -153,6 +153,7 @@ net::Task<bool> Service::Impl::push(std::shared_ptr<Session> session, Digest dig
   KR_CO_CHECK(co_await open_file(session));  // of the empty blob
   std::shared_ptr<blob::Upload> upload = session->upload;
   KR_CO_CHECK(co_await ingest_pool_.run([upload, digest] { return upload->finish(digest); }));
+  session->is_as_hinted = session->hints.digest == digest && session->hints.bytes == upload->bytes();
   session->complete = true;
   session->grown.notify();
   MetaInfo metainfo{.digest = digest, .length = upload->bytes(), .piece_length = 0, .piece_sums = {}};
@@ -316,6 +317,7 @@ net::Task<StoreId> Service::Impl::place_on(std::string label, std::shared_ptr<Se
   }
   for (const auto& follower : session->followers) {
     if (follower->label != label) continue;
+    follower->is_needed = true;
     while (!follower->ended) {
       const std::uint64_t seen = follower->ended_event.version();
       if (follower->ended) break;
@@ -324,8 +326,8 @@ net::Task<StoreId> Service::Impl::place_on(std::string label, std::shared_ptr<Se
     }
     if (!follower->result) break;
     auto placed = co_await peers_.place(label, follower->transfer, digest);
-    follower->placed = placed.has_value();
     if (placed) co_return placed;
+    follower->is_needed = false;
     break;  // it may have lost the bytes by a restart: once more, from here
   }
   Body body{.bytes = upload->bytes(), .fd = upload->fd(), .reader = {}};

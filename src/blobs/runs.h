@@ -22,7 +22,6 @@ struct Run {
   Result<> result;  // read once ended
   std::atomic<bool> fills{false};
   std::shared_ptr<Session> upload;  // read once it fills one
-  std::atomic<int> readers{0};      // of the upload while it grows
 };
 
 class Runs {

@@ -194,7 +194,7 @@ net::Task<Held> Service::have_here(Digest digest) {
   co_return held;
 }
 
-net::Task<void> Service::stage_here(std::string transfer, Digest digest, std::optional<std::uint64_t> bytes, BodyReader body) {
+net::Task<void> Service::stage_here(std::string transfer, std::optional<Digest> digest, std::optional<std::uint64_t> bytes, BodyReader body) {
   return impl_->stage_here(std::move(transfer), digest, bytes, std::move(body));
 }
 

@@ -280,6 +280,9 @@ class Service {
   /// release.
   net::Task<std::unique_ptr<Source>> open_coming(std::string name, Digest digest, std::uint64_t offset,
                                                  std::optional<std::uint64_t> length);
+  /// Such a source of what a client is pushing to that repository on this node. kNotFound: nobody is, or has said that it is this blob. kPending:
+  /// its size is not known, or enough others read it.
+  Result<std::unique_ptr<Source>> open_arriving(const Repository& repository, const Digest& digest);
 
   // The other node's side of Peers.
 
@@ -291,7 +294,7 @@ class Service {
   StoreId store_id() const;
   net::Task<bool> has_room_here();
   net::Task<Held> have_here(Digest digest);
-  net::Task<void> stage_here(std::string transfer, Digest digest, std::optional<std::uint64_t> bytes, BodyReader body);
+  net::Task<void> stage_here(std::string transfer, std::optional<Digest> digest, std::optional<std::uint64_t> bytes, BodyReader body);
   net::Task<StoreId> place_here(std::string transfer, Digest digest);
   net::Task<void> discard_here(std::string transfer);
   net::Task<void> release_here(std::vector<Digest> digests);

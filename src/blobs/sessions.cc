@@ -10,8 +10,6 @@
 namespace kraken::blobs {
 namespace {
 
-// Below this a second round trip costs more than the overlap saves.
-constexpr std::uint64_t kFollowBytesMin = 1u << 20;
 // Some 3 MB. A request that was not answered comes again within minutes.
 constexpr std::size_t kEndingsMax = 8192;
 // So many times uploads_max may have been begun and left before the oldest of those is forgotten.
@@ -22,29 +20,6 @@ constexpr Duration kBusyPatience = std::chrono::minutes(2);
 
 std::unexpected<Error> all_move(std::size_t uploads) {
   return fail(Code::kOverloaded, "{} uploads are under way on this node, no more are taken (blobs.uploads_max)", uploads);
-}
-
-/// The session's bytes in order, as far as they have come; waits for more.
-net::Task<std::size_t> read_growing(std::shared_ptr<Service::Impl> impl, std::shared_ptr<Session> session,
-                                    std::shared_ptr<std::uint64_t> at, std::span<char> into) {
-  for (;;) {
-    const std::uint64_t seen = session->grown.version();
-    const bool complete = session->complete;
-    // A push that has its quorum forgets the session while this goes on to the end.
-    if (session->abandoned && !complete) co_return fail(Code::kCancelled, "the upload was given up");
-    const std::uint64_t there = session->received.load(std::memory_order_acquire);
-    if (there > *at) {
-      const std::span<char> part = into.first(std::min<std::uint64_t>(into.size(), there - *at));
-      const std::uint64_t from = *at;
-      KR_CO_TRY(const std::size_t got, co_await impl->ingest_pool_.run([session, part, from]() -> Result<std::size_t> {
-        return file::read_at(session->upload->fd(), part, from);
-      }));
-      *at += got;
-      co_return got;
-    }
-    if (complete) co_return std::size_t{0};
-    KR_CO_CHECK(co_await session->grown.wait(seen, impl->options_.upload_ttl));
-  }
 }
 
 /// `first`, and then what `rest` gives.
@@ -145,7 +120,7 @@ void Service::Impl::forget(const std::shared_ptr<Session>& session) {
   session->freed.notify();
   for (const auto& follower : session->followers) {
     // A follower that still sends ends by the flag above, and its receiver drops the bytes.
-    if (follower->ended && follower->result && !follower->placed) {
+    if (follower->ended && follower->result && !follower->is_needed) {
       scope().spawn("blobs.discard", peers_.discard(follower->label, follower->transfer));
     }
   }
@@ -303,7 +278,13 @@ net::Task<std::uint64_t> Service::Impl::receive(UploadId id, std::optional<std::
     first.resize(got);
     body = joined(std::move(first), std::move(body));
   }
-  follow(session);
+  const std::optional<std::uint64_t> then = length ? std::optional(there + *length) : std::nullopt;
+  if (last && last->digest && !session->hints.digest) {
+    const std::scoped_lock lock(mutex_);
+    session->hints.digest = last->digest;
+    session->hints.bytes = then;
+  }
+  follow(session, session->hints.bytes ? session->hints.bytes : then);
   Ingest to{.pool = ingest_pool_, .upload = session->upload, .lease = lease, .grown = {}, .buffer_bytes = options_.buffer_bytes,
             .bytes_max = blob_bytes_max()};
   to.grown = [session](std::uint64_t bytes) {
@@ -320,41 +301,6 @@ net::Task<std::uint64_t> Service::Impl::receive(UploadId id, std::optional<std::
   if (!last) session->unanswered.reset();
   lease->release();
   co_return session->received.load();
-}
-
-void Service::Impl::follow(std::shared_ptr<Session> session) {
-  if (session->following || !session->hints.digest) return;
-  session->following = true;
-  if (session->hints.bytes.value_or(kFollowBytesMin) < kFollowBytesMin) return;
-  for (const std::string& label : owners(*session->hints.digest)) {
-    if (label == options_.self) continue;
-    auto follower = std::make_shared<Follower>();
-    follower->label = label;
-    follower->transfer = new_name();
-    session->followers.push_back(follower);
-    scope().spawn("blobs.follow", run_follower(session, follower));
-  }
-}
-
-net::Task<void> Service::Impl::run_follower(std::shared_ptr<Session> session, std::shared_ptr<Follower> follower) {
-  auto self = shared_from_this();
-  auto at = std::make_shared<std::uint64_t>(0);
-  Body body;
-  body.reader = [self, session, at](std::span<char> into) { return read_growing(self, session, at, into); };
-  auto staged = co_await peers_.stage(follower->label, follower->transfer, *session->hints.digest, std::move(body));
-  follower->result = staged;
-  follower->ended = true;
-  follower->ended_event.notify();
-  if (!staged) {
-    // No error of the push: it sends the bytes again, or finds another node for them.
-    log::debug("blobs.follower_failed", "to={} upload={} error={}", follower->label, session->id.str(),
-               staged.error().to_string());
-  }
-  if (staged && session->abandoned && !session->complete) {
-    auto discarded = co_await peers_.discard(follower->label, follower->transfer);
-    (void)discarded;
-  }
-  co_return Result<>();
 }
 
 Result<std::uint64_t> Service::Impl::upload_bytes(const UploadId& id) const {

@@ -102,6 +102,15 @@ net::Task<void> get_blob(Shared context, http::Exchange& exchange) {
   co_return sent;
 }
 
+/// Ours (docs/protocol.md): what is being pushed to this node. HEAD only asks whether it is.
+net::Task<void> arriving(Shared context, http::Exchange& exchange) {
+  KR_CO_TRY(const Repository repository, Repository::parse(exchange.param(0)));
+  KR_CO_TRY(const Digest digest, digest_of(exchange, 1));
+  KR_CO_TRY(const auto source, context->blobs.open_arriving(repository, digest));
+  if (exchange.request().method == http::Method::kHead) co_return co_await reply_empty(exchange, 202);
+  co_return co_await blobs::send(exchange, 200, {{"Content-Type", "application/octet-stream"}}, *source);
+}
+
 net::Task<void> head_blob(Shared context, http::Exchange& exchange) {
   KR_CO_CHECK(check_namespace(exchange, 0));
   KR_CO_TRY(const Digest digest, digest_of(exchange, 1));
@@ -239,6 +248,8 @@ void add_routes(http::Router& router, Context context, Door door) {
   };
   add(Method::kGet, "/blobs/<digest>/locations", Need::a_name(), locations);
   add(Method::kGet, "/namespace/<ns>/blobs/<digest>", Need::right(Verb::kPull), get_blob);
+  for (const Method method : {Method::kGet, Method::kHead})
+    add(method, "/namespace/<ns>/blobs/<digest>/arriving", Need::right(Verb::kPull), arriving);
   add(Method::kPost, "/namespace/<ns>/blobs/<digest>/prefetch", Need::right(Verb::kPull), prefetch);
   add(Method::kPost, "/namespace/<ns>/blobs/<digest>/remote/<remote>", Need::a_node(), replicate);
   add(Method::kHead, "/internal/namespace/<ns>/blobs/<digest>", Need::right(Verb::kPull), head_blob);

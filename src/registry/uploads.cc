@@ -143,13 +143,8 @@ net::Task<> Handlers::push_in_one(http::Exchange& exchange, Repository repositor
   if (!id) co_return co_await not_started(exchange, id.error());
   auto body = body_of(exchange);
   const auto length = exchange.request().content_length;
-  const auto appended = co_await interfaces_.writer->append(repository, *id, 0, length, std::move(body));
-  Result<> done;
-  if (!appended) {
-    done = std::unexpected(appended.error());
-  } else {
-    done = co_await interfaces_.writer->finish(repository, *id, digest);
-  }
+  auto done = co_await interfaces_.writer->append_last(repository, *id, digest, 0, length, std::move(body));
+  if (done) done = co_await interfaces_.writer->finish(repository, *id, digest);
   if (done) co_return co_await exchange.reply(201, created_headers(repository, digest), "");
   // The client was never told of the session, so nobody else would end it.
   [[maybe_unused]] const auto cancelled = co_await interfaces_.writer->cancel(repository, *id);

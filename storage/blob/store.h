@@ -74,6 +74,8 @@ class Upload {
 
   /// The bytes will be named by their SHA-512: hashed in the same pass. Later than the first of them it changes nothing.
   void expect_sha512();
+  /// It will most likely not be placed here: nothing is hurried to the disk, so most of it never gets there. `place` still syncs it all.
+  void expect_to_pass_on() { passes_on_ = true; }
   /// kDiskFull below the reserve. After an error nothing more can be appended.
   Result<> append(std::string_view bytes);
   std::uint64_t bytes() const { return summer_.bytes(); }
@@ -121,6 +123,7 @@ class Upload {
   std::optional<Digest> finished_;
   bool broken_ = false;
   bool placed_ = false;
+  bool passes_on_ = false;
   bool lost_ = false;  // a sync of the file or its folder failed, so what is on the disk is not known
 };
 

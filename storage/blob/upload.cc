@@ -71,7 +71,7 @@ Result<> Upload::append(std::string_view bytes) {
 }
 
 Result<> Upload::hand_over() {
-  if (!store_.options_.sync || handed_bytes_ == summer_.bytes()) return {};
+  if (!store_.options_.sync || passes_on_ || handed_bytes_ == summer_.bytes()) return {};
   KR_CHECK(writeback_->wait(store_.options_.windows_max - 1));
   store_.syncer_->add(writeback_, handed_bytes_, summer_.bytes() - handed_bytes_);
   handed_bytes_ = summer_.bytes();

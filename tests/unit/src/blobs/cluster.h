@@ -48,7 +48,7 @@ class Wire final : public Peers {
   net::Task<Seen> look(std::string label) override KR_WIRE_CALL(look(label))
   net::Task<bool> has_room(std::string label) override KR_WIRE_CALL(has_room(label))
   net::Task<Held> have(std::string label, Digest digest) override KR_WIRE_CALL(have(label, digest))
-  net::Task<void> stage(std::string label, std::string transfer, Digest digest, Body body) override
+  net::Task<void> stage(std::string label, std::string transfer, std::optional<Digest> digest, Body body) override
       KR_WIRE_CALL(stage(label, transfer, digest, std::move(body)))
   net::Task<StoreId> place(std::string label, std::string transfer, Digest digest) override
       KR_WIRE_CALL(place(label, transfer, digest))

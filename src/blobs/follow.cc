@@ -1,0 +1,89 @@
+// The copies of a push, sent while its bytes arrive. That takes knowing its owners: by the digest, or because every
+// node owns everything. It is only ever a head start: where it fails, the push sends its file when that is whole.
+
+#include <algorithm>
+
+#include "src/base/log.h"
+#include "src/blobs/impl.h"
+
+namespace kraken::blobs {
+namespace {
+
+// Below this a second round trip costs more than the overlap saves.
+constexpr std::uint64_t kFollowBytesMin = 1 << 20;
+// Each holds a connection to another node for as long as its client takes.
+constexpr std::uint32_t kFollowingMax = 64;
+constexpr Duration kClientPauseMax = std::chrono::seconds(30);
+
+/// How many bytes the session has, once that is `least`, or all that there will be.
+net::Task<std::uint64_t> until_received(std::shared_ptr<Session> session, std::uint64_t least) {
+  for (;;) {
+    const std::uint64_t seen = session->grown.version();
+    // A push that has its quorum forgets the session while this goes on to the end.
+    if (session->abandoned && !session->complete) co_return fail(Code::kCancelled, "the upload was given up");
+    const bool is_complete = session->complete;
+    const std::uint64_t there = session->received;
+    if (there >= least || is_complete) co_return there;
+    KR_CO_CHECK(co_await session->grown.wait(seen, kClientPauseMax));
+  }
+}
+
+net::Task<std::size_t> read_growing(net::FilePool& pool, std::shared_ptr<Session> session,
+                                    std::shared_ptr<std::uint64_t> at, std::span<char> into) {
+  KR_CO_TRY(const std::uint64_t there, co_await until_received(session, *at + 1));
+  into = into.first(std::min<std::uint64_t>(into.size(), there - *at));
+  if (into.empty()) co_return std::size_t{0};
+  const auto read = [&] { return file::read_at(session->upload->fd(), into, *at); };
+  KR_CO_TRY(const std::size_t got, co_await pool.run(read));
+  *at += got;
+  co_return got;
+}
+
+}  // namespace
+
+void Service::Impl::follow(const std::shared_ptr<Session>& session, std::optional<std::uint64_t> bytes) {
+  if (session->following || bytes.value_or(kFollowBytesMin) < kFollowBytesMin) return;
+  const std::optional<Digest>& digest = session->hints.digest;
+  if (!digest && owners_count() < ring_.get()->size()) return;
+  session->following = true;
+  std::vector<std::string> others = owners(digest.value_or(Digest()));
+  if (std::erase(others, options_.self) == 0) session->upload->expect_to_pass_on();
+  for (std::string& label : others) {
+    auto follower = std::make_shared<Follower>();
+    follower->label = std::move(label);
+    follower->transfer = new_name();
+    follower->digest = digest;
+    session->followers.push_back(follower);
+    scope().spawn("blobs.follow", run_follower(session, follower));
+  }
+}
+
+net::Task<void> Service::Impl::send_growing(std::shared_ptr<Session> session, std::shared_ptr<Follower> follower) {
+  KR_CO_TRY(const std::uint64_t there, co_await until_received(session, kFollowBytesMin));
+  if (there < kFollowBytesMin) co_return fail(Code::kUnsupported, "it is small");
+  Body body;
+  body.reader = [this, session, at = std::make_shared<std::uint64_t>(0)](std::span<char> into) {
+    return read_growing(ingest_pool_, session, at, into);
+  };
+  Result<> staged = fail(Code::kOverloaded, "{} copies follow their pushes already", kFollowingMax);
+  if (++following_ <= kFollowingMax)
+    staged = co_await peers_.stage(follower->label, follower->transfer, follower->digest, std::move(body));
+  --following_;
+  co_return staged;
+}
+
+net::Task<void> Service::Impl::run_follower(std::shared_ptr<Session> session, std::shared_ptr<Follower> follower) {
+  const auto self = shared_from_this();
+  follower->result = co_await send_growing(session, follower);
+  follower->ended = true;
+  follower->ended_event.notify();
+  if (!follower->result) {
+    log::debug("blobs.follower_failed", "to={} upload={} error={}", follower->label, session->id.str(),
+               follower->result.error().to_string());
+  } else if (session->abandoned && !follower->is_needed) {
+    (void)co_await peers_.discard(follower->label, follower->transfer);  // else it expires there
+  }
+  co_return Result<>();
+}
+
+}  // namespace kraken::blobs
