@@ -28,6 +28,7 @@ constexpr std::string_view kPage = R"page(<!doctype html>
 </table>
 <ul id="problems"></ul>
 <p id="next"></p>
+<p><a href="/swarm">The swarm: who has what, and who gives to whom</a></p>
 <script>
 const text = (tag, value, cls) => { const e = document.createElement(tag); e.textContent = value; if (cls) e.className = cls; return e; };
 const bytes = n => { const u = ["B", "KB", "MB", "GB", "TB", "PB"]; let i = 0; while (n >= 1024 && i < 5) { n /= 1024; i++; } return (i ? n.toFixed(1) : n) + " " + u[i]; };

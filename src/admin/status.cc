@@ -10,6 +10,7 @@
 #include "src/admin/ask_node.h"
 #include "src/admin/cluster_status.h"
 #include "src/admin/node_status.h"
+#include "src/admin/swarm.h"
 #include "src/net/deadline.h"
 
 namespace kraken::admin {
@@ -77,10 +78,10 @@ net::Task<void> answer_status(http::Exchange& exchange, std::shared_ptr<const St
   co_return co_await exchange.reply(200, std::move(headers), std::move(body));
 }
 
-net::Task<void> answer_page(http::Exchange& exchange) {
+net::Task<void> answer_page(http::Exchange& exchange, std::string_view page) {
   http::Headers headers{{"Content-Type", "text/html; charset=utf-8"},
                         {"Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'; connect-src 'self'"}};
-  co_return co_await exchange.reply(200, std::move(headers), std::string(status_page()));
+  co_return co_await exchange.reply(200, std::move(headers), std::string(page));
 }
 
 }  // namespace
@@ -89,7 +90,10 @@ void add_status_routes(http::Router& router, StatusDeps deps) {
   auto shared = std::make_shared<const StatusDeps>(std::move(deps));
   router.add(http::Method::kGet, "/status", http::Need::a_node(),
              [shared](http::Exchange& exchange) { return answer_status(exchange, shared); });
-  router.add(http::Method::kGet, "/", http::Need::a_node(), [](http::Exchange& exchange) { return answer_page(exchange); });
+  router.add(http::Method::kGet, "/", http::Need::a_node(), [](http::Exchange& exchange) { return answer_page(exchange, status_page()); });
+  router.add(http::Method::kGet, "/swarm", http::Need::a_node(), [](http::Exchange& exchange) { return answer_page(exchange, swarm_page()); });
+  router.add(http::Method::kGet, "/swarm/look", http::Need::a_node(),
+             [shared](http::Exchange& exchange) { return answer_swarm_look(exchange, shared); });
 }
 
 }  // namespace kraken::admin

@@ -60,6 +60,7 @@ struct AgentSeen {
   std::string address;
   std::string problem;  // what it waits for; empty: nothing
   Duration heard{};     // since then
+  std::uint16_t port = 0;  // of its API; 0: not known
 };
 inline constexpr std::size_t kAgentsListed = 1000;  // the others are counted
 

@@ -255,6 +255,7 @@ class Running final : public Agent {
   /// For `kraken status`.
   std::string presence(const std::string& address, const std::string& problem, bool leaves) const {
     nlohmann::json said{{"name", config_.agent.label.empty() ? config::host_identity().hostname : config_.agent.label}, {"address", address}};
+    said["port"] = config_.agent.server_port;
     if (!problem.empty()) said["problem"] = problem;
     if (leaves) said["leaves"] = true;
     return said.dump(-1, ' ', true, nlohmann::json::error_handler_t::replace);

@@ -146,9 +146,10 @@ net::Task<void> get_swarm(Api api, http::Exchange& exchange) {
       neighbours.push_back({{"peer_id", peer.peer_id.hex()}, {"ip", peer.ip}, {"origin", peer.origin}, {"share", share}, {"bytes_from", from}, {"bytes_to", to}});
     all.push_back({{"digest", one.digest.str()}, {"repository", one.ns}, {"bytes", one.bytes}, {"bytes_here", one.bytes_here},
                    {"bytes_from_origins", one.bytes_from_origins}, {"bytes_from_peers", one.bytes_from_peers}, {"bytes_given", one.bytes_given},
-                   {"complete", one.is_complete}, {"waits_for", one.waits_for}, {"neighbours", std::move(neighbours)}});
+                   {"complete", one.is_complete}, {"map", one.map}, {"waits_for", one.waits_for}, {"neighbours", std::move(neighbours)}});
   }
-  std::string body = json{{"torrents", std::move(all)}}.dump(-1, ' ', false, json::error_handler_t::replace) + "\n";
+  KR_CO_TRY(const auto self, co_await api.scheduler->options());
+  std::string body = json{{"peer_id", self.peer_id.hex()}, {"ip", self.host}, {"torrents", std::move(all)}}.dump(-1, ' ', false, json::error_handler_t::replace) + "\n";
   co_return co_await exchange.reply(200, {{"Content-Type", "application/json"}}, std::move(body));
 }
 

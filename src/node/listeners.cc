@@ -91,7 +91,7 @@ http::Router Node::Impl::admin_router() {
   status.agents = [this] {
     std::vector<admin::AgentSeen> seen;
     for (tracker::Agents::Agent& agent : agents_.list())
-      seen.push_back({std::move(agent.name), std::move(agent.address), std::move(agent.problem), agent.heard});
+      seen.push_back({std::move(agent.name), std::move(agent.address), std::move(agent.problem), agent.heard, agent.port});
     return seen;
   };
   status.uploads = [this] { return blobs_->sessions(); };

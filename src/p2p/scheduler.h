@@ -78,6 +78,7 @@ struct TorrentStatus {
   std::uint64_t bytes_from_peers = 0;
   std::uint64_t bytes_given = 0;
   bool is_complete = false;
+  std::string map;        // swarm/piece_map.h
   std::string waits_for;  // in words; "": nothing but the next piece
   std::vector<Neighbour> neighbours;
 };

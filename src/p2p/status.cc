@@ -2,6 +2,7 @@
 
 #include "src/net/deadline.h"
 #include "src/p2p/scheduler_impl.h"
+#include "src/p2p/swarm/piece_map.h"
 
 namespace kraken::p2p {
 namespace {
@@ -26,6 +27,7 @@ TorrentStatus status_of(const Session& session) {
                        .bytes_from_peers = session.bytes_from_peers,
                        .bytes_given = session.bytes_given,
                        .is_complete = session.swarm.is_verified(),
+                       .map = swarm::piece_map(have),
                        .waits_for = what_it_waits_for(session),
                        .neighbours = {}};
   if (have.count() > 0 && have.test(have.size() - 1))

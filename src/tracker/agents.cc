@@ -18,6 +18,11 @@ std::string text_of(const nlohmann::json& from, const char* key) {
   return found != from.end() && found->is_string() ? found->get<std::string>() : std::string();
 }
 
+std::uint16_t port_of(const nlohmann::json& from) {
+  const auto found = from.find("port");
+  return found != from.end() && found->is_number_unsigned() && *found <= UINT16_MAX ? found->get<std::uint16_t>() : 0;
+}
+
 net::Task<void> take(http::Exchange& exchange, Agents& agents, std::string access) {
   KR_CO_TRY(const std::string body, co_await exchange.read_all(kBodyBytes));
   KR_CO_CHECK(agents.hear(body));
@@ -47,7 +52,7 @@ Result<> Agents::hear(std::string_view json) {
     std::erase_if(agents_, [&](const auto& agent) { return now - agent.second.at > kForgotten; });
     if (agents_.size() >= kMost) return fail(Code::kOverloaded, "{} agents are listed here already", kMost);
   }
-  agents_.insert_or_assign(std::move(key), Told{.problem = std::move(problem), .at = now});
+  agents_.insert_or_assign(std::move(key), Told{.problem = std::move(problem), .at = now, .port = port_of(said)});
   return {};
 }
 
@@ -57,7 +62,11 @@ std::vector<Agents::Agent> Agents::list() const {
   const std::scoped_lock lock(mutex_);
   for (const auto& [key, told] : agents_)
     if (now - told.at <= kForgotten)
-      out.push_back({.name = key.first, .address = key.second, .problem = told.problem, .heard = now - told.at});
+      out.push_back({.name = key.first,
+                     .address = key.second,
+                     .problem = told.problem,
+                     .heard = now - told.at,
+                     .port = told.port});
   return out;
 }
 

@@ -2,7 +2,7 @@
 // Which agents run: each says so twice a minute to one node, and when it stops. For `kraken status`; nothing is decided
 // by it.
 //
-//   POST /agents   {"name", "address", "problem"?}   here I am, and what I wait for
+//   POST /agents   {"name", "address", "port"?, "problem"?}   here I am with my API, and what I wait for
 //                  {"name", "address", "leaves": true}   I stop
 //   200 {"p2p": {"access": "on" | "off"}?}, by which an agent knows whether its peers have to show a right to what they
 //   fetch, or 400 with a sentence. Nodes of earlier releases answer 404, and then nobody is listed.
@@ -37,8 +37,9 @@ class Agents {
   struct Agent {
     std::string name;
     std::string address;
-    std::string problem;  // empty: none
-    Duration heard{};     // since then
+    std::string problem;     // empty: none
+    Duration heard{};        // since then
+    std::uint16_t port = 0;  // 0: it did not say
   };
 
   explicit Agents(const Clock& clock = system_clock()) : clock_(clock) {}
@@ -52,6 +53,7 @@ class Agents {
   struct Told {
     std::string problem;
     MonotonicTime at{};
+    std::uint16_t port = 0;
   };
   const Clock& clock_;
   mutable std::mutex mutex_;                                    // of the map

@@ -71,11 +71,17 @@ def test_a_pull_outlives_half_of_the_swarm_and_can_be_watched(kraken: str) -> No
         threads = [pull_in_thread(agent, digest, results, agent.name) for agent in cluster.agents]
         wait_for(lambda: torrent(first)["bytes_from_peers"], 60, "agents give to each other")
         recorded = swarm("record", "--host", first.host, "--every", "0.5", "--count", "4")
+        look = request("GET", cluster.nodes[0].host, 14002, "/swarm/look").json()
+        assert sorted(host["ip"] for host in look["hosts"]) == sorted(agent.host for agent in cluster.agents), look
+        givers = {peer["peer_id"] for host in look["hosts"] for peer in host["torrents"][0]["neighbours"] if peer["bytes_from"] and not peer["origin"]}
+        assert givers and givers <= {host["peer_id"] for host in look["hosts"]}
         for agent in cluster.agents[3:]:
             agent.kill()
         for thread in threads:
             thread.join()
         assert [results[agent.name] for agent in cluster.agents[:3]] == [digest] * 3
+        look = request("GET", cluster.nodes[0].host, 14002, "/swarm/look").json()
+        assert [host["torrents"][0]["map"] for host in look["hosts"]] == ["9" * 64] * 3 and len(look["unanswered"]) == 3, look
 
         neighbours = json.loads(recorded.splitlines()[-1])["torrents"][0]["neighbours"]
         assert len({peer["peer_id"][:16] for peer in neighbours if not peer["origin"]}) == 2, "it has neighbours in both zones"

@@ -123,7 +123,9 @@ Measured Fleet::run(Duration limit) {
   while (unfinished_ > 0 && queue_.next(event) && queue_.now() - kBegin <= limit) {
     ++result_.events;
     happen(event);
+    if (queue_.now() >= look_at_) write_look(queue_.now() - kBegin);
   }
+  if (recording_ != nullptr) write_look(queue_.now() - kBegin);
   std::uint64_t quanta = 0;
   for (std::uint32_t i = 0; i < shape_.origins; ++i) quanta += hosts_[i].quanta_given;
   result_.copies = static_cast<double>(quanta * quantum_bytes_) / static_cast<double>(shape_.bytes());

@@ -9,6 +9,7 @@
 
 #include <array>
 #include <cstdint>
+#include <iosfwd>
 #include <optional>
 #include <vector>
 
@@ -50,6 +51,8 @@ class Fleet {
   Fleet(Shape shape, std::uint64_t seed);
   /// Until every host that has not vanished has everything, or `limit` has passed.
   Measured run(Duration limit);
+  /// The run writes a line so often, which the page of the swarm replays. `to` outlives it.
+  void record(std::ostream& to, Duration every);
 
  private:
   enum class Kind : std::uint32_t {
@@ -79,6 +82,7 @@ class Fleet {
     std::uint32_t member;
     std::uint32_t piece = 0;     // that is being sent to the other side
     std::uint32_t left = 0;      // quanta of it
+    std::uint32_t good = 0;      // pieces that came
     std::uint8_t under_way = 0;  // quanta that have not arrived
     bool open = true;
     bool begun = false;   // bytes of a piece have come
@@ -167,6 +171,9 @@ class Fleet {
   void trickle(std::uint32_t host);
   void checked(std::uint32_t end, std::uint32_t parcel);
 
+  // record.cc
+  void write_look(Duration since_begin);
+
   Member& member_of(std::uint32_t end) { return members_[ends_[end].member]; }
   Host& host_of(std::uint32_t end) { return hosts_[member_of(end).host]; }
   bool is_alive(std::uint32_t end) { return ends_[end].open && !host_of(end).gone; }
@@ -190,6 +197,9 @@ class Fleet {
   std::uint32_t quanta_a_piece_;
   std::uint32_t unfinished_ = 0;  // hosts
   Measured result_;
+  std::ostream* recording_ = nullptr;
+  Duration look_every_{};
+  MonotonicTime look_at_ = MonotonicTime::max();
 };
 
 }  // namespace kraken::swarm_sim

@@ -8,6 +8,7 @@
 
 #include <CLI/CLI.hpp>
 #include <cstdio>
+#include <fstream>
 #include <string>
 
 #include "tests/sim/swarm/fleet.h"
@@ -18,20 +19,24 @@ namespace kraken::swarm_sim {
 namespace {
 
 constexpr int kFloorsUntilGivenUp = 20;
+constexpr int kLooksAFloor = 40;
 
 struct Wanted {
   std::string shape = "fleet";
   std::uint64_t seed = 1;
   std::uint64_t seeds = 1;
+  std::string recording;
 };
 
-bool simulate(const Shape& shape, std::uint64_t seed) {
+bool simulate(const Shape& shape, std::uint64_t seed, std::ofstream& recording) {
   fmt::print("{}, seed {}: {:.1f} GB to {} hosts\n", shape.name, seed, static_cast<double>(shape.bytes()) / 1e9,
              shape.hosts);
   std::fflush(stdout);
   const std::chrono::duration<double> floor(static_cast<double>(shape.bytes()) / shape.bytes_per_second);
   const auto limit = std::chrono::duration_cast<Duration>(floor * kFloorsUntilGivenUp) + shape.late_within;
-  const Measured measured = Fleet(shape, seed).run(limit);
+  Fleet fleet(shape, seed);
+  if (recording.is_open()) fleet.record(recording, std::chrono::duration_cast<Duration>(floor / kLooksAFloor));
+  const Measured measured = fleet.run(limit);
   const Report made = report(shape, measured);
   fmt::print("{}{} events, {} connections\n\n", made.text, measured.events, measured.connections);
   return made.met;
@@ -45,6 +50,7 @@ int run(int argc, char** argv) {
   app.add_option("shape", wanted.shape, "What to simulate:" + names)->capture_default_str();
   app.add_option("--seed", wanted.seed, "What decides the run")->capture_default_str();
   app.add_option("--seeds", wanted.seeds, "How many seeds, from that one on")->capture_default_str();
+  app.add_option("--record", wanted.recording, "A file for the page of the swarm to replay")->excludes("--seeds");
   Shape changes;
   const auto* hosts =
       app.add_option("--hosts", changes.hosts, "Another number of hosts")->check(CLI::Range(1U, 100'000U));
@@ -88,8 +94,15 @@ int run(int argc, char** argv) {
   if (outstanding->count() > 0) shape->swarm.outstanding = changes.swarm.outstanding;
   if (far->count() > 0) shape->swarm.far_links = changes.swarm.far_links;
   if (blind->count() > 0) shape->knows_zones = false;
+  std::ofstream recording;
+  if (!wanted.recording.empty()) recording.open(wanted.recording);
   bool met = true;
-  for (std::uint64_t i = 0; i < wanted.seeds; ++i) met = simulate(*shape, wanted.seed + i) && met;
+  for (std::uint64_t i = 0; i < wanted.seeds && recording; ++i)
+    met = simulate(*shape, wanted.seed + i, recording) && met;
+  if (!recording.flush()) {
+    fmt::print(stderr, "{} cannot be written\n", wanted.recording);
+    return 2;
+  }
   return met ? 0 : 1;
 }
 

@@ -153,6 +153,7 @@ void Fleet::checked(std::uint32_t number, std::uint32_t packed) {
   const Parcel parcel = unpack(packed);
   if (parcel.first && member.swarm.may_write(ConnectionId(number), parcel.piece)) {
     member.swarm.piece_good(queue_.now(), ConnectionId(number), parcel.piece);
+    ++ends_[number].good;
     read_on(member);
   } else {
     member.swarm.payload_dropped(queue_.now(), ConnectionId(number), parcel.piece);
