@@ -1,5 +1,5 @@
 #pragma once
-// HTTP for the subcommands: one loop, one client, calls that wait. Threads: main's alone.
+// HTTP for the subcommands: one loop, one client, calls that wait. Threads: one at a time.
 
 #include <cstdint>
 #include <functional>

@@ -131,6 +131,7 @@ class Pusher {
         KR_CHECK(push_blob(part));
       }
     }
+    progress_.step("", "the manifest to be committed");
     http::ClientRequest put = request(http::Method::kPut, base() + "/manifests/" + reference);
     put.headers.set("Content-Type", manifest.media_type);
     put.body = body;
@@ -144,6 +145,7 @@ class Pusher {
       progress_.done(blob.digest.str(), blob.size, "there already");
       return {};
     }
+    progress_.step("", "the registry to take bytes");
     KR_TRY(const Reply there, caller_.call(request(http::Method::kHead, base() + "/blobs/" + blob.digest.str())));
     if (there.status == 200) {
       progress_.done(blob.digest.str(), blob.size, "there already");
@@ -178,6 +180,7 @@ class Pusher {
     KR_CO_TRY(const std::size_t bytes, file::read_at(fd, into, offset));
     offset += bytes;
     progress_.moved(bytes);
+    if (bytes == 0) progress_.step("", "the copies to be on disk");
     co_return bytes;
   }
 
@@ -188,9 +191,31 @@ class Pusher {
   Caller caller_;
 };
 
+/// Only where the registry has an agent's port; one whose API does not answer is not asked again.
+Progress::Look agents_word(const Target& registry) {
+  constexpr std::uint16_t kRegistryPort = 16000;
+  constexpr std::uint16_t kApiPort = 16002;
+  if (registry.port != kRegistryPort) return {};
+  return [host = registry.host, caller = std::make_shared<Caller>(), answers = true](const std::string& blob) mutable -> Progress::Seen {
+    if (!answers) return {};
+    try {
+      const json said = json::parse(caller->get(host, kApiPort, "/x/swarm", std::chrono::seconds(2)).value_or(""));
+      for (const json& torrent : said.at("torrents")) {
+        if (torrent.at("digest") != blob) continue;
+        const double from_peers = torrent.at("bytes_from_peers");
+        const double all = from_peers + torrent.at("bytes_from_origins").get<double>();
+        return {.bytes = torrent.at("bytes_here"), .from_peers = all > 0 ? std::optional(from_peers / all) : std::nullopt, .waits_for = torrent.at("waits_for")};
+      }
+    } catch (const json::exception&) {
+      answers = false;
+    }
+    return {};
+  };
+}
+
 class Puller {
  public:
-  Puller(ImageName image, fs::path layout) : image_(std::move(image)), layout_(std::move(layout)), progress_("pulling") {}
+  Puller(ImageName image, fs::path layout) : image_(std::move(image)), layout_(std::move(layout)), progress_("pulling", agents_word(image_.registry)) {}
 
   Result<Digest> run() {
     KR_CHECK(file::make_folders(layout_ / "blobs" / "sha256"));
@@ -221,6 +246,7 @@ class Puller {
 
   Result<Descriptor> pull_manifest(const std::string& reference, int depth) {
     if (depth > kIndexDepthMax) return fail(Code::kInvalidArgument, "indexes are nested too deep");
+    progress_.step("", "the manifest");
     http::ClientRequest get = request(base() + "/manifests/" + reference);
     get.headers.set("Accept", kAccept);
     KR_TRY(const Reply reply, caller_.call(std::move(get)));
@@ -250,6 +276,7 @@ class Puller {
       progress_.done(blob.digest.str(), blob.size, "there already");
       return {};
     }
+    progress_.step(blob.digest.str(), "the next bytes");
     const fs::path part = path.string() + ".part";
     KR_TRY(const UniqueFd fd, file::open(part, O_CREAT | O_TRUNC | O_WRONLY));
     Sha256 hasher;
@@ -302,7 +329,8 @@ void add_push(CLI::App& app, Invocation& invocation) {
     invocation.run = [words] {
       auto image = parse_image(words->to, words->host, Asked::kPush);
       if (!image) return refused(image.error());
-      return told(Pusher(words->from, *std::move(image)).run(), "push");
+      const auto pushed = Pusher(words->from, *std::move(image)).run();
+      return told(pushed, "push");
     };
   });
 }
@@ -318,7 +346,8 @@ void add_pull(CLI::App& app, Invocation& invocation) {
     invocation.run = [words] {
       auto image = parse_image(words->from, words->host, Asked::kPull);
       if (!image) return refused(image.error());
-      return told(Puller(*std::move(image), words->to).run(), "pull");
+      const auto pulled = Puller(*std::move(image), words->to).run();
+      return told(pulled, "pull");
     };
   });
 }

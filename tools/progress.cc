@@ -1,6 +1,7 @@
 #include "tools/progress.h"
 
 #include <algorithm>
+#include <condition_variable>
 #include <cstdio>
 
 #include <unistd.h>
@@ -9,46 +10,99 @@
 
 namespace kraken::tools {
 namespace {
-constexpr std::size_t kBarWidth = 30;
+
+constexpr std::size_t kBarWidth = 20;
+constexpr Duration kDrawEvery = std::chrono::milliseconds(250);
+constexpr Duration kStill = std::chrono::seconds(1);  // without a byte: something is waited for
+constexpr const char* kEraseLine = "\r\x1b[K";
+
+std::string peers_share(std::optional<double> share) { return share ? fmt::format(", {:.0f} % from peers", 100 * *share) : ""; }
+
+}  // namespace
+
+Progress::Progress(std::string verb, Look look)
+    : verb_(std::move(verb)), terminal_(::isatty(STDERR_FILENO) != 0), look_(std::move(look)), start_(system_clock().monotonic()), moved_at_(start_),
+      watcher_([this](const std::stop_token& stop) { watch(stop); }) {}
+
+Progress::~Progress() {
+  watcher_ = {};
+  if (terminal_) std::fputs(kEraseLine, stderr);
 }
 
-Progress::Progress(std::string verb) : verb_(std::move(verb)), terminal_(::isatty(STDERR_FILENO) != 0), start_(system_clock().monotonic()) {}
+void Progress::add_total(std::uint64_t bytes) {
+  const std::scoped_lock lock(mutex_);
+  total_ += bytes;
+}
+
+void Progress::step(std::string blob, std::string waits_for) {
+  const std::scoped_lock lock(mutex_);
+  blob_ = std::move(blob);
+  moved_of_blob_ = 0;
+  waits_for_ = std::move(waits_for);
+  moved_at_ = system_clock().monotonic();
+}
 
 void Progress::moved(std::uint64_t bytes) {
+  const std::scoped_lock lock(mutex_);
   moved_ += bytes;
   moved_by_wire_ += bytes;
-  draw(false);
+  moved_of_blob_ += bytes;
+  moved_at_ = system_clock().monotonic();
+}
+
+Progress::Seen Progress::look(const std::string& blob) {
+  const std::scoped_lock lock(looking_);
+  return look_ && !blob.empty() ? look_(blob) : Seen{};
 }
 
 void Progress::done(const std::string& name, std::uint64_t bytes, std::string_view how) {
-  if (how == "there already") moved_ += bytes;
-  if (terminal_) {
-    draw(false);
-  } else {
-    fmt::print(stderr, "{} {} {}\n", name.substr(0, 19), human_bytes(static_cast<double>(bytes)), how);
+  const bool was_there = how == "there already";
+  const Seen seen = was_there ? Seen{} : look(name);
+  const std::scoped_lock lock(mutex_);
+  if (was_there) moved_ += bytes;
+  if (seen.from_peers) from_peers_ = from_peers_.value_or(0) + *seen.from_peers * static_cast<double>(bytes);
+  if (!terminal_) fmt::print(stderr, "{} {} {}\n", name.substr(0, 19), human_bytes(static_cast<double>(bytes)), how);
+}
+
+void Progress::watch(const std::stop_token& stop) {
+  std::condition_variable_any stopped;
+  std::unique_lock lock(mutex_);
+  while (!stopped.wait_for(lock, stop, kDrawEvery, [&] { return stop.stop_requested(); })) {
+    const bool is_still = system_clock().monotonic() - moved_at_ >= kStill;
+    if (!terminal_ && !is_still) continue;
+    const std::string blob = blob_;
+    lock.unlock();
+    const Seen seen = look(blob);
+    lock.lock();
+    const std::string waiting = "waiting for " + (seen.waits_for.empty() ? waits_for_ : seen.waits_for);
+    if (terminal_) {
+      const std::uint64_t ahead = blob == blob_ ? seen.bytes - std::min(seen.bytes, moved_of_blob_) : 0;
+      // Without wrapping: a second line could not be drawn over.
+      fmt::print(stderr, "{}\x1b[?7l{}{}\x1b[?7h", kEraseLine, bar(ahead), is_still ? ", " + waiting : peers_share(seen.from_peers));
+    } else if (std::exchange(told_, waiting) != waiting) {
+      fmt::print(stderr, "{}\n", waiting);
+    }
   }
 }
 
-void Progress::draw(bool last) {
-  if (!terminal_) return;
-  const MonotonicTime now = system_clock().monotonic();
-  if (!last && now - drawn_ < std::chrono::milliseconds(100)) return;
-  drawn_ = now;
-  const double seconds = std::max(1e-3, std::chrono::duration<double>(now - start_).count());
-  const double rate = static_cast<double>(moved_by_wire_) / seconds;
-  const double share = total_ == 0 ? 1 : std::min(1.0, static_cast<double>(moved_) / static_cast<double>(total_));
+std::string Progress::bar(std::uint64_t ahead) const {
+  const std::uint64_t here = moved_ + ahead;
+  const double seconds = std::max(1e-3, std::chrono::duration<double>(system_clock().monotonic() - start_).count());
+  const double rate = static_cast<double>(moved_by_wire_ + ahead) / seconds;
+  const double share = total_ == 0 ? 0 : std::min(1.0, static_cast<double>(here) / static_cast<double>(total_));
   const auto full = static_cast<std::size_t>(share * kBarWidth);
-  const double left = rate > 0 ? static_cast<double>(total_ - std::min(moved_, total_)) / rate : 0;
-  fmt::print(stderr, "\r\x1b[K{} [{}{}] {:3.0f} %  {}/s  {}", verb_, std::string(full, '='), std::string(kBarWidth - full, ' '), share * 100,
-             human_bytes(rate), last ? "" : human_duration(left) + " left");
-  if (last) fmt::print(stderr, "\n");
+  const bool goes_on = rate > 0 && here < total_;
+  return fmt::format("{} [{}{}] {:3.0f} %  {}/s{}", verb_, std::string(full, '='), std::string(kBarWidth - full, ' '), share * 100, human_bytes(rate),
+                     goes_on ? ", " + human_duration(static_cast<double>(total_ - here) / rate) + " left" : "");
 }
 
 void Progress::finish() {
-  draw(true);
+  watcher_ = {};
+  if (terminal_) fmt::print(stderr, "{}{}\n", kEraseLine, bar(0));
   const double seconds = std::max(1e-3, std::chrono::duration<double>(system_clock().monotonic() - start_).count());
-  fmt::print(stderr, "{} moved in {}, {}/s\n", human_bytes(static_cast<double>(moved_by_wire_)), human_duration(seconds),
-             human_bytes(static_cast<double>(moved_by_wire_) / seconds));
+  const auto bytes = static_cast<double>(moved_by_wire_);
+  fmt::print(stderr, "{} moved in {}, {}/s{}\n", human_bytes(bytes), human_duration(seconds), human_bytes(bytes / seconds),
+             peers_share(from_peers_.transform([&](double part) { return part / bytes; })));
 }
 
 }  // namespace kraken::tools

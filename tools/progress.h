@@ -1,8 +1,13 @@
 #pragma once
-// Progress of a transfer: a bar with rate and time left on a terminal, one plain line a blob elsewhere. Threads: one.
+// Progress of a transfer: a bar with rate and time left on a terminal, one plain line a blob elsewhere. A thread of its own draws it, so
+// that it also says what is waited for when nothing moves. Threads: any.
 
 #include <cstdint>
+#include <functional>
+#include <mutex>
+#include <optional>
 #include <string>
+#include <thread>
 
 #include "src/base/clock.h"
 
@@ -10,9 +15,20 @@ namespace kraken::tools {
 
 class Progress {
  public:
-  /// `total_bytes` of everything that will be moved, 0 if unknown.
-  explicit Progress(std::string verb);
-  void add_total(std::uint64_t bytes) { total_ += bytes; }
+  /// What the other side says of a blob.
+  struct Seen {
+    std::uint64_t bytes = 0;           // that it has, in any order
+    std::optional<double> from_peers;  // 0 to 1
+    std::string waits_for;
+  };
+  using Look = std::function<Seen(const std::string& blob)>;
+
+  /// `look` is called by one thread at a time.
+  explicit Progress(std::string verb, Look look = {});
+  ~Progress();
+  void add_total(std::uint64_t bytes);
+  /// From now on. `waits_for`: what it means when nothing moves.
+  void step(std::string blob, std::string waits_for);
   void moved(std::uint64_t bytes);
   /// One blob is done; `how`: "pushed", "there already".
   void done(const std::string& name, std::uint64_t bytes, std::string_view how);
@@ -20,14 +36,27 @@ class Progress {
   void finish();
 
  private:
-  void draw(bool last);
-  std::string verb_;
-  bool terminal_;
+  void watch(const std::stop_token& stop);
+  Seen look(const std::string& blob);
+  /// `ahead`: bytes that the other side has for us already.
+  std::string bar(std::uint64_t ahead) const;
+
+  const std::string verb_;
+  const bool terminal_;
+  const Look look_;
+  std::mutex looking_;
+  std::mutex mutex_;  // of what follows, and of the output
+  std::string blob_;
+  std::string waits_for_;
+  std::string told_;  // what was waited for at the last look
+  std::optional<double> from_peers_;  // bytes of the blobs that are done
   std::uint64_t total_ = 0;
   std::uint64_t moved_ = 0;
   std::uint64_t moved_by_wire_ = 0;
+  std::uint64_t moved_of_blob_ = 0;
   MonotonicTime start_;
-  MonotonicTime drawn_{};
+  MonotonicTime moved_at_;
+  std::jthread watcher_;  // last: it uses the rest
 };
 
 }  // namespace kraken::tools

@@ -94,5 +94,21 @@ def test_a_pull_outlives_half_of_the_swarm_and_can_be_watched(kraken: str) -> No
         assert "line 1: it is not what an agent says" in swarm("replay", first.config, code=1)
 
 
+def test_kraken_pull_says_what_it_waits_for_and_what_came_from_peers(kraken: str) -> None:
+    with Cluster(kraken, nodes=1, agents=2, node_yaml=f"origin: {{{limited('egress', 8).strip()}}}\n") as cluster:
+        node = cluster.start().nodes[0]
+        node.push_image("r/x", "v1", [random_bytes(32 * MIB, 3)])
+        first, second = ([kraken, "pull", f"{agent.host}/r/x:v1", f"{cluster.folder}/{agent.name}.oci"] for agent in cluster.agents)
+        with subprocess.Popen(first, stderr=subprocess.PIPE, text=True) as pull:
+            wait_for(lambda: torrent(cluster.agents[0])["bytes_here"], 30, "pieces come")
+            node.kill()
+            assert any(line.startswith(("waiting for a peer", "waiting for a tracker")) for line in pull.stderr)
+            node.start()
+            assert pull.stderr.read().endswith(", 0 % from peers\n") and pull.wait() == 0
+        wait_for(node.is_ready, 60, "the node is back")
+        said = subprocess.run(second, capture_output=True, text=True, timeout=120, check=True).stderr
+        assert said.endswith(f", {100 * torrent(cluster.agents[1])['bytes_from_peers'] / (32 * MIB + 1):.0f} % from peers\n"), said
+
+
 if __name__ == "__main__":
     run_tests(globals())
