@@ -92,7 +92,9 @@ PeerIndex::Entry& PeerIndex::enter(Stripe& stripe, const InfoHash& infohash, con
     const auto at = found->second.find(peer);
     if (at < found->second.entries.size()) return found->second.entries[at];
   }
-  if (stripe.peers >= std::max<std::size_t>(options_.peers_max / kStripes, 1)) make_room(stripe, now);
+  // A fleet's swarm is in one stripe, and far more than its share: it may borrow while the index is half empty.
+  const bool may_borrow = peers_.load(std::memory_order_relaxed) < options_.peers_max / 2;
+  if (!may_borrow && stripe.peers >= std::max<std::size_t>(options_.peers_max / kStripes, 1)) make_room(stripe, now);
   auto& swarm = stripe.swarms[infohash];
   auto& entry = swarm.entries.emplace_back();
   entry.peer_id = peer;

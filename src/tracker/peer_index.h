@@ -4,7 +4,7 @@
 // so that a node that restarts knows the seeders that never announce again (consensus §4.1).
 //
 // Expiry is by the local clock: a committed record's remaining time is given when it is fed. A seeder counts
-// `seed_ttl`, a leecher `leech_ttl` from its last announce. Bounds    peers_max in memory: when full, an eighth is
+// `seed_ttl`, a leecher `leech_ttl` from its last announce. Bounds    peers_max in memory, and up to half as many that large swarms borrowed: when full, an eighth is
 // dropped, the leechers longest silent first, then seeders;
 //           pending_max records wait for the log: when full, leechers are not queued, then nothing is.
 // Cost      an announce and its handout are O(k) for k peers handed out.

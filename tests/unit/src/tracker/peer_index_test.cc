@@ -182,6 +182,11 @@ TEST_F(Index, WhatWasHeardHereSinceIsNotUndoneByTheLog) {
   EXPECT_FALSE(announce(2).peers.at(0).complete);
 }
 
+TEST_F(Index, KnowsEveryHostOfAFleet) {
+  for (int i = 0; i < 20'000; ++i) announce(i);
+  EXPECT_EQ(index_->peers(), 20'000U);
+}
+
 TEST_F(Index, MemoryIsBoundedAndLeechersLongestSilentGoFirst) {
   PeerIndexOptions options;
   options.peers_max = 64 * 80;
@@ -191,8 +196,8 @@ TEST_F(Index, MemoryIsBoundedAndLeechersLongestSilentGoFirst) {
     clock_.now += std::chrono::milliseconds(1);
     announce(i);
   }
-  EXPECT_LE(index_->peers(), 81U);
-  const auto handout = announce(4999, false, 1000);
+  EXPECT_LE(index_->peers(), options.peers_max / 2);
+  const auto handout = announce(4999, false, 5000);
   EXPECT_EQ(handout.complete_known, 20U);
   std::set<PeerId> ids;
   for (const auto& peer : handout.peers) ids.insert(peer.peer_id);
