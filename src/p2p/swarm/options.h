@@ -20,6 +20,8 @@ struct Options {
   std::uint32_t outstanding = 8;       // whole-piece requests wanted under way over all useful connections
   std::uint32_t outstanding_each_max = 5;
   std::uint32_t candidates_max = 256;  // pieces looked at for one choice
+  /// A piece is overdue when this host has this share of the blob more than lies before it.
+  double slack = 0.125;
   /// Where other leechers are connected, the piece that a local reader has waited for so long (and four times the usual
   /// service time) is asked for before all others. Without them a reader gets strict order.
   Duration urgent_after = 100ms;

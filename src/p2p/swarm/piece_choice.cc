@@ -9,6 +9,7 @@ namespace kraken::p2p::swarm {
 namespace {
 
 constexpr std::size_t kTiesMax = 512;
+constexpr std::uint32_t kSlackMin = 32;  // pieces
 
 }  // namespace
 
@@ -76,6 +77,13 @@ std::optional<std::uint32_t> PieceChoice::choose(MonotonicTime now, const Option
     const auto piece =
         strict ? lowest(theirs, range.first, range.end) : rarest(theirs, range, options.candidates_max, rng);
     if (piece) return piece;
+  }
+  // A blob is hashed and unpacked in order. By rarity alone its front has holes until the very end, and all of that
+  // work would follow the last piece. Seeders are left out: many hosts would ask them for the same few pieces.
+  const auto slack = std::max(kSlackMin, static_cast<std::uint32_t>(options.slack * count));
+  if (have.count() > slack && !theirs.all()) {
+    const Range overdue{.first = 0, .end = have.count() - slack};
+    if (const auto piece = rarest(theirs, overdue, options.candidates_max, rng)) return piece;
   }
   return rarest(theirs, {.first = 0, .end = count}, options.candidates_max, rng);
 }

@@ -3,6 +3,8 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <nlohmann/json.hpp>
+#include <sstream>
 
 #include "tests/sim/swarm/report.h"
 
@@ -31,6 +33,23 @@ TEST(SwarmSim, ASeedDecidesTheRun) {
   EXPECT_EQ(times(first), times(again));
   EXPECT_EQ(first.events, again.events);
   EXPECT_NE(times(first), times(Fleet(small(40), 8).run(60s)));
+}
+
+TEST(SwarmSim, ARecordingShowsHostsFillALongBlobFromItsFront) {
+  Shape shape = small(60);
+  shape.layers = {500 << 20};
+  Fleet fleet(shape, 1);
+  std::stringstream recording;
+  fleet.record(recording, 1500ms);  // at the beginning, after four fifths, and at the end
+  fleet.run(60s);
+  std::vector<nlohmann::json> looks;
+  for (std::string line; std::getline(recording, line);) looks.push_back(nlohmann::json::parse(line));
+  ASSERT_EQ(looks.size(), 3U);
+  for (std::size_t host = 0; host < shape.hosts; ++host) {
+    const std::string map = looks[1]["hosts"][host]["torrents"][0]["map"];
+    EXPECT_TRUE(map.starts_with(std::string(16, '9')) && map != std::string(64, '9')) << map;
+    EXPECT_EQ(looks[2]["hosts"][host]["torrents"][0]["map"], std::string(64, '9'));
+  }
 }
 
 TEST(SwarmSim, HostsThatKnowTheirZonesSendLittleBetweenThem) {

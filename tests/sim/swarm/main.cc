@@ -69,6 +69,8 @@ int run(int argc, char** argv) {
   const auto* most =
       app.add_option("--connections", changes.swarm.connections_max, "Connections of a host for a layer");
   const auto* outstanding = app.add_option("--outstanding", changes.swarm.outstanding, "Requests under way");
+  const auto* slack = app.add_option("--slack", changes.swarm.slack, "Share of a layer by which a piece may be late")
+                          ->check(CLI::Range(0.0, 1.0));
   const auto* far =
       app.add_option("--far", changes.swarm.far_links, "Connections to other zones up to which a host dials");
   const auto* blind = app.add_flag("--blind")->description("Hosts do not know their zones");
@@ -92,6 +94,7 @@ int run(int argc, char** argv) {
   if (dial->count() > 0) shape->swarm.dial_until = changes.swarm.dial_until;
   if (most->count() > 0) shape->swarm.connections_max = changes.swarm.connections_max;
   if (outstanding->count() > 0) shape->swarm.outstanding = changes.swarm.outstanding;
+  if (slack->count() > 0) shape->swarm.slack = changes.swarm.slack;
   if (far->count() > 0) shape->swarm.far_links = changes.swarm.far_links;
   if (blind->count() > 0) shape->knows_zones = false;
   std::ofstream recording;
