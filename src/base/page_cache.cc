@@ -26,13 +26,17 @@ bool resident(int fd, std::uint64_t begin, std::size_t bytes) {
   return known && std::all_of(pages.begin(), pages.begin() + count, [](unsigned char page) { return (page & 1) != 0; });
 }
 
-}  // namespace
-
-bool in_page_cache(int fd, std::uint64_t offset, std::uint64_t length) {
+bool all_resident(int fd, std::uint64_t offset, std::uint64_t length) {
   const std::uint64_t end = offset + length;
   for (std::uint64_t at = offset - offset % kPageBytes; at < end; at += kStepBytes)
     if (!resident(fd, at, static_cast<std::size_t>(std::min(end - at, kStepBytes)))) return false;
   return true;
+}
+
+}  // namespace
+
+bool in_page_cache(int fd, std::uint64_t offset, std::uint64_t length) {
+  return length == 0 || (has_pages(fd, offset, length) && all_resident(fd, offset + length - 1, 1));
 }
 
 bool has_pages(int fd, std::uint64_t offset, std::uint64_t length) {
@@ -46,7 +50,7 @@ bool has_pages(int fd, std::uint64_t offset, std::uint64_t length) {
     std::uint64_t cached, dirty, written_back, evicted, recently_evicted;
   } found{};
   if (length == 0) return true;
-  if (::syscall(kCachestat, fd, &range, &found, 0) != 0) return in_page_cache(fd, offset, length);
+  if (::syscall(kCachestat, fd, &range, &found, 0) != 0) return all_resident(fd, offset, length);
   return found.cached == (offset + length - 1) / kPageBytes - offset / kPageBytes + 1;
 }
 

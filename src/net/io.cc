@@ -1,5 +1,6 @@
 #include "src/net/io.h"
 
+#include <netinet/tcp.h>
 #include <sys/sendfile.h>
 #include <sys/socket.h>
 #include <sys/uio.h>
@@ -170,6 +171,19 @@ struct Sent {
   bool at_end = false;   // the file has no more
 };
 
+/// While it lives only full segments leave. sendfile hands over 64 KB at a time, and the rest of each would go as a packet of its own.
+class Cork {
+ public:
+  explicit Cork(Socket& socket) : socket_(socket) { set(1); }
+  Cork(const Cork&) = delete;
+  Cork& operator=(const Cork&) = delete;
+  ~Cork() { set(0); }
+
+ private:
+  void set(int on) { ::setsockopt(socket_.native_handle(), IPPROTO_TCP, TCP_CORK, &on, sizeof on); }
+  Socket& socket_;
+};
+
 Sent send_once(int out, int fd, std::uint64_t offset, std::uint64_t length) {
   auto position = static_cast<off_t>(offset);
   for (;;) {
@@ -269,6 +283,8 @@ Task<void> write_all(Socket& socket, Pieces pieces, Watchdog* watchdog) {
 Task<void> send_file(Socket& socket, FilePool& pool, int fd, std::uint64_t offset, std::uint64_t length,
                      Watchdog* watchdog) {
   const int out = socket.native_handle();
+  std::optional<Cork> cork;
+  if (length >= kSendfileBytesMax) cork.emplace(socket);
   std::uint64_t probed_until = offset;  // what lies before was in the page cache a moment ago
   std::uint64_t since_yield = 0;
   int refusals = 0;
