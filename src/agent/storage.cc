@@ -38,7 +38,9 @@ Result<FileStamp> stamp_of(int fd) {
 /// A file of so many zeros whose place on the disk is taken now, so that free space tells the truth while it fills.
 Result<> allocate(int fd, std::uint64_t bytes) {
   const auto length = static_cast<off_t>(bytes);
-  if (::ftruncate(fd, 0) != 0) return fail_errno(errno, "emptying a file");
+  // Only if need be: ext4 writes a file that was ever emptied to the disk when it is closed, and whoever closes it waits.
+  KR_TRY(const std::uint64_t before, file::size(fd));
+  if (before > 0 && ::ftruncate(fd, 0) != 0) return fail_errno(errno, "emptying a file");
   if (bytes == 0 || ::fallocate(fd, 0, 0, length) == 0) return {};
   if (errno != EOPNOTSUPP && errno != ENOSYS) return fail_errno(errno, "making room for a blob");
   if (::ftruncate(fd, length) != 0) return fail_errno(errno, "making room for a blob");

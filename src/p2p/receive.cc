@@ -5,8 +5,8 @@
 #include "src/net/io.h"
 #include "src/p2p/scheduler_impl.h"
 
-// A piece's way from the socket to the file: read into a buffer on the loop, summed and written on the pool, up to
-// kJobsMax buffers of a connection at once. The piece's sum is put together from the buffers' sums.
+// A piece's way from the socket to the file: read into a buffer on the loop, summed and written by the torrent's one writer, for which up to
+// kJobsMax buffers of a connection wait. The piece's sum is put together from the buffers' sums.
 
 namespace kraken::p2p {
 
@@ -18,10 +18,12 @@ constexpr std::uint32_t kJobsMax = 4;
 static_assert(BufferPool::kBufferBytes == blob::PieceChecks::kUnitBytes, "the sums of a piece's buffers are those of its units");
 
 struct Receipt {
-  std::vector<std::uint32_t> sums;   // of the buffers, in order
-  std::vector<std::uint64_t> bytes;
+  // The writer's while anything is pending.
+  std::vector<std::uint32_t> sums;  // of the buffers, in order
+  std::uint32_t sum = 0;            // of all of them
+  Result<> written;
+  // The loop's.
   std::uint32_t pending = 0;
-  std::optional<Error> failed;
   net::Event landed;
 };
 
@@ -29,17 +31,15 @@ struct Chunk {
   BufferPool::Buffer buffer;
   std::size_t bytes = 0;
   std::uint64_t file_offset = 0;
-  std::size_t index = 0;
+  bool is_last = false;
   std::uint32_t piece = 0;
   SessionPtr session;
   std::shared_ptr<Receipt> receipt;
 };
 
-/// On the loop: what a job on the pool found.
-void landed(const std::shared_ptr<Chunk>& chunk, std::uint32_t sum, Result<> written) {
+/// On the loop: the writer is done with it.
+void landed(const std::shared_ptr<Chunk>& chunk) {
   Receipt& receipt = *chunk->receipt;
-  receipt.sums[chunk->index] = sum;
-  if (!written && !receipt.failed) receipt.failed = written.error();
   --receipt.pending;
   receipt.landed.notify();
   auto& writes = chunk->session->writes;
@@ -50,20 +50,23 @@ void landed(const std::shared_ptr<Chunk>& chunk, std::uint32_t sum, Result<> wri
   }
 }
 
-bool post_chunk(net::FilePool& pool, const net::Executor& executor, std::shared_ptr<Chunk> chunk) {
-  return pool.post([chunk = std::move(chunk), executor] {
-    const std::string_view bytes(chunk->buffer.span().data(), chunk->bytes);
-    const std::uint32_t sum = crc32(bytes);
-    auto written = file::write_at(chunk->session->torrent->fd(), bytes, chunk->file_offset);
-    chunk->buffer = {};
-    boost::asio::post(executor, [chunk, sum, written = std::move(written)]() mutable { landed(chunk, sum, std::move(written)); });
-  });
+/// On the pool. With its last buffer a piece that is right is marked too, which saves it a second way there and back.
+Result<> write(const Chunk& chunk) {
+  Receipt& receipt = *chunk.receipt;
+  Torrent& torrent = *chunk.session->torrent;
+  const std::string_view bytes(chunk.buffer.span().data(), chunk.bytes);
+  receipt.sum = crc32_combine(receipt.sum, receipt.sums.emplace_back(crc32(bytes)), bytes.size());
+  KR_CHECK(file::write_at(torrent.fd(), bytes, chunk.file_offset));
+  if (chunk.is_last && receipt.sum == torrent.metainfo().piece_sums[chunk.piece]) return torrent.mark(chunk.piece);
+  return {};
 }
 
-std::uint32_t sum_of(const Receipt& receipt) {
-  std::uint32_t sum = receipt.sums.front();
-  for (std::size_t i = 1; i < receipt.sums.size(); ++i) sum = crc32_combine(sum, receipt.sums[i], receipt.bytes[i]);
-  return sum;
+bool post_chunk(const net::Executor& executor, const std::shared_ptr<Chunk>& chunk) {
+  return chunk->session->writer->post([chunk, executor] {
+    if (chunk->receipt->written) chunk->receipt->written = write(*chunk);
+    chunk->buffer = {};
+    boost::asio::post(executor, [chunk] { landed(chunk); });
+  });
 }
 
 net::Task<void> until_landed(std::shared_ptr<Receipt> receipt, std::uint32_t pending_max) {
@@ -109,15 +112,13 @@ net::Task<std::optional<Violation>> Scheduler::Impl::receive(LinkPtr link, Piece
     KR_CO_CHECK(co_await read_chunk(link, span));
     take = take && !session->failed && session->swarm.may_write(link->id, piece);
     if (take) {
-      auto chunk = std::make_shared<Chunk>(Chunk{std::move(buffer), bytes, start + offset, receipt->sums.size(), piece, session, receipt});
-      receipt->sums.push_back(0);
-      receipt->bytes.push_back(bytes);
+      auto chunk = std::make_shared<Chunk>(Chunk{std::move(buffer), bytes, start + offset, offset + bytes == payload.length, piece, session, receipt});
       ++receipt->pending;
       ++session->writes[piece];
-      while (!post_chunk(pool, loop.executor(), chunk)) {
+      while (!post_chunk(loop.executor(), chunk)) {
         auto slept = co_await net::sleep_for(2ms);
         if (!slept) {
-          landed(chunk, 0, std::unexpected(slept.error()));
+          landed(chunk);
           co_return std::unexpected(slept.error());
         }
       }
@@ -126,9 +127,9 @@ net::Task<std::optional<Violation>> Scheduler::Impl::receive(LinkPtr link, Piece
     offset += bytes;
   }
   KR_CO_CHECK(co_await until_landed(receipt, 0));
-  if (receipt->failed) {
-    fail_session(session, receipt->failed->within("writing a piece"));
-    co_return std::unexpected(*receipt->failed);
+  if (!receipt->written) {
+    fail_session(session, receipt->written.error().within("writing a piece"));
+    co_return std::unexpected(receipt->written.error());
   }
   if (!take || !session->swarm.may_write(link->id, piece)) {
     session->swarm.payload_dropped(now(), link->id, piece);
@@ -137,21 +138,11 @@ net::Task<std::optional<Violation>> Scheduler::Impl::receive(LinkPtr link, Piece
     co_return std::optional<Violation>{};
   }
   const PeerInfo peer = link->peer;
-  if (sum_of(*receipt) != session->metainfo().piece_sums[piece]) {
+  if (receipt->sum != session->metainfo().piece_sums[piece]) {
     ++totals.bad_pieces;
     counters.bad_pieces.add();
     session->swarm.piece_bad(now(), link->id, piece);
     co_return Violation{Breach::kBadPiece, fmt::format("piece {} does not match its sum", piece)};
-  }
-  auto mark = [torrent = session->torrent, piece] { return torrent->mark(piece); };
-  auto marked = co_await pool.run(mark);
-  while (!marked && marked.error().code == Code::kOverloaded) {
-    KR_CO_CHECK(co_await net::sleep_for(2ms));
-    marked = co_await pool.run(mark);
-  }
-  if (!marked) {
-    fail_session(session, marked.error().within("marking a piece"));
-    co_return std::unexpected(marked.error());
   }
   (peer.origin ? totals.bytes_from_origins : totals.bytes_from_peers) += payload.length;
   (peer.origin ? counters.from_origins : counters.from_peers).add(static_cast<double>(payload.length));

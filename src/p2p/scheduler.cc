@@ -159,6 +159,7 @@ net::Task<void> Scheduler::Impl::tick_loop() {
       tick_session(session);
       next = std::min(next, session->swarm.next_tick());
     }
+    all.clear();  // else a torrent that is removed meanwhile keeps its file open, and this loop has to free its pages
     give();
     next = std::min(next, giver.next_tick(now()));
     if (now() - trimmed > 5s) {

@@ -14,6 +14,7 @@
 #include "src/base/token_bucket.h"
 #include "src/core/digest.h"
 #include "src/net/event.h"
+#include "src/net/strand.h"
 #include "src/net/stream.h"
 #include "src/p2p/piece_store.h"
 #include "src/p2p/protocol.h"
@@ -75,6 +76,7 @@ struct Session {
   std::uint32_t next_reader = 0;
   std::uint32_t prefix = 0;                    // pieces [0, prefix) are here
   std::uint32_t held_back = 0;                 // the piece that no reader gets before the whole was verified
+  std::shared_ptr<net::Strand> writer;         // null where the torrent was whole when it was opened
   std::map<std::uint32_t, std::uint32_t> writes;  // piece -> jobs on the pool that write to it
   net::Event written;                          // a piece has no more jobs
   std::set<PeerId> contributors;               // agents whose pieces are in the file

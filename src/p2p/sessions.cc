@@ -122,6 +122,7 @@ SessionPtr Scheduler::Impl::make_session(std::shared_ptr<Torrent> torrent, std::
   auto session = std::make_shared<Session>(std::move(torrent), std::move(made));
   session->ns = std::move(ns);
   if (!finished) session->capability = session->torrent->capability();
+  if (!finished) session->writer = std::make_shared<net::Strand>(pool);
   session->used_at = session->progress_at = now();
   session->held_back = std::max(session->metainfo().piece_count(), 1U) - 1;
   set_limits(*session);

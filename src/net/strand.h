@@ -1,0 +1,30 @@
+#pragma once
+// Strand: jobs that take turns on a FilePool, in the order they came. For writes to one file: the kernel lets one
+// thread in at a time, and the others would spin at its lock. Bounded by whoever posts. Threads: any.
+
+#include <deque>
+#include <functional>
+#include <memory>
+#include <mutex>
+
+#include "src/net/file_pool.h"
+
+namespace kraken::net {
+
+class Strand : public std::enable_shared_from_this<Strand> {
+ public:
+  /// `pool` outlives its jobs.
+  explicit Strand(FilePool& pool) : pool_(pool) {}
+  /// As FilePool::post.
+  bool post(std::move_only_function<void()> job);
+
+ private:
+  bool ask_for_thread();
+  void work();
+
+  FilePool& pool_;
+  std::mutex mutex_;
+  std::deque<std::move_only_function<void()>> jobs_;  // the first one is running, or waits for a thread
+};
+
+}  // namespace kraken::net
