@@ -47,7 +47,7 @@ std::string path_of(std::string location) {
   return location;
 }
 
-Result<> push(const std::string& to, const std::string& repository, std::uint64_t bytes, std::uint64_t seed) {
+Result<> push(const std::string& to, const std::string& repository, std::uint64_t bytes, std::uint64_t seed, bool digest_first) {
   const std::string unit = make_unit(seed);
   Sha256 hasher;
   KR_CHECK(generate(unit, bytes, [&](std::string_view part) -> Result<> {
@@ -61,20 +61,24 @@ Result<> push(const std::string& to, const std::string& repository, std::uint64_
   const auto start = SteadyClock::now();
   KR_TRY(const auto begun, connection.exchange(fmt::format("POST /v2/{}/blobs/uploads/ HTTP/1.1\r\nHost: {}\r\nContent-Length: 0\r\n\r\n", repository, to)));
   if (begun.status != 202) return fail(Code::kProtocol, "POST: {} {}", begun.status, begun.body);
-  KR_CHECK(connection.send(fmt::format("PATCH {} HTTP/1.1\r\nHost: {}\r\nContent-Type: application/octet-stream\r\nTransfer-Encoding: chunked\r\n\r\n",
-                                       path_of(begun.header("location")), to)));
+  const auto put = [&](const auto& answer) {
+    const std::string location = path_of(answer.header("location"));
+    return fmt::format("PUT {}{}digest={}", location, location.contains('?') ? '&' : '?', digest.str());
+  };
+  KR_CHECK(connection.send(fmt::format("{} HTTP/1.1\r\nHost: {}\r\nContent-Type: application/octet-stream\r\nTransfer-Encoding: chunked\r\n\r\n",
+                                       digest_first ? put(begun) : "PATCH " + path_of(begun.header("location")), to)));
   KR_CHECK(generate(unit, bytes, [&](std::string_view part) -> Result<> {
     KR_CHECK(connection.send(fmt::format("{:x}\r\n", part.size())));
     KR_CHECK(connection.send(part));
     return connection.send("\r\n");
   }));
   KR_CHECK(connection.send("0\r\n\r\n"));
-  KR_TRY(const auto patched, connection.receive());
-  if (patched.status != 202) return fail(Code::kProtocol, "PATCH: {} {}", patched.status, patched.body);
+  KR_TRY(auto done, connection.receive());
   const double patch_seconds = seconds_since(start);
-  std::string location = path_of(patched.header("location"));
-  location += (location.find('?') == std::string::npos ? '?' : '&');
-  KR_TRY(const auto done, connection.exchange(fmt::format("PUT {}digest={} HTTP/1.1\r\nHost: {}\r\nContent-Length: 0\r\n\r\n", location, digest.str(), to)));
+  if (!digest_first) {
+    if (done.status != 202) return fail(Code::kProtocol, "PATCH: {} {}", done.status, done.body);
+    KR_TRY(done, connection.exchange(fmt::format("{} HTTP/1.1\r\nHost: {}\r\nContent-Length: 0\r\n\r\n", put(done), to)));
+  }
   if (done.status != 201) return fail(Code::kProtocol, "PUT: {} {}", done.status, done.body);
   const double seconds = seconds_since(start);
   std::printf(R"({"digest":"%s","bytes":%llu,"seconds":%.4f,"patch_seconds":%.4f,"put_seconds":%.4f,"mb_per_second":%.1f})" "\n", digest.str().c_str(),
@@ -94,8 +98,9 @@ int main(int argc, char** argv) {
   app.add_option("--repository", repository);
   app.add_option("--bytes", bytes);
   app.add_option("--seed", seed);
+  const auto* digest_first = app.add_flag("--digest-first")->description("the bytes come with the PUT, as from containerd");
   CLI11_PARSE(app, argc, argv);
-  if (const auto done = push(to, repository, bytes, seed); !done) {
+  if (const auto done = push(to, repository, bytes, seed, digest_first->count() > 0); !done) {
     std::fprintf(stderr, "blob_push: %s\n", done.error().to_string().c_str());
     return 1;
   }

@@ -185,7 +185,7 @@ def pull_cached(bench):
             theirs.append(bench.program("blob_pull", "--from", where, "--target", "/blob")["mb_per_second"])
             ours.append(bench.pull([agent], digest)["mb_per_second"])
     bench.forget(digest)
-    yield Figure("pull_cached_512mb", "MB/s", ours, bar=0.7, peer="nginx, the same file", peer_values=theirs)
+    yield Figure("pull_cached_512mb", "MB/s", ours, bar=0.95, peer="nginx, the same file", peer_values=theirs)
 
 
 def pull_cold(bench):
@@ -225,7 +225,7 @@ def pull_tiny(bench):
         assert len(agent.pull_blob("bench/tiny", config)) > 0
         assert agent.pull_blob("bench/tiny", digest) == layer
         values.append((time.monotonic() - start) * 1e3)
-    yield Figure("pull_cold_10kb_image", "ms", values, bar=15, at_most=True)
+    yield Figure("pull_cold_10kb_image", "ms", values, bar=4, at_most=True)
 
 
 def memory(bench):

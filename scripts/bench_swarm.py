@@ -88,6 +88,62 @@ def torrents(bench) -> Iterator[Figure]:
         yield Figure("swarm/1000_torrents", "MB", [agent.resident_bytes() / 1e6], bar=64, at_most=True)
 
 
+def written(cluster: Cluster) -> int:
+    """Bytes that the nodes gave their disks, without those that were unlinked before they got there."""
+    counts = [dict(line.split(": ") for line in Path(f"/proc/{node.process.pid}/io").read_text(encoding="ascii").splitlines()) for node in cluster.nodes]
+    return sum(int(one["write_bytes"]) - int(one["cancelled_write_bytes"]) for one in counts)
+
+
+def push_cost(bench) -> Iterator[Figure]:
+    """Each run pushes one blob to each node of a cluster of its own, so that exactly one push in three goes to a node that is no owner."""
+    for name, words, most in (("push", [], 2.7), ("push_digest_first", ["--digest-first"], 2.1)):
+        costs, writes = [], []
+        for _ in range(bench.runs):
+            cpu, disk = 0.0, 0
+            for index in range(3):
+                with Cluster(bench.kraken, max_replica=2) as cluster:
+                    node = cluster.start().nodes[index]
+                    processes = [one.process for one in cluster.nodes]
+                    cpu, disk = cpu - cpu_seconds(processes), disk - written(cluster)
+                    bench.program("blob_push", "--to", f"{node.host}:15000", "--bytes", str(BLOB_BYTES), *words)
+                    time.sleep(1)  # what a node only passed on is unlinked after the answer
+                    cpu, disk = cpu + cpu_seconds(processes), disk + written(cluster)
+            costs.append(cpu / (3 * BLOB_BYTES / 1e9))
+            writes.append(disk / (3 * BLOB_BYTES))
+        yield Figure(f"swarm/{name}_cpu", "s/GB", costs, bar=3, at_most=True)
+        yield Figure(f"swarm/{name}_written", "GB/GB", writes, bar=most, at_most=True)
+
+
+def last_put(bench) -> Iterator[Figure]:
+    """Beside the PATCH before it, which brought one copy to one node."""
+    pushes = []
+    for run in range(bench.runs):
+        with Cluster(bench.kraken, max_replica=2) as cluster:
+            pushes.append(bench.program("blob_push", "--to", f"{cluster.start().nodes[run % 3].host}:15000", "--bytes", str(5 * 10**9)))
+    copies = [one["patch_seconds"] for one in pushes]
+    yield Figure("swarm/last_put", "s", [one["put_seconds"] for one in pushes], bar=1.5, peer="one copy", peer_values=copies, at_most=True)
+
+
+def announces(bench) -> Iterator[Figure]:
+    """Two swarms in turns. A peer's id is its number modulo 199 and 200."""
+    rates: dict[int, list[float]] = {200: [], 20_000: []}
+    peer = '{"peer_id":[{r},{n}' + ",1" * 18 + '],"ip":"127.1.{r}.{n}","port":1,"origin":false,"complete":false}'
+    with Cluster(bench.kraken) as cluster:
+        node = cluster.start().nodes[0]
+        digest = node.push_blob("bench/swarm", b"announced")
+        words = ["--to", f"{node.host}:15003", "--clients", "64", "--method", "POST", "--body", f'{{"digest":"{digest}","peer":{peer}}}']
+        words += ["--groups", "199", "--names", ",".join(map(str, range(200)))]
+        swarms = {peers: [*words, "--keys", str(peers), "--target", f"/announce/{peers:040}"] for peers in rates}
+        for peers, swarm in swarms.items():
+            bench.program("http_rate", *swarm, "--requests", str(2 * peers))
+        seen = max(one["agents_seen"] for one in node.status()["nodes"])
+        assert seen == max(rates), seen
+        for _ in range(bench.runs):
+            for peers, swarm in swarms.items():
+                rates[peers].append(bench.program("http_rate", *swarm, "--seconds", str(bench.seconds))["per_second"])
+    yield Figure("swarm/announces_of_20000", "1/s", rates[20_000], bar=0.9, peer="of 200", peer_values=rates[200])
+
+
 def simulated(bench, hosts: int, origins: int, seed: int) -> float:
     """Seconds until the last host has the blob."""
     words = f"fleet --hosts {hosts} --origins {origins} --layer {CAPPED_BYTES} --rate {CAP} --seed {seed}".split()
@@ -124,4 +180,4 @@ def capped(bench) -> Iterator[Figure]:
         yield Figure(f"{name}_beyond_floor", "s", [one - floor for one in real], bar=1.3, peer="simulated", peer_values=[one - floor for one in model], at_most=True)
 
 
-FIGURES = {function.__name__: function for function in (one_agent, eight_agents, torrents, capped)}
+FIGURES = {function.__name__: function for function in (one_agent, eight_agents, torrents, push_cost, last_put, announces, capped)}
