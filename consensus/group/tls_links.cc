@@ -58,7 +58,7 @@ net::Task<void> begin_tls(const net::Certificates* own, net::Stream& stream) {
   watchdog.arm(kHandshake);
   KR_CO_TRY(const bool is_secure, co_await stream.begins_with_tls(&watchdog));
   if (!is_secure) co_return Result<>{};
-  co_return co_await stream.secure(*server, &watchdog);
+  co_return co_await stream.secure(*server, &watchdog, net::TlsVersions::kFrom13);
 }
 
 std::string objection_to(const net::Certificates* own, const net::Stream& stream, const std::string& label) {

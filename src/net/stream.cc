@@ -110,8 +110,8 @@ Task<void> Stream::secure(const TlsClient& client, std::string host, Watchdog* w
   co_return co_await shake_hands(watchdog);
 }
 
-Task<void> Stream::secure(const TlsServer& server, Watchdog* watchdog) {
-  KR_CO_TRY(tls_, Tls::make(server, socket_.native_handle()));
+Task<void> Stream::secure(const TlsServer& server, Watchdog* watchdog, TlsVersions versions) {
+  KR_CO_TRY(tls_, Tls::make(server, socket_.native_handle(), versions));
   co_return co_await shake_hands(watchdog);
 }
 

@@ -33,7 +33,7 @@ class Stream {
   /// Waits for the first byte, which stays where it is: whether TLS begins with it.
   Task<bool> begins_with_tls(Watchdog* watchdog);
   /// Begins TLS as the one who was dialled.
-  Task<void> secure(const TlsServer& server, Watchdog* watchdog);
+  Task<void> secure(const TlsServer& server, Watchdog* watchdog, TlsVersions versions = TlsVersions::kFrom12);
   /// REQUIRES: has_tls()
   std::string shown() const { return tls_->shown(); }
   /// The other side showed a certificate that is good.

@@ -33,12 +33,13 @@ Result<std::unique_ptr<Tls>> Tls::make(const TlsClient& client, int fd, const st
   return tls;
 }
 
-Result<std::unique_ptr<Tls>> Tls::make(const TlsServer& server, int fd) {
+Result<std::unique_ptr<Tls>> Tls::make(const TlsServer& server, int fd, TlsVersions versions) {
   ERR_clear_error();
   SSL* const ssl = SSL_new(server.context_);
   if (ssl == nullptr) return fail(Code::kInternal, "TLS: {}", reason());
   std::unique_ptr<Tls> tls(new Tls(ssl, {}));
   SSL_set_accept_state(ssl);
+  if (versions == TlsVersions::kFrom13) SSL_set_min_proto_version(ssl, TLS1_3_VERSION);
   if (SSL_set_fd(ssl, fd) != 1) return fail(Code::kInternal, "TLS: {}", reason());
   return tls;
 }

@@ -73,12 +73,15 @@ class TlsServer {
   ssl_ctx_st* const context_;
 };
 
+/// Stock and old clients need 1.2; where only this program speaks, nobody does.
+enum class TlsVersions { kFrom12, kFrom13 };
+
 /// One connection, before and after its handshake.
 class Tls {
  public:
   /// `fd` outlives it. kInvalidArgument: nothing could be called so.
   static Result<std::unique_ptr<Tls>> make(const TlsClient& client, int fd, const std::string& host);
-  static Result<std::unique_ptr<Tls>> make(const TlsServer& server, int fd);
+  static Result<std::unique_ptr<Tls>> make(const TlsServer& server, int fd, TlsVersions versions);
   ~Tls();
   Tls(const Tls&) = delete;
   Tls& operator=(const Tls&) = delete;

@@ -18,7 +18,7 @@ net::Task<void> Encryption::dialled(net::Stream& stream, PeerInfo peer) const {
 net::Task<void> Encryption::accepted(net::Stream& stream) const {
   if (const auto server = certificates ? certificates->server() : nullptr) {
     KR_CO_TRY(const bool is_secure, co_await stream.begins_with_tls(nullptr));
-    if (is_secure) KR_CO_CHECK(co_await stream.secure(*server, nullptr));
+    if (is_secure) KR_CO_CHECK(co_await stream.secure(*server, nullptr, net::TlsVersions::kFrom13));
   }
   if (!is_on || stream.is_certified()) co_return Result<>{};
   co_return fail(Code::kDenied, "p2p.encryption is on, and it {}",

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """TLS as docs/security.md says it is set up: its commands are typed here, with this cluster's addresses."""
 
+import contextlib
 import gzip
 import http.client
 import os
@@ -59,6 +60,17 @@ def ask(process: Process, port: int, method: str, target: str, authority: str, c
         connection.close()
 
 
+def versions(process: Process, port: int, authority: str) -> list[str]:
+    """Those in which a handshake succeeds."""
+    spoken = []
+    for version in (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3):
+        context = ssl.create_default_context(cafile=authority)
+        context.minimum_version = context.maximum_version = version
+        with contextlib.suppress(ssl.SSLError), context.wrap_socket(socket.create_connection((process.host, port), 60), server_hostname=process.host) as connection:
+            spoken.append(connection.version())
+    return spoken
+
+
 def test_the_page_as_it_is_typed(kraken: str) -> None:
     with Cluster(kraken, nodes=1, agents=1) as cluster:
         node, agent = cluster.nodes[0], cluster.agents[0]
@@ -85,6 +97,9 @@ def test_the_page_as_it_is_typed(kraken: str) -> None:
             assert ask(node, port, "GET", target, authority).status == 200, port
         for port in (16000, 16002):
             assert ask(agent, port, "GET", "/health", authority).status == request("GET", agent.host, port, "/health").status == 200
+        assert versions(node, 15000, authority) == ["TLSv1.2", "TLSv1.3"]
+        for process, port in ((node, 14001), (node, 15001), (agent, 16001)):
+            assert versions(process, port, authority) == ["TLSv1.3"], port
         upload = f"/namespace/library%2Fapp/blobs/{digest_of(b'x')}/uploads"
         for port in (15002, 15000):
             assert ask(node, port, "POST", upload, authority, headers=FORWARDED).status == 403, port
