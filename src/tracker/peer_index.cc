@@ -86,15 +86,12 @@ PeerIndex::Stripe& PeerIndex::stripe_of(const InfoHash& infohash) const {
   return stripes_[static_cast<std::uint8_t>(infohash.raw()[0]) % kStripes];
 }
 
-PeerIndex::Entry& PeerIndex::enter(Stripe& stripe, const InfoHash& infohash, const PeerId& peer, MonotonicTime now) {
+PeerIndex::Entry& PeerIndex::enter(Stripe& stripe, const InfoHash& infohash, const PeerId& peer) {
   const auto found = stripe.swarms.find(infohash);
   if (found != stripe.swarms.end()) {
     const auto at = found->second.find(peer);
     if (at < found->second.entries.size()) return found->second.entries[at];
   }
-  // A fleet's swarm is in one stripe, and far more than its share: it may borrow while the index is half empty.
-  const bool may_borrow = peers_.load(std::memory_order_relaxed) < options_.peers_max / 2;
-  if (!may_borrow && stripe.peers >= std::max<std::size_t>(options_.peers_max / kStripes, 1)) make_room(stripe, now);
   auto& swarm = stripe.swarms[infohash];
   auto& entry = swarm.entries.emplace_back();
   entry.peer_id = peer;
@@ -120,7 +117,14 @@ void PeerIndex::erase(Swarm& swarm, std::size_t at) {
   peers_.fetch_sub(1, std::memory_order_relaxed);
 }
 
-void PeerIndex::make_room(Stripe& stripe, MonotonicTime now) {
+/// Stripes give way by turns, whoever needs the room: a fleet's swarm lies in one of them, and is far more than an equal share.
+void PeerIndex::make_room(MonotonicTime now) {
+  for (std::size_t tried = 0; tried < kStripes && peers() >= options_.peers_max; ++tried)
+    thin_out(stripes_[next_thinned_.fetch_add(1, std::memory_order_relaxed) % kStripes], now);
+}
+
+void PeerIndex::thin_out(Stripe& stripe, MonotonicTime now) {
+  const std::lock_guard lock(stripe.mutex);
   // An eighth at once, so that the scan costs each newcomer a constant.
   const std::size_t goal = std::max<std::size_t>(stripe.peers / 8, 1);
   std::vector<MonotonicTime> leeches;
@@ -168,10 +172,11 @@ bool PeerIndex::enqueue(const Digest& digest, PeerRecord record) {
 
 Handout PeerIndex::announce(const InfoHash& infohash, const Digest& digest, const PeerInfo& peer, std::size_t count) {
   const auto now = clock_.monotonic();
+  make_room(now);
   Handout handout;
   auto& stripe = stripe_of(infohash);
   const std::lock_guard lock(stripe.mutex);
-  auto& entry = enter(stripe, infohash, peer.peer_id, now);
+  auto& entry = enter(stripe, infohash, peer.peer_id);
   auto& swarm = stripe.swarms.find(infohash)->second;
   if (entry.complete != peer.complete || entry.port != peer.port || entry.ip != peer.ip) {
     if (entry.complete) --swarm.complete;
@@ -240,6 +245,7 @@ std::vector<PeerRecord> PeerIndex::take_batch(std::size_t group, std::size_t byt
 
 void PeerIndex::committed(const PeerRecord& record) {
   const auto now = clock_.monotonic();
+  make_room(now);
   auto& stripe = stripe_of(record.infohash);
   const std::lock_guard lock(stripe.mutex);
   if (record.ttl <= Duration::zero()) {
@@ -252,7 +258,7 @@ void PeerIndex::committed(const PeerRecord& record) {
     if (found->second.entries.empty()) stripe.swarms.erase(found);
     return;
   }
-  auto& entry = enter(stripe, record.infohash, record.peer_id, now);
+  auto& entry = enter(stripe, record.infohash, record.peer_id);
   const bool same = entry.complete == record.complete && entry.port == record.port && entry.ip == record.ip;
   if (!same) {
     const bool newer_here = entry.queued_at != MonotonicTime{} && now - entry.queued_at < options_.commit_wait;

@@ -4,8 +4,8 @@
 // so that a node that restarts knows the seeders that never announce again (consensus §4.1).
 //
 // Expiry is by the local clock: a committed record's remaining time is given when it is fed. A seeder counts
-// `seed_ttl`, a leecher `leech_ttl` from its last announce. Bounds    peers_max in memory, and up to half as many that large swarms borrowed: when full, an eighth is
-// dropped, the leechers longest silent first, then seeders;
+// `seed_ttl`, a leecher `leech_ttl` from its last announce.
+// Bounds    peers_max in memory: when full, an eighth of a stripe is dropped, the leechers longest silent first, then seeders;
 //           pending_max records wait for the log: when full, leechers are not queued, then nothing is.
 // Cost      an announce and its handout are O(k) for k peers handed out.
 // Threads   any: the index is shared by all loops and the apply thread; it is striped by infohash, each stripe behind a
@@ -95,9 +95,10 @@ class PeerIndex {
   struct Entry;
   struct Queue;
   Stripe& stripe_of(const InfoHash& infohash) const;
-  Entry& enter(Stripe& stripe, const InfoHash& infohash, const PeerId& peer, MonotonicTime now);
+  Entry& enter(Stripe& stripe, const InfoHash& infohash, const PeerId& peer);
   void erase(Swarm& swarm, std::size_t at);
-  void make_room(Stripe& stripe, MonotonicTime now);
+  void make_room(MonotonicTime now);
+  void thin_out(Stripe& stripe, MonotonicTime now);
   bool enqueue(const Digest& digest, PeerRecord record);
   Duration ttl_of(bool complete) const { return complete ? options_.seed_ttl : options_.leech_ttl; }
 
@@ -108,6 +109,7 @@ class PeerIndex {
   std::atomic<std::size_t> peers_{0};
   std::atomic<std::size_t> pending_{0};
   std::atomic<std::size_t> next_sweep_{0};
+  std::atomic<std::size_t> next_thinned_{0};
 };
 
 }  // namespace kraken::tracker

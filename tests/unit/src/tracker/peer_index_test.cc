@@ -189,20 +189,30 @@ TEST_F(Index, KnowsEveryHostOfAFleet) {
 
 TEST_F(Index, MemoryIsBoundedAndLeechersLongestSilentGoFirst) {
   PeerIndexOptions options;
-  options.peers_max = 64 * 80;
+  options.peers_max = 80;
   use(options);
   for (int i = 0; i < 20; ++i) announce(i, true);
   for (int i = 20; i < 5000; ++i) {
     clock_.now += std::chrono::milliseconds(1);
     announce(i);
   }
-  EXPECT_LE(index_->peers(), options.peers_max / 2);
+  EXPECT_LE(index_->peers(), options.peers_max);
   const auto handout = announce(4999, false, 5000);
   EXPECT_EQ(handout.complete_known, 20U);
   std::set<PeerId> ids;
   for (const auto& peer : handout.peers) ids.insert(peer.peer_id);
   EXPECT_TRUE(ids.contains(peer_of(4998).peer_id));
   EXPECT_FALSE(ids.contains(peer_of(20).peer_id));
+}
+
+TEST_F(Index, AFleetFindsRoomInAFullIndex) {
+  PeerIndexOptions options;
+  options.peers_max = 6400;
+  use(options);
+  for (int i = 0; i < 6400; ++i) announce(i, true, 0, 1 + i % 64);
+  for (int i = 0; i < 600; ++i) announce(i, false, 0, 100);
+  EXPECT_GE(announce(0, false, 0, 100).peers_known, 500U);
+  EXPECT_LE(index_->peers(), options.peers_max);
 }
 
 TEST_F(Index, WhatWaitsForTheLogIsBoundedAndSeedersArePreferred) {
