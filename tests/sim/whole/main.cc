@@ -97,6 +97,7 @@ int run_seeds(const Arguments& a) {
   if (a.count > 1 && !a.bare) seeds = kOnceFailed;
   for (uint64_t seed = a.from; seed < a.from + a.count; seed++) seeds.push_back(seed);
   int failures = 0;
+  std::chrono::duration<double, std::chrono::hours::period> lasted{};
   for (uint64_t seed : seeds) {
     Outcome o = run_seed(seed, a.reduction, a.verbose);
     if (!o.failure && seed % 10 == 0) {
@@ -109,6 +110,7 @@ int run_seeds(const Arguments& a) {
       if (++failures >= 3) return 1;
       continue;
     }
+    lasted += o.at;
     sum.steps += o.result.steps;
     sum.elections += o.result.elections;
     sum.commits += o.result.commits;
@@ -128,8 +130,8 @@ int run_seeds(const Arguments& a) {
   }
   if (failures > 0) return 1;
   fmt::print("{} seeds from {}: {} faults, {} steps, {} elections, {} entries committed, {} writes and {} reads answered, {} operations searched for an order, "
-             "{} states compared, {} snapshots, {} rings, {} configurations, {} altered packets refused; every invariant held\n",
-             a.count, a.from, sum.faults, sum.steps, sum.elections, sum.commits, sum.writes, sum.reads, sum.searched, sum.compared, sum.snapshots, sum.rings, sum.configurations, sum.altered);
+             "{} states compared, {} snapshots, {} rings, {} configurations, {} altered packets refused, in {:.1f} simulated hours; every invariant held\n",
+             a.count, a.from, sum.faults, sum.steps, sum.elections, sum.commits, sum.writes, sum.reads, sum.searched, sum.compared, sum.snapshots, sum.rings, sum.configurations, sum.altered, lasted.count());
   return 0;
 }
 
