@@ -199,7 +199,7 @@ Progress::Look agents_word(const Target& registry) {
   return [host = registry.host, caller = std::make_shared<Caller>(), answers = true](const std::string& blob) mutable -> Progress::Seen {
     if (!answers) return {};
     try {
-      const json said = json::parse(caller->get(host, kApiPort, "/x/swarm", std::chrono::seconds(2)).value_or(""));
+      const json said = json::parse(caller->get(host, kApiPort, "/x/swarm?digest=" + blob, std::chrono::seconds(2)).value_or(""));
       for (const json& torrent : said.at("torrents")) {
         if (torrent.at("digest") != blob) continue;
         const double from_peers = torrent.at("bytes_from_peers");

@@ -138,7 +138,11 @@ net::Task<void> get_blacklist(Api api, http::Exchange& exchange) {
 
 net::Task<void> get_swarm(Api api, http::Exchange& exchange) {
   using json = nlohmann::ordered_json;
-  KR_CO_TRY(const auto torrents, co_await api.scheduler->torrents());
+  std::optional<Digest> only;
+  if (const auto named = exchange.request().query("digest")) {
+    KR_CO_TRY(only, Digest::parse(*named));
+  }
+  KR_CO_TRY(const auto torrents, co_await api.scheduler->torrents(only));
   json all = json::array();
   for (const p2p::TorrentStatus& one : torrents) {
     json neighbours = json::array();

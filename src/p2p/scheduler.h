@@ -134,7 +134,7 @@ class Scheduler {
   net::Task<void> probe(Duration timeout);
   net::Task<std::vector<BlacklistEntry>> blacklist();
   net::Task<SchedulerStats> stats();
-  net::Task<std::vector<TorrentStatus>> torrents();
+  net::Task<std::vector<TorrentStatus>> torrents(std::optional<Digest> only = {});
   /// This host is told under another address from now on. Connections under the old id end.
   net::Task<void> move(std::string host, PeerId peer_id);
   /// Stock's PATCH /x/config/scheduler replaces settings and drops all connections.

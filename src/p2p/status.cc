@@ -37,16 +37,17 @@ TorrentStatus status_of(const Session& session) {
   return status;
 }
 
-net::Task<std::vector<TorrentStatus>> torrents_here(const Scheduler::Impl* impl) {
+net::Task<std::vector<TorrentStatus>> torrents_here(const Scheduler::Impl* impl, std::optional<Digest> only) {
   std::vector<TorrentStatus> all;
-  for (const auto& [digest, session] : impl->sessions) all.push_back(status_of(*session));
+  for (const auto& [digest, session] : impl->sessions)
+    if (!only || digest == *only) all.push_back(status_of(*session));
   co_return all;
 }
 
 }  // namespace
 
-net::Task<std::vector<TorrentStatus>> Scheduler::torrents() {
-  return net::on(impl_->loop.executor(), torrents_here(impl_.get()));
+net::Task<std::vector<TorrentStatus>> Scheduler::torrents(std::optional<Digest> only) {
+  return net::on(impl_->loop.executor(), torrents_here(impl_.get(), only));
 }
 
 }  // namespace kraken::p2p

@@ -41,7 +41,8 @@ def test_any_range_comes_before_the_rest_of_its_layer(kraken: str) -> None:
         check_range(len(content) - 2 * MIB, 2 * MIB - 51)
         with ThreadPoolExecutor() as pool:
             list(pool.map(check_range, (90 * MIB + 5, 3, 41 * MIB - 1), (3 * MIB, 100, 2)))
-        here = torrent(agent)["bytes_here"]
+        assert agent.api("GET", f"/x/swarm?digest=sha256:{64 * '0'}").json()["torrents"] == []
+        here = agent.api("GET", f"/x/swarm?digest={digest}").json()["torrents"][0]["bytes_here"]
         assert here < len(content) / 2, here
         assert here <= 4e6 * (time.monotonic() - began) + 2 * MIB, "the torrent's limit holds"
 
