@@ -160,6 +160,7 @@ bool is_idempotent(Method method) {
 std::optional<std::uint64_t> length_of(const ClientRequest& request) {
   if (const auto* text = std::get_if<std::string>(&request.body)) return text->size();
   if (const auto* file = std::get_if<FileBody>(&request.body)) return file->length;
+  if (std::holds_alternative<GrowingFile>(request.body)) return std::nullopt;
   return std::get<BodySource>(request.body).length;
 }
 
@@ -222,6 +223,7 @@ struct ClientImpl {
   net::Task<ClientResponse> exchange(const ClientRequest& request, Lease lease, bool& anything_received);
   net::Task<void> send_request(const ClientRequest& request, ClientConnection& connection, bool& early);
   net::Task<void> send_source(const BodySource& source, ClientConnection& connection, bool& early);
+  net::Task<void> send_growing(const GrowingFile& file, ClientConnection& connection, bool& early);
   net::Task<void> receive_head(ClientResponse::Impl& response, Duration timeout, bool head_only,
                                bool& anything_received);
 
@@ -325,6 +327,23 @@ net::Task<void> ClientImpl::send_source(const BodySource& source, ClientConnecti
   co_return Result<>{};
 }
 
+net::Task<void> ClientImpl::send_growing(const GrowingFile& file, ClientConnection& connection, bool& early) {
+  auto& wire = connection.wire;
+  for (std::uint64_t sent = 0; !early;) {
+    KR_CO_TRY(const std::uint64_t length, co_await file.length(sent));
+    const auto step = std::min(length - sent, kFileStepBytes);
+    wire.out = sent > 0 ? "\r\n" : "";
+    append_chunk_head(wire.out, step);
+    if (step == 0) co_return co_await net::write_all(wire.stream, wire.out += "\r\n", &wire.watchdog);
+    const net::Pieces head{.first = wire.out, .more = true};
+    KR_CO_CHECK(co_await net::write_all(wire.stream, head, &wire.watchdog));
+    KR_CO_CHECK(co_await net::send_file(wire.stream, files, file.fd, sent, step, &wire.watchdog));
+    sent += step;
+    KR_CO_TRY(early, co_await has_answer(connection));
+  }
+  co_return Result<>{};
+}
+
 /// `early`: an answer came before all was sent; what is left is not sent, and the connection is of no more use.
 net::Task<void> ClientImpl::send_request(const ClientRequest& request, ClientConnection& connection, bool& early) {
   auto& wire = connection.wire;
@@ -349,6 +368,10 @@ net::Task<void> ClientImpl::send_request(const ClientRequest& request, ClientCon
   if (const auto* source = std::get_if<BodySource>(&request.body)) {
     KR_CO_CHECK(co_await net::write_all(wire.stream, wire.out, &wire.watchdog));
     co_return co_await send_source(*source, connection, early);
+  }
+  if (const auto* growing = std::get_if<GrowingFile>(&request.body)) {
+    KR_CO_CHECK(co_await net::write_all(wire.stream, wire.out, &wire.watchdog));
+    co_return co_await send_growing(*growing, connection, early);
   }
   const auto& file = std::get<FileBody>(request.body);
   const net::Pieces head{.first = wire.out, .more = file.length > 0};

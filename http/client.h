@@ -42,6 +42,12 @@ struct FileBody {
   std::uint64_t length = 0;
 };
 
+/// A file that is still being written, chunked and by sendfile. `length` waits until it has more than `sent` bytes, or all.
+struct GrowingFile {
+  int fd = -1;
+  std::function<net::Task<std::uint64_t>(std::uint64_t sent)> length;
+};
+
 struct ClientRequest {
   Method method = Method::kGet;
   std::string host;  // address or name
@@ -50,7 +56,7 @@ struct ClientRequest {
   std::shared_ptr<const net::TlsClient> tls = nullptr;  // null: plain, or as ClientLimits::certificates has it
   std::string target;  // path and query, escaped
   Headers headers;     // Host, Content-Length and Transfer-Encoding are set by the client
-  std::variant<std::string, BodySource, FileBody> body;
+  std::variant<std::string, BodySource, FileBody, GrowingFile> body;
   // The body waits a second for the server to ask for it: an answer that comes instead costs no body.
   bool expects_continue = false;
   Duration dial_timeout = std::chrono::seconds(2);

@@ -37,6 +37,8 @@ class MessageParser final : public boost::beast::http::basic_parser<is_request> 
     sunk_ = 0;
   }
   std::size_t sunk() const { return sunk_; }
+  /// Bytes of the chunk that has begun. They may be read to where the sink is, and put from there.
+  std::uint64_t chunk_left() const { return chunk_left_; }
 
  private:
   void on_request_impl(boost::beast::http::verb, Text method, Text target, int version, ErrorCode& ec) override {
@@ -60,13 +62,20 @@ class MessageParser final : public boost::beast::http::basic_parser<is_request> 
   }
   void on_body_init_impl(const boost::optional<std::uint64_t>&, ErrorCode& ec) override { ec = {}; }
   std::size_t on_body_impl(Text body, ErrorCode& ec) override { return take(body, ec); }
-  void on_chunk_header_impl(std::uint64_t, Text, ErrorCode& ec) override { ec = {}; }
-  std::size_t on_chunk_body_impl(std::uint64_t, Text body, ErrorCode& ec) override { return take(body, ec); }
+  void on_chunk_header_impl(std::uint64_t bytes, Text, ErrorCode& ec) override {
+    ec = {};
+    chunk_left_ = bytes;
+  }
+  std::size_t on_chunk_body_impl(std::uint64_t left, Text body, ErrorCode& ec) override {
+    const std::size_t taken = take(body, ec);
+    chunk_left_ = left - taken;
+    return taken;
+  }
   void on_finish_impl(ErrorCode& ec) override { ec = {}; }
 
   std::size_t take(Text body, ErrorCode& ec) {
     const auto n = std::min(body.size(), sink_.size() - sunk_);
-    std::memcpy(sink_.data() + sunk_, body.data(), n);
+    if (body.data() != sink_.data() + sunk_) std::memcpy(sink_.data() + sunk_, body.data(), n);
     sunk_ += n;
     ec = {};
     if (n < body.size()) ec = boost::beast::http::error::need_buffer;
@@ -81,6 +90,7 @@ class MessageParser final : public boost::beast::http::basic_parser<is_request> 
   bool header_done_ = false;
   std::span<char> sink_;
   std::size_t sunk_ = 0;
+  std::uint64_t chunk_left_ = 0;
 };
 
 }  // namespace kraken::http

@@ -84,7 +84,7 @@ struct Body {
 
 constexpr std::size_t kChunkedReadBytes = 64 * 1024;
 
-/// Some of the body, 0 at its proper end. A body with a length goes from the socket straight into `into`.
+/// Some of the body, 0 at its proper end. A body with a length, and most of a long chunk, goes from the socket straight into `into`.
 template <bool is_request>
 net::Task<std::size_t> read_body(Wire& wire, MessageParser<is_request>& parser, Body& body, std::span<char> into) {
   KR_ASSERT(!into.empty());
@@ -104,6 +104,14 @@ net::Task<std::size_t> read_body(Wire& wire, MessageParser<is_request>& parser, 
         if (used > 0 && !wire.in.empty() && !ec) continue;
         // A chunk's head or the trailers may not grow without bound.
         if (wire.in.size() >= kChunkedReadBytes) co_return fail(Code::kInvalidArgument, "a chunk's head is too long");
+      }
+      const std::size_t direct = std::min<std::uint64_t>(parser.chunk_left(), into.size());
+      if (wire.in.empty() && direct >= kChunkedReadBytes) {
+        KR_CO_TRY(const auto n, co_await net::read_some(wire.stream, into.first(direct), &wire.watchdog));
+        parser.sink(into);
+        boost::beast::error_code ec;
+        if (parser.put({into.data(), n}, ec) != n) co_return fail(Code::kInvalidArgument, "the chunked body is malformed: {}", ec.message());
+        co_return n;
       }
       auto room = wire.in.prepare(wire.in.empty() ? kChunkedReadBytes : kChunkedReadBytes / 4);
       KR_CO_TRY(const auto n, co_await net::read_some(wire.stream, room, &wire.watchdog));

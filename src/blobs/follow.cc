@@ -28,17 +28,6 @@ net::Task<std::uint64_t> until_received(std::shared_ptr<Session> session, std::u
   }
 }
 
-net::Task<std::size_t> read_growing(net::FilePool& pool, std::shared_ptr<Session> session,
-                                    std::shared_ptr<std::uint64_t> at, std::span<char> into) {
-  KR_CO_TRY(const std::uint64_t there, co_await until_received(session, *at + 1));
-  into = into.first(std::min<std::uint64_t>(into.size(), there - *at));
-  if (into.empty()) co_return std::size_t{0};
-  const auto read = [&] { return file::read_at(session->upload->fd(), into, *at); };
-  KR_CO_TRY(const std::size_t got, co_await pool.run(read));
-  *at += got;
-  co_return got;
-}
-
 }  // namespace
 
 void Service::Impl::follow(const std::shared_ptr<Session>& session, std::optional<std::uint64_t> bytes) {
@@ -61,10 +50,8 @@ void Service::Impl::follow(const std::shared_ptr<Session>& session, std::optiona
 net::Task<void> Service::Impl::send_growing(std::shared_ptr<Session> session, std::shared_ptr<Follower> follower) {
   KR_CO_TRY(const std::uint64_t there, co_await until_received(session, kFollowBytesMin));
   if (there < kFollowBytesMin) co_return fail(Code::kUnsupported, "it is small");
-  Body body;
-  body.reader = [this, session, at = std::make_shared<std::uint64_t>(0)](std::span<char> into) {
-    return read_growing(ingest_pool_, session, at, into);
-  };
+  Body body{.fd = session->upload->fd(),
+            .grown = [session](std::uint64_t sent) { return until_received(session, sent + 1); }};
   Result<> staged = fail(Code::kOverloaded, "{} copies follow their pushes already", kFollowingMax);
   if (++following_ <= kFollowingMax)
     staged = co_await peers_.stage(follower->label, follower->transfer, follower->digest, std::move(body));

@@ -63,10 +63,10 @@ net::Task<http::ClientResponse> HttpPeers::ask(std::string label, Ask ask) {
   request.headers = std::move(ask.headers);
   request.timeout = ask.timeout;
   request.idle_timeout = kIdleTimeout;
-  if (ask.body.fd >= 0) {
+  if (ask.body.grown) {
+    request.body = http::GrowingFile{.fd = ask.body.fd, .length = std::move(ask.body.grown)};
+  } else if (ask.body.fd >= 0) {
     request.body = http::FileBody{.fd = ask.body.fd, .offset = 0, .length = ask.body.bytes.value_or(0)};
-  } else if (ask.body.reader) {
-    request.body = http::BodySource{.read = std::move(ask.body.reader), .length = ask.body.bytes};
   }
   auto sent = co_await client_.send(std::move(request));
   {

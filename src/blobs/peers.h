@@ -22,11 +22,12 @@ namespace kraken::blobs {
 /// Bytes that come: fills at least one byte of `into`, 0 at the end. An early end is an error, never 0.
 using BodyReader = std::function<net::Task<std::size_t>(std::span<char> into)>;
 
-/// Bytes that are sent: the first `bytes` of an open file, or, where fd is -1, what the reader gives.
+/// Bytes that are sent: the first `bytes` of an open file, or all that it will have.
 struct Body {
-  std::optional<std::uint64_t> bytes{};  // known beforehand; with fd always
-  int fd = -1;                         // stays open until the call returns
-  BodyReader reader{};
+  std::optional<std::uint64_t> bytes{};
+  int fd = -1;  // stays open until the call returns
+  /// Without `bytes`: the file's length, once that is more than was sent, or final.
+  std::function<net::Task<std::uint64_t>(std::uint64_t sent)> grown{};
 };
 
 /// Bytes of a blob on their way from another node.

@@ -330,7 +330,7 @@ net::Task<StoreId> Service::Impl::place_on(std::string label, std::shared_ptr<Se
     follower->is_needed = false;
     break;  // it may have lost the bytes by a restart: once more, from here
   }
-  Body body{.bytes = upload->bytes(), .fd = upload->fd(), .reader = {}};
+  Body body{.bytes = upload->bytes(), .fd = upload->fd()};
   auto placed = co_await peers_.put(label, new_name(), digest, std::move(body));
   co_return placed;
 }

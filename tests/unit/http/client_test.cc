@@ -103,6 +103,15 @@ TEST_F(ClientTest, SendsBodiesOfEveryKind) {
   ASSERT_TRUE(from_file);
   EXPECT_TRUE(from_file->body == content.substr(1000, 2'000'000));
 
+  for (const std::uint64_t length : {std::size_t{0}, content.size()}) {
+    // Chunks from one byte to more than the server reads at once.
+    const auto grown = [length](std::uint64_t sent) -> net::Task<std::uint64_t> { co_return std::min(3 * sent + 1, length); };
+    request.body = GrowingFile{fd.get(), grown};
+    auto got = run(request);
+    ASSERT_TRUE(got) << got.error().to_string();
+    EXPECT_TRUE(got->body == content.substr(0, length)) << length;
+  }
+
   for (const bool known : {true, false}) {
     std::size_t at = 0;
     BodySource source;
