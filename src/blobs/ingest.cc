@@ -2,57 +2,95 @@
 
 #include <algorithm>
 #include <array>
-#include <atomic>
+#include <mutex>
 #include <utility>
 #include <vector>
 
 #include "src/blobs/counters.h"
 #include "src/net/event.h"
+#include "src/net/strand.h"
 
 namespace kraken::blobs {
 namespace {
 
 using Buffer = std::shared_ptr<char[]>;
 
-/// The write that runs on the pool. Shared with it, so that a cancelled caller may leave.
-struct Writing {
-  explicit Writing(Ingest to_) : to(std::move(to_)) {}
-  Ingest to;
-  net::Event ended;
-  std::atomic<bool> busy{false};
-  Result<> result;  // of the last write; read while not busy
-};
+constexpr std::size_t kBuffersMax = 4;
 
-net::Task<void> wait(std::shared_ptr<Writing> writing) {
-  for (;;) {
-    const std::uint64_t seen = writing->ended.version();
-    if (!writing->busy.load(std::memory_order_acquire)) co_return writing->result;
-    auto waited = co_await writing->ended.wait(seen, std::chrono::minutes(1));
-    if (!waited && waited.error().code == Code::kCancelled) co_return std::unexpected(std::move(waited).error());
-  }
-}
+/// A buffer's way over the pool: written by one thread, then hashed by another, which takes longer. Shared with them, so that a cancelled
+/// caller may leave.
+class Pipeline : public std::enable_shared_from_this<Pipeline> {
+ public:
+  explicit Pipeline(Ingest to) : to_(std::move(to)) {}
 
-net::Task<void> write(std::shared_ptr<Writing> writing, Buffer buffer, std::size_t bytes) {
-  writing->busy.store(true, std::memory_order_release);
-  const auto job = [writing, buffer, bytes] {
-    blob::Upload& upload = *writing->to.upload;
-    writing->result = upload.append({buffer.get(), bytes});
-    if (writing->result && writing->to.grown) writing->to.grown(upload.bytes());
-    writing->busy.store(false, std::memory_order_release);
-    writing->ended.notify();
-  };
-  // A full queue means that the disk is behind: the sender waits, and so does whoever sends to it.
-  for (int attempt = 0; attempt < 1000; ++attempt) {
-    if (writing->to.pool.post(job)) co_return Result<>();
-    auto slept = co_await net::sleep_for(std::chrono::milliseconds(10));
-    if (!slept) {
-      writing->busy.store(false, std::memory_order_release);
-      co_return slept;
+  /// Until at most so many buffers are on their way; after a write that failed, until none is.
+  net::Task<void> wait(std::size_t most) {
+    for (;;) {
+      const std::uint64_t seen = returned_.version();
+      {
+        const std::scoped_lock lock(mutex_);
+        if (under_way_ <= (result_ ? most : 0)) co_return result_;
+      }
+      auto waited = co_await returned_.wait(seen, std::chrono::minutes(1));
+      if (!waited && waited.error().code == Code::kCancelled) co_return std::unexpected(std::move(waited).error());
     }
   }
-  writing->busy.store(false, std::memory_order_release);
-  co_return fail(Code::kOverloaded, "uploads are written more slowly than they come; try again");
-}
+
+  Buffer take_buffer(std::size_t bytes) {
+    const std::scoped_lock lock(mutex_);
+    if (free_.empty()) return std::make_shared_for_overwrite<char[]>(bytes);
+    Buffer buffer = std::move(free_.back());
+    free_.pop_back();
+    return buffer;
+  }
+
+  net::Task<void> append(Buffer buffer, std::size_t bytes) {
+    // A full queue means that the disk is behind: the sender waits, and so does whoever sends to it.
+    for (int attempt = 0; attempt < 1000; ++attempt) {
+      if (post(buffer, bytes)) co_return Result<>();
+      KR_CO_CHECK(co_await net::sleep_for(std::chrono::milliseconds(10)));
+    }
+    co_return fail(Code::kOverloaded, "uploads are written more slowly than they come; try again");
+  }
+
+ private:
+  bool post(const Buffer& buffer, std::size_t bytes) {
+    const std::scoped_lock lock(mutex_);
+    const bool is_alone = under_way_ == 0 && bytes < to_.buffer_bytes;  // not worth waking a second thread
+    if (!writer_->post([self = shared_from_this(), buffer, bytes, is_alone] { self->write(buffer, bytes, is_alone); })) return false;
+    ++under_way_;
+    return true;
+  }
+
+  void write(const Buffer& buffer, std::size_t bytes, bool is_alone) {
+    if (auto written = to_.upload->write({buffer.get(), bytes}); !written) return give_back(buffer, std::move(written));
+    if (to_.grown) to_.grown(to_.upload->bytes());
+    const auto hash = [self = shared_from_this(), buffer, bytes] {
+      self->to_.upload->hash({buffer.get(), bytes});
+      self->give_back(buffer, {});
+    };
+    if (is_alone || !hasher_->post(hash)) hash();  // a strand refuses only when it has no job, so the order holds
+  }
+
+  void give_back(Buffer buffer, Result<> result) {
+    {
+      const std::scoped_lock lock(mutex_);
+      if (result_) result_ = std::move(result);
+      free_.push_back(std::move(buffer));
+      --under_way_;
+    }
+    returned_.notify();
+  }
+
+  const Ingest to_;
+  const std::shared_ptr<net::Strand> writer_ = std::make_shared<net::Strand>(to_.pool);
+  const std::shared_ptr<net::Strand> hasher_ = std::make_shared<net::Strand>(to_.pool);
+  net::Event returned_;
+  std::mutex mutex_;  // of all below
+  std::vector<Buffer> free_;
+  std::size_t under_way_ = 0;
+  Result<> result_;  // the first error
+};
 
 /// Fills the buffer, short only at the end of the body.
 net::Task<std::size_t> fill(std::span<char> into, BodyReader body) {
@@ -65,34 +103,35 @@ net::Task<std::size_t> fill(std::span<char> into, BodyReader body) {
   co_return filled;
 }
 
-}  // namespace
-
-net::Task<std::uint64_t> ingest(Ingest to, std::optional<std::uint64_t> length, BodyReader body) {
+net::Task<std::uint64_t> feed(Pipeline& pipeline, const Ingest& to, std::optional<std::uint64_t> length, BodyReader body) {
   const std::size_t buffer_bytes = std::max<std::uint64_t>(1, std::min<std::uint64_t>(to.buffer_bytes, length.value_or(to.buffer_bytes)));
-  auto writing = std::make_shared<Writing>(std::move(to));
-  std::array<Buffer, 2> buffers;
+  const std::uint64_t before = to.upload->bytes();
   std::uint64_t appended = 0;
-  for (std::size_t turn = 0; !length || appended < *length; turn ^= 1) {
-    Buffer& buffer = buffers[turn];
-    if (!buffer) buffer = std::make_shared_for_overwrite<char[]>(buffer_bytes);
+  while (!length || appended < *length) {
+    KR_CO_CHECK(co_await pipeline.wait(kBuffersMax - 1));
+    const Buffer buffer = pipeline.take_buffer(buffer_bytes);
     const std::size_t want = std::min<std::uint64_t>(buffer_bytes, length ? *length - appended : buffer_bytes);
-    auto got = co_await fill({buffer.get(), want}, body);
-    auto written = co_await wait(writing);  // the other buffer
-    if (!written) co_return std::unexpected(std::move(written).error());
-    if (!got) co_return std::unexpected(std::move(got).error());
-    if (writing->to.upload->bytes() + *got > writing->to.bytes_max) {
-      co_return fail(Code::kTooLarge, "the blob has more than {} bytes, which would be more than {} pieces",
-                     writing->to.bytes_max, kPiecesMax);
+    KR_CO_TRY(const std::size_t got, co_await fill({buffer.get(), want}, body));
+    if (before + appended + got > to.bytes_max) {
+      co_return fail(Code::kTooLarge, "the blob has more than {} bytes, which would be more than {} pieces", to.bytes_max, kPiecesMax);
     }
-    if (*got > 0) KR_CO_CHECK(co_await write(writing, buffer, *got));
-    appended += *got;
-    counters().received_bytes.add(static_cast<double>(*got));
-    if (*got < want) break;
+    if (got > 0) KR_CO_CHECK(co_await pipeline.append(buffer, got));
+    appended += got;
+    counters().received_bytes.add(static_cast<double>(got));
+    if (got < want) break;
   }
-  KR_CO_CHECK(co_await wait(writing));
   if (length && appended < *length) {
     co_return fail(Code::kInvalidArgument, "the body ended after {} of {} bytes", appended, *length);
   }
+  co_return appended;
+}
+
+}  // namespace
+
+net::Task<std::uint64_t> ingest(Ingest to, std::optional<std::uint64_t> length, BodyReader body) {
+  const auto pipeline = std::make_shared<Pipeline>(to);
+  auto appended = co_await feed(*pipeline, to, length, std::move(body));
+  KR_CO_CHECK(co_await pipeline->wait(0));  // also after an error: the upload may have another user next
   co_return appended;
 }
 

@@ -1,6 +1,6 @@
 #pragma once
-// A body into an upload: while one buffer is hashed and written on the ingest threads, the next one is read from the
-// network, so that network, processor and disk work at once and an upload of any size needs two buffers.
+// A body into an upload: while one buffer is hashed and one written on the ingest threads, the next one is read from the
+// network, so that network, processor and disk work at once and an upload of any size needs at most four buffers.
 // Private to src/blobs. Threads: one loop, the one it is awaited on.
 
 #include <cstdint>

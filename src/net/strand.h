@@ -15,7 +15,7 @@ class Strand : public std::enable_shared_from_this<Strand> {
  public:
   /// `pool` outlives its jobs.
   explicit Strand(FilePool& pool) : pool_(pool) {}
-  /// As FilePool::post.
+  /// As FilePool::post. Never false while an earlier job has not ended.
   bool post(std::move_only_function<void()> job);
 
  private:

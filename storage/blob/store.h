@@ -78,6 +78,9 @@ class Upload {
   void expect_to_pass_on() { passes_on_ = true; }
   /// kDiskFull below the reserve. After an error nothing more can be appended.
   Result<> append(std::string_view bytes);
+  /// The halves of `append`. One thread may write while another hashes what was written, in the same order.
+  Result<> write(std::string_view bytes);
+  void hash(std::string_view bytes);
   std::uint64_t bytes() const { return summer_.bytes(); }
   /// Ends the upload: kDigestMismatch (with both digests) if the bytes are not `expected`'s. May be asked again after a
   /// mismatch. Does not wait for the disk.
@@ -116,6 +119,7 @@ class Upload {
   std::uint64_t handed_bytes_ = 0;  // on their way to the disk, or there
   std::shared_ptr<Writeback> writeback_;
   Sha256 sha_;
+  std::uint64_t hashed_bytes_ = 0;
   PieceSummer summer_;
   std::optional<Sha512> sha512_;        // where it was expected before the first byte
   std::optional<DigestName> name512_;   // of all bytes, once asked

@@ -16,8 +16,8 @@
 namespace kraken::blob {
 namespace {
 
-// Hashed, summed and written while they are still in the core's cache.
-constexpr std::size_t kPassBytes = 128 * 1024;
+// Summed and written while they are still in the core's cache.
+constexpr std::size_t kPassBytes = 512 * 1024;
 constexpr std::size_t kCopyBytes = 1024 * 1024;
 constexpr const char* kAnew = ".anew";  // behind the name of an upload that is written a second time
 
@@ -54,14 +54,24 @@ void Upload::expect_sha512() {
 }
 
 Result<> Upload::append(std::string_view bytes) {
+  KR_CHECK(write(bytes));
+  hash(bytes);
+  return {};
+}
+
+void Upload::hash(std::string_view bytes) {
+  sha_.update(bytes);
+  if (sha512_) sha512_->update(bytes);
+  hashed_bytes_ += bytes.size();
+}
+
+Result<> Upload::write(std::string_view bytes) {
   if (broken_ || digest_) return fail(Code::kConflict, "the upload has ended or failed; nothing can be appended");
   broken_ = true;  // until the end of this call
   KR_CHECK(reserve(bytes.size()));
   while (!bytes.empty()) {
     const std::string_view part = bytes.substr(0, kPassBytes);
     KR_CHECK(file::write_at(fd(), part, summer_.bytes()));
-    sha_.update(part);
-    if (sha512_) sha512_->update(part);
     summer_.update(part);
     bytes.remove_prefix(part.size());
     if (summer_.bytes() - handed_bytes_ >= store_.options_.window_bytes) KR_CHECK(hand_over());
@@ -81,6 +91,7 @@ Result<> Upload::hand_over() {
 Result<> Upload::end() {
   if (broken_) return fail(Code::kConflict, "the upload has failed");
   if (digest_) return {};
+  KR_ASSERT(hashed_bytes_ == bytes());
   digest_ = sha_.finish();
   return hand_over();
 }
