@@ -2,6 +2,7 @@
 
 import hashlib
 import http.client
+import os
 import re
 import subprocess
 import sys
@@ -145,10 +146,11 @@ def announces(bench) -> Iterator[Figure]:
 
 
 def simulated(bench, hosts: int, origins: int, seed: int) -> float:
-    """Seconds until the last host has the blob."""
-    words = f"fleet --hosts {hosts} --origins {origins} --layer {CAPPED_BYTES} --rate {CAP} --seed {seed}".split()
+    """Seconds until the last host has hashed the blob, with its share of this machine."""
+    hashing = hashing_rate() * 1e6 * min(1, len(os.sched_getaffinity(0)) / hosts)
+    words = f"fleet --hosts {hosts} --origins {origins} --layer {CAPPED_BYTES} --rate {CAP} --hash {hashing} --seed {seed}".split()
     done = subprocess.run([Path(bench.programs).parent / "tests/sim/swarm/swarm_sim", *words], capture_output=True, text=True, check=False)
-    last = re.search(r"^last +([\d.]+)", done.stdout, re.MULTILINE)
+    last = re.search(r"^hashed, last +([\d.]+)", done.stdout, re.MULTILINE)
     assert last, done
     return float(last[1])
 

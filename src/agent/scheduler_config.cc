@@ -15,7 +15,9 @@ p2p::SchedulerOptions scheduler_options(const config::Scheduler& config) {
   options.leecher_tti = config.leecher_tti;
   options.handshake_timeout = config.conn.handshake_timeout;
   options.swarm.connections_max = std::max(config.connstate.max_open_conn, 1U);
-  options.swarm.dial_until = std::max(options.swarm.connections_max / 2, 1U);
+  // Where all dial half of what they accept, all are full, and newcomers find only each other. With few connections that is the lesser evil.
+  const std::uint32_t most = options.swarm.connections_max;
+  options.swarm.dial_until = std::max(most / 3, std::clamp(most / 2, 1U, 8U));
   options.swarm.pauses = !config.connstate.disable_blacklist;
   options.swarm.failed_pause = config.connstate.blacklist_duration;
   if (config.conn.bandwidth.enable) {

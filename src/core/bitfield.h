@@ -23,6 +23,11 @@ class Bitfield {
   bool test(std::uint32_t index) const { return (words_[index / 64] >> (index % 64) & 1) != 0; }
   void set(std::uint32_t index, bool value = true);
   void set_all();
+  /// From `index` on; size() if there is none.
+  std::uint32_t first_missing(std::uint32_t index) const {
+    while (index < bits_ && test(index)) ++index;
+    return index;
+  }
   /// 64 pieces at a time, for scans; bits beyond size() are 0. REQUIRES: word < word_count().
   std::uint64_t word(std::size_t word) const { return words_[word]; }
   std::size_t word_count() const { return words_.size(); }

@@ -281,6 +281,7 @@ std::optional<Violation> Scheduler::Impl::handle(const LinkPtr& link, const Mess
   } else if (std::holds_alternative<Complete>(message)) {
     swarm.peer_complete(now(), link->id);
   }
+  giver.awaited(link->id, swarm.first_missing_of(link->id));
   return std::nullopt;
 }
 
@@ -372,7 +373,10 @@ net::Task<void> Scheduler::Impl::send_piece(LinkPtr link, std::uint32_t piece) {
     std::uint64_t step = std::min(left, kSendBytes);
     if (egress.limited() || session->egress.limited()) {
       step = std::min(step, kQuantumBytes);
-      KR_CO_CHECK(co_await pace(session->egress, egress, step));
+      KR_CO_CHECK(co_await pause(delay(session->egress, step)));
+      const Duration wait = delay(egress, step);
+      giver.progress(now() + wait, link->id);  // it keeps its slot: another upload would only share the same limit
+      KR_CO_CHECK(co_await pause(wait));
     }
     KR_CO_CHECK(co_await net::send_file(link->stream, pool, torrent->fd(), offset, step, &watchdog));
     offset += step;
@@ -389,6 +393,7 @@ net::Task<void> Scheduler::Impl::send_piece(LinkPtr link, std::uint32_t piece) {
   counters.pieces_given.add();
   giver.finished(link->id);
   session->swarm.gave(now(), link->id, piece);
+  giver.awaited(link->id, session->swarm.first_missing_of(link->id));
   settle(session);
   co_return Result<>{};
 }

@@ -106,7 +106,8 @@ net::Task<std::optional<Violation>> Scheduler::Impl::receive(LinkPtr link, Piece
   const std::uint64_t start = session->metainfo().piece_offset(piece);
   for (std::uint64_t offset = 0; offset < payload.length;) {
     const std::size_t bytes = static_cast<std::size_t>(std::min<std::uint64_t>(payload.length - offset, BufferPool::kBufferBytes));
-    KR_CO_CHECK(co_await pace(session->ingress, ingress, bytes));  // without a buffer, which other torrents may need
+    // Without a buffer, which other torrents may need.
+    for (TokenBucket* bucket : {&session->ingress, &ingress}) KR_CO_CHECK(co_await pause(delay(*bucket, bytes)));
     KR_CO_TRY(auto buffer, co_await buffers.acquire());
     const auto span = buffer.span().first(bytes);
     KR_CO_CHECK(co_await read_chunk(link, span));

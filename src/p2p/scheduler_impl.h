@@ -65,8 +65,9 @@ struct Scheduler::Impl {
   net::Task<void> hash_loop(SessionPtr session);
   net::Task<void> announce(SessionPtr session, bool complete);
   void set_limits(Session& session) const;
-  /// Waits until the limit of a torrent, and then that of the process, lets so many bytes pass.
-  net::Task<void> pace(TokenBucket& of_torrent, TokenBucket& of_process, std::uint64_t bytes) const;
+  /// How long until a limit lets so many bytes pass.
+  Duration delay(TokenBucket& bucket, std::uint64_t bytes) const;
+  static net::Task<void> pause(Duration delay);
   void advance_prefix(Session& session);
   /// How many bytes from `offset` on a reader may have.
   static std::uint64_t readable(Session& session, std::uint64_t offset);

@@ -135,11 +135,12 @@ void Scheduler::Impl::set_limits(Session& session) const {
   session.ingress = TokenBucket(options.torrent_ingress_bytes_per_second);
 }
 
-net::Task<void> Scheduler::Impl::pace(TokenBucket& of_torrent, TokenBucket& of_process, std::uint64_t bytes) const {
-  for (TokenBucket* bucket : {&of_torrent, &of_process}) {
-    const Duration wait = bucket->take(now() - kBurst, bytes) - kBurst;
-    if (wait > Duration::zero()) KR_CO_CHECK(co_await net::sleep_for(wait));
-  }
+Duration Scheduler::Impl::delay(TokenBucket& bucket, std::uint64_t bytes) const {
+  return std::max(bucket.take(now() - kBurst, bytes) - kBurst, Duration::zero());
+}
+
+net::Task<void> Scheduler::Impl::pause(Duration delay) {
+  if (delay > Duration::zero()) co_return co_await net::sleep_for(delay);
   co_return Result<>{};
 }
 

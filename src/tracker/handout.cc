@@ -9,7 +9,7 @@ namespace {
 
 constexpr std::size_t kSwarmEstablished = 100;  // complete agents from which on ours need no holder
 constexpr std::size_t kPeersFew = 4;
-constexpr std::size_t kHolderServes = 12;  // agents that are sent to a holder before the next one's turn
+constexpr std::size_t kHolderServes = 4;  // agents that are sent to a holder before the next one's turn
 constexpr Duration kHolderTurn = std::chrono::seconds(2);
 
 /// One at a time, the same for everybody at first, so that few copies leave the holders.

@@ -3,6 +3,7 @@
 // side. Threads: plain values.
 
 #include <algorithm>
+#include <boost/container/small_vector.hpp>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -20,25 +21,44 @@ struct Outstanding {
   MonotonicTime since;
 };
 
-struct Connection {
-  PeerInfo peer;
-  bool outgoing = false;
+struct alignas(64) Connection {
+  // What every piece and every announced piece looks at shares one line of the processor's cache.
   Bitfield bitfield;
-  std::vector<Outstanding> outstanding;
-  std::vector<std::uint32_t> owed;  // taken away from it, and not answered since
-  std::optional<std::uint32_t> receiving;
-  MonotonicTime heard{};                       // anything at all
-  MonotonicTime paid{};                        // bytes of a piece
-  MonotonicTime last_piece{};                  // one of its pieces was good
-  std::optional<MonotonicTime> payload_since;  // bytes of a piece are coming, wanted or not
-  std::uint32_t useful_pieces = 0;             // it has and this host lacks
+  MonotonicTime heard{};            // anything at all
+  std::uint32_t useful_pieces = 0;  // it has and this host lacks
+  std::uint32_t first_missing = 0;  // in its bitfield
+  std::uint32_t asked = 0;          // outstanding.size()
+  bool origin = false;
+  bool outgoing = false;
   bool done = false;     // it said that it has everything; a full bitfield may still be under way to it
   bool erred = false;    // it took back a piece that it had shown
   bool suspect = false;  // silent: gets no requests until it is heard or the limit has passed
-  MonotonicTime suspect_since{};
-  bool slow = false;  // it took too long for a piece: asked only where nobody else has any, until it has rested
-  MonotonicTime rests_until{};
+  bool slow = false;     // it took too long for a piece: asked only where nobody else has any, until it has rested
 
+  std::vector<Outstanding> outstanding;
+  MonotonicTime paid{};                        // bytes of a piece
+  MonotonicTime last_piece{};                  // one of its pieces was good
+  std::optional<MonotonicTime> payload_since;  // bytes of a piece are coming, wanted or not
+  std::optional<std::uint32_t> receiving;
+  std::vector<std::uint32_t> owed;  // taken away from it, and not answered since
+  MonotonicTime suspect_since{};
+  MonotonicTime rests_until{};
+  PeerId peer_id;
+
+  void add_request(MonotonicTime now, std::uint32_t piece) {
+    outstanding.push_back({piece, now});
+    ++asked;
+  }
+  void forget_request(std::uint32_t piece) {
+    std::erase_if(outstanding, [&](const Outstanding& request) { return request.piece == piece; });
+    asked = static_cast<std::uint32_t>(outstanding.size());
+  }
+  /// What was cancelled in time is never answered, so the oldest makes room.
+  void add_owed(std::uint32_t piece) {
+    constexpr std::size_t kOwedMax = 64;
+    if (owed.size() == kOwedMax) owed.erase(owed.begin());
+    owed.push_back(piece);
+  }
   bool trusted() const { return !suspect && !slow; }
   bool useful() const { return useful_pieces > 0 && trusted(); }
 };
@@ -77,13 +97,15 @@ class ByConnection {
   }
 
  private:
-  /// size() if it is not there. So few are found sooner one after the other than by halves.
+  /// size() if it is not there. So few are counted sooner than searched: there is no branch to guess.
   std::size_t place(ConnectionId id) const {
-    return static_cast<std::size_t>(std::ranges::find(ids_, id) - ids_.begin());
+    std::uint32_t before = 0;
+    for (const ConnectionId other : ids_) before += other.value() < id.value() ? 1 : 0;
+    return before < size() && ids_[before] == id ? before : size();
   }
 
-  std::vector<ConnectionId> ids_;
   std::vector<T> things_;
+  boost::container::small_vector<ConnectionId, 24> ids_;
 };
 
 }  // namespace kraken::p2p::swarm

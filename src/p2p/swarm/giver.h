@@ -1,14 +1,11 @@
 #pragma once
 // Giver: in which order this host's peers get what they asked for, over all torrents. The piece being sent is finished;
-// then comes the waiting request of the neighbour with the smallest share of its blob, ties by age (swarm.md §4.7). A
-// few uploads run at once; one whose socket takes nothing for a moment does not count. Pure. Threads: one owner.
+// then comes one that a neighbour's client waits for, then the request of the neighbour with the smallest share of its blob, ties by age (swarm.md §4.7). A few uploads run at once; one whose socket takes nothing for a moment does not count. Pure. Threads: one owner.
 
 #include <cstdint>
-#include <optional>
 #include <vector>
 
 #include "src/base/clock.h"
-#include "src/p2p/swarm/connection.h"
 #include "src/p2p/swarm/options.h"
 
 namespace kraken::p2p::swarm {
@@ -19,6 +16,8 @@ struct GiverOptions {
   std::uint32_t waiting_each_max = 16; // requests of one connection; a peer that sends more at once breaks the rules
   Duration expired_after = std::chrono::seconds(4);  // stock gives a request up after this, or more, and asks for others
   Duration blocked_after = std::chrono::milliseconds(20);
+  /// Not at once: every request of a peer that fetches in order is awaited, and a few such would take all slots.
+  Duration awaited_after = std::chrono::milliseconds(100);
 };
 
 struct Upload {
@@ -35,6 +34,8 @@ class Giver {
   bool requested(MonotonicTime now, ConnectionId connection, std::uint32_t piece, double share);
   void cancelled(ConnectionId connection, std::uint32_t piece);
   void share_changed(ConnectionId connection, double share);
+  /// This is the first piece that the peer lacks. Nothing happens unless it has asked for it.
+  void awaited(ConnectionId connection, std::uint32_t piece);
   void disconnected(ConnectionId connection);
   void progress(MonotonicTime now, ConnectionId connection);
   void finished(ConnectionId connection);
@@ -44,25 +45,31 @@ class Giver {
   /// When an upload that still makes progress may have become blocked, so that `take` might start another; max() if
   /// nothing waits for that.
   MonotonicTime next_tick(MonotonicTime now) const;
-  std::size_t waiting() const { return waiting_count_; }
-  std::size_t under_way() const { return sending_count_; }
+  /// As Swarm::prefetch.
+  void prefetch() const {
+    for (const Waiting& one : waiting_) __builtin_prefetch(&one);
+  }
+  std::size_t waiting() const { return waiting_.size(); }
+  std::size_t under_way() const { return sending_.size(); }
 
  private:
   struct Waiting {
+    ConnectionId connection;
     std::uint32_t piece;
-    std::uint64_t age;
+    float share;
+    bool awaited;
     MonotonicTime asked;  // last
   };
-  struct Peer {
-    double share = 0;
-    std::vector<Waiting> queue;
-    std::optional<MonotonicTime> progress;  // the last, of the piece that is being sent to it
+  struct Sending {
+    ConnectionId connection;
+    MonotonicTime progress;  // the last
   };
+  /// end() if all that waits is for connections that are busy.
+  std::vector<Waiting>::iterator next(MonotonicTime now);
+
+  std::vector<Waiting> waiting_;  // by age
+  std::vector<Sending> sending_;
   GiverOptions options_;
-  ByConnection<Peer> peers_;
-  std::size_t sending_count_ = 0;
-  std::size_t waiting_count_ = 0;
-  std::uint64_t next_age_ = 0;
 };
 
 }  // namespace kraken::p2p::swarm

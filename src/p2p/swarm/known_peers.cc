@@ -22,6 +22,16 @@ std::vector<Blacklisted> KnownPeers::blacklist(MonotonicTime now) const {
   return all;
 }
 
+Turn KnownPeers::turn(const Options& options) const {
+  Turn turn{.place = 0, .of = 1};
+  for (const auto& [id, known] : known_) {
+    if (known.info.origin || known.info.complete || known.failures > 0) continue;
+    if (++turn.of > options.connections_max) return {};
+    if (id < self_) ++turn.place;
+  }
+  return turn;
+}
+
 bool KnownPeers::learn(MonotonicTime now, const std::vector<PeerInfo>& peers) {
   bool news = false;
   if (known_.size() + peers.size() > kKnownMax)
@@ -76,7 +86,7 @@ void KnownPeers::prefer_own_zone(std::vector<Known*>& candidates, const Options&
   std::ptrdiff_t far = 0;
   for (const auto& [id, known] : known_)
     if (known.dialing || known.connected) ++(is_near(&known) ? near : far);
-  const std::ptrdiff_t wanted = std::max<std::ptrdiff_t>(options.far_links, options.dial_until / 3 - near);
+  const std::ptrdiff_t wanted = std::max<std::ptrdiff_t>(options.far_links, options.dial_until / 2 - near);
   const std::ptrdiff_t more = std::clamp<std::ptrdiff_t>(wanted - far, 0, std::ssize(others));
   candidates.insert(candidates.begin(), others.begin(), others.begin() + more);
 }

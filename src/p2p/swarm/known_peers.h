@@ -38,6 +38,7 @@ class KnownPeers {
   std::size_t dialing() const { return dialing_; }
   /// Of these, agents that were not complete when the tracker named them.
   std::size_t dialing_leechers() const { return dialing_leechers_; }
+  Turn turn(const Options& options) const;
 
   /// A dial came to nothing; false: nobody was dialling this peer.
   bool dial_failed(MonotonicTime now, const Options& options, const PeerId& peer, Duration pause);

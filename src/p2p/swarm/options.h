@@ -13,8 +13,14 @@ using namespace std::chrono_literals;
 /// A connection of this torrent, unique in the process.
 using ConnectionId = Strong<std::uint32_t, struct ConnectionIdTag>;
 
+/// A host's place, by peer id, among the few that fetch a blob.
+struct Turn {
+  std::uint32_t place = 0;
+  std::uint32_t of = 0;  // 0: they are too many to know each other
+};
+
 struct Options {
-  std::uint32_t dial_until = 12;       // connections of the torrent up to which this host dials
+  std::uint32_t dial_until = 8;        // connections of the torrent up to which this host dials
   std::uint32_t connections_max = 24;  // in and out
   std::uint32_t far_links = 1;         // to other zones, up to which it dials
   std::uint32_t outstanding = 8;       // whole-piece requests wanted under way over all useful connections
@@ -25,6 +31,7 @@ struct Options {
   /// Where other leechers are connected, the piece that a local reader has waited for so long (and four times the usual
   /// service time) is asked for before all others. Without them a reader gets strict order.
   Duration urgent_after = 100ms;
+  Duration hurry_after = 200ms;      // then it is asked for however long pieces take, also of a neighbour that is busy
   Duration refused_pause = 1s;       // a peer that closed before its handshake
   Duration failed_pause = 30s;       // one that could not be reached, or broke the rules
   Duration lonely_pause = 2s;        // instead of failed_pause while nobody useful is connected

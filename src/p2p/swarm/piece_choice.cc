@@ -1,15 +1,15 @@
 #include "src/p2p/swarm/piece_choice.h"
 
 #include <algorithm>
-#include <array>
 #include <bit>
 
 namespace kraken::p2p::swarm {
 
 namespace {
 
-constexpr std::size_t kTiesMax = 512;
 constexpr std::uint32_t kSlackMin = 32;  // pieces
+constexpr std::uint32_t kRoundsAhead = 6;
+constexpr std::uint32_t kOneInSoManyIgnoresRanges = 12;  // requests
 
 }  // namespace
 
@@ -56,28 +56,60 @@ void PieceChoice::reader_at(MonotonicTime now, std::uint32_t reader, std::option
   entry->second.position = *piece;
 }
 
+std::uint32_t PieceChoice::Reader::advance(MonotonicTime now, const Bitfield& have) {
+  const std::uint32_t missing = have.first_missing(std::max(position, head));
+  if (missing != head) head_since = now;
+  return head = missing;
+}
+
+std::vector<std::uint32_t> PieceChoice::awaited(MonotonicTime now, Duration least, const Bitfield& have) {
+  std::vector<std::uint32_t> pieces;
+  for (auto& [number, reader] : readers_)
+    if (reader.advance(now, have) < have.size() && now - reader.head_since >= least) pieces.push_back(reader.head);
+  return pieces;
+}
+
+/// Of the first pieces that no neighbour has, the one whose turn is this host's. So a few hosts get a blob from its
+/// seeders about once, and front first. Where others have left too many of theirs, one of those by chance.
+std::optional<std::uint32_t> PieceChoice::in_turn(Rng& rng) const {
+  std::optional<std::uint32_t> any;
+  std::uint32_t seen = 0;
+  for (std::uint32_t word = 0; word < open_.size(); ++word) {
+    for (std::uint64_t bits = open_[word]; bits != 0; bits &= bits - 1) {
+      const std::uint32_t piece = word * 64 + static_cast<std::uint32_t>(std::countr_zero(bits));
+      if (leechers_having_[piece] > 0) continue;
+      if (piece % turn_.of == turn_.place) return piece;
+      if (rng.below(++seen) == 0) any = piece;
+      if (seen == kRoundsAhead * turn_.of) return any;
+    }
+  }
+  return any;
+}
+
 std::optional<std::uint32_t> PieceChoice::choose(MonotonicTime now, const Options& options, Duration usual_service,
                                                  bool alone, const Bitfield& have, const Bitfield& theirs, Rng& rng) {
   const std::uint32_t count = have.size();
   const bool strict = alone && leechers_ == 0;
   for (auto& [number, reader] : readers_) {
-    std::uint32_t head = std::max(reader.position, reader.head);
-    while (head < count && have.test(head)) ++head;
-    if (head != reader.head) {
-      reader.head = head;
-      reader.head_since = now;
-    }
+    const std::uint32_t head = reader.advance(now, have);
     // With other leechers about, only what the reader has waited for comes out of turn: hosts that all read in order
     // would all ask for the same pieces, and the swarm would have nothing to exchange.
-    if (!strict && now - reader.head_since < std::max(options.urgent_after, usual_service * 4)) continue;
+    if (!strict &&
+        now - reader.head_since < std::max(options.urgent_after, std::min(usual_service * 4, options.hurry_after)))
+      continue;
     const std::uint32_t end = (strict && ranges_.empty()) || head == count ? count : head + 1;
     if (const auto piece = lowest(theirs, head, end)) return piece;
   }
   for (const auto& [number, range] : ranges_) {
+    // A fleet that had nothing but the same range would have nothing to exchange next, and start from its seeders
+    // again.
+    if (!strict && turn_.of == 0 && rng.below(kOneInSoManyIgnoresRanges) == 0) break;
     const auto piece =
         strict ? lowest(theirs, range.first, range.end) : rarest(theirs, range, options.candidates_max, rng);
     if (piece) return piece;
   }
+  if (turn_.of > 1 && theirs.all())
+    if (const auto piece = in_turn(rng)) return piece;
   // A blob is hashed and unpacked in order. By rarity alone its front has holes until the very end, and all of that
   // work would follow the last piece. Seeders are left out: many hosts would ask them for the same few pieces.
   const auto slack = std::max(kSlackMin, static_cast<std::uint32_t>(options.slack * count));
@@ -110,25 +142,21 @@ std::optional<std::uint32_t> PieceChoice::rarest(const Bitfield& theirs, Range a
   if (words == 0) return std::nullopt;
   // From a word by chance on: where only some candidates are looked at, they are others each time.
   const auto turn = static_cast<std::uint32_t>(rng.below(words));
-  // Of the rarest so far; a word's pieces are looked at together.
-  std::array<std::uint32_t, kTiesMax> ties;
-  std::size_t tied = 0;
-  std::uint16_t fewest = UINT16_MAX;
+  // The least of these wins: how many have the piece, a lot that is drawn for it, its number.
+  std::uint64_t best = UINT64_MAX;
+  std::uint64_t lot = rng.next();
   std::uint32_t looked_at = 0;
   for (std::uint32_t i = 0; i < words && looked_at < candidates_max; ++i) {
     const std::uint32_t word = among.first / 64 + (turn + i < words ? turn + i : turn + i - words);
     for (std::uint64_t bits = open_in(word, among) & theirs.word(word); bits != 0; bits &= bits - 1) {
       const std::uint32_t piece = word * 64 + static_cast<std::uint32_t>(std::countr_zero(bits));
       ++looked_at;
-      const std::uint16_t having = leechers_having_[piece];
-      if (having > fewest) continue;
-      if (having < fewest) tied = 0;
-      fewest = having;
-      if (tied < ties.size()) ties[tied++] = piece;
+      lot = lot * 6364136223846793005U + 1;  // Knuth's generator, whose high bits are good
+      best = std::min(best, std::uint64_t{leechers_having_[piece]} << 48 | lot >> 48 << 32 | piece);
     }
   }
-  if (tied == 0) return std::nullopt;
-  return ties[rng.below(tied)];
+  if (looked_at == 0) return std::nullopt;
+  return static_cast<std::uint32_t>(best);
 }
 
 }  // namespace kraken::p2p::swarm

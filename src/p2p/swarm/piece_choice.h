@@ -35,6 +35,10 @@ class PieceChoice {
   /// It has asked for just the pieces [first, end), which come before all others until it has gone.
   void reader_wants(std::uint32_t reader, std::uint32_t first, std::uint32_t end) { ranges_[reader] = {first, end}; }
 
+  /// The pieces that readers have waited for so long.
+  std::vector<std::uint32_t> awaited(MonotonicTime now, Duration least, const Bitfield& have);
+  void set_turn(Turn turn) { turn_ = turn; }
+
   /// Of what `theirs` has; nullopt: nothing of it is open. `alone`: no other leecher is about to be connected.
   std::optional<std::uint32_t> choose(MonotonicTime now, const Options& options, Duration usual_service, bool alone,
                                       const Bitfield& have, const Bitfield& theirs, Rng& rng);
@@ -44,6 +48,7 @@ class PieceChoice {
     std::uint32_t position = 0;
     std::uint32_t head = 0;  // the first piece from position on that is missing
     MonotonicTime head_since{};
+    std::uint32_t advance(MonotonicTime now, const Bitfield& have);
   };
   struct Range {
     std::uint32_t first = 0;
@@ -52,6 +57,7 @@ class PieceChoice {
   /// The open pieces of this word that lie in the range.
   std::uint64_t open_in(std::uint32_t word, Range range) const;
   void count_leecher(const Bitfield& bitfield, bool more);
+  std::optional<std::uint32_t> in_turn(Rng& rng) const;
   std::optional<std::uint32_t> lowest(const Bitfield& theirs, std::uint32_t first, std::uint32_t last) const;
   std::optional<std::uint32_t> rarest(const Bitfield& theirs, Range among, std::uint32_t candidates_max,
                                       Rng& rng) const;
@@ -60,6 +66,7 @@ class PieceChoice {
   std::uint32_t open_count_ = 0;
   std::vector<std::uint16_t> leechers_having_;  // empty on a host that lacks nothing
   std::uint32_t leechers_ = 0;
+  Turn turn_;
   std::map<std::uint32_t, Reader> readers_;
   std::map<std::uint32_t, Range> ranges_;  // by reader
 };

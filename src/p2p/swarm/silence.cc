@@ -35,6 +35,13 @@ bool Silence::trickles(MonotonicTime now, const Options& options, const Connecti
   return now - *connection.payload_since >= std::max(usual_service_ * options.silence_factor, options.silence_min);
 }
 
+bool Silence::is_late(MonotonicTime now, const Options& options, const Connection& connection,
+                      std::uint32_t piece) const {
+  if (usual_service_ == Duration::zero()) return false;
+  const auto request = std::ranges::find(connection.outstanding, piece, &Outstanding::piece);
+  return now - std::max(request->since, connection.last_piece) >= std::max(usual_service_ * 2, options.silence_min / 2);
+}
+
 void Silence::payload_ended(MonotonicTime now, const Options& options, Connection& connection) {
   if (!connection.payload_since) return;
   if (connection.slow) connection.rests_until = now + (now - *connection.payload_since) * options.silence_factor;

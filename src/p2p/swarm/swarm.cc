@@ -11,7 +11,6 @@ namespace kraken::p2p::swarm {
 namespace {
 
 constexpr Duration kTick = 100ms;
-constexpr std::size_t kOwedMax = 64;
 /// A second connection dialled by the same side replaces one that has been silent for so long.
 constexpr Duration kStale = 10s;
 
@@ -29,14 +28,14 @@ std::string_view name_of(CloseReason reason) {
 }
 
 Swarm::Swarm(Options options, PeerId self, Bitfield have, bool is_verified, bool dials, std::uint64_t seed)
-    : options_(options),
-      self_(self),
-      have_(std::move(have)),
+    : have_(std::move(have)),
       dials_(dials),
       verified_(is_verified),
+      choice_(have_),
+      options_(options),
+      self_(self),
       rng_(seed),
       peers_(self),
-      choice_(have_),
       holder_(verified_ ? 0 : have_.size(), kNobody),
       receiver_(verified_ ? 0 : have_.size(), kNobody),
       interval_(options.announce_interval),
@@ -59,6 +58,11 @@ double Swarm::share_of(ConnectionId id) const {
   return static_cast<double>(connection->bitfield.count()) / have_.size();
 }
 
+std::uint32_t Swarm::first_missing_of(ConnectionId id) const {
+  const Connection* connection = connections_.find(id);
+  return connection == nullptr ? have_.size() : connection->first_missing;
+}
+
 bool Swarm::peer_lacks(ConnectionId id, std::uint32_t piece) const {
   const Connection* connection = connections_.find(id);
   return connection != nullptr && !connection->bitfield.test(piece);
@@ -66,14 +70,14 @@ bool Swarm::peer_lacks(ConnectionId id, std::uint32_t piece) const {
 
 bool Swarm::is_origin(ConnectionId id) const {
   const Connection* connection = connections_.find(id);
-  return connection != nullptr && connection->peer.origin;
+  return connection != nullptr && connection->origin;
 }
 
 std::vector<std::pair<PeerId, Bitfield>> Swarm::neighbours() const {
   std::vector<std::pair<PeerId, Bitfield>> all;
   all.reserve(connections_.size());
   for (std::size_t at = 0; at < connections_.size(); ++at)
-    all.emplace_back(connections_[at].peer.peer_id, connections_[at].bitfield);
+    all.emplace_back(connections_[at].peer_id, connections_[at].bitfield);
   return all;
 }
 
@@ -102,6 +106,7 @@ void Swarm::handout(MonotonicTime now, const std::vector<PeerInfo>& peers, Durat
   announcing_ = false;
   if (interval > Duration::zero() && interval <= 60s) interval_ = interval;
   const bool news = peers_.learn(now, peers);
+  choice_.set_turn(peers_.turn(options_));
   dial(now);
   announce_pause_ = news ? options_.announce_short : std::min(announce_pause_ * 2, interval_);
   const bool short_of = connections_.size() + peers_.dialing() < options_.dial_until;
@@ -133,7 +138,7 @@ bool Swarm::connected(MonotonicTime now, ConnectionId id, const PeerInfo& peer, 
   if (verified_ && bitfield.all()) return false;
   for (std::size_t at = 0; at < connections_.size(); ++at) {
     const Connection& connection = connections_[at];
-    if (connection.peer.peer_id != peer.peer_id) continue;
+    if (connection.peer_id != peer.peer_id) continue;
     // Both dialled at once: both keep the one that the smaller id dialled, so that exactly one remains.
     const bool keep_new = connection.outgoing == outgoing ? connection.heard + kStale < now
                                                           : outgoing == (self_ < peer.peer_id);
@@ -144,15 +149,18 @@ bool Swarm::connected(MonotonicTime now, ConnectionId id, const PeerInfo& peer, 
   if (connections_.size() >= options_.connections_max) return false;
 
   Connection connection;
-  connection.peer = peer;
+  connection.peer_id = peer.peer_id;
+  connection.origin = peer.origin;
   connection.outgoing = outgoing;
   connection.bitfield = std::move(bitfield);
   connection.heard = connection.paid = now;
   connection.done = connection.bitfield.all();
+  connection.first_missing = connection.bitfield.first_missing(0);
   for (std::size_t word = 0; word < have_.word_count(); ++word)
     connection.useful_pieces += static_cast<std::uint32_t>(std::popcount(connection.bitfield.word(word) & ~have_.word(word)));
   if (!connection.done) choice_.leecher_came(connection.bitfield);
   peers_.connected(peer, outgoing);
+  choice_.set_turn(peers_.turn(options_));
   connections_.add(id, std::move(connection));
   ask_all(now);
   return true;
@@ -165,13 +173,13 @@ void Swarm::drop(MonotonicTime now, ConnectionId id, Duration pause) {
   for (const Outstanding& request : connection->outstanding) release(id, request.piece);
   if (connection->receiving && receiver_[*connection->receiving] == id.value())
     receiver_[*connection->receiving] = kNobody;
-  peers_.dropped(now, options_, connection->peer.peer_id, pause);
+  peers_.dropped(now, options_, connection->peer_id, pause);
 }
 
 void Swarm::disconnected(MonotonicTime now, ConnectionId id) {
   const Connection* connection = connections_.find(id);
   if (connection == nullptr) return;
-  drop(now, id, peers_.ended(options_, connection->peer.peer_id));
+  drop(now, id, peers_.ended(options_, connection->peer_id));
   if (verified_) return;
   ask_all(now);
   dial(now);
@@ -187,7 +195,8 @@ void Swarm::close(MonotonicTime now, ConnectionId id, CloseReason reason, Durati
 void Swarm::learn(Connection& connection, std::uint32_t piece) {
   if (connection.bitfield.test(piece)) return;
   connection.bitfield.set(piece);
-  if (!have_.test(piece)) ++connection.useful_pieces;
+  if (piece == connection.first_missing) connection.first_missing = connection.bitfield.first_missing(piece);
+  connection.useful_pieces += have_.test(piece) ? 0 : 1;
   if (!connection.done) choice_.leecher_has(piece);
 }
 
@@ -197,7 +206,7 @@ void Swarm::peer_has(MonotonicTime now, ConnectionId id, std::uint32_t piece) {
   connection->heard = now;
   learn(*connection, piece);
   // Only this neighbour can be asked for more than before.
-  if (choice_.is_open(piece) && connection->outstanding.size() < limit_each_) ask_all(now);
+  if (connection->asked < limit_each_ && choice_.is_open(piece)) ask_all(now);
 }
 
 void Swarm::gave(MonotonicTime now, ConnectionId id, std::uint32_t piece) {
@@ -227,7 +236,7 @@ void Swarm::peer_error(MonotonicTime now, ConnectionId id, std::uint32_t piece) 
   connection->heard = now;
   if (verified_) return;
   const bool asked = holder_[piece] == id.value();
-  forget_request(*connection, piece);
+  connection->forget_request(piece);
   std::erase(connection->owed, piece);
   release(id, piece);
   // It has not what it said: not asked again for this piece unless it announces it anew.
@@ -257,7 +266,7 @@ std::optional<Payload> Swarm::payload_begins(MonotonicTime now, ConnectionId id,
   connection->payload_since = now;
   if (owed) std::erase(connection->owed, piece);
   if (have_.test(piece) || receiver_[piece] != kNobody) {
-    forget_request(*connection, piece);
+    connection->forget_request(piece);
     return Payload::kDiscard;
   }
   if (holder_[piece] != id.value()) {
@@ -265,14 +274,14 @@ std::optional<Payload> Swarm::payload_begins(MonotonicTime now, ConnectionId id,
     if (holder_[piece] != kNobody) {
       const ConnectionId other(holder_[piece]);
       if (Connection* taker = connections_.find(other)) {
-        forget_request(*taker, piece);
-        if (taker->owed.size() < kOwedMax) taker->owed.push_back(piece);
+        taker->forget_request(piece);
+        taker->add_owed(piece);
         actions_.emplace_back(SendCancel{other, piece});
       }
     }
     holder_[piece] = id.value();
     choice_.set_open(piece, false);
-    if (!asked) connection->outstanding.push_back({piece, now});
+    if (!asked) connection->add_request(now, piece);
   }
   receiver_[piece] = id.value();
   connection->receiving = piece;
@@ -301,12 +310,13 @@ void Swarm::piece_good(MonotonicTime now, ConnectionId id, std::uint32_t piece) 
   }
   connection->paid = connection->last_piece = now;
   Silence::payload_ended(now, options_, *connection);
-  forget_request(*connection, piece);
+  connection->forget_request(piece);
   connection->receiving.reset();
   receiver_[piece] = kNobody;
   holder_[piece] = kNobody;
   choice_.set_open(piece, false);
   have_.set(piece);
+  std::erase(moved_, piece);
   ++stats_.good_pieces;
   for (std::size_t at = 0; at < connections_.size(); ++at) {
     Connection& neighbour = connections_[at];
@@ -320,7 +330,7 @@ void Swarm::piece_bad(MonotonicTime now, ConnectionId id, std::uint32_t) {
   const Connection* connection = connections_.find(id);
   if (connection == nullptr) return;
   ++stats_.bad_pieces;
-  peers_.ban(connection->peer.peer_id);
+  peers_.ban(connection->peer_id);
   close(now, id, CloseReason::kBadPiece, options_.failed_pause);
   ask_all(now);
   dial(now);
@@ -331,7 +341,7 @@ void Swarm::payload_dropped(MonotonicTime now, ConnectionId id, std::uint32_t pi
   if (connection == nullptr || verified_) return;
   ++stats_.discarded_pieces;
   Silence::payload_ended(now, options_, *connection);
-  forget_request(*connection, piece);
+  connection->forget_request(piece);
   if (receiver_[piece] == id.value()) receiver_[piece] = kNobody;
   if (connection->receiving == piece) connection->receiving.reset();
   release(id, piece);
@@ -362,10 +372,6 @@ void Swarm::reader_at(MonotonicTime now, std::uint32_t reader, std::optional<std
 
 // --- requests
 
-void Swarm::forget_request(Connection& connection, std::uint32_t piece) {
-  std::erase_if(connection.outstanding, [&](const Outstanding& request) { return request.piece == piece; });
-}
-
 void Swarm::release(ConnectionId id, std::uint32_t piece) {
   if (have_.test(piece) || holder_[piece] != id.value()) return;
   holder_[piece] = kNobody;
@@ -383,8 +389,8 @@ void Swarm::ask_all(MonotonicTime now) {
   for (std::size_t at = 0; at < connections_.size(); ++at) {
     const Connection& connection = connections_[at];
     if (connection.useful()) ++useful_ones;
-    if (connection.peer.origin) {
-      at_origins += connection.outstanding.size();
+    if (connection.origin) {
+      at_origins += connection.asked;
     } else if (connection.trusted()) {
       ++agents;
       if (connection.useful_pieces > 0) ++giving;
@@ -403,16 +409,16 @@ void Swarm::ask_all(MonotonicTime now) {
     const Connection& connection = connections_[at];
     // A slow giver is better than none.
     const bool last_resort = useful_ones == 0 && connection.useful_pieces > 0 && !connection.suspect;
-    if ((connection.useful() || last_resort) && connection.outstanding.size() < limit_each_) order_.push_back(at);
+    if ((connection.useful() || last_resort) && connection.asked < limit_each_) order_.push_back(at);
   }
   if (order_.empty()) return;
   std::ranges::rotate(order_, order_.begin() + static_cast<std::ptrdiff_t>(rng_.below(order_.size())));
   for (std::uint32_t depth = 1; depth <= limit_each_ && choice_.open_count() > 0; ++depth) {
     for (const std::size_t at : order_) {
       Connection& connection = connections_[at];
-      const bool enough = connection.peer.origin && at_origins >= origins_limit;
-      if (connection.outstanding.size() >= depth || enough) continue;
-      if (ask(now, connections_.id(at), connection) && connection.peer.origin) ++at_origins;
+      const bool enough = connection.origin && at_origins >= origins_limit;
+      if (connection.asked >= depth || enough) continue;
+      if (ask(now, connections_.id(at), connection) && connection.origin) ++at_origins;
     }
   }
 }
@@ -422,85 +428,19 @@ bool Swarm::ask(MonotonicTime now, ConnectionId id, Connection& connection) {
   const auto piece =
       choice_.choose(now, options_, silence_.usual_service(), alone, have_, connection.bitfield, rng_);
   if (!piece) return false;
-  holder_[*piece] = id.value();
-  choice_.set_open(*piece, false);
-  if (connection.outstanding.empty()) connection.paid = now;
-  connection.outstanding.push_back({*piece, now});
-  actions_.emplace_back(SendRequest{id, *piece});
+  request(now, id, connection, *piece);
   return true;
 }
 
+void Swarm::request(MonotonicTime now, ConnectionId id, Connection& connection, std::uint32_t piece) {
+  holder_[piece] = id.value();
+  choice_.set_open(piece, false);
+  if (connection.asked == 0) connection.paid = now;
+  connection.add_request(now, piece);
+  actions_.emplace_back(SendRequest{id, piece});
+}
+
 // --- time
-
-bool Swarm::other_has(ConnectionId id, std::uint32_t piece) const {
-  for (std::size_t at = 0; at < connections_.size(); ++at)
-    if (connections_.id(at) != id && connections_[at].trusted() && connections_[at].bitfield.test(piece)) return true;
-  return false;
-}
-
-/// Whatever others have too is open to them again; whether there was any.
-bool Swarm::take_away(ConnectionId id, Connection& connection) {
-  bool taken = false;
-  for (std::size_t i = connection.outstanding.size(); i-- > 0;) {
-    const std::uint32_t piece = connection.outstanding[i].piece;
-    if (!other_has(id, piece)) continue;
-    taken = true;
-    ++stats_.taken_away;
-    if (receiver_[piece] == id.value()) {
-      receiver_[piece] = kNobody;
-      connection.receiving.reset();
-    } else {
-      if (connection.owed.size() < kOwedMax) connection.owed.push_back(piece);
-      actions_.emplace_back(SendCancel{id, piece});
-    }
-    release(id, piece);
-    forget_request(connection, piece);
-  }
-  return taken;
-}
-
-/// A giver that others outrun loses its requests to them. True: what it sends has long been of no use.
-bool Swarm::watch_trickle(MonotonicTime now, ConnectionId id, Connection& connection) {
-  if (connection.slow && !connection.payload_since && now >= connection.rests_until) connection.slow = false;
-  const bool trickles = silence_.trickles(now, options_, connection);
-  // Also from one that is known to be slow: what nobody else had when it was asked, others may have now.
-  if ((trickles || connection.slow) && take_away(id, connection)) connection.slow = true;
-  return trickles && connection.slow && !connection.receiving && now - *connection.payload_since >= options_.silence_max;
-}
-
-void Swarm::watch_silence(MonotonicTime now) {
-  std::vector<ConnectionId> silent;
-  std::vector<ConnectionId> useless;
-  for (std::size_t at = 0; at < connections_.size(); ++at) {
-    Connection& connection = connections_[at];
-    const ConnectionId id = connections_.id(at);
-    if (watch_trickle(now, id, connection)) {
-      silent.push_back(id);
-      continue;
-    }
-    auto verdict = silence_.judge(now, options_, connection);
-    if (verdict == Silence::Verdict::kForgive) {
-      connection.suspect = false;
-      verdict = silence_.judge(now, options_, connection);
-    }
-    if (verdict == Silence::Verdict::kClose) {
-      silent.push_back(id);
-    } else if (verdict == Silence::Verdict::kSilent) {
-      const MonotonicTime heard = std::max(Silence::since(connection), connection.heard);
-      if (take_away(id, connection)) {
-        connection.suspect = true;
-        connection.suspect_since = now;
-      } else if (now - heard >= options_.silence_max) {
-        silent.push_back(id);
-      }
-    } else if (connection.outstanding.empty() && connection.erred && connection.useful_pieces == 0) {
-      // What it took back may be there again after a repair; only a new handshake tells.
-      useless.push_back(id);
-    }
-  }
-  for (const ConnectionId id : silent) close(now, id, CloseReason::kSilent, options_.silent_pause);
-  for (const ConnectionId id : useless) close(now, id, CloseReason::kIdle, options_.lonely_pause);
-}
 
 void Swarm::tick(MonotonicTime now) {
   if (verified_ || !started_) {
@@ -510,6 +450,7 @@ void Swarm::tick(MonotonicTime now) {
   next_tick_ = now + kTick;
   if (have_.all()) return;
   watch_silence(now);
+  for (const std::uint32_t piece : choice_.awaited(now, options_.hurry_after, have_)) hurry(now, piece);
   ask_all(now);
   dial(now);
   if (dials_ && !announcing_ && announce_at_ <= now) {

@@ -105,6 +105,8 @@ class Swarm {
 
   // What the peer of a connection said. Unknown connections are ignored. REQUIRES: piece < piece count.
   void peer_has(MonotonicTime now, ConnectionId id, std::uint32_t piece);
+  /// Changes nothing. For a simulator, which has thousands of swarms and knows which connections speak next.
+  void prefetch(ConnectionId id) const { __builtin_prefetch(connections_.find(id)); }
   void peer_complete(MonotonicTime now, ConnectionId id);
   void peer_error(MonotonicTime now, ConnectionId id, std::uint32_t piece);
   /// The frame before a piece's bytes. nullopt: nobody asked this peer for it; the caller closes as a breach of protocol.
@@ -143,6 +145,8 @@ class Swarm {
   std::size_t useful() const;
   /// Of the peer's blob, 0 to 1; 1 for an unknown connection. What Giver sorts by.
   double share_of(ConnectionId id) const;
+  /// What the peer's client waits for, if it reads in order.
+  std::uint32_t first_missing_of(ConnectionId id) const;
   bool peer_lacks(ConnectionId id, std::uint32_t piece) const;
   bool is_origin(ConnectionId id) const;
   /// A piece was sent to it: stock does not announce what it got to the one who gave it.
@@ -164,7 +168,9 @@ class Swarm {
   void learn(Connection& connection, std::uint32_t piece);
   void ask_all(MonotonicTime now);
   bool ask(MonotonicTime now, ConnectionId id, Connection& connection);
-  static void forget_request(Connection& connection, std::uint32_t piece);
+  void request(MonotonicTime now, ConnectionId id, Connection& connection, std::uint32_t piece);
+  void withdraw(ConnectionId id, Connection& connection, std::uint32_t piece);
+  void hurry(MonotonicTime now, std::uint32_t piece);
   void release(ConnectionId id, std::uint32_t piece);
   void drop(MonotonicTime now, ConnectionId id, Duration pause);
   void dial(MonotonicTime now);
@@ -175,27 +181,29 @@ class Swarm {
   void close(MonotonicTime now, ConnectionId id, CloseReason reason, Duration pause);
   Duration jittered(Duration duration);
 
-  Options options_;
-  PeerId self_;
+  // First what an announced piece looks at, which most messages are.
+  ByConnection<Connection> connections_;
   Bitfield have_;
+  std::vector<Action> actions_;
+  std::uint32_t limit_each_ = 1;         // requests of one connection, when they were last counted
   bool dials_;
   bool verified_;
-  Rng rng_;
-  ByConnection<Connection> connections_;
-  KnownPeers peers_;
   PieceChoice choice_;
+  Options options_;
+  PeerId self_;
+  Rng rng_;
+  KnownPeers peers_;
   Silence silence_;
   std::vector<std::uint32_t> holder_;    // piece -> connection that it is asked of
   std::vector<std::uint32_t> receiver_;  // piece -> connection whose bytes are being written
-  std::uint32_t limit_each_ = 1;         // requests of one connection, when they were last counted
   std::vector<std::size_t> order_;       // of ask_all, kept for its room
+  std::vector<std::uint32_t> moved_;     // missing pieces, once for each time that hurry changed their giver
   Duration interval_;
   Duration announce_pause_;
   bool announcing_ = false;
   bool started_ = false;
   MonotonicTime announce_at_{};
   MonotonicTime next_tick_{};
-  std::vector<Action> actions_;
   Stats stats_;
 };
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cmath>
 #include <cstring>
+#include <span>
 #include <utility>
 
 #include "src/p2p/swarm/zone.h"
@@ -22,6 +23,7 @@ constexpr Duration kDialTimeout = 5s;
 constexpr std::size_t kHandedOut = 50;
 constexpr Duration kAnnounceInterval = 3s;
 constexpr std::uint32_t kReader = 1;
+constexpr std::size_t kHotBytes = 320;  // of a Swarm
 
 PeerId make_id(Rng& rng, std::uint32_t number) {
   PeerId::Raw raw{};
@@ -192,6 +194,7 @@ void Fleet::join(std::uint32_t number) {
   hosts_[number].joined = true;
   for (std::uint32_t layer = 0; layer < layers_.size(); ++layer) {
     const auto member = static_cast<std::uint32_t>(number * layers_.size() + layer);
+    members_[member].read_at = queue_.now();
     if (members_[member].reads) members_[member].swarm.reader_at(queue_.now(), kReader, 0);
     if (const std::uint32_t end = layers_[layer].first_pieces; end > 0)
       members_[member].swarm.reader_wants(kReader, 0, end);
@@ -208,9 +211,11 @@ void Fleet::change(std::uint32_t number) {
     return trickle(number);
   }
   if (host.missing > 0) --unfinished_;
-  if (!host.silent)
-    for (std::uint32_t end = 0; end < ends_.size(); ++end)
-      if (ends_[end].open && member_of(end).host == number) queue_.after(shape_.latency, Kind::kHangUp, end ^ 1);
+  for (std::uint32_t end = 0; end < ends_.size(); ++end) {
+    if (!ends_[end].open || ends_[end].host != number) continue;
+    ends_[end].gone = true;
+    if (!host.silent) queue_.after(shape_.latency, Kind::kHangUp, end ^ 1);
+  }
   host.gone = true;
 }
 
@@ -250,13 +255,17 @@ void Fleet::complete(std::uint32_t number) {
 
 void Fleet::read_on(Member& member) {
   if (!member.reads) return;
-  const Bitfield& have = member.swarm.have();
-  const std::uint32_t before = member.prefix;
-  while (member.prefix < have.size() && have.test(member.prefix)) ++member.prefix;
-  if (member.prefix != before) member.swarm.reader_at(queue_.now(), kReader, member.prefix);
+  const std::uint32_t before = std::exchange(member.prefix, member.swarm.have().first_missing(member.prefix));
+  if (member.prefix == before) return;
+  member.swarm.reader_at(queue_.now(), kReader, member.prefix);
   const std::uint32_t first =
       layers_[static_cast<std::size_t>(&member - members_.data()) % layers_.size()].first_pieces;
   Outcome& outcome = result_.hosts[member.host - shape_.origins];
+  outcome.waited = std::max(outcome.waited, queue_.now() - std::exchange(member.read_at, queue_.now()));
+  const std::chrono::duration<double> hashing(static_cast<double>((member.prefix - before) * shape_.piece_bytes) /
+                                              shape_.hashed_per_second);
+  member.hashed_at = std::max(member.hashed_at, queue_.now()) + std::chrono::duration_cast<Duration>(hashing);
+  outcome.hashed = std::max(outcome.hashed, member.hashed_at - kBegin - outcome.joined);
   if (before < first && member.prefix >= first) outcome.started = queue_.now() - kBegin - outcome.joined;
 }
 
@@ -305,8 +314,8 @@ void Fleet::dial(std::uint32_t from, std::uint32_t to) {
   if (here.gone) return;
   if (there.gone) return queue_.after(there.silent ? kDialTimeout : 0s, Kind::kDialLost, from, to);
   const auto end = static_cast<std::uint32_t>(ends_.size());
-  ends_.push_back({.member = to});
-  ends_.push_back({.member = from});
+  ends_.push_back({.member = to, .host = acceptor.host});
+  ends_.push_back({.member = from, .host = opener.host});
   const PeerInfo opener_info{here.id, "host", 0, false, false};
   if (!acceptor.swarm.connected(queue_.now(), ConnectionId(end), opener_info, false, opener.swarm.have())) {
     ends_.resize(end);
@@ -356,12 +365,25 @@ void Fleet::tell(std::uint32_t end, std::uint32_t piece) {
 void Fleet::hear(std::uint32_t number) {
   const Note note = notes_[number];
   free_notes_.push_back(number);
-  for (std::uint32_t i = 0; i < note.count; ++i) {
-    const std::uint32_t end = note.ends[i];
+  // A fleet is far larger than any cache, so what all who hear it will look at is fetched from memory at once.
+  const auto ends = std::span(note.ends).first(note.count);
+  for (const std::uint32_t end : ends) {
+    const auto* begin = reinterpret_cast<const char*>(&member_of(end).swarm);
+    for (std::size_t at = 0; at < kHotBytes; at += 64) __builtin_prefetch(begin + at);
+    __builtin_prefetch(&host_of(end).giver);
+  }
+  for (const std::uint32_t end : ends) {
+    member_of(end).swarm.prefetch(ConnectionId(end));
+    host_of(end).giver.prefetch();
+  }
+  for (const std::uint32_t end : ends) {
     if (!is_alive(end)) continue;
+    const ConnectionId id(end);
     swarm::Swarm& swarm = member_of(end).swarm;
-    swarm.peer_has(queue_.now(), ConnectionId(end), note.piece);
-    host_of(end).giver.share_changed(ConnectionId(end), swarm.share_of(ConnectionId(end)));
+    swarm::Giver& giver = host_of(end).giver;
+    swarm.peer_has(queue_.now(), id, note.piece);
+    giver.share_changed(id, swarm.share_of(id));
+    if (const auto first = swarm.first_missing_of(id); first > note.piece) giver.awaited(id, first);
     if (swarm.has_actions()) settle(ends_[end].member);
   }
 }

@@ -33,6 +33,8 @@ struct Outcome {
   MonotonicTime joined{};             // since the beginning
   std::optional<Duration> completed;  // since it joined: all layers
   Duration started{};                 // since it joined: what it asked for first
+  Duration waited{};                  // the longest of its clients for their next piece
+  Duration hashed{};                  // since it joined: the last byte, with Shape::hashed_per_second
   MonotonicTime changed_at{};         // when it became slow or vanished; zero: never
 };
 
@@ -80,18 +82,22 @@ class Fleet {
   /// One host's side of a connection; the other side's number differs in the lowest bit.
   struct End {
     std::uint32_t member;
+    std::uint32_t host;
     std::uint32_t piece = 0;     // that is being sent to the other side
     std::uint32_t left = 0;      // quanta of it
     std::uint32_t good = 0;      // pieces that came
     std::uint8_t under_way = 0;  // quanta that have not arrived
     bool open = true;
+    bool gone = false;    // its host
     bool begun = false;   // bytes of a piece have come
     bool taking = false;  // and are wanted
   };
-  struct Member {  // a host's part in the swarm of one layer
+  struct alignas(64) Member {  // a host's part in the swarm of one layer
     p2p::swarm::Swarm swarm;
     std::uint32_t host;
     std::uint32_t prefix = 0;  // pieces that its client has read
+    MonotonicTime read_at{};   // the last of them
+    MonotonicTime hashed_at{};
     bool reads = false;
     bool ticks = false;  // a tick is on its way
     std::vector<PeerInfo> handed_out;
@@ -175,8 +181,8 @@ class Fleet {
   void write_look(Duration since_begin);
 
   Member& member_of(std::uint32_t end) { return members_[ends_[end].member]; }
-  Host& host_of(std::uint32_t end) { return hosts_[member_of(end).host]; }
-  bool is_alive(std::uint32_t end) { return ends_[end].open && !host_of(end).gone; }
+  Host& host_of(std::uint32_t end) { return hosts_[ends_[end].host]; }
+  bool is_alive(std::uint32_t end) { return ends_[end].open && !ends_[end].gone; }
 
   Shape shape_;
   Rng rng_;

@@ -52,6 +52,18 @@ TEST(SwarmSim, ARecordingShowsHostsFillALongBlobFromItsFront) {
   }
 }
 
+TEST(SwarmSim, NoClientWaitsASecondThoughGiversSlowDownAndVanish) {
+  Shape shape = *find_shape("slow-givers");
+  shape.hosts = 40;
+  shape.layers = {1000 << 20};
+  const Measured measured = Fleet(shape, 1).run(60s);
+  EXPECT_GT(measured.taken_away, 0U);
+  for (const Outcome& host : measured.hosts) {
+    EXPECT_TRUE(host.vanished || host.completed);
+    EXPECT_LT(host.waited, 1s);
+  }
+}
+
 TEST(SwarmSim, HostsThatKnowTheirZonesSendLittleBetweenThem) {
   Shape shape = small(60);
   shape.zones = 2;

@@ -60,6 +60,8 @@ int run(int argc, char** argv) {
       app.add_option("--layer", changes.layers, "Bytes of a layer; once for each")->check(CLI::PositiveNumber);
   const auto* rate = app.add_option("--rate", changes.bytes_per_second, "Bytes a second of each host, each way")
                          ->check(CLI::PositiveNumber);
+  const auto* hash = app.add_option("--hash", changes.hashed_per_second, "Bytes a second that a host hashes of a layer")
+                         ->check(CLI::PositiveNumber);
   const auto* readers = app.add_option("--readers", changes.readers, "Share of the hosts whose client reads in order")
                             ->check(CLI::Range(0.0, 1.0));
   const auto* pieces =
@@ -88,6 +90,7 @@ int run(int argc, char** argv) {
   if (origins->count() > 0) shape->origins = changes.origins;
   if (layers->count() > 0) shape->layers = changes.layers;
   if (rate->count() > 0) shape->bytes_per_second = changes.bytes_per_second;
+  if (hash->count() > 0) shape->hashed_per_second = changes.hashed_per_second;
   if (readers->count() > 0) shape->readers = changes.readers;
   if (pieces->count() > 0) shape->piece_bytes = changes.piece_bytes;
   if (slots->count() > 0) shape->giver.slots = changes.giver.slots;

@@ -55,17 +55,26 @@ class Table {
     row(who, "p99.9", times, 0.999, bars.p999);
     row(who, "last", times, 1, bars.last);
   }
+  void add_time(std::string_view name, double time, double bar = 0) {
+    report_.text += fmt::format("{:<22}{:>9.2f}{:>10.3f}", name, time, time / floor_);
+    judge(time / floor_, bar);
+  }
+  /// Its bar is in its own unit.
+  void add_figure(std::string_view name, double value, double bar) {
+    report_.text += fmt::format("{:<22}{:>9.2f}{:>10}", name, value, "");
+    judge(value, bar);
+  }
   Report take() { return std::move(report_); }
 
  private:
   void row(std::string_view who, std::string_view name, const std::vector<double>& times, double share, double bar) {
     const auto place = static_cast<std::size_t>(std::ceil(share * static_cast<double>(times.size())));
-    const double time = times[std::max<std::size_t>(place, 1) - 1];
-    const double ratio = time / floor_;
-    const bool met = bar == 0 || ratio <= bar;
+    add_time(fmt::format("{}{}", who, name), times[std::max<std::size_t>(place, 1) - 1], bar);
+  }
+  void judge(double value, double bar) {
+    const bool met = bar == 0 || value <= bar;
     report_.met = report_.met && met;
-    report_.text += fmt::format("{:<22}{:>9.2f}{:>10.3f}{:>8}{}\n", fmt::format("{}{}", who, name), time, ratio,
-                                bar == 0 ? "" : fmt::format("{:.2f}", bar), met ? "" : "  missed");
+    report_.text += fmt::format("{:>8}{}\n", bar == 0 ? "" : fmt::format("{:.2f}", bar), met ? "" : "  missed");
   }
 
   double floor_;
@@ -78,6 +87,8 @@ Report report(const Shape& shape, const Measured& measured) {
   std::vector<double> there;
   std::vector<double> late;
   std::vector<double> started;
+  double hashed = 0;
+  double waited = 0;
   std::vector<std::vector<double>> zones(shape.zones);
   std::size_t unfinished = 0;
   for (const Outcome& host : measured.hosts) {
@@ -88,6 +99,8 @@ Report report(const Shape& shape, const Measured& measured) {
     }
     (host.late ? late : there).push_back(seconds(*host.completed));
     if (shape.first_share > 0) started.push_back(seconds(host.started));
+    hashed = std::max(hashed, seconds(host.hashed));
+    waited = std::max(waited, seconds(host.waited));
     zones[host.zone].push_back(seconds(*host.completed));
   }
   Table table(shape, measured);
@@ -99,10 +112,14 @@ Report report(const Shape& shape, const Measured& measured) {
     for (std::uint32_t zone = 0; zone < shape.zones; ++zone)
       table.add(fmt::format("zone {}, ", zone + 1), zones[zone], shape.bars);
   }
+  if (hashed > 0) {
+    table.add_time("hashed, last", hashed);
+    table.add_figure("longest wait", waited, shape.wait_max);
+  }
+  table.add_figure("copies from nodes", measured.copies, shape.copies_max);
   Report made = table.take();
-  made.text +=
-      fmt::format("origins gave {:.1f} copies; {} pieces came twice, {} requests were taken from silent givers\n",
-                  measured.copies, measured.discarded, measured.taken_away);
+  made.text += fmt::format("{} pieces came twice, {} requests were taken from late givers\n", measured.discarded,
+                           measured.taken_away);
   if (shape.zones > 1) made.text += fmt::format("{:.1f} copies went between zones\n", measured.crossed);
   if (unfinished > 0) {
     made.text += fmt::format("{} hosts never had everything\n", unfinished);

@@ -22,6 +22,7 @@ std::vector<Shape> make_shapes() {
   fleet.what = "Kraken's published test: two layers to 2,600 hosts at once";
   fleet.layers = {3 * kGB / 2, 3 * kGB / 2};
   fleet.bars = {.p50 = 1.03, .p99 = 1.05, .p999 = 1.08, .last = 1.15};
+  fleet.wait_max = 1;
   all.push_back(fleet);
 
   Shape failing = fleet;
@@ -60,6 +61,8 @@ std::vector<Shape> make_shapes() {
   churn.vanish = 0.05;
   churn.bars = {.p99 = 1.3};
   churn.late_bars = {.p99 = 1.2};
+  churn.copies_max = 8;
+  churn.wait_max = 1;
   all.push_back(churn);
 
   Shape zones = fleet;

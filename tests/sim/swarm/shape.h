@@ -28,7 +28,8 @@ struct Shape {
   std::uint32_t origins = 5;
   std::vector<std::uint64_t> layers;  // bytes; all are fetched at once
   std::uint64_t piece_bytes = 1 << 20;
-  double bytes_per_second = 300e6;  // of each host, in and out each
+  double bytes_per_second = 300e6;   // of each host, in and out each
+  double hashed_per_second = 1.5e9;  // bytes of each layer, in order
   Duration latency = std::chrono::microseconds(250);
   Duration joins_within = std::chrono::milliseconds(100);
   double readers = 1;      // share of the hosts whose client reads each layer in order, as docker does
@@ -46,7 +47,9 @@ struct Shape {
 
   Bars bars;
   Bars late_bars;
-  Bars first_bars;  // until a host has `first_share`
+  Bars first_bars;        // until a host has `first_share`
+  double copies_max = 0;  // from the origins; 0: any
+  double wait_max = 0;    // seconds, of a client for its next piece; 0: any
 
   p2p::swarm::Options swarm;
   p2p::swarm::GiverOptions giver;

@@ -35,7 +35,8 @@ void Fleet::request(std::uint32_t end, std::uint32_t piece) {
   if (!is_alive(end)) return;
   Host& host = host_of(end);
   host.giver.requested(queue_.now(), ConnectionId(end), piece, member_of(end).swarm.share_of(ConnectionId(end)));
-  give(member_of(end).host);
+  host.giver.awaited(ConnectionId(end), member_of(end).swarm.first_missing_of(ConnectionId(end)));
+  give(ends_[end].host);
 }
 
 void Fleet::give(std::uint32_t number) {
@@ -70,6 +71,11 @@ void Fleet::send(std::uint32_t number) {
     if (ends_[end].under_way >= kUnderWayMax) continue;
     host.turn = at + 1;
     host.sending = true;
+    // Who waits for the host's own cap is not blocked.
+    for (const std::uint32_t other : host.uploads)
+      if (ends_[other].under_way < kUnderWayMax)
+        host.giver.progress(queue_.now() + time_for(quantum_bytes_, shape_.bytes_per_second / 1e9),
+                            ConnectionId(other));
     ++ends_[end].under_way;
     queue_.after(time_for(quantum_bytes_, host.up), Kind::kSent, end);
     return;
@@ -83,7 +89,7 @@ void Fleet::sent(std::uint32_t number) {
   host.sending = false;
   if (host.gone) return;
   ++host.quanta_given;
-  if (!end.open) return send(members_[member].host);
+  if (!end.open) return send(end.host);
   const std::uint32_t parcel = pack({.piece = end.piece, .first = end.left == quanta_a_piece_, .last = end.left == 1});
   const std::uint32_t from = host.zone;
   const std::uint32_t to = host_of(number ^ 1).zone;
@@ -96,10 +102,11 @@ void Fleet::sent(std::uint32_t number) {
     queue_.at(free, Kind::kCrossed, number ^ 1, parcel);
   }
   host.giver.progress(queue_.now(), ConnectionId(number));
-  if (--end.left > 0) return send(members_[member].host);
+  if (--end.left > 0) return send(end.host);
   std::erase(host.uploads, number);
   host.giver.finished(ConnectionId(number));
   members_[member].swarm.gave(queue_.now(), ConnectionId(number), end.piece);
+  host.giver.awaited(ConnectionId(number), members_[member].swarm.first_missing_of(ConnectionId(number)));
   settle(member);
 }
 
@@ -117,7 +124,7 @@ void Fleet::arrived(std::uint32_t number, std::uint32_t packed) {
   End& sender = ends_[number ^ 1];
   if (host_of(number).gone) return;  // nobody acknowledges it
   --sender.under_way;
-  if (sender.open && !host_of(number ^ 1).sending) send(member_of(number ^ 1).host);
+  if (sender.open && !host_of(number ^ 1).sending) send(sender.host);
   if (!is_alive(number)) return;
   const Parcel parcel = unpack(packed);
   progress(number, parcel.piece);

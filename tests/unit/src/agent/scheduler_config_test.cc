@@ -25,7 +25,7 @@ TEST(SchedulerConfig, AnEmptyObjectIsAllDefaults) {
   const auto config = parse_scheduler_config("{}");
   ASSERT_TRUE(config);
   EXPECT_EQ(scheduler_options(*config).swarm.connections_max, 24U);
-  EXPECT_EQ(scheduler_options(*config).swarm.dial_until, 12U);
+  EXPECT_EQ(scheduler_options(*config).swarm.dial_until, 8U);
 }
 
 TEST(SchedulerConfig, WrongTypesAreNamed) {

@@ -21,7 +21,7 @@ TEST(HandoutForOurs, AFleetIsSpreadOverAllHoldersAFewAgentsOverOne) {
     handout.peers_known = before;
     const auto peers = peers_for_ours(handout, holders);
     ASSERT_EQ(peers.size(), 1U);
-    if (before < 12) {
+    if (before < 4) {
       EXPECT_EQ(peers[0].port, 1) << "a few agents take one copy from the holders";
     }
     ++sent_to[peers[0].port];

@@ -55,6 +55,16 @@ TEST(Giver, AChangedShareChangesTheOrder) {
   EXPECT_EQ(started(giver, 1s), "2:2 ");
 }
 
+TEST(Giver, WhatAClientWaitsForComesFirstAfterAWhile) {
+  Giver giver(slots(1));
+  for (std::uint32_t piece : {1U, 2U}) giver.requested(1s, id(1), piece, 0.1);
+  for (std::uint32_t piece : {8U, 3U}) giver.requested(1s, id(2), piece, 0.9);
+  giver.awaited(id(2), 3);
+  EXPECT_EQ(started(giver, 1s), "1:1 ");
+  giver.finished(id(1));
+  EXPECT_EQ(started(giver, 1100ms), "2:3 ");
+}
+
 TEST(Giver, FillsItsSlotsWithDifferentConnections) {
   Giver giver(slots(3));
   for (std::uint32_t piece = 0; piece < 3; ++piece) giver.requested(1s, id(1), piece, 0.1);

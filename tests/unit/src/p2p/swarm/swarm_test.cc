@@ -268,6 +268,29 @@ TEST(Swarm, ASilentGiverLosesItsRequestsToAnotherAfterHalfASecondAndIsClosedTheS
   EXPECT_EQ(f.swarm.stats().discarded_pieces, 1U);
 }
 
+TEST(Swarm, ThePieceThatAReaderWaitsForChangesItsGiverSoonAndTwiceAtMost) {
+  Fixture f("..");
+  f.swarm.reader_at(f.now, 1, 0);
+  for (std::uint8_t number = 1; number <= 4; ++number) f.connect(number, "##");
+  f.now += 10ms;
+  f.deliver(1, 1);
+  told(f.swarm);
+  for (const Told& expected : {Told{"1-0", "2?0"}, Told{"2-0", "3?0"}, Told{}}) {
+    f.swarm.tick(f.now += 200ms);
+    EXPECT_EQ(told(f.swarm), Told{});
+    f.swarm.tick(f.now += 100ms);
+    EXPECT_EQ(told(f.swarm), expected);
+  }
+}
+
+TEST(Swarm, AFewHostsTakeTheFirstPiecesFromASeederByTurns) {
+  Fixture f(std::string(64, '.'));
+  f.connect(7, std::string(64, '.'));
+  f.connect(200, std::string(64, '.'));
+  f.connect(1, std::string(64, '#'), true);
+  EXPECT_EQ(told(f.swarm), (Told{"1?1", "1?4"})) << "this host is the second of three";
+}
+
 TEST(Swarm, AGiverThatStaysSilentIsClosed) {
   Fixture f("...");
   f.connect(1, "###");

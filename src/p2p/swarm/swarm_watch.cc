@@ -1,0 +1,114 @@
+// What Swarm does about givers that are silent, slow or late: their requests go to others.
+
+#include <algorithm>
+
+#include "src/p2p/swarm/swarm.h"
+
+namespace kraken::p2p::swarm {
+namespace {
+
+/// Where all givers have become slow at once, one of them must be left to finish the piece.
+constexpr int kMovesMax = 2;
+
+}  // namespace
+
+bool Swarm::other_has(ConnectionId id, std::uint32_t piece) const {
+  for (std::size_t at = 0; at < connections_.size(); ++at)
+    if (connections_.id(at) != id && connections_[at].trusted() && connections_[at].bitfield.test(piece)) return true;
+  return false;
+}
+
+void Swarm::withdraw(ConnectionId id, Connection& connection, std::uint32_t piece) {
+  ++stats_.taken_away;
+  if (receiver_[piece] == id.value()) {
+    receiver_[piece] = kNobody;
+    connection.receiving.reset();
+  } else {
+    connection.add_owed(piece);
+    actions_.emplace_back(SendCancel{id, piece});
+  }
+  release(id, piece);
+  connection.forget_request(piece);
+}
+
+/// A reader waits for this piece: it is asked for out of turn, and of another where its giver is late.
+void Swarm::hurry(MonotonicTime now, std::uint32_t piece) {
+  const ConnectionId holder(holder_[piece]);
+  Connection* late = connections_.find(holder);
+  if (late != nullptr &&
+      (!silence_.is_late(now, options_, *late, piece) || std::ranges::count(moved_, piece) >= kMovesMax))
+    return;
+  // Whoever gave the last piece is alive and not slow.
+  std::optional<std::size_t> best;
+  for (std::size_t at = 0; at < connections_.size(); ++at) {
+    const Connection& other = connections_[at];
+    if (&other == late || !other.trusted() || !other.bitfield.test(piece) || other.asked > limit_each_) continue;
+    const bool sends_in_vain = other.payload_since && !other.receiving;
+    if (sends_in_vain || std::ranges::find(other.owed, piece) != other.owed.end()) continue;
+    if (!best || other.last_piece > connections_[*best].last_piece) best = at;
+  }
+  if (!best) return;
+  if (late != nullptr) {
+    withdraw(holder, *late, piece);
+    moved_.push_back(piece);
+  }
+  request(now, connections_.id(*best), connections_[*best], piece);
+}
+
+/// Whatever others have too is open to them again; whether there was any.
+bool Swarm::take_away(ConnectionId id, Connection& connection) {
+  bool taken = false;
+  for (std::size_t i = connection.asked; i-- > 0;) {
+    const std::uint32_t piece = connection.outstanding[i].piece;
+    if (!other_has(id, piece)) continue;
+    taken = true;
+    withdraw(id, connection, piece);
+  }
+  return taken;
+}
+
+/// A giver that others outrun loses its requests to them. True: what it sends has long been of no use.
+bool Swarm::watch_trickle(MonotonicTime now, ConnectionId id, Connection& connection) {
+  if (connection.slow && !connection.payload_since && now >= connection.rests_until) connection.slow = false;
+  const bool trickles = silence_.trickles(now, options_, connection);
+  // Also from one that is known to be slow: what nobody else had when it was asked, others may have now.
+  if ((trickles || connection.slow) && take_away(id, connection)) connection.slow = true;
+  return trickles && connection.slow && !connection.receiving &&
+         now - *connection.payload_since >= options_.silence_max;
+}
+
+void Swarm::watch_silence(MonotonicTime now) {
+  std::vector<ConnectionId> silent;
+  std::vector<ConnectionId> useless;
+  for (std::size_t at = 0; at < connections_.size(); ++at) {
+    Connection& connection = connections_[at];
+    const ConnectionId id = connections_.id(at);
+    if (watch_trickle(now, id, connection)) {
+      silent.push_back(id);
+      continue;
+    }
+    auto verdict = silence_.judge(now, options_, connection);
+    if (verdict == Silence::Verdict::kForgive) {
+      connection.suspect = false;
+      verdict = silence_.judge(now, options_, connection);
+    }
+    if (verdict == Silence::Verdict::kClose) {
+      silent.push_back(id);
+    } else if (verdict == Silence::Verdict::kSilent) {
+      const MonotonicTime heard = std::max(Silence::since(connection), connection.heard);
+      if (take_away(id, connection)) {
+        connection.suspect = true;
+        connection.suspect_since = now;
+      } else if (now - heard >= options_.silence_max) {
+        silent.push_back(id);
+      }
+    } else if (connection.outstanding.empty() && connection.erred && connection.useful_pieces == 0) {
+      // What it took back may be there again after a repair; only a new handshake tells.
+      useless.push_back(id);
+    }
+  }
+  for (const ConnectionId id : silent) close(now, id, CloseReason::kSilent, options_.silent_pause);
+  for (const ConnectionId id : useless) close(now, id, CloseReason::kIdle, options_.lonely_pause);
+}
+
+}  // namespace kraken::p2p::swarm
