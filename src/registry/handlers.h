@@ -84,7 +84,7 @@ http::Answer manifest_unknown(const std::string& repository, const std::string& 
 /// A 404 says the name that was asked for, and so nothing of what others may have.
 http::Answer blob_refused(const http::Exchange& exchange, const Error& error);
 /// What a Range header asks of `size` bytes: in order, and joined where they overlap. Empty: all of it, as without the
-/// header; also for what is malformed and for more than 32 ranges. kRangeNotSatisfiable: no byte of them is there.
+/// header; also for what is malformed and for more than 1,024 ranges. kRangeNotSatisfiable: no byte of them is there.
 Result<std::vector<http::Range>> parse_ranges(std::string_view header, std::uint64_t size);
 /// What If-Match and If-None-Match make of a read of `value`: 412 or 304, without its content; else 200.
 int status_of_read(const http::Headers& headers, const TagValue& value);

@@ -6,7 +6,7 @@ namespace kraken::registry {
 
 namespace {
 
-constexpr int kRangesMax = 32;
+constexpr int kRangesMax = 1024;  // podman asks for all files of a layer that it lacks at once
 
 }  // namespace
 

@@ -95,7 +95,7 @@ TEST_F(Blobs, RangesThatJoinAreOneAndTooManyAreTheWhole) {
   EXPECT_EQ(joined.header("Content-Range"), "bytes 0-9/100");
   EXPECT_EQ(joined.body.size(), 10U);
   std::string many = "bytes=0-0";
-  for (int i = 1; i < 32; ++i) many += fmt::format(",{}-{}", 2 * i, 2 * i);
+  for (int i = 1; i < 1024; ++i) many += fmt::format(",{0}-{0}", 2 * i % 90);
   EXPECT_EQ(http_->get(url(digest), {{"Range", many}}).status, 206);
   for (const auto& whole : {many + ",90-90", std::string("bytes=0-1,x"), std::string("bytes=0-1,5-4"), std::string("lines=0-1,3-4"), std::string("bytes=,")}) {
     const auto reply = http_->get(url(digest), {{"Range", whole}});

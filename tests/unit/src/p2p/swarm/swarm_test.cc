@@ -112,6 +112,13 @@ TEST(Swarm, AsksFirstForARangeThatAReaderWants) {
   }
 }
 
+TEST(Swarm, AReaderAloneWithSeedersGetsWhatFollowsItsRangeNext) {
+  Fixture f(std::string(200, '.'));
+  f.swarm.reader_wants(1, 70, 72);
+  f.connect(1, std::string(200, '#'));
+  EXPECT_EQ(asked_of(told(f.swarm), 1), (std::set<std::uint32_t>{70, 71, 72, 73, 74}));
+}
+
 TEST(Swarm, AsksForTheRarestPieceFirst) {
   Options one;
   one.outstanding = 1;
