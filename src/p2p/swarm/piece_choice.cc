@@ -111,7 +111,7 @@ std::optional<std::uint32_t> PieceChoice::choose(MonotonicTime now, const Option
   // The parts of one answer ascend, and each would else wait behind requests that were made by chance.
   if (strict && !ranges_.empty())
     if (const auto piece = lowest(theirs, ranges_.begin()->second.end, count)) return piece;
-  if (turn_.of > 1 && theirs.all())
+  if (!strict && turn_.of > 1 && theirs.all())
     if (const auto piece = in_turn(rng)) return piece;
   // A blob is hashed and unpacked in order. By rarity alone its front has holes until the very end, and all of that
   // work would follow the last piece. Seeders are left out: many hosts would ask them for the same few pieces.

@@ -467,12 +467,12 @@ TEST(Swarm, AClosedConnectionsRequestsGoToOthers) {
   EXPECT_EQ(told(f.swarm), (Told{"2?0"}));
 }
 
-TEST(Swarm, DialsUntilTwelveAndAcceptsUntilTwentyFour) {
+TEST(Swarm, DialsUntilEightAndAcceptsUntilTwentyFour) {
   Fixture f(std::string(8, '.'));
   std::vector<PeerInfo> many;
   for (std::uint8_t i = 1; i <= 40; ++i) many.push_back(info(i));
   f.swarm.handout(f.now, many, 1s);
-  EXPECT_EQ(count_of(told(f.swarm), "dial"), 12U);
+  EXPECT_EQ(count_of(told(f.swarm), "dial"), 8U);
   Fixture g(std::string(8, '.'));
   std::size_t accepted = 0;
   for (std::uint8_t i = 1; i <= 40; ++i) accepted += g.connect(i, "........", false, false) ? 1 : 0;
