@@ -127,7 +127,7 @@ def test_stocks_files_and_options_start_a_node_and_an_agent(kraken):
                 process.process = subprocess.Popen([kraken, process.role, f"-config={process.config}", *options[process]], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
             cluster.wait_ready([process])
             for word in ("nginx is ignored", "--zone: Ignored" if process is node else "--cluster: Ignored"):
-                assert word in process.log_text(), process.log_text()
+                wait_for(lambda word=word, process=process: word in process.log_text(), 30, f"the log has {word}")
         assert "an entry of backends names no backend" in node.log_text()
         agent.registry_port = 17000
         digest = node.push_blob("library/x", b"x" * 100_000)
