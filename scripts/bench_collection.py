@@ -105,13 +105,14 @@ def million(collection: Collection) -> Iterator[Figure]:
         os.sync()
         wait_for(lambda: is_quiet(cluster), 600, "the nodes rest")
         after = pushes(cluster)
-    yield Figure("collection/repo_rm", "s", [deleted - began])
-    yield Figure("collection/space_back", "s", [ended - deleted - HOLD_SECONDS - GRACE_SECONDS], bar=300, at_most=True)
-    yield Figure("collection/memory", "MB", grown, bar=50, at_most=True, judge=max)
-    yield Figure("collection/steps_under_pushes", "1/s", [steps / PUSH_SECONDS])
-    medians = [statistics.median(before), statistics.median(after)]
-    yield Figure("collection/push_median", "ms", [statistics.median(during)], bar=1.1, peer="before and after", peer_values=medians, at_most=True)
-    yield Figure("collection/push_p99", "ms", [p99(during)], bar=1, peer="the worse of both", peer_values=[p99(before), p99(after)], at_most=True, judge=max)
+        # Before the folders are removed, which takes minutes.
+        yield Figure("collection/repo_rm", "s", [deleted - began])
+        yield Figure("collection/space_back", "s", [ended - deleted - HOLD_SECONDS - GRACE_SECONDS], bar=300, at_most=True)
+        yield Figure("collection/memory", "MB", grown, bar=50, at_most=True, judge=max)
+        yield Figure("collection/steps_under_pushes", "1/s", [steps / PUSH_SECONDS])
+        medians = [statistics.median(before), statistics.median(after)]
+        yield Figure("collection/push_median", "ms", [statistics.median(during)], bar=1.1, peer="before and after", peer_values=medians, at_most=True)
+        yield Figure("collection/push_p99", "ms", [p99(during)], bar=1, peer="the worse of both", peer_values=[p99(before), p99(after)], at_most=True, judge=max)
 
 
 FIGURES = {"million": million}
