@@ -39,6 +39,7 @@ bool Silence::is_late(MonotonicTime now, const Options& options, const Connectio
                       std::uint32_t piece) const {
   if (usual_service_ == Duration::zero()) return false;
   const auto request = std::ranges::find(connection.outstanding, piece, &Outstanding::piece);
+  if (request == connection.outstanding.end()) return false;
   return now - std::max(request->since, connection.last_piece) >= std::max(usual_service_ * 2, options.silence_min / 2);
 }
 

@@ -28,7 +28,7 @@ class Silence {
   /// The piece that is coming takes far longer than others did. Never before any came: there is nothing to compare
   /// with.
   bool trickles(MonotonicTime now, const Options& options, const Connection& connection) const;
-  /// With a piece that a reader waits for. REQUIRES: the giver was asked for it.
+  /// With a piece that a reader waits for. Sooner than silence, and the giver is not blamed.
   bool is_late(MonotonicTime now, const Options& options, const Connection& connection, std::uint32_t piece) const;
   /// What was coming is here, or was read and dropped: a slow giver rests in proportion to the time that it took.
   static void payload_ended(MonotonicTime now, const Options& options, Connection& connection);
