@@ -145,8 +145,7 @@ net::Task<void> Scheduler::Impl::pause(Duration delay) {
 }
 
 void Scheduler::Impl::advance_prefix(Session& session) {
-  const Bitfield& have = session.swarm.have();
-  while (session.prefix < have.size() && have.test(session.prefix)) ++session.prefix;
+  session.prefix = session.swarm.have().first_missing(session.prefix);
 }
 
 std::uint64_t Scheduler::Impl::readable(Session& session, std::uint64_t offset) {

@@ -1,6 +1,8 @@
 #pragma once
 // Giver: in which order this host's peers get what they asked for, over all torrents. The piece being sent is finished;
-// then comes one that a neighbour's client waits for, then the request of the neighbour with the smallest share of its blob, ties by age (swarm.md §4.7). A few uploads run at once; one whose socket takes nothing for a moment does not count. Pure. Threads: one owner.
+// then comes one that a neighbour's client waits for, then the request of the neighbour with the smallest share of
+// its blob, ties by age (swarm.md §4.7). A few uploads run at once; one whose socket takes nothing for a moment
+// does not count. Pure. Threads: one owner.
 
 #include <cstdint>
 #include <vector>
