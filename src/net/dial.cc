@@ -9,6 +9,7 @@
 #include <deque>
 #include <memory>
 
+#include "src/net/congestion.h"
 #include "src/net/resolver.h"
 
 namespace kraken::net {
@@ -42,6 +43,7 @@ struct Race {
       attempt.ec = ec;
       return;
     }
+    choose_congestion_control(attempt.socket.native_handle(), attempt.to.address());
     ++race->open;
     attempt.socket.async_connect(attempt.to, [race, &attempt](const boost::system::error_code& error) {
       attempt.ec = error;

@@ -15,6 +15,7 @@
 
 #include "config/host.h"
 #include "src/base/file.h"
+#include "src/net/congestion.h"
 #include "src/net/io.h"
 
 namespace kraken::net {
@@ -80,6 +81,7 @@ Result<Listener> open_listener(const std::string& address, std::uint16_t port) {
   const int no = 0;  // "::" is every address of both families, whatever the host's setting
   if (endpoint.address() == asio::ip::address_v6::any() && ::setsockopt(out.fd.get(), IPPROTO_IPV6, IPV6_V6ONLY, &no, sizeof no) != 0)
     return fail_errno(errno, "IPV6_V6ONLY");
+  choose_congestion_control(out.fd.get(), endpoint.address());
   if (::bind(out.fd.get(), endpoint.data(), static_cast<socklen_t>(endpoint.size())) != 0) return bind_error(errno, address, port);
   if (::listen(out.fd.get(), kBacklog) != 0) return bind_error(errno, address, port);
   auto length = static_cast<socklen_t>(endpoint.capacity());

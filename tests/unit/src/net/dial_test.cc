@@ -5,11 +5,13 @@
 
 #include <fcntl.h>
 #include <gtest/gtest.h>
+#include <netinet/tcp.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include <filesystem>
 
+#include "src/net/congestion.h"
 #include "src/net/deadline.h"
 #include "src/net/listen.h"
 #include "src/net/loop.h"
@@ -93,6 +95,24 @@ TEST_F(DialTest, TheLastOfTenIsReachedWithinATimeThatIsTooShortForTenTimes250Mil
   Result<std::string> got = reached(addresses, seconds(2));
   for (int again = 0; again < 10 && !got; ++again) got = reached(addresses, seconds(2));
   EXPECT_EQ(got, "127.0.0.1");
+}
+
+std::string congestion_control(Socket& socket) {
+  std::array<char, 32> name{};
+  socklen_t bytes = name.size() - 1;
+  EXPECT_EQ(::getsockopt(socket.native_handle(), IPPROTO_TCP, TCP_CONGESTION, name.data(), &bytes), 0);
+  return name.data();
+}
+
+TEST_F(DialTest, NeitherEndIsPacedOverLoopbackAndOthersKeepTheHostsChoice) {
+  Socket dialled = block_on(loop.executor(), dial("127.0.0.1", live.port(), seconds(60))).value();
+  Socket accepted = block_on(loop.executor(), live.accept(loop.executor())).value();
+  EXPECT_EQ(congestion_control(dialled), "reno");
+  EXPECT_EQ(congestion_control(accepted), "reno");
+  Socket unused(loop.executor(), tcp::v4());
+  const std::string hosts = congestion_control(unused);
+  choose_congestion_control(unused.native_handle(), boost::asio::ip::address_v4::any());
+  EXPECT_EQ(congestion_control(unused), hosts);
 }
 
 TEST_F(DialTest, AddressesThatFailMakeRoomAtOnce) {
