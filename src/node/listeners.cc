@@ -118,7 +118,7 @@ http::Router Node::Impl::admin_router() {
   if (write_back_) tasks.backend_of = [this](const metadata::state::TaskRow& row) { return write_back_->backend_of(row); };
   admin::add_task_routes(router, std::move(tasks));
   admin::add_collection_routes(router, {.metadata = metadata_.get(), .blobs = blobs_.get(), .is_disabled = config_.gc.disabled});
-  admin::add_repository_routes(router, *metadata_, manifest_reader());
+  admin::add_repository_routes(router, *metadata_, manifest_reader(), [this] { return blobs_->pushed_at(); });
   admin::add_retention_routes(router, *metadata_, *retention_);
   admin::add_rights_routes(router, {.metadata = metadata_.get(),
                                     .gate = gate_.get(),

@@ -4,16 +4,9 @@
 #include "src/net/deadline.h"
 
 namespace kraken::tasks {
-namespace {
-
-// While clients push: so many tasks, and then a rest of so many times what they took.
-constexpr std::uint32_t kShortPage = 8;
-constexpr int kRestFactor = 40;
-constexpr Duration kRestMax = std::chrono::milliseconds(250);  // garbage goes also where disks are slow
-
-}  // namespace
 
 void Backlog::add(metadata::ShardId shard, Place from) {
+  if (shards_.empty()) behind_since_ = system_clock().monotonic();
   shards_.try_emplace(shard, Waiting{.after = from}).first->second.is_added = true;
   added_.notify();
 }
@@ -39,11 +32,11 @@ net::Task<void> Backlog::run() {
       continue;
     }
     last_ = *shard;
-    const bool gives_way = work_.clients_push();
-    const MonotonicTime began = system_clock().monotonic();
-    KR_CO_TRY(const bool has_more, co_await run_page(*shard, gives_way ? kShortPage : work_.page_max));
-    const Duration rest = std::min((system_clock().monotonic() - began) * kRestFactor, kRestMax);
-    KR_CO_CHECK(co_await (gives_way && has_more ? net::sleep_for(rest) : net::yield()));
+    const bool gives_way = clients_push(work_.pushed_at);
+    const Duration behind = system_clock().monotonic() - behind_since_;
+    const std::uint32_t limit = gives_way ? short_step(behind, work_.page_max) : work_.page_max;
+    KR_CO_TRY(const bool has_more, co_await run_page(*shard, limit));
+    KR_CO_CHECK(co_await (gives_way && has_more ? net::sleep_for(kRestForPushes) : net::yield()));
   }
 }
 

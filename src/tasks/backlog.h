@@ -2,7 +2,7 @@
 // The due tasks of one kind of which a delete may leave a million. They run a page at a time, shard after shard: the
 // entries of a page share their syncs and messages, and each page is read from where the last one ended.
 //
-// While clients push, pages are short and far apart, so that they hardly notice.
+// While clients push, pages are short and far apart (giving_way.h).
 //
 // Threads: one loop. Lifetime: `run` has ended before this and the client go.
 
@@ -13,6 +13,7 @@
 
 #include "src/metadata/client.h"
 #include "src/net/event.h"
+#include "src/tasks/giving_way.h"
 
 namespace kraken::tasks {
 
@@ -25,7 +26,7 @@ class Backlog {
     std::uint32_t page_max = 0;
     /// Ends or moves each of the tasks. After an error those that are left come again, behind all others of the shard.
     std::function<net::Task<void>(metadata::ShardId, Page)> run;
-    std::function<bool()> clients_push;
+    PushedAt pushed_at;
     Duration retry_after{};
   };
 
@@ -54,6 +55,7 @@ class Backlog {
   metadata::Client& metadata_;
   std::map<metadata::ShardId, Waiting> shards_;
   metadata::ShardId last_;
+  MonotonicTime behind_since_{};  // when `shards_` was last empty
   net::Event added_;
 };
 

@@ -29,7 +29,6 @@ constexpr Duration kRestForPage = std::chrono::milliseconds(50);
 constexpr std::size_t kWaitingFew = 16;  // of a shard: then each is run again when it said, not at the next look at all shards
 constexpr Duration kCollectLater = std::chrono::hours(6);
 constexpr std::uint32_t kEntriesAtOnce = 512;  // of a page of a backlog
-constexpr Duration kPushesGoOn = std::chrono::milliseconds(500);  // after the last one
 constexpr int kPagesMax = 100;  // of one look; what lies behind comes when these have gone
 
 metrics::Counter& ended(TaskKind kind, bool well) {
@@ -97,7 +96,7 @@ struct Executor::Impl : std::enable_shared_from_this<Impl> {
     Backlog::Work work{.kind = kind,
                        .page_max = page_max,
                        .run = [this, run](ShardId shard, Backlog::Page page) { return run_page(run, shard, std::move(page)); },
-                       .clients_push = [this] { return now() - blobs.pushed_at() < kPushesGoOn; },
+                       .pushed_at = [this] { return blobs.pushed_at(); },
                        .retry_after = options.backoff_min};
     backlogs.try_emplace(kind, std::move(work), metadata);
     for (const bool well : {false, true}) ended(kind, well);  // served from the start

@@ -1,5 +1,6 @@
 #include "src/tasks/repository_removal.h"
 
+#include <iterator>
 #include <set>
 
 #include "src/net/parallel.h"
@@ -14,7 +15,8 @@ using metadata::state::UntaggedManifest;
 constexpr std::uint32_t kPage = 500;
 // Entries that share their syncs. Far fewer than the collection has under way: each causes six of its entries, and on
 // busy nodes a removal that outruns it leaves a million tasks, and gives no room back meanwhile.
-constexpr std::size_t kAtOnce = 32;
+constexpr int kAtOnce = 32;
+constexpr int kAtOnceUnderPushes = 8;  // more than a backlog takes: somebody waits for the answer
 constexpr Duration kWorkMax = std::chrono::seconds(30);
 
 /// A page of the repository's manifests that nothing names; `after` moves on, and none is left when it is empty.
@@ -30,8 +32,14 @@ net::Task<std::vector<UntaggedManifest>> next_untagged(metadata::Client& metadat
 /// One look at all of it. `left` counts anew.
 class Pass {
  public:
-  Pass(metadata::Client& metadata, Repository repository, Duration began, MonotonicTime until, Removal& removal)
-      : metadata_(metadata), repository_(std::move(repository)), began_(began), removal_(removal), until_(until) {
+  Pass(metadata::Client& metadata, const PushedAt& pushed_at, Repository repository, Duration began,
+       MonotonicTime until, Removal& removal)
+      : metadata_(metadata),
+        pushed_at_(pushed_at),
+        repository_(std::move(repository)),
+        began_(began),
+        removal_(removal),
+        until_(until) {
     removal_.left = 0;
   }
 
@@ -50,11 +58,24 @@ class Pass {
         if (tag.row.time <= began_) manifests.insert(tag.row.digest);
       std::vector<net::Task<void>> deletes;
       for (const Digest& manifest : manifests) deletes.push_back(remove(manifest));
-      for (const auto& done : co_await net::parallel(std::move(deletes), kAtOnce))
-        if (!done) co_return done;
+      KR_CO_CHECK(co_await in_steps(std::move(deletes)));
       if (!page.more || page.tags.empty() || is_over()) co_return Result<>{};
       after = page.tags.back().tag.str();
     }
+  }
+
+  /// Until the time is over or one fails: without a quorum each of the others would wait for its own deadline.
+  net::Task<void> in_steps(std::vector<net::Task<void>> deletes) {
+    for (auto next = deletes.begin(); next != deletes.end() && !is_over();) {
+      const bool gives_way = clients_push(pushed_at_);
+      const auto end = std::ranges::next(next, gives_way ? kAtOnceUnderPushes : kAtOnce, deletes.end());
+      std::vector some(std::make_move_iterator(std::exchange(next, end)), std::make_move_iterator(end));
+      const std::uint64_t before = removal_.manifests;
+      for (const auto& done : co_await net::parallel(std::move(some), kAtOnce)) KR_CO_CHECK(done);
+      // Each call passes what is protected again, and has to get beyond it in time.
+      if (gives_way && removal_.manifests > before) KR_CO_CHECK(co_await net::sleep_for(kRestForPushes));
+    }
+    co_return Result<>{};
   }
 
   bool is_over() {
@@ -80,18 +101,22 @@ class Pass {
     std::optional after = NamedManifest{repository_, Digest()};
     while (after && !is_over()) {
       KR_CO_TRY(const auto page, co_await next_untagged(metadata_, repository_, after));
-      std::vector<net::Task<bool>> deletes;
+      std::vector<net::Task<void>> deletes;
       for (const UntaggedManifest& one : page)
-        if (one.time <= began_) deletes.push_back(metadata_.delete_unneeded(repository_, one.manifest));
-      for (const auto& has_gone : co_await net::parallel(std::move(deletes), kAtOnce)) {
-        KR_CO_CHECK(has_gone);
-        removal_.manifests += *has_gone ? 1 : 0;
-      }
+        if (one.time <= began_) deletes.push_back(remove_unneeded(one.manifest));
+      KR_CO_CHECK(co_await in_steps(std::move(deletes)));
     }
     co_return Result<>{};
   }
 
+  net::Task<void> remove_unneeded(Digest manifest) {
+    KR_CO_TRY(const bool has_gone, co_await metadata_.delete_unneeded(repository_, manifest));
+    removal_.manifests += has_gone ? 1 : 0;
+    co_return Result<>{};
+  }
+
   metadata::Client& metadata_;
+  const PushedAt& pushed_at_;
   const Repository repository_;
   const Duration began_;
   Removal& removal_;
@@ -117,14 +142,14 @@ net::Task<RepositoryContent> content_of(metadata::Client& metadata, Repository r
   co_return content;
 }
 
-net::Task<Removal> remove_repository(metadata::Client& metadata, Repository repository) {
+net::Task<Removal> remove_repository(metadata::Client& metadata, PushedAt pushed_at, Repository repository) {
   Removal removal;
   KR_CO_TRY(const Duration began, co_await metadata.tick(metadata.shards().of(repository)));
   // What an index lists, and what is attached to an image, is free once that has gone.
   const MonotonicTime until = system_clock().monotonic() + kWorkMax;
   for (std::uint64_t before = UINT64_MAX; before != removal.manifests && !removal.more;) {
     before = removal.manifests;
-    Pass pass(metadata, repository, began, until, removal);
+    Pass pass(metadata, pushed_at, repository, began, until, removal);
     KR_CO_CHECK(co_await pass.run());
   }
   co_return removal;

@@ -6,6 +6,7 @@
 #include <cstdint>
 
 #include "src/metadata/client.h"
+#include "src/tasks/giving_way.h"
 
 namespace kraken::tasks {
 
@@ -22,7 +23,7 @@ struct Removal {
   std::uint64_t left = 0;  // that are protected, or listed by an index with such a tag
   bool more = false;       // the time was over first: call it again
 };
-/// Works for half a minute at most.
-net::Task<Removal> remove_repository(metadata::Client& metadata, Repository repository);
+/// Works for half a minute at most, in steps that give way to pushes.
+net::Task<Removal> remove_repository(metadata::Client& metadata, PushedAt pushed_at, Repository repository);
 
 }  // namespace kraken::tasks

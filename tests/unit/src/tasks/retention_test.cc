@@ -23,6 +23,9 @@ using ::testing::IsEmpty;
 constexpr std::string_view kImage = "application/vnd.oci.image.manifest.v1+json";
 constexpr std::string_view kIndex = "application/vnd.oci.image.index.v1+json";
 
+MonotonicTime never() { return system_clock().monotonic() - hours(1); }
+MonotonicTime just_now() { return system_clock().monotonic(); }
+
 class RetentionTest : public ::testing::Test {
  protected:
   template <class T>
@@ -243,17 +246,41 @@ TEST_F(RetentionTest, ARepositoryGoesWhole) {
   push("ci/other", "a", {"v1"});
   const auto content = run(content_of(client_, repository("ci"))).value();
   EXPECT_EQ(std::pair(content.tags, content.untagged), std::pair(std::uint64_t{3}, std::uint64_t{1}));
-  const auto removal = run(remove_repository(client_, repository("ci"))).value();
+  const auto removal = run(remove_repository(client_, never, repository("ci"))).value();
   EXPECT_EQ(std::tuple(removal.manifests, removal.tags, removal.left, removal.more), std::tuple(4U, 3U, 0U, false));
   EXPECT_EQ(run(content_of(client_, repository("ci"))).error().code, Code::kNotFound);
   EXPECT_EQ(run(content_of(client_, repository("ci/other"))).value().tags, 1U);
+}
+
+TEST_F(RetentionTest, ARemovalRestsBetweenShortStepsWhileClientsPush) {
+  for (int i = 0; i < 20; ++i) push("ci", std::to_string(i), {"t" + std::to_string(i)});
+  const MonotonicTime began = just_now();
+  EXPECT_EQ(run(remove_repository(client_, just_now, repository("ci"))).value().manifests, 20U);
+  EXPECT_GE(just_now() - began, 3 * kRestForPushes);
+}
+
+TEST_F(RetentionTest, ARemovalEndsWithTheStepThatFails) {
+  for (int i = 0; i < 200; ++i) push("ci", std::to_string(i), {"t" + std::to_string(i)});
+  int entries = 0;
+  port_.before([&](metadata::ShardId, const std::string&) -> Result<> {
+    if (++entries > 1) return fail(Code::kUnavailable, "no quorum");
+    return {};
+  });
+  EXPECT_EQ(run(remove_repository(client_, never, repository("ci"))).error().code, Code::kUnavailable);
+  EXPECT_EQ(entries, 1 + 32);
+}
+
+TEST(GivingWay, StepsGrowWithTheHoursThatTheWorkIsBehind) {
+  EXPECT_EQ(short_step(std::chrono::minutes(59), 128), 2U);
+  EXPECT_EQ(short_step(hours(3), 128), 16U);
+  EXPECT_EQ(short_step(hours(100'000), 128), 128U);
 }
 
 TEST_F(RetentionTest, AProtectedTagKeepsWhatItReaches) {
   push("ci", "a", {});
   push("ci", "index", {"stable", "v1"}, {digest("a")});
   push("ci", "b", {"v2"});
-  const auto removal = run(remove_repository(client_, repository("ci"))).value();
+  const auto removal = run(remove_repository(client_, never, repository("ci"))).value();
   EXPECT_EQ(std::tuple(removal.manifests, removal.tags, removal.left), std::tuple(1U, 1U, 1U));
   EXPECT_TRUE(run(client_.get_manifest(repository("ci"), digest("a"))).value().row);
 }
