@@ -5,7 +5,7 @@ import statistics
 import subprocess
 import sys
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).parent.parent / "tests" / "cluster"))
@@ -15,8 +15,10 @@ from kraken_cluster import Cluster, request, wait_for
 
 REPOSITORY = "bench/old"
 HOLD_SECONDS = GRACE_SECONDS = 10
-PUSH_SECONDS = 15
+PUSH_SECONDS = 20
 LAYER_BYTES = 100_000
+
+Summary = Callable[[list[float]], float]
 
 
 class Collection:
@@ -69,6 +71,39 @@ def stop_when_walked(cluster: Cluster) -> None:
         node.stop()
 
 
+def remove_repository(bench, cluster: Cluster) -> subprocess.Popen[bytes]:
+    return subprocess.Popen([bench.kraken, "repo", "rm", REPOSITORY, "--yes", "--host", cluster.nodes[0].host], stdout=subprocess.DEVNULL)
+
+
+def pushes_at_rest(cluster: Cluster) -> list[float]:
+    wait_for(lambda: is_quiet(cluster), 600, "the nodes rest")
+    os.sync()
+    return pushes(cluster)
+
+
+def pushes_under_collection(bench, cluster: Cluster, manifests: int) -> tuple[list[float], float]:
+    """They begin when removal and collection have taken that many at full speed; with the blobs a second that went under them."""
+    enough = counted(cluster, "deleted") + manifests
+    with remove_repository(bench, cluster) as removal:
+        try:
+            while (before := counted(cluster, "deleted")) < enough:
+                assert removal.poll() is None, "the repository lasts for all turns"
+                time.sleep(1)
+            times = pushes(cluster)
+            collected = counted(cluster, "deleted") - before
+            assert collected > 0 and removal.poll() is None, "removal and collection ran for as long as the pushes"
+        finally:
+            removal.terminate()
+    return times, collected / PUSH_SECONDS
+
+
+def beside_neighbours(name: str, of: Summary, during: list[list[float]], without: list[list[float]], both: Summary, bar: float) -> Iterator[Figure]:
+    """Each run under collection over `both` of the run before and the run after it."""
+    ours, others = [of(times) for times in during], [of(times) for times in without]
+    yield Figure(f"collection/push_{name}_ms", "ms", ours, peer="without", peer_values=others)
+    yield Figure(f"collection/push_{name}", "x", [one / both(others[turn : turn + 2]) for turn, one in enumerate(ours)], bar=bar, at_most=True)
+
+
 def million(collection: Collection) -> Iterator[Figure]:
     bench = collection.bench
     # The scrub that follows a start is to be over before anything is measured.
@@ -80,39 +115,36 @@ def million(collection: Collection) -> Iterator[Figure]:
         os.sync()
         cluster.start()
         assert cluster.nodes[1].pull_manifest(REPOSITORY, "t0").status == 200
-        wait_for(lambda: is_quiet(cluster), 600, "the nodes have looked through what they have")
-        before = pushes(cluster)
+        without = [pushes_at_rest(cluster)]
         resident = [node.resident_bytes() for node in cluster.nodes]
         for node in cluster.nodes:
             Path(f"/proc/{node.process.pid}/clear_refs").write_text("5", encoding="ascii")  # its peak counts from here
 
-        began = time.monotonic()
-        subprocess.run([bench.kraken, "repo", "rm", REPOSITORY, "--yes", "--host", cluster.nodes[0].host], check=True, stdout=subprocess.DEVNULL, timeout=3600)
+        # A machine's speed changes by more than the bar within minutes, so each run has one without collection on either side.
+        during, rates = [], []
+        for _ in range(bench.runs):
+            times, rate = pushes_under_collection(bench, cluster, manifests // 100)
+            during.append(times)
+            rates.append(rate)
+            without.append(pushes_at_rest(cluster))
+        began, left = time.monotonic(), manifests - counted(cluster, "deleted")
+        assert remove_repository(bench, cluster).wait(3600) == 0
         deleted = time.monotonic()
-        wait_for(lambda: counted(cluster, "deleted"), 600, "the first blobs go")
-        steps = counted(cluster, "condemned") + counted(cluster, "deleted")
-        during = pushes(cluster)
-        steps = counted(cluster, "condemned") + counted(cluster, "deleted") - steps
-        assert steps > 0 and counted(cluster, "deleted") < manifests, "the collection ran for as long as the pushes"
         while counted(cluster, "deleted") < manifests:
             assert time.monotonic() < deleted + 3600, "the collection ends"
             time.sleep(1)
         ended = time.monotonic()
         grown = [(node.resident_bytes(peak=True) - was) / 1e6 for node, was in zip(cluster.nodes, resident, strict=True)]
         # An image has three blobs, and a blob two copies; so has the configuration that all deleted images shared, which goes last.
-        left = files(cluster) - 6 * (len(before) + len(during))
-        assert left <= 2, f"{left} files are left of what was collected"
-        os.sync()
-        wait_for(lambda: is_quiet(cluster), 600, "the nodes rest")
-        after = pushes(cluster)
+        kept = files(cluster) - 6 * sum(map(len, without + during))
+        assert kept <= 2, f"{kept} files are left of what was collected"
         # Before the folders are removed, which takes minutes.
-        yield Figure("collection/repo_rm", "s", [deleted - began])
+        yield Figure("collection/repo_rm", "1/s", [left / (deleted - began)])
         yield Figure("collection/space_back", "s", [ended - deleted - HOLD_SECONDS - GRACE_SECONDS], bar=300, at_most=True)
         yield Figure("collection/memory", "MB", grown, bar=50, at_most=True, judge=max)
-        yield Figure("collection/steps_under_pushes", "1/s", [steps / PUSH_SECONDS])
-        medians = [statistics.median(before), statistics.median(after)]
-        yield Figure("collection/push_median", "ms", [statistics.median(during)], bar=1.1, peer="before and after", peer_values=medians, at_most=True)
-        yield Figure("collection/push_p99", "ms", [p99(during)], bar=1, peer="the worse of both", peer_values=[p99(before), p99(after)], at_most=True, judge=max)
+        yield Figure("collection/blobs_under_pushes", "1/s", rates)
+        yield from beside_neighbours("median", statistics.median, during, without, statistics.mean, 1.1)
+        yield from beside_neighbours("p99", p99, during, without, max, 1)
 
 
 FIGURES = {"million": million}
