@@ -5,12 +5,15 @@
 namespace kraken::p2p::swarm {
 
 void Silence::served(Duration service) {
-  // Towards the median: a few slow givers must not make the others' slowness usual.
-  if (usual_service_ == Duration::zero()) {
-    usual_service_ = service;
-  } else {
-    usual_service_ += service > usual_service_ ? usual_service_ / 16 : -usual_service_ / 16;
-  }
+  // Towards the median, by a bounded step: a few slow givers must not make the others' slowness usual. The first steps
+  // are long, since the first pieces come over idle links, or in a limit's burst, and by their measure every giver
+  // after them would be slow.
+  constexpr int kSamplesMax = 60;
+  samples_ = std::min(samples_ + 1, kSamplesMax);
+  const int parts = 1 + samples_ / 4;
+  const Duration least = usual_service_ - usual_service_ / (parts + 1);
+  const Duration most = usual_service_ + usual_service_ / parts;
+  usual_service_ = usual_service_ == Duration::zero() ? service : std::clamp(service, least, most);
 }
 
 Duration Silence::limit(const Options& options) const {

@@ -35,6 +35,7 @@ class Silence {
 
  private:
   Duration usual_service_{};
+  int samples_ = 0;  // counted until they no longer matter
 };
 
 }  // namespace kraken::p2p::swarm

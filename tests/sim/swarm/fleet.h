@@ -115,6 +115,7 @@ class Fleet {
     bool sending = false;
     std::uint32_t turn = 0;              // of its uploads
     std::vector<std::uint32_t> uploads;  // ends
+    MonotonicTime uplink_free{};
     MonotonicTime downlink_free{};
     MonotonicTime gives_at = MonotonicTime::max();
     std::uint64_t quanta_given = 0;

@@ -118,6 +118,25 @@ TEST(SwarmSim, OneHostTakesAsLongAsItsLinkNeeds) {
   EXPECT_DOUBLE_EQ(measured.copies, 1);
 }
 
+TEST(SwarmSim, ALinkThatWasIdleMakesUpForItsBurstAndNoMore) {
+  Shape shape = small(1);
+  shape.origins = 1;
+  const Duration without = Fleet(shape, 1).run(60s).hosts[0].completed.value();
+  shape.burst = 100ms;
+  const std::chrono::duration<double> gained = without - Fleet(shape, 1).run(60s).hosts[0].completed.value();
+  EXPECT_NEAR(gained.count(), 0.1, 0.005);
+}
+
+TEST(SwarmSim, FirstPiecesThatComeInABurstMakeNoGiverSlow) {
+  Shape shape = small(16);
+  shape.layers = {256 << 20};
+  shape.bytes_per_second = 20e6;
+  shape.burst = 200ms;
+  shape.bars.last = 1.05;
+  const Report made = report(shape, Fleet(shape, 1).run(60s));
+  EXPECT_TRUE(made.met) << made.text;
+}
+
 TEST(SwarmSim, AMissedBarIsSaid) {
   Shape shape = small(10);
   shape.bars.last = 0.5;

@@ -75,6 +75,9 @@ int run(int argc, char** argv) {
                           ->check(CLI::Range(0.0, 1.0));
   const auto* far =
       app.add_option("--far", changes.swarm.far_links, "Connections to other zones up to which a host dials");
+  std::uint32_t burst_ms = 0;
+  app.add_option("--burst", burst_ms, "Milliseconds that a link was idle and makes up for")
+      ->check(CLI::Range(0U, 10'000U));
   const auto* blind = app.add_flag("--blind")->description("Hosts do not know their zones");
   try {
     app.parse(argc, argv);
@@ -100,6 +103,7 @@ int run(int argc, char** argv) {
   if (slack->count() > 0) shape->swarm.slack = changes.swarm.slack;
   if (far->count() > 0) shape->swarm.far_links = changes.swarm.far_links;
   if (blind->count() > 0) shape->knows_zones = false;
+  shape->burst = std::chrono::milliseconds(burst_ms);
   std::ofstream recording;
   if (!wanted.recording.empty()) recording.open(wanted.recording);
   bool met = true;

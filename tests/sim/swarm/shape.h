@@ -31,6 +31,7 @@ struct Shape {
   double bytes_per_second = 300e6;   // of each host, in and out each
   double hashed_per_second = 1.5e9;  // bytes of each layer, in order
   Duration latency = std::chrono::microseconds(250);
+  Duration burst{};  // of a link's time that was not used may be made up for, as under a limit of the agent's own
   Duration joins_within = std::chrono::milliseconds(100);
   double readers = 1;      // share of the hosts whose client reads each layer in order, as docker does
   double first_share = 0;  // of each layer, from its beginning: what every host asks for as a range

@@ -77,7 +77,8 @@ void Fleet::send(std::uint32_t number) {
         host.giver.progress(queue_.now() + time_for(quantum_bytes_, shape_.bytes_per_second / 1e9),
                             ConnectionId(other));
     ++ends_[end].under_way;
-    queue_.after(time_for(quantum_bytes_, host.up), Kind::kSent, end);
+    host.uplink_free = std::max(host.uplink_free, queue_.now() - shape_.burst) + time_for(quantum_bytes_, host.up);
+    queue_.at(std::max(host.uplink_free, queue_.now()), Kind::kSent, end);
     return;
   }
 }
@@ -115,8 +116,9 @@ void Fleet::reach(std::uint32_t end, std::uint32_t parcel) {
   Host& host = host_of(end);
   const Duration takes = time_for(quantum_bytes_, shape_.bytes_per_second / 1e9);
   // It has come at the sender's speed while it was sent; only what others fill of the downlink delays it.
-  host.downlink_free = std::max(host.downlink_free + takes, queue_.now() + shape_.latency);
-  queue_.at(host.downlink_free, Kind::kArrived, end, parcel);
+  const MonotonicTime soonest = queue_.now() + shape_.latency;
+  host.downlink_free = std::max(host.downlink_free + takes, soonest - std::max(shape_.burst - takes, Duration::zero()));
+  queue_.at(std::max(host.downlink_free, soonest), Kind::kArrived, end, parcel);
 }
 
 void Fleet::arrived(std::uint32_t number, std::uint32_t packed) {
