@@ -41,6 +41,8 @@ struct alignas(64) Connection {
   std::optional<MonotonicTime> payload_since;  // bytes of a piece are coming, wanted or not
   std::optional<std::uint32_t> receiving;
   std::vector<std::uint32_t> owed;  // taken away from it, and not answered since
+  std::uint32_t spared = 0;         // requests that went to an agent instead, since its last piece
+  bool misses_cancels = false;      // it has sent what was taken away from it, as stock always does
   MonotonicTime suspect_since{};
   MonotonicTime rests_until{};
   PeerId peer_id;

@@ -10,6 +10,8 @@ namespace {
 constexpr std::uint32_t kSlackMin = 32;  // pieces
 constexpr std::uint32_t kRoundsAhead = 6;
 constexpr std::uint32_t kOneInSoManyIgnoresRanges = 12;  // requests
+constexpr std::uint32_t kOneInSoManyLooksAhead = 4;      // requests to origins
+constexpr std::uint32_t kAheadPieces = 32;
 
 }  // namespace
 
@@ -56,6 +58,11 @@ void PieceChoice::reader_at(MonotonicTime now, std::uint32_t reader, std::option
   entry->second.position = *piece;
 }
 
+bool PieceChoice::is_in_range(std::uint32_t piece) const {
+  return std::ranges::any_of(ranges_,
+                             [&](const auto& one) { return one.second.first <= piece && piece < one.second.end; });
+}
+
 std::uint32_t PieceChoice::Reader::advance(MonotonicTime now, const Bitfield& have) {
   const std::uint32_t missing = have.first_missing(std::max(position, head));
   if (missing != head) head_since = now;
@@ -86,8 +93,28 @@ std::optional<std::uint32_t> PieceChoice::in_turn(Rng& rng) const {
   return any;
 }
 
+/// What a fleet needs soon and no neighbour has: a piece of a range, or now and then one just ahead of a reader. By
+/// chance alone some of the first pieces would leave the origins only after a second.
+std::optional<std::uint32_t> PieceChoice::for_fleet(const Options& options, const Bitfield& theirs, Rng& rng) const {
+  const auto new_in = [&](Range range) {
+    const auto piece = rarest(theirs, range, options.candidates_max, rng);
+    return piece && leechers_having_[*piece] == 0 ? piece : std::nullopt;
+  };
+  for (const auto& [number, range] : ranges_) {
+    if (rng.below(kOneInSoManyIgnoresRanges) == 0) break;
+    if (const auto piece = new_in(range)) return piece;
+  }
+  for (const auto& [number, reader] : readers_) {
+    if (rng.below(kOneInSoManyLooksAhead) != 0) break;
+    const Range ahead{.first = reader.head, .end = std::min(reader.head + kAheadPieces, theirs.size())};
+    if (const auto piece = new_in(ahead)) return piece;
+  }
+  return std::nullopt;
+}
+
 std::optional<std::uint32_t> PieceChoice::choose(MonotonicTime now, const Options& options, Duration usual_service,
-                                                 bool alone, const Bitfield& have, const Bitfield& theirs, Rng& rng) {
+                                                 bool alone, const Bitfield& have, const Connection& giver, Rng& rng) {
+  const Bitfield& theirs = giver.bitfield;
   const std::uint32_t count = have.size();
   const bool strict = alone && leechers_ == 0;
   for (auto& [number, reader] : readers_) {
@@ -100,10 +127,14 @@ std::optional<std::uint32_t> PieceChoice::choose(MonotonicTime now, const Option
     const std::uint32_t end = (strict && ranges_.empty()) || head == count ? count : head + 1;
     if (const auto piece = lowest(theirs, head, end)) return piece;
   }
+  if (!strict && is_in_fleet() && giver.origin) {
+    if (const auto piece = for_fleet(options, theirs, rng)) return piece;
+    return rarest(theirs, {.first = 0, .end = count}, options.candidates_max, rng);
+  }
   for (const auto& [number, range] : ranges_) {
     // A fleet that had nothing but the same range would have nothing to exchange next, and start from its seeders
     // again.
-    if (!strict && turn_.of == 0 && rng.below(kOneInSoManyIgnoresRanges) == 0) break;
+    if (!strict && is_in_fleet() && rng.below(kOneInSoManyIgnoresRanges) == 0) break;
     const auto piece =
         strict ? lowest(theirs, range.first, range.end) : rarest(theirs, range, options.candidates_max, rng);
     if (piece) return piece;

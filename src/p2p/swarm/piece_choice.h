@@ -10,6 +10,7 @@
 
 #include "src/base/rng.h"
 #include "src/core/bitfield.h"
+#include "src/p2p/swarm/connection.h"
 #include "src/p2p/swarm/options.h"
 
 namespace kraken::p2p::swarm {
@@ -35,13 +36,17 @@ class PieceChoice {
   /// It has asked for just the pieces [first, end), which come before all others until it has gone.
   void reader_wants(std::uint32_t reader, std::uint32_t first, std::uint32_t end) { ranges_[reader] = {first, end}; }
 
+  bool is_in_range(std::uint32_t piece) const;
+
   /// The pieces that readers have waited for so long.
   std::vector<std::uint32_t> awaited(MonotonicTime now, Duration least, const Bitfield& have);
   void set_turn(Turn turn) { turn_ = turn; }
+  /// Too many fetch to know each other.
+  bool is_in_fleet() const { return turn_.of == 0; }
 
-  /// Of what `theirs` has; nullopt: nothing of it is open. `alone`: no other leecher is about to be connected.
+  /// Of what `giver` has; nullopt: nothing of it is open. `alone`: no other leecher is about to be connected.
   std::optional<std::uint32_t> choose(MonotonicTime now, const Options& options, Duration usual_service, bool alone,
-                                      const Bitfield& have, const Bitfield& theirs, Rng& rng);
+                                      const Bitfield& have, const Connection& giver, Rng& rng);
 
  private:
   struct Reader {
@@ -58,6 +63,7 @@ class PieceChoice {
   std::uint64_t open_in(std::uint32_t word, Range range) const;
   void count_leecher(const Bitfield& bitfield, bool more);
   std::optional<std::uint32_t> in_turn(Rng& rng) const;
+  std::optional<std::uint32_t> for_fleet(const Options& options, const Bitfield& theirs, Rng& rng) const;
   std::optional<std::uint32_t> lowest(const Bitfield& theirs, std::uint32_t first, std::uint32_t last) const;
   std::optional<std::uint32_t> rarest(const Bitfield& theirs, Range among, std::uint32_t candidates_max,
                                       Rng& rng) const;

@@ -151,6 +151,7 @@ bool Swarm::connected(MonotonicTime now, ConnectionId id, const PeerInfo& peer, 
   Connection connection;
   connection.peer_id = peer.peer_id;
   connection.origin = peer.origin;
+  has_met_origin_ |= peer.origin;
   connection.outgoing = outgoing;
   connection.bitfield = std::move(bitfield);
   connection.heard = connection.paid = now;
@@ -205,6 +206,7 @@ void Swarm::peer_has(MonotonicTime now, ConnectionId id, std::uint32_t piece) {
   if (connection == nullptr) return;
   connection->heard = now;
   learn(*connection, piece);
+  if (has_met_origin_) spare_origin(now, id, *connection, piece);
   // Only this neighbour can be asked for more than before.
   if (connection->asked < limit_each_ && choice_.is_open(piece)) ask_all(now);
 }
@@ -265,6 +267,8 @@ std::optional<Payload> Swarm::payload_begins(MonotonicTime now, ConnectionId id,
   connection->suspect = false;
   connection->payload_since = now;
   if (owed) std::erase(connection->owed, piece);
+  if (!owed) connection->spared = 0;
+  connection->misses_cancels |= owed;
   if (have_.test(piece) || receiver_[piece] != kNobody) {
     connection->forget_request(piece);
     return Payload::kDiscard;
@@ -426,7 +430,7 @@ void Swarm::ask_all(MonotonicTime now) {
 bool Swarm::ask(MonotonicTime now, ConnectionId id, Connection& connection) {
   const bool alone = peers_.dialing_leechers() == 0;
   const auto piece =
-      choice_.choose(now, options_, silence_.usual_service(), alone, have_, connection.bitfield, rng_);
+      choice_.choose(now, options_, silence_.usual_service(), alone, have_, connection, rng_);
   if (!piece) return false;
   request(now, id, connection, *piece);
   return true;

@@ -170,6 +170,7 @@ class Swarm {
   bool ask(MonotonicTime now, ConnectionId id, Connection& connection);
   void request(MonotonicTime now, ConnectionId id, Connection& connection, std::uint32_t piece);
   void withdraw(ConnectionId id, Connection& connection, std::uint32_t piece);
+  void spare_origin(MonotonicTime now, ConnectionId id, Connection& neighbour, std::uint32_t piece);
   void hurry(MonotonicTime now, std::uint32_t piece);
   void release(ConnectionId id, std::uint32_t piece);
   void drop(MonotonicTime now, ConnectionId id, Duration pause);
@@ -188,6 +189,7 @@ class Swarm {
   std::uint32_t limit_each_ = 1;         // requests of one connection, when they were last counted
   bool dials_;
   bool verified_;
+  bool has_met_origin_ = false;          // few hosts of a fleet have
   PieceChoice choice_;
   Options options_;
   PeerId self_;

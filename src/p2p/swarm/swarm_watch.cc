@@ -1,4 +1,4 @@
-// What Swarm does about givers that are silent, slow or late: their requests go to others.
+// What Swarm does about givers that are silent, slow, late or scarce: their requests go to others.
 
 #include <algorithm>
 
@@ -9,6 +9,8 @@ namespace {
 
 /// Where all givers have become slow at once, one of them must be left to finish the piece.
 constexpr int kMovesMax = 2;
+/// So many pieces come twice from an origin that knows no CANCEL, before that is found out.
+constexpr std::uint32_t kSparedMax = 4;
 
 }  // namespace
 
@@ -53,6 +55,23 @@ void Swarm::hurry(MonotonicTime now, std::uint32_t piece) {
     moved_.push_back(piece);
   }
   request(now, connections_.id(*best), connections_[*best], piece);
+}
+
+/// A neighbour has got this piece. A whole fleet wants the few pieces of a range at once, and its requests wait long at
+/// the origins, which would send each many times: one that still waits goes to the neighbour, and the origin is asked
+/// for another. Now and then it comes from both.
+void Swarm::spare_origin(MonotonicTime now, ConnectionId id, Connection& neighbour, std::uint32_t piece) {
+  if (verified_ || !choice_.is_in_fleet() || !choice_.is_in_range(piece) || receiver_[piece] != kNobody ||
+      neighbour.origin)
+    return;
+  const ConnectionId holder(holder_[piece]);
+  Connection* origin = connections_.find(holder);
+  if (origin == nullptr || !origin->origin || origin->misses_cancels || origin->spared == kSparedMax) return;
+  if (!neighbour.trusted() || neighbour.asked > limit_each_) return;
+  ++origin->spared;
+  withdraw(holder, *origin, piece);
+  request(now, id, neighbour, piece);
+  ask_all(now);
 }
 
 /// Whatever others have too is open to them again; whether there was any.

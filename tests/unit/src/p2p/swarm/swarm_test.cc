@@ -103,6 +103,58 @@ TEST(Swarm, AsksOneRequestOfEachOfManyAndMoreOfFew) {
   }
 }
 
+/// Connection 1 is to an origin, 2 to an agent that has nothing, and `others` more are known to fetch. What the origin was asked for.
+std::set<std::uint32_t> join_swarm(Fixture& f, std::uint8_t others) {
+  std::vector<PeerInfo> peers;
+  for (std::uint8_t i = 0; i < others; ++i) peers.push_back(info(static_cast<std::uint8_t>(10 + i)));
+  f.swarm.handout(f.now, peers, 3s);
+  f.connect(2, std::string(200, '.'));
+  f.connect(1, std::string(200, '#'), true);
+  return asked_of(told(f.swarm), 1);
+}
+
+TEST(Swarm, InAFleetWhatANeighbourGetsOfARangeIsNoLongerAskedOfAnOrigin) {
+  Fixture f(std::string(200, '.'));
+  f.swarm.reader_wants(1, 0, 200);
+  const std::uint32_t piece = *join_swarm(f, 50).begin();
+  f.swarm.peer_has(f.now, id(2), piece);
+  const Told then = told(f.swarm);
+  EXPECT_EQ(std::ranges::count(then, fmt::format("1-{}", piece)), 1);
+  EXPECT_EQ(asked_of(then, 2), std::set{piece});
+  const auto instead = asked_of(then, 1);
+  ASSERT_EQ(instead.size(), 1U);
+
+  // Stock's origin sends it all the same, and keeps its requests from then on.
+  f.deliver(1, piece);
+  told(f.swarm);
+  f.swarm.peer_has(f.now, id(2), *instead.begin());
+  EXPECT_EQ(count_of(told(f.swarm), "1-"), 0U);
+}
+
+TEST(Swarm, AmongFewAndWithoutARangeAnOriginKeepsItsRequests) {
+  for (const bool is_fleet : {false, true}) {
+    Fixture f(std::string(200, '.'));
+    if (!is_fleet) f.swarm.reader_wants(1, 0, 200);
+    f.swarm.peer_has(f.now, id(2), *join_swarm(f, is_fleet ? 50 : 3).begin());
+    EXPECT_EQ(count_of(told(f.swarm), "1-"), 0U) << is_fleet;
+  }
+}
+
+TEST(Swarm, InAFleetSomeRequestsToAnOriginAreForWhatAReaderNeedsSoon) {
+  int all = 0;
+  int soon = 0;
+  for (std::uint64_t seed = 1; seed <= 400; ++seed) {
+    Fixture f(std::string(200, '.'), {}, true, seed);
+    f.swarm.reader_at(f.now, 1, 0);
+    for (const std::uint32_t piece : join_swarm(f, 50)) {
+      ++all;
+      soon += piece < 32 ? 1 : 0;
+    }
+  }
+  // A quarter, and the share of the others that chance puts there: 0.25 + 0.75 * 32 / 200.
+  EXPECT_NEAR(static_cast<double>(soon) / all, 0.37, 0.06);
+}
+
 TEST(Swarm, AsksFirstForARangeThatAReaderWants) {
   for (const char last : {'#', '.'}) {  // of a seeder, and of a leecher
     Fixture f(std::string(200, '.'));
