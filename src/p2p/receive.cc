@@ -1,3 +1,4 @@
+#include <atomic>
 #include <vector>
 
 #include "src/base/file.h"
@@ -6,7 +7,8 @@
 #include "src/p2p/scheduler_impl.h"
 
 // A piece's way from the socket to the file: read into a buffer on the loop, summed and written by the torrent's one writer, for which up to
-// kJobsMax buffers of a connection wait. The piece's sum is put together from the buffers' sums.
+// kJobsMax buffers of a connection wait. The piece's sum is put together from the buffers' sums. The writer keeps the order, so what a
+// connection wrote before its piece was given to another never lands on that one's bytes.
 
 namespace kraken::p2p {
 
@@ -15,6 +17,7 @@ using namespace std::chrono_literals;
 namespace {
 
 constexpr std::uint32_t kJobsMax = 4;
+constexpr std::uint32_t kJobsFew = 2;  // from here on a connection that had to wait reads again
 static_assert(BufferPool::kBufferBytes == blob::PieceChecks::kUnitBytes, "the sums of a piece's buffers are those of its units");
 
 struct Receipt {
@@ -22,8 +25,8 @@ struct Receipt {
   std::vector<std::uint32_t> sums;  // of the buffers, in order
   std::uint32_t sum = 0;            // of all of them
   Result<> written;
-  // The loop's.
-  std::uint32_t pending = 0;
+  std::atomic<std::uint32_t> pending{0};
+  std::atomic<bool> is_held_up{false};  // the connection waits for kJobsFew; else only the last buffer is worth waking the loop
   net::Event landed;
 };
 
@@ -33,27 +36,14 @@ struct Chunk {
   std::uint64_t file_offset = 0;
   bool is_last = false;
   std::uint32_t piece = 0;
-  SessionPtr session;
+  std::shared_ptr<Torrent> torrent;
   std::shared_ptr<Receipt> receipt;
 };
-
-/// On the loop: the writer is done with it.
-void landed(const std::shared_ptr<Chunk>& chunk) {
-  Receipt& receipt = *chunk->receipt;
-  --receipt.pending;
-  receipt.landed.notify();
-  auto& writes = chunk->session->writes;
-  const auto count = writes.find(chunk->piece);
-  if (--count->second == 0) {
-    writes.erase(count);
-    chunk->session->written.notify();
-  }
-}
 
 /// On the pool. With its last buffer a piece that is right is marked too, which saves it a second way there and back.
 Result<> write(const Chunk& chunk) {
   Receipt& receipt = *chunk.receipt;
-  Torrent& torrent = *chunk.session->torrent;
+  Torrent& torrent = *chunk.torrent;
   const std::string_view bytes(chunk.buffer.span().data(), chunk.bytes);
   receipt.sum = crc32_combine(receipt.sum, receipt.sums.emplace_back(crc32(bytes)), bytes.size());
   KR_CHECK(file::write_at(torrent.fd(), bytes, chunk.file_offset));
@@ -61,15 +51,21 @@ Result<> write(const Chunk& chunk) {
   return {};
 }
 
-bool post_chunk(const net::Executor& executor, const std::shared_ptr<Chunk>& chunk) {
-  return chunk->session->writer->post([chunk, executor] {
-    if (chunk->receipt->written) chunk->receipt->written = write(*chunk);
+/// False: the pool is full.
+bool post_chunk(net::Strand& writer, const std::shared_ptr<Chunk>& chunk) {
+  ++chunk->receipt->pending;
+  const bool is_taken = writer.post([chunk] {
+    Receipt& receipt = *chunk->receipt;
+    if (receipt.written) receipt.written = write(*chunk);
     chunk->buffer = {};
-    boost::asio::post(executor, [chunk] { landed(chunk); });
+    if (const std::uint32_t left = --receipt.pending; left == 0 || (left == kJobsFew && receipt.is_held_up)) receipt.landed.notify();
   });
+  if (!is_taken) --chunk->receipt->pending;
+  return is_taken;
 }
 
 net::Task<void> until_landed(std::shared_ptr<Receipt> receipt, std::uint32_t pending_max) {
+  receipt->is_held_up = pending_max > 0;
   for (;;) {
     const auto seen = receipt->landed.version();
     if (receipt->pending <= pending_max) co_return Result<>{};
@@ -84,7 +80,9 @@ net::Task<void> Scheduler::Impl::read_chunk(LinkPtr link, std::span<char> into) 
   while (!into.empty()) {
     KR_CO_TRY(const auto n, co_await net::read_some(link->stream, into));
     into = into.subspan(n);
-    link->session->swarm.payload_progress(now(), link->id);
+    const MonotonicTime time = now();
+    link->session->swarm.payload_progress(time, link->id);
+    link->session->moved_at.store(time, std::memory_order_relaxed);
   }
   co_return Result<>{};
 }
@@ -96,34 +94,21 @@ net::Task<std::optional<Violation>> Scheduler::Impl::receive(LinkPtr link, Piece
   if (!verdict) co_return Violation{Breach::kUnasked, fmt::format("payload of piece {} that was not asked for", piece)};
   settle(session);
   bool take = *verdict == swarm::Payload::kTake;
-  // Another connection's last write to this piece may still be on the pool: two writers never overlap.
-  while (take && session->writes.contains(piece)) {
-    const auto seen = session->written.version();
-    if (!session->writes.contains(piece)) break;
-    KR_CO_CHECK(co_await session->written.wait(seen, 1h));
-  }
   const auto receipt = std::make_shared<Receipt>();
   const std::uint64_t start = session->metainfo().piece_offset(piece);
   for (std::uint64_t offset = 0; offset < payload.length;) {
     const std::size_t bytes = static_cast<std::size_t>(std::min<std::uint64_t>(payload.length - offset, BufferPool::kBufferBytes));
+    if (receipt->pending == kJobsMax) KR_CO_CHECK(co_await until_landed(receipt, kJobsFew));
     // Without a buffer, which other torrents may need.
     for (TokenBucket* bucket : {&session->ingress, &ingress}) KR_CO_CHECK(co_await pause(delay(*bucket, bytes)));
     KR_CO_TRY(auto buffer, co_await buffers.acquire());
     const auto span = buffer.span().first(bytes);
     KR_CO_CHECK(co_await read_chunk(link, span));
-    take = take && !session->failed && session->swarm.may_write(link->id, piece);
-    if (take) {
-      auto chunk = std::make_shared<Chunk>(Chunk{std::move(buffer), bytes, start + offset, offset + bytes == payload.length, piece, session, receipt});
-      ++receipt->pending;
-      ++session->writes[piece];
-      while (!post_chunk(loop.executor(), chunk)) {
-        auto slept = co_await net::sleep_for(2ms);
-        if (!slept) {
-          landed(chunk);
-          co_return std::unexpected(slept.error());
-        }
-      }
-      KR_CO_CHECK(co_await until_landed(receipt, kJobsMax - 1));
+    const auto chunk = std::make_shared<Chunk>(Chunk{std::move(buffer), bytes, start + offset, offset + bytes == payload.length, piece, session->torrent, receipt});
+    for (;;) {
+      take = take && !session->failed && session->swarm.may_write(link->id, piece);
+      if (!take || post_chunk(*session->writer, chunk)) break;
+      KR_CO_CHECK(co_await net::sleep_for(2ms));
     }
     offset += bytes;
   }

@@ -70,6 +70,7 @@ class Handle final : public Download {
   int fd() const override { return session_->torrent->fd(); }
   blob::PieceChecks& checks() const override { return session_->torrent->checks(); }
   bool complete() const override { return session_->torrent->finished(); }
+  MonotonicTime moved_at() const override { return session_->moved_at.load(std::memory_order_relaxed); }
 
   void want(std::uint64_t offset, std::uint64_t bytes) override {
     const auto first = static_cast<std::uint32_t>(offset / metainfo().piece_length);

@@ -99,6 +99,8 @@ class Download {
   /// What of the file may go out as it is.
   virtual blob::PieceChecks& checks() const = 0;
   virtual bool complete() const = 0;
+  /// When bytes of any piece last came, or were hashed.
+  virtual MonotonicTime moved_at() const = 0;
   /// The reader wants just these bytes, so they come before all others. REQUIRES: they are some, and of the blob.
   virtual void want(std::uint64_t offset, std::uint64_t bytes) = 0;
   /// How many bytes from `offset` on may be handed out now, at least one: pieces that were checked, one of them only

@@ -4,6 +4,7 @@
 
 #include <boost/asio/ip/tcp.hpp>
 
+#include <atomic>
 #include <deque>
 #include <map>
 #include <memory>
@@ -77,8 +78,6 @@ struct Session {
   std::uint32_t prefix = 0;                    // pieces [0, prefix) are here
   std::uint32_t held_back = 0;                 // the piece that no reader gets before the whole was verified
   std::shared_ptr<net::Strand> writer;         // null where the torrent was whole when it was opened
-  std::map<std::uint32_t, std::uint32_t> writes;  // piece -> jobs on the pool that write to it
-  net::Event written;                          // a piece has no more jobs
   std::set<PeerId> contributors;               // agents whose pieces are in the file
   std::uint64_t bytes_from_origins = 0;
   std::uint64_t bytes_from_peers = 0;
@@ -87,6 +86,7 @@ struct Session {
   TokenBucket egress;                          // of this torrent alone
   TokenBucket ingress;
   MonotonicTime progress_at{};                 // of a download
+  std::atomic<MonotonicTime> moved_at{};       // bytes came or were hashed; readers look at it from their own loops
   MonotonicTime used_at{};
   MonotonicTime given_at{};                    // a piece to a peer
 };

@@ -285,6 +285,7 @@ net::Task<void> Scheduler::Impl::hash_loop(SessionPtr session) {
         co_return Result<>{};
       }
       hashed += bytes;
+      session->moved_at.store(now(), std::memory_order_relaxed);
       continue;
     }
     auto waited = co_await session->changed.wait(seen, 1h);

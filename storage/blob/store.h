@@ -64,7 +64,7 @@ class Store;
 struct Writeback;  // of one upload
 class Syncer;      // of one store
 
-/// The bytes of one upload: hashed, summed and written in one pass, in the order in which they come. Removed with the
+/// The bytes of one upload: written, summed and hashed in the order in which they come. Removed with the
 /// object unless it was placed.
 class Upload {
  public:
