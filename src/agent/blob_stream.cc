@@ -54,6 +54,7 @@ net::Task<registry::Slice> BlobStream::next(std::span<char> buffer) {
     const Code code = got.error().code;
     if (sources == kSourcesMax || blob_.passing || blob_.coming || !may_go_on(code)) co_return got;
     log::warn("agent.source_failed", "digest={} at={} error={}", digest_.str(), at_, got.error().to_string());
+    reader_.reset();
     if (code == Code::kDiskFull) {
       KR_CO_TRY(blob_, co_await blobs_.pass_through(ns_, digest_));
     } else {
@@ -66,10 +67,11 @@ net::Task<registry::Slice> BlobStream::slice(std::span<char> buffer) {
   const auto into = buffer.first(static_cast<std::size_t>(std::min<std::uint64_t>(buffer.size(), end_ - at_)));
   if (blob_.cached) co_return co_await slice_of_file(blob_.cached->fd->get(), *blob_.cached->checks, end_ - at_, into);
   if (blob_.download) {
-    auto readable = co_await blob_.download->readable(at_, begun_ ? kReadTimeout : kFirstTimeout);
+    if (!reader_) reader_.emplace(*blob_.download, SteadyReader::Options{});
+    auto readable = co_await reader_->readable(at_, end_, begun_ ? kReadTimeout : kFirstTimeout);
     if (!readable && !begun_ && readable.error().code == Code::kDeadlineExceeded) {
       KR_CO_CHECK(co_await blobs_.check_holders(ns_, digest_));
-      readable = co_await blob_.download->readable(at_, kReadTimeout);
+      readable = co_await reader_->readable(at_, end_, kReadTimeout);
     }
     if (!readable) co_return std::unexpected(std::move(readable).error());
     co_return co_await slice_of_file(blob_.download->fd(), blob_.download->checks(), *readable, into);

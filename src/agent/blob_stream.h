@@ -8,6 +8,7 @@
 
 #include "src/agent/coming.h"
 #include "src/agent/pass_through.h"
+#include "src/agent/steady_reader.h"
 #include "src/agent/storage.h"
 #include "src/p2p/scheduler.h"
 #include "src/registry/registry.h"
@@ -51,6 +52,7 @@ class BlobStream final : public registry::BlobSource {
   const std::string ns_;
   const Digest digest_;
   OpenBlob blob_;
+  std::optional<SteadyReader> reader_;  // of blob_.download
   const std::uint64_t bytes_;
   std::uint64_t at_ = 0;
   std::uint64_t end_;

@@ -30,47 +30,6 @@ bool names_its_type(const std::string& manifest) {
 
 }  // namespace
 
-net::Task<Blobs::Small> Blobs::fetch_small_now(std::string ns, Digest digest, std::uint64_t bytes_max, std::shared_ptr<const MetaInfo> metainfo) {
-  KR_CO_TRY(auto bytes, co_await cluster_.blob(ns, digest, bytes_max));
-  const Small small = std::make_shared<const std::string>(std::move(bytes));
-  // The client gets it also where the disk does not.
-  auto kept = co_await storage_.put(digest, *small, metainfo);
-  if (!kept) log::info("agent.not_kept", "digest={} error={}", digest.str(), kept.error().to_string());
-  co_return small;
-}
-
-net::Task<Blobs::Small> Blobs::fetch_small(std::string ns, Digest digest, std::uint64_t bytes_max, std::shared_ptr<const MetaInfo> metainfo) {
-  std::shared_ptr<Flight> flight;
-  bool mine = false;
-  {
-    std::scoped_lock lock(mutex_);
-    auto& entry = flights_[digest];
-    if (!entry) {
-      entry = std::make_shared<Flight>();
-      mine = true;
-    }
-    flight = entry;
-  }
-  if (mine) {
-    auto result = co_await fetch_small_now(ns, digest, bytes_max, metainfo);
-    {
-      std::scoped_lock lock(mutex_);
-      flight->result = result;
-      flights_.erase(digest);
-    }
-    flight->landed.notify();
-    co_return result;
-  }
-  for (;;) {
-    const auto seen = flight->landed.version();
-    {
-      std::scoped_lock lock(mutex_);
-      if (flight->result) co_return *flight->result;
-    }
-    KR_CO_CHECK(co_await flight->landed.wait(seen, 30s));
-  }
-}
-
 net::Task<OpenBlob> Blobs::open_coming(std::string ns, Digest digest) {
   KR_CO_TRY(auto response, co_await cluster_.coming(std::move(ns), digest));
   co_return co_await open_answer(digest, std::move(response));
@@ -107,9 +66,17 @@ net::Task<void> Blobs::keep_now(std::string ns, Digest digest, std::shared_ptr<I
   co_return Result<>();
 }
 
-net::Task<OpenBlob> Blobs::open_blob(std::string ns, Digest digest) {
+net::Task<std::optional<OpenBlob>> Blobs::open_here(Digest digest) {
+  KR_CO_TRY(auto small, co_await small_.find(digest));
+  if (small) co_return OpenBlob{.small = std::move(small)};
   KR_CO_TRY(auto cached, co_await storage_.open_cached(digest));
   if (cached) co_return OpenBlob{.cached = std::move(cached)};
+  co_return std::nullopt;
+}
+
+net::Task<OpenBlob> Blobs::open_blob(std::string ns, Digest digest) {
+  KR_CO_TRY(auto here, co_await open_here(digest));
+  if (here) co_return *std::move(here);
   if (!storage_.has_part(digest)) KR_CO_CHECK(co_await tags_.check_cluster());
   if (direct_max_ > 0 && cluster_.knows_origins() && !storage_.has_part(digest)) {
     KR_CO_TRY(auto metainfo, co_await cluster_.metainfo_now(ns, digest));
@@ -120,7 +87,7 @@ net::Task<OpenBlob> Blobs::open_blob(std::string ns, Digest digest) {
     }
     if (metainfo->length <= direct_max_ && metainfo->digest == digest) {
       auto known = std::make_shared<const MetaInfo>(*std::move(metainfo));
-      auto fetched = co_await fetch_small(ns, digest, direct_max_, known);
+      auto fetched = co_await small_.fetch(ns, digest, direct_max_, known);
       if (fetched) co_return OpenBlob{.small = *std::move(fetched)};
       log::debug("agent.direct_failed", "digest={} error={}", digest.str(), fetched.error().to_string());
     }
@@ -173,6 +140,7 @@ net::Task<void> Blobs::check_holders(std::string ns, Digest digest) {
 }
 
 net::Task<void> Blobs::remove_blob(Digest digest) {
+  KR_CO_CHECK(co_await small_.wait_kept(digest));
   KR_CO_CHECK(co_await scheduler_.remove(digest));
   co_return co_await storage_.remove(digest);
 }
@@ -210,16 +178,16 @@ net::Task<std::string> Blobs::read_all(std::unique_ptr<registry::BlobSource> sou
 
 net::Task<std::string> Blobs::read(Repository repository, Digest digest, std::uint64_t bytes_max) {
   KR_CO_CHECK(co_await check_name(repository.str(), digest));
-  KR_CO_TRY(auto cached, co_await storage_.open_cached(digest));
-  if (cached) {
-    auto source = std::make_unique<BlobStream>(*this, repository.str(), digest, OpenBlob{.cached = std::move(cached)});
+  KR_CO_TRY(auto here, co_await open_here(digest));
+  if (here) {
+    auto source = std::make_unique<BlobStream>(*this, repository.str(), digest, *std::move(here));
     co_return co_await read_all(std::move(source), bytes_max);
   }
   KR_CO_CHECK(co_await tags_.check_cluster());
   Duration patience = kSwarmPatience;
   if (cluster_.knows_origins() && direct_max_ > 0) {
     // A manifest is small: straight from a holder, without asking for its metainfo first.
-    auto fetched = co_await fetch_small(repository.str(), digest, bytes_max, nullptr);
+    auto fetched = co_await small_.fetch(repository.str(), digest, bytes_max, nullptr);
     if (!fetched && (fetched.error().code == Code::kNotFound || fetched.error().code == Code::kTooLarge)) co_return std::unexpected(fetched.error());
     if (fetched) co_return **fetched;
     patience = kNeighboursPatience;
@@ -253,6 +221,7 @@ net::Task<registry::ManifestContent> Blobs::get_stale(Repository repository, Tag
 
 net::Task<registry::ManifestContent> Blobs::content_of(Repository repository, TagLookup::Found found, bool tagged) {
   const Digest digest = found.digest;
+  const bool is_new = !storage_.cached_bytes(digest);
   auto body = co_await read(repository, digest, kManifestBytesMax);
   // What a tag names exists, so a blob that is not there is trouble, and never a 404.
   if (!body && tagged && body.error().code == Code::kNotFound) body.error().code = Code::kUnavailable;
@@ -260,6 +229,7 @@ net::Task<registry::ManifestContent> Blobs::content_of(Repository repository, Ta
   // By digest anything may be asked for here; what is no manifest is unknown as one.
   auto manifest = Manifest::parse(*body, "");
   if (!manifest) co_return fail(Code::kNotFound, "{} is no manifest: {}", digest.str(), manifest.error().detail);
+  if (is_new && !found.stale && direct_max_ > 0 && cluster_.knows_origins()) small_.fetch_ahead(repository.str(), *manifest, direct_max_);
   if (tagged && !found.stale) names_.confirm(repository, digest);
   names_.add_children(repository, digest, *manifest);
   std::string type = std::move(manifest->media_type);

@@ -2,9 +2,7 @@
 // Where an agent's answers come from: its cache, a holder (small blobs, and what the disk has no room for), or the swarm.
 // Implements what the registry's handlers need; pull only. Threads: any loop.
 
-#include <map>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 
@@ -13,10 +11,10 @@
 #include "src/agent/manifest_names.h"
 #include "src/agent/named_blobs.h"
 #include "src/agent/pass_through.h"
+#include "src/agent/small_blobs.h"
 #include "src/agent/storage.h"
 #include "src/agent/tag_lookup.h"
 #include "src/base/metrics.h"
-#include "src/net/event.h"
 #include "src/net/scope.h"
 #include "src/p2p/scheduler.h"
 #include "src/registry/registry.h"
@@ -27,8 +25,8 @@ class Blobs final : public registry::BlobReader, public registry::Manifests, pub
  public:
   Blobs(Storage& storage, p2p::Scheduler& scheduler, Cluster& cluster, TagLookup& tags, NamedBlobs& named, std::uint64_t direct_max, net::Executor executor)
       : storage_(storage), scheduler_(scheduler), cluster_(cluster), tags_(tags), named_(named), direct_max_(direct_max), scope_(std::move(executor)) {}
-  /// Not on a loop; before what was passed goes.
-  void stop() { scope_.stop_and_wait(); }
+  /// Not on a loop; before what was passed goes. What clients were just given has a moment to reach the disk.
+  void stop() { scope_.stop_and_wait(std::chrono::seconds(1)); }
 
   /// Starts fetching what is not here. kNotFound: the cluster has no such blob.
   net::Task<OpenBlob> open_blob(std::string ns, Digest digest);
@@ -66,14 +64,8 @@ class Blobs final : public registry::BlobReader, public registry::Manifests, pub
   static constexpr std::uint64_t kPassingBytesMax = 64u << 20;
 
   net::Task<registry::ManifestContent> content_of(Repository repository, TagLookup::Found found, bool tagged);
-  using Small = std::shared_ptr<const std::string>;
-  struct Flight {
-    net::Event landed;
-    std::optional<Result<Small>> result;  // guarded by mutex_
-  };
-  /// One request to a holder at a time for a blob; the others wait for it. Kept in the cache where there is room.
-  net::Task<Small> fetch_small(std::string ns, Digest digest, std::uint64_t bytes_max, std::shared_ptr<const MetaInfo> metainfo);
-  net::Task<Small> fetch_small_now(std::string ns, Digest digest, std::uint64_t bytes_max, std::shared_ptr<const MetaInfo> metainfo);
+  /// What this host has whole, or is about to.
+  net::Task<std::optional<OpenBlob>> open_here(Digest digest);
   /// What the cluster is still getting. kPending: it has to be whole first.
   net::Task<OpenBlob> open_coming(std::string ns, Digest digest);
   /// What that repository has.
@@ -93,8 +85,7 @@ class Blobs final : public registry::BlobReader, public registry::Manifests, pub
   PassingMemory passing_{kPassingBytesMax};
   metrics::Counter& passed_total_ =
       metrics::counter("kr_agent_passed_through_total", "Blobs sent to a client without being kept, for want of room");
-  std::mutex mutex_;
-  std::map<Digest, std::shared_ptr<Flight>> flights_;
+  SmallBlobs small_{storage_, cluster_, scope_};
   ManifestNames names_{cluster_, tags_};
   net::Scope scope_;
 };

@@ -1,12 +1,14 @@
 #!/usr/bin/env python3
 """What real agents do while a layer arrives: ranges in any order, limits, zones, neighbours that die, and what `kraken swarm` shows of it."""
 
+import http.client
 import json
 import os
 import signal
 import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 from typing import Any
 
 from kraken_cluster import Agent, Cluster, random_bytes, request, run_tests, wait_for
@@ -51,6 +53,44 @@ def test_any_range_comes_before_the_rest_of_its_layer(kraken: str) -> None:
         agent.process.send_signal(signal.SIGHUP)
         assert agent.pull_blob("r/x", digest) == content
         assert time.monotonic() - began < len(content) / 4e6, "and it ends while the download runs"
+
+
+def test_a_client_gets_bytes_while_a_slow_piece_comes(kraken: str) -> None:
+    with Cluster(kraken, nodes=1, agents=1, agent_yaml=limited("ingress", 2)) as cluster:
+        node, agent = cluster.start().nodes[0], cluster.agents[0]
+        content = random_bytes(12 * MIB, 2)  # three pieces of two seconds each
+        digest = node.push_blob("r/x", content)
+        connection = http.client.HTTPConnection(agent.host, agent.registry_port, timeout=120)
+        connection.request("GET", f"/v2/r/x/blobs/{digest}")
+        answer = connection.getresponse()
+        got, in_reserve = bytearray(), set()
+        while part := answer.read1(MIB):
+            got += part
+            if 0 < -len(got) % (4 * MIB) < 1024:
+                in_reserve.add(len(got))
+        assert got == content
+        assert len(in_reserve) >= 2, in_reserve
+
+
+def test_the_small_blobs_of_an_image_come_with_its_manifest(kraken: str) -> None:
+    with Cluster(kraken, nodes=1, agents=1) as cluster:
+        node, agent = cluster.start().nodes[0], cluster.agents[0]
+        layers = [random_bytes(100_000, 0), *(random_bytes(10_000, seed) for seed in range(1, 6))]
+        manifest, digests = node.push_image("r/x", "v1", layers)
+        config = agent.pull_manifest("r/x", "v1").json()["config"]["digest"]
+
+        def cached(name: str) -> set[str]:
+            return {f"sha256:{file.parent.name}" for file in Path(agent.folder, "cache").rglob(name)}
+
+        ahead = {config, *digests[1:4]}
+        wait_for(lambda: cached("data") >= {manifest, *ahead}, 60, "the first four small blobs are in the cache")
+        assert cached("data") == {manifest, *ahead}
+        assert cached("_torrentmeta") == ahead, "neighbours can have them"
+        for layer, digest in zip(layers, digests, strict=True):
+            assert agent.pull_blob("r/x", digest) == layer
+            assert agent.api("DELETE", f"/blobs/{digest}").status == 200
+        assert agent.stop() == 0
+        assert cached("data") == {manifest, config}, "a delete does not overtake the write of what was just pulled"
 
 
 def test_a_pull_outlives_half_of_the_swarm_and_can_be_watched(kraken: str) -> None:

@@ -1,0 +1,66 @@
+#pragma once
+// SmallBlobs: blobs that come straight from a holder, by one request however many clients want them. The time for such
+// a blob is all round trips and file names, so the smallest are fetched as soon as a manifest names them, and go to the
+// client before they go to the disk. Threads: any loop.
+
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+
+#include "src/agent/cluster.h"
+#include "src/agent/storage.h"
+#include "src/core/manifest.h"
+#include "src/net/event.h"
+#include "src/net/scope.h"
+
+namespace kraken::agent {
+
+class SmallBlobs {
+ public:
+  using Bytes = std::shared_ptr<const std::string>;
+  using Sums = std::shared_ptr<const MetaInfo>;
+
+  /// All three outlive it; `scope` has stopped before it goes.
+  SmallBlobs(Storage& storage, Cluster& cluster, net::Scope& scope)
+      : storage_(storage), cluster_(cluster), scope_(scope) {}
+
+  /// Checked against its digest, and kept in the cache where there is room. With `metainfo`, which may be null,
+  /// neighbours can have it from here. kTooLarge beyond `bytes_max`.
+  net::Task<Bytes> fetch(std::string ns, Digest digest, std::uint64_t bytes_max, Sums metainfo);
+  /// Begins to fetch a few of an image's blobs that have `bytes_max` at most.
+  void fetch_ahead(const std::string& ns, const Manifest& manifest, std::uint64_t bytes_max);
+  /// One that is about to come or is being written, or null. Asked before the cache, so that one which has just been
+  /// written is found there.
+  net::Task<Bytes> find(Digest digest);
+  /// Until no such blob is on its way into the cache.
+  net::Task<void> wait_kept(Digest digest);
+
+ private:
+  struct Flight {
+    net::Event changed;
+    // Guarded by mutex_; each is set once.
+    std::optional<Result<Bytes>> result;
+    bool has_ended = false;
+  };
+  using FlightPtr = std::shared_ptr<Flight>;
+
+  FlightPtr flight_of(const Digest& digest);
+  /// The blob's flight, and whether the caller has just begun it, and so has to `land` and `end` it.
+  std::pair<FlightPtr, bool> join(const Digest& digest);
+  net::Task<Bytes> land(FlightPtr flight, std::string ns, Digest digest, std::uint64_t bytes_max);
+  void end(Flight& flight, const Digest& digest);
+  net::Task<void> wait(FlightPtr flight, bool until_ended, Duration timeout);
+  net::Task<void> keep(FlightPtr flight, Digest digest, Bytes bytes, Sums metainfo);
+  net::Task<void> fly_ahead(FlightPtr flight, std::string ns, Descriptor blob);
+  bool has_few();
+
+  Storage& storage_;
+  Cluster& cluster_;
+  net::Scope& scope_;
+  std::mutex mutex_;
+  std::map<Digest, FlightPtr> flights_;
+};
+
+}  // namespace kraken::agent
