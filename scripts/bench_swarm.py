@@ -4,8 +4,10 @@ import hashlib
 import http.client
 import os
 import re
+import statistics
 import subprocess
 import sys
+import tempfile
 import time
 from collections.abc import Iterator
 from pathlib import Path
@@ -19,6 +21,7 @@ from netns import Network
 BLOB_BYTES = 512 << 20
 CAPPED_BYTES = 256 << 20
 CAP = 20_000_000  # bytes a second: two cores carry sixteen hosts of it
+BURST_MS = 200  # what a limit of the product makes up for
 
 
 def push(bench, cluster: Cluster, size: int, seed: int = 1) -> str:
@@ -28,6 +31,15 @@ def push(bench, cluster: Cluster, size: int, seed: int = 1) -> str:
 def forget(cluster: Cluster, digest: str) -> None:
     for agent in cluster.agents:
         assert agent.api("DELETE", f"/blobs/{digest}").status == 200
+
+
+def touch_memory(size: int) -> None:
+    """Before a run that fills so much of the page cache. A virtual machine may give free memory back to its host, and the first touch of
+    such a page then costs more than all that is to be measured."""
+    unit = bytes(256 << 10)
+    with tempfile.TemporaryFile(buffering=0) as file:
+        for _ in range(size * 5 // 4 // len(unit)):
+            file.write(unit)
 
 
 def hashing_rate() -> float:
@@ -46,6 +58,7 @@ def one_agent(bench) -> Iterator[Figure]:
         digest = push(bench, cluster, BLOB_BYTES)
         for _ in range(bench.runs):
             hashed.append(hashing_rate())
+            touch_memory(BLOB_BYTES)
             ours.append(bench.pull([agent], digest)["mb_per_second"])
             forget(cluster, digest)
         digest = push(bench, cluster, 1 << 30)
@@ -71,6 +84,7 @@ def eight_agents(bench) -> Iterator[Figure]:
         processes = [one.process for one in cluster.nodes + cluster.agents]
         for run in range(bench.runs):
             digest = push(bench, cluster, BLOB_BYTES, run)
+            touch_memory(len(cluster.agents) * BLOB_BYTES)
             cpu, given = cpu_seconds(processes), sum(node.metric("kr_p2p_given_bytes_total") for node in cluster.nodes)
             delivered = bench.pull(cluster.agents, digest)["bytes"]
             costs.append((cpu_seconds(processes) - cpu) / (delivered / 1e9))
@@ -105,6 +119,7 @@ def push_cost(bench) -> Iterator[Figure]:
                 with Cluster(bench.kraken, max_replica=2) as cluster:
                     node = cluster.start().nodes[index]
                     processes = [one.process for one in cluster.nodes]
+                    touch_memory(3 * BLOB_BYTES)
                     cpu, disk = cpu - cpu_seconds(processes), disk - written(cluster)
                     bench.program("blob_push", "--to", f"{node.host}:15000", "--bytes", str(BLOB_BYTES), *words)
                     time.sleep(1)  # what a node only passed on is unlinked after the answer
@@ -148,7 +163,7 @@ def announces(bench) -> Iterator[Figure]:
 def simulated(bench, hosts: int, origins: int, seed: int) -> float:
     """Seconds until the last host has hashed the blob, with its share of this machine."""
     hashing = hashing_rate() * 1e6 * min(1, len(os.sched_getaffinity(0)) / hosts)
-    words = f"fleet --hosts {hosts} --origins {origins} --layer {CAPPED_BYTES} --rate {CAP} --hash {hashing} --seed {seed}".split()
+    words = f"fleet --hosts {hosts} --origins {origins} --layer {CAPPED_BYTES} --rate {CAP} --burst {BURST_MS} --hash {hashing} --seed {seed}".split()
     done = subprocess.run([Path(bench.programs).parent / "tests/sim/swarm/swarm_sim", *words], capture_output=True, text=True, check=False)
     last = re.search(r"^hashed, last +([\d.]+)", done.stdout, re.MULTILINE)
     assert last, done
@@ -173,13 +188,16 @@ def capped(bench) -> Iterator[Figure]:
             cluster.start()
             for run in range(bench.runs):
                 digest = push(bench, cluster, CAPPED_BYTES, run)
+                touch_memory(hosts * CAPPED_BYTES)
                 real.append(bench.pull(cluster.agents, digest)["seconds"])
                 model.append(simulated(bench, hosts, len(cluster.nodes), run + 1))
                 forget(cluster, digest)
         name = f"swarm/capped_{hosts}"
         yield Figure(name, "s", real, bar=1.1, peer="bytes / cap", peer_values=[floor], at_most=True)
-        yield Figure(f"{name}_simulated", "s", real, bar=1.15, peer="simulated", peer_values=model, at_most=True)
-        yield Figure(f"{name}_beyond_floor", "s", [one - floor for one in real], bar=1.3, peer="simulated", peer_values=[one - floor for one in model], at_most=True)
+        yield Figure(f"{name}_simulated", "s", real, peer="simulated", peer_values=model)
+        for what, base, bar in (("time", 0.0, 15), ("beyond_floor", floor, 30)):
+            ours, simulators = statistics.median(real) - base, statistics.median(model) - base
+            yield Figure(f"{name}_{what}_off", "%", [100 * abs(ours / simulators - 1)], bar=bar, at_most=True)
 
 
 FIGURES = {function.__name__: function for function in (one_agent, eight_agents, torrents, push_cost, last_put, announces, capped)}
