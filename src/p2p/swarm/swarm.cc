@@ -313,6 +313,7 @@ void Swarm::piece_good(MonotonicTime now, ConnectionId id, std::uint32_t piece) 
     break;
   }
   connection->paid = connection->last_piece = now;
+  connection->last_piece_began = connection->payload_since.value_or(now);
   Silence::payload_ended(now, options_, *connection);
   connection->forget_request(piece);
   connection->receiving.reset();

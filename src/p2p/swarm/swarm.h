@@ -199,7 +199,7 @@ class Swarm {
   std::vector<std::uint32_t> holder_;    // piece -> connection that it is asked of
   std::vector<std::uint32_t> receiver_;  // piece -> connection whose bytes are being written
   std::vector<std::size_t> order_;       // of ask_all, kept for its room
-  std::vector<std::uint32_t> moved_;     // missing pieces, once for each time that hurry changed their giver
+  std::vector<std::uint32_t> moved_;     // missing pieces, once for each time that hurry broke them off
   Duration interval_;
   Duration announce_pause_;
   bool announcing_ = false;

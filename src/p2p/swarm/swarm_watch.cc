@@ -7,7 +7,8 @@
 namespace kraken::p2p::swarm {
 namespace {
 
-/// Where all givers have become slow at once, one of them must be left to finish the piece.
+/// Where all givers have become slow at once, one of them must be left to finish the piece. Only a move that throws
+/// bytes away counts: a request that still waits, perhaps behind a piece that trickles, loses nothing.
 constexpr int kMovesMax = 2;
 /// So many pieces come twice from an origin that knows no CANCEL, before that is found out.
 constexpr std::uint32_t kSparedMax = 4;
@@ -37,23 +38,21 @@ void Swarm::withdraw(ConnectionId id, Connection& connection, std::uint32_t piec
 void Swarm::hurry(MonotonicTime now, std::uint32_t piece) {
   const ConnectionId holder(holder_[piece]);
   Connection* late = connections_.find(holder);
-  if (late != nullptr &&
-      (!silence_.is_late(now, options_, *late, piece) || std::ranges::count(moved_, piece) >= kMovesMax))
-    return;
-  // Whoever gave the last piece is alive and not slow.
+  if (late != nullptr && !silence_.is_late(now, options_, *late, piece)) return;
+  const bool begun = receiver_[piece] != kNobody;
+  if (begun && std::ranges::count(moved_, piece) >= kMovesMax) return;
+  // Whoever began a piece last and has finished it is alive, and not slow.
   std::optional<std::size_t> best;
   for (std::size_t at = 0; at < connections_.size(); ++at) {
     const Connection& other = connections_[at];
     if (&other == late || !other.trusted() || !other.bitfield.test(piece) || other.asked > limit_each_) continue;
     const bool sends_in_vain = other.payload_since && !other.receiving;
     if (sends_in_vain || std::ranges::find(other.owed, piece) != other.owed.end()) continue;
-    if (!best || other.last_piece > connections_[*best].last_piece) best = at;
+    if (!best || other.last_piece_began > connections_[*best].last_piece_began) best = at;
   }
   if (!best) return;
-  if (late != nullptr) {
-    withdraw(holder, *late, piece);
-    moved_.push_back(piece);
-  }
+  if (begun) moved_.push_back(piece);
+  if (late != nullptr) withdraw(holder, *late, piece);
   request(now, connections_.id(*best), connections_[*best], piece);
 }
 

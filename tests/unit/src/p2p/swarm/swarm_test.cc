@@ -327,19 +327,52 @@ TEST(Swarm, ASilentGiverLosesItsRequestsToAnotherAfterHalfASecondAndIsClosedTheS
   EXPECT_EQ(f.swarm.stats().discarded_pieces, 1U);
 }
 
-TEST(Swarm, ThePieceThatAReaderWaitsForChangesItsGiverSoonAndTwiceAtMost) {
-  Fixture f("..");
-  f.swarm.reader_at(f.now, 1, 0);
-  for (std::uint8_t number = 1; number <= 4; ++number) f.connect(number, "##");
-  f.now += 10ms;
-  f.deliver(1, 1);
-  told(f.swarm);
-  for (const Told& expected : {Told{"1-0", "2?0"}, Told{"2-0", "3?0"}, Told{}}) {
-    f.swarm.tick(f.now += 200ms);
-    EXPECT_EQ(told(f.swarm), Told{});
-    f.swarm.tick(f.now += 100ms);
-    EXPECT_EQ(told(f.swarm), expected);
+/// Four givers; a reader waits for piece 0, which connection 1 was asked for.
+struct Awaiting : Fixture {
+  Awaiting() : Fixture("..") {
+    swarm.reader_at(now, 1, 0);
+    for (std::uint8_t number = 1; number <= 4; ++number) connect(number, "##");
+    now += 10ms;
+    deliver(1, 1);
+    told(swarm);
   }
+  Told when_late() {
+    swarm.tick(now += 200ms);
+    EXPECT_EQ(told(swarm), Told{});
+    swarm.tick(now += 100ms);
+    return told(swarm);
+  }
+};
+
+TEST(Swarm, ThePieceThatAReaderWaitsForIsBrokenOffSoonAndTwiceAtMost) {
+  Awaiting f;
+  std::uint32_t giver = 0;
+  for (const Told& expected : {Told{"2?0"}, Told{"3?0"}, Told{}}) {
+    ASSERT_EQ(f.swarm.payload_begins(f.now, id(++giver), 0), Payload::kTake);
+    EXPECT_EQ(f.when_late(), expected);
+  }
+  EXPECT_TRUE(f.swarm.may_write(id(3), 0));
+}
+
+TEST(Swarm, ARequestThatAReaderWaitsForAndThatHasNotBegunGoesToEachGiverOnce) {
+  Awaiting f;
+  for (const Told& expected : {Told{"1-0", "2?0"}, Told{"2-0", "3?0"}, Told{"3-0", "4?0"}, Told{}})
+    EXPECT_EQ(f.when_late(), expected);
+}
+
+TEST(Swarm, WhatAReaderWaitsForGoesToAQuickGiverAndNotToASlowOneThatHasJustFinished) {
+  Fixture f("...");
+  f.swarm.reader_at(f.now, 1, 0);
+  f.connect(1, "#..");
+  f.connect(2, "##.");
+  f.connect(3, "#.#");
+  ASSERT_EQ(f.swarm.payload_begins(f.now, id(2), 1), Payload::kTake);
+  f.now += 100ms;
+  f.deliver(3, 2);
+  f.swarm.piece_good(f.now += 10ms, id(2), 1);
+  told(f.swarm);
+  f.swarm.tick(f.now += 200ms);
+  EXPECT_EQ(told(f.swarm), (Told{"1-0", "3?0"}));
 }
 
 TEST(Swarm, AFewHostsTakeTheFirstPiecesFromASeederByTurns) {
