@@ -2,10 +2,12 @@
 
 #include <sys/mman.h>
 #include <sys/syscall.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <cstddef>
 
 namespace kraken::file {
@@ -33,10 +35,19 @@ bool all_resident(int fd, std::uint64_t offset, std::uint64_t length) {
   return true;
 }
 
+/// Asked by a read that may not wait, where the file system knows those: to unmap interrupts every processor that runs
+/// a thread of this process.
+bool has_come(int fd, std::uint64_t offset) {
+  char byte = 0;
+  const iovec into{.iov_base = &byte, .iov_len = 1};
+  const ssize_t got = ::preadv2(fd, &into, 1, static_cast<off_t>(offset), RWF_NOWAIT);
+  return got < 0 && errno != EAGAIN ? all_resident(fd, offset, 1) : got == 1;
+}
+
 }  // namespace
 
 bool in_page_cache(int fd, std::uint64_t offset, std::uint64_t length) {
-  return length == 0 || (has_pages(fd, offset, length) && all_resident(fd, offset + length - 1, 1));
+  return length == 0 || (has_pages(fd, offset, length) && has_come(fd, offset + length - 1));
 }
 
 bool has_pages(int fd, std::uint64_t offset, std::uint64_t length) {
