@@ -55,11 +55,13 @@ class Pipeline : public std::enable_shared_from_this<Pipeline> {
 
  private:
   bool post(const Buffer& buffer, std::size_t bytes) {
-    const std::scoped_lock lock(mutex_);
-    const bool is_alone = under_way_ == 0 && bytes < to_.buffer_bytes;  // not worth waking a second thread
-    if (!writer_->post([self = shared_from_this(), buffer, bytes, is_alone] { self->write(buffer, bytes, is_alone); })) return false;
-    ++under_way_;
-    return true;
+    std::unique_lock lock(mutex_);
+    const bool is_alone = under_way_++ == 0 && bytes < to_.buffer_bytes;  // not worth waking a second thread
+    lock.unlock();
+    if (writer_->post([self = shared_from_this(), buffer, bytes, is_alone] { self->write(buffer, bytes, is_alone); })) return true;
+    lock.lock();
+    --under_way_;
+    return false;
   }
 
   void write(const Buffer& buffer, std::size_t bytes, bool is_alone) {

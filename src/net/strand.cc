@@ -5,10 +5,15 @@
 namespace kraken::net {
 
 bool Strand::post(std::move_only_function<void()> job) {
-  const std::scoped_lock lock(mutex_);
-  if (jobs_.empty() && !ask_for_thread()) return false;
+  const std::scoped_lock one_at_a_time(posting_);
+  std::unique_lock lock(mutex_);
   jobs_.push_back(std::move(job));
-  return true;
+  if (jobs_.size() > 1) return true;
+  lock.unlock();  // the thread that is woken would find it taken, and go to sleep again
+  if (ask_for_thread()) return true;
+  lock.lock();
+  jobs_.clear();
+  return false;
 }
 
 bool Strand::ask_for_thread() {

@@ -23,7 +23,8 @@ class Strand : public std::enable_shared_from_this<Strand> {
   void work();
 
   FilePool& pool_;
-  std::mutex mutex_;
+  std::mutex posting_;                                // no job is taken behind one that the pool may yet refuse
+  std::mutex mutex_;                                  // of jobs_
   std::deque<std::move_only_function<void()>> jobs_;  // the first one is running, or waits for a thread
 };
 

@@ -103,6 +103,7 @@ class Upload {
   friend class Store;
   Upload(Store& store, std::filesystem::path path, UniqueFd fd, std::uint64_t expected_bytes, Reserve reserve);
   Result<> reserve(std::uint64_t bytes);
+  void allocate_until(std::uint64_t end);
   /// Gives [handed_bytes_, bytes()) to the disk.
   Result<> hand_over();
   Result<> sync_bytes();
@@ -117,6 +118,7 @@ class Upload {
   const Reserve reserve_;
   std::uint64_t reserved_bytes_;    // counted in the store's in_flight_bytes_, not yet written
   std::uint64_t handed_bytes_ = 0;  // on their way to the disk, or there
+  std::uint64_t allocated_bytes_ = 0;  // what of them lies behind the end is given back with the last byte
   std::shared_ptr<Writeback> writeback_;
   Sha256 sha_;
   std::uint64_t hashed_bytes_ = 0;

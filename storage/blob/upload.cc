@@ -69,6 +69,7 @@ Result<> Upload::write(std::string_view bytes) {
   if (broken_ || digest_) return fail(Code::kConflict, "the upload has ended or failed; nothing can be appended");
   broken_ = true;  // until the end of this call
   KR_CHECK(reserve(bytes.size()));
+  allocate_until(summer_.bytes() + bytes.size());
   while (!bytes.empty()) {
     const std::string_view part = bytes.substr(0, kPassBytes);
     KR_CHECK(file::write_at(fd(), part, summer_.bytes()));
@@ -78,6 +79,16 @@ Result<> Upload::write(std::string_view bytes) {
   }
   broken_ = false;
   return {};
+}
+
+/// A window at a time, from the second on: else ext4 books each block as it is written, for a third of what a write costs. Where the file
+/// system cannot, or has no room, the write will say what is wrong.
+void Upload::allocate_until(std::uint64_t end) {
+  const std::uint64_t window = store_.options_.window_bytes;
+  if (passes_on_ || end <= std::max(allocated_bytes_, window)) return;
+  const std::uint64_t first = std::max(allocated_bytes_, bytes());
+  allocated_bytes_ = (end + window - 1) / window * window;
+  (void)::fallocate(fd(), FALLOC_FL_KEEP_SIZE, static_cast<off_t>(first), static_cast<off_t>(allocated_bytes_ - first));
 }
 
 Result<> Upload::hand_over() {
@@ -92,6 +103,7 @@ Result<> Upload::end() {
   if (broken_) return fail(Code::kConflict, "the upload has failed");
   if (digest_) return {};
   KR_ASSERT(hashed_bytes_ == bytes());
+  if (allocated_bytes_ > bytes() && ::ftruncate(fd(), static_cast<off_t>(bytes())) != 0) return fail_errno(errno, "ending an upload");
   digest_ = sha_.finish();
   return hand_over();
 }

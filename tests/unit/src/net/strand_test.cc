@@ -20,6 +20,14 @@ TEST(Strand, RunsItsJobsOneAfterTheOtherAndAllBeforeThePoolStops) {
   EXPECT_FALSE(strand->post([] {}));
 }
 
+TEST(Strand, KeepsNoJobThatThePoolRefused) {
+  FilePool pool(1, 4);
+  const auto strand = std::make_shared<Strand>(pool);
+  pool.stop();
+  EXPECT_FALSE(strand->post([] {}));
+  EXPECT_FALSE(strand->post([] {})) << "it would wait behind the first for ever";
+}
+
 TEST(Strand, LetsWhoWaitsForItsThreadGoFirst) {
   std::latch posted(1);
   std::latch ended(1);

@@ -92,6 +92,15 @@ TEST_F(StoreTest, AnUploadBecomesABlobWithItsSums) {
   EXPECT_EQ(store_->in_flight_bytes(), 0U);
 }
 
+TEST_F(StoreTest, ABlobTakesNoMoreOfTheDiskThanItsBytes) {
+  const std::string content = bytes((2u << 20) + 17);
+  put(content);
+  struct stat status {};
+  ASSERT_EQ(::stat(store_->path_of(Digest::of(content)).c_str(), &status), 0);
+  EXPECT_EQ(status.st_size, std::ssize(content));
+  EXPECT_LT(status.st_blocks * 512, std::ssize(content) + (256 << 10));
+}
+
 TEST_F(StoreTest, AfterAFailedSyncTheBytesAreWrittenAnew) {
   const std::string content = bytes((2u << 20) + 5);
   const Digest digest = Digest::of(content);
