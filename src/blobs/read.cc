@@ -24,18 +24,17 @@ class Reading final : public Source {
   /// From the local file, if there is a good one. Its first window is checked, so that damage is known before the head of an
   /// answer is sent.
   net::Task<void> open_local() {
-    const Digest digest = metainfo_->metainfo.digest;
-    auto* impl = impl_.get();
-    KR_CO_TRY(auto blob, co_await impl->file_pool_.run([impl, digest]() -> Result<blob::Blob> {
-      KR_TRY(auto opened, impl->store_.open_blob(digest));
-      impl->store_.note_read(opened);
-      return opened;
-    }));
-    local_.emplace(std::move(blob));
-    checked_ = offset;
-    auto good = co_await check();
-    if (!good) local_.reset();
-    co_return good;
+    const std::uint64_t bytes = std::min(kWindowBytes, length);
+    auto opened = co_await impl_->file_pool_.run([this, bytes]() -> Result<blob::Blob> {
+      KR_TRY(auto blob, impl_->store_.open_blob(metainfo_->metainfo.digest));
+      impl_->store_.note_read(blob);
+      if (bytes > 0) KR_CHECK(impl_->store_.verify(blob, metainfo_->metainfo, offset, bytes));
+      return blob;
+    });
+    if (!opened && opened.error().code == Code::kCorrupt) impl_->damaged(metainfo_->metainfo.digest);
+    KR_CO_TRY(local_, std::move(opened));
+    checked_ = offset + bytes;
+    co_return Result<>();
   }
 
   /// From one of `candidates`, in order.
