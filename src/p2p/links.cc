@@ -241,6 +241,7 @@ void Scheduler::Impl::close(const LinkPtr& link) {
   boost::system::error_code ec;
   link->stream.socket().close(ec);
   link->wake.notify();
+  link->landed.notify();
   link->out.clear();
   giver.disconnected(link->id);
   links.erase(link->id);
@@ -309,6 +310,7 @@ net::Task<void> Scheduler::Impl::read_loop(LinkPtr link) {
     }
     settle(session);
   }
+  (void)co_await until_judged(link);  // what a giver sent before it left is worth keeping
   close(link);
   settle(session);
   co_return Result<>{};

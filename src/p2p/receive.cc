@@ -8,17 +8,12 @@
 
 // A piece's way from the socket to the file: read into a buffer on the loop, summed and written by the torrent's one writer, for which up to
 // kJobsMax buffers of a connection wait. The piece's sum is put together from the buffers' sums. The writer keeps the order, so what a
-// connection wrote before its piece was given to another never lands on that one's bytes.
+// connection wrote before its piece was given to another never lands on that one's bytes. A connection reads its next piece while the last
+// one lands: to wait there for another thread, once a piece, would cost a third of its rate.
 
 namespace kraken::p2p {
 
 using namespace std::chrono_literals;
-
-namespace {
-
-constexpr std::uint32_t kJobsMax = 4;
-constexpr std::uint32_t kJobsFew = 2;  // from here on a connection that had to wait reads again
-static_assert(BufferPool::kBufferBytes == blob::PieceChecks::kUnitBytes, "the sums of a piece's buffers are those of its units");
 
 struct Receipt {
   // The writer's while anything is pending.
@@ -28,7 +23,15 @@ struct Receipt {
   std::atomic<std::uint32_t> pending{0};
   std::atomic<bool> is_held_up{false};  // the connection waits for kJobsFew; else only the last buffer is worth waking the loop
   net::Event landed;
+  bool is_wanted = true;  // the loop's: no buffer was left out
 };
+
+namespace {
+
+constexpr std::uint32_t kJobsMax = 4;
+constexpr std::uint32_t kJobsFew = 2;  // from here on a connection that had to wait reads again
+constexpr Duration kDiskPatience = 1h;
+static_assert(BufferPool::kBufferBytes == blob::PieceChecks::kUnitBytes, "the sums of a piece's buffers are those of its units");
 
 struct Chunk {
   BufferPool::Buffer buffer;
@@ -69,7 +72,7 @@ net::Task<void> until_landed(std::shared_ptr<Receipt> receipt, std::uint32_t pen
   for (;;) {
     const auto seen = receipt->landed.version();
     if (receipt->pending <= pending_max) co_return Result<>{};
-    KR_CO_CHECK(co_await receipt->landed.wait(seen, 1h));
+    KR_CO_CHECK(co_await receipt->landed.wait(seen, kDiskPatience));
   }
 }
 
@@ -90,11 +93,13 @@ net::Task<void> Scheduler::Impl::read_chunk(LinkPtr link, std::span<char> into) 
 net::Task<std::optional<Violation>> Scheduler::Impl::receive(LinkPtr link, PiecePayload payload) {
   const SessionPtr session = link->session;
   const std::uint32_t piece = payload.piece;
+  // Else the verdict on the first bytes would be taken for one on these.
+  if (link->landing == piece) KR_CO_CHECK(co_await until_judged(link));
   const auto verdict = session->swarm.payload_begins(now(), link->id, piece);
   if (!verdict) co_return Violation{Breach::kUnasked, fmt::format("payload of piece {} that was not asked for", piece)};
   settle(session);
-  bool take = *verdict == swarm::Payload::kTake;
   const auto receipt = std::make_shared<Receipt>();
+  receipt->is_wanted = *verdict == swarm::Payload::kTake;
   const std::uint64_t start = session->metainfo().piece_offset(piece);
   for (std::uint64_t offset = 0; offset < payload.length;) {
     const std::size_t bytes = static_cast<std::size_t>(std::min<std::uint64_t>(payload.length - offset, BufferPool::kBufferBytes));
@@ -106,41 +111,63 @@ net::Task<std::optional<Violation>> Scheduler::Impl::receive(LinkPtr link, Piece
     KR_CO_CHECK(co_await read_chunk(link, span));
     const auto chunk = std::make_shared<Chunk>(Chunk{std::move(buffer), bytes, start + offset, offset + bytes == payload.length, piece, session->torrent, receipt});
     for (;;) {
-      take = take && !session->failed && session->swarm.may_write(link->id, piece);
-      if (!take || post_chunk(*session->writer, chunk)) break;
+      receipt->is_wanted = receipt->is_wanted && !session->failed && session->swarm.may_write(link->id, piece);
+      if (!receipt->is_wanted || post_chunk(*session->writer, chunk)) break;
       KR_CO_CHECK(co_await net::sleep_for(2ms));
     }
     offset += bytes;
   }
-  KR_CO_CHECK(co_await until_landed(receipt, 0));
-  if (!receipt->written) {
-    fail_session(session, receipt->written.error().within("writing a piece"));
-    co_return std::unexpected(receipt->written.error());
+  session->swarm.payload_ends(now(), link->id);
+  KR_CO_CHECK(co_await until_judged(link));
+  link->landing = piece;
+  scope.spawn("p2p.land", land(link, payload, receipt));
+  co_return std::optional<Violation>{};
+}
+
+net::Task<void> Scheduler::Impl::until_judged(LinkPtr link) {
+  while (link->landing && !link->closed) KR_CO_CHECK(co_await link->landed.wait(link->landed.version(), kDiskPatience));
+  co_return Result<>{};
+}
+
+net::Task<void> Scheduler::Impl::land(LinkPtr link, PiecePayload payload, std::shared_ptr<Receipt> receipt) {
+  if (co_await until_landed(receipt, 0)) {
+    judge(link, payload, *receipt);
+  } else {
+    close(link);
   }
-  if (!take || !session->swarm.may_write(link->id, piece)) {
+  link->landing.reset();
+  link->landed.notify();
+  settle(link->session);
+  co_return Result<>{};
+}
+
+void Scheduler::Impl::judge(const LinkPtr& link, const PiecePayload& payload, const Receipt& receipt) {
+  const SessionPtr session = link->session;
+  const std::uint32_t piece = payload.piece;
+  if (!receipt.written) return fail_session(session, receipt.written.error().within("writing a piece"));
+  if (!receipt.is_wanted || !session->swarm.may_write(link->id, piece)) {
     session->swarm.payload_dropped(now(), link->id, piece);
     ++totals.discarded_pieces;
     counters.discarded.add();
-    co_return std::optional<Violation>{};
+    return;
   }
-  const PeerInfo peer = link->peer;
-  if (receipt->sum != session->metainfo().piece_sums[piece]) {
+  const PeerInfo& peer = link->peer;
+  if (receipt.sum != session->metainfo().piece_sums[piece]) {
     ++totals.bad_pieces;
     counters.bad_pieces.add();
-    session->swarm.piece_bad(now(), link->id, piece);
-    co_return Violation{Breach::kBadPiece, fmt::format("piece {} does not match its sum", piece)};
+    session->swarm.piece_bad(now(), link->id, piece);  // which closes it
+    return breach(peer, {Breach::kBadPiece, fmt::format("piece {} does not match its sum", piece)});
   }
   (peer.origin ? totals.bytes_from_origins : totals.bytes_from_peers) += payload.length;
   (peer.origin ? counters.from_origins : counters.from_peers).add(static_cast<double>(payload.length));
   (peer.origin ? session->bytes_from_origins : session->bytes_from_peers) += payload.length;
   link->bytes_from += payload.length;
   if (!peer.origin) session->contributors.insert(peer.peer_id);
-  session->torrent->checks().arrived(piece, receipt->sums);
+  session->torrent->checks().arrived(piece, receipt.sums);
   session->swarm.piece_good(now(), link->id, piece);
   session->progress_at = session->used_at = now();
   advance_prefix(*session);
   session->changed.notify();
-  co_return std::optional<Violation>{};
 }
 
 }  // namespace kraken::p2p

@@ -1,6 +1,6 @@
 #pragma once
-// Scheduler::Impl, in parts: scheduler.cc (the public functions, time), sessions.cc (torrents, hashing, what Swarm
-// decided), links.cc (accept, dial, handshake, sending), receive.cc (pieces from socket to file).
+// Scheduler::Impl, in parts: scheduler.cc (the public functions, time), sessions.cc (torrents, what Swarm decided),
+// links.cc (accept, dial, handshake, sending), receive.cc (pieces from socket to file), verify.cc (the SHA-256).
 
 #include <array>
 #include <atomic>
@@ -43,6 +43,8 @@ struct Metrics {
 using SessionPtr = std::shared_ptr<Session>;
 using LinkPtr = std::shared_ptr<Link>;
 
+struct Receipt;
+
 struct Scheduler::Impl {
   Impl(net::Loop& on, net::FilePool& files, SchedulerOptions with, PieceStore& in, Announcer* through);
 
@@ -62,7 +64,6 @@ struct Scheduler::Impl {
   void give();
   void fail_session(const SessionPtr& session, Error error);
   void forget(const SessionPtr& session);
-  net::Task<void> hash_loop(SessionPtr session);
   net::Task<void> announce(SessionPtr session, bool complete);
   void set_limits(Session& session) const;
   /// How long until a limit lets so many bytes pass.
@@ -92,8 +93,15 @@ struct Scheduler::Impl {
   /// Passes the result on; a kDenied is counted, and now and then logged.
   Result<> note_denial(const PeerInfo& peer, Result<> result);
 
+  // --- verify.cc
+  net::Task<void> hash_loop(SessionPtr session);
+
   // --- receive.cc
   net::Task<std::optional<Violation>> receive(LinkPtr link, PiecePayload payload);
+  net::Task<void> land(LinkPtr link, PiecePayload payload, std::shared_ptr<Receipt> receipt);
+  void judge(const LinkPtr& link, const PiecePayload& payload, const Receipt& receipt);
+  /// Until the piece that was read last has its verdict.
+  static net::Task<void> until_judged(LinkPtr link);
   net::Task<void> read_chunk(LinkPtr link, std::span<char> into);
 
   net::Loop& loop;

@@ -52,6 +52,8 @@ struct Link {
   std::deque<std::string> out;                // frames waiting to be sent
   std::optional<std::uint32_t> upload;        // the piece Giver chose to send next
   net::Event wake;                            // out or upload or closed changed
+  std::optional<std::uint32_t> landing;       // the piece that has been read, and whose verdict waits for the writer
+  net::Event landed;
   bool closed = false;
   bool may_take = true;                       // pieces, by what it showed
   MonotonicTime active_at{};
@@ -76,6 +78,7 @@ struct Session {
   std::uint32_t readers = 0;                   // handles that are alive
   std::uint32_t next_reader = 0;
   std::uint32_t prefix = 0;                    // pieces [0, prefix) are here
+  std::atomic<std::uint64_t> prefix_bytes{0};  // theirs; for the thread that hashes
   std::uint32_t held_back = 0;                 // the piece that no reader gets before the whole was verified
   std::shared_ptr<net::Strand> writer;         // null where the torrent was whole when it was opened
   std::set<PeerId> contributors;               // agents whose pieces are in the file

@@ -1,7 +1,6 @@
 #include <algorithm>
 #include <vector>
 
-#include "src/base/file.h"
 #include "src/base/log.h"
 #include "src/base/rng.h"
 #include "src/net/deadline.h"
@@ -13,37 +12,9 @@ using namespace std::chrono_literals;
 
 namespace {
 
-constexpr std::uint64_t kHashStepBytes = 8u << 20;  // of one job, so that hashing does not keep a thread of the pool for long
-constexpr std::size_t kHashReadBytes = 256 * 1024;
-constexpr std::size_t kSuspectsMax = 64;            // blobs
 constexpr Duration kBurst = 200ms;                  // of a limit that was not used may be made up for: pieces come in waves
 constexpr Duration kRenewAfter = kCapabilityLasts / 2;
 constexpr std::size_t kQueuedFramesMax = 10000;     // as stock; a peer that reads nothing is closed
-
-/// Reads [offset, offset + length) back into the hasher. What has left the page cache is compared as it comes back: readers
-/// may be sent it from there. kCorrupt if the disk gives other bytes than came.
-Result<> hash_range(Sha256& hasher, Torrent& torrent, std::uint64_t offset, std::uint64_t length) {
-  thread_local std::vector<char> buffer(kHashReadBytes);
-  const std::uint64_t piece_length = torrent.metainfo().piece_length;
-  if (!torrent.checks().ready(torrent.fd(), offset, length))
-    for (std::uint64_t piece = offset / piece_length; piece <= (offset + length - 1) / piece_length; ++piece)
-      KR_CHECK(torrent.checks().check(torrent.fd(), static_cast<std::uint32_t>(piece)));
-  while (length > 0) {
-    const std::size_t want = static_cast<std::size_t>(std::min<std::uint64_t>(length, buffer.size()));
-    KR_TRY(const std::size_t got, file::read_at(torrent.fd(), std::span(buffer).first(want), offset));
-    if (got == 0) return fail(Code::kCorrupt, "the file ends {} bytes early", length);
-    hasher.update(std::string_view(buffer.data(), got));
-    offset += got;
-    length -= got;
-  }
-  return {};
-}
-
-/// Of a file that came out wrong: kCorrupt if a piece no longer matches its sum, which it did when it came.
-Result<> find_damage(Torrent& torrent) {
-  for (std::uint32_t piece = 0; piece < torrent.metainfo().piece_count(); ++piece) KR_CHECK(torrent.checks().check(torrent.fd(), piece));
-  return {};
-}
 
 }  // namespace
 
@@ -146,6 +117,7 @@ net::Task<void> Scheduler::Impl::pause(Duration delay) {
 
 void Scheduler::Impl::advance_prefix(Session& session) {
   session.prefix = session.swarm.have().first_missing(session.prefix);
+  session.prefix_bytes = std::min(session.metainfo().length, session.metainfo().piece_offset(session.prefix));
 }
 
 std::uint64_t Scheduler::Impl::readable(Session& session, std::uint64_t offset) {
@@ -260,70 +232,6 @@ net::Task<void> Scheduler::Impl::announce(SessionPtr session, bool complete) {
   }
   settle(session);
   busy.notify();
-  co_return Result<>{};
-}
-
-net::Task<void> Scheduler::Impl::hash_loop(SessionPtr session) {
-  const MetaInfo& metainfo = session->metainfo();
-  const std::shared_ptr<Torrent> torrent = session->torrent;
-  auto hasher = std::make_shared<Sha256>();
-  std::uint64_t hashed = 0;
-  while (hashed < metainfo.length) {
-    const auto seen = session->changed.version();
-    if (session->failed) co_return Result<>{};
-    const std::uint64_t here = std::min(metainfo.length, metainfo.piece_offset(session->prefix));
-    if (here > hashed) {
-      const std::uint64_t bytes = std::min(here - hashed, kHashStepBytes);
-      auto job = [torrent, hasher, hashed, bytes] { return hash_range(*hasher, *torrent, hashed, bytes); };
-      auto done = co_await pool.run(std::move(job));
-      if (!done && done.error().code == Code::kOverloaded) {
-        KR_CO_CHECK(co_await net::sleep_for(2ms));
-        continue;
-      }
-      if (!done) {
-        fail_session(session, done.error());
-        co_return Result<>{};
-      }
-      hashed += bytes;
-      session->moved_at.store(now(), std::memory_order_relaxed);
-      continue;
-    }
-    auto waited = co_await session->changed.wait(seen, 1h);
-    if (!waited && waited.error().code == Code::kCancelled) co_return Result<>{};
-  }
-  // Every byte was hashed, so every piece is here.
-  const bool good = hasher->finish() == metainfo.digest;
-  auto finish = [torrent, good]() -> Result<> {
-    if (good) return torrent->finish();
-    KR_CHECK(find_damage(*torrent));
-    torrent->discard();
-    return {};
-  };
-  auto finished = co_await pool.run(finish);
-  if (session->failed) co_return Result<>{};
-  if (!good && !finished) {
-    // This host's disk did it, and no sender is to blame.
-    log::error("p2p.damaged", "digest={} error={}", metainfo.digest.str(), finished.error().to_string());
-    fail_session(session, finished.error());
-    co_return Result<>{};
-  }
-  if (!good) {
-    log::warn("p2p.digest_mismatch", "digest={} senders={}", metainfo.digest.str(), session->contributors.size());
-    if (suspects.size() >= kSuspectsMax) suspects.erase(suspects.begin());
-    suspects[metainfo.digest].insert(session->contributors.begin(), session->contributors.end());
-    fail_session(session, Error{Code::kDigestMismatch, fmt::format("what came as {} has another SHA-256; it was discarded", metainfo.digest.str())});
-    co_return Result<>{};
-  }
-  if (!finished) {
-    fail_session(session, finished.error());
-    co_return Result<>{};
-  }
-  suspects.erase(metainfo.digest);
-  counters.downloads_done.add();
-  session->swarm.verified(now());
-  session->used_at = now();
-  session->changed.notify();
-  settle(session);
   co_return Result<>{};
 }
 

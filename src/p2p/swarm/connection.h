@@ -38,7 +38,7 @@ struct alignas(64) Connection {
   std::vector<Outstanding> outstanding;
   MonotonicTime paid{};                        // bytes of a piece
   MonotonicTime last_piece{};                  // one of its pieces was good
-  MonotonicTime last_piece_began{};            // the first byte of that one
+  MonotonicTime last_payload_began{};          // of those that have ended
   std::optional<MonotonicTime> payload_since;  // bytes of a piece are coming, wanted or not
   std::optional<std::uint32_t> receiving;
   std::vector<std::uint32_t> owed;  // taken away from it, and not answered since

@@ -76,6 +76,14 @@ std::vector<std::uint32_t> PieceChoice::awaited(MonotonicTime now, Duration leas
   return pieces;
 }
 
+bool PieceChoice::leaves_to_another(MonotonicTime now, const Options& options, Duration usual_service,
+                                    std::uint32_t piece) const {
+  if (is_in_fleet() || piece % turn_.of == turn_.place) return false;
+  const Duration patience = std::max(usual_service * 4, options.silence_min);
+  return std::ranges::none_of(
+      readers_, [&](const auto& one) { return one.second.head == piece && now - one.second.head_since >= patience; });
+}
+
 /// Of the first pieces that no neighbour has, the one whose turn is this host's. So a few hosts get a blob from its
 /// seeders about once, and front first. Where others have left too many of theirs, one of those by chance.
 std::optional<std::uint32_t> PieceChoice::in_turn(Rng& rng) const {
@@ -124,6 +132,7 @@ std::optional<std::uint32_t> PieceChoice::choose(MonotonicTime now, const Option
     if (!strict &&
         now - reader.head_since < std::max(options.urgent_after, std::min(usual_service * 4, options.hurry_after)))
       continue;
+    if (!strict && giver.origin && leaves_to_another(now, options, usual_service, head)) continue;
     const std::uint32_t end = (strict && ranges_.empty()) || head == count ? count : head + 1;
     if (const auto piece = lowest(theirs, head, end)) return piece;
   }

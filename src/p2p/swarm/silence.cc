@@ -46,9 +46,15 @@ bool Silence::is_late(MonotonicTime now, const Options& options, const Connectio
   return now - std::max(request->since, connection.last_piece) >= std::max(usual_service_ * 2, options.silence_min / 2);
 }
 
+bool Silence::lags(MonotonicTime now, const Options& options, const Connection& connection) const {
+  return connection.payload_since &&
+         now - *connection.payload_since >= std::max(usual_service_, options.silence_min / 4);
+}
+
 void Silence::payload_ended(MonotonicTime now, const Options& options, Connection& connection) {
   if (!connection.payload_since) return;
   if (connection.slow) connection.rests_until = now + (now - *connection.payload_since) * options.silence_factor;
+  connection.last_payload_began = *connection.payload_since;
   connection.payload_since.reset();
 }
 

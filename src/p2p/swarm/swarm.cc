@@ -172,8 +172,6 @@ void Swarm::drop(MonotonicTime now, ConnectionId id, Duration pause) {
   if (!connection) return;
   if (!connection->done) choice_.leecher_left(connection->bitfield);
   for (const Outstanding& request : connection->outstanding) release(id, request.piece);
-  if (connection->receiving && receiver_[*connection->receiving] == id.value())
-    receiver_[*connection->receiving] = kNobody;
   peers_.dropped(now, options_, connection->peer_id, pause);
 }
 
@@ -236,13 +234,13 @@ void Swarm::peer_error(MonotonicTime now, ConnectionId id, std::uint32_t piece) 
   Connection* connection = connections_.find(id);
   if (connection == nullptr) return;
   connection->heard = now;
-  if (verified_) return;
+  if (verified_ || receiver_[piece] == id.value()) return;  // its bytes say more
   const bool asked = holder_[piece] == id.value();
   connection->forget_request(piece);
   std::erase(connection->owed, piece);
   release(id, piece);
   // It has not what it said: not asked again for this piece unless it announces it anew.
-  if (asked && connection->bitfield.test(piece) && connection->receiving != piece) {
+  if (asked && connection->bitfield.test(piece)) {
     connection->bitfield.set(piece, false);
     if (connection->done) {
       connection->done = false;
@@ -261,7 +259,7 @@ std::optional<Payload> Swarm::payload_begins(MonotonicTime now, ConnectionId id,
   if (connection == nullptr || verified_) return Payload::kDiscard;
   const bool asked = std::ranges::any_of(connection->outstanding, [&](const auto& request) { return request.piece == piece; });
   const bool owed = std::ranges::find(connection->owed, piece) != connection->owed.end();
-  if (!asked && !owed) return std::nullopt;
+  if ((!asked && !owed) || receiver_[piece] == id.value()) return std::nullopt;
   connection->heard = now;
   connection->paid = now;
   connection->suspect = false;
@@ -299,6 +297,13 @@ void Swarm::payload_progress(MonotonicTime now, ConnectionId id) {
   connection->suspect = false;
 }
 
+void Swarm::payload_ends(MonotonicTime now, ConnectionId id) {
+  Connection* connection = connections_.find(id);
+  if (connection == nullptr) return;
+  Silence::payload_ended(now, options_, *connection);
+  connection->receiving.reset();
+}
+
 bool Swarm::may_write(ConnectionId id, std::uint32_t piece) const {
   return !verified_ && !have_.test(piece) && receiver_[piece] == id.value();
 }
@@ -313,10 +318,7 @@ void Swarm::piece_good(MonotonicTime now, ConnectionId id, std::uint32_t piece) 
     break;
   }
   connection->paid = connection->last_piece = now;
-  connection->last_piece_began = connection->payload_since.value_or(now);
-  Silence::payload_ended(now, options_, *connection);
   connection->forget_request(piece);
-  connection->receiving.reset();
   receiver_[piece] = kNobody;
   holder_[piece] = kNobody;
   choice_.set_open(piece, false);
@@ -345,10 +347,7 @@ void Swarm::payload_dropped(MonotonicTime now, ConnectionId id, std::uint32_t pi
   Connection* connection = connections_.find(id);
   if (connection == nullptr || verified_) return;
   ++stats_.discarded_pieces;
-  Silence::payload_ended(now, options_, *connection);
   connection->forget_request(piece);
-  if (receiver_[piece] == id.value()) receiver_[piece] = kNobody;
-  if (connection->receiving == piece) connection->receiving.reset();
   release(id, piece);
   ask_all(now);
 }
@@ -380,6 +379,7 @@ void Swarm::reader_at(MonotonicTime now, std::uint32_t reader, std::optional<std
 void Swarm::release(ConnectionId id, std::uint32_t piece) {
   if (have_.test(piece) || holder_[piece] != id.value()) return;
   holder_[piece] = kNobody;
+  receiver_[piece] = kNobody;
   choice_.set_open(piece, true);
 }
 

@@ -113,12 +113,14 @@ class Swarm {
   std::optional<Payload> payload_begins(MonotonicTime now, ConnectionId id, std::uint32_t piece);
   /// Some of the bytes came.
   void payload_progress(MonotonicTime now, ConnectionId id);
+  /// All of them came, wanted or not. The next payload may begin before this one is called good, bad or dropped.
+  void payload_ends(MonotonicTime now, ConnectionId id);
   /// False if meanwhile another connection took the piece over: drop the rest. REQUIRES: after payload_begins gave kTake.
   bool may_write(ConnectionId id, std::uint32_t piece) const;
   /// It is on the disk and its sum matched.
   void piece_good(MonotonicTime now, ConnectionId id, std::uint32_t piece);
   void piece_bad(MonotonicTime now, ConnectionId id, std::uint32_t piece);
-  /// A payload that was to be discarded has been read to its end, or this host could not store it (disk).
+  /// It was to be discarded, or this host could not store it (disk).
   void payload_dropped(MonotonicTime now, ConnectionId id, std::uint32_t piece);
   /// Every piece is here and the SHA-256 of the whole matched.
   void verified(MonotonicTime now);

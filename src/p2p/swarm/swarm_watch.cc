@@ -23,10 +23,8 @@ bool Swarm::other_has(ConnectionId id, std::uint32_t piece) const {
 
 void Swarm::withdraw(ConnectionId id, Connection& connection, std::uint32_t piece) {
   ++stats_.taken_away;
-  if (receiver_[piece] == id.value()) {
-    receiver_[piece] = kNobody;
-    connection.receiving.reset();
-  } else {
+  if (connection.receiving == piece) connection.receiving.reset();
+  if (receiver_[piece] != id.value()) {
     connection.add_owed(piece);
     actions_.emplace_back(SendCancel{id, piece});
   }
@@ -38,17 +36,22 @@ void Swarm::withdraw(ConnectionId id, Connection& connection, std::uint32_t piec
 void Swarm::hurry(MonotonicTime now, std::uint32_t piece) {
   const ConnectionId holder(holder_[piece]);
   Connection* late = connections_.find(holder);
-  if (late != nullptr && !silence_.is_late(now, options_, *late, piece)) return;
+  const auto moves = std::ranges::count(moved_, piece);
+  // A reader that has lost time to one slow giver has none left for another.
+  if (late != nullptr && !silence_.is_late(now, options_, *late, piece) &&
+      (moves == 0 || !silence_.lags(now, options_, *late)))
+    return;
   const bool begun = receiver_[piece] != kNobody;
-  if (begun && std::ranges::count(moved_, piece) >= kMovesMax) return;
+  if (begun && moves >= kMovesMax) return;
   // Whoever began a piece last and has finished it is alive, and not slow.
   std::optional<std::size_t> best;
   for (std::size_t at = 0; at < connections_.size(); ++at) {
     const Connection& other = connections_[at];
     if (&other == late || !other.trusted() || !other.bitfield.test(piece) || other.asked > limit_each_) continue;
+    if (other.origin && choice_.leaves_to_another(now, options_, silence_.usual_service(), piece)) continue;
     const bool sends_in_vain = other.payload_since && !other.receiving;
     if (sends_in_vain || std::ranges::find(other.owed, piece) != other.owed.end()) continue;
-    if (!best || other.last_piece_began > connections_[*best].last_piece_began) best = at;
+    if (!best || other.last_payload_began > connections_[*best].last_payload_began) best = at;
   }
   if (!best) return;
   if (begun) moved_.push_back(piece);

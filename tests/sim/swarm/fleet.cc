@@ -261,7 +261,9 @@ void Fleet::read_on(Member& member) {
   const std::uint32_t first =
       layers_[static_cast<std::size_t>(&member - members_.data()) % layers_.size()].first_pieces;
   Outcome& outcome = result_.hosts[member.host - shape_.origins];
-  outcome.waited = std::max(outcome.waited, queue_.now() - std::exchange(member.read_at, queue_.now()));
+  const Duration waited = queue_.now() - std::exchange(member.read_at, queue_.now());
+  outcome.waited = std::max(outcome.waited, waited);
+  if (before == 0) outcome.waited_first = std::max(outcome.waited_first, waited);
   const std::chrono::duration<double> hashing(static_cast<double>((member.prefix - before) * shape_.piece_bytes) /
                                               shape_.hashed_per_second);
   member.hashed_at = std::max(member.hashed_at, queue_.now()) + std::chrono::duration_cast<Duration>(hashing);

@@ -137,6 +137,15 @@ TEST(SwarmSim, FirstPiecesThatComeInABurstMakeNoGiverSlow) {
   EXPECT_TRUE(made.met) << made.text;
 }
 
+TEST(SwarmSim, AFewHostsTakeLittleMoreThanOneCopyFromANodeThatIsNoFasterThanThey) {
+  Shape shape = small(8);
+  shape.origins = 1;
+  shape.layers = {256 << 20};
+  shape.bytes_per_second = 20e6;
+  shape.burst = 200ms;
+  for (std::uint64_t seed = 1; seed <= 5; ++seed) EXPECT_LT(Fleet(shape, seed).run(60s).copies, 1.3) << seed;
+}
+
 TEST(SwarmSim, AMissedBarIsSaid) {
   Shape shape = small(10);
   shape.bars.last = 0.5;

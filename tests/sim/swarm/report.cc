@@ -89,6 +89,7 @@ Report report(const Shape& shape, const Measured& measured) {
   std::vector<double> started;
   double hashed = 0;
   double waited = 0;
+  double waited_first = 0;
   std::vector<std::vector<double>> zones(shape.zones);
   std::size_t unfinished = 0;
   for (const Outcome& host : measured.hosts) {
@@ -101,6 +102,7 @@ Report report(const Shape& shape, const Measured& measured) {
     if (shape.first_share > 0) started.push_back(seconds(host.started));
     hashed = std::max(hashed, seconds(host.hashed));
     waited = std::max(waited, seconds(host.waited));
+    waited_first = std::max(waited_first, seconds(host.waited_first));
     zones[host.zone].push_back(seconds(*host.completed));
   }
   Table table(shape, measured);
@@ -115,6 +117,7 @@ Report report(const Shape& shape, const Measured& measured) {
   if (hashed > 0) {
     table.add_time("hashed, last", hashed);
     table.add_figure("longest wait", waited, shape.wait_max);
+    table.add_figure("for the first piece", waited_first, shape.first_wait_max);
   }
   table.add_figure("copies from nodes", measured.copies, shape.copies_max);
   Report made = table.take();

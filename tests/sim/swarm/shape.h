@@ -48,9 +48,10 @@ struct Shape {
 
   Bars bars;
   Bars late_bars;
-  Bars first_bars;        // until a host has `first_share`
-  double copies_max = 0;  // from the origins; 0: any
-  double wait_max = 0;    // seconds, of a client for its next piece; 0: any
+  Bars first_bars;            // until a host has `first_share`
+  double copies_max = 0;      // from the origins; 0: any
+  double wait_max = 0;        // seconds, of a client for its next piece; 0: any
+  double first_wait_max = 0;  // for its first one
 
   p2p::swarm::Options swarm;
   p2p::swarm::GiverOptions giver;

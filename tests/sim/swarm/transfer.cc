@@ -132,6 +132,7 @@ void Fleet::arrived(std::uint32_t number, std::uint32_t packed) {
   progress(number, parcel.piece);
   if (!parcel.last) return;
   end.begun = false;
+  member_of(number).swarm.payload_ends(queue_.now(), ConnectionId(number));
   const auto taken = pack({.piece = parcel.piece, .first = end.taking, .last = false});
   queue_.after(time_for(shape_.piece_bytes, kCheckedPerNanosecond), Kind::kChecked, number, taken);
 }

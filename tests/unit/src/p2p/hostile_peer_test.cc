@@ -312,6 +312,25 @@ TEST_F(HostilePeer, ASeederThatAnswersWithNonsenseDoesNotKeepTheLeecherFromAnoth
   }
 }
 
+TEST_F(HostilePeer, WhatASeederSentBeforeItBrokeTheRulesIsKept) {
+  MemoryTracker tracker;
+  tracker.know(metainfo);
+  RawSeeder hasty;
+  const Handshake good = hello(true);
+  tracker.add(infohash, {good.peer_id, "127.0.0.1", hasty.port(), true, true});
+  Peer leecher(&tracker);
+  auto handle = leecher.download(metainfo.digest);
+  ASSERT_TRUE(handle);
+  RawPeer peer = hasty.accept();
+  ASSERT_TRUE(peer.read_message());
+  std::string all = encode(good);
+  for (std::uint32_t piece = 0; piece < 3; ++piece) all += encode(PiecePayload{piece, 64 * 1024}) + content.substr(piece * 64 * 1024, 64 * 1024);
+  peer.send(all + raw_frame(""));
+  auto done = leecher.wait(*handle);
+  ASSERT_TRUE(done) << done.error().to_string();
+  EXPECT_EQ(leecher.store.read(metainfo.digest), content);
+}
+
 TEST_F(HostilePeer, ASeederThatIsFrozenLosesItsRequestsToAnotherWithinASecond) {
   MemoryTracker tracker;
   tracker.know(metainfo);

@@ -297,6 +297,7 @@ class SimulatedSwarm {
     if (!last) return;
     ++taker.pieces_received;
     const bool take = taking_[{end.host, end.id.value()}];
+    hosts_[end.host].swarm->payload_ends(now_, end.id);
     const Duration check = network_.check_per_mib * static_cast<Duration::rep>(piece_bytes_ / (1 << 20) + 1);
     at(now_ + check, [this, end, piece, take, corrupt] {
       Host& host = hosts_[end.host];

@@ -74,7 +74,15 @@ struct Fixture {
   }
   void deliver(std::uint8_t connection, std::uint32_t piece) {
     ASSERT_EQ(swarm.payload_begins(now, id(connection), piece), Payload::kTake);
+    good(connection, piece);
+  }
+  void good(std::uint8_t connection, std::uint32_t piece) {
+    swarm.payload_ends(now, id(connection));
     swarm.piece_good(now, id(connection), piece);
+  }
+  void dropped(std::uint8_t connection, std::uint32_t piece) {
+    swarm.payload_ends(now, id(connection));
+    swarm.payload_dropped(now, id(connection), piece);
   }
   MonotonicTime now = 1000s;
   Swarm swarm;
@@ -319,11 +327,11 @@ TEST(Swarm, ASilentGiverLosesItsRequestsToAnotherAfterHalfASecondAndIsClosedTheS
   // It comes back to life before the other: its payload is taken, the other's request is withdrawn.
   EXPECT_EQ(f.swarm.payload_begins(f.now, id(1), 0), Payload::kTake);
   EXPECT_EQ(count_of(told(f.swarm), "2-0"), 1U);
-  f.swarm.piece_good(f.now, id(1), 0);
+  f.good(1, 0);
   told(f.swarm);
   // The other's payload comes nevertheless: read and dropped.
   EXPECT_EQ(f.swarm.payload_begins(f.now, id(2), 0), Payload::kDiscard);
-  f.swarm.payload_dropped(f.now, id(2), 0);
+  f.dropped(2, 0);
   EXPECT_EQ(f.swarm.stats().discarded_pieces, 1U);
 }
 
@@ -346,11 +354,15 @@ struct Awaiting : Fixture {
 
 TEST(Swarm, ThePieceThatAReaderWaitsForIsBrokenOffSoonAndTwiceAtMost) {
   Awaiting f;
-  std::uint32_t giver = 0;
-  for (const Told& expected : {Told{"2?0"}, Told{"3?0"}, Told{}}) {
-    ASSERT_EQ(f.swarm.payload_begins(f.now, id(++giver), 0), Payload::kTake);
-    EXPECT_EQ(f.when_late(), expected);
-  }
+  ASSERT_EQ(f.swarm.payload_begins(f.now, id(1), 0), Payload::kTake);
+  EXPECT_EQ(f.when_late(), Told{"2?0"});
+  ASSERT_EQ(f.swarm.payload_begins(f.now, id(2), 0), Payload::kTake);
+  f.swarm.tick(f.now += 100ms);
+  EXPECT_EQ(told(f.swarm), Told{});
+  f.swarm.tick(f.now += 100ms);
+  EXPECT_EQ(told(f.swarm), Told{"3?0"}) << "the second giver gets less time";
+  ASSERT_EQ(f.swarm.payload_begins(f.now, id(3), 0), Payload::kTake);
+  EXPECT_EQ(f.when_late(), Told{});
   EXPECT_TRUE(f.swarm.may_write(id(3), 0));
 }
 
@@ -369,7 +381,8 @@ TEST(Swarm, WhatAReaderWaitsForGoesToAQuickGiverAndNotToASlowOneThatHasJustFinis
   ASSERT_EQ(f.swarm.payload_begins(f.now, id(2), 1), Payload::kTake);
   f.now += 100ms;
   f.deliver(3, 2);
-  f.swarm.piece_good(f.now += 10ms, id(2), 1);
+  f.now += 10ms;
+  f.good(2, 1);
   told(f.swarm);
   f.swarm.tick(f.now += 200ms);
   EXPECT_EQ(told(f.swarm), (Told{"1-0", "3?0"}));
@@ -381,6 +394,18 @@ TEST(Swarm, AFewHostsTakeTheFirstPiecesFromASeederByTurns) {
   f.connect(200, std::string(64, '.'));
   f.connect(1, std::string(64, '#'), true);
   EXPECT_EQ(told(f.swarm), (Told{"1?1", "1?4"})) << "this host is the second of three";
+}
+
+TEST(Swarm, WhatAReaderWaitsForIsAskedOfAnOriginOutOfTurnOnlyAfterHalfASecond) {
+  Fixture f(std::string(64, '.'));
+  f.swarm.reader_at(f.now, 1, 0);
+  f.connect(7, std::string(64, '.'));
+  f.connect(1, std::string(64, '#'), true);
+  EXPECT_EQ(asked_of(told(f.swarm), 1), (std::set<std::uint32_t>{1, 3}));
+  f.swarm.tick(f.now += 400ms);
+  EXPECT_EQ(count_of(told(f.swarm), "1?"), 0U);
+  f.swarm.tick(f.now += 100ms);
+  EXPECT_EQ(asked_of(told(f.swarm), 1), std::set<std::uint32_t>{0});
 }
 
 TEST(Swarm, AGiverThatStaysSilentIsClosed) {
@@ -424,9 +449,9 @@ TEST(Swarm, AStalledPayloadIsTakenOverAndTheRestOfTheFirstIsNotWritten) {
   EXPECT_EQ(told(f.swarm), (Told{"2?0"}));
   EXPECT_FALSE(f.swarm.may_write(id(1), 0));
   ASSERT_EQ(f.swarm.payload_begins(f.now, id(2), 0), Payload::kTake);
-  f.swarm.payload_dropped(f.now, id(1), 0);
+  f.dropped(1, 0);
   EXPECT_TRUE(f.swarm.may_write(id(2), 0));
-  f.swarm.piece_good(f.now, id(2), 0);
+  f.good(2, 0);
   EXPECT_TRUE(f.swarm.has_all());
 }
 
@@ -474,14 +499,14 @@ TEST(Swarm, ASlowGiverRestsUnlessNobodyElseHasAnything) {
   TwoGivers f;
   ASSERT_EQ(f.swarm.payload_begins(f.now, id(1), f.one), Payload::kTake);
   f.pass(1s);
-  f.swarm.payload_dropped(f.now, id(1), f.one);
+  f.dropped(1, f.one);
   EXPECT_EQ(count_of(f.pass(7s), "1?"), 0U) << "it took a second for a piece: eight seconds of rest";
   EXPECT_GE(count_of(f.pass(2s), "1?"), 1U);
 
   TwoGivers g;
   ASSERT_EQ(g.swarm.payload_begins(g.now, id(1), g.one), Payload::kTake);
   g.pass(1s);
-  g.swarm.payload_dropped(g.now, id(1), g.one);
+  g.dropped(1, g.one);
   told(g.swarm);
   g.swarm.disconnected(g.now, id(2));
   EXPECT_GE(count_of(told(g.swarm), "1?"), 1U);
@@ -519,11 +544,43 @@ TEST(Swarm, WhereEveryLinkIsSlowNobodyTrickles) {
     f.now += 1s;
     f.swarm.payload_progress(f.now, id(1));
     f.swarm.payload_progress(f.now, id(2));
-    if (second == 20) f.swarm.piece_good(f.now, id(2), two);
+    if (second == 20) f.good(2, two);
     f.swarm.tick(f.now);
   }
   EXPECT_TRUE(f.swarm.may_write(id(1), f.one));
   EXPECT_EQ(f.swarm.connections(), 2U);
+}
+
+/// Piece 0 has come from connection 1 and is not judged yet; piece 1 is coming.
+struct Overlapping : Fixture {
+  Overlapping() : Fixture("..") {
+    connect(1, "##");
+    EXPECT_EQ(swarm.payload_begins(now, id(1), 0), Payload::kTake);
+    swarm.payload_ends(now, id(1));
+    EXPECT_EQ(swarm.payload_begins(now, id(1), 1), Payload::kTake);
+    told(swarm);
+  }
+};
+
+TEST(Swarm, APieceMayBeJudgedWhileTheNextOneComes) {
+  Overlapping f;
+  f.swarm.piece_good(f.now, id(1), 0);
+  EXPECT_TRUE(f.swarm.may_write(id(1), 1));
+  f.good(1, 1);
+  EXPECT_TRUE(f.swarm.has_all());
+}
+
+TEST(Swarm, APieceThatIsNotJudgedYetGoesToAnotherWhenItsConnectionEndsWhateverItsGiverSaid) {
+  Overlapping f;
+  f.swarm.peer_error(f.now, id(1), 0);
+  EXPECT_EQ(f.swarm.payload_begins(f.now, id(1), 0), std::nullopt) << "it was asked for once";
+  f.swarm.disconnected(f.now, id(1));
+  EXPECT_FALSE(f.swarm.may_write(id(1), 0));
+  f.connect(2, "##");
+  EXPECT_EQ(asked_of(told(f.swarm), 2), (std::set<std::uint32_t>{0, 1}));
+  f.deliver(2, 0);
+  f.deliver(2, 1);
+  EXPECT_TRUE(f.swarm.has_all());
 }
 
 TEST(Swarm, APayloadThatNobodyAskedForIsABreach) {

@@ -1,0 +1,123 @@
+// The SHA-256 of a download: its file is read back in order while later pieces arrive, and kept only if it matches.
+
+#include <algorithm>
+#include <vector>
+
+#include "src/base/file.h"
+#include "src/base/log.h"
+#include "src/p2p/scheduler_impl.h"
+
+namespace kraken::p2p {
+
+using namespace std::chrono_literals;
+
+namespace {
+
+constexpr std::uint64_t kWorthAJobBytes = 4 << 20;  // but for the end of a blob
+constexpr std::uint64_t kStepBytes = 8 << 20;       // then a job that waits for a thread gets this one
+constexpr std::uint64_t kJobBytesMax = 128 << 20;   // then a download that has failed is noticed
+constexpr std::size_t kHashReadBytes = 256 << 10;
+constexpr std::size_t kSuspectsMax = 64;  // blobs
+
+/// Reads [offset, offset + length) back into the hasher. What has left the page cache is compared as it comes back:
+/// readers may be sent it from there. kCorrupt if the disk gives other bytes than came.
+Result<> hash_range(Sha256& hasher, Torrent& torrent, std::uint64_t offset, std::uint64_t length) {
+  thread_local std::vector<char> buffer(kHashReadBytes);
+  const std::uint64_t piece_length = torrent.metainfo().piece_length;
+  if (!torrent.checks().ready(torrent.fd(), offset, length))
+    for (std::uint64_t piece = offset / piece_length; piece <= (offset + length - 1) / piece_length; ++piece)
+      KR_CHECK(torrent.checks().check(torrent.fd(), static_cast<std::uint32_t>(piece)));
+  while (length > 0) {
+    const std::size_t want = static_cast<std::size_t>(std::min<std::uint64_t>(length, buffer.size()));
+    KR_TRY(const std::size_t got, file::read_at(torrent.fd(), std::span(buffer).first(want), offset));
+    if (got == 0) return fail(Code::kCorrupt, "the file ends {} bytes early", length);
+    hasher.update(std::string_view(buffer.data(), got));
+    offset += got;
+    length -= got;
+  }
+  return {};
+}
+
+/// Of a file that came out wrong: kCorrupt if a piece no longer matches its sum, which it did when it came.
+Result<> find_damage(Torrent& torrent) {
+  for (std::uint32_t piece = 0; piece < torrent.metainfo().piece_count(); ++piece)
+    KR_CHECK(torrent.checks().check(torrent.fd(), piece));
+  return {};
+}
+
+/// On the pool: from `hashed` on, also what arrives meanwhile. Hashing is the slowest part of a download, and must not
+/// stand still until the loop has time to ask for more. How far it came.
+Result<std::uint64_t> hash_on(Sha256& hasher, Session& session, std::uint64_t hashed, const net::FilePool& pool) {
+  const std::uint64_t limit = hashed + kJobBytesMax;
+  while (const std::uint64_t bytes = std::min(std::min(session.prefix_bytes.load(), limit) - hashed, kStepBytes)) {
+    KR_CHECK(hash_range(hasher, *session.torrent, hashed, bytes));
+    hashed += bytes;
+    session.moved_at.store(system_clock().monotonic(), std::memory_order_relaxed);
+    if (pool.queued() > 0) break;
+  }
+  return hashed;
+}
+
+}  // namespace
+
+net::Task<void> Scheduler::Impl::hash_loop(SessionPtr session) {
+  const MetaInfo& metainfo = session->metainfo();
+  const std::shared_ptr<Torrent> torrent = session->torrent;
+  Sha256 hasher;
+  for (std::uint64_t hashed = 0; hashed < metainfo.length;) {
+    const auto seen = session->changed.version();
+    if (session->failed) co_return Result<>{};
+    if (session->prefix_bytes < std::min(hashed + kWorthAJobBytes, metainfo.length)) {
+      const auto waited = co_await session->changed.wait(seen, 1h);
+      if (!waited && waited.error().code == Code::kCancelled) co_return Result<>{};
+      continue;
+    }
+    auto job = [&] { return hash_on(hasher, *session, hashed, pool); };
+    const auto done = co_await pool.run(job);
+    if (done) {
+      hashed = *done;
+    } else if (done.error().code == Code::kOverloaded) {
+      KR_CO_CHECK(co_await net::sleep_for(2ms));
+    } else {
+      fail_session(session, done.error());
+    }
+  }
+  // Every byte was hashed, so every piece is here.
+  const bool good = hasher.finish() == metainfo.digest;
+  auto finish = [torrent, good]() -> Result<> {
+    if (good) return torrent->finish();
+    KR_CHECK(find_damage(*torrent));
+    torrent->discard();
+    return {};
+  };
+  auto finished = co_await pool.run(finish);
+  if (session->failed) co_return Result<>{};
+  if (!good && !finished) {
+    // This host's disk did it, and no sender is to blame.
+    log::error("p2p.damaged", "digest={} error={}", metainfo.digest.str(), finished.error().to_string());
+    fail_session(session, finished.error());
+    co_return Result<>{};
+  }
+  if (!good) {
+    log::warn("p2p.digest_mismatch", "digest={} senders={}", metainfo.digest.str(), session->contributors.size());
+    if (suspects.size() >= kSuspectsMax) suspects.erase(suspects.begin());
+    suspects[metainfo.digest].insert(session->contributors.begin(), session->contributors.end());
+    fail_session(session,
+                 Error{Code::kDigestMismatch,
+                       fmt::format("what came as {} has another SHA-256; it was discarded", metainfo.digest.str())});
+    co_return Result<>{};
+  }
+  if (!finished) {
+    fail_session(session, finished.error());
+    co_return Result<>{};
+  }
+  suspects.erase(metainfo.digest);
+  counters.downloads_done.add();
+  session->swarm.verified(now());
+  session->used_at = now();
+  session->changed.notify();
+  settle(session);
+  co_return Result<>{};
+}
+
+}  // namespace kraken::p2p
