@@ -20,10 +20,10 @@ from bench_backends import Backends  # noqa: E402
 from bench_collection import FIGURES as COLLECTION_FIGURES  # noqa: E402
 from bench_collection import Collection  # noqa: E402
 from bench_figure import HEAD, Figure  # noqa: E402
+from bench_memory import touched_memory  # noqa: E402
 from bench_released import FIGURES as RELEASED_FIGURES  # noqa: E402
 from bench_released import Released  # noqa: E402
 from bench_swarm import FIGURES as SWARM_FIGURES  # noqa: E402
-from bench_swarm import touch_memory  # noqa: E402
 from kraken_cluster import Cluster, LockedSubnet, digest_of, random_bytes, request, wait_for  # noqa: E402
 
 BLOB_BYTES = 512 << 20
@@ -141,10 +141,9 @@ def push(bench):
     cluster = bench.started()
     values, disk = [], []
     for run in range(bench.runs):
-        touch_memory(BLOB_BYTES)
-        disk.append(disk_figure(cluster.folder) / 2)
-        touch_memory(3 * BLOB_BYTES)
-        values.append(bench.push(1000 + run)["mb_per_second"])
+        with touched_memory(3 * BLOB_BYTES):
+            disk.append(disk_figure(cluster.folder) / 2)
+            values.append(bench.push(1000 + run)["mb_per_second"])
     yield Figure("push_512mb", "MB/s", values, bar=0.8, peer="dd with sync / 2 copies", peer_values=disk)
     with docker_registry(cluster.folder) as where:
         theirs = [bench.program("blob_push", "--to", where, "--bytes", str(BLOB_BYTES), "--seed", str(2000 + run))["mb_per_second"] for run in range(bench.runs)]

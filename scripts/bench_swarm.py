@@ -7,7 +7,6 @@ import re
 import statistics
 import subprocess
 import sys
-import tempfile
 import time
 from collections.abc import Iterator
 from pathlib import Path
@@ -15,12 +14,14 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).parent.parent / "tests" / "cluster"))
 from bench_consensus import cpu_seconds
 from bench_figure import Figure
+from bench_memory import touched_memory
 from kraken_cluster import Cluster, random_bytes
 from netns import Network
 
 BLOB_BYTES = 512 << 20
 CAPPED_BYTES = 256 << 20
 CAP = 20_000_000  # bytes a second: two cores carry sixteen hosts of it
+SEEDS = 21  # of the simulator: what is beyond the floor differs by a factor of three between them
 BURST_MS = 200  # what a limit of the product makes up for
 
 
@@ -31,15 +32,6 @@ def push(bench, cluster: Cluster, size: int, seed: int = 1) -> str:
 def forget(cluster: Cluster, digest: str) -> None:
     for agent in cluster.agents:
         assert agent.api("DELETE", f"/blobs/{digest}").status == 200
-
-
-def touch_memory(size: int) -> None:
-    """Before a run that fills so much of the page cache. A virtual machine may give free memory back to its host, and the first touch of
-    such a page then costs more than all that is to be measured."""
-    unit = bytes(256 << 10)
-    with tempfile.TemporaryFile(buffering=0) as file:
-        for _ in range(size * 5 // 4 // len(unit)):
-            file.write(unit)
 
 
 def hashing_rate() -> float:
@@ -58,8 +50,8 @@ def one_agent(bench) -> Iterator[Figure]:
         digest = push(bench, cluster, BLOB_BYTES)
         for _ in range(bench.runs):
             hashed.append(hashing_rate())
-            touch_memory(BLOB_BYTES)
-            ours.append(bench.pull([agent], digest)["mb_per_second"])
+            with touched_memory(BLOB_BYTES):
+                ours.append(bench.pull([agent], digest)["mb_per_second"])
             forget(cluster, digest)
         digest = push(bench, cluster, 1 << 30)
         for _ in range(bench.runs):
@@ -84,10 +76,11 @@ def eight_agents(bench) -> Iterator[Figure]:
         processes = [one.process for one in cluster.nodes + cluster.agents]
         for run in range(bench.runs):
             digest = push(bench, cluster, BLOB_BYTES, run)
-            touch_memory(len(cluster.agents) * BLOB_BYTES)
-            cpu, given = cpu_seconds(processes), sum(node.metric("kr_p2p_given_bytes_total") for node in cluster.nodes)
-            delivered = bench.pull(cluster.agents, digest)["bytes"]
-            costs.append((cpu_seconds(processes) - cpu) / (delivered / 1e9))
+            given = sum(node.metric("kr_p2p_given_bytes_total") for node in cluster.nodes)
+            with touched_memory(len(cluster.agents) * BLOB_BYTES):
+                cpu = cpu_seconds(processes)
+                delivered = bench.pull(cluster.agents, digest)["bytes"]
+                costs.append((cpu_seconds(processes) - cpu) / (delivered / 1e9))
             copies.append((sum(node.metric("kr_p2p_given_bytes_total") for node in cluster.nodes) - given) / BLOB_BYTES)
             forget(cluster, digest)
     yield Figure("swarm/eight_agents_cpu", "s/GB", costs, bar=1.7, at_most=True)
@@ -116,10 +109,9 @@ def push_cost(bench) -> Iterator[Figure]:
         for _ in range(bench.runs):
             cpu, disk = 0.0, 0
             for index in range(3):
-                with Cluster(bench.kraken, max_replica=2) as cluster:
+                with Cluster(bench.kraken, max_replica=2) as cluster, touched_memory(3 * BLOB_BYTES):
                     node = cluster.start().nodes[index]
                     processes = [one.process for one in cluster.nodes]
-                    touch_memory(3 * BLOB_BYTES)
                     cpu, disk = cpu - cpu_seconds(processes), disk - written(cluster)
                     bench.program("blob_push", "--to", f"{node.host}:15000", "--bytes", str(BLOB_BYTES), *words)
                     time.sleep(1)  # what a node only passed on is unlinked after the answer
@@ -160,14 +152,14 @@ def announces(bench) -> Iterator[Figure]:
     yield Figure("swarm/announces_of_20000", "1/s", rates[20_000], bar=0.9, peer="of 200", peer_values=rates[200])
 
 
-def simulated(bench, hosts: int, origins: int, seed: int) -> float:
-    """Seconds until the last host has hashed the blob, with its share of this machine."""
+def simulated(bench, hosts: int, origins: int) -> list[float]:
+    """Seconds until the last host has hashed the blob, with its share of this machine; one for each seed."""
     hashing = hashing_rate() * 1e6 * min(1, len(os.sched_getaffinity(0)) / hosts)
-    words = f"fleet --hosts {hosts} --origins {origins} --layer {CAPPED_BYTES} --rate {CAP} --burst {BURST_MS} --hash {hashing} --seed {seed}".split()
+    words = f"fleet --hosts {hosts} --origins {origins} --layer {CAPPED_BYTES} --rate {CAP} --burst {BURST_MS} --hash {hashing} --seeds {SEEDS}".split()
     done = subprocess.run([Path(bench.programs).parent / "tests/sim/swarm/swarm_sim", *words], capture_output=True, text=True, check=False)
-    last = re.search(r"^hashed, last +([\d.]+)", done.stdout, re.MULTILINE)
-    assert last, done
-    return float(last[1])
+    lasts = re.findall(r"^hashed, last +([\d.]+)", done.stdout, re.MULTILINE)
+    assert len(lasts) == SEEDS, done
+    return [float(last) for last in lasts]
 
 
 def capped(bench) -> Iterator[Figure]:
@@ -179,7 +171,7 @@ def capped(bench) -> Iterator[Figure]:
     limit = f"scheduler: {{conn: {{bandwidth: {{enable: true, egress_bits_per_sec: {8 * CAP}, ingress_bits_per_sec: {8 * CAP}}}}}}}"
     floor = CAPPED_BYTES / CAP
     for hosts in (8, 16):
-        real, model = [], []
+        real, model = [], simulated(bench, hosts, origins=3)
         with Network(3 + hosts) as network, Cluster(bench.kraken, agents=hosts, node_yaml=f"{plain}origin: {{{limit}}}\n", agent_yaml=f"{plain}{limit}\n") as cluster:
             for process, place in zip(cluster.nodes + cluster.agents, network.places, strict=True):
                 process.host, process.prefix = place.address, place.prefix
@@ -188,9 +180,8 @@ def capped(bench) -> Iterator[Figure]:
             cluster.start()
             for run in range(bench.runs):
                 digest = push(bench, cluster, CAPPED_BYTES, run)
-                touch_memory(hosts * CAPPED_BYTES)
-                real.append(bench.pull(cluster.agents, digest)["seconds"])
-                model.append(simulated(bench, hosts, len(cluster.nodes), run + 1))
+                with touched_memory(hosts * CAPPED_BYTES):
+                    real.append(bench.pull(cluster.agents, digest)["seconds"])
                 forget(cluster, digest)
         name = f"swarm/capped_{hosts}"
         yield Figure(name, "s", real, bar=1.1, peer="bytes / cap", peer_values=[floor], at_most=True)
