@@ -5,22 +5,24 @@ costs more than all that is to be measured.
 """
 
 import contextlib
-import os
-import tempfile
+import mmap
 from collections.abc import Iterator
 
-UNIT = bytes(256 << 10)  # as the product writes, so that the page cache takes pages of the same size
-FREED_IN_A_ROW = 6  # units: less than a block
+BLOCK = 2 << 20
+MADV_COLD = 20  # which Python does not know; for part of a huge page it splits that
 
 
 @contextlib.contextmanager
 def touched_memory(size: int) -> Iterator[None]:
-    """For runs that fill so much of the page cache. Two files are written by turns; one is removed, and the other keeps its blocks here."""
-    with tempfile.TemporaryFile(buffering=0) as kept:
-        with tempfile.TemporaryFile(buffering=0) as freed:
-            for _ in range(size * 5 // 4 // (FREED_IN_A_ROW * len(UNIT))):
-                kept.write(UNIT)
-                for _ in range(FREED_IN_A_ROW):
-                    freed.write(UNIT)
-            os.fdatasync(kept.fileno())
+    """For runs that fill so much of the page cache. Whole blocks are touched and freed but for one page each, which keeps them here."""
+    length = size * 3 // 2 // BLOCK * BLOCK
+    with mmap.mmap(-1, length, flags=mmap.MAP_PRIVATE | mmap.MAP_ANONYMOUS) as memory:
+        with contextlib.suppress(OSError):  # a kernel without huge pages: then this does nothing
+            memory.madvise(mmap.MADV_HUGEPAGE)
+        for block in range(0, length, BLOCK):
+            memory[block] = 1
+        memory.madvise(mmap.MADV_NOHUGEPAGE)  # else the kernel joins them again
+        for block in range(0, length, BLOCK):
+            memory.madvise(MADV_COLD, block, mmap.PAGESIZE)
+            memory.madvise(mmap.MADV_DONTNEED, block + mmap.PAGESIZE, BLOCK - mmap.PAGESIZE)
         yield
