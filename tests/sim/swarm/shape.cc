@@ -31,7 +31,6 @@ std::vector<Shape> make_shapes() {
   failing.slow = 0.2;
   failing.vanish = 0.05;
   failing.bars = {.p999 = 1.15};
-  failing.wait_max = 0;
   failing.first_wait_max = 1;
   all.push_back(failing);
 
