@@ -24,12 +24,15 @@ def test_a_put_that_is_sent_again_gets_the_first_ones_outcome(kraken):
         location, digest = begin(first), digest_of(content)
         assert first.registry("PATCH", location, body=content).status == 202
         put = f"{location}?digest={digest}"
+        # A push needs both disks, so it cannot end before the proxy loses patience, however quick the machine is.
+        second.pause()
         gave_up = False
         try:
             first.registry("PUT", put, body=b"", timeout=0.05)
         except UNREACHABLE:
             gave_up = True
-        assert gave_up, "the blob is too small: its PUT was answered before the proxy lost patience"
+        second.resume()
+        assert gave_up, "the PUT was answered while one of its two copies could not be stored"
         for node, body in ((second, b""), (second, b""), (first, content)):
             again = node.registry("PUT", put, body=body)
             assert again.status == 201, again
