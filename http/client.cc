@@ -331,9 +331,11 @@ net::Task<void> ClientImpl::send_growing(const GrowingFile& file, ClientConnecti
   auto& wire = connection.wire;
   for (std::uint64_t sent = 0; !early;) {
     KR_CO_TRY(const std::uint64_t length, co_await file.length(sent));
-    const auto step = std::min(length - sent, kFileStepBytes);
+    const auto step = std::min({length - sent, kFileStepBytes, file.part_bytes - sent % file.part_bytes});
+    const std::string preface = file.preface && step > 0 && sent % file.part_bytes == 0 ? file.preface(sent) : "";
     wire.out = sent > 0 ? "\r\n" : "";
-    append_chunk_head(wire.out, step);
+    append_chunk_head(wire.out, preface.size() + step);
+    wire.out += preface;
     if (step == 0) co_return co_await net::write_all(wire.stream, wire.out += "\r\n", &wire.watchdog);
     const net::Pieces head{.first = wire.out, .more = true};
     KR_CO_CHECK(co_await net::write_all(wire.stream, head, &wire.watchdog));

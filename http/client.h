@@ -46,6 +46,9 @@ struct FileBody {
 struct GrowingFile {
   int fd = -1;
   std::function<net::Task<std::uint64_t>(std::uint64_t sent)> length;
+  /// Unless empty: what the body has before each `part_bytes` of the file, by where they begin.
+  std::function<std::string(std::uint64_t offset)> preface = {};
+  std::uint64_t part_bytes = UINT64_MAX;
 };
 
 struct ClientRequest {

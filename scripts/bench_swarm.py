@@ -9,13 +9,14 @@ import subprocess
 import sys
 import time
 from collections.abc import Iterator
+from functools import partial
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).parent.parent / "tests" / "cluster"))
 from bench_consensus import cpu_seconds
 from bench_figure import Figure
 from bench_memory import touched_memory
-from kraken_cluster import Cluster, random_bytes
+from kraken_cluster import Cluster, random_bytes, wait_for
 from netns import Network
 
 BLOB_BYTES = 512 << 20
@@ -41,6 +42,11 @@ def hashing_rate() -> float:
     for _ in range(BLOB_BYTES // len(unit)):
         hasher.update(unit)
     return BLOB_BYTES / 1e6 / (time.monotonic() - began)
+
+
+def hashing(bench) -> Iterator[Figure]:
+    runs = [bench.program("blob_hash") for _ in range(bench.runs)]
+    yield Figure("swarm/hashing", "MB/s", [run["with_midstates"] for run in runs], peer="in order", peer_values=[run["in_order"] for run in runs])
 
 
 def one_agent(bench) -> Iterator[Figure]:
@@ -102,6 +108,14 @@ def written(cluster: Cluster) -> int:
     return sum(int(one["write_bytes"]) - int(one["cancelled_write_bytes"]) for one in counts)
 
 
+def is_at_rest(cluster: Cluster) -> bool:
+    """New nodes elect a leader for every shard, which is no cost of a push."""
+    processes = [node.process for node in cluster.nodes]
+    before = cpu_seconds(processes)
+    time.sleep(0.5)
+    return cpu_seconds(processes) - before < 0.035
+
+
 def push_cost(bench) -> Iterator[Figure]:
     """Each run pushes one blob to each node of a cluster of its own, so that exactly one push in three goes to a node that is no owner."""
     for name, words, most in (("push", [], 2.7), ("push_digest_first", ["--digest-first"], 2.1)):
@@ -111,6 +125,7 @@ def push_cost(bench) -> Iterator[Figure]:
             for index in range(3):
                 with Cluster(bench.kraken, max_replica=2) as cluster, touched_memory(3 * BLOB_BYTES):
                     node = cluster.start().nodes[index]
+                    wait_for(partial(is_at_rest, cluster), 60, "the new cluster rests")
                     processes = [one.process for one in cluster.nodes]
                     cpu, disk = cpu - cpu_seconds(processes), disk - written(cluster)
                     bench.program("blob_push", "--to", f"{node.host}:15000", "--bytes", str(BLOB_BYTES), *words)
@@ -154,8 +169,8 @@ def announces(bench) -> Iterator[Figure]:
 
 def simulated(bench, hosts: int, origins: int) -> list[float]:
     """Seconds until the last host has hashed the blob, with its share of this machine; one for each seed."""
-    hashing = hashing_rate() * 1e6 * min(1, len(os.sched_getaffinity(0)) / hosts)
-    words = f"fleet --hosts {hosts} --origins {origins} --layer {CAPPED_BYTES} --rate {CAP} --burst {BURST_MS} --hash {hashing} --seeds {SEEDS}".split()
+    share = bench.program("blob_hash")["with_midstates"] * 1e6 * min(1, len(os.sched_getaffinity(0)) / hosts)
+    words = f"fleet --hosts {hosts} --origins {origins} --layer {CAPPED_BYTES} --rate {CAP} --burst {BURST_MS} --hash {share} --seeds {SEEDS}".split()
     done = subprocess.run([Path(bench.programs).parent / "tests/sim/swarm/swarm_sim", *words], capture_output=True, text=True, check=False)
     lasts = re.findall(r"^hashed, last +([\d.]+)", done.stdout, re.MULTILINE)
     assert len(lasts) == SEEDS, done
@@ -191,4 +206,4 @@ def capped(bench) -> Iterator[Figure]:
             yield Figure(f"{name}_{what}_off", "%", [100 * abs(ours / simulators - 1)], bar=bar, at_most=True)
 
 
-FIGURES = {function.__name__: function for function in (one_agent, eight_agents, torrents, push_cost, last_put, announces, capped)}
+FIGURES = {function.__name__: function for function in (hashing, one_agent, eight_agents, torrents, push_cost, last_put, announces, capped)}

@@ -30,15 +30,19 @@ http::Handler internal(Inner inner) {
   };
 }
 
-Result<std::uint64_t> number(const http::RequestHead& head, std::string_view key) {
-  const auto text = head.query(key);
+Result<std::uint64_t> number(std::string_view key, std::string_view text) {
   std::uint64_t value = 0;
-  if (!text) return fail(Code::kInvalidArgument, "no {} in the query", key);
-  const auto [end, ec] = std::from_chars(text->data(), text->data() + text->size(), value);
-  if (ec != std::errc() || end != text->data() + text->size()) {
-    return fail(Code::kInvalidArgument, "{} is no number: \"{:.40}\"", key, *text);
+  const auto [end, ec] = std::from_chars(text.data(), text.data() + text.size(), value);
+  if (ec != std::errc() || end != text.data() + text.size()) {
+    return fail(Code::kInvalidArgument, "{} is no number: \"{:.40}\"", key, text);
   }
   return value;
+}
+
+Result<std::uint64_t> number(const http::RequestHead& head, std::string_view key) {
+  const auto text = head.query(key);
+  if (!text) return fail(Code::kInvalidArgument, "no {} in the query", key);
+  return number(key, *text);
 }
 
 Result<std::string> text(const http::RequestHead& head, std::string_view key) {
@@ -81,10 +85,20 @@ net::Task<void> store(Service& service, http::Exchange& exchange) {
   co_return replied;
 }
 
+net::Task<void> stage_body(Service& service, http::Exchange& exchange, std::string transfer, std::optional<Digest> digest) {
+  const http::RequestHead& head = exchange.request();
+  if (!head.headers.has(kMidstatesHeader)) co_return co_await service.stage_here(std::move(transfer), digest, head.content_length, body_of(exchange));
+  std::optional<std::uint64_t> bytes;
+  if (head.headers.has(kBlobBytesHeader)) {
+    KR_CO_TRY(bytes, number(kBlobBytesHeader, head.headers.first(kBlobBytesHeader)));
+  }
+  co_return co_await service.stage_here(std::move(transfer), digest, bytes, body_of(exchange), Framing::kWithMidstates);
+}
+
 net::Task<void> put(Service& service, http::Exchange& exchange) {
   KR_CO_TRY(const Digest digest, Digest::parse(exchange.param(0)));
   KR_CO_TRY(const std::string transfer, text(exchange.request(), "transfer"));
-  KR_CO_CHECK(co_await service.stage_here(transfer, digest, exchange.request().content_length, body_of(exchange)));
+  KR_CO_CHECK(co_await stage_body(service, exchange, transfer, digest));
   KR_CO_TRY(const StoreId store, co_await service.place_here(transfer, digest));
   auto replied = co_await reply_store(exchange, store);
   co_return replied;
@@ -95,7 +109,7 @@ net::Task<void> stage(Service& service, http::Exchange& exchange) {
   if (const auto written = exchange.request().query("digest")) {
     KR_CO_TRY(digest, Digest::parse(*written));
   }
-  KR_CO_CHECK(co_await service.stage_here(exchange.param(0), digest, exchange.request().content_length, body_of(exchange)));
+  KR_CO_CHECK(co_await stage_body(service, exchange, exchange.param(0), digest));
   auto replied = co_await reply_store(exchange, service.store_id());
   co_return replied;
 }

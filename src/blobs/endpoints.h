@@ -16,6 +16,8 @@
 //   PUT    /internal/v1/transfers/{name}[?digest={digest}]  stage
 //   POST   /internal/v1/transfers/{name}/place?digest={digest}
 //   DELETE /internal/v1/transfers/{name}
+//
+// The body of a PUT with `Kraken-Midstates: 1` is as spans.h says; the blob's length, where known, is in kBlobBytesHeader.
 
 #include <string_view>
 
@@ -28,6 +30,7 @@ inline constexpr std::string_view kStoreHeader = "Kraken-Store";
 inline constexpr std::string_view kFullHeader = "Kraken-Store-Full";
 inline constexpr std::string_view kEvictsHeader = "Kraken-Store-Evicts";
 inline constexpr std::string_view kCodeHeader = "Kraken-Code";
+inline constexpr std::string_view kMidstatesHeader = "Kraken-Midstates";
 inline constexpr std::string_view kBlobBytesHeader = "Kraken-Blob-Bytes";  // of the whole, where a part is sent
 
 /// `service` outlives the server.

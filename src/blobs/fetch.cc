@@ -3,6 +3,7 @@
 #include "src/base/log.h"
 #include "src/blobs/counters.h"
 #include "src/blobs/impl.h"
+#include "src/blobs/spans.h"
 
 namespace kraken::blobs {
 namespace {
@@ -128,7 +129,7 @@ net::Task<void> Service::Impl::repair(Digest digest) {
 }
 
 net::Task<void> Service::Impl::stage_here(std::string transfer, std::optional<Digest> digest, std::optional<std::uint64_t> bytes,
-                                          BodyReader body) {
+                                          BodyReader body, Framing framing) {
   {
     const std::scoped_lock lock(mutex_);
     if (staged_.size() >= options_.uploads_max) {
@@ -145,6 +146,8 @@ net::Task<void> Service::Impl::stage_here(std::string transfer, std::optional<Di
   auto staged = std::make_shared<Staged>();
   staged->digest = digest;
   staged->upload = shared(std::move(made));
+  staged->upload->expect_no_sums();
+  if (framing == Framing::kWithMidstates) body = without_midstates(std::move(body), staged->upload->midstates());
   Ingest to{.pool = ingest_pool_, .upload = staged->upload, .lease = {}, .grown = {}, .buffer_bytes = options_.buffer_bytes,
             .bytes_max = blob_bytes_max()};
   KR_CO_CHECK(co_await ingest(std::move(to), bytes, std::move(body)));

@@ -51,7 +51,8 @@ net::Task<void> Service::Impl::send_growing(std::shared_ptr<Session> session, st
   KR_CO_TRY(const std::uint64_t there, co_await until_received(session, kFollowBytesMin));
   if (there < kFollowBytesMin) co_return fail(Code::kUnsupported, "it is small");
   Body body{.fd = session->upload->fd(),
-            .grown = [session](std::uint64_t sent) { return until_received(session, sent + 1); }};
+            .grown = [session](std::uint64_t sent) { return until_received(session, sent + 1); },
+            .midstates = midstates_to_send(*session->upload)};
   Result<> staged = fail(Code::kOverloaded, "{} copies follow their pushes already", kFollowingMax);
   if (++following_ <= kFollowingMax)
     staged = co_await peers_.stage(follower->label, follower->transfer, follower->digest, std::move(body));

@@ -6,6 +6,7 @@
 #include "http/url.h"
 #include "src/blobs/endpoints.h"
 #include "src/blobs/forward.h"
+#include "src/blobs/spans.h"
 
 namespace kraken::blobs {
 namespace {
@@ -63,7 +64,11 @@ net::Task<http::ClientResponse> HttpPeers::ask(std::string label, Ask ask) {
   request.headers = std::move(ask.headers);
   request.timeout = ask.timeout;
   request.idle_timeout = kIdleTimeout;
-  if (ask.body.grown) {
+  if (ask.body.midstates) {
+    request.headers.add(std::string(kMidstatesHeader), "1");
+    if (ask.body.bytes) request.headers.add(std::string(kBlobBytesHeader), std::to_string(*ask.body.bytes));
+    request.body = with_midstates(std::move(ask.body));
+  } else if (ask.body.grown) {
     request.body = http::GrowingFile{.fd = ask.body.fd, .length = std::move(ask.body.grown)};
   } else if (ask.body.fd >= 0) {
     request.body = http::FileBody{.fd = ask.body.fd, .offset = 0, .length = ask.body.bytes.value_or(0)};

@@ -168,7 +168,7 @@ class Service::Impl : public std::enable_shared_from_this<Service::Impl> {
   net::Task<void> check_local(Digest digest);
   net::Task<void> repair(Digest digest);
   void damaged(const Digest& digest);
-  net::Task<void> stage_here(std::string transfer, std::optional<Digest> digest, std::optional<std::uint64_t> bytes, BodyReader body);
+  net::Task<void> stage_here(std::string transfer, std::optional<Digest> digest, std::optional<std::uint64_t> bytes, BodyReader body, Framing framing);
   net::Task<StoreId> place_here(std::string transfer, Digest digest);
 
   // collect.cc
@@ -237,6 +237,8 @@ class Service::Impl : public std::enable_shared_from_this<Service::Impl> {
   static std::string new_name();
   std::uint64_t blob_bytes_max() const;
   const PieceLengths& piece_lengths() const;
+  /// Null while a node of the first release may be among those who get the copies, and where there are none.
+  std::shared_ptr<const Midstates> midstates_to_send(const blob::Upload& upload) const;
 
   const Options options_;
   const ring::CurrentRing& ring_;

@@ -66,9 +66,9 @@ class Pipeline : public std::enable_shared_from_this<Pipeline> {
 
   void write(const Buffer& buffer, std::size_t bytes, bool is_alone) {
     if (auto written = to_.upload->write({buffer.get(), bytes}); !written) return give_back(buffer, std::move(written));
-    if (to_.grown) to_.grown(to_.upload->bytes());
-    const auto hash = [self = shared_from_this(), buffer, bytes] {
+    const auto hash = [self = shared_from_this(), buffer, bytes, all = to_.upload->bytes()] {
       self->to_.upload->hash({buffer.get(), bytes});
+      if (self->to_.grown) self->to_.grown(all);
       self->give_back(buffer, {});
     };
     if (is_alone || !hasher_->post(hash)) hash();  // a strand refuses only when it has no job, so the order holds
@@ -94,17 +94,6 @@ class Pipeline : public std::enable_shared_from_this<Pipeline> {
   Result<> result_;  // the first error
 };
 
-/// Fills the buffer, short only at the end of the body.
-net::Task<std::size_t> fill(std::span<char> into, BodyReader body) {
-  std::size_t filled = 0;
-  while (filled < into.size()) {
-    KR_CO_TRY(const std::size_t got, co_await body(into.subspan(filled)));
-    if (got == 0) break;
-    filled += got;
-  }
-  co_return filled;
-}
-
 net::Task<std::uint64_t> feed(Pipeline& pipeline, const Ingest& to, std::optional<std::uint64_t> length, BodyReader body) {
   const std::size_t buffer_bytes = std::max<std::uint64_t>(1, std::min<std::uint64_t>(to.buffer_bytes, length.value_or(to.buffer_bytes)));
   const std::uint64_t before = to.upload->bytes();
@@ -112,7 +101,9 @@ net::Task<std::uint64_t> feed(Pipeline& pipeline, const Ingest& to, std::optiona
   while (!length || appended < *length) {
     KR_CO_CHECK(co_await pipeline.wait(kBuffersMax - 1));
     const Buffer buffer = pipeline.take_buffer(buffer_bytes);
-    const std::size_t want = std::min<std::uint64_t>(buffer_bytes, length ? *length - appended : buffer_bytes);
+    // Buffers end where spans do, also after a part of odd length: a copy that follows needs the midstates of a whole span.
+    const std::uint64_t until_end = to.buffer_bytes - (before + appended) % to.buffer_bytes;
+    const std::size_t want = std::min<std::uint64_t>(until_end, length ? *length - appended : buffer_bytes);
     KR_CO_TRY(const std::size_t got, co_await fill({buffer.get(), want}, body));
     if (before + appended + got > to.bytes_max) {
       co_return fail(Code::kTooLarge, "the blob has more than {} bytes, which would be more than {} pieces", to.bytes_max, kPiecesMax);
@@ -135,6 +126,16 @@ net::Task<std::uint64_t> ingest(Ingest to, std::optional<std::uint64_t> length, 
   auto appended = co_await feed(*pipeline, to, length, std::move(body));
   KR_CO_CHECK(co_await pipeline->wait(0));  // also after an error: the upload may have another user next
   co_return appended;
+}
+
+net::Task<std::size_t> fill(std::span<char> into, BodyReader body) {
+  std::size_t filled = 0;
+  while (filled < into.size()) {
+    KR_CO_TRY(const std::size_t got, co_await body(into.subspan(filled)));
+    if (got == 0) break;
+    filled += got;
+  }
+  co_return filled;
 }
 
 net::Task<void> skip(std::uint64_t bytes, BodyReader body) {

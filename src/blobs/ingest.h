@@ -20,7 +20,7 @@ struct Ingest {
   std::shared_ptr<blob::Upload> upload;
   /// Kept until the last write has ended, which may be after a cancelled call returned.
   std::shared_ptr<void> lease;
-  /// After each write, on the pool's thread, with the bytes now in the upload. May be empty.
+  /// On a thread of the pool, whenever more bytes are written and hashed: how many by now. May be empty.
   std::function<void(std::uint64_t bytes)> grown;
   std::size_t buffer_bytes = 512u << 10;
   std::uint64_t bytes_max = UINT64_MAX;  // of the whole upload; kTooLarge beyond
@@ -29,6 +29,8 @@ struct Ingest {
 /// Appends until the body ends, or exactly `length` bytes: kInvalidArgument if it ends before. Returns the bytes appended.
 net::Task<std::uint64_t> ingest(Ingest to, std::optional<std::uint64_t> length, BodyReader body);
 
+/// Fills the buffer, short only at the end of the body.
+net::Task<std::size_t> fill(std::span<char> into, BodyReader body);
 /// Reads and drops `bytes` bytes.
 net::Task<void> skip(std::uint64_t bytes, BodyReader body);
 /// Reads and drops all of it.

@@ -14,6 +14,7 @@
 
 #include "src/base/error.h"
 #include "src/core/digest.h"
+#include "src/core/midstates.h"
 #include "src/core/store_id.h"
 #include "src/net/task.h"
 
@@ -22,12 +23,17 @@ namespace kraken::blobs {
 /// Bytes that come: fills at least one byte of `into`, 0 at the end. An early end is an error, never 0.
 using BodyReader = std::function<net::Task<std::size_t>(std::span<char> into)>;
 
+/// Whether a body has the bytes of a blob alone, or is as spans.h says.
+enum class Framing : std::uint8_t { kPlain, kWithMidstates };
+
 /// Bytes that are sent: the first `bytes` of an open file, or all that it will have.
 struct Body {
   std::optional<std::uint64_t> bytes{};
   int fd = -1;  // stays open until the call returns
   /// Without `bytes`: the file's length, once that is more than was sent, or final.
   std::function<net::Task<std::uint64_t>(std::uint64_t sent)> grown{};
+  /// Sent with the bytes, unless null. Nodes of the first release would take them for part of the blob.
+  std::shared_ptr<const Midstates> midstates{};
 };
 
 /// Bytes of a blob on their way from another node.

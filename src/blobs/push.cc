@@ -307,6 +307,12 @@ net::Task<std::vector<metadata::Holder>> Service::Impl::place_quorum(std::shared
   }
 }
 
+std::shared_ptr<const Midstates> Service::Impl::midstates_to_send(const blob::Upload& upload) const {
+  const auto& version = metadata_.options().version;
+  if ((version && version() == 1) || !upload.midstates()->of(0)) return nullptr;
+  return upload.midstates();
+}
+
 net::Task<StoreId> Service::Impl::place_on(std::string label, std::shared_ptr<Session> session, Digest digest) {
   std::shared_ptr<blob::Upload> upload = session->upload;
   if (label == options_.self) {
@@ -330,7 +336,7 @@ net::Task<StoreId> Service::Impl::place_on(std::string label, std::shared_ptr<Se
     follower->is_needed = false;
     break;  // it may have lost the bytes by a restart: once more, from here
   }
-  Body body{.bytes = upload->bytes(), .fd = upload->fd()};
+  Body body{.bytes = upload->bytes(), .fd = upload->fd(), .midstates = midstates_to_send(*upload)};
   auto placed = co_await peers_.put(label, new_name(), digest, std::move(body));
   co_return placed;
 }

@@ -194,8 +194,9 @@ net::Task<Held> Service::have_here(Digest digest) {
   co_return held;
 }
 
-net::Task<void> Service::stage_here(std::string transfer, std::optional<Digest> digest, std::optional<std::uint64_t> bytes, BodyReader body) {
-  return impl_->stage_here(std::move(transfer), digest, bytes, std::move(body));
+net::Task<void> Service::stage_here(std::string transfer, std::optional<Digest> digest, std::optional<std::uint64_t> bytes, BodyReader body,
+                                    Framing framing) {
+  return impl_->stage_here(std::move(transfer), digest, bytes, std::move(body), framing);
 }
 
 net::Task<StoreId> Service::place_here(std::string transfer, Digest digest) {

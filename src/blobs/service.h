@@ -294,7 +294,8 @@ class Service {
   StoreId store_id() const;
   net::Task<bool> has_room_here();
   net::Task<Held> have_here(Digest digest);
-  net::Task<void> stage_here(std::string transfer, std::optional<Digest> digest, std::optional<std::uint64_t> bytes, BodyReader body);
+  net::Task<void> stage_here(std::string transfer, std::optional<Digest> digest, std::optional<std::uint64_t> bytes, BodyReader body,
+                             Framing framing = Framing::kPlain);
   net::Task<StoreId> place_here(std::string transfer, Digest digest);
   net::Task<void> discard_here(std::string transfer);
   net::Task<void> release_here(std::vector<Digest> digests);

@@ -1,3 +1,3 @@
 kraken_library(kraken_src_core
-  SOURCES base64.cc bitfield.cc digest.cc digest_name.cc join_token.cc manifest.cc md5.cc metainfo.cc names.cc peer.cc repository_pattern.cc rsa_key.cc tag_version.cc
+  SOURCES base64.cc bitfield.cc digest.cc digest_name.cc join_token.cc manifest.cc md5.cc metainfo.cc midstates.cc names.cc peer.cc repository_pattern.cc rsa_key.cc sha256_lanes.cc tag_version.cc
   DEPS kraken_src_base OpenSSL::Crypto ZLIB::ZLIB PkgConfig::libdeflate nlohmann_json::nlohmann_json)

@@ -5,8 +5,10 @@ namespace {
 
 class OriginTorrent final : public p2p::Torrent {
  public:
-  OriginTorrent(blob::Blob blob, std::shared_ptr<const MetaInfo> metainfo, std::shared_ptr<blob::PieceChecks> checks, blobs::Service& blobs)
-      : blob_(std::move(blob)), metainfo_(std::move(metainfo)), infohash_(metainfo_->infohash()), checks_(std::move(checks)), blobs_(blobs) {}
+  OriginTorrent(blob::Blob blob, std::shared_ptr<const MetaInfo> metainfo, std::shared_ptr<blob::PieceChecks> checks,
+                std::shared_ptr<Midstates> midstates, blobs::Service& blobs)
+      : blob_(std::move(blob)), metainfo_(std::move(metainfo)), infohash_(metainfo_->infohash()), checks_(std::move(checks)),
+        midstates_(std::move(midstates)), blobs_(blobs) {}
 
   const MetaInfo& metainfo() const override { return *metainfo_; }
   const InfoHash& infohash() const override { return infohash_; }
@@ -14,6 +16,7 @@ class OriginTorrent final : public p2p::Torrent {
   Bitfield have() const override { return Bitfield(metainfo_->piece_count(), true); }
   bool finished() const override { return true; }
   blob::PieceChecks& checks() const override { return *checks_; }
+  std::shared_ptr<Midstates> midstates() const override { return midstates_; }
   void damaged(std::uint32_t) override { blobs_.damaged(blob_.digest); }
 
   Result<> mark(std::uint32_t) override { return fail(Code::kUnsupported, "a node's blobs are complete"); }
@@ -25,6 +28,7 @@ class OriginTorrent final : public p2p::Torrent {
   const std::shared_ptr<const MetaInfo> metainfo_;
   const InfoHash infohash_;
   const std::shared_ptr<blob::PieceChecks> checks_;
+  const std::shared_ptr<Midstates> midstates_;
   blobs::Service& blobs_;
 };
 
@@ -43,7 +47,7 @@ net::Task<std::shared_ptr<p2p::Torrent>> OriginPieces::find(Digest digest, std::
     co_return fail(Code::kNotFound, "{}", opened.error().detail);
   }
   if (!opened) co_return std::unexpected(std::move(opened).error());
-  co_return std::make_shared<OriginTorrent>(*std::move(opened), std::move(metainfo), std::move(checks), blobs_);
+  co_return std::make_shared<OriginTorrent>(*std::move(opened), std::move(metainfo), std::move(checks), store_.midstates(digest), blobs_);
 }
 
 net::Task<std::shared_ptr<p2p::Torrent>> OriginPieces::create(MetaInfo) {

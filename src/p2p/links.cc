@@ -369,7 +369,7 @@ net::Task<void> Scheduler::Impl::send_piece(LinkPtr link, std::uint32_t piece) {
   }
   net::Watchdog watchdog(link->stream.socket());
   watchdog.expect(kSendBytes, kStall);
-  const std::string head = encode(PiecePayload{piece, static_cast<std::uint32_t>(bytes)});
+  const std::string head = encode(PiecePayload{piece, static_cast<std::uint32_t>(bytes), session->midstates->encode(offset, bytes)});
   KR_CO_CHECK(co_await net::write_all(link->stream, net::Pieces{.first = head, .more = true}, &watchdog));
   for (std::uint64_t left = bytes; left > 0;) {
     std::uint64_t step = std::min(left, kSendBytes);

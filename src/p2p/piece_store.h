@@ -9,6 +9,7 @@
 #include "src/core/bitfield.h"
 #include "src/core/digest.h"
 #include "src/core/metainfo.h"
+#include "src/core/midstates.h"
 #include "src/net/task.h"
 #include "storage/blob/piece_checks.h"
 
@@ -27,6 +28,8 @@ class Torrent {
   virtual Bitfield have() const = 0;
   /// What of the file may be given as it is. When it is `damaged`, the scheduler opens the torrent anew at its next use.
   virtual blob::PieceChecks& checks() const = 0;
+  /// Those that are known when it is opened.
+  virtual std::shared_ptr<Midstates> midstates() const { return std::make_shared<Midstates>(); }
   /// A piece that was to be given did not match its sum; the peer got an ERROR.
   virtual void damaged(std::uint32_t) {}
   /// The whole is this host's, its SHA-256 was checked: have() is all, and nothing below is called.

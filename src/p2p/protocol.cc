@@ -99,6 +99,7 @@ std::string encode(const Message& message) {
                    out.set_type(wire::Message::PIECE_PAYLOAD);
                    out.mutable_piece_payload()->set_index(to_wire(payload.piece));
                    out.mutable_piece_payload()->set_length(to_wire(payload.length));
+                   if (payload.midstates.size() <= kFrameBytesMax / 2) out.mutable_piece_payload()->set_midstates(payload.midstates);
                  },
                  [&](const AnnouncePiece& announce) {
                    out.set_type(wire::Message::ANNOUCE_PIECE);
@@ -154,7 +155,7 @@ Decoded<Message> decode(std::string_view frame) {
       if (!index) return std::unexpected(index.error());
       if (body.length() < 0 || body.offset() != 0)
         return violation(Breach::kBadLength, "payload of {} bytes at {}", body.length(), body.offset());
-      return PiecePayload{*index, static_cast<std::uint32_t>(body.length())};
+      return PiecePayload{*index, static_cast<std::uint32_t>(body.length()), body.midstates()};
     }
     case wire::Message::ANNOUCE_PIECE: {
       if (!in.has_announce_piece()) return missing();

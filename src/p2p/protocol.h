@@ -43,6 +43,7 @@ struct PieceRequest {
 struct PiecePayload {
   std::uint32_t piece = 0;
   std::uint32_t length = 0;  // raw bytes follow
+  std::string midstates = {};  // Midstates::encode of them
 };
 struct AnnouncePiece {
   std::uint32_t piece = 0;

@@ -164,6 +164,7 @@ void Scheduler::Impl::judge(const LinkPtr& link, const PiecePayload& payload, co
   link->bytes_from += payload.length;
   if (!peer.origin) session->contributors.insert(peer.peer_id);
   session->torrent->checks().arrived(piece, receipt.sums);
+  session->midstates->decode(session->metainfo().piece_offset(piece), payload.length, payload.midstates);
   session->swarm.piece_good(now(), link->id, piece);
   session->progress_at = session->used_at = now();
   advance_prefix(*session);

@@ -67,6 +67,7 @@ struct Session {
   const MetaInfo& metainfo() const { return torrent->metainfo(); }
 
   std::shared_ptr<Torrent> torrent;
+  const std::shared_ptr<Midstates> midstates = torrent->midstates();  // they come and go with the pieces
   swarm::Swarm swarm;
   std::string ns;
   std::string capability;                      // for givers to see; "": none

@@ -16,19 +16,18 @@ namespace {
 constexpr std::uint64_t kWorthAJobBytes = 4 << 20;  // but for the end of a blob
 constexpr std::uint64_t kStepBytes = 8 << 20;       // then a job that waits for a thread gets this one
 constexpr std::uint64_t kJobBytesMax = 128 << 20;   // then a download that has failed is noticed
-constexpr std::size_t kHashReadBytes = 256 << 10;
-constexpr std::size_t kSuspectsMax = 64;  // blobs
+constexpr std::size_t kSuspectsMax = 64;            // blobs
 
 /// Reads [offset, offset + length) back into the hasher. What has left the page cache is compared as it comes back:
 /// readers may be sent it from there. kCorrupt if the disk gives other bytes than came.
-Result<> hash_range(Sha256& hasher, Torrent& torrent, std::uint64_t offset, std::uint64_t length) {
-  thread_local std::vector<char> buffer(kHashReadBytes);
+Result<> hash_range(BlobHasher& hasher, Torrent& torrent, std::uint64_t offset, std::uint64_t length) {
+  thread_local std::vector<char> buffer(Midstates::kSpanBytes);
   const std::uint64_t piece_length = torrent.metainfo().piece_length;
   if (!torrent.checks().ready(torrent.fd(), offset, length))
     for (std::uint64_t piece = offset / piece_length; piece <= (offset + length - 1) / piece_length; ++piece)
       KR_CHECK(torrent.checks().check(torrent.fd(), static_cast<std::uint32_t>(piece)));
   while (length > 0) {
-    const std::size_t want = static_cast<std::size_t>(std::min<std::uint64_t>(length, buffer.size()));
+    const std::size_t want = std::min<std::uint64_t>(length, buffer.size() - offset % buffer.size());
     KR_TRY(const std::size_t got, file::read_at(torrent.fd(), std::span(buffer).first(want), offset));
     if (got == 0) return fail(Code::kCorrupt, "the file ends {} bytes early", length);
     hasher.update(std::string_view(buffer.data(), got));
@@ -47,7 +46,7 @@ Result<> find_damage(Torrent& torrent) {
 
 /// On the pool: from `hashed` on, also what arrives meanwhile. Hashing is the slowest part of a download, and must not
 /// stand still until the loop has time to ask for more. How far it came.
-Result<std::uint64_t> hash_on(Sha256& hasher, Session& session, std::uint64_t hashed, const net::FilePool& pool) {
+Result<std::uint64_t> hash_on(BlobHasher& hasher, Session& session, std::uint64_t hashed, const net::FilePool& pool) {
   const std::uint64_t limit = hashed + kJobBytesMax;
   while (const std::uint64_t bytes = std::min(std::min(session.prefix_bytes.load(), limit) - hashed, kStepBytes)) {
     KR_CHECK(hash_range(hasher, *session.torrent, hashed, bytes));
@@ -63,7 +62,7 @@ Result<std::uint64_t> hash_on(Sha256& hasher, Session& session, std::uint64_t ha
 net::Task<void> Scheduler::Impl::hash_loop(SessionPtr session) {
   const MetaInfo& metainfo = session->metainfo();
   const std::shared_ptr<Torrent> torrent = session->torrent;
-  Sha256 hasher;
+  BlobHasher hasher(session->midstates);
   for (std::uint64_t hashed = 0; hashed < metainfo.length;) {
     const auto seen = session->changed.version();
     if (session->failed) co_return Result<>{};

@@ -20,6 +20,10 @@ namespace kraken::blob {
 namespace {
 
 constexpr std::size_t kComparedMax = 1024;  // blobs of which is remembered what was compared
+// The blobs whose midstates are remembered. A shorter one is hashed within milliseconds anyhow, and half of the spans that
+// a process keeps are left to uploads.
+constexpr std::uint64_t kPlacedBytesMin = 4 << 20;
+constexpr std::uint64_t kPlacedBytesMax = Midstates::kSpansMax / 2 * Midstates::kSpanBytes;
 
 /// What must stay the same for a file's checked pieces to count.
 struct FileState {
@@ -215,6 +219,23 @@ Result<> Store::set_aside(const Digest& digest) {
   log::error("blob.damaged", "digest={} kept={}", digest.str(), aside.string());
   doubt(digest);
   return options_.sync ? file::sync_folder(path.parent_path()) : Result<>{};
+}
+
+void Store::remember(const Digest& digest, std::uint64_t bytes, std::shared_ptr<Midstates> midstates) {
+  if (bytes < kPlacedBytesMin || bytes > kPlacedBytesMax) return;
+  const std::scoped_lock lock(mutex_);
+  placed_.push_front({digest, bytes, std::move(midstates)});
+  placed_bytes_ += bytes;
+  while (placed_bytes_ > kPlacedBytesMax) {
+    placed_bytes_ -= placed_.back().bytes;
+    placed_.pop_back();
+  }
+}
+
+std::shared_ptr<Midstates> Store::midstates(const Digest& digest) {
+  const std::scoped_lock lock(mutex_);
+  const auto found = std::ranges::find(placed_, digest, &Placed::digest);
+  return found == placed_.end() ? std::make_shared<Midstates>() : found->midstates;
 }
 
 void Store::doubt(const Digest& digest) {

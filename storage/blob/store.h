@@ -13,6 +13,7 @@
 #include <atomic>
 #include <bitset>
 #include <cstdint>
+#include <deque>
 #include <filesystem>
 #include <functional>
 #include <memory>
@@ -29,6 +30,7 @@
 #include "src/core/digest.h"
 #include "src/core/digest_name.h"
 #include "src/core/metainfo.h"
+#include "src/core/midstates.h"
 #include "src/core/store_id.h"
 #include "storage/blob/piece_checks.h"
 
@@ -76,12 +78,16 @@ class Upload {
   void expect_sha512();
   /// It will most likely not be placed here: nothing is hurried to the disk, so most of it never gets there. `place` still syncs it all.
   void expect_to_pass_on() { passes_on_ = true; }
+  /// The blob's metainfo is made elsewhere: `piece_sums` will not be called. REQUIRES: no byte has come.
+  void expect_no_sums() { summer_.reset(); }
   /// kDiskFull below the reserve. After an error nothing more can be appended.
   Result<> append(std::string_view bytes);
   /// The halves of `append`. One thread may write while another hashes what was written, in the same order.
   Result<> write(std::string_view bytes);
   void hash(std::string_view bytes);
-  std::uint64_t bytes() const { return summer_.bytes(); }
+  std::uint64_t bytes() const { return bytes_; }
+  /// Of what was hashed, and for what will be. Any thread.
+  const std::shared_ptr<Midstates>& midstates() const { return midstates_; }
   /// Ends the upload: kDigestMismatch (with both digests) if the bytes are not `expected`'s. May be asked again after a
   /// mismatch. Does not wait for the disk.
   Result<> finish(const Digest& expected);
@@ -90,7 +96,7 @@ class Upload {
   Result<Digest> sha256_of(const DigestName& name);
   bool finished() const { return finished_.has_value(); }
   /// Sums for pieces of this length; see PieceSummer::finish for which lengths can be asked for.
-  std::vector<std::uint32_t> piece_sums(std::uint64_t piece_length) const { return summer_.finish(piece_length); }
+  std::vector<std::uint32_t> piece_sums(std::uint64_t piece_length) const { return summer_->finish(piece_length); }
   /// For reading what was written so far, any thread.
   int fd() const;
   /// Syncs the file, renames it to its digest's name (over a file that is there already: these bytes were just checked)
@@ -120,9 +126,10 @@ class Upload {
   std::uint64_t handed_bytes_ = 0;  // on their way to the disk, or there
   std::uint64_t allocated_bytes_ = 0;  // what of them lies behind the end is given back with the last byte
   std::shared_ptr<Writeback> writeback_;
-  Sha256 sha_;
-  std::uint64_t hashed_bytes_ = 0;
-  PieceSummer summer_;
+  std::uint64_t bytes_ = 0;
+  const std::shared_ptr<Midstates> midstates_ = std::make_shared<Midstates>();
+  BlobHasher sha_{midstates_};
+  std::optional<PieceSummer> summer_{std::in_place};
   std::optional<Sha512> sha512_;        // where it was expected before the first byte
   std::optional<DigestName> name512_;   // of all bytes, once asked
   std::optional<Digest> digest_;    // of all bytes, once asked
@@ -178,6 +185,9 @@ class Store {
   /// read and compared with its pieces' sums. kCorrupt names the first bad piece.
   Result<> verify(const Blob& blob, const MetaInfo& metainfo, std::uint64_t offset, std::uint64_t length);
 
+  /// Known of the blobs that were placed last, since this store was opened; of others none is.
+  std::shared_ptr<Midstates> midstates(const Digest& digest);
+
   /// The next verify reads every piece again: somebody found one damaged.
   void doubt(const Digest& digest);
 
@@ -193,6 +203,7 @@ class Store {
   Result<> load_id();
   Result<> remove_leftovers();
   Result<> make_folder_of(const Digest& digest);
+  void remember(const Digest& digest, std::uint64_t bytes, std::shared_ptr<Midstates> midstates);
 
   Options options_;
   StoreId id_{};
@@ -200,9 +211,16 @@ class Store {
   UniqueFd lock_;
   std::atomic<std::uint64_t> in_flight_bytes_{0};
   std::unique_ptr<Syncer> syncer_;
-  std::mutex mutex_;  // the two below
+  std::mutex mutex_;  // all below
   std::bitset<65536> folders_;  // by the digest's first 16 bits: known to be there, durably
   std::unordered_map<Digest, Compared> compared_;
+  struct Placed {
+    Digest digest;
+    std::uint64_t bytes = 0;
+    std::shared_ptr<Midstates> midstates;
+  };
+  std::deque<Placed> placed_;  // the last first
+  std::uint64_t placed_bytes_ = 0;
 };
 
 }  // namespace kraken::blob

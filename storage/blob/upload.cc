@@ -62,20 +62,20 @@ Result<> Upload::append(std::string_view bytes) {
 void Upload::hash(std::string_view bytes) {
   sha_.update(bytes);
   if (sha512_) sha512_->update(bytes);
-  hashed_bytes_ += bytes.size();
 }
 
 Result<> Upload::write(std::string_view bytes) {
   if (broken_ || digest_) return fail(Code::kConflict, "the upload has ended or failed; nothing can be appended");
   broken_ = true;  // until the end of this call
   KR_CHECK(reserve(bytes.size()));
-  allocate_until(summer_.bytes() + bytes.size());
+  allocate_until(bytes_ + bytes.size());
   while (!bytes.empty()) {
     const std::string_view part = bytes.substr(0, kPassBytes);
-    KR_CHECK(file::write_at(fd(), part, summer_.bytes()));
-    summer_.update(part);
+    KR_CHECK(file::write_at(fd(), part, bytes_));
+    if (summer_) summer_->update(part);
+    bytes_ += part.size();
     bytes.remove_prefix(part.size());
-    if (summer_.bytes() - handed_bytes_ >= store_.options_.window_bytes) KR_CHECK(hand_over());
+    if (bytes_ - handed_bytes_ >= store_.options_.window_bytes) KR_CHECK(hand_over());
   }
   broken_ = false;
   return {};
@@ -92,17 +92,17 @@ void Upload::allocate_until(std::uint64_t end) {
 }
 
 Result<> Upload::hand_over() {
-  if (!store_.options_.sync || passes_on_ || handed_bytes_ == summer_.bytes()) return {};
+  if (!store_.options_.sync || passes_on_ || handed_bytes_ == bytes_) return {};
   KR_CHECK(writeback_->wait(store_.options_.windows_max - 1));
-  store_.syncer_->add(writeback_, handed_bytes_, summer_.bytes() - handed_bytes_);
-  handed_bytes_ = summer_.bytes();
+  store_.syncer_->add(writeback_, handed_bytes_, bytes_ - handed_bytes_);
+  handed_bytes_ = bytes_;
   return {};
 }
 
 Result<> Upload::end() {
   if (broken_) return fail(Code::kConflict, "the upload has failed");
   if (digest_) return {};
-  KR_ASSERT(hashed_bytes_ == bytes());
+  KR_ASSERT(sha_.bytes() == bytes());
   if (allocated_bytes_ > bytes() && ::ftruncate(fd(), static_cast<off_t>(bytes())) != 0) return fail_errno(errno, "ending an upload");
   digest_ = sha_.finish();
   return hand_over();
@@ -195,6 +195,7 @@ Result<> Upload::place() {
     if (!synced && !was_there && ::unlink(target.c_str()) != 0) log::warn("blob.not_removed", "path={} errno={}", target.string(), errno);
     if (!synced) return synced;
   }
+  store_.remember(*finished_, bytes_, midstates_);
   placed_ = true;
   lost_ = false;
   return {};

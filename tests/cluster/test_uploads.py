@@ -113,5 +113,25 @@ def test_clients_that_pause_or_are_slow_are_waited_for(kraken):
         assert whole == {"pause": True, "steadily": True, "push": True}, whole
 
 
+def test_only_the_first_host_hashes_a_blob_without_midstates(kraken):
+    """The second owner and an agent hash the lanes of every span side by side, if the processor can: where the copy follows parts of odd
+    length, and where it is sent after them."""
+    with open("/proc/cpuinfo", encoding="ascii") as file:
+        spans = 20 if "avx512bw" in file.read().split() else 0
+    content = random_bytes(20 * (512 << 10) + 1000, 5)
+    for nodes in (2, 3):
+        with Cluster(kraken, nodes=nodes, agents=1, max_replica=2) as cluster:
+            first, agent = cluster.start().nodes[0], cluster.agents[0]
+            location = begin(first)
+            for part in (content[:3_000_001], content[3_000_001:]):
+                assert first.registry("PATCH", location, body=part).status == 202
+            assert first.registry("PUT", f"{location}?digest={digest_of(content)}", body=b"").status == 201
+            assert agent.pull_blob("ci/app", digest_of(content)) == content
+            hosts = [*cluster.nodes, agent]
+            right = [host.metric("kr_sha256_spans_total", midstates="right") for host in hosts]
+            assert right[0] == 0 and max(right[1:-1]) >= spans - 1 and right[-1] == spans, right  # but for the span that two parts share
+            assert not any(host.metric("kr_sha256_spans_total", midstates="wrong") for host in hosts)
+
+
 if __name__ == "__main__":
     sys.exit(run_tests(globals()))

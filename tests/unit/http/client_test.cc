@@ -110,6 +110,13 @@ TEST_F(ClientTest, SendsBodiesOfEveryKind) {
     auto got = run(request);
     ASSERT_TRUE(got) << got.error().to_string();
     EXPECT_TRUE(got->body == content.substr(0, length)) << length;
+
+    request.body = GrowingFile{fd.get(), grown, [](std::uint64_t offset) { return std::to_string(offset); }, 1'000'000};
+    std::string with_prefaces;
+    for (std::size_t at = 0; at < length; at += 1'000'000) with_prefaces += std::to_string(at) + content.substr(at, 1'000'000);
+    got = run(request);
+    ASSERT_TRUE(got) << got.error().to_string();
+    EXPECT_TRUE(got->body == with_prefaces) << length;
   }
 
   for (const bool known : {true, false}) {

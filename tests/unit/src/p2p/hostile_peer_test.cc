@@ -331,6 +331,36 @@ TEST_F(HostilePeer, WhatASeederSentBeforeItBrokeTheRulesIsKept) {
   EXPECT_EQ(leecher.store.read(metainfo.digest), content);
 }
 
+TEST_F(HostilePeer, WrongMidstatesSpoilNoDownloadAndAreNotPassedOn) {
+  constexpr std::uint32_t kPiece = Midstates::kSpanBytes;
+  const std::string blob = random_blob(kPiece, 4);
+  const MetaInfo whole = make_metainfo(blob, kPiece);
+  MemoryTracker tracker;
+  tracker.know(whole);
+  RawSeeder liar;
+  const Handshake greeting{whole.infohash(), whole.digest, random_peer_id(), Bitfield(1, true).encode(), "test/ns", {}};
+  tracker.add(whole.infohash(), {greeting.peer_id, "127.0.0.1", liar.port(), true, true});
+  Peer leecher(&tracker);
+  auto handle = leecher.download(whole.digest);
+  ASSERT_TRUE(handle);
+  RawPeer peer = liar.accept();
+  ASSERT_TRUE(peer.read_message());
+  peer.send(encode(greeting) + encode(PiecePayload{0, kPiece, std::string(Midstates::kBytes, 'x')}) + blob);
+  auto done = leecher.wait(*handle);
+  ASSERT_TRUE(done) << done.error().to_string();
+  EXPECT_TRUE(leecher.store.read(whole.digest) == blob);
+
+  RawPeer next(leecher.scheduler->port());
+  next.send(encode(Handshake{whole.infohash(), whole.digest, random_peer_id(), Bitfield(1).encode(), "test/ns", {}}));
+  ASSERT_TRUE(next.read_message());
+  next.send(encode(PieceRequest{0, 0, kPiece}));
+  const auto given = next.read_message();
+  ASSERT_TRUE(given && std::holds_alternative<PiecePayload>(*given));
+  const auto right = std::make_shared<Midstates>();
+  BlobHasher(right).update(blob);
+  EXPECT_EQ(std::get<PiecePayload>(*given).midstates, right->encode(0, kPiece));
+}
+
 TEST_F(HostilePeer, ASeederThatIsFrozenLosesItsRequestsToAnotherWithinASecond) {
   MemoryTracker tracker;
   tracker.know(metainfo);

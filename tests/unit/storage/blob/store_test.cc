@@ -68,6 +68,19 @@ class StoreTest : public ::testing::Test {
   std::unique_ptr<Store> store_;
 };
 
+TEST_F(StoreTest, TheMidstatesOfALargeBlobAreKnownUntilTheStoreIsOpenedAgain) {
+  const std::string large = bytes(4u << 20);
+  const std::string small = bytes(1u << 20);
+  put(large);
+  put(small);
+  const auto expected = std::make_shared<Midstates>();
+  BlobHasher(expected).update(large);
+  EXPECT_TRUE(store_->midstates(Digest::of(large))->encode(0, large.size()) == expected->encode(0, large.size()));
+  EXPECT_FALSE(store_->midstates(Digest::of(small))->of(0));
+  open();
+  EXPECT_FALSE(store_->midstates(Digest::of(large))->of(0));
+}
+
 TEST_F(StoreTest, AnUploadBecomesABlobWithItsSums) {
   const std::string content = bytes((5u << 20) + 17);
   const Digest digest = Digest::of(content);

@@ -1,0 +1,74 @@
+#pragma once
+// Midstates: where the SHA-256 of a blob stands at sixteen places in each of its spans. SHA-256 is one chain in which
+// every step waits for the one before, but a vector unit works on sixteen chains at once. So the host that hashes a
+// blob first notes its midstates and sends them along with the bytes, and every other host hashes the sixteen lanes of
+// a span side by side. Each lane has to arrive at the midstate that the next one began from, or the span is hashed
+// again in the usual way: a wrong midstate costs time and never changes a digest, so nobody has to be trusted for it.
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "src/core/digest.h"
+#include "src/core/sha256_lanes.h"
+
+namespace kraken {
+
+/// Of one blob. Threads: any.
+class Midstates {
+ public:
+  static constexpr std::uint64_t kSpanBytes = 512 << 10;
+  /// Those of one span as they are sent: the state before each lane, its words big-endian. Zeros: not known.
+  static constexpr std::size_t kBytes = sizeof(Sha256Lanes);
+  /// Of all blobs of a process together: 16 MB for 16 GiB. Further ones are not kept.
+  static constexpr std::size_t kSpansMax = 32768;
+
+  Midstates() = default;
+  ~Midstates();
+  Midstates(const Midstates&) = delete;
+  Midstates& operator=(const Midstates&) = delete;
+
+  /// What is sent with [offset, offset + length) of the blob: those of the spans that end in it. "": none is known.
+  std::string encode(std::uint64_t offset, std::uint64_t length) const;
+  /// What came with that range. Ignored where it is not as long as `encode` makes it.
+  void decode(std::uint64_t offset, std::uint64_t length, std::string_view encoded);
+
+  std::optional<Sha256Lanes> of(std::uint64_t span) const;
+  void set(std::uint64_t span, const Sha256Lanes& lanes);
+
+ private:
+  mutable std::mutex mutex_;
+  std::map<std::uint64_t, Sha256Lanes> spans_;
+};
+
+/// SHA-256 of a blob from its first byte, which uses the midstates that are known and notes the others. Only a span
+/// that comes whole in one `update` gains by its midstates. Threads: one owner.
+class BlobHasher {
+ public:
+  explicit BlobHasher(std::shared_ptr<Midstates> midstates);
+  ~BlobHasher();
+  BlobHasher(const BlobHasher&) = delete;
+  BlobHasher& operator=(const BlobHasher&) = delete;
+
+  void update(std::string_view bytes);
+  /// Once.
+  Digest finish();
+  std::uint64_t bytes() const { return bytes_; }
+
+ private:
+  struct Context;
+  /// Each says how many of the bytes it took. This one all of a span or none,
+  std::size_t hash_span(std::string_view bytes);
+  /// and this one those up to the next lane.
+  std::size_t hash_lane(std::string_view bytes);
+
+  const std::shared_ptr<Midstates> midstates_;
+  const std::unique_ptr<Context> context_;
+  std::uint64_t bytes_ = 0;
+};
+
+}  // namespace kraken

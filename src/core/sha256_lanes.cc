@@ -1,0 +1,94 @@
+#include "src/core/sha256_lanes.h"
+
+#include <cstring>
+
+namespace kraken {
+
+#ifdef __x86_64__
+namespace {
+
+#define KR_AVX512 [[gnu::target("avx512f,avx512bw")]]
+
+/// The first 32 bits behind the point of the cube roots of the first 64 primes (FIPS 180-4, 4.2.2).
+constexpr std::array<std::uint32_t, 64> kConstants = {
+    0x428a2f98, 0x71374491, 0xb5c0fbcf, 0xe9b5dba5, 0x3956c25b, 0x59f111f1, 0x923f82a4, 0xab1c5ed5,
+    0xd807aa98, 0x12835b01, 0x243185be, 0x550c7dc3, 0x72be5d74, 0x80deb1fe, 0x9bdc06a7, 0xc19bf174,
+    0xe49b69c1, 0xefbe4786, 0x0fc19dc6, 0x240ca1cc, 0x2de92c6f, 0x4a7484aa, 0x5cb0a9dc, 0x76f988da,
+    0x983e5152, 0xa831c66d, 0xb00327c8, 0xbf597fc7, 0xc6e00bf3, 0xd5a79147, 0x06ca6351, 0x14292967,
+    0x27b70a85, 0x2e1b2138, 0x4d2c6dfc, 0x53380d13, 0x650a7354, 0x766a0abb, 0x81c2c92e, 0x92722c85,
+    0xa2bfe8a1, 0xa81a664b, 0xc24b8b70, 0xc76c51a3, 0xd192e819, 0xd6990624, 0xf40e3585, 0x106aa070,
+    0x19a4c116, 0x1e376c08, 0x2748774c, 0x34b0bcb5, 0x391c0cb3, 0x4ed8aa4a, 0x5b9cca4f, 0x682e6ff3,
+    0x748f82ee, 0x78a5636f, 0x84c87814, 0x8cc70208, 0x90befffa, 0xa4506ceb, 0xbef9a3f7, 0xc67178f2};
+
+/// One word of every lane.
+using Word = std::uint32_t __attribute__((vector_size(64)));
+using State = std::array<Word, 8>;
+using Block = std::array<Word, 16>;
+
+KR_AVX512 Word rotated(Word word, int bits) { return word >> bits | word << (32 - bits); }
+
+/// The next block of every lane. Shuffling sixteen rows like a deck of cards, four times over, transposes them.
+KR_AVX512 Block load_block(const char* bytes, std::size_t lane_bytes) {
+  Block rows;
+#pragma unroll
+  for (std::size_t i = 0; i < rows.size(); ++i) {
+    std::memcpy(&rows[i], bytes + i * lane_bytes, sizeof(Word));
+    rows[i] = (rotated(rows[i], 8) & 0xff00ff00) | (rotated(rows[i], 24) & 0x00ff00ff);  // from big-endian
+  }
+#pragma unroll
+  for (int pass = 0; pass < 4; ++pass) {
+    const Block deck = rows;
+#pragma unroll
+    for (std::size_t i = 0; i < 8; ++i) {
+      const Word top = deck[i];
+      const Word bottom = deck[i + 8];
+      rows[2 * i] = __builtin_shufflevector(top, bottom, 0, 16, 1, 17, 2, 18, 3, 19, 4, 20, 5, 21, 6, 22, 7, 23);
+      rows[2 * i + 1] =
+          __builtin_shufflevector(top, bottom, 8, 24, 9, 25, 10, 26, 11, 27, 12, 28, 13, 29, 14, 30, 15, 31);
+    }
+  }
+  return rows;
+}
+
+/// FIPS 180-4, 6.2.2. `schedule` holds the last sixteen words of the message schedule. Unrolled, all stays in
+/// registers.
+KR_AVX512 void hash_block(State& state, Block schedule) {
+  State working = state;
+#pragma unroll
+  for (std::size_t t = 0; t < kConstants.size(); ++t) {
+    Word& w = schedule[t % 16];
+    if (t >= 16) {
+      const Word x = schedule[(t - 15) % 16];
+      const Word y = schedule[(t - 2) % 16];
+      w += (rotated(x, 7) ^ rotated(x, 18) ^ x >> 3) + schedule[(t - 7) % 16] +
+           (rotated(y, 17) ^ rotated(y, 19) ^ y >> 10);
+    }
+    const auto [a, b, c, d, e, f, g, h] = working;
+    const Word t1 = h + (rotated(e, 6) ^ rotated(e, 11) ^ rotated(e, 25)) + ((e & f) ^ (~e & g)) + kConstants[t] + w;
+    const Word t2 = (rotated(a, 2) ^ rotated(a, 13) ^ rotated(a, 22)) + ((a & b) ^ (a & c) ^ (b & c));
+    working = {t1 + t2, a, b, c, d + t1, e, f, g};
+  }
+  for (std::size_t i = 0; i < state.size(); ++i) state[i] += working[i];
+}
+
+KR_AVX512 [[gnu::flatten]] void hash_lanes(Sha256Lanes& lanes, const char* bytes, std::size_t lane_bytes) {
+  State state{};
+  for (std::size_t lane = 0; lane < lanes.size(); ++lane)
+    for (std::size_t i = 0; i < state.size(); ++i) state[i][lane] = lanes[lane][i];
+  for (std::size_t at = 0; at < lane_bytes; at += 64) hash_block(state, load_block(bytes + at, lane_bytes));
+  for (std::size_t lane = 0; lane < lanes.size(); ++lane)
+    for (std::size_t i = 0; i < state.size(); ++i) lanes[lane][i] = state[i][lane];
+}
+
+}  // namespace
+
+bool sha256_lanes(Sha256Lanes& lanes, const char* bytes, std::size_t lane_bytes) {
+  if (!__builtin_cpu_supports("avx512bw")) return false;
+  hash_lanes(lanes, bytes, lane_bytes);
+  return true;
+}
+#else
+bool sha256_lanes(Sha256Lanes&, const char*, std::size_t) { return false; }
+#endif
+
+}  // namespace kraken

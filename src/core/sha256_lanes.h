@@ -1,0 +1,19 @@
+#pragma once
+// Sixteen chains of SHA-256 at once on one core, each from a given state, which no library of Debian's offers.
+// Threads: any.
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+
+namespace kraken {
+
+/// The words a to h of FIPS 180-4, between two blocks.
+using Sha256State = std::array<std::uint32_t, 8>;
+using Sha256Lanes = std::array<Sha256State, 16>;
+
+/// Takes the state of lane i over the `lane_bytes` that begin at bytes + i * lane_bytes. False, and nothing was done:
+/// this processor lacks AVX-512. REQUIRES: lane_bytes is a multiple of 64.
+bool sha256_lanes(Sha256Lanes& lanes, const char* bytes, std::size_t lane_bytes);
+
+}  // namespace kraken
