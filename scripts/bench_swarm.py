@@ -109,11 +109,11 @@ def written(cluster: Cluster) -> int:
 
 
 def is_at_rest(cluster: Cluster) -> bool:
-    """New nodes elect a leader for every shard, which is no cost of a push."""
+    """In their first seconds new nodes set up every shard, which is no cost of a push."""
     processes = [node.process for node in cluster.nodes]
     before = cpu_seconds(processes)
-    time.sleep(0.5)
-    return cpu_seconds(processes) - before < 0.035
+    time.sleep(2)
+    return cpu_seconds(processes) - before < 0.1
 
 
 def push_cost(bench) -> Iterator[Figure]:
