@@ -9,6 +9,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Iterator
+from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
@@ -20,7 +21,6 @@ from kraken_cluster import Cluster, random_bytes, wait_for
 from netns import Network
 
 BLOB_BYTES = 512 << 20
-CAPPED_BYTES = 256 << 20
 CAP = 20_000_000  # bytes a second: two cores carry sixteen hosts of it
 SEEDS = 21  # of the simulator: what is beyond the floor differs by a factor of three between them
 BURST_MS = 200  # what a limit of the product makes up for
@@ -167,39 +167,64 @@ def announces(bench) -> Iterator[Figure]:
     yield Figure("swarm/announces_of_20000", "1/s", rates[20_000], bar=0.9, peer="of 200", peer_values=rates[200])
 
 
-def simulated(bench, hosts: int, origins: int) -> list[float]:
+@dataclass(frozen=True)
+class Capped:
+    """Hosts that all pull one blob, with the same limit each way as the nodes."""
+
+    name: str
+    hosts: int
+    origins: int
+    size: int
+    bar: float | None = None  # times the floor
+
+
+# The first two end so near their floor that what is beyond it is mostly noise. Behind one node it is seconds.
+CAPPED = (
+    Capped("8", hosts=8, origins=3, size=256 << 20, bar=1.1),
+    Capped("16", hosts=16, origins=3, size=256 << 20, bar=1.1),
+    Capped("8_one_node", hosts=8, origins=1, size=64 << 20),
+    Capped("16_one_node", hosts=16, origins=1, size=64 << 20),
+)
+
+
+def simulated(bench, shape: Capped) -> list[float]:
     """Seconds until the last host has hashed the blob, with its share of this machine; one for each seed."""
-    share = bench.program("blob_hash")["with_midstates"] * 1e6 * min(1, len(os.sched_getaffinity(0)) / hosts)
-    words = f"fleet --hosts {hosts} --origins {origins} --layer {CAPPED_BYTES} --rate {CAP} --burst {BURST_MS} --hash {share} --seeds {SEEDS}".split()
-    done = subprocess.run([Path(bench.programs).parent / "tests/sim/swarm/swarm_sim", *words], capture_output=True, text=True, check=False)
+    share = bench.program("blob_hash")["with_midstates"] * 1e6 * min(1, len(os.sched_getaffinity(0)) / shape.hosts)
+    words = f"fleet --hosts {shape.hosts} --origins {shape.origins} --layer {shape.size} --rate {CAP} --burst {BURST_MS} --hash {share} --seeds {SEEDS}"
+    done = subprocess.run([Path(bench.programs).parent / "tests/sim/swarm/swarm_sim", *words.split()], capture_output=True, text=True, check=False)
     lasts = re.findall(r"^hashed, last +([\d.]+)", done.stdout, re.MULTILINE)
     assert len(lasts) == SEEDS, done
     return [float(last) for last in lasts]
 
 
+def in_namespaces(bench, shape: Capped) -> list[float]:
+    """Seconds until the last host has the blob, each in a network namespace of its own; one for each run."""
+    plain = "tls: {server: {disabled: true}}\n"
+    limit = f"scheduler: {{conn: {{bandwidth: {{enable: true, egress_bits_per_sec: {8 * CAP}, ingress_bits_per_sec: {8 * CAP}}}}}}}"
+    settings = {"node_yaml": f"{plain}origin: {{{limit}}}\n", "agent_yaml": f"{plain}{limit}\n"}
+    seconds = []
+    with Network(shape.origins + shape.hosts) as network, Cluster(bench.kraken, nodes=shape.origins, agents=shape.hosts, **settings) as cluster:
+        for process, place in zip(cluster.nodes + cluster.agents, network.places, strict=True):
+            process.host, process.prefix = place.address, place.prefix
+        for process in cluster.nodes + cluster.agents:
+            cluster.write_config(process)
+        cluster.start()
+        for run in range(bench.runs):
+            digest = push(bench, cluster, shape.size, run)
+            with touched_memory(shape.hosts * shape.size):
+                seconds.append(bench.pull(cluster.agents, digest)["seconds"])
+            forget(cluster, digest)
+    return seconds
+
+
 def capped(bench) -> Iterator[Figure]:
-    """Each host in a network namespace of its own, with the same limit each way."""
     if why := Network.missing():
         yield Figure("swarm/capped", "s", [], note=why)
         return
-    plain = "tls: {server: {disabled: true}}\n"
-    limit = f"scheduler: {{conn: {{bandwidth: {{enable: true, egress_bits_per_sec: {8 * CAP}, ingress_bits_per_sec: {8 * CAP}}}}}}}"
-    floor = CAPPED_BYTES / CAP
-    for hosts in (8, 16):
-        real, model = [], simulated(bench, hosts, origins=3)
-        with Network(3 + hosts) as network, Cluster(bench.kraken, agents=hosts, node_yaml=f"{plain}origin: {{{limit}}}\n", agent_yaml=f"{plain}{limit}\n") as cluster:
-            for process, place in zip(cluster.nodes + cluster.agents, network.places, strict=True):
-                process.host, process.prefix = place.address, place.prefix
-            for process in cluster.nodes + cluster.agents:
-                cluster.write_config(process)
-            cluster.start()
-            for run in range(bench.runs):
-                digest = push(bench, cluster, CAPPED_BYTES, run)
-                with touched_memory(hosts * CAPPED_BYTES):
-                    real.append(bench.pull(cluster.agents, digest)["seconds"])
-                forget(cluster, digest)
-        name = f"swarm/capped_{hosts}"
-        yield Figure(name, "s", real, bar=1.1, peer="bytes / cap", peer_values=[floor], at_most=True)
+    for shape in CAPPED:
+        model, real = simulated(bench, shape), in_namespaces(bench, shape)
+        name, floor = f"swarm/capped_{shape.name}", shape.size / CAP
+        yield Figure(name, "s", real, bar=shape.bar, peer="bytes / cap", peer_values=[floor], at_most=True)
         yield Figure(f"{name}_simulated", "s", real, peer="simulated", peer_values=model)
         for what, base, bar in (("time", 0.0, 15), ("beyond_floor", floor, 30)):
             ours, simulators = statistics.median(real) - base, statistics.median(model) - base
