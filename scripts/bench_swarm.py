@@ -116,25 +116,26 @@ def is_at_rest(cluster: Cluster) -> bool:
     return cpu_seconds(processes) - before < 0.1
 
 
+def one_push(bench, index: int, words: list[str]) -> tuple[float, float]:
+    """To that node of a cluster of its own: the nodes' CPU seconds a GB, and the bytes they wrote for one."""
+    with Cluster(bench.kraken, max_replica=2) as cluster:
+        node = cluster.start().nodes[index]
+        wait_for(partial(is_at_rest, cluster), 60, "the new cluster rests")
+        processes = [one.process for one in cluster.nodes]
+        with touched_memory(3 * BLOB_BYTES):
+            cpu, disk = cpu_seconds(processes), written(cluster)
+            bench.program("blob_push", "--to", f"{node.host}:15000", "--bytes", str(BLOB_BYTES), *words)
+            time.sleep(1)  # what a node only passed on is unlinked after the answer
+            return (cpu_seconds(processes) - cpu) / (BLOB_BYTES / 1e9), (written(cluster) - disk) / BLOB_BYTES
+
+
 def push_cost(bench) -> Iterator[Figure]:
-    """Each run pushes one blob to each node of a cluster of its own, so that exactly one push in three goes to a node that is no owner."""
-    for name, words, most in (("push", [], 2.7), ("push_digest_first", ["--digest-first"], 2.1)):
-        costs, writes = [], []
-        for _ in range(bench.runs):
-            cpu, disk = 0.0, 0
-            for index in range(3):
-                with Cluster(bench.kraken, max_replica=2) as cluster, touched_memory(3 * BLOB_BYTES):
-                    node = cluster.start().nodes[index]
-                    wait_for(partial(is_at_rest, cluster), 60, "the new cluster rests")
-                    processes = [one.process for one in cluster.nodes]
-                    cpu, disk = cpu - cpu_seconds(processes), disk - written(cluster)
-                    bench.program("blob_push", "--to", f"{node.host}:15000", "--bytes", str(BLOB_BYTES), *words)
-                    time.sleep(1)  # what a node only passed on is unlinked after the answer
-                    cpu, disk = cpu + cpu_seconds(processes), disk + written(cluster)
-            costs.append(cpu / (3 * BLOB_BYTES / 1e9))
-            writes.append(disk / (3 * BLOB_BYTES))
-        yield Figure(f"swarm/{name}_cpu", "s/GB", costs, bar=3, at_most=True)
-        yield Figure(f"swarm/{name}_written", "GB/GB", writes, bar=most, at_most=True)
+    """A run pushes the same blob to each of three nodes, so that exactly one push goes to a node that is no owner. The two kinds take turns."""
+    kinds = (("push", [], 2.7), ("push_digest_first", ["--digest-first"], 2.1))
+    runs = [{name: [one_push(bench, index, words) for index in range(3)] for name, words, _ in kinds} for _ in range(bench.runs)]
+    for name, _, most in kinds:
+        yield Figure(f"swarm/{name}_cpu", "s/GB", [statistics.mean(cpu for cpu, _ in run[name]) for run in runs], bar=3, at_most=True)
+        yield Figure(f"swarm/{name}_written", "GB/GB", [statistics.mean(disk for _, disk in run[name]) for run in runs], bar=most, at_most=True)
 
 
 def last_put(bench) -> Iterator[Figure]:
