@@ -131,7 +131,7 @@ def one_push(bench, index: int, words: list[str]) -> tuple[float, float]:
 
 def push_cost(bench) -> Iterator[Figure]:
     """A run pushes the same blob to each of three nodes, so that exactly one push goes to a node that is no owner. The two kinds take turns."""
-    kinds = (("push", [], 2.7), ("push_digest_first", ["--digest-first"], 2.1))
+    kinds: list[tuple[str, list[str], float]] = [("push", [], 2.7), ("push_digest_first", ["--digest-first"], 2.1)]
     runs = [{name: [one_push(bench, index, words) for index in range(3)] for name, words, _ in kinds} for _ in range(bench.runs)]
     for name, _, most in kinds:
         yield Figure(f"swarm/{name}_cpu", "s/GB", [statistics.mean(cpu for cpu, _ in run[name]) for run in runs], bar=3, at_most=True)
