@@ -308,8 +308,7 @@ net::Task<std::vector<metadata::Holder>> Service::Impl::place_quorum(std::shared
 }
 
 std::shared_ptr<const Midstates> Service::Impl::midstates_to_send(const blob::Upload& upload) const {
-  const auto& version = metadata_.options().version;
-  if ((version && version() == 1) || !upload.midstates()->of(0)) return nullptr;
+  if (!metadata_.knows(2) || !upload.midstates()->of(0)) return nullptr;
   return upload.midstates();
 }
 

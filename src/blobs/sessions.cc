@@ -61,8 +61,7 @@ std::string Service::Impl::new_name() {
 }
 
 const PieceLengths& Service::Impl::piece_lengths() const {
-  const auto& version = metadata_.options().version;
-  return options_.version_1_piece_lengths && version && version() == 1 ? *options_.version_1_piece_lengths : options_.piece_lengths;
+  return options_.version_1_piece_lengths && !metadata_.knows(2) ? *options_.version_1_piece_lengths : options_.piece_lengths;
 }
 
 std::uint64_t Service::Impl::blob_bytes_max() const {

@@ -12,6 +12,7 @@ namespace kraken::blobs {
 /// REQUIRES: body.midstates.
 http::GrowingFile with_midstates(Body body);
 /// The blob's own bytes of such a body. The midstates of a span are in `into` before the first of its bytes is read.
+/// kInvalidArgument where the body ends within them.
 BodyReader without_midstates(BodyReader body, std::shared_ptr<Midstates> into);
 
 }  // namespace kraken::blobs

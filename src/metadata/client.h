@@ -289,9 +289,10 @@ class Client {
   net::Task<state::Outcome> propose_to(ShardId shard, state::Command command);
   /// An ErrorAnswer comes back as an error.
   net::Task<state::Answer> query(ShardId shard, state::Query query, Read read);
+  /// Whether the cluster has that version in force, or a later one.
+  bool knows(std::uint32_t version) const { return !options_.version || options_.version() >= version; }
 
  private:
-  bool knows(std::uint32_t version) const { return !options_.version || options_.version() >= version; }
   /// The command, as one that other clusters hear of where there are any.
   template <class Delete>
   state::Command deletion(Delete command, std::string reference) const;
