@@ -63,7 +63,7 @@ Store::Store(Options options) : options_(std::move(options)) {}
 Store::~Store() = default;
 
 Result<std::unique_ptr<Store>> Store::open(Options options) {
-  KR_ASSERT(options.window_bytes > 0 && options.windows_max > 0);
+  KR_ASSERT(options.window_bytes > 0 && options.windows_max > 0 && options.flush_bytes > 0);
   std::unique_ptr<Store> store(new Store(std::move(options)));
   const Options& o = store->options_;
   KR_CHECK(file::make_folders(o.path));
@@ -85,7 +85,7 @@ Result<std::unique_ptr<Store>> Store::open(Options options) {
   KR_CHECK(store->load_id());
   if (o.sync) KR_CHECK(file::sync_folder(o.path.has_parent_path() ? o.path.parent_path() : std::filesystem::path(".")));
   KR_CHECK(store->remove_leftovers());
-  store->syncer_ = std::make_unique<Syncer>(2);
+  store->syncer_ = std::make_unique<Syncer>(2, options.flush_bytes);
   return store;
 }
 

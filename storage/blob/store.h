@@ -46,7 +46,9 @@ struct Options {
   /// A written window of this size is sent to the disk while the next one comes.
   std::uint64_t window_bytes = 8u << 20;
   /// `append` waits while more windows of one upload than this are on their way to the disk.
-  std::uint32_t windows_max = 4;
+  std::uint32_t windows_max = 8;
+  /// The disk's own cache is flushed whenever an upload has grown by so much.
+  std::uint64_t flush_bytes = 32u << 20;
 };
 
 /// What an upload leaves of Options::reserve_bytes.

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <pthread.h>
+#include <unistd.h>
 
 #include <cerrno>
 
@@ -14,7 +15,7 @@ Result<> Writeback::wait(std::uint32_t windows_max) {
   return {};
 }
 
-Syncer::Syncer(std::size_t threads) {
+Syncer::Syncer(std::size_t threads, std::uint64_t flush_bytes) : flush_bytes_(flush_bytes) {
   for (std::size_t i = 0; i < threads; ++i) {
     threads_.emplace_back([this] { run(); });
     ::pthread_setname_np(threads_.back().native_handle(), "blob-sync");
@@ -52,11 +53,13 @@ void Syncer::run() {
       job = std::move(jobs_.front());
       jobs_.pop_front();
     }
-    // The bytes only: sizes, extents and the device's cache are the last fdatasync's business (Upload::place). An
-    // fdatasync here would commit the journal once a window, which the log's own syncs would wait for.
-    const int failed = ::sync_file_range(job.upload->fd.get(), static_cast<off64_t>(job.offset),
-                                         static_cast<off64_t>(job.length),
-                                         SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER);
+    const int fd = job.upload->fd.get();
+    // A disk's cache, above all a hypervisor's, takes gigabytes at once and makes the next sync wait for them, be it the
+    // log's. So some windows flush it. Not all: where there is a journal, that commits it too.
+    const bool flushes = (job.offset + job.length) / flush_bytes_ != job.offset / flush_bytes_;
+    const int failed = flushes ? ::fdatasync(fd)
+                               : ::sync_file_range(fd, static_cast<off64_t>(job.offset), static_cast<off64_t>(job.length),
+                                                   SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER);
     const int error = failed == 0 ? 0 : errno;
     {
       const std::scoped_lock lock(job.upload->mutex);

@@ -30,7 +30,7 @@ struct Writeback {
 
 class Syncer {
  public:
-  explicit Syncer(std::size_t threads);
+  Syncer(std::size_t threads, std::uint64_t flush_bytes);
   ~Syncer();
   Syncer(const Syncer&) = delete;
   Syncer& operator=(const Syncer&) = delete;
@@ -44,6 +44,7 @@ class Syncer {
   };
   void run();
 
+  const std::uint64_t flush_bytes_;
   std::mutex mutex_;
   std::condition_variable added_;
   std::deque<Job> jobs_;  // bounded by uploads times Options::windows_max

@@ -9,7 +9,9 @@
 #include <algorithm>
 #include <atomic>
 #include <cerrno>
+#include <chrono>
 #include <fstream>
+#include <thread>
 
 #include "tests/unit/temporary_folder.h"
 
@@ -35,6 +37,7 @@ class StoreTest : public ::testing::Test {
     Options options{.path = folder_ / "blobs", .uploads_path = folder_ / "uploads", .reserve_bytes = reserve_bytes};
     options.window_bytes = 1u << 20;
     options.windows_max = 2;
+    options.flush_bytes = 4u << 20;
     auto opened = Store::open(options);
     ASSERT_TRUE(opened) << opened.error().to_string();
     store_ = *std::move(opened);
@@ -112,6 +115,23 @@ TEST_F(StoreTest, ABlobTakesNoMoreOfTheDiskThanItsBytes) {
   ASSERT_EQ(::stat(store_->path_of(Digest::of(content)).c_str(), &status), 0);
   EXPECT_EQ(status.st_size, std::ssize(content));
   EXPECT_LT(status.st_blocks * 512, std::ssize(content) + (256 << 10));
+}
+
+TEST_F(StoreTest, ALongUploadIsSyncedOnItsWayAndAFailureOfThatIsNotForgotten) {
+  const std::string content = bytes(4u << 20);
+  auto upload = store_->create_upload("a", 0);
+  ASSERT_TRUE(upload);
+  ASSERT_TRUE((*upload)->append(std::string_view(content).substr(0, 3u << 20)));
+  fails_in = 1;
+  ASSERT_TRUE((*upload)->append(std::string_view(content).substr(3u << 20)));
+  for (int waits = 0; fails_in != 0 && waits < 60'000; ++waits) std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  ASSERT_EQ(fails_in.exchange(0), 0) << "nothing was synced before `place`";
+  ASSERT_TRUE((*upload)->finish(Digest::of(content)));
+  const auto failed = (*upload)->place();
+  ASSERT_FALSE(failed) << "the kernel tells of a failure once, and the last sync succeeded";
+  EXPECT_EQ(failed.error().code, Code::kIo);
+  EXPECT_FALSE(store_->has(Digest::of(content)));
+  EXPECT_TRUE((*upload)->place());
 }
 
 TEST_F(StoreTest, AfterAFailedSyncTheBytesAreWrittenAnew) {
