@@ -9,6 +9,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor, wait
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
@@ -132,9 +133,13 @@ def one_push(bench, index: int, words: list[str]) -> tuple[float, float]:
 def push_cost(bench) -> Iterator[Figure]:
     """A run pushes the same blob to each of three nodes, so that exactly one push goes to a node that is no owner. The two kinds take turns."""
     kinds: list[tuple[str, list[str], float]] = [("push", [], 2.7), ("push_digest_first", ["--digest-first"], 2.1)]
-    runs = [{name: [one_push(bench, index, words) for index in range(3)] for name, words, _ in kinds} for _ in range(bench.runs)]
+    runs, hashing_costs = [], []
+    for _ in range(bench.runs):
+        runs.append({name: [one_push(bench, index, words) for index in range(3)] for name, words, _ in kinds})
+        hashing_costs.append(1000 / hashing_rate())
     for name, _, most in kinds:
-        yield Figure(f"swarm/{name}_cpu", "s/GB", [statistics.mean(cpu for cpu, _ in run[name]) for run in runs], bar=3, at_most=True)
+        costs = [statistics.mean(cpu for cpu, _ in run[name]) for run in runs]
+        yield Figure(f"swarm/{name}_cpu", "s/GB", costs, bar=3, peer="one SHA-256", peer_values=hashing_costs, at_most=True, absolute=True)
         yield Figure(f"swarm/{name}_written", "GB/GB", [statistics.mean(disk for _, disk in run[name]) for run in runs], bar=most, at_most=True)
 
 
@@ -146,6 +151,21 @@ def last_put(bench) -> Iterator[Figure]:
             pushes.append(bench.program("blob_push", "--to", f"{cluster.start().nodes[run % 3].host}:15000", "--bytes", str(5 * 10**9)))
     copies = [one["patch_seconds"] for one in pushes]
     yield Figure("swarm/last_put", "s", [one["put_seconds"] for one in pushes], bar=1.5, peer="one copy", peer_values=copies, at_most=True)
+
+
+def tag_during_push(bench) -> Iterator[Figure]:
+    """The log shares its disk with the blobs. Puts are rare here: each of them flushes the disk's cache, and so shortens the next."""
+    with Cluster(bench.kraken, max_replica=2) as cluster, ThreadPoolExecutor() as pool:
+        node = cluster.start().nodes[0]
+        digest = node.push_taggable("bench/tags", b"bench")
+        pushing = pool.submit(push, bench, cluster, 5 * 10**9)
+        waits: list[float] = []
+        while not wait([pushing], timeout=1).done:
+            began = time.monotonic()
+            assert node.put_tag(f"bench/tags:v{len(waits)}", digest).status == 200
+            waits.append((time.monotonic() - began) * 1e3)
+        pushing.result()
+    yield Figure("swarm/tag_during_push", "ms", waits)
 
 
 def announces(bench) -> Iterator[Figure]:
@@ -232,4 +252,4 @@ def capped(bench) -> Iterator[Figure]:
             yield Figure(f"{name}_{what}_off", "%", [100 * abs(ours / simulators - 1)], bar=bar, at_most=True)
 
 
-FIGURES = {function.__name__: function for function in (hashing, one_agent, eight_agents, torrents, push_cost, last_put, announces, capped)}
+FIGURES = {function.__name__: function for function in (hashing, one_agent, eight_agents, torrents, push_cost, last_put, tag_during_push, announces, capped)}

@@ -35,6 +35,7 @@ struct Outcome {
   Duration started{};                 // since it joined: what it asked for first
   Duration waited{};                  // the longest of its clients for their next piece
   Duration waited_first{};            // for the first one: after that a client gets single bytes while it waits
+  Duration stood_still{};             // the longest that a layer got no byte, once it had a first piece
   Duration hashed{};                  // since it joined: the last byte, with Shape::hashed_per_second
   MonotonicTime changed_at{};         // when it became slow or vanished; zero: never
 };
@@ -98,6 +99,7 @@ class Fleet {
     std::uint32_t host;
     std::uint32_t prefix = 0;  // pieces that its client has read
     MonotonicTime read_at{};   // the last of them
+    MonotonicTime moved_at{};  // bytes of any piece came
     MonotonicTime hashed_at{};
     bool reads = false;
     bool ticks = false;  // a tick is on its way

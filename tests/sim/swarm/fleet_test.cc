@@ -61,7 +61,21 @@ TEST(SwarmSim, NoClientWaitsASecondThoughGiversSlowDownAndVanish) {
   for (const Outcome& host : measured.hosts) {
     EXPECT_TRUE(host.vanished || host.completed);
     EXPECT_LT(host.waited, 1s);
+    EXPECT_LE(host.stood_still, host.waited);
   }
+  EXPECT_GT(std::ranges::max(measured.hosts, {}, &Outcome::stood_still).stood_still, 0s);
+}
+
+TEST(SwarmSim, SingleBytesBridgeAWaitButForTheFirstPieceAndADownloadThatStandsStill) {
+  Outcome host;
+  host.waited = 200ms;
+  EXPECT_EQ(wait_for_a_byte(host), 200ms);
+  host.waited = 8s;
+  EXPECT_EQ(wait_for_a_byte(host), 500ms);
+  host.waited_first = 3s;
+  EXPECT_EQ(wait_for_a_byte(host), 3s);
+  host.stood_still = 6s;
+  EXPECT_EQ(wait_for_a_byte(host), 8s);
 }
 
 TEST(SwarmSim, HostsThatKnowTheirZonesSendLittleBetweenThem) {

@@ -6,6 +6,8 @@
 #include <cmath>
 #include <vector>
 
+#include "src/agent/steady_reader.h"
+
 namespace kraken::swarm_sim {
 
 namespace {
@@ -83,13 +85,21 @@ class Table {
 
 }  // namespace
 
+Duration wait_for_a_byte(const Outcome& host) {
+  const agent::SteadyReader::Options reader;
+  const bool reserve_lasts = host.stood_still < reader.still_after &&
+                             host.waited < reader.pause_max * static_cast<Duration::rep>(reader.reserve_bytes);
+  return reserve_lasts ? std::max(host.waited_first, std::min(host.waited, reader.pause_max)) : host.waited;
+}
+
 Report report(const Shape& shape, const Measured& measured) {
   std::vector<double> there;
   std::vector<double> late;
   std::vector<double> started;
   double hashed = 0;
   double waited = 0;
-  double waited_first = 0;
+  double waited_for_byte = 0;
+  double stood_still = 0;
   std::vector<std::vector<double>> zones(shape.zones);
   std::size_t unfinished = 0;
   for (const Outcome& host : measured.hosts) {
@@ -102,7 +112,8 @@ Report report(const Shape& shape, const Measured& measured) {
     if (shape.first_share > 0) started.push_back(seconds(host.started));
     hashed = std::max(hashed, seconds(host.hashed));
     waited = std::max(waited, seconds(host.waited));
-    waited_first = std::max(waited_first, seconds(host.waited_first));
+    waited_for_byte = std::max(waited_for_byte, seconds(wait_for_a_byte(host)));
+    stood_still = std::max(stood_still, seconds(host.stood_still));
     zones[host.zone].push_back(seconds(*host.completed));
   }
   Table table(shape, measured);
@@ -116,8 +127,9 @@ Report report(const Shape& shape, const Measured& measured) {
   }
   if (hashed > 0) {
     table.add_time("hashed, last", hashed);
-    table.add_figure("longest wait", waited, shape.wait_max);
-    table.add_figure("for the first piece", waited_first, shape.first_wait_max);
+    table.add_figure("wait for a piece", waited, shape.piece_wait_max);
+    table.add_figure("wait for a byte", waited_for_byte, shape.byte_wait_max);
+    table.add_figure("download stood still", stood_still, shape.byte_wait_max);
   }
   table.add_figure("copies from nodes", measured.copies, shape.copies_max);
   Report made = table.take();

@@ -13,6 +13,9 @@ struct Report {
   bool met = true;  // every bar, and everybody who stayed has everything
 };
 
+/// The longest that its clients got nothing, with what an agent keeps back for them (src/agent/steady_reader.h).
+Duration wait_for_a_byte(const Outcome& host);
+
 Report report(const Shape& shape, const Measured& measured);
 
 }  // namespace kraken::swarm_sim

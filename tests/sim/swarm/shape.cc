@@ -22,7 +22,7 @@ std::vector<Shape> make_shapes() {
   fleet.what = "Kraken's published test: two layers to 2,600 hosts at once";
   fleet.layers = {3 * kGB / 2, 3 * kGB / 2};
   fleet.bars = {.p50 = 1.03, .p99 = 1.05, .p999 = 1.08, .last = 1.15};
-  fleet.wait_max = 1;
+  fleet.piece_wait_max = fleet.byte_wait_max = 1;
   all.push_back(fleet);
 
   Shape failing = fleet;
@@ -31,7 +31,7 @@ std::vector<Shape> make_shapes() {
   failing.slow = 0.2;
   failing.vanish = 0.05;
   failing.bars = {.p999 = 1.15};
-  failing.first_wait_max = 1;
+  failing.piece_wait_max = 0;  // a giver has to be found slow first; the client gets single bytes meanwhile
   all.push_back(failing);
 
   Shape lazy = fleet;
@@ -63,7 +63,7 @@ std::vector<Shape> make_shapes() {
   churn.bars = {.p99 = 1.3};
   churn.late_bars = {.p99 = 1.2};
   churn.copies_max = 8;
-  churn.wait_max = 1;
+  churn.piece_wait_max = churn.byte_wait_max = 1;
   all.push_back(churn);
 
   Shape zones = fleet;

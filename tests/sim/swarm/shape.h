@@ -50,8 +50,8 @@ struct Shape {
   Bars late_bars;
   Bars first_bars;            // until a host has `first_share`
   double copies_max = 0;      // from the origins; 0: any
-  double wait_max = 0;        // seconds, of a client for its next piece; 0: any
-  double first_wait_max = 0;  // for its first one
+  double piece_wait_max = 0;  // seconds, of a client for its next piece; 0: any
+  double byte_wait_max = 0;   // for its next byte, and of a download for any
 
   p2p::swarm::Options swarm;
   p2p::swarm::GiverOptions giver;

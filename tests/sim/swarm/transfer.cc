@@ -1,6 +1,7 @@
 // Bytes: from the uplink of one host, by the link between zones if need be, to the downlink of another.
 
 #include <algorithm>
+#include <utility>
 
 #include "tests/sim/swarm/fleet.h"
 
@@ -140,7 +141,13 @@ void Fleet::arrived(std::uint32_t number, std::uint32_t packed) {
 /// Some bytes of a piece have come.
 void Fleet::progress(std::uint32_t number, std::uint32_t piece) {
   End& end = ends_[number];
-  swarm::Swarm& swarm = member_of(number).swarm;
+  Member& member = member_of(number);
+  const Duration stood = queue_.now() - std::exchange(member.moved_at, queue_.now());
+  if (member.prefix > 0 && !member.swarm.is_verified()) {
+    Duration& longest = result_.hosts[end.host - shape_.origins].stood_still;
+    longest = std::max(longest, stood);
+  }
+  swarm::Swarm& swarm = member.swarm;
   const ConnectionId id(number);
   if (!end.begun) end.taking = swarm.payload_begins(queue_.now(), id, piece) == swarm::Payload::kTake;
   end.begun = true;
