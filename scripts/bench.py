@@ -5,6 +5,7 @@ import contextlib
 import json
 import os
 import shutil
+import statistics
 import subprocess
 import sys
 import time
@@ -139,12 +140,25 @@ def answers(host, port):
 
 def push(bench):
     cluster = bench.started()
-    values, disk = [], []
-    for run in range(bench.runs):
+    # The digest decides whether the node is an owner, two times in three. Seeds are tried until the runs are so divided.
+    third = (bench.runs + 2) // 3
+    wanted = {"owner": 2 * third, "other": third}
+    rates, disk = {"owner": [], "other": []}, []
+    for seed in range(1000, 2000):
         with touched_memory(3 * BLOB_BYTES):
-            disk.append(disk_figure(cluster.folder) / 2)
-            values.append(bench.push(1000 + run)["mb_per_second"])
-    yield Figure("push_512mb", "MB/s", values, bar=0.8, peer="dd with sync / 2 copies", peer_values=disk)
+            beside = disk_figure(cluster.folder) / 2
+            pushed = bench.push(seed)
+        kind = "owner" if cluster.nodes[0].has_file(pushed["digest"]) else "other"
+        if len(rates[kind]) < wanted[kind]:
+            rates[kind].append(pushed["mb_per_second"])
+            disk.append(beside)
+        if len(disk) == 3 * third:
+            break
+    values = rates["owner"] + rates["other"]
+    # All bytes over all the time: a median would be that of the owners alone.
+    yield Figure("push_512mb", "MB/s", values, bar=0.8, peer="dd with sync / 2 copies", peer_values=disk, judge=statistics.harmonic_mean)
+    for kind, some in rates.items():
+        yield Figure(f"push_512mb_to_{kind}", "MB/s", some, peer="dd with sync / 2 copies", peer_values=disk)
     with docker_registry(cluster.folder) as where:
         theirs = [bench.program("blob_push", "--to", where, "--bytes", str(BLOB_BYTES), "--seed", str(2000 + run))["mb_per_second"] for run in range(bench.runs)]
     yield Figure("push_512mb_beside_registry", "MB/s", values, peer="docker-registry, 1 copy, no sync", peer_values=theirs)
