@@ -1,5 +1,5 @@
 // Downloads one target from one or more servers at once, discarding the bytes in the kernel, and prints JSON: seconds to the
-// last byte of each, and of the last.
+// last byte of each, and the longest of them.
 //   blob_pull --from 127.0.0.11:16000,127.0.0.12:16000 --target /v2/bench/push/blobs/sha256:..
 #include <chrono>
 #include <cstdio>
@@ -8,6 +8,7 @@
 #include <CLI/CLI.hpp>
 
 #include "bench/http_client.h"
+#include "src/base/rng.h"
 
 namespace {
 
@@ -30,17 +31,22 @@ int main(int argc, char** argv) {
   CLI::App app("Downloads one target from several servers at once");
   app.add_option("--from", from)->delimiter(',')->required();
   app.add_option("--target", target)->required();
+  std::uint32_t within_ms = 0;
+  app.add_option("--within", within_ms, "Each begins at some time within so many milliseconds, and is timed from then");
   CLI11_PARSE(app, argc, argv);
   struct Outcome {
     Result<std::uint64_t> bytes = fail(Code::kInternal, "not run");
     double seconds = 0;
   };
   std::vector<Outcome> outcomes(from.size());
-  const auto start = SteadyClock::now();
+  Rng rng(random_seed());
+  const auto first_start = SteadyClock::now();
   {
     std::vector<std::jthread> threads;
     for (std::size_t i = 0; i < from.size(); ++i) {
-      threads.emplace_back([&, i] {
+      const auto start = first_start + std::chrono::microseconds(rng.below(std::uint64_t{within_ms} * 1000 + 1));
+      threads.emplace_back([&, i, start] {
+        std::this_thread::sleep_until(start);
         outcomes[i].bytes = pull(from[i], target);
         outcomes[i].seconds = std::chrono::duration<double>(SteadyClock::now() - start).count();
       });

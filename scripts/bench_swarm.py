@@ -25,6 +25,8 @@ BLOB_BYTES = 512 << 20
 CAP = 20_000_000  # bytes a second: two cores carry sixteen hosts of it
 SEEDS = 21  # of the simulator: what is beyond the floor differs by a factor of three between them
 BURST_MS = 200  # what a limit of the product makes up for
+JOINS_WITHIN_MS = 100  # as simulated hosts do: behind one node, hosts that begin at one instant end half a second sooner
+SCATTER = 0.5  # seconds: less than this beyond the floor is told apart from nothing by neither real runs nor seeds
 
 
 def push(bench, cluster: Cluster, size: int, seed: int = 1) -> str:
@@ -197,14 +199,15 @@ class Capped:
     origins: int
     size: int
     bar: float | None = None  # times the floor
+    repeats: int = 1  # of each run
 
 
 # The first two end so near their floor that what is beyond it is mostly noise. Behind one node it is seconds.
 CAPPED = (
     Capped("8", hosts=8, origins=3, size=256 << 20, bar=1.1),
     Capped("16", hosts=16, origins=3, size=256 << 20, bar=1.1),
-    Capped("8_one_node", hosts=8, origins=1, size=64 << 20),
-    Capped("16_one_node", hosts=16, origins=1, size=64 << 20),
+    Capped("8_one_node", hosts=8, origins=1, size=64 << 20, repeats=3),
+    Capped("16_one_node", hosts=16, origins=1, size=64 << 20, repeats=3),
 )
 
 
@@ -230,10 +233,12 @@ def in_namespaces(bench, shape: Capped) -> list[float]:
         for process in cluster.nodes + cluster.agents:
             cluster.write_config(process)
         cluster.start()
-        for run in range(bench.runs):
+        hosts = ",".join(f"{agent.host}:16000" for agent in cluster.agents)
+        for run in range(bench.runs * shape.repeats):
             digest = push(bench, cluster, shape.size, run)
+            words = ["--from", hosts, "--target", f"/v2/bench/push/blobs/{digest}", "--within", str(JOINS_WITHIN_MS)]
             with touched_memory(shape.hosts * shape.size):
-                seconds.append(bench.pull(cluster.agents, digest)["seconds"])
+                seconds.append(bench.program("blob_pull", *words)["seconds"])
             forget(cluster, digest)
     return seconds
 
@@ -247,9 +252,13 @@ def capped(bench) -> Iterator[Figure]:
         name, floor = f"swarm/capped_{shape.name}", shape.size / CAP
         yield Figure(name, "s", real, bar=shape.bar, peer="bytes / cap", peer_values=[floor], at_most=True)
         yield Figure(f"{name}_simulated", "s", real, peer="simulated", peer_values=model)
-        for what, base, bar in (("time", 0.0, 15), ("beyond_floor", floor, 30)):
-            ours, simulators = statistics.median(real) - base, statistics.median(model) - base
-            yield Figure(f"{name}_{what}_off", "%", [100 * abs(ours / simulators - 1)], bar=bar, at_most=True)
+        ours, simulators = statistics.median(real), statistics.median(model)
+        off, beyond = abs(ours - simulators), simulators - floor
+        yield Figure(f"{name}_time_off", "%", [100 * off / simulators], bar=15, at_most=True)
+        if beyond >= SCATTER:
+            yield Figure(f"{name}_beyond_floor_off", "%", [100 * off / beyond], bar=30, at_most=True)
+        else:
+            yield Figure(f"{name}_beyond_floor", "s", [ours - floor], peer="simulated", peer_values=[beyond])
 
 
 FIGURES = {function.__name__: function for function in (hashing, one_agent, eight_agents, torrents, push_cost, last_put, tag_during_push, announces, capped)}
