@@ -26,7 +26,7 @@ CAP = 20_000_000  # bytes a second: two cores carry sixteen hosts of it
 SEEDS = 21  # of the simulator: what is beyond the floor differs by a factor of three between them
 BURST_MS = 200  # what a limit of the product makes up for
 JOINS_WITHIN_MS = 100  # as simulated hosts do: behind one node, hosts that begin at one instant end half a second sooner
-SCATTER = 0.5  # seconds: less than this beyond the floor is told apart from nothing by neither real runs nor seeds
+SCATTER = 0.5  # seconds by which runs, and seeds, differ: a shorter time beyond the floor has no meaningful ratio
 
 
 def push(bench, cluster: Cluster, size: int, seed: int = 1) -> str:
