@@ -66,9 +66,9 @@ class Bench:
     def push(self, seed, size=BLOB_BYTES):
         return self.program("blob_push", "--to", f"{self.started().nodes[0].host}:15000", "--repository", "bench/push", "--bytes", str(size), "--seed", str(seed))
 
-    def pull(self, agents, digest):
+    def pull(self, agents, digest, *words):
         hosts = ",".join(f"{agent.host}:16000" for agent in agents)
-        return self.program("blob_pull", "--from", hosts, "--target", f"/v2/bench/push/blobs/{digest}")
+        return self.program("blob_pull", "--from", hosts, "--target", f"/v2/bench/push/blobs/{digest}", *words)
 
     def forget(self, digest):
         for agent in self.started().agents:

@@ -233,12 +233,10 @@ def in_namespaces(bench, shape: Capped) -> list[float]:
         for process in cluster.nodes + cluster.agents:
             cluster.write_config(process)
         cluster.start()
-        hosts = ",".join(f"{agent.host}:16000" for agent in cluster.agents)
         for run in range(bench.runs * shape.repeats):
             digest = push(bench, cluster, shape.size, run)
-            words = ["--from", hosts, "--target", f"/v2/bench/push/blobs/{digest}", "--within", str(JOINS_WITHIN_MS)]
             with touched_memory(shape.hosts * shape.size):
-                seconds.append(bench.program("blob_pull", *words)["seconds"])
+                seconds.append(bench.pull(cluster.agents, digest, "--within", str(JOINS_WITHIN_MS))["seconds"])
             forget(cluster, digest)
     return seconds
 
