@@ -5,6 +5,7 @@
 
 #include "src/agent/blobs.h"
 #include "src/base/log.h"
+#include "src/base/rng.h"
 
 namespace kraken::agent {
 
@@ -32,6 +33,7 @@ std::uint64_t OpenBlob::bytes() const {
 net::Task<> BlobStream::select(std::uint64_t first, std::uint64_t count) {
   at_ = first;
   end_ = first + count;
+  first_bytes_.reset();
   if (blob_.download && count > 0) blob_.download->want(first, count);
   co_return Result<>{};
 }
@@ -42,8 +44,33 @@ bool BlobStream::may_go_on(Code code) const {
   return code == Code::kCorrupt || code == Code::kIo || code == Code::kDiskFull;
 }
 
+FirstBytes::AskNode BlobStream::nodes() const {
+  return [this](std::uint64_t offset, std::uint64_t bytes, std::size_t attempt) {
+    // A whole fleet may ask at one instant, so each process begins with a node of its own.
+    static const std::size_t own = random_seed();
+    return blobs_.cluster().part(ns_, digest_, offset, bytes, own + attempt);
+  };
+}
+
 net::Task<registry::Slice> BlobStream::next(std::span<char> buffer) {
   if (at_ == end_) co_return registry::Slice{};
+  if (blob_.download) {
+    if (!first_bytes_) first_bytes_.emplace(at_, end_, nodes(), FirstBytes::Options{});
+    KR_CO_TRY(const auto byte, co_await first_bytes_->next(*blob_.download));
+    if (byte) {
+      buffer[0] = *byte;
+      co_return registry::Slice{.bytes = 1};
+    }
+  }
+  while (first_bytes_ && first_bytes_->is_ahead()) {
+    KR_CO_TRY(const auto read, co_await slice_of_any_source(buffer));
+    KR_CO_TRY(const std::size_t left, first_bytes_->catch_up(buffer.first(static_cast<std::size_t>(read.bytes))));
+    if (left > 0) co_return registry::Slice{.bytes = left};
+  }
+  co_return co_await slice_of_any_source(buffer);
+}
+
+net::Task<registry::Slice> BlobStream::slice_of_any_source(std::span<char> buffer) {
   for (int sources = 1;; ++sources) {
     auto got = co_await slice(buffer);
     if (got) {
@@ -68,7 +95,8 @@ net::Task<registry::Slice> BlobStream::slice(std::span<char> buffer) {
   if (blob_.cached) co_return co_await slice_of_file(blob_.cached->fd->get(), *blob_.cached->checks, end_ - at_, into);
   if (blob_.download) {
     if (!reader_) reader_.emplace(*blob_.download, SteadyReader::Options{});
-    auto readable = co_await reader_->readable(at_, end_, begun_ ? kReadTimeout : kFirstTimeout);
+    const Duration first_timeout = opened_at_ + kFirstTimeout - system_clock().monotonic();
+    auto readable = co_await reader_->readable(at_, end_, begun_ ? kReadTimeout : first_timeout);
     if (!readable && !begun_ && readable.error().code == Code::kDeadlineExceeded) {
       KR_CO_CHECK(co_await blobs_.check_holders(ns_, digest_));
       readable = co_await reader_->readable(at_, end_, kReadTimeout);
@@ -101,7 +129,8 @@ net::Task<registry::Slice> BlobStream::slice(std::span<char> buffer) {
 net::Task<registry::Slice> BlobStream::slice_of_file(int fd, blob::PieceChecks& checks, std::uint64_t readable,
                                                      std::span<char> buffer) {
   const std::uint64_t bytes = std::min({readable, end_ - at_, kSliceBytes});
-  if (checks.ready(fd, at_, bytes)) co_return registry::Slice{fd, at_, bytes};
+  const bool to_compare = first_bytes_ && first_bytes_->is_ahead();  // which needs it in the buffer
+  if (!to_compare && checks.ready(fd, at_, bytes)) co_return registry::Slice{fd, at_, bytes};
   KR_CO_TRY(
       const std::size_t read,
       co_await blobs_.storage().read(

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "src/agent/coming.h"
+#include "src/agent/first_bytes.h"
 #include "src/agent/pass_through.h"
 #include "src/agent/steady_reader.h"
 #include "src/agent/storage.h"
@@ -42,6 +43,8 @@ class BlobStream final : public registry::BlobSource {
   net::Task<registry::Slice> next(std::span<char> buffer) override;
 
  private:
+  FirstBytes::AskNode nodes() const;
+  net::Task<registry::Slice> slice_of_any_source(std::span<char> buffer);
   net::Task<registry::Slice> slice(std::span<char> buffer);
   net::Task<registry::Slice> slice_of_file(int fd, blob::PieceChecks& checks, std::uint64_t readable,
                                            std::span<char> buffer);
@@ -52,11 +55,13 @@ class BlobStream final : public registry::BlobSource {
   const std::string ns_;
   const Digest digest_;
   OpenBlob blob_;
-  std::optional<SteadyReader> reader_;  // of blob_.download
+  std::optional<SteadyReader> reader_;     // of blob_.download
+  std::optional<FirstBytes> first_bytes_;  // of what was selected; `at_` does not count them
   const std::uint64_t bytes_;
   std::uint64_t at_ = 0;
   std::uint64_t end_;
   bool begun_ = false;
+  const MonotonicTime opened_at_ = system_clock().monotonic();
 };
 
 }  // namespace kraken::agent

@@ -43,6 +43,7 @@ class Blobs final : public registry::BlobReader, public registry::Manifests, pub
   /// After neighbours gave nothing of it for a while: kUnavailable if nodes answer, and have it no more.
   net::Task<void> check_holders(std::string ns, Digest digest);
   Storage& storage() { return storage_; }
+  Cluster& cluster() { return cluster_; }
   /// Cache, swarm and disk.
   net::Task<void> remove_blob(Digest digest);
 

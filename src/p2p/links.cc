@@ -229,6 +229,7 @@ void Scheduler::Impl::adopt(LinkPtr link) {
   link->active_at = session->used_at = now();
   links[link->id] = link;
   session->links[link->id] = link;
+  session->has_links = true;
   counters.links.set(static_cast<double>(links.size()));
   scope.spawn("p2p.read", read_loop(link));
   scope.spawn("p2p.write", write_loop(link));
@@ -246,6 +247,7 @@ void Scheduler::Impl::close(const LinkPtr& link) {
   giver.disconnected(link->id);
   links.erase(link->id);
   link->session->links.erase(link->id);
+  link->session->has_links = !link->session->links.empty();
   link->session->used_at = now();
   counters.links.set(static_cast<double>(links.size()));
   link->session->swarm.disconnected(now(), link->id);

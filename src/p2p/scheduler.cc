@@ -71,6 +71,7 @@ class Handle final : public Download {
   blob::PieceChecks& checks() const override { return session_->torrent->checks(); }
   bool complete() const override { return session_->torrent->finished(); }
   MonotonicTime moved_at() const override { return session_->moved_at.load(std::memory_order_relaxed); }
+  bool has_peers() const override { return session_->has_links.load(std::memory_order_relaxed); }
 
   void want(std::uint64_t offset, std::uint64_t bytes) override {
     const auto first = static_cast<std::uint32_t>(offset / metainfo().piece_length);

@@ -101,6 +101,8 @@ class Download {
   virtual bool complete() const = 0;
   /// When bytes of any piece last came, or were hashed.
   virtual MonotonicTime moved_at() const = 0;
+  /// Whether any is connected, be it a node.
+  virtual bool has_peers() const = 0;
   /// The reader wants just these bytes, so they come before all others. REQUIRES: they are some, and of the blob.
   virtual void want(std::uint64_t offset, std::uint64_t bytes) = 0;
   /// How many bytes from `offset` on may be handed out now, at least one: pieces that were checked, one of them only

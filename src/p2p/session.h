@@ -91,6 +91,7 @@ struct Session {
   TokenBucket ingress;
   MonotonicTime progress_at{};                 // of a download
   std::atomic<MonotonicTime> moved_at{};       // bytes came or were hashed; readers look at it from their own loops
+  std::atomic<bool> has_links{false};          // and at this
   MonotonicTime used_at{};
   MonotonicTime given_at{};                    // a piece to a peer
 };

@@ -8,6 +8,7 @@ import signal
 import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 from pathlib import Path
 from typing import Any
 
@@ -24,6 +25,18 @@ def limited(key: str, megabytes_per_second: int) -> str:
 def torrent(agent: Agent) -> dict[str, Any]:
     """Its only one."""
     return wait_for(lambda: agent.api("GET", "/x/swarm").json()["torrents"], 30, "the download has begun")[0]
+
+
+def read_in_steps(agent: Agent, digest: str, headers: dict[str, str]) -> tuple[bytes, list[int]]:
+    """The answer, and how much of it was there after each read."""
+    with closing(http.client.HTTPConnection(agent.host, agent.registry_port, timeout=120)) as connection:
+        connection.request("GET", f"/v2/r/x/blobs/{digest}", headers=headers)
+        answer = connection.getresponse()
+        got, steps = bytearray(), []
+        while part := answer.read1(MIB):
+            got += part
+            steps.append(len(got))
+        return bytes(got), steps
 
 
 def test_any_range_comes_before_the_rest_of_its_layer(kraken: str) -> None:
@@ -60,16 +73,19 @@ def test_a_client_gets_bytes_while_a_slow_piece_comes(kraken: str) -> None:
         node, agent = cluster.start().nodes[0], cluster.agents[0]
         content = random_bytes(12 * MIB, 2)  # three pieces of two seconds each
         digest = node.push_blob("r/x", content)
-        connection = http.client.HTTPConnection(agent.host, agent.registry_port, timeout=120)
-        connection.request("GET", f"/v2/r/x/blobs/{digest}")
-        answer = connection.getresponse()
-        got, in_reserve = bytearray(), set()
-        while part := answer.read1(MIB):
-            got += part
-            if 0 < -len(got) % (4 * MIB) < 1024:
-                in_reserve.add(len(got))
+        got, steps = read_in_steps(agent, digest, {})
         assert got == content
-        assert len(in_reserve) >= 2, in_reserve
+        assert len([step for step in steps if 0 < -step % (4 * MIB) < 1024]) >= 2, steps
+
+
+def test_a_client_gets_bytes_before_its_first_piece(kraken: str) -> None:
+    with Cluster(kraken, nodes=1, agents=1, agent_yaml=limited("ingress", 1)) as cluster:
+        node, agent = cluster.start().nodes[0], cluster.agents[0]
+        for seed, first in enumerate((0, 3 * MIB + 5)):
+            content = random_bytes(4 * MIB, seed)  # one piece of four seconds
+            got, steps = read_in_steps(agent, node.push_blob("r/x", content), {"Range": f"bytes={first}-"} if first else {})
+            assert got == content[first:]
+            assert len([step for step in steps if step < 1024]) >= 2, steps
 
 
 def test_the_small_blobs_of_an_image_come_with_its_manifest(kraken: str) -> None:

@@ -34,7 +34,7 @@ struct Outcome {
   std::optional<Duration> completed;  // since it joined: all layers
   Duration started{};                 // since it joined: what it asked for first
   Duration waited{};                  // the longest of its clients for their next piece
-  Duration waited_first{};            // for the first one: after that a client gets single bytes while it waits
+  Duration waited_first{};            // for the first one
   Duration stood_still{};             // the longest that a layer got no byte, once it had a first piece
   Duration hashed{};                  // since it joined: the last byte, with Shape::hashed_per_second
   MonotonicTime changed_at{};         // when it became slow or vanished; zero: never

@@ -66,16 +66,19 @@ TEST(SwarmSim, NoClientWaitsASecondThoughGiversSlowDownAndVanish) {
   EXPECT_GT(std::ranges::max(measured.hosts, {}, &Outcome::stood_still).stood_still, 0s);
 }
 
-TEST(SwarmSim, SingleBytesBridgeAWaitButForTheFirstPieceAndADownloadThatStandsStill) {
+TEST(SwarmSim, SingleBytesBridgeAWaitButForADownloadThatStandsStill) {
   Outcome host;
   host.waited = 200ms;
   EXPECT_EQ(wait_for_a_byte(host), 200ms);
   host.waited = 8s;
   EXPECT_EQ(wait_for_a_byte(host), 500ms);
   host.waited_first = 3s;
-  EXPECT_EQ(wait_for_a_byte(host), 3s);
+  EXPECT_EQ(wait_for_a_byte(host), 900ms);
   host.stood_still = 6s;
   EXPECT_EQ(wait_for_a_byte(host), 8s);
+  host.stood_still = 0s;
+  host.waited = host.waited_first = 30s;
+  EXPECT_EQ(wait_for_a_byte(host), 30s);
 }
 
 TEST(SwarmSim, HostsThatKnowTheirZonesSendLittleBetweenThem) {

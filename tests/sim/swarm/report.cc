@@ -6,6 +6,7 @@
 #include <cmath>
 #include <vector>
 
+#include "src/agent/first_bytes.h"
 #include "src/agent/steady_reader.h"
 
 namespace kraken::swarm_sim {
@@ -89,7 +90,13 @@ Duration wait_for_a_byte(const Outcome& host) {
   const agent::SteadyReader::Options reader;
   const bool reserve_lasts = host.stood_still < reader.still_after &&
                              host.waited < reader.pause_max * static_cast<Duration::rep>(reader.reserve_bytes);
-  return reserve_lasts ? std::max(host.waited_first, std::min(host.waited, reader.pause_max)) : host.waited;
+  if (!reserve_lasts) return host.waited;
+  // The request for the first bytes is not simulated: a node is taken to answer at the last moment that counts.
+  const agent::FirstBytes::Options first;
+  const Duration for_first = host.waited_first < first.patience
+                                 ? std::min(host.waited_first, first.pause_max + first.answer_within)
+                                 : host.waited_first;
+  return std::max(for_first, std::min(host.waited, reader.pause_max));
 }
 
 Report report(const Shape& shape, const Measured& measured) {
@@ -129,7 +136,7 @@ Report report(const Shape& shape, const Measured& measured) {
     table.add_time("hashed, last", hashed);
     table.add_figure("wait for a piece", waited, shape.piece_wait_max);
     table.add_figure("wait for a byte", waited_for_byte, shape.byte_wait_max);
-    table.add_figure("download stood still", stood_still, shape.byte_wait_max);
+    table.add_figure("download stood still", stood_still, shape.still_max);
   }
   table.add_figure("copies from nodes", measured.copies, shape.copies_max);
   Report made = table.take();

@@ -13,7 +13,7 @@ struct Report {
   bool met = true;  // every bar, and everybody who stayed has everything
 };
 
-/// The longest that its clients got nothing, with what an agent keeps back for them (src/agent/steady_reader.h).
+/// The longest that its clients got nothing, with the single bytes of an agent's FirstBytes and SteadyReader.
 Duration wait_for_a_byte(const Outcome& host);
 
 Report report(const Shape& shape, const Measured& measured);

@@ -22,7 +22,7 @@ std::vector<Shape> make_shapes() {
   fleet.what = "Kraken's published test: two layers to 2,600 hosts at once";
   fleet.layers = {3 * kGB / 2, 3 * kGB / 2};
   fleet.bars = {.p50 = 1.03, .p99 = 1.05, .p999 = 1.08, .last = 1.15};
-  fleet.piece_wait_max = fleet.byte_wait_max = 1;
+  fleet.piece_wait_max = fleet.byte_wait_max = fleet.still_max = 1;
   all.push_back(fleet);
 
   Shape failing = fleet;
@@ -50,6 +50,7 @@ std::vector<Shape> make_shapes() {
   large.layers = {100 * kGB};
   large.piece_bytes = 32 * kMiB;
   large.bars = {.last = 1 / 0.92};
+  large.byte_wait_max = 1;
   all.push_back(large);
 
   Shape churn;
@@ -63,7 +64,7 @@ std::vector<Shape> make_shapes() {
   churn.bars = {.p99 = 1.3};
   churn.late_bars = {.p99 = 1.2};
   churn.copies_max = 8;
-  churn.piece_wait_max = churn.byte_wait_max = 1;
+  churn.piece_wait_max = churn.byte_wait_max = churn.still_max = 1;
   all.push_back(churn);
 
   Shape zones = fleet;

@@ -51,7 +51,8 @@ struct Shape {
   Bars first_bars;            // until a host has `first_share`
   double copies_max = 0;      // from the origins; 0: any
   double piece_wait_max = 0;  // seconds, of a client for its next piece; 0: any
-  double byte_wait_max = 0;   // for its next byte, and of a download for any
+  double byte_wait_max = 0;   // for its next byte
+  double still_max = 0;       // of a download for a byte of any piece
 
   p2p::swarm::Options swarm;
   p2p::swarm::GiverOptions giver;

@@ -324,6 +324,22 @@ TEST(Agent, AWrongBlobThatGoesThroughHasNoProperEnd) {
   EXPECT_EQ(got.status, 0) << "the answer was cut off: " << got.body.size();
 }
 
+TEST(Agent, FirstBytesOfANodeThatDifferFromTheirPieceHaveNoProperEnd) {
+  FakeCluster cluster(1 << 20);
+  const std::string blob = random_blob(1 << 20, 11);
+  const Digest digest = cluster.put(blob);
+  {
+    std::scoped_lock lock(cluster.mutex);
+    cluster.blobs[digest][0] ^= 1;
+  }
+  TestAgent agent(cluster.hosts());
+  const std::string slow = R"({"Conn":{"Bandwidth":{"Enable":true,"IngressBitsPerSec":2000000}}})";  // four seconds
+  ASSERT_EQ(agent.api(kPatch, "/x/config/scheduler", slow).status, 200);
+  const auto got = agent.registry(kGet, "/v2/library/app/blobs/" + digest.str());
+  EXPECT_EQ(got.status, 0) << "the answer was cut off: " << got.body.size();
+  EXPECT_TRUE(agent.registry(kGet, "/v2/library/app/blobs/" + digest.str()).body == blob);
+}
+
 TEST(Agent, APullDropsWhatNobodyUsesAndABlobLargerThanTheCacheDropsNothing) {
   FakeCluster cluster;
   const std::uint64_t bytes = 4 * 64 * 1024;

@@ -124,7 +124,7 @@ struct FakeCluster {
     co_return co_await exchange.reply(200, {}, json);
   }
   net::Task<void> get_blob(http::Exchange& exchange) {
-    ++blob_reads;
+    if (!exchange.request().headers.has("Range")) ++blob_reads;
     std::string bytes;
     bool found = false;
     {
@@ -178,7 +178,7 @@ struct FakeCluster {
   std::map<std::string, std::map<PeerId, PeerInfo>> peers;
   std::vector<std::string> announced;
   std::atomic<int> metainfo_reads{0};
-  std::atomic<int> blob_reads{0};
+  std::atomic<int> blob_reads{0};  // of the whole
   std::atomic<int> type_reads{0};
   std::atomic<bool> lost{false};  // the nodes have records of blobs, and the files are gone
   std::string last_list;          // the request for tags

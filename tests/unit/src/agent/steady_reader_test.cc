@@ -3,39 +3,14 @@
 #include <gtest/gtest.h>
 
 #include "src/net/loop.h"
+#include "tests/unit/src/agent/fake_download.h"
 
 namespace kraken::agent {
 namespace {
 
 using namespace std::chrono_literals;
 
-constexpr std::uint64_t kLength = 100'000;
-
-/// Has [0, here), and says at once that a wait for more was in vain.
-class FakeDownload final : public p2p::Download {
- public:
-  const MetaInfo& metainfo() const override { return metainfo_; }
-  int fd() const override { return -1; }
-  blob::PieceChecks& checks() const override { return checks_; }
-  bool complete() const override { return here == kLength; }
-  MonotonicTime moved_at() const override { return system_clock().monotonic() - still_for; }
-  void want(std::uint64_t, std::uint64_t) override {}
-  net::Task<std::uint64_t> readable(std::uint64_t offset, Duration timeout) override {
-    if (offset < here) co_return here - offset;
-    waited = timeout;
-    co_return fail(error, "no piece");
-  }
-  net::Task<void> wait_complete(Duration) override { co_return fail(error, "no piece"); }
-
-  std::uint64_t here = 0;
-  Duration still_for{};
-  Code error = Code::kDeadlineExceeded;
-  Duration waited{};  // last
-
- private:
-  MetaInfo metainfo_;
-  mutable blob::PieceChecks checks_{kLength};
-};
+constexpr std::uint64_t kLength = FakeDownload::kLength;
 
 class SteadyReaderTest : public ::testing::Test {
  protected:

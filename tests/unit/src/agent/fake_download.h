@@ -1,0 +1,37 @@
+#pragma once
+
+#include "src/p2p/scheduler.h"
+
+namespace kraken::agent {
+
+/// Has [0, here), and says at once that a wait for more was in vain.
+class FakeDownload final : public p2p::Download {
+ public:
+  static constexpr std::uint64_t kLength = 100'000;
+
+  const MetaInfo& metainfo() const override { return metainfo_; }
+  int fd() const override { return -1; }
+  blob::PieceChecks& checks() const override { return checks_; }
+  bool complete() const override { return here == kLength; }
+  MonotonicTime moved_at() const override { return system_clock().monotonic() - still_for; }
+  bool has_peers() const override { return peers; }
+  void want(std::uint64_t, std::uint64_t) override {}
+  net::Task<std::uint64_t> readable(std::uint64_t offset, Duration timeout) override {
+    if (offset < here) co_return here - offset;
+    waited = timeout;
+    co_return fail(error, "no piece");
+  }
+  net::Task<void> wait_complete(Duration) override { co_return fail(error, "no piece"); }
+
+  std::uint64_t here = 0;
+  Duration still_for{};
+  bool peers = true;
+  Code error = Code::kDeadlineExceeded;
+  Duration waited{};  // last
+
+ private:
+  MetaInfo metainfo_;
+  mutable blob::PieceChecks checks_{kLength};
+};
+
+}  // namespace kraken::agent
