@@ -202,8 +202,9 @@ Handout PeerIndex::announce(const InfoHash& infohash, const Digest& digest, cons
   const std::size_t others = swarm.entries.size() - 1;
   handout.peers_known = others;
   handout.complete_known = swarm.complete - (peer.complete ? 1 : 0);
+  const auto entry_of = [&](std::size_t other) -> const Entry& { return swarm.entries[other < self ? other : other + 1]; };
   const auto give = [&](std::size_t other) {
-    const auto& chosen = swarm.entries[other < self ? other : other + 1];
+    const Entry& chosen = entry_of(other);
     if (chosen.expires > now) handout.peers.push_back({chosen.peer_id, chosen.ip, chosen.port, false, chosen.complete});
   };
   if (count >= others) {
@@ -221,6 +222,10 @@ Handout PeerIndex::announce(const InfoHash& infohash, const Digest& digest, cons
   for (std::size_t i = others - count; i < others; ++i) {
     const std::size_t pick = stripe.rng.below(i + 1);
     chosen.push_back(std::ranges::find(chosen, pick) == chosen.end() ? pick : i);
+    // A fleet is larger than a core's cache: all that were chosen come from memory at once, and not one after the other.
+    const Entry& next = entry_of(chosen.back());
+    __builtin_prefetch(&next.peer_id);
+    __builtin_prefetch(&next.expires);
   }
   handout.peers.reserve(count);
   for (const auto other : chosen) give(other);
