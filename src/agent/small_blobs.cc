@@ -17,6 +17,8 @@ constexpr std::size_t kAheadMax = 4;
 constexpr Duration kMetainfoMax = 5s;
 constexpr Duration kGlance = 100ms;  // whoever finds nothing in that time goes on to wait in `fetch`
 constexpr Duration kFlightMax = 30s;
+// What no client waits for begins after this: the same pull's next requests come at once, and want the same threads.
+constexpr Duration kClientsFirst = 10ms;
 
 }  // namespace
 
@@ -80,6 +82,11 @@ net::Task<void> SmallBlobs::keep(FlightPtr flight, Digest digest, Bytes bytes, S
   co_return Result<>{};
 }
 
+net::Task<void> SmallBlobs::keep_later(FlightPtr flight, Digest digest, Bytes bytes, Sums metainfo) {
+  KR_CO_CHECK(co_await net::sleep_for(kClientsFirst));
+  co_return co_await keep(std::move(flight), digest, std::move(bytes), std::move(metainfo));
+}
+
 net::Task<SmallBlobs::Bytes> SmallBlobs::fetch(std::string ns, Digest digest, std::uint64_t bytes_max, Sums metainfo) {
   auto [flight, is_mine] = join(digest);
   if (!is_mine) {
@@ -87,11 +94,10 @@ net::Task<SmallBlobs::Bytes> SmallBlobs::fetch(std::string ns, Digest digest, st
     co_return *flight->result;
   }
   KR_CO_TRY(const Bytes bytes, co_await land(flight, std::move(ns), digest, bytes_max));
-  auto keeping = keep(std::move(flight), digest, bytes, std::move(metainfo));
   if (bytes->size() <= kSmallestBytes && has_few()) {
-    scope_.spawn("agent.keep_small", std::move(keeping));
+    scope_.spawn("agent.keep_small", keep_later(std::move(flight), digest, bytes, std::move(metainfo)));
   } else {
-    KR_CO_CHECK(co_await std::move(keeping));
+    KR_CO_CHECK(co_await keep(std::move(flight), digest, bytes, std::move(metainfo)));
   }
   co_return bytes;
 }
@@ -99,6 +105,7 @@ net::Task<SmallBlobs::Bytes> SmallBlobs::fetch(std::string ns, Digest digest, st
 net::Task<void> SmallBlobs::fly_ahead(FlightPtr flight, std::string ns, Descriptor blob) {
   const auto bytes = co_await land(flight, ns, blob.digest, kSmallestBytes);
   if (!bytes) co_return Result<>{};  // a client that wants it is told why
+  KR_CO_CHECK(co_await net::sleep_for(kClientsFirst));
   auto found = co_await net::with_deadline(kMetainfoMax, cluster_.metainfo(std::move(ns), blob.digest));
   Sums metainfo;
   if (found && found->digest == blob.digest) metainfo = std::make_shared<const MetaInfo>(*std::move(found));

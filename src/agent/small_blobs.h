@@ -53,6 +53,7 @@ class SmallBlobs {
   void end(Flight& flight, const Digest& digest);
   net::Task<void> wait(FlightPtr flight, bool until_ended, Duration timeout);
   net::Task<void> keep(FlightPtr flight, Digest digest, Bytes bytes, Sums metainfo);
+  net::Task<void> keep_later(FlightPtr flight, Digest digest, Bytes bytes, Sums metainfo);
   net::Task<void> fly_ahead(FlightPtr flight, std::string ns, Descriptor blob);
   bool has_few();
 
