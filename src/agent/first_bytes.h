@@ -13,6 +13,7 @@
 #include <span>
 #include <string>
 
+#include "src/agent/steady_reader.h"
 #include "src/p2p/scheduler.h"
 
 namespace kraken::agent {
@@ -20,8 +21,9 @@ namespace kraken::agent {
 class FirstBytes {
  public:
   struct Options {
-    std::uint64_t bytes_max = 1024;
-    Duration pause_max = std::chrono::milliseconds(500);
+    // As many and as often as SteadyReader gives, which takes over.
+    std::uint64_t bytes_max = SteadyReader::Options{}.reserve_bytes;
+    Duration pause_max = SteadyReader::Options{}.pause_max;
     Duration answer_within = std::chrono::milliseconds(400);  // of a node; the piece may be there meanwhile
     std::size_t attempts_max = 3;
     Duration patience = std::chrono::seconds(20);  // without a byte of any piece; a fleet needs some to get going
