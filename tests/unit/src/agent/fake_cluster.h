@@ -16,6 +16,7 @@
 #include "http/server.h"
 #include "src/agent/agent.h"
 #include "src/agent/cluster.h"
+#include "src/agent/first_bytes.h"
 #include "src/registry/answers.h"
 #include "tests/unit/src/p2p/test_peers.h"
 
@@ -141,6 +142,7 @@ struct FakeCluster {
     if (const auto header = exchange.request().headers.get("Range")) {
       const auto range = http::parse_range(*header, bytes.size());
       if (!range || !*range) co_return co_await exchange.reply(416);
+      if ((*range)->length > FirstBytes::Options{}.bytes_max) ++blob_reads;
       co_return co_await exchange.reply(206, {}, bytes.substr((*range)->offset, (*range)->length));
     }
     co_return co_await exchange.reply(200, {}, bytes);
@@ -178,7 +180,7 @@ struct FakeCluster {
   std::map<std::string, std::map<PeerId, PeerInfo>> peers;
   std::vector<std::string> announced;
   std::atomic<int> metainfo_reads{0};
-  std::atomic<int> blob_reads{0};  // of the whole
+  std::atomic<int> blob_reads{0};  // without the first bytes, which a slow machine may ask for
   std::atomic<int> type_reads{0};
   std::atomic<bool> lost{false};  // the nodes have records of blobs, and the files are gone
   std::string last_list;          // the request for tags
