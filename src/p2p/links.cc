@@ -353,7 +353,7 @@ net::Task<void> Scheduler::Impl::send_piece(LinkPtr link, std::uint32_t piece) {
   const std::uint64_t bytes = session->metainfo().piece_bytes(piece);
   std::uint64_t offset = session->metainfo().piece_offset(piece);
   if (!torrent->checks().ready(torrent->fd(), offset, bytes)) {
-    auto job = [torrent, piece] { return torrent->checks().check(torrent->fd(), piece); };
+    auto job = [torrent, offset, bytes] { return torrent->checks().make_ready(torrent->fd(), offset, bytes); };
     auto checked = co_await pool.run(job);
     while (!checked && checked.error().code == Code::kOverloaded) {
       KR_CO_CHECK(co_await net::sleep_for(2ms));

@@ -179,6 +179,14 @@ Result<> PieceChecks::check(int fd, std::uint32_t piece) {
   return same;
 }
 
+Result<> PieceChecks::make_ready(int fd, std::uint64_t offset, std::uint64_t length) {
+  if (ready(fd, offset, length)) return {};
+  const std::uint32_t piece = piece_of(offset);
+  const std::scoped_lock turn(turns_[piece % turns_.size()]);
+  if (ready(fd, offset, length)) return {};
+  return check(fd, piece);
+}
+
 Result<> PieceChecks::verify(int fd, const Digest& digest) {
   Sha256 hasher;
   std::vector<std::uint32_t> sums;

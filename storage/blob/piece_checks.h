@@ -15,6 +15,7 @@
 // Sums are kept of units of 256 KiB, so that what has to be read again is compared without reading its whole piece.
 // Threads: any. Shared by all who have the file open.
 
+#include <array>
 #include <atomic>
 #include <cstdint>
 #include <mutex>
@@ -49,6 +50,9 @@ class PieceChecks {
   /// empty.
   Result<std::size_t> read(int fd, std::uint64_t offset, std::span<char> into);
   Result<> check(int fd, std::uint32_t piece);
+  /// `check`, unless these bytes of one piece are `ready`, or become so by the check of another caller. Else, as no
+  /// piece is ready while it is checked, a crowd would keep each other checking it. REQUIRES: length > 0.
+  Result<> make_ready(int fd, std::uint64_t offset, std::uint64_t length);
   /// The whole by its SHA-256.
   Result<> verify(int fd, const Digest& digest);
   /// Some byte was not what it should be, or may be another now (`doubt`): the file is to be opened anew by way of its
@@ -73,6 +77,7 @@ class PieceChecks {
   const std::uint64_t piece_length_;
   const std::size_t units_per_piece_;
   const std::vector<std::uint32_t> piece_sums_;  // empty: no metainfo
+  std::array<std::mutex, 8> turns_;  // by the piece's number; held through a check by `make_ready`, before mutex_
   mutable std::mutex mutex_;
   Bitfield compared_;  // pieces whose units' sums are known
   std::vector<std::uint32_t> unit_sums_;

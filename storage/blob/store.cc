@@ -300,11 +300,9 @@ Result<> Store::verify(const Blob& blob, const MetaInfo& metainfo, std::uint64_t
   for (std::uint64_t at = offset; at < end;) {
     const auto piece = static_cast<std::uint32_t>(at / metainfo.piece_length);
     const std::uint64_t until = std::min(end, metainfo.piece_offset(piece) + metainfo.piece_bytes(piece));
-    if (!compared->ready(blob.fd.get(), at, until - at)) {
-      // A sector that cannot be read is damage too: another holder has the bytes.
-      if (const auto same = compared->check(blob.fd.get(), piece); !same)
-        return fail(Code::kCorrupt, "blob {}: piece {} is damaged: {}", blob.digest.str(), piece, same.error().detail);
-    }
+    // A sector that cannot be read is damage too: another holder has the bytes.
+    if (const auto same = compared->make_ready(blob.fd.get(), at, until - at); !same)
+      return fail(Code::kCorrupt, "blob {}: piece {} is damaged: {}", blob.digest.str(), piece, same.error().detail);
     at = until;
   }
   return {};

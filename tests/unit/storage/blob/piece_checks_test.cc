@@ -4,6 +4,9 @@
 #include <gtest/gtest.h>
 #include <unistd.h>
 
+#include <array>
+#include <thread>
+
 #include "src/base/file.h"
 #include "src/base/page_cache.h"
 #include "src/base/rng.h"
@@ -65,6 +68,24 @@ TEST_F(PieceChecksTest, WhatNobodyComparedIsNotReadyAlthoughItIsInMemory) {
   ASSERT_TRUE(checks.check(fd.get(), 2));
   EXPECT_TRUE(checks.ready(fd.get(), kPiece, kPiece + 1000));
   EXPECT_FALSE(checks.damaged());
+}
+
+TEST_F(PieceChecksTest, ACrowdThatWantsOnePieceHasItReadOnce) {
+  const auto bytes_read = [] {
+    const std::string io = file::read_all("/proc/self/io", 4096).value();
+    return std::stoull(io.substr(io.find(' ')));  // rchar
+  };
+  const std::string piece(32 << 20, 'p');
+  ASSERT_TRUE(file::write_at(fd.get(), piece, 0));
+  PieceChecks checks(make_metainfo(piece, piece.size()));
+  const std::uint64_t before = bytes_read();
+  {
+    std::array<std::jthread, 8> crowd;
+    for (std::jthread& one : crowd) one = std::jthread([&] { EXPECT_TRUE(checks.make_ready(fd.get(), 0, 1024)); });
+  }
+  EXPECT_EQ((bytes_read() - before) / piece.size(), 1U);
+  damage(5000);
+  EXPECT_EQ(checks.make_ready(fd.get(), 0, 1024).error().code, Code::kCorrupt);
 }
 
 TEST_F(PieceChecksTest, WhatLeftMemoryIsReadAndComparedAgain) {
