@@ -329,9 +329,18 @@ net::Task<void> Cluster::build_index_ready() {
 
 // --- holders
 
+namespace {
+
+/// A digest's bytes never change, and a cache gives a deleted blob too: so the node need not ask its leader whether it is still there.
+std::string held_blob_path(const std::string& ns, const Digest& digest) {
+  return fmt::format("/namespace/{}/blobs/{}?stale=true", http::path_escape(ns), digest.str());
+}
+
+}  // namespace
+
 net::Task<std::string> Cluster::blob(std::string ns, Digest digest, std::uint64_t bytes_max) {
   if (hosts_.origins->empty()) co_return fail(Code::kUnavailable, "no origin is known");
-  Ask question{.target = fmt::format("/namespace/{}/blobs/{}", http::path_escape(ns), digest.str()),
+  Ask question{.target = held_blob_path(ns, digest),
                .key = digest.prefix(),
                .bytes_max = static_cast<std::size_t>(bytes_max),
                .each = kSoon,
@@ -346,7 +355,7 @@ net::Task<std::string> Cluster::blob(std::string ns, Digest digest, std::uint64_
 
 net::Task<std::string> Cluster::part(std::string ns, Digest digest, std::uint64_t offset, std::uint64_t bytes, std::size_t attempt) {
   if (hosts_.origins->empty()) co_return fail(Code::kUnavailable, "no origin is known");
-  Ask question{.target = fmt::format("/namespace/{}/blobs/{}", http::path_escape(ns), digest.str()),
+  Ask question{.target = held_blob_path(ns, digest),
                .headers = {{"Range", fmt::format("bytes={}-{}", offset, offset + bytes - 1)}},
                .key = digest.prefix() + attempt,
                .bytes_max = std::max(static_cast<std::size_t>(bytes), kErrorBytesMax),

@@ -41,15 +41,4 @@ net::Task<bool> Service::admit(std::string name, Digest digest) {
   co_return co_await claim(*std::move(repository), digest);
 }
 
-net::Task<Known> Service::find(Digest digest, Repository in) {
-  KR_CO_TRY(auto row, co_await impl_->record(digest, std::move(in)));
-  const std::uint64_t bytes = row.size;
-  co_return Known{
-      .digest = digest, .bytes = bytes, .record = std::make_shared<const metadata::BlobRow>(std::move(row))};
-}
-
-net::Task<std::unique_ptr<Source>> Service::open_known(Known known, std::uint64_t offset, std::uint64_t length) {
-  co_return co_await impl_->open_of(known.digest, *known.record, offset, length);
-}
-
 }  // namespace kraken::blobs

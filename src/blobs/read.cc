@@ -16,6 +16,11 @@ constexpr Duration kQuorumPatience = std::chrono::milliseconds(1500);
 
 bool may_be_lacking(Code code) { return code == Code::kUnavailable || code == Code::kDeadlineExceeded || code == Code::kOverloaded; }
 
+Known known_by(const Digest& digest, metadata::BlobRow row) {
+  const std::uint64_t bytes = row.size;
+  return {.digest = digest, .bytes = bytes, .record = std::make_shared<const metadata::BlobRow>(std::move(row))};
+}
+
 class Reading final : public Source {
  public:
   Reading(std::shared_ptr<Service::Impl> impl, std::shared_ptr<const CachedMetaInfo> metainfo)
@@ -137,6 +142,23 @@ net::Task<metadata::BlobRow> Service::Impl::record(Digest digest, std::optional<
   co_return *std::move(found->row);
 }
 
+net::Task<Known> Service::find(Digest digest, std::optional<Repository> in) {
+  KR_CO_TRY(auto row, co_await impl_->record(digest, std::move(in)));
+  co_return known_by(digest, std::move(row));
+}
+
+net::Task<Known> Service::find_stale(Digest digest, std::optional<Repository> in) {
+  metadata::Client& client = impl_->metadata_;
+  constexpr auto kLocal = metadata::Read::kLocal;
+  auto found = co_await (in ? client.get_blob_in(*in, digest, kLocal) : client.get_blob(digest, false, kLocal));
+  if (found && found->readable()) co_return known_by(digest, *std::move(found->row));
+  co_return co_await find(digest, std::move(in));
+}
+
+net::Task<std::unique_ptr<Source>> Service::open_known(Known known, std::uint64_t offset, std::optional<std::uint64_t> length) {
+  co_return co_await impl_->open_of(known.digest, *known.record, offset, length);
+}
+
 net::Task<std::shared_ptr<const CachedMetaInfo>> Service::Impl::metainfo(Digest digest) {
   if (auto cached = metainfo_cache_.get(digest)) co_return cached;
   KR_CO_TRY(auto found, co_await metadata_.get_metainfo(digest));
@@ -170,13 +192,15 @@ net::Task<std::unique_ptr<Source>> Service::Impl::open_of(Digest digest, const m
   auto reading = std::make_unique<Reading>(shared_from_this(), known);
   KR_CO_CHECK(select(*reading, digest, known->metainfo.length, offset, length));
   const bool is_holder = row.holder(store_.id()) != nullptr;
-  auto local = co_await reading->open_local();
-  if (local) {
-    reading->may_turn_to(candidates(digest, row));
-    co_return std::unique_ptr<Source>(std::move(reading));
+  if (is_holder || store_.has(digest)) {
+    const auto local = co_await reading->open_local();
+    if (local) {
+      reading->may_turn_to(candidates(digest, row));
+      co_return std::unique_ptr<Source>(std::move(reading));
+    }
+    // The record names this store, and the file is gone: no less damage than a wrong byte.
+    if (is_holder && local.error().code == Code::kNotFound) damaged(digest);
   }
-  // The record names this store, and the file is gone: no less damage than a wrong byte.
-  if (is_holder && local.error().code == Code::kNotFound) damaged(digest);
   KR_CO_CHECK(co_await reading->open_remote(candidates(digest, row)));
   co_return std::unique_ptr<Source>(std::move(reading));
 }

@@ -10,6 +10,11 @@ net::Task<bool> lacks_what_a_backend_may_have(Service& blobs, std::string name, 
 }
 
 net::Task<std::unique_ptr<Source>> open_or_refresh(Service& blobs, Wanted wanted, Duration patience) {
+  if (wanted.known) {
+    // It may have moved since: then it is looked for again.
+    auto opened = co_await blobs.open_known(*wanted.known, wanted.offset, wanted.length);
+    if (opened || opened.error().code == Code::kCancelled) co_return opened;
+  }
   auto found = co_await blobs.open(wanted.digest, wanted.offset, wanted.length, wanted.in);
   if (found) co_return found;
   KR_CO_TRY(const bool may_have,

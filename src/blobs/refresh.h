@@ -27,6 +27,7 @@ struct Wanted {
   std::uint64_t offset = 0;
   std::optional<std::uint64_t> length = std::nullopt;  // none: to the end
   std::optional<Repository> in = std::nullopt;         // as for Service::open
+  std::optional<Known> known = std::nullopt;           // what a read found a moment ago, which saves another
 };
 /// As Service::open; what only a backend has is read while it comes from there. `patience`: where that cannot be.
 net::Task<std::unique_ptr<Source>> open_or_refresh(Service& blobs, Wanted wanted, Duration patience);

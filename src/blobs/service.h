@@ -208,8 +208,10 @@ class Service {
   /// an upload would be needless. `in`: as for `stat`.
   net::Task<bool> present(Digest digest, std::optional<Repository> in = std::nullopt);
   /// As `open` finds it.
-  net::Task<Known> find(Digest digest, Repository in);
-  net::Task<std::unique_ptr<Source>> open_known(Known known, std::uint64_t offset, std::uint64_t length);
+  net::Task<Known> find(Digest digest, std::optional<Repository> in);
+  /// The same, but a replica's word that it is there will do: no round through the leader, and it may just have been deleted.
+  net::Task<Known> find_stale(Digest digest, std::optional<Repository> in);
+  net::Task<std::unique_ptr<Source>> open_known(Known known, std::uint64_t offset, std::optional<std::uint64_t> length);
   /// [offset, offset + length), the whole blob by default; kRangeNotSatisfiable where it is not inside. `in`: as for `stat`.
   net::Task<std::unique_ptr<Source>> open(Digest digest, std::uint64_t offset = 0, std::optional<std::uint64_t> length = std::nullopt,
                                           std::optional<Repository> in = std::nullopt);

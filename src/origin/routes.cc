@@ -10,6 +10,7 @@
 #include "src/core/names.h"
 #include "src/core/peer.h"
 #include "src/origin/handlers.h"
+#include "src/registry/answers.h"
 
 #include <nlohmann/json.hpp>
 
@@ -78,28 +79,33 @@ net::Task<void> get_blob(Shared context, http::Exchange& exchange) {
   KR_CO_CHECK(check_namespace(exchange, 0));
   KR_CO_TRY(const Digest digest, digest_of(exchange, 1));
   KR_CO_TRY(const auto in, reader_of(*context, exchange.param(0)));
-  const auto header = exchange.request().headers.get("Range");
+  KR_CO_TRY(const bool stale, registry::stale_asked(exchange.request()));
+  blobs::Wanted wanted{.name = exchange.param(0), .digest = digest, .in = in};
   http::Headers headers{{"Content-Type", "application/octet-stream"}};
-  if (!header) {
-    KR_CO_TRY(auto source, co_await blobs::open_or_refresh(context->blobs, {.name = exchange.param(0), .digest = digest, .in = in}, Duration::zero()));
-    auto sent = co_await blobs::send(exchange, 200, std::move(headers), *source);
-    co_return sent;
+  // Stock knows neither ranges nor `stale`; whoever asks for one is one of ours.
+  const auto header = exchange.request().headers.get("Range");
+  if (header || stale) {
+    auto known = co_await (stale ? context->blobs.find_stale(digest, in) : context->blobs.find(digest, in));
+    if (known) wanted.known = *std::move(known);
+    const bool may_come = !known && !header && known.error().code == Code::kNotFound && context->blobs.is_backed(wanted.name);
+    if (!known && !may_come) co_return std::unexpected(std::move(known).error());
   }
-  // Stock knows no ranges; whoever asks for one is one of ours.
-  KR_CO_TRY(const blobs::Stat stat, co_await context->blobs.stat(digest, false, in));
-  auto range = http::parse_range(*header, stat.bytes);
-  if (!range) {
-    headers.set("Content-Range", http::unsatisfied(stat.bytes));
-    auto replied = co_await exchange.reply(416, std::move(headers), std::string());
-    co_return replied;
+  if (header) {
+    const std::uint64_t bytes = wanted.known->bytes;
+    const auto range = http::parse_range(*header, bytes);
+    if (!range) {
+      headers.set("Content-Range", http::unsatisfied(bytes));
+      co_return co_await exchange.reply(416, std::move(headers), std::string());
+    }
+    if (*range) {
+      headers.set("Content-Range", http::content_range(**range, bytes));
+      wanted.offset = (*range)->offset;
+      wanted.length = (*range)->length;
+    }
   }
-  const std::uint64_t offset = *range ? (*range)->offset : 0;
-  const std::uint64_t length = *range ? (*range)->length : stat.bytes;
-  if (*range) headers.set("Content-Range", http::content_range(**range, stat.bytes));
-  blobs::Wanted wanted{.name = exchange.param(0), .digest = digest, .offset = offset, .length = length, .in = in};
+  const int status = wanted.length ? 206 : 200;
   KR_CO_TRY(auto source, co_await blobs::open_or_refresh(context->blobs, std::move(wanted), Duration::zero()));
-  auto sent = co_await blobs::send(exchange, *range ? 206 : 200, std::move(headers), *source);
-  co_return sent;
+  co_return co_await blobs::send(exchange, status, std::move(headers), *source);
 }
 
 /// Ours (docs/protocol.md): what is being pushed to this node. HEAD only asks whether it is.

@@ -29,12 +29,8 @@ class ClusterSource final : public registry::BlobSource {
   }
 
   net::Task<registry::Slice> next(std::span<char> buffer) override {
-    if (!source_ && known_) {
-      // What was found a moment ago may have moved since: then it is looked for again.
-      if (auto opened = co_await blobs_.open_known(*known_, first_, count_)) source_ = *std::move(opened);
-    }
     if (!source_) {
-      blobs::Wanted wanted{.name = repository_.str(), .digest = digest_, .offset = first_, .length = count_, .in = repository_};
+      blobs::Wanted wanted{.name = repository_.str(), .digest = digest_, .offset = first_, .length = count_, .in = repository_, .known = known_};
       KR_CO_TRY(source_, co_await blobs::open_or_refresh(blobs_, std::move(wanted), blobs::kRefreshMax));
     }
     KR_CO_TRY(const auto slice, co_await source_->next(buffer));

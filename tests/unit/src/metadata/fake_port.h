@@ -1,6 +1,6 @@
 #pragma once
-// A metadata::Port for tests: one state machine over a map in memory, no log, no quorum. Every read is linearizable,
-// every proposal is applied before it returns, at once and in order. Time stands still until `advance`.
+// A metadata::Port for tests: one state machine over a map in memory, no log, no quorum. Every read is linearizable
+// until `lag`, every proposal is applied before it returns, at once and in order. Time stands still until `advance`.
 //
 //   FakePort port;                                  // 128 shards; or FakePort port(Shards)
 //   metadata::Client client(port, port.shards());
@@ -80,8 +80,8 @@ class FakePort final : public Port {
     auto result = propose_now(shard, command);
     co_return result;
   }
-  net::Task<std::string> query(ShardId shard, std::string query, Read, Duration) override {
-    auto result = query_now(shard, query);
+  net::Task<std::string> query(ShardId shard, std::string query, Read read, Duration) override {
+    auto result = query_now(shard, query, read);
     co_return result;
   }
 
@@ -113,11 +113,16 @@ class FakePort final : public Port {
     if (std::exchange(lose_next_answer_, false)) return fail(Code::kOutcomeUnknown, "the fake port lost the answer");
     return outcome;
   }
-  Result<std::string> query_now(ShardId shard, const std::string& query) const {
+  Result<std::string> query_now(ShardId shard, const std::string& query, Read read = Read::kLinearizable) const {
     const std::lock_guard lock(mutex_);
     ++queries_;
     if (down_) return fail(Code::kUnavailable, "the fake port is down");
-    return machine_.query(shard, query, rows_, now_);
+    return machine_.query(shard, query, read == Read::kLocal && lagging_ ? *lagging_ : rows_, now_);
+  }
+  /// From now on local reads see the rows as they are now.
+  void lag() {
+    const std::lock_guard lock(mutex_);
+    lagging_ = rows_;
   }
 
   const Shards& shards() const { return shards_; }
@@ -168,6 +173,7 @@ class FakePort final : public Port {
   Shards shards_;
   state::Machine machine_;
   MapView rows_;
+  std::optional<MapView> lagging_;
   std::map<ShardId, std::uint64_t> index_;
   Duration now_ = std::chrono::seconds(1);
   Before before_;

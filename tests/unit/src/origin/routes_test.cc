@@ -236,6 +236,49 @@ class OriginTest : public ::testing::Test {
   Origins origins_;
 };
 
+TEST_F(OriginTest, AStaleReadBelievesAReplicaThatHasTheBlobAndNoneThatLacksIt) {
+  Cluster& cluster = origins_.cluster();
+  const auto get = [&](std::size_t node, const std::string& content, const std::string& query, http::Headers headers = {}) {
+    return origins_.ask(node, http::Method::kGet, blob_path(Digest::of(content)) + query, std::move(headers)).value();
+  };
+  metadata::PushId mark;
+  cluster.port().before([&](kv::ShardId, const std::string& bytes) -> Result<> {
+    const auto command = metadata::state::decode_command(bytes);
+    if (const auto* arrive = std::get_if<metadata::state::ArriveIn>(&*command)) mark = arrive->push;
+    return {};
+  });
+  ASSERT_TRUE(cluster.push(0, "deleted since"));
+  cluster.port().before({});
+  cluster.port().lag();
+  ASSERT_TRUE(cluster.push(0, "pushed since"));
+  const Digest deleted = Digest::of("deleted since");
+  cluster.port().advance(std::chrono::hours(25));
+  ASSERT_TRUE(cluster.run(cluster.metadata().propose(metadata::state::Expire{.digest = deleted, .push = mark})));
+  ASSERT_TRUE(cluster.run(cluster.metadata().delete_blob(deleted)));  // its holders have not heard of it yet
+  for (std::size_t node = 0; node < 3; ++node) {
+    EXPECT_EQ(get(node, "pushed since", "?stale=true").body, "pushed since");
+    EXPECT_EQ(get(node, "pushed since", "?stale=true", {{"Range", "bytes=7-"}}).body, "since");
+    EXPECT_EQ(get(node, "never pushed", "?stale=true").status, 404);
+    EXPECT_EQ(get(node, "deleted since", "?stale=true").body, "deleted since");
+    EXPECT_EQ(get(node, "deleted since", "").status, 404);
+    EXPECT_EQ(get(node, "deleted since", "", {{"Range", "bytes=7-"}}).status, 404);
+  }
+  // Where the replica is wrong about the files too, the quorum has the last word.
+  for (const std::size_t owner : cluster.owners(deleted)) ASSERT_TRUE(cluster.node(owner).store->remove(deleted));
+  for (std::size_t node = 0; node < 3; ++node) EXPECT_EQ(get(node, "deleted since", "?stale=true").status, 404);
+  EXPECT_EQ(get(0, "pushed since", "?stale=maybe").status, 400);
+}
+
+TEST_F(OriginTest, ARangeCostsOneReadOfTheRecord) {
+  Cluster& cluster = origins_.cluster();
+  const Digest digest = Digest::of("0123456789");
+  const std::size_t owner = cluster.owners(digest).front();
+  ASSERT_TRUE(cluster.push(owner, "0123456789"));
+  const std::uint64_t before = cluster.port().queries();
+  EXPECT_EQ(origins_.ask(owner, http::Method::kGet, blob_path(digest), {{"Range", "bytes=2-3"}})->body, "23");
+  EXPECT_EQ(cluster.port().queries() - before, 1U);
+}
+
 TEST_F(OriginTest, AChunkedUploadIsReadBackFromEveryNode) {
   const std::string content = pattern(6u << 20);
   const Digest digest = Digest::of(content);
