@@ -80,6 +80,7 @@ struct Body {
   Framing framing = Framing::kNone;
   std::uint64_t remaining = 0;  // of kLength
   bool done = true;
+  bool has_long_chunks = false;  // of kChunked: then little more than their heads goes through the buffer
 };
 
 constexpr std::size_t kChunkedReadBytes = 64 * 1024;
@@ -106,7 +107,8 @@ net::Task<std::size_t> read_body(Wire& wire, MessageParser<is_request>& parser, 
         if (wire.in.size() >= kChunkedReadBytes) co_return fail(Code::kInvalidArgument, "a chunk's head is too long");
       }
       const std::size_t direct = std::min<std::uint64_t>(parser.chunk_left(), into.size());
-      if (wire.in.empty() && direct >= kChunkedReadBytes) {
+      if (direct >= kChunkedReadBytes) body.has_long_chunks = true;
+      if (wire.in.empty() && direct > 0 && body.has_long_chunks) {
         KR_CO_TRY(const auto n, co_await net::read_some(wire.stream, into.first(direct), &wire.watchdog));
         parser.sink(into);
         boost::beast::error_code ec;
@@ -114,6 +116,7 @@ net::Task<std::size_t> read_body(Wire& wire, MessageParser<is_request>& parser, 
         co_return n;
       }
       auto room = wire.in.prepare(wire.in.empty() ? kChunkedReadBytes : kChunkedReadBytes / 4);
+      if (body.has_long_chunks) room = room.first(ReadBuffer::kSmall);
       KR_CO_TRY(const auto n, co_await net::read_some(wire.stream, room, &wire.watchdog));
       wire.in.commit(n);
     }

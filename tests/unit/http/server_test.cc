@@ -94,6 +94,25 @@ TEST_F(ServerTest, ARequestSplitAtEveryByteIsTheSame) {
   }
 }
 
+TEST_F(ServerTest, AfterALongChunkComeShortOnesLongHeadsAndTheNextRequest) {
+  router.add(Method::kPut, "/<x>", echo);
+  serve();
+  std::string request = "PUT /a HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n";
+  std::string content;
+  for (const std::size_t bytes : {300'000U, 1U, 4'090U, 4'096U, 70'000U, 2U, 9'000U}) {
+    std::string chunk;
+    while (chunk.size() < bytes) chunk += std::to_string(content.size() + chunk.size());
+    chunk.resize(bytes);
+    request += fmt::format("{:x};x={}\r\n{}\r\n", bytes, std::string(bytes == 2 ? 10'000 : 1, 'y'), chunk);
+    content += chunk;
+  }
+  request += "0\r\nT: v\r\n\r\nPUT /a HTTP/1.1\r\nHost: x\r\nContent-Length: 4\r\n\r\nnext";
+  RawClient client(port());
+  ASSERT_TRUE(client.send(request));
+  EXPECT_TRUE(client.read_reply().body == content);
+  EXPECT_EQ("next", client.read_reply().body);
+}
+
 TEST_F(ServerTest, AnHttp10ClientIsAnsweredAndClosed) {
   router.add(Method::kGet, "/hello", answering(200, "hi"));
   serve();
