@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <mutex>
+#include <new>
 #include <utility>
 #include <vector>
 
@@ -16,6 +17,12 @@ namespace {
 using Buffer = std::shared_ptr<char[]>;
 
 constexpr std::size_t kBuffersMax = 4;
+
+/// At the beginning of a cache line: vectors that straddle two hash a tenth more slowly.
+Buffer new_buffer(std::size_t bytes) {
+  static constexpr std::align_val_t kLine{64};
+  return {new (kLine) char[bytes], [](char* ended) { ::operator delete[](ended, kLine); }};
+}
 
 /// A buffer's way over the pool: written by one thread, then hashed by another, which takes longer. Shared with them, so that a cancelled
 /// caller may leave.
@@ -38,7 +45,7 @@ class Pipeline : public std::enable_shared_from_this<Pipeline> {
 
   Buffer take_buffer(std::size_t bytes) {
     const std::scoped_lock lock(mutex_);
-    if (free_.empty()) return std::make_shared_for_overwrite<char[]>(bytes);
+    if (free_.empty()) return new_buffer(bytes);
     Buffer buffer = std::move(free_.back());
     free_.pop_back();
     return buffer;
