@@ -4,6 +4,7 @@ import hashlib
 import http.client
 import os
 import re
+import resource
 import statistics
 import subprocess
 import sys
@@ -190,6 +191,20 @@ def announces(bench) -> Iterator[Figure]:
     yield Figure("swarm/announces_of_20000", "1/s", rates[20_000], bar=0.9, peer="of 200", peer_values=rates[200])
 
 
+def first_kilobytes(bench) -> Iterator[Figure]:
+    """A node's share of the simulator's `large`: 2,000 hosts dial it at once for the first kilobyte of a blob that nobody has read yet."""
+    most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
+    waits = []
+    with Cluster(bench.kraken, node_yaml="metainfogen: {piece_lengths: {0: 32MB}}\n") as cluster:
+        node = cluster.start().nodes[0]
+        for run in range(bench.runs):
+            target = f"/namespace/bench%2Fpush/blobs/{push(bench, cluster, 64 << 20, run)}?stale=true"
+            words = ["--to", f"{node.host}:15002", "--clients", "2000", "--requests", "2000", "--header", "Range: bytes=0-1023"]
+            waits.append(1000 * bench.program("http_rate", *words, "--target", target)["seconds"])
+    yield Figure("swarm/first_kilobytes", "ms", waits, bar=400, at_most=True, judge=max)
+
+
 @dataclass(frozen=True)
 class Capped:
     """Hosts that all pull one blob, with the same limit each way as the nodes."""
@@ -259,4 +274,5 @@ def capped(bench) -> Iterator[Figure]:
             yield Figure(f"{name}_beyond_floor", "s", [ours - floor], peer="simulated", peer_values=[beyond])
 
 
-FIGURES = {function.__name__: function for function in (hashing, one_agent, eight_agents, torrents, push_cost, last_put, tag_during_push, announces, capped)}
+FIGURES = {function.__name__: function
+           for function in (hashing, one_agent, eight_agents, torrents, push_cost, last_put, tag_during_push, announces, first_kilobytes, capped)}
