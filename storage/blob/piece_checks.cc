@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <memory>
 
 #include "src/base/file.h"
 #include "src/base/page_cache.h"
@@ -38,11 +39,11 @@ class Ahead {
 /// Calls `take` with each unit of [offset, end).
 template <class Take>
 Result<> each_unit(int fd, std::uint64_t offset, std::uint64_t end, Ahead& ahead, Take take) {
-  thread_local std::vector<char> buffer(PieceChecks::kUnitBytes);
+  // Not filled beforehand: a thread that compares a manifest touches one page of it.
+  thread_local const auto buffer = std::make_unique_for_overwrite<char[]>(PieceChecks::kUnitBytes);
   while (offset < end) {
     ahead.reached(offset);
-    const auto unit =
-        std::span(buffer).first(static_cast<std::size_t>(std::min(end - offset, PieceChecks::kUnitBytes)));
+    const std::span unit(buffer.get(), static_cast<std::size_t>(std::min(end - offset, PieceChecks::kUnitBytes)));
     KR_TRY(const std::size_t got, file::read_at(fd, unit, offset));
     if (got != unit.size()) return fail(Code::kCorrupt, "the file ends {} bytes early", end - offset - got);
     take(std::string_view(unit.data(), unit.size()));
