@@ -4,6 +4,7 @@
 #include <boost/asio/post.hpp>
 
 #include <algorithm>
+#include <atomic>
 #include <memory>
 #include <utility>
 #include <vector>
@@ -39,8 +40,20 @@ struct Server::Impl {
   struct Place {
     explicit Place(net::Executor executor) : scope(std::move(executor)) {}
     Connection::Set connections;
+    std::atomic<std::size_t> load{0};  // those, and who is on the way to this loop
     net::Scope scope;
   };
+
+  /// Among equals the first, which accepts: a client that comes alone wakes no second thread, and finds what its last request dialled.
+  Place& least_loaded() const {
+    return **std::ranges::min_element(places, {}, [](const auto& place) { return place->load.load(); });
+  }
+
+  void hand_to(Place& place, net::Socket socket, bool refused) {
+    ++place.load;
+    (refused ? core.refusals : core.connections).fetch_add(1);
+    place.scope.spawn("http.connection", serve(place, std::move(socket), refused));
+  }
 
   void start(net::Acceptor acceptor) {
     acceptors.push_back(std::make_unique<net::Acceptor>(std::move(acceptor)));
@@ -51,8 +64,11 @@ struct Server::Impl {
     const auto is_full = [this] { return core.connections.load() >= core.limits.connections_max; };
     for (;;) {
       while (is_full() && core.refusals.load() >= core.limits.refusals_max) KR_CO_CHECK(co_await net::sleep_for(kRoomPause));
-      auto& place = *places[turn++ % places.size()];
-      auto socket = co_await acceptor.accept(place.scope.executor());
+      Place* place = nullptr;
+      auto socket = co_await acceptor.accept_for([&] {
+        place = &least_loaded();
+        return place->scope.executor();
+      });
       if (!socket) {
         if (socket.error().code == Code::kCancelled) co_return Result<>{};
         log::warn("http.accept_failed", "host={} port={} error={}", acceptor.host(), acceptor.port(),
@@ -62,14 +78,15 @@ struct Server::Impl {
       }
       const bool refused = is_full();
       if (refused) core.probe.connection_refused();
-      (refused ? core.refusals : core.connections).fetch_add(1);
-      place.scope.spawn("http.connection", serve(place, *std::move(socket), refused));
+      hand_to(*place, *std::move(socket), refused);
     }
   }
 
   net::Task<void> serve(Place& place, net::Socket socket, bool refused) {
     Connection connection(core, place.connections, std::move(socket), refused);
-    co_return co_await connection.serve();
+    auto served = co_await connection.serve();
+    --place.load;
+    co_return served;
   }
 
   void stop(Duration drain) {
@@ -81,11 +98,10 @@ struct Server::Impl {
     // whoever asks there goes elsewhere at once.
     for (auto& acceptor : acceptors) {
       for (;;) {
-        auto& place = *places[turn++ % places.size()];
+        Place& place = least_loaded();
         auto socket = acceptor->accept_now(place.scope.executor());
         if (!socket) break;
-        core.connections.fetch_add(1);
-        place.scope.spawn("http.connection", serve(place, *std::move(socket), false));
+        hand_to(place, *std::move(socket), false);
       }
       acceptor->close();
     }
@@ -101,7 +117,6 @@ struct Server::Impl {
   Core core;
   std::vector<std::unique_ptr<net::Acceptor>> acceptors;
   std::vector<std::unique_ptr<Place>> places;
-  std::size_t turn = 0;  // of the loop that accepts
   bool stopped = false;
   net::Scope accepting;
 };

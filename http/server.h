@@ -1,7 +1,7 @@
 #pragma once
 // Server: HTTP/1.1 (and 1.0) on the loops, one coroutine per connection, for every role.
 //
-// One acceptor a port hands connections to the loops in turn; a connection never moves. Requests of a connection are
+// One acceptor a port hands each connection to the loop that has the fewest, where it stays. Requests of a connection are
 // answered one after the other, pipelined ones too. Bodies stream both ways. Framing that two parsers could read
 // differently (both lengths, differing lengths, a transfer coding we do not know) is 400 and the connection closes.
 // Metrics: kr_http_requests_total{server,method,code}, kr_http_request_seconds{server}, kr_http_connections{server}.

@@ -177,10 +177,14 @@ void Acceptor::close() {
 }
 
 Task<Socket> Acceptor::accept(Executor target) {
+  return accept_for([target = std::move(target)] { return target; });
+}
+
+Task<Socket> Acceptor::accept_for(std::function<Executor()> target) {
   auto executor = co_await asio::this_coro::executor;
   KR_CO_CHECK(co_await yield());  // many may have arrived: others on this loop have their turn between them
   for (;;) {
-    auto socket = impl_->take(target);
+    auto socket = impl_->take(target());
     if (socket || socket.error().code != Code::kUnavailable) co_return socket;
     if (!impl_->waiting) {
       const std::scoped_lock lock(impl_->mutex);

@@ -5,6 +5,7 @@
 #include <boost/asio/ip/tcp.hpp>
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -33,6 +34,8 @@ class Acceptor {
   /// one and the same loop. kCancelled after close() or when cancelled; kOverloaded when descriptors run out (the
   /// caller waits a little and goes on).
   Task<Socket> accept(Executor target);
+  /// The same, of the loop that `target` names when the connection is there.
+  Task<Socket> accept_for(std::function<Executor()> target);
   /// A connection that has already arrived, else kUnavailable. When no loop accepts.
   Result<Socket> accept_now(Executor target);
   /// On the loop that accepts, or when no loop does.

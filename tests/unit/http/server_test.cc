@@ -6,9 +6,11 @@
 #include <unistd.h>
 
 #include <future>
+#include <list>
 #include <thread>
 
 #include "src/base/file.h"
+#include "src/base/metrics.h"
 #include "tests/unit/http/http_fixture.h"
 
 namespace kraken::http {
@@ -111,6 +113,26 @@ TEST_F(ServerTest, AfterALongChunkComeShortOnesLongHeadsAndTheNextRequest) {
   ASSERT_TRUE(client.send(request));
   EXPECT_TRUE(client.read_reply().body == content);
   EXPECT_EQ("next", client.read_reply().body);
+}
+
+TEST_F(ServerTest, AConnectionGoesToTheLoopWithTheFewest) {
+  router.add(Method::kGet, "/loop", [this](Exchange& exchange) { return exchange.reply(200, Headers{}, loops.at(0).is_current() ? "0" : "1"); });
+  serve();
+  std::list<RawClient> clients;
+  const auto loops_of_new = [&](int count) {
+    std::string said;
+    for (int i = 0; i < count; ++i) {
+      EXPECT_TRUE(clients.emplace_back(port()).send("GET /loop HTTP/1.1\r\nHost: x\r\n\r\n"));
+      said += clients.back().read_reply().body;
+    }
+    return said;
+  };
+  EXPECT_EQ(loops_of_new(3), "010");
+  clients.pop_front();
+  clients.pop_back();
+  const metrics::Gauge& open = metrics::gauge("kr_http_connections", "Open connections", {{"server", "test"}});
+  for (int i = 0; i < 20'000 && open.value() > 1; ++i) ::usleep(1000);
+  EXPECT_EQ(loops_of_new(3), "001");
 }
 
 TEST_F(ServerTest, AnHttp10ClientIsAnsweredAndClosed) {
