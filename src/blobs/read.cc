@@ -192,15 +192,13 @@ net::Task<std::unique_ptr<Source>> Service::Impl::open_of(Digest digest, const m
   auto reading = std::make_unique<Reading>(shared_from_this(), known);
   KR_CO_CHECK(select(*reading, digest, known->metainfo.length, offset, length));
   const bool is_holder = row.holder(store_.id()) != nullptr;
-  if (is_holder || store_.has(digest)) {
-    const auto local = co_await reading->open_local();
-    if (local) {
-      reading->may_turn_to(candidates(digest, row));
-      co_return std::unique_ptr<Source>(std::move(reading));
-    }
-    // The record names this store, and the file is gone: no less damage than a wrong byte.
-    if (is_holder && local.error().code == Code::kNotFound) damaged(digest);
+  auto local = co_await reading->open_local();
+  if (local) {
+    reading->may_turn_to(candidates(digest, row));
+    co_return std::unique_ptr<Source>(std::move(reading));
   }
+  // The record names this store, and the file is gone: no less damage than a wrong byte.
+  if (is_holder && local.error().code == Code::kNotFound) damaged(digest);
   KR_CO_CHECK(co_await reading->open_remote(candidates(digest, row)));
   co_return std::unique_ptr<Source>(std::move(reading));
 }
