@@ -397,6 +397,23 @@ class Cluster:
             assert not reports, f"a sanitizer reported in {reports}"
 
 
+def leader_changes(nodes):
+    return sum(node.metric("kr_raft_leader_changes_total") for node in nodes)
+
+
+def wait_until_leaders_rest(nodes):
+    """Leaderships go where the ring has them some seconds after nodes have met or gone; then nothing moves them for five seconds."""
+    last = {"changes": -1.0, "since": 0.0}
+
+    def rest():
+        changes = leader_changes(nodes)
+        if changes != last["changes"]:
+            last.update(changes=changes, since=time.monotonic())
+        return time.monotonic() - last["since"] > 5
+
+    wait_for(rest, 120, "no shard changes its leader for five seconds")
+
+
 def run_tests(namespace):
     """Runs every test_* function of a test file, with the words of the command line: KRAKEN [--shim FILE] [NAME..]."""
     words = sys.argv[1:]

@@ -8,7 +8,7 @@ import sys
 import threading
 import time
 
-from kraken_cluster import SLACK, UNREACHABLE, Cluster, announce, digest_of, infohash_of, random_bytes, request, run_tests, wait_for
+from kraken_cluster import SLACK, UNREACHABLE, Cluster, announce, digest_of, infohash_of, leader_changes, random_bytes, request, run_tests, wait_for, wait_until_leaders_rest
 
 YEAR = 365 * 86400
 
@@ -104,23 +104,6 @@ class WallClocks:
 
 def task_rows(node):
     return len(request("GET", node.host, 14002, "/inspect?family=task&limit=1000").json().get("rows", []))
-
-
-def leader_changes(nodes):
-    return sum(node.metric("kr_raft_leader_changes_total") for node in nodes)
-
-
-def wait_until_leaders_rest(nodes):
-    """Leaderships go where the ring has them some seconds after nodes have met or gone; then nothing moves them for five seconds."""
-    last = {"changes": -1.0, "since": 0.0}
-
-    def rest():
-        changes = leader_changes(nodes)
-        if changes != last["changes"]:
-            last.update(changes=changes, since=time.monotonic())
-        return time.monotonic() - last["since"] > 5
-
-    wait_for(rest, 120, "no shard changes its leader for five seconds")
 
 
 def test_a_wall_clock_that_jumps_a_year_expires_nothing(kraken, shim):
