@@ -33,11 +33,9 @@ net::Task<bool> Service::admit(std::string name, Digest digest) {
   auto repository = Repository::parse(name);
   if (!repository) co_return fail(Code::kNotFound, "no blob {}", digest.str());
   // Who has it keeps it, so an old answer will do where it is yes.
-  const auto local = co_await impl_->metadata_.get_blob_in(*repository, digest, metadata::Read::kLocal);
-  if (local && local->readable()) co_return true;
-  const auto row = co_await impl_->record(digest, *repository);
-  if (row) co_return true;
-  if (row.error().code != Code::kNotFound || !is_backed(name)) co_return std::unexpected(row.error());
+  const auto known = co_await find_stale(digest, *repository);
+  if (known) co_return true;
+  if (known.error().code != Code::kNotFound || !is_backed(name)) co_return std::unexpected(known.error());
   co_return co_await claim(*std::move(repository), digest);
 }
 
