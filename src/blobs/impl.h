@@ -245,6 +245,7 @@ class Service::Impl : public std::enable_shared_from_this<Service::Impl> {
   blob::Store& store_;
   metadata::Client& metadata_;
   Peers& peers_;
+  const std::shared_ptr<LargeBuffers> large_buffers_ = std::make_shared<LargeBuffers>();
   net::FilePool ingest_pool_;
   net::FilePool file_pool_;
   DigestLocks locks_;

@@ -3,34 +3,38 @@
 #include <algorithm>
 #include <array>
 #include <mutex>
-#include <new>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "src/blobs/counters.h"
+#include "src/net/deadline.h"
 #include "src/net/event.h"
 #include "src/net/strand.h"
 
 namespace kraken::blobs {
 namespace {
 
-using Buffer = std::shared_ptr<char[]>;
+constexpr std::size_t kOwnBuffersMax = 4;
+// Vectors that straddle two cache lines hash a tenth more slowly.
+constexpr std::size_t kCacheLineBytes = 64;
+// How long a span waits for the rest of its large buffer. Agents and copies that follow a push see it that much later.
+constexpr Duration kGatherMax = std::chrono::milliseconds(10);
 
-constexpr std::size_t kBuffersMax = 4;
+/// Bytes that lie one after the other in a buffer.
+struct Part {
+  Buffer buffer;
+  std::string_view bytes;
+  bool is_large = false;  // the buffer is the node's, not this body's own
+};
 
-/// At the beginning of a cache line: vectors that straddle two hash a tenth more slowly.
-Buffer new_buffer(std::size_t bytes) {
-  static constexpr std::align_val_t kLine{64};
-  return {new (kLine) char[bytes], [](char* ended) { ::operator delete[](ended, kLine); }};
-}
-
-/// A buffer's way over the pool: written by one thread, then hashed by another, which takes longer. Shared with them, so that a cancelled
+/// A part's way over the pool: written by one thread, then hashed by another, which takes longer. Shared with them, so that a cancelled
 /// caller may leave.
 class Pipeline : public std::enable_shared_from_this<Pipeline> {
  public:
   explicit Pipeline(Ingest to) : to_(std::move(to)) {}
 
-  /// Until at most so many buffers are on their way; after a write that failed, until none is.
+  /// Until at most so many parts are on their way; after a write that failed, until none is.
   net::Task<void> wait(std::size_t most) {
     for (;;) {
       const std::uint64_t seen = returned_.version();
@@ -43,49 +47,52 @@ class Pipeline : public std::enable_shared_from_this<Pipeline> {
     }
   }
 
-  Buffer take_buffer(std::size_t bytes) {
+  Buffer take_own(std::size_t bytes) {
     const std::scoped_lock lock(mutex_);
-    if (free_.empty()) return new_buffer(bytes);
+    if (free_.empty()) return new_buffer(bytes, kCacheLineBytes);
     Buffer buffer = std::move(free_.back());
     free_.pop_back();
     return buffer;
   }
 
-  net::Task<void> append(Buffer buffer, std::size_t bytes) {
+  net::Task<void> append(Part part) {
     // A full queue means that the disk is behind: the sender waits, and so does whoever sends to it.
     for (int attempt = 0; attempt < 1000; ++attempt) {
-      if (post(buffer, bytes)) co_return Result<>();
+      if (post(part)) co_return Result<>();
       KR_CO_CHECK(co_await net::sleep_for(std::chrono::milliseconds(10)));
     }
     co_return fail(Code::kOverloaded, "uploads are written more slowly than they come; try again");
   }
 
- private:
-  bool post(const Buffer& buffer, std::size_t bytes) {
+  /// False where the pool's queue is full.
+  bool post(const Part& part) {
     std::unique_lock lock(mutex_);
-    const bool is_alone = under_way_++ == 0 && bytes < to_.buffer_bytes;  // not worth waking a second thread
+    const bool is_alone = under_way_++ == 0 && part.bytes.size() < to_.span_bytes;  // not worth waking a second thread
     lock.unlock();
-    if (writer_->post([self = shared_from_this(), buffer, bytes, is_alone] { self->write(buffer, bytes, is_alone); })) return true;
+    const auto shared = std::make_shared<Part>(part);
+    if (writer_->post([self = shared_from_this(), shared, is_alone] { self->write(shared, is_alone); })) return true;
     lock.lock();
     --under_way_;
     return false;
   }
 
-  void write(const Buffer& buffer, std::size_t bytes, bool is_alone) {
-    if (auto written = to_.upload->write({buffer.get(), bytes}); !written) return give_back(buffer, std::move(written));
-    const auto hash = [self = shared_from_this(), buffer, bytes, all = to_.upload->bytes()] {
-      self->to_.upload->hash({buffer.get(), bytes});
+ private:
+  void write(const std::shared_ptr<Part>& part, bool is_alone) {
+    if (auto written = to_.upload->write(part->bytes); !written) return give_back(*part, std::move(written));
+    const auto hash = [self = shared_from_this(), part, all = to_.upload->bytes()] {
+      self->to_.upload->hash(part->bytes);
       if (self->to_.grown) self->to_.grown(all);
-      self->give_back(buffer, {});
+      self->give_back(*part, {});
     };
     if (is_alone || !hasher_->post(hash)) hash();  // a strand refuses only when it has no job, so the order holds
   }
 
-  void give_back(Buffer buffer, Result<> result) {
+  void give_back(Part& part, Result<> result) {
+    if (part.is_large) part.buffer.reset();  // before anybody is told, who will ask for one
     {
       const std::scoped_lock lock(mutex_);
       if (result_) result_ = std::move(result);
-      free_.push_back(std::move(buffer));
+      if (!part.is_large) free_.push_back(std::move(part.buffer));
       --under_way_;
     }
     returned_.notify();
@@ -101,36 +108,92 @@ class Pipeline : public std::enable_shared_from_this<Pipeline> {
   Result<> result_;  // the first error
 };
 
-net::Task<std::uint64_t> feed(Pipeline& pipeline, const Ingest& to, std::optional<std::uint64_t> length, BodyReader body) {
-  const std::size_t buffer_bytes = std::max<std::uint64_t>(1, std::min<std::uint64_t>(to.buffer_bytes, length.value_or(to.buffer_bytes)));
-  const std::uint64_t before = to.upload->bytes();
-  std::uint64_t appended = 0;
-  while (!length || appended < *length) {
-    KR_CO_CHECK(co_await pipeline.wait(kBuffersMax - 1));
-    const Buffer buffer = pipeline.take_buffer(buffer_bytes);
-    // Buffers end where spans do, also after a part of odd length: a copy that follows needs the midstates of a whole span.
-    const std::uint64_t until_end = to.buffer_bytes - (before + appended) % to.buffer_bytes;
-    const std::size_t want = std::min<std::uint64_t>(until_end, length ? *length - appended : buffer_bytes);
-    KR_CO_TRY(const std::size_t got, co_await fill({buffer.get(), want}, body));
-    if (before + appended + got > to.bytes_max) {
-      co_return fail(Code::kTooLarge, "the blob has more than {} bytes, which would be more than {} pieces", to.bytes_max, kPiecesMax);
+/// Reads a body span by span and gives it to its pipeline. Threads: one loop.
+class Feeder : public std::enable_shared_from_this<Feeder> {
+ public:
+  Feeder(Pipeline& pipeline, Ingest to, std::optional<std::uint64_t> length, BodyReader body)
+      : pipeline_(pipeline), to_(std::move(to)), length_(length), body_(std::move(body)), before_(to_.upload->bytes()) {}
+
+  net::Task<std::uint64_t> run() {
+    while (!has_ended()) {
+      KR_CO_CHECK(co_await take_buffer());
+      auto filled = co_await fill_buffer();
+      // Also of a body that broke: its client goes on behind the last whole span.
+      Part part = std::exchange(gathered_, {});
+      if (!part.bytes.empty()) KR_CO_CHECK(co_await pipeline_.append(std::move(part)));
+      KR_CO_CHECK(std::move(filled));
     }
-    if (got > 0) KR_CO_CHECK(co_await pipeline.append(buffer, got));
-    appended += got;
+    if (length_ && read_ < *length_) co_return fail(Code::kInvalidArgument, "the body ended after {} of {} bytes", read_, *length_);
+    co_return read_;
+  }
+
+ private:
+  bool has_ended() const { return is_short_ || read_ == length_; }
+
+  net::Task<void> take_buffer() {
+    KR_CO_CHECK(co_await pipeline_.wait(LargeBuffers::kCount - 1));
+    // Most bodies end within their first span, and that may be short: the others then lie aligned.
+    const bool is_long = read_ > 0 && length_.value_or(UINT64_MAX) >= LargeBuffers::kBytes;
+    gathered_.buffer = is_long ? to_.large_buffers->take() : nullptr;
+    gathered_.is_large = gathered_.buffer != nullptr;
+    if (!gathered_.is_large) {
+      KR_CO_CHECK(co_await pipeline_.wait(kOwnBuffersMax - 1));
+      gathered_.buffer = pipeline_.take_own(std::min<std::uint64_t>(to_.span_bytes, length_.value_or(to_.span_bytes)));
+    }
+    co_return Result<>();
+  }
+
+  net::Task<void> fill_buffer() {
+    const net::Executor loop = co_await boost::asio::this_coro::executor;
+    char* end = gathered_.buffer.get();
+    for (std::size_t spans = gathered_.is_large ? LargeBuffers::kBytes / to_.span_bytes : 1; spans > 0 && !has_ended(); --spans) {
+      if (gathered_.bytes.size() == to_.span_bytes) set_alarm(loop);
+      KR_CO_TRY(const std::size_t got, co_await read_span(end));
+      gathered_.bytes = {end - gathered_.bytes.size(), end + got};
+      end += got;
+    }
+    co_return Result<>();
+  }
+
+  /// Up to where a span ends, also after a part of odd length: a copy that follows needs the midstates of a whole span.
+  net::Task<std::size_t> read_span(char* into) {
+    const std::uint64_t until_end = to_.span_bytes - (before_ + read_) % to_.span_bytes;
+    const std::size_t want = length_ ? std::min(until_end, *length_ - read_) : until_end;
+    KR_CO_TRY(const std::size_t got, co_await fill({into, want}, body_));
+    if (before_ + read_ + got > to_.bytes_max) {
+      co_return fail(Code::kTooLarge, "the blob has more than {} bytes, which would be more than {} pieces", to_.bytes_max, kPiecesMax);
+    }
+    read_ += got;
+    is_short_ = got < want;
     counters().received_bytes.add(static_cast<double>(got));
-    if (got < want) break;
+    co_return got;
   }
-  if (length && appended < *length) {
-    co_return fail(Code::kInvalidArgument, "the body ended after {} of {} bytes", appended, *length);
+
+  /// What is gathered by then goes on without waiting for a client that is slow or has paused.
+  void set_alarm(const net::Executor& loop) {
+    net::later(loop, kGatherMax, [weak = weak_from_this(), read_then = read_] {
+      const auto self = weak.lock();
+      const bool has_gone_on = !self || self->read_ - self->gathered_.bytes.size() >= read_then;
+      if (!has_gone_on && self->pipeline_.post(self->gathered_)) self->gathered_.bytes = {};
+    });
   }
-  co_return appended;
-}
+
+  Pipeline& pipeline_;
+  const Ingest to_;
+  const std::optional<std::uint64_t> length_;
+  const BodyReader body_;
+  const std::uint64_t before_;  // bytes of the upload
+  std::uint64_t read_ = 0;
+  bool is_short_ = false;  // the last span was, so the body has ended
+  Part gathered_;          // whole spans that the pipeline has not got yet; the next is read in behind them
+};
 
 }  // namespace
 
 net::Task<std::uint64_t> ingest(Ingest to, std::optional<std::uint64_t> length, BodyReader body) {
   const auto pipeline = std::make_shared<Pipeline>(to);
-  auto appended = co_await feed(*pipeline, to, length, std::move(body));
+  const auto feeder = std::make_shared<Feeder>(*pipeline, std::move(to), length, std::move(body));
+  auto appended = co_await feeder->run();
   KR_CO_CHECK(co_await pipeline->wait(0));  // also after an error: the upload may have another user next
   co_return appended;
 }

@@ -1,6 +1,7 @@
 #pragma once
 // A body into an upload: while one buffer is hashed and one written on the ingest threads, the next one is read from the
-// network, so that network, processor and disk work at once and an upload of any size needs at most four buffers.
+// network, so that network, processor and disk work at once. A long body goes through the node's large buffers; while those are out,
+// it has at most four of its own, of one span each.
 // Private to src/blobs. Threads: one loop, the one it is awaited on.
 
 #include <cstdint>
@@ -8,6 +9,7 @@
 #include <memory>
 #include <optional>
 
+#include "src/blobs/large_buffers.h"
 #include "src/blobs/peers.h"
 #include "src/net/file_pool.h"
 #include "src/net/task.h"
@@ -17,12 +19,13 @@ namespace kraken::blobs {
 
 struct Ingest {
   net::FilePool& pool;
+  std::shared_ptr<LargeBuffers> large_buffers;
   std::shared_ptr<blob::Upload> upload;
   /// Kept until the last write has ended, which may be after a cancelled call returned.
   std::shared_ptr<void> lease;
   /// On a thread of the pool, whenever more bytes are written and hashed: how many by now. May be empty.
   std::function<void(std::uint64_t bytes)> grown;
-  std::size_t buffer_bytes = 512u << 10;
+  std::size_t span_bytes = 512u << 10;   // at most LargeBuffers::kBytes
   std::uint64_t bytes_max = UINT64_MAX;  // of the whole upload; kTooLarge beyond
 };
 

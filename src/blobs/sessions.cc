@@ -284,8 +284,8 @@ net::Task<std::uint64_t> Service::Impl::receive(UploadId id, std::optional<std::
     session->hints.bytes = then;
   }
   follow(session, session->hints.bytes ? session->hints.bytes : then);
-  Ingest to{.pool = ingest_pool_, .upload = session->upload, .lease = lease, .grown = {}, .buffer_bytes = options_.buffer_bytes,
-            .bytes_max = blob_bytes_max()};
+  Ingest to{.pool = ingest_pool_, .large_buffers = large_buffers_, .upload = session->upload, .lease = lease, .grown = {},
+            .span_bytes = options_.buffer_bytes, .bytes_max = blob_bytes_max()};
   to.grown = [session](std::uint64_t bytes) {
     session->received.store(bytes, std::memory_order_release);
     session->grown.notify();
@@ -322,6 +322,7 @@ net::Task<void> Service::Impl::sweep() {
   auto self = shared_from_this();
   for (;;) {
     KR_CO_CHECK(co_await net::sleep_for(std::chrono::seconds(30)));
+    large_buffers_->trim();
     const MonotonicTime limit = system_clock().monotonic() - options_.upload_ttl;
     std::vector<std::shared_ptr<Session>> idle;
     {

@@ -1,8 +1,15 @@
 #include "src/net/deadline.h"
 
-namespace kraken::net::detail {
+namespace kraken::net {
 
 namespace asio = boost::asio;
+
+void later(const Executor& loop, Duration delay, std::function<void()> call) {
+  const auto timer = std::make_shared<asio::steady_timer>(loop, delay);
+  timer->async_wait([timer, call = std::move(call)](const boost::system::error_code&) { call(); });
+}
+
+namespace detail {
 
 namespace {
 constexpr Duration kCancelAgain = std::chrono::milliseconds(50);
@@ -23,4 +30,5 @@ void Alarm::disarm() {
   timer.cancel();
 }
 
-}  // namespace kraken::net::detail
+}  // namespace detail
+}  // namespace kraken::net

@@ -7,6 +7,7 @@
 #include <boost/asio/dispatch.hpp>
 #include <boost/asio/steady_timer.hpp>
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -31,6 +32,10 @@ struct Alarm : std::enable_shared_from_this<Alarm> {
 };
 
 }  // namespace detail
+
+/// Calls `call` on the loop after `delay`, unless the loop has ended. Nobody can cancel it or wait for it, so it holds
+/// what it works on by a weak pointer.
+void later(const Executor& loop, Duration delay, std::function<void()> call);
 
 /// Runs `task`; if it has not ended within `limit` it is cancelled, awaited, and the answer is kDeadlineExceeded
 /// (unless it ended well after all). `what` names it in the error.

@@ -39,9 +39,10 @@ def test_a_blob_needs_no_more_memory_for_being_large(kraken):
         with Cluster(kraken, nodes=3, max_replica=2) as cluster:
             cluster.start()
             push_large(cluster.nodes[0], megabytes, 1)
-            peaks.append([node.resident_bytes(peak=True) / 1e6 for node in cluster.nodes])
+            first, *others = [node.resident_bytes(peak=True) / 1e6 for node in cluster.nodes]
+            peaks.append([first, max(others)])  # the digest decides which of the others gets a copy
     differences = [large - small for small, large in zip(*peaks)]
-    print(f"  peak resident of the nodes, MB: 20 MB {[f'{p:.0f}' for p in peaks[0]]}, 2 GB {[f'{p:.0f}' for p in peaks[1]]}", flush=True)
+    print(f"  peak resident of the first node and of a copy's, MB: 20 MB {[f'{p:.0f}' for p in peaks[0]]}, 2 GB {[f'{p:.0f}' for p in peaks[1]]}", flush=True)
     assert max(differences) < 10, differences
 
 
