@@ -52,7 +52,7 @@ net::Task<json> ask(std::shared_ptr<const StatusDeps> deps, StatusMember member)
   co_return node;
 }
 
-net::Task<std::string> whole_status(std::shared_ptr<const StatusDeps> deps) {
+net::Task<json> look(std::shared_ptr<const StatusDeps> deps) {
   json nodes = json::array();
   const std::vector<StatusMember> members = deps->members();
   for (const StatusMember& member : members) {
@@ -64,7 +64,18 @@ net::Task<std::string> whole_status(std::shared_ptr<const StatusDeps> deps) {
   json out = cluster_status(std::move(nodes), ring->epoch == 0 ? members.size() : active, deps->max_replica);
   out["asked"] = deps->self;
   out["rollout"] = rollout_status(deps->groups->membership().rollout);
-  co_return out.dump(2) + "\n";
+  co_return out;
+}
+
+/// While a leader hands over, nobody knows one for some milliseconds. That is no outage, and must page nobody.
+net::Task<std::string> whole_status(std::shared_ptr<const StatusDeps> deps) {
+  constexpr Duration kHandOverMax = std::chrono::milliseconds(500);
+  const MonotonicTime until = system_clock().monotonic() + kHandOverMax;
+  for (;;) {
+    KR_CO_TRY(json status, co_await look(deps));
+    if (status["summary"]["without_leader"].empty() || system_clock().monotonic() >= until) co_return status.dump(2) + "\n";
+    KR_CO_CHECK(co_await net::sleep_for(kHandOverMax / 10));
+  }
 }
 
 net::Task<void> answer_status(http::Exchange& exchange, std::shared_ptr<const StatusDeps> deps) {

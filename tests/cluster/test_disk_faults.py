@@ -9,7 +9,7 @@ import subprocess
 import sys
 import time
 
-from kraken_cluster import SLACK, UNREACHABLE, Cluster, digest_of, random_bytes, request, run_tests, wait_for, written_bytes
+from kraken_cluster import SLACK, UNREACHABLE, Cluster, digest_of, leader_changes, random_bytes, request, run_tests, wait_for, wait_until_leaders_rest, written_bytes
 from workload import Writers
 
 RESERVE = 48 << 20
@@ -112,6 +112,21 @@ def test_the_third_failed_sync_in_a_row_keeps_the_node_down_until_told(kraken, s
         node.start()
         cluster.wait_ready()
         assert node.get_tag("library/x:v1").status == 200
+
+
+def test_a_hand_over_on_slow_disks_is_no_outage(kraken, shim):
+    """Leaderships go where the ring has them in the first seconds. Until a vote is synced, nobody knows a leader."""
+    with Cluster(kraken, nodes=3) as cluster, concurrent.futures.ThreadPoolExecutor(1) as pool:
+        for node in cluster.nodes:
+            fault_environment(node, shim)
+        cluster.start()
+        for node in cluster.nodes:
+            switch(node, "sync-slow */metadata/*.log 40")
+        resting = pool.submit(wait_until_leaders_rest, cluster.nodes)
+        while not resting.done():
+            assert cluster.nodes[0].status()["summary"]["without_leader"] == []
+        resting.result()
+        assert leader_changes(cluster.nodes) > 3 * 129, "no shard had a second leader"
 
 
 def test_a_disk_that_stalls_hands_leadership_off_and_writes_go_on(kraken, shim):

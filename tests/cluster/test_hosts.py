@@ -17,7 +17,6 @@ from kraken_cluster import (
     request,
     run_tests,
     wait_for,
-    wait_until_leaders_rest,
     write_layout,
 )
 
@@ -101,7 +100,6 @@ def check_what_is_told(fleet):
 
 def check_whom_the_verbs_ask(fleet):
     """Without an argument on a node's and on an agent's host."""
-    wait_until_leaders_rest(fleet.nodes)  # `status` takes a shard that is being handed over for one without a leader
     fleet.installed(NODES[1], "node")
     fleet.installed("app2", "agent")
     for name in (NODES[0], NODES[1], "app2"):  # the first has no file in /etc
