@@ -13,9 +13,6 @@ namespace {
 constexpr std::size_t kReadBytes = std::size_t{1} << 20;
 // A turn that has grown to this is written before it goes on, so that memory stays bounded when a log is replayed.
 constexpr std::size_t kTurnBytes = std::size_t{4} << 20;
-// After so long without work the store gets what waits, so that the next reader finds it done. Puts that follow each
-// other come sooner.
-constexpr Duration kIdle = std::chrono::milliseconds(1);
 
 std::string shard_words(ShardId shard) { return fmt::format("shard={}", shard.value()); }
 
@@ -175,7 +172,7 @@ void Applier::loop() {
 std::vector<Applier::Item> Applier::next_items() {
   if (rows_.bytes() == 0) return queue_.take();
   const Duration patience = waiting_since_ + kWaitsAtMost - system_clock().monotonic();
-  if (auto items = queue_.take_for(std::min(patience, kIdle))) return std::move(*items);
+  if (auto items = queue_.take_for(patience)) return std::move(*items);
   flush();
   return queue_.take();
 }

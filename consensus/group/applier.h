@@ -1,9 +1,8 @@
 #pragma once
 // The one thread that applies: it takes what is queued, of all shards, runs it through the state machine over one overlay, and
 // adds rows, sessions, applied index and time of the whole turn to what waits for the store. The store gets what waits as ONE
-// batch, without a sync: when somebody wants to read, when the thread is idle, after kWaitsAtMost, or when it is kWaitingBytes.
-// So under a load of writes a row that is written over (a result of a session, an applied index, a tag that moves) goes to
-// RocksDB once for many times.
+// batch, without a sync: when somebody wants to read, after kWaitsAtMost, or when it is kWaitingBytes. So under a load of writes
+// a row that is written over (a result of a session, an applied index, a tag that moves) goes to RocksDB once for many times.
 // The log it applies is durable already; after a crash the state is some earlier one with the applied index that belongs to
 // it, and the log goes on from there (consensus §2.9). So no entry leaves the log before the store has what it did: stored().
 
