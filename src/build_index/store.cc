@@ -112,7 +112,7 @@ net::Task<PutOutcome> ClusterTags::put_if(QualifiedTag tag, Digest digest, Expec
   push.manifest = digest;
   push.tags = {tag.tag};
   push.expect = expect;
-  KR_CO_TRY(auto tagged, co_await metadata::tag_image(metadata_, push));
+  KR_CO_TRY(auto tagged, co_await metadata::tag_image(metadata_, images_, push));
   if (tagged) co_return outcome_of(*std::move(tagged));
   co_return co_await push_read(std::move(push));
 }

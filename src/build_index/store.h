@@ -30,6 +30,7 @@ class ClusterTags final : public TagStore {
   metadata::Client& metadata_;
   registry::BlobReader& blobs_;
   blobs::BackendTags* elsewhere_;
+  metadata::KnownImages images_{1024};
 };
 
 }  // namespace kraken::build_index

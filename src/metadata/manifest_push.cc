@@ -231,10 +231,17 @@ net::Task<std::string> read_manifest(Client& client, ManifestReader read, Reposi
   co_return co_await std::move(again);
 }
 
-net::Task<std::optional<ManifestPushed>> tag_image(Client& client, ManifestPush push) {
-  const auto known = co_await client.get_manifest(push.repository, push.manifest, Read::kLocal);
-  if (!known || !known->row || known->row->opaque() || Manifest::is_index_type(known->row->media_type)) co_return std::nullopt;
-  push.media_type = known->row->media_type;
+net::Task<std::optional<ManifestPushed>> tag_image(Client& client, KnownImages& known, ManifestPush push) {
+  // A read makes the store take all that was applied: one for each put costs two fifths of their rate. Whether this
+  // repository has the image, and still has it, the entry finds out.
+  const WallTime now = system_clock().wall();
+  push.media_type = known.find(push.manifest.str(), now).value_or("");
+  if (push.media_type.empty()) {
+    const auto found = co_await client.get_manifest(push.repository, push.manifest, Read::kLocal);
+    if (!found || !found->row || found->row->opaque() || Manifest::is_index_type(found->row->media_type)) co_return std::nullopt;
+    push.media_type = found->row->media_type;
+    known.add(push.manifest.str(), push.media_type, WallTime::max(), now);
+  }
   KR_CO_CHECK(co_await look_at_kept(client, push));
   KR_CO_TRY(Tagged there, co_await tag_what_is_there(client, std::move(push)));
   if (!there.has_manifest) co_return std::nullopt;

@@ -17,6 +17,7 @@
 #include <string>
 #include <vector>
 
+#include "src/base/remembered.h"
 #include "src/core/manifest.h"
 #include "src/metadata/client.h"
 
@@ -63,9 +64,12 @@ ManifestPush push_of(Repository repository, Digest digest, std::uint64_t size, M
 /// those that are no manifests of the repository are missing.
 net::Task<ManifestPushed> push_manifest(Client& client, ManifestPush push, ManifestReader read = {});
 
+/// The media types of manifests that were seen to be images, by digest: that never changes.
+using KnownImages = Remembered<std::string>;
+
 /// Names an image that the repository has, without a look at its bytes: one entry. nullopt: it has to be pushed, since the repository does not
 /// have it, or since it is an index, whose children are looked at.
-net::Task<std::optional<ManifestPushed>> tag_image(Client& client, ManifestPush push);
+net::Task<std::optional<ManifestPushed>> tag_image(Client& client, KnownImages& known, ManifestPush push);
 
 /// For a push that names this manifest. What the repository had deleted it has again if somebody has it: stock's proxy pushes blobs without
 /// saying for which repository. Not so where a repository has only what was pushed there.
