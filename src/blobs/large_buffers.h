@@ -31,7 +31,7 @@ class LargeBuffers : public std::enable_shared_from_this<LargeBuffers> {
  private:
   const Buffer memory_;
   std::mutex mutex_;  // of all below
-  /// Taken from the front, where they have rested longest: bytes that another core still caches are slow to overwrite.
+  /// Taken in turn, so the memory that a body touches follows from its length, not from the timing of threads.
   std::deque<char*> free_;
   bool was_taken_ = false;
 };

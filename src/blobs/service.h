@@ -59,7 +59,7 @@ struct Options {
   Duration fetch_wait = std::chrono::seconds(20);  // how long one call waits for a fetch; beyond: kPending
   std::uint32_t ingest_threads = 2;                // hashing and writing of what comes in
   std::uint32_t ingest_queue = 4096;
-  std::size_t buffer_bytes = 512u << 10;           // up to four for each body that comes in
+  std::size_t buffer_bytes = 512u << 10;           // a span; a body that comes in has up to four such buffers of its own
   std::size_t metainfo_cache_bytes = 16u << 20;
   const backend::Backends* backends = nullptr;     // outlives the service; null: there are none
   std::uint32_t write_backs_max = 8;               // of this node at a time
