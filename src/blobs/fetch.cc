@@ -75,8 +75,8 @@ net::Task<std::shared_ptr<blob::Upload>> Service::Impl::download(Digest digest, 
     Result<std::uint64_t> got = fail(Code::kUnavailable, "");
     if (opened) {
       std::shared_ptr<Stream> stream = *std::move(opened);
-      Ingest to{.pool = ingest_pool_, .large_buffers = large_buffers_, .upload = upload, .lease = stream, .grown = {},
-                .span_bytes = options_.buffer_bytes};
+      Ingest to = ingest_into(upload, stream);
+      to.bytes_max = bytes;  // what is recorded stays readable under a lower limit
       got = co_await ingest(std::move(to), bytes, [stream](std::span<char> into) { return stream->read(into); });
     } else {
       got = std::unexpected(opened.error());
@@ -149,9 +149,7 @@ net::Task<void> Service::Impl::stage_here(std::string transfer, std::optional<Di
   staged->upload = shared(std::move(made));
   staged->upload->expect_no_sums();
   if (framing == Framing::kWithMidstates) body = without_midstates(std::move(body), staged->upload->midstates());
-  Ingest to{.pool = ingest_pool_, .large_buffers = large_buffers_, .upload = staged->upload, .lease = {}, .grown = {},
-            .span_bytes = options_.buffer_bytes, .bytes_max = blob_bytes_max()};
-  KR_CO_CHECK(co_await ingest(std::move(to), bytes, std::move(body)));
+  KR_CO_CHECK(co_await ingest(ingest_into(staged->upload, nullptr), bytes, std::move(body)));
   if (digest) KR_CO_CHECK(co_await ingest_pool_.run([staged] { return staged->upload->finish(*staged->digest); }));
   staged->touched = system_clock().monotonic();
   const std::scoped_lock lock(mutex_);

@@ -132,6 +132,9 @@ class Service::Impl : public std::enable_shared_from_this<Service::Impl> {
   /// The one whose place may be given to another; null: all of them move. REQUIRES: mutex_.
   std::shared_ptr<Session> longest_idle() const;
 
+  /// With this node's threads, buffers and limit.
+  Ingest ingest_into(std::shared_ptr<blob::Upload> upload, std::shared_ptr<void> lease);
+
   // follow.cc
   /// Begins the copies, if their owners can be known. `bytes`: so many the session will have at least.
   void follow(const std::shared_ptr<Session>& session, std::optional<std::uint64_t> bytes);

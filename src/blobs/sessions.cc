@@ -284,8 +284,7 @@ net::Task<std::uint64_t> Service::Impl::receive(UploadId id, std::optional<std::
     session->hints.bytes = then;
   }
   follow(session, session->hints.bytes ? session->hints.bytes : then);
-  Ingest to{.pool = ingest_pool_, .large_buffers = large_buffers_, .upload = session->upload, .lease = lease, .grown = {},
-            .span_bytes = options_.buffer_bytes, .bytes_max = blob_bytes_max()};
+  Ingest to = ingest_into(session->upload, lease);
   to.grown = [session](std::uint64_t bytes) {
     session->received.store(bytes, std::memory_order_release);
     session->grown.notify();
@@ -300,6 +299,11 @@ net::Task<std::uint64_t> Service::Impl::receive(UploadId id, std::optional<std::
   if (!last) session->unanswered.reset();
   lease->release();
   co_return session->received.load();
+}
+
+Ingest Service::Impl::ingest_into(std::shared_ptr<blob::Upload> upload, std::shared_ptr<void> lease) {
+  return {.pool = ingest_pool_, .large_buffers = large_buffers_, .upload = std::move(upload), .lease = std::move(lease), .grown = {},
+          .span_bytes = options_.buffer_bytes, .bytes_max = blob_bytes_max()};
 }
 
 Result<std::uint64_t> Service::Impl::upload_bytes(const UploadId& id) const {
