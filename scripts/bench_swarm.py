@@ -147,13 +147,19 @@ def push_cost(bench) -> Iterator[Figure]:
 
 
 def last_put(bench) -> Iterator[Figure]:
-    """Beside the PATCH before it, which brought one copy to one node."""
+    """Beside the PATCH before it, which brought one copy to one node. At a node that is no owner the PUT makes two, here on one disk."""
+    size = 5 * 10**9
     pushes = []
     for run in range(bench.runs):
-        with Cluster(bench.kraken, max_replica=2) as cluster:
-            pushes.append(bench.program("blob_push", "--to", f"{cluster.start().nodes[run % 3].host}:15000", "--bytes", str(5 * 10**9)))
-    copies = [one["patch_seconds"] for one in pushes]
-    yield Figure("swarm/last_put", "s", [one["put_seconds"] for one in pushes], bar=1.5, peer="one copy", peer_values=copies, at_most=True)
+        with Cluster(bench.kraken, max_replica=2) as cluster, touched_memory(3 * size):
+            node = cluster.start().nodes[run % 3]
+            pushed = bench.program("blob_push", "--to", f"{node.host}:15000", "--bytes", str(size))
+            pushes.append(pushed | {"at_owner": node.has_file(pushed["digest"])})
+    at_others = [one for one in pushes if not one["at_owner"]]
+    for name, some, bar in (("last_put", pushes, 1.5), ("last_put_at_other", at_others, None)):
+        if some:
+            copies = [one["patch_seconds"] for one in some]
+            yield Figure(f"swarm/{name}", "s", [one["put_seconds"] for one in some], bar=bar, peer="one copy", peer_values=copies, at_most=True)
 
 
 def tag_during_push(bench) -> Iterator[Figure]:
