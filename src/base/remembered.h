@@ -29,8 +29,12 @@ class Remembered {
     const std::scoped_lock lock(mutex_);
     if (entries_.size() >= most_)
       std::erase_if(entries_, [now](const auto& entry) { return entry.second.until <= now; });
-    // Keys are in no order that anybody knows, so the first is as good as any.
-    if (entries_.size() >= most_) entries_.erase(entries_.begin());
+    // Keys are in no order, so the new one's neighbour is a random choice. Were it always the first, the highest keys
+    // would stay for ever.
+    if (entries_.size() >= most_) {
+      const auto neighbour = entries_.lower_bound(key);
+      entries_.erase(neighbour == entries_.end() ? entries_.begin() : neighbour);
+    }
     entries_.insert_or_assign(std::move(key), Entry{std::move(value), until});
   }
 
