@@ -78,7 +78,7 @@ net::Task<OpenBlob> Blobs::open_blob(std::string ns, Digest digest) {
   KR_CO_TRY(auto here, co_await open_here(digest));
   if (here) co_return *std::move(here);
   if (!storage_.has_part(digest)) KR_CO_CHECK(co_await tags_.check_cluster());
-  if (direct_max_ > 0 && cluster_.knows_origins() && !storage_.has_part(digest)) {
+  if (goes_direct() && !storage_.has_part(digest)) {
     KR_CO_TRY(auto metainfo, co_await cluster_.metainfo_now(ns, digest));
     if (!metainfo) {
       auto coming = co_await open_coming(ns, digest);
@@ -185,7 +185,7 @@ net::Task<std::string> Blobs::read(Repository repository, Digest digest, std::ui
   }
   KR_CO_CHECK(co_await tags_.check_cluster());
   Duration patience = kSwarmPatience;
-  if (cluster_.knows_origins() && direct_max_ > 0) {
+  if (goes_direct()) {
     // A manifest is small: straight from a holder, without asking for its metainfo first.
     auto fetched = co_await small_.fetch(repository.str(), digest, bytes_max, nullptr);
     if (!fetched && (fetched.error().code == Code::kNotFound || fetched.error().code == Code::kTooLarge)) co_return std::unexpected(fetched.error());
@@ -203,7 +203,8 @@ net::Task<registry::ManifestContent> Blobs::get(Repository repository, registry:
   const auto* tag = std::get_if<TagName>(&reference);
   if (tag != nullptr) {
     const QualifiedTag name{repository, *tag};
-    KR_CO_TRY(found, co_await tags_.find(name));
+    KR_CO_TRY(found, co_await tags_.find(name, goes_direct() ? TagLookup::Want::kManifestToo : TagLookup::Want::kDigest));
+    if (!found.manifest.empty()) small_.take(found.digest, std::move(found.manifest));
   } else {
     found.digest = std::get<Digest>(reference);
     KR_CO_CHECK(co_await names_.check(repository, found.digest));
@@ -229,7 +230,7 @@ net::Task<registry::ManifestContent> Blobs::content_of(Repository repository, Ta
   // By digest anything may be asked for here; what is no manifest is unknown as one.
   auto manifest = Manifest::parse(*body, "");
   if (!manifest) co_return fail(Code::kNotFound, "{} is no manifest: {}", digest.str(), manifest.error().detail);
-  if (is_new && !found.stale && direct_max_ > 0 && cluster_.knows_origins()) small_.fetch_ahead(repository.str(), *manifest, direct_max_);
+  if (is_new && !found.stale && goes_direct()) small_.fetch_ahead(repository.str(), *manifest, direct_max_);
   if (tagged && !found.stale) names_.confirm(repository, digest);
   names_.add_children(repository, digest, *manifest);
   std::string type = std::move(manifest->media_type);

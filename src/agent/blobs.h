@@ -64,6 +64,8 @@ class Blobs final : public registry::BlobReader, public registry::Manifests, pub
  private:
   static constexpr std::uint64_t kPassingBytesMax = 64u << 20;
 
+  /// Whether small blobs come straight from nodes.
+  bool goes_direct() const { return direct_max_ > 0 && cluster_.knows_origins(); }
   net::Task<registry::ManifestContent> content_of(Repository repository, TagLookup::Found found, bool tagged);
   /// What this host has whole, or is about to.
   net::Task<std::optional<OpenBlob>> open_here(Digest digest);

@@ -197,27 +197,37 @@ std::string tag_path(const QualifiedTag& tag) { return "/tags/" + http::path_esc
 
 http::Headers tags_rule(std::string_view rule) { return {{std::string(registry::kTagsHeader), std::string(rule)}}; }
 
+http::Headers tag_headers(std::string_view rule, std::string known_manifest) {
+  http::Headers headers = tags_rule(rule);
+  if (!known_manifest.empty()) headers.add(std::string(registry::kKnownManifestHeader), std::move(known_manifest));
+  return headers;
+}
+
 }  // namespace
 
 net::Task<Cluster::Tag> Cluster::ask_tag(QualifiedTag tag, Ask question) {
   question.key = std::hash<std::string>{}(tag.str());
-  question.bytes_max = 4096;
+  question.bytes_max = 4096 + registry::kEnclosedBytesMax;
   KR_CO_TRY(const auto answer, co_await ask(*hosts_.build_indexes, std::move(question)));
   const auto stale = registry::stale_headers(answer.headers);
   if (answer.status == 404) co_return Tag{std::nullopt, stale};
   if (answer.status != 200) co_return std::unexpected(http::error_from(answer.status, answer.body, fmt::format("tag {}", tag.str())));
-  KR_CO_TRY(auto digest, digest_in(answer.body));
+  const std::size_t line_end = answer.body.find('\n');
+  KR_CO_TRY(auto digest, digest_in(std::string_view(answer.body).substr(0, line_end)));
+  std::string manifest = line_end == std::string::npos ? "" : answer.body.substr(line_end + 1);
+  if (Digest::of(manifest) != digest) manifest.clear();
   const auto name = DigestName::parse(answer.headers.first(registry::kPushedAsHeader));
-  co_return Tag{digest, stale, name ? std::optional(*name) : std::nullopt};
+  co_return Tag{digest, stale, name ? std::optional(*name) : std::nullopt, std::move(manifest)};
 }
 
-net::Task<Cluster::Tag> Cluster::tag(QualifiedTag tag) {
-  Ask question{.target = tag_path(tag), .headers = tags_rule(registry::kTagsStrict), .each = 2s, .all = 6s, .rounds = 2};
+net::Task<Cluster::Tag> Cluster::tag(QualifiedTag tag, std::string known_manifest) {
+  Ask question{.target = tag_path(tag), .headers = tag_headers(registry::kTagsStrict, std::move(known_manifest)), .each = 2s, .all = 6s, .rounds = 2};
   co_return co_await ask_tag(std::move(tag), std::move(question));
 }
 
-net::Task<Cluster::Tag> Cluster::tag_without_quorum(QualifiedTag tag) {
-  Ask question{.target = tag_path(tag), .headers = tags_rule(registry::kTagsWithoutQuorum), .each = 250ms, .all = 900ms, .rounds = 3, .take_lack = true};
+net::Task<Cluster::Tag> Cluster::tag_without_quorum(QualifiedTag tag, std::string known_manifest) {
+  Ask question{.target = tag_path(tag), .headers = tag_headers(registry::kTagsWithoutQuorum, std::move(known_manifest)),
+               .each = 250ms, .all = 900ms, .rounds = 3, .take_lack = true};
   co_return co_await ask_tag(std::move(tag), std::move(question));
 }
 

@@ -40,12 +40,13 @@ class Cluster final : public p2p::Announcer {
     std::optional<Digest> digest;              // none: no such tag
     std::optional<registry::Staleness> stale;  // none: linearizable
     std::optional<DigestName> pushed_as = std::nullopt;  // as registry::TagValue has it
+    std::string manifest = {};                           // checked against `digest`; empty: none was enclosed
   };
-  /// Linearizable. kUnavailable after 6 s.
-  net::Task<Tag> tag(QualifiedTag tag);
+  /// Linearizable. kUnavailable after 6 s. `known_manifest` is for registry::kKnownManifestHeader; empty: none is wanted.
+  net::Task<Tag> tag(QualifiedTag tag, std::string known_manifest = {});
   /// Linearizable, or, where a node finds no quorum, what its replica has; that it has none only where no other node knows better.
   /// kUnavailable within a second.
-  net::Task<Tag> tag_without_quorum(QualifiedTag tag);
+  net::Task<Tag> tag_without_quorum(QualifiedTag tag, std::string known_manifest = {});
   /// What a replica has. kUnavailable also where those that were asked have none.
   net::Task<Tag> stale_tag(QualifiedTag tag, Duration limit = std::chrono::seconds(6));
   struct Referrers {

@@ -39,19 +39,23 @@ bool SmallBlobs::has_few() {
   return flights_.size() < kFlightsFew;
 }
 
-/// A flight that fails ends here.
 net::Task<SmallBlobs::Bytes> SmallBlobs::land(FlightPtr flight, std::string ns, Digest digest,
                                               std::uint64_t bytes_max) {
   auto fetched = co_await cluster_.blob(std::move(ns), digest, bytes_max);
   const Result<Bytes> result = fetched ? Result<Bytes>(std::make_shared<const std::string>(*std::move(fetched)))
                                        : std::unexpected(std::move(fetched).error());
+  settle(*flight, digest, result);
+  co_return result;
+}
+
+/// A flight that fails ends here.
+void SmallBlobs::settle(Flight& flight, const Digest& digest, const Result<Bytes>& result) {
   {
     const std::scoped_lock lock(mutex_);
-    flight->result = result;
+    flight.result = result;
   }
-  if (!result) end(*flight, digest);
-  flight->changed.notify();
-  co_return result;
+  if (!result) end(flight, digest);
+  flight.changed.notify();
 }
 
 void SmallBlobs::end(Flight& flight, const Digest& digest) {
@@ -124,6 +128,15 @@ void SmallBlobs::fetch_ahead(const std::string& ns, const Manifest& manifest, st
     scope_.spawn("agent.fetch_ahead", fly_ahead(std::move(flight), ns, blob));
     ++begun;
   }
+}
+
+void SmallBlobs::take(const Digest& digest, std::string content) {
+  if (!has_few() || storage_.cached_bytes(digest) || storage_.has_part(digest)) return;
+  auto [flight, is_mine] = join(digest);
+  if (!is_mine) return;
+  const auto bytes = std::make_shared<const std::string>(std::move(content));
+  settle(*flight, digest, bytes);
+  scope_.spawn("agent.keep_small", keep_later(std::move(flight), digest, bytes, nullptr));
 }
 
 net::Task<SmallBlobs::Bytes> SmallBlobs::find(Digest digest) {

@@ -31,6 +31,8 @@ class SmallBlobs {
   net::Task<Bytes> fetch(std::string ns, Digest digest, std::uint64_t bytes_max, Sums metainfo);
   /// Begins to fetch a few of an image's blobs that have `bytes_max` at most.
   void fetch_ahead(const std::string& ns, const Manifest& manifest, std::uint64_t bytes_max);
+  /// One that came with another answer, and was checked against its digest: as if it had just been fetched.
+  void take(const Digest& digest, std::string content);
   /// One that is about to come or is being written, or null. Asked before the cache, so that one which has just been
   /// written is found there.
   net::Task<Bytes> find(Digest digest);
@@ -50,6 +52,7 @@ class SmallBlobs {
   /// The blob's flight, and whether the caller has just begun it, and so has to `land` and `end` it.
   std::pair<FlightPtr, bool> join(const Digest& digest);
   net::Task<Bytes> land(FlightPtr flight, std::string ns, Digest digest, std::uint64_t bytes_max);
+  void settle(Flight& flight, const Digest& digest, const Result<Bytes>& result);
   void end(Flight& flight, const Digest& digest);
   net::Task<void> wait(FlightPtr flight, bool until_ended, Duration timeout);
   net::Task<void> keep(FlightPtr flight, Digest digest, Bytes bytes, Sums metainfo);

@@ -28,21 +28,27 @@ TagLookup::TagLookup(Cluster& cluster, TagMemory& memory, net::FilePool& pool, n
 
 void TagLookup::stop() { scope_.stop_and_wait(0ms); }
 
-net::Task<TagLookup::Found> TagLookup::find(QualifiedTag tag) {
-  if (without_quorum_) co_return co_await find_now(std::move(tag));
-  KR_CO_TRY(const auto said, co_await cluster_.tag(tag));
-  learn(tag, said.digest);
-  if (!said.digest) co_return fail(Code::kNotFound, "no tag {}", tag.str());
-  co_return Found{*said.digest, std::nullopt, said.pushed_as};
+std::string TagLookup::known_manifest(const QualifiedTag& tag, Want want) const {
+  if (want == Want::kDigest) return {};
+  const auto remembered = memory_.find(tag);
+  return remembered ? remembered->digest.str() : "none";
 }
 
-net::Task<TagLookup::Found> TagLookup::find_now(QualifiedTag tag) {
+net::Task<TagLookup::Found> TagLookup::find(QualifiedTag tag, Want want) {
+  if (without_quorum_) co_return co_await find_now(std::move(tag), want);
+  KR_CO_TRY(auto said, co_await cluster_.tag(tag, known_manifest(tag, want)));
+  learn(tag, said.digest);
+  if (!said.digest) co_return fail(Code::kNotFound, "no tag {}", tag.str());
+  co_return Found{*said.digest, std::nullopt, said.pushed_as, std::move(said.manifest)};
+}
+
+net::Task<TagLookup::Found> TagLookup::find_now(QualifiedTag tag, Want want) {
   Result<Cluster::Tag> said = fail(Code::kUnavailable, "no node of the cluster answers");
   Result<> reach;
   if (silent_) reach = co_await check_cluster();
   if (reach) {
     const MonotonicTime heard = cluster_.heard();
-    said = co_await cluster_.tag_without_quorum(tag);
+    said = co_await cluster_.tag_without_quorum(tag, known_manifest(tag, want));
     if (!said && said.error().code != Code::kUnavailable) co_return std::unexpected(std::move(said).error());
     if (!said && !memory_.find(tag)) said = co_await cluster_.stale_tag(tag, kOldNode);
     if (!said && cluster_.heard() == heard) set_silent(true);
@@ -50,7 +56,7 @@ net::Task<TagLookup::Found> TagLookup::find_now(QualifiedTag tag) {
   if (said && !said->stale) {
     learn(tag, said->digest);
     if (!said->digest) co_return fail(Code::kNotFound, "no tag {}", tag.str());
-    co_return Found{*said->digest, std::nullopt, said->pushed_as};
+    co_return Found{*said->digest, std::nullopt, said->pushed_as, std::move(said->manifest)};
   }
   co_return best(tag, said);
 }

@@ -32,9 +32,11 @@ class TagLookup {
     Digest digest;
     std::optional<registry::Staleness> stale;            // none: linearizable
     std::optional<DigestName> pushed_as = std::nullopt;  // as registry::TagValue has it; what is remembered has none
+    std::string manifest = {};                           // as Cluster::Tag has it
   };
+  enum class Want : std::uint8_t { kDigest, kManifestToo };
   /// kNotFound: a linearizable read found no such tag. kUnavailable.
-  net::Task<Found> find(QualifiedTag tag);
+  net::Task<Found> find(QualifiedTag tag, Want want = Want::kDigest);
   /// Whatever a replica has or this agent remembers, without asking for a quorum.
   net::Task<Found> find_stale(QualifiedTag tag);
   /// As registry::Tags.
@@ -48,7 +50,9 @@ class TagLookup {
   void stop();
 
  private:
-  net::Task<Found> find_now(QualifiedTag tag);
+  /// For Cluster::tag. A manifest that this agent remembers for the tag is most likely in its cache.
+  std::string known_manifest(const QualifiedTag& tag, Want want) const;
+  net::Task<Found> find_now(QualifiedTag tag, Want want);
   net::Task<void> look();
   void set_silent(bool silent);
   /// The tag stood there, or nowhere, so long ago.

@@ -64,6 +64,7 @@ class Handlers {
  private:
   /// As the request has it, else the configuration. kInvalidArgument names the words there are.
   Result<Reads> reads_of(const http::RequestHead& request) const;
+  std::optional<std::string> manifest_to_enclose(const http::RequestHead& request, const Digest& digest) const;
   net::Task<> list(http::Exchange& exchange, std::string prefix);
   net::Task<> answer_put(http::Exchange& exchange, const Precondition& precondition, Result<PutOutcome> outcome);
   net::Task<> answer_conflict(http::Exchange& exchange, const Precondition& precondition,
@@ -80,6 +81,12 @@ Result<Reads> Handlers::reads_of(const http::RequestHead& request) const {
   if (rule == registry::kTagsStrict) return Reads::kStrict;
   if (rule == registry::kTagsWithoutQuorum) return Reads::kWithoutQuorum;
   return fail(Code::kInvalidArgument, "{} '{}': want {} or {}", registry::kTagsHeader, rule, registry::kTagsStrict, registry::kTagsWithoutQuorum);
+}
+
+std::optional<std::string> Handlers::manifest_to_enclose(const http::RequestHead& request, const Digest& digest) const {
+  const std::string_view known = request.headers.first(registry::kKnownManifestHeader);
+  if (known.empty() || known == digest.str() || !deps_.manifest_at_hand) return std::nullopt;
+  return deps_.manifest_at_hand(digest);
 }
 
 net::Task<> Handlers::get_tag(http::Exchange& exchange) {
@@ -101,7 +108,12 @@ net::Task<> Handlers::get_tag(http::Exchange& exchange) {
   if (deps_.pulls != nullptr && is_pull) deps_.pulls->resolved(*tag);
   headers.add(kRevisionHeader, std::to_string(found->value->revision));
   if (found->value->pushed_as) headers.add(std::string(registry::kPushedAsHeader), found->value->pushed_as->str());
-  co_return co_await exchange.reply(200, std::move(headers), found->value->digest.str());
+  std::string body = found->value->digest.str();
+  if (const auto manifest = manifest_to_enclose(exchange.request(), found->value->digest)) {
+    headers.add("Vary", std::string(registry::kKnownManifestHeader));  // no cache may give this to a stock agent
+    body += "\n" + *manifest;
+  }
+  co_return co_await exchange.reply(200, std::move(headers), std::move(body));
 }
 
 net::Task<> Handlers::answer_conflict(http::Exchange& exchange, const Precondition& precondition,

@@ -7,6 +7,7 @@
 // word with or without a quorum, which says how old it may be (registry/answers.h "Kraken-Stale"), a 404 too.
 // What a tag or a listing is answered with while no quorum answers, `Deps::reads` says, or the request: Kraken-Tags: strict (503),
 // or stale_without_quorum (within a second, a replica's own word).
+// With `Kraken-Known-Manifest` (registry/answers.h) a tag's manifest may come with it, which saves a pull one round trip.
 // Threads: handlers run on any loop. What Deps points to must outlive the server.
 
 #include <cstdint>
@@ -60,6 +61,8 @@ struct Deps {
   std::function<net::Task<>(QualifiedTag)> replicate = {};
   /// Null: nobody hears of pulls.
   registry::PullListener* pulls = nullptr;
+  /// A manifest that can be enclosed, if it is at hand: a tag's answer waits for no disk and no other node. Empty: none ever is.
+  std::function<std::optional<std::string>(const Digest&)> manifest_at_hand = {};
 };
 
 void add_routes(http::Router& router, Deps deps);

@@ -162,6 +162,8 @@ void Node::Impl::make_servers() {
   index.replicas = registry_replicas_.get();
   index.pulls = pulls_.get();
   index.replicate = [this](QualifiedTag tag) { return replication_->send_again(std::move(tag)); };
+  static_assert(blob::Store::kSmallBytes <= registry::kEnclosedBytesMax, "agents take no longer answer");
+  index.manifest_at_hand = [this](const Digest& digest) { return blob_store_->recent(digest); };
   index.origin_address = config::host_with_port(own_host(), config_.origin.port);
 
   proxy::Deps proxy;

@@ -42,6 +42,11 @@ inline constexpr std::string_view kTagsHeader = "Kraken-Tags";
 inline constexpr std::string_view kTagsStrict = "strict";
 inline constexpr std::string_view kTagsWithoutQuorum = "stale_without_quorum";
 
+/// Asks a build-index to enclose the manifest, after the tag's digest and a newline. The value is the digest of the one that the asker
+/// has, or "none". The answer may be the digest alone all the same.
+inline constexpr std::string_view kKnownManifestHeader = "Kraken-Known-Manifest";
+inline constexpr std::size_t kEnclosedBytesMax = 32u << 10;
+
 /// Tells agents of a tag whose manifest was pushed by a SHA-512.
 inline constexpr std::string_view kPushedAsHeader = "Kraken-Pushed-As";
 

@@ -176,6 +176,15 @@ Result<Blob> Store::open_blob(const Digest& digest) const {
   return Blob{.digest = digest, .fd = std::move(fd), .bytes = bytes};
 }
 
+std::optional<std::string> Store::recent(const Digest& digest) const { return recent_.find(digest.hex(), WallTime()); }
+
+void Store::keep_recent(const Digest& digest, int fd, std::uint64_t bytes) const {
+  if (bytes > kSmallBytes || recent(digest)) return;
+  std::string content(bytes, '\0');
+  if (!file::read_at(fd, content, 0) || Digest::of(content) != digest) return;  // damage is for `verify` to report
+  recent_.add(digest.hex(), std::move(content), WallTime::max(), WallTime());
+}
+
 Result<std::uint64_t> Store::size_of(const Digest& digest) const {
   struct stat status {};
   if (::stat(path_of(digest).c_str(), &status) != 0) return fail_errno(errno, fmt::format("blob {}", digest.str()));
@@ -189,6 +198,7 @@ Result<WallTime> Store::read_at(const Digest& digest) const {
 }
 
 void Store::note_read(const Blob& blob) const {
+  keep_recent(blob.digest, blob.fd.get(), blob.bytes);
   struct stat status {};
   if (::fstat(blob.fd.get(), &status) != 0) return;
   const auto now = std::chrono::duration_cast<std::chrono::seconds>(system_clock().wall().time_since_epoch());

@@ -27,6 +27,7 @@
 #include "src/base/clock.h"
 #include "src/base/error.h"
 #include "src/base/file.h"
+#include "src/base/remembered.h"
 #include "src/core/digest.h"
 #include "src/core/digest_name.h"
 #include "src/core/metainfo.h"
@@ -163,6 +164,10 @@ class Store {
 
   /// kNotFound where there is no such file.
   Result<Blob> open_blob(const Digest& digest) const;
+  /// A blob of up to kSmallBytes that was placed or read lately, checked against its digest then; its file may have gone since.
+  /// From memory, so this alone may be called on a loop.
+  std::optional<std::string> recent(const Digest& digest) const;
+  static constexpr std::uint64_t kSmallBytes = 32u << 10;
   Result<std::uint64_t> size_of(const Digest& digest) const;
   bool has(const Digest& digest) const;
   /// When its bytes were last given to somebody, within kReadStep. Kept as the file's access time.
@@ -206,6 +211,7 @@ class Store {
   Result<> remove_leftovers();
   Result<> make_folder_of(const Digest& digest);
   void remember(const Digest& digest, std::uint64_t bytes, std::shared_ptr<Midstates> midstates);
+  void keep_recent(const Digest& digest, int fd, std::uint64_t bytes) const;
 
   Options options_;
   StoreId id_{};
@@ -213,6 +219,7 @@ class Store {
   UniqueFd lock_;
   std::atomic<std::uint64_t> in_flight_bytes_{0};
   std::unique_ptr<Syncer> syncer_;
+  mutable Remembered<std::string> recent_{128};  // 4 MB at most
   std::mutex mutex_;  // all below
   std::bitset<65536> folders_;  // by the digest's first 16 bits: known to be there, durably
   std::unordered_map<Digest, Compared> compared_;

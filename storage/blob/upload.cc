@@ -196,6 +196,7 @@ Result<> Upload::place() {
     if (!synced) return synced;
   }
   store_.remember(*finished_, bytes_, midstates_);
+  store_.keep_recent(*finished_, fd(), bytes_);
   placed_ = true;
   lost_ = false;
   return {};

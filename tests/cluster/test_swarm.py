@@ -88,6 +88,18 @@ def test_a_client_gets_bytes_before_its_first_piece(kraken: str) -> None:
             assert len([step for step in steps if step < 1024]) >= 2, steps
 
 
+def test_a_tag_brings_its_manifest_to_whoever_says_that_it_has_another(kraken: str) -> None:
+    with Cluster(kraken, nodes=1) as cluster:
+        node = cluster.start().nodes[0]
+        old, _ = node.push_image("r/x", "v1", [b"old"])
+        digest, _ = node.push_image("r/x", "v1", [b"new"])
+        manifest = node.pull_manifest("r/x", "v1").body
+        for known, enclosed in ((None, b""), (digest, b""), ("none", b"\n" + manifest), (old, b"\n" + manifest)):
+            answer = request("GET", node.host, 15004, "/tags/r%2Fx:v1", headers={"Kraken-Known-Manifest": known} if known else {})
+            assert answer.body == digest.encode() + enclosed, (known, answer.body)
+            assert ("vary" in answer.headers) == bool(enclosed), answer.headers
+
+
 def test_the_small_blobs_of_an_image_come_with_its_manifest(kraken: str) -> None:
     with Cluster(kraken, nodes=1, agents=1) as cluster:
         node, agent = cluster.start().nodes[0], cluster.agents[0]

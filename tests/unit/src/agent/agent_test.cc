@@ -115,6 +115,24 @@ TEST(Agent, ReadsAManifestByTagAndByDigest) {
   EXPECT_NE(unknown.body.find("MANIFEST_UNKNOWN"), std::string::npos);
 }
 
+TEST(Agent, TakesTheManifestThatComesWithATagIfItIsTheTags) {
+  const std::string manifest = R"({"schemaVersion":2,"mediaType":"application/vnd.oci.image.index.v1+json","manifests":[]})";
+  for (const auto& [enclosed, reads] : {std::pair{manifest, 0}, std::pair{manifest + " ", 1}}) {
+    FakeCluster cluster;
+    const Digest digest = cluster.put(manifest);
+    cluster.tag("library/app:v1", digest);
+    {
+      const std::scoped_lock lock(cluster.mutex);
+      cluster.enclosed = enclosed;
+    }
+    TestAgent agent(cluster.hosts());
+    for (int i = 0; i < 2; ++i) EXPECT_EQ(agent.registry(kGet, "/v2/library/app/manifests/v1").body, manifest);
+    EXPECT_EQ(cluster.blob_reads, reads);
+    const std::scoped_lock lock(cluster.mutex);
+    EXPECT_EQ(cluster.known_manifests, (std::vector<std::string>{"none", digest.str()}));
+  }
+}
+
 TEST(Agent, RefusesPushes) {
   FakeCluster cluster;
   TestAgent agent(cluster.hosts());

@@ -95,12 +95,16 @@ struct FakeCluster {
   }
 
   std::atomic<bool> no_quorum{false};
+  std::string enclosed;                      // with every tag; guarded by `mutex`
+  std::vector<std::string> known_manifests;  // what each request for a tag said; the same
   net::Task<void> get_tag(http::Exchange& exchange) {
     KR_CO_CHECK(co_await thaw());
     std::string found;
     {
       std::scoped_lock lock(mutex);
       if (const auto entry = tags.find(exchange.param(0)); entry != tags.end()) found = entry->second.str();
+      known_manifests.emplace_back(exchange.request().headers.first("Kraken-Known-Manifest"));
+      if (!found.empty() && !enclosed.empty()) found += "\n" + enclosed;
     }
     const bool without = exchange.request().headers.first("Kraken-Tags") == "stale_without_quorum";
     const bool stale = exchange.request().query("stale") == "true" || (no_quorum && without);

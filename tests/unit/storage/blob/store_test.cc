@@ -71,6 +71,22 @@ class StoreTest : public ::testing::Test {
   std::unique_ptr<Store> store_;
 };
 
+TEST_F(StoreTest, ASmallIntactBlobIsInMemoryOnceItWasPlacedOrRead) {
+  const std::string small = bytes(Store::kSmallBytes);
+  const std::string damaged = bytes(5000);
+  const std::string large = bytes(Store::kSmallBytes + 1);
+  for (const std::string& content : {small, damaged, large}) put(content);
+  EXPECT_EQ(store_->recent(Digest::of(small)), small);
+  EXPECT_FALSE(store_->recent(Digest::of(large)));
+  flip(Digest::of(damaged), 4500);
+  open();
+  EXPECT_FALSE(store_->recent(Digest::of(small)));
+  for (const std::string& content : {small, damaged, large}) store_->note_read(store_->open_blob(Digest::of(content)).value());
+  EXPECT_EQ(store_->recent(Digest::of(small)), small);
+  EXPECT_FALSE(store_->recent(Digest::of(damaged)));
+  EXPECT_FALSE(store_->recent(Digest::of(large)));
+}
+
 TEST_F(StoreTest, TheMidstatesOfALargeBlobAreKnownUntilTheStoreIsOpenedAgain) {
   const std::string large = bytes(4u << 20);
   const std::string small = bytes(1u << 20);
