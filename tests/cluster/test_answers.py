@@ -67,9 +67,13 @@ def test_what_is_gone_everywhere_is_503_from_an_agent_too(kraken):
         agent = cluster.agents[0]
         image, layers = cluster.nodes[0].push_image("team/app", "v1", [random_bytes(3_000_000, 1)])
         for node in cluster.nodes:
+            node.stop()  # else it still has the manifest in memory
             for digest in (image, *layers):
                 if node.has_file(digest):
                     os.remove(node.blob_file(digest))
+        for node in cluster.nodes:
+            node.start()
+        cluster.wait_ready()
         for target, seconds in (("/v2/team/app/manifests/v1", 15), (f"/v2/team/app/blobs/{layers[0]}", 45)):
             start = time.monotonic()
             answer = agent.registry("GET", target)
