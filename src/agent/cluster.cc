@@ -195,10 +195,8 @@ Result<Digest> digest_in(std::string_view text) {
 
 std::string tag_path(const QualifiedTag& tag) { return "/tags/" + http::path_escape(tag.str()); }
 
-http::Headers tags_rule(std::string_view rule) { return {{std::string(registry::kTagsHeader), std::string(rule)}}; }
-
-http::Headers tag_headers(std::string_view rule, std::string known_manifest) {
-  http::Headers headers = tags_rule(rule);
+http::Headers tag_headers(std::string_view rule, std::string known_manifest = {}) {
+  http::Headers headers{{std::string(registry::kTagsHeader), std::string(rule)}};
   if (!known_manifest.empty()) headers.add(std::string(registry::kKnownManifestHeader), std::move(known_manifest));
   return headers;
 }
@@ -215,7 +213,7 @@ net::Task<Cluster::Tag> Cluster::ask_tag(QualifiedTag tag, Ask question) {
   const std::size_t line_end = answer.body.find('\n');
   KR_CO_TRY(auto digest, digest_in(std::string_view(answer.body).substr(0, line_end)));
   std::string manifest = line_end == std::string::npos ? "" : answer.body.substr(line_end + 1);
-  if (Digest::of(manifest) != digest) manifest.clear();
+  if (!manifest.empty() && Digest::of(manifest) != digest) manifest.clear();
   const auto name = DigestName::parse(answer.headers.first(registry::kPushedAsHeader));
   co_return Tag{digest, stale, name ? std::optional(*name) : std::nullopt, std::move(manifest)};
 }
@@ -265,7 +263,7 @@ net::Task<registry::Page> Cluster::tags(Repository repository, std::string after
   std::string target = fmt::format("/repositories/{}/tags?limit={}", http::path_escape(repository.str()), std::max<std::size_t>(count, 1));
   if (!after.empty()) target += "&offset=" + http::query_escape(after);
   Ask question{.target = std::move(target),
-               .headers = tags_rule(without_quorum ? registry::kTagsWithoutQuorum : registry::kTagsStrict),
+               .headers = tag_headers(without_quorum ? registry::kTagsWithoutQuorum : registry::kTagsStrict),
                .bytes_max = 8u << 20,
                .each = 5s,
                .all = 15s};

@@ -172,6 +172,7 @@ class Store {
   bool has(const Digest& digest) const;
   /// When its bytes were last given to somebody, within kReadStep. Kept as the file's access time.
   Result<WallTime> read_at(const Digest& digest) const;
+  /// For `read_at` and `recent`.
   void note_read(const Blob& blob) const;
   /// kNotFound where there is no such file. Synced. REQUIRES: the digest's lock, and the right to (lifecycle §3 "Holder").
   Result<> remove(const Digest& digest);
