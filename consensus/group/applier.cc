@@ -6,6 +6,7 @@
 
 #include "consensus/group/counters.h"
 #include "src/base/fatal.h"
+#include "storage/kv/cached_snapshot.h"
 
 namespace kraken::group {
 namespace {
@@ -94,7 +95,7 @@ std::shared_ptr<const kv::View> Applier::view() const {
   const std::scoped_lock lock(view_mutex_);
   if (!view_) {
     flush_locked();
-    view_ = store_.snapshot();
+    view_ = std::make_shared<kv::CachedSnapshot>(store_.snapshot());
   }
   return view_;
 }
