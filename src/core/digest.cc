@@ -1,8 +1,10 @@
 #include "src/core/digest.h"
 
 #include <libdeflate.h>
+#define OPENSSL_SUPPRESS_DEPRECATED  // for Digest::of
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
+#include <openssl/sha.h>
 #include <zlib.h>
 
 #include <memory>
@@ -65,7 +67,13 @@ Result<Digest> Digest::from_raw(std::string_view raw) {
   return Digest(bytes);
 }
 
-Digest Digest::of(std::string_view bytes) { return Digest(hash_at_once<32>(sha256_algorithm(), bytes)); }
+/// Most requests hash a name or two, for which setting up an EVP context costs more than the hash.
+Digest Digest::of(std::string_view bytes) {
+  SHA256_CTX context;
+  Raw raw;
+  KR_ASSERT(SHA256_Init(&context) == 1 && SHA256_Update(&context, bytes.data(), bytes.size()) == 1 && SHA256_Final(raw.data(), &context) == 1);
+  return Digest(raw);
+}
 
 std::string Digest::hex() const { return to_hex(raw_); }
 std::string Digest::str() const { return "sha256:" + hex(); }
