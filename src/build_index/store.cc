@@ -96,9 +96,9 @@ net::Task<TagStore::Seen> ClusterTags::get(QualifiedTag tag, Reads reads) {
 }
 
 net::Task<PutOutcome> ClusterTags::put(QualifiedTag tag, Digest digest, Precondition precondition) {
-  auto writing = registry::write_if<PutOutcome>(
-      std::move(precondition), [&] { return stands(metadata_, tag); },
-      [&](const registry::Stands* still) { return put_if(tag, digest, expect(still)); });
+  const auto read = [&] { return stands(metadata_, tag); };
+  const auto write = [&](const registry::Stands* still) { return put_if(tag, digest, expect(still)); };
+  auto writing = precondition.any() ? registry::write_if<PutOutcome>(std::move(precondition), read, write) : write(nullptr);
   KR_CO_TRY(PutOutcome outcome, co_await std::move(writing));
   if (elsewhere_ != nullptr && outcome.what == PutOutcome::What::kStored) {
     KR_CO_TRY(outcome.warning, co_await elsewhere_->arrive(tag.repository, {tag.tag}, digest));

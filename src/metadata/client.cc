@@ -32,22 +32,29 @@ PushId Client::new_push(Duration repository_time) const { return {repository_tim
 
 // ---- the two ways in
 
-net::Task<state::Outcome> Client::propose_to(ShardId shard, state::Command command) {
-  std::string bytes = state::encode(command);
-  KR_CO_TRY(const std::string result, co_await port_.propose(shard, std::move(bytes), options_.write_deadline));
+namespace {
+
+Result<ShardId> shard_of(const Shards& shards, const state::Command& command) {
+  if (const Digest* digest = state::sharded_by_digest(command)) return shards.of(*digest);
+  if (const Repository* repository = state::sharded_by_repository(command)) return shards.of(*repository);
+  return fail(Code::kInternal, "{}: no shard was named", state::name(command));
+}
+
+/// Takes bytes, since a Command is as large as its largest kind, and each frame that waits with one is cold afterwards.
+net::Task<state::Outcome> send(Port& port, Result<ShardId> to, std::string command, Duration deadline) {
+  KR_CO_TRY(const ShardId shard, std::move(to));
+  KR_CO_TRY(const std::string result, co_await port.propose(shard, std::move(command), deadline));
   co_return state::decode_outcome(result);
 }
 
+}  // namespace
+
+net::Task<state::Outcome> Client::propose_to(ShardId shard, state::Command command) {
+  return send(port_, shard, state::encode(command), options_.write_deadline);
+}
+
 net::Task<state::Outcome> Client::propose(state::Command command) {
-  ShardId shard;
-  if (const Digest* digest = state::sharded_by_digest(command))
-    shard = shards_.of(*digest);
-  else if (const Repository* repository = state::sharded_by_repository(command))
-    shard = shards_.of(*repository);
-  else
-    co_return fail(Code::kInternal, "{}: no shard was named", state::name(command));
-  auto outcome = co_await propose_to(shard, std::move(command));
-  co_return outcome;
+  return send(port_, shard_of(shards_, command), state::encode(command), options_.write_deadline);
 }
 
 net::Task<state::Answer> Client::query(ShardId shard, state::Query query, Read read) {

@@ -40,7 +40,7 @@ state::TagTasks tasks_of(const Client& client, const ManifestPush& push) {
 
 // If the repository has the manifest, naming it is one entry. If not, that entry's time makes the push id: a read's
 // could be hours old where the shard is quiet.
-net::Task<Tagged> tag_what_is_there(Client& client, ManifestPush push) {
+net::Task<Tagged> tag_what_is_there(Client& client, const ManifestPush& push) {
   state::Retag command{push.repository, push.tags, push.manifest, push.expect, tasks_of(client, push), push.media_type.empty(), kept_tags(client, push)};
   KR_CO_TRY(auto outcome, co_await client.propose(std::move(command)));
   Tagged tagged;
@@ -243,7 +243,7 @@ net::Task<std::optional<ManifestPushed>> tag_image(Client& client, KnownImages& 
     known.add(push.manifest.str(), push.media_type, WallTime::max(), now);
   }
   KR_CO_CHECK(co_await look_at_kept(client, push));
-  KR_CO_TRY(Tagged there, co_await tag_what_is_there(client, std::move(push)));
+  KR_CO_TRY(Tagged there, co_await tag_what_is_there(client, push));
   if (!there.has_manifest) co_return std::nullopt;
   co_return std::move(there.pushed);
 }
