@@ -31,6 +31,8 @@ class Bitfield {
   /// 64 pieces at a time, for scans; bits beyond size() are 0. REQUIRES: word < word_count().
   std::uint64_t word(std::size_t word) const { return words_[word]; }
   std::size_t word_count() const { return words_.size(); }
+  /// Asks the processor for the word of this piece. REQUIRES: index < size().
+  void prefetch(std::uint32_t index) const { __builtin_prefetch(&words_[index / 64]); }
 
   std::string encode() const;
   /// The length must be exactly `bits` and no bit beyond it may be set; anything else is kProtocol.

@@ -24,6 +24,11 @@ class PieceChoice {
   bool is_open(std::uint32_t piece) const { return (open_[piece / 64] >> (piece % 64) & 1) != 0; }
   void set_open(std::uint32_t piece, bool open);
   std::uint32_t open_count() const { return open_count_; }
+  /// For Swarm::prefetch.
+  void prefetch(std::uint32_t piece) const {
+    __builtin_prefetch(&open_[piece / 64]);
+    if (!leechers_having_.empty()) __builtin_prefetch(&leechers_having_[piece]);
+  }
 
   // Neighbours that are not complete, and what they have: seeders make no piece less rare than another.
   void leecher_came(const Bitfield& bitfield) { count_leecher(bitfield, true); }

@@ -107,6 +107,12 @@ class Swarm {
   void peer_has(MonotonicTime now, ConnectionId id, std::uint32_t piece);
   /// Changes nothing. For a simulator, which has thousands of swarms and knows which connections speak next.
   void prefetch(ConnectionId id) const { __builtin_prefetch(connections_.find(id)); }
+  /// The step after that: what peer_has will look at.
+  void prefetch(ConnectionId id, std::uint32_t piece) const {
+    if (const Connection* connection = connections_.find(id)) connection->bitfield.prefetch(piece);
+    have_.prefetch(piece);
+    choice_.prefetch(piece);
+  }
   void peer_complete(MonotonicTime now, ConnectionId id);
   void peer_error(MonotonicTime now, ConnectionId id, std::uint32_t piece);
   /// The frame before a piece's bytes. nullopt: nobody asked this peer for it; the caller closes as a breach of protocol.

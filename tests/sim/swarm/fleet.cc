@@ -378,6 +378,7 @@ void Fleet::hear(std::uint32_t number) {
     member_of(end).swarm.prefetch(ConnectionId(end));
     host_of(end).giver.prefetch();
   }
+  for (const std::uint32_t end : ends) member_of(end).swarm.prefetch(ConnectionId(end), note.piece);
   for (const std::uint32_t end : ends) {
     if (!is_alive(end)) continue;
     const ConnectionId id(end);
