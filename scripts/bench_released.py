@@ -9,9 +9,11 @@ import os
 import stat
 import tempfile
 from collections.abc import Callable, Iterator
+from functools import partial
 from pathlib import Path
 
 from bench_figure import Figure
+from bench_turns import in_turns
 from kraken_cluster import Cluster, Node
 
 RELEASED = Path(__file__).parent.parent / "tests" / "released" / "kraken-a5d13ac.xz"
@@ -44,18 +46,25 @@ class Released:
                 cluster.start()
         return self.clusters
 
-    def figure(self, name: str, unit: str, measure: Measure, at_most: bool = False) -> Figure:
-        values: tuple[list[float], list[float]] = ([], [])
+    def figure(self, name: str, unit: str, measure: Measure) -> Figure:
+        values: list[list[float]] = [[], []]
         for _ in range(self.bench.runs):
             for found, cluster in zip(values, self.both(), strict=True):
                 found.append(measure(cluster))
-        bar = 1 / BAR if at_most else BAR
-        return Figure(name, unit, values[0], bar=bar, peer="released", peer_values=values[1], at_most=at_most)
+        return held_to_bar(name, unit, values)
 
-    def rate(self, cluster: Cluster, method: str, target: str, clients: int, key: str = "per_second") -> float:
-        to = ",".join(f"{node.host}:15004" for node in cluster.nodes)
-        words = ["--to", to, "--method", method, "--target", target, "--keys", "100", "--clients", str(clients)]
-        return float(self.bench.program("http_rate", *words, "--seconds", str(self.bench.seconds))[key])
+    def load(self, method: str, target: str, clients: int, key: str = "per_second") -> list[list[float]]:
+        def measure(cluster: Cluster, seconds: float) -> float:
+            to = ",".join(f"{node.host}:15004" for node in cluster.nodes)
+            words = ["--to", to, "--method", method, "--target", target, "--keys", "100", "--clients", str(clients)]
+            return float(self.bench.program("http_rate", *words, "--seconds", str(seconds))[key])
+
+        return in_turns([partial(measure, cluster) for cluster in self.both()], self.bench.runs, self.bench.seconds)
+
+
+def held_to_bar(name: str, unit: str, values: list[list[float]], at_most: bool = False) -> Figure:
+    ours, theirs = values
+    return Figure(name, unit, ours, bar=1 / BAR if at_most else BAR, peer="released", peer_values=theirs, at_most=at_most)
 
 
 def first(cluster: Cluster) -> Node:
@@ -66,9 +75,9 @@ def tags(released: Released) -> Iterator[Figure]:
     for cluster in released.both():
         digest = first(cluster).push_taggable("bench/tags", b"bench")
     put, get = f"/tags/bench%2Ftags%3At{{i}}/digest/{digest}", "/tags/bench%2Ftags%3At{i}"
-    yield released.figure("released_tag_puts_64_clients", "1/s", lambda cluster: released.rate(cluster, "PUT", put, 64))
-    yield released.figure("released_tag_gets_64_clients", "1/s", lambda cluster: released.rate(cluster, "GET", get, 64))
-    yield released.figure("released_tag_put_one_client_p50", "ms", lambda cluster: released.rate(cluster, "PUT", put, 1, "p50_ms"), at_most=True)
+    yield held_to_bar("released_tag_puts_64_clients", "1/s", released.load("PUT", put, 64))
+    yield held_to_bar("released_tag_gets_64_clients", "1/s", released.load("GET", get, 64))
+    yield held_to_bar("released_tag_put_one_client_p50", "ms", released.load("PUT", put, 1, "p50_ms"), at_most=True)
 
 
 def blobs(released: Released) -> Iterator[Figure]:

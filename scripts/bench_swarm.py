@@ -19,6 +19,7 @@ sys.path.insert(0, str(Path(__file__).parent.parent / "tests" / "cluster"))
 from bench_consensus import cpu_seconds
 from bench_figure import Figure
 from bench_memory import touched_memory
+from bench_turns import in_turns
 from kraken_cluster import Cluster, random_bytes, wait_for
 from netns import Network
 
@@ -179,22 +180,23 @@ def tag_during_push(bench) -> Iterator[Figure]:
 
 def announces(bench) -> Iterator[Figure]:
     """Two swarms in turns. A peer's id is its number modulo 199 and 200."""
-    rates: dict[int, list[float]] = {200: [], 20_000: []}
     peer = '{"peer_id":[{r},{n}' + ",1" * 18 + '],"ip":"127.1.{r}.{n}","port":1,"origin":false,"complete":false}'
     with Cluster(bench.kraken) as cluster:
         node = cluster.start().nodes[0]
         digest = node.push_blob("bench/swarm", b"announced")
         words = ["--to", f"{node.host}:15003", "--clients", "64", "--method", "POST", "--body", f'{{"digest":"{digest}","peer":{peer}}}']
         words += ["--groups", "199", "--names", ",".join(map(str, range(200)))]
-        swarms = {peers: [*words, "--keys", str(peers), "--target", f"/announce/{peers:040}"] for peers in rates}
+        swarms = {peers: [*words, "--keys", str(peers), "--target", f"/announce/{peers:040}"] for peers in (200, 20_000)}
         for peers, swarm in swarms.items():
             bench.program("http_rate", *swarm, "--requests", str(2 * peers))
         seen = max(one["agents_seen"] for one in node.status()["nodes"])
-        assert seen == max(rates), seen
-        for _ in range(bench.runs):
-            for peers, swarm in swarms.items():
-                rates[peers].append(bench.program("http_rate", *swarm, "--seconds", str(bench.seconds))["per_second"])
-    yield Figure("swarm/announces_of_20000", "1/s", rates[20_000], bar=0.9, peer="of 200", peer_values=rates[200])
+        assert seen == max(swarms), seen
+
+        def rate(peers: int, seconds: float) -> float:
+            return bench.program("http_rate", *swarms[peers], "--seconds", str(seconds))["per_second"]
+
+        of_few, of_many = in_turns([partial(rate, peers) for peers in swarms], bench.runs, bench.seconds)
+    yield Figure("swarm/announces_of_20000", "1/s", of_many, bar=0.9, peer="of 200", peer_values=of_few)
 
 
 def first_kilobytes(bench) -> Iterator[Figure]:
