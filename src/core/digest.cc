@@ -1,7 +1,6 @@
 #include "src/core/digest.h"
 
 #include <libdeflate.h>
-#define OPENSSL_SUPPRESS_DEPRECATED  // for Digest::of
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 #include <openssl/sha.h>

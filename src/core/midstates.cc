@@ -1,7 +1,5 @@
 #include "src/core/midstates.h"
 
-// OpenSSL's newer interface hides the state of a hash.
-#define OPENSSL_SUPPRESS_DEPRECATED
 #include <openssl/sha.h>
 
 #include <algorithm>
