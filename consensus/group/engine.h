@@ -187,7 +187,6 @@ class Engine {
     };
     std::vector<Pin> pins;  // snapshots being taken over
     bool caught_up = false;  // for ready: has had a leader, and had applied what was committed
-    bool was_ready = false;  // the same, as `not_ready` has found it: a quiet shard applies nothing in which it could be seen
     MonotonicTime first_heard = MonotonicTime::max();  // of a leader, since the start
     // Moves, on the leader.
     std::shared_ptr<std::atomic<bool>> alive = std::make_shared<std::atomic<bool>>(true);  // false: being destroyed
@@ -528,6 +527,7 @@ class Engine {
   bool pledging_ = false, forming_ = false;
   bool must_join_ = false;             // a cluster exists: never found another
   bool filling_ = false;               // came empty into a cluster, and has not had all that belongs here
+  mutable bool was_ready_ = false;     // `not_ready` has said so once: from then on, entries yet to be applied are no reason
   std::map<std::string, PeerMemory, std::less<>> known_;
   std::map<std::string, Incarnation, std::less<>> pledged_;  // founder: who has bound itself
   std::vector<std::optional<Incarnation>> linked_;   // by peer: incarnation behind the connection to it

@@ -198,7 +198,8 @@ class Node {
   /// This node's label is among them.
   bool local(ShardId shard) const;
   /// Empty once the cluster has formed and every local shard has a leader and has applied what was committed when it was
-  /// found; else the sentence that says what is waited for.
+  /// found; else the sentence that says what is waited for. A node that was ready stays so through new entries and
+  /// changes of leaders.
   std::string not_ready() const;
   bool ready() const { return not_ready().empty(); }
   DiskStatus disk() const;

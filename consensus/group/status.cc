@@ -127,7 +127,7 @@ std::string Engine::not_ready() const {
     // A change of leaders, as each move and each restart brings, is over in a moment, and requests wait for it. It takes longer
     // where a link was cut: until then the leader does not know that this replica does not hear it.
     const Duration patience = reaches_a_quorum(*group) ? std::max<Duration>(kCutPatience, 2 * options_.timings.election_max) : 2 * options_.timings.election_max;
-    const bool was_ready = group->caught_up || group->was_ready;
+    const bool was_ready = was_ready_ || group->caught_up;
     if (was_ready && !view.serving && (!view.leader || view.is_leader) && clock_.monotonic() - group->led < patience) continue;
     if (!view.leader) {
       std::string why = refusal();
@@ -136,8 +136,9 @@ std::string Engine::not_ready() const {
     if (!was_ready && group->applied < view.commit)
       return fmt::format("shard {} has applied {} of {}", group->shard.value(), raft::raw(group->applied), raft::raw(view.commit));
     if (view.is_leader && !view.serving) return fmt::format("shard {} has a new leader", group->shard.value());
-    // What a leader has to send comes with its first beats.
-    group->was_ready = was_ready || clock_.monotonic() - 3 * options_.timings.beat >= group->first_heard;
+    // What a leader has to send comes with its first beats: until then a follower cannot know that it lacks nothing.
+    if (!was_ready && !view.is_leader && clock_.monotonic() - 3 * options_.timings.beat < group->first_heard)
+      return fmt::format("shard {} has only just heard of its leader", group->shard.value());
   }
   // A replica that has everything and only waits to vote, because another node of its shard is away, serves like any other.
   const auto serves = [this](const Placement& target, const Group* group) {
@@ -157,6 +158,7 @@ std::string Engine::not_ready() const {
     const auto [belong, here] = belonging();
     return fmt::format("this node came with an empty disk: {} of the {} shards that belong here have come. Restart or replace no other node until all have", here, belong);
   }
+  was_ready_ = true;
   return {};
 }
 
