@@ -1,6 +1,6 @@
 #include "src/core/digest.h"
 
-#include <libdeflate.h>
+#include <isa-l/crc.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 #include <openssl/sha.h>
@@ -25,6 +25,11 @@ const EVP_MD* sha256_algorithm() {
   static const EVP_MD* const algorithm = fetch("SHA256");
   return algorithm;
 }
+
+#ifdef __x86_64__
+/// Of the vector registers. ISA-L leaves them in use, and SHA-256 on the same thread then takes a third longer.
+[[gnu::target("avx")]] void clear_upper_halves() { __builtin_ia32_vzeroupper(); }
+#endif
 
 struct FreeContext {
   void operator()(EVP_MD_CTX* context) const { EVP_MD_CTX_free(context); }
@@ -135,7 +140,12 @@ std::array<std::uint8_t, 16> md5(std::string_view bytes) {
 }
 
 std::uint32_t crc32(std::string_view bytes, std::uint32_t so_far) {
-  return ::libdeflate_crc32(so_far, bytes.data(), bytes.size());  // by the processor's carry-less multiplication: zlib's is many times slower
+  // By the processor's widest carry-less multiplication: zlib's is many times slower.
+  const std::uint32_t sum = ::crc32_gzip_refl(so_far, reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size());
+#ifdef __x86_64__
+  if (__builtin_cpu_supports("avx")) clear_upper_halves();
+#endif
+  return sum;
 }
 
 std::uint32_t crc32_combine(std::uint32_t first, std::uint32_t second, std::uint64_t second_bytes) {

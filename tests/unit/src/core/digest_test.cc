@@ -53,6 +53,22 @@ TEST(Crc32, IsTheOneOfEthernetAndZip) {
   EXPECT_EQ(crc32(""), 0U);
 }
 
+// Sums are stored, and the library takes another way for every few lengths.
+TEST(Crc32, IsTheDefinitionsAtEveryLengthAndAlignment) {
+  std::string text(2'100, '\0');
+  for (std::size_t i = 0; i < text.size(); ++i) text[i] = static_cast<char>(i * i >> 3);
+  constexpr std::uint32_t kSoFar = 0x12345678;
+  for (std::size_t first = 0; first < 64; ++first) {
+    std::uint32_t remainder = ~kSoFar;
+    for (std::size_t end = first; end < text.size(); ++end) {
+      ASSERT_EQ(crc32(std::string_view(text).substr(first, end - first), kSoFar), ~remainder) << first << " to " << end;
+      remainder ^= static_cast<unsigned char>(text[end]);
+      for (int bit = 0; bit < 8; ++bit) remainder = remainder >> 1 ^ (remainder % 2 == 1 ? 0xedb88320U : 0U);
+    }
+  }
+  EXPECT_EQ(crc32({}, kSoFar), kSoFar);
+}
+
 TEST(Crc32, CombineEqualsTheWhole) {
   const std::string text = "the quick brown fox jumps over the lazy dog";
   for (std::size_t split = 0; split <= text.size(); ++split) {
