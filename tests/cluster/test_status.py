@@ -60,9 +60,7 @@ def test_a_full_disk_is_told_in_the_same_words_everywhere(kraken: str) -> None:
         cluster.start()
         full, *others = cluster.nodes
         digest = full.push_taggable("r/x", b"content")
-        assert all(node.metric("kraken_disk_full") == 0 and node.metric("kraken_ready") == 1 for node in cluster.nodes)
-        # A shard has no leader for a moment while it is handed over, as some are after every start.
-        wait_for(lambda: all(node.metric("kraken_problems") == 0 for node in cluster.nodes), 60, "nothing is wrong")
+        assert all(node.metric("kraken_disk_full") == 0 and node.metric("kraken_problems") == 0 for node in cluster.nodes), [node.status()["problems"] for node in cluster.nodes]
         for section, others_do in (("metadata", "the other nodes lead its shards"), ("blobs", "uploads go to the other nodes")):
             # While others have room a balancer had better ask them; through the full node all goes on.
             set_reserve(full, section, more_than_is_free(full, section))
@@ -112,7 +110,7 @@ def test_only_what_is_true_is_promised(kraken: str) -> None:
             node.start()
         cluster.wait_ready()
         wait_for(lambda: promise in words(cluster, third), 60, "it is whole again")
-        wait_for(lambda: all(node.metric("kraken_shards_without_leader") == 0 for node in cluster.nodes), 60, "every shard has a leader")
+        assert all(node.metric("kraken_shards_without_leader") == 0 for node in cluster.nodes)
 
 
 def test_agents_are_listed_by_name_while_they_run(kraken: str) -> None:
