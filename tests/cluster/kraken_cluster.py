@@ -122,8 +122,19 @@ def announce(node, digest, infohash, peer_number, complete, ip="127.0.0.99", por
     return request("POST", node.host, 15003, f"/announce/{infohash}", body=json.dumps(body), headers={"Content-Type": "application/json"})
 
 
+def prefixes_with_listeners():
+    """The first three numbers of every IPv4 address at which a socket of this network namespace listens."""
+    with open("/proc/net/tcp", encoding="ascii") as file:
+        rows = [line.split() for line in file.readlines()[1:]]
+    addresses = (int(row[1].split(":")[0], 16).to_bytes(4, sys.byteorder) for row in rows if row[3] == "0A")
+    return {".".join(map(str, address[:3])) for address in addresses}
+
+
 class LockedSubnet:
-    """127.x.y.0/24, ours until close(): the kernel lets go of the lock when the process ends, whatever happens."""
+    """127.x.y.0/24, ours until close(): the kernel lets go of the lock when the process ends, whatever happens.
+
+    A server may outlive the lock that it was started under, so a subnet where anything listens is passed over.
+    """
 
     def __init__(self):
         folder = os.path.join(tempfile.gettempdir(), "kraken-test-subnets")
@@ -135,7 +146,8 @@ class LockedSubnet:
             with contextlib.suppress(OSError):
                 fcntl.flock(self.file, fcntl.LOCK_EX | fcntl.LOCK_NB)
                 self.prefix = f"127.{x}.{y}"
-                return
+                if self.prefix not in prefixes_with_listeners():
+                    return
             self.file.close()
         raise AssertionError("no free /24 in 127.64 to 127.127")
 

@@ -6,6 +6,7 @@ diverts connections; and a cluster that did lose acknowledged writes, and a list
 """
 import mmap
 import os
+import random
 import shutil
 import socket
 import struct
@@ -52,6 +53,17 @@ def answers(connection, text=b"x" * 100, seconds=0.4):
         return connection.recv(65536)
     except TimeoutError:
         return None
+
+
+def test_a_subnet_where_a_server_has_outlived_the_lock_is_not_given_again():
+    same_draw = random.getstate()
+    first = LockedSubnet()
+    Echo(first.prefix, 1, 14001)
+    first.close()
+    random.setstate(same_draw)
+    second = LockedSubnet()
+    assert second.prefix != first.prefix
+    second.close()
 
 
 def test_the_proxy_does_to_a_link_what_it_is_told(tools):

@@ -1,5 +1,5 @@
 #pragma once
-// A cluster of Nodes in this process, over real sockets on a /24 of 127.64-127.127 that is locked for this test, with a toy state
+// A cluster of Nodes in this process, over real sockets on a /24 of 127.128-127.191 that is locked for this test, with a toy state
 // machine: a map of strings, and a counter per key of how often it was written, so that a command applied twice shows.
 
 #include <sys/file.h>
@@ -80,13 +80,13 @@ class Toy final : public StateMachine {
   static std::string key(ShardId shard, std::string_view name) { return kv::shard_prefix(shard) + "\1" + std::string(name); }
 };
 
-/// 127.x.y.0/24 that no other test of this machine uses meanwhile.
+/// 127.x.y.0/24 that no other test of this machine uses meanwhile. The process tests lock theirs by other files, below 127.128.
 class Network {
  public:
   Network() {
     for (int i = 0; i < 64 * 256; ++i) {
       const int at = (i + ::getpid() * 37) % (64 * 256);
-      const std::string name = fmt::format("127.{}.{}", 64 + at / 256, at % 256);
+      const std::string name = fmt::format("127.{}.{}", 128 + at / 256, at % 256);
       const std::string path = fmt::format("/tmp/kraken-test-net-{}.lock", name);
       UniqueFd fd(::open(path.c_str(), O_CREAT | O_RDWR | O_CLOEXEC, 0666));
       if (fd && ::flock(fd.get(), LOCK_EX | LOCK_NB) == 0) {
