@@ -71,5 +71,6 @@ build() {
   say "Building ($preset) ..."
   cmake --preset "$preset" "${options[@]}" >"build-$preset.log" 2>&1 || { cat "build-$preset.log" >&2; rm -f "build-$preset.log"; die "cmake --preset $preset failed"; }
   rm -f "build-$preset.log"
-  cmake --build --preset "$preset" ${1:+--target "$@"} >&2 || die "the build failed; the first error above says where"
+  # With huge pages for its heap the compiler waits less for memory, above all in a virtual machine.
+  GLIBC_TUNABLES=glibc.malloc.hugetlb=1 cmake --build --preset "$preset" ${1:+--target "$@"} >&2 || die "the build failed; the first error above says where"
 }

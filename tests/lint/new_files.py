@@ -119,6 +119,7 @@ def main() -> None:
     keys = {path: cache / key_of(path, root, known[str(path)]) for path in compiled}
     groups = compiled_alike([path for path in compiled if not keys[path].exists()], known)
     cache.mkdir(parents=True, exist_ok=True)
+    os.environ["GLIBC_TUNABLES"] = "glibc.malloc.hugetlb=1"  # huge pages, as scripts/lib.sh gives the compiler
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
         for group, said in zip(groups, pool.map(lambda group: tidy(group, root, build, known), groups), strict=True):
             if said:
