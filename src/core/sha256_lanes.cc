@@ -1,5 +1,10 @@
 #include "src/core/sha256_lanes.h"
 
+#ifdef __x86_64__
+#include <cpuid.h>
+#include <immintrin.h>
+#endif
+
 #include <cstring>
 
 namespace kraken {
@@ -8,6 +13,7 @@ namespace kraken {
 namespace {
 
 #define KR_AVX512 [[gnu::target("avx512f,avx512bw")]]
+#define KR_SHA [[gnu::target("sha,ssse3")]]
 
 /// The first 32 bits behind the point of the cube roots of the first 64 primes (FIPS 180-4, 4.2.2).
 constexpr std::array<std::uint32_t, 64> kConstants = {
@@ -80,14 +86,88 @@ KR_AVX512 [[gnu::flatten]] void hash_lanes(Sha256Lanes& lanes, const char* bytes
     for (std::size_t i = 0; i < state.size(); ++i) lanes[lane][i] = state[i][lane];
 }
 
+/// Four words of one lane.
+using Quad = std::uint32_t __attribute__((vector_size(16)));
+
+/// One lane as the SHA instructions take it: the names have the highest word first.
+struct Chain {
+  Quad abef;
+  Quad cdgh;
+  std::array<Quad, 4> schedule;  // its last sixteen words
+};
+
+Chain chain_of(const Sha256State& state) {
+  const auto [a, b, c, d, e, f, g, h] = state;
+  return {.abef = {f, e, b, a}, .cdgh = {h, g, d, c}, .schedule = {}};
+}
+
+Sha256State state_of(const Chain& chain) {
+  const auto& [abef, cdgh, schedule] = chain;
+  return {abef[3], abef[2], cdgh[3], cdgh[2], abef[1], abef[0], cdgh[1], cdgh[0]};
+}
+
+/// Rounds 4 * step to 4 * step + 3 of a block.
+KR_SHA void four_rounds(Chain& chain, const char* block, std::size_t step) {
+  Quad& words = chain.schedule[step % 4];
+  if (step < 4) {
+    std::memcpy(&words, block + step * sizeof words, sizeof words);
+    words = _mm_shuffle_epi8(words, _mm_setr_epi8(3, 2, 1, 0, 7, 6, 5, 4, 11, 10, 9, 8, 15, 14, 13, 12));
+  } else {
+    const Quad latest = chain.schedule[(step - 1) % 4];
+    words = _mm_sha256msg1_epu32(words, chain.schedule[(step - 3) % 4]);
+    words += __builtin_shufflevector(chain.schedule[(step - 2) % 4], latest, 1, 2, 3, 4);
+    words = _mm_sha256msg2_epu32(words, latest);
+  }
+  Quad sums;
+  std::memcpy(&sums, &kConstants[4 * step], sizeof sums);
+  sums += words;
+  chain.cdgh = _mm_sha256rnds2_epu32(chain.cdgh, chain.abef, sums);
+  chain.abef = _mm_sha256rnds2_epu32(chain.abef, chain.cdgh, __builtin_shufflevector(sums, sums, 2, 3, 2, 3));
+}
+
+/// A round waits for the one before it, and the other lane's runs meanwhile. A third would not fit into the registers.
+KR_SHA [[gnu::flatten]] void hash_pair(Sha256State& first, Sha256State& second, const char* bytes,
+                                       std::size_t lane_bytes) {
+  std::array chains = {chain_of(first), chain_of(second)};
+  for (std::size_t at = 0; at < lane_bytes; at += 64) {
+    const std::array before = chains;
+#pragma unroll
+    for (std::size_t step = 0; step < kConstants.size() / 4; ++step) {
+      four_rounds(chains[0], bytes + at, step);
+      four_rounds(chains[1], bytes + lane_bytes + at, step);
+    }
+#pragma unroll
+    for (std::size_t i = 0; i < chains.size(); ++i) {
+      chains[i].abef += before[i].abef;
+      chains[i].cdgh += before[i].cdgh;
+    }
+  }
+  first = state_of(chains[0]);
+  second = state_of(chains[1]);
+}
+
+bool has_sha_instructions() {
+  unsigned eax = 0, ebx = 0, ecx = 0, edx = 0;
+  return __get_cpuid_count(7, 0, &eax, &ebx, &ecx, &edx) != 0 && (ebx & bit_SHA) != 0;
+}
+
 }  // namespace
 
 bool sha256_lanes(Sha256Lanes& lanes, const char* bytes, std::size_t lane_bytes) {
-  if (!__builtin_cpu_supports("avx512bw")) return false;
+  if (!__builtin_cpu_supports("avx512bw")) return sha256_lanes_in_pairs(lanes, bytes, lane_bytes);
   hash_lanes(lanes, bytes, lane_bytes);
   return true;
 }
+
+bool sha256_lanes_in_pairs(Sha256Lanes& lanes, const char* bytes, std::size_t lane_bytes) {
+  static const bool can = has_sha_instructions();  // asking costs a virtual machine microseconds
+  if (!can) return false;
+  for (std::size_t i = 0; i < lanes.size(); i += 2)
+    hash_pair(lanes[i], lanes[i + 1], bytes + i * lane_bytes, lane_bytes);
+  return true;
+}
 #else
+bool sha256_lanes_in_pairs(Sha256Lanes&, const char*, std::size_t) { return false; }
 bool sha256_lanes(Sha256Lanes&, const char*, std::size_t) { return false; }
 #endif
 

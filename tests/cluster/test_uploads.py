@@ -117,7 +117,7 @@ def test_only_the_first_host_hashes_a_blob_without_midstates(kraken):
     """The second owner and an agent hash the lanes of every span side by side, if the processor can: where the copy follows parts of odd
     length, and where it is sent after them."""
     with open("/proc/cpuinfo", encoding="ascii") as file:
-        spans = 20 if "avx512bw" in file.read().split() else 0
+        spans = 20 if {"avx512bw", "sha_ni"} & set(file.read().split()) else 0
     content = random_bytes(20 * (512 << 10) + 1000, 5)
     for nodes in (2, 3):
         with Cluster(kraken, nodes=nodes, agents=1, max_replica=2) as cluster:

@@ -59,6 +59,17 @@ TEST(Midstates, TheFirstIsTheInitialHashValueBigEndian) {
   EXPECT_EQ(encoded.substr(28, 4), "\x5b\xe0\xcd\x19");
 }
 
+// By its name, so that it is tried where sha256_lanes takes AVX-512 too.
+TEST(Midstates, LanesHashedInPairsEndWhereTheNextBegin) {
+  const std::string content = noise(2 * kSpan);
+  const auto noted = noted_of(content);
+  const Sha256Lanes begins = noted->of(0).value();
+  Sha256Lanes ends = begins;
+  if (!sha256_lanes_in_pairs(ends, content.data(), kSpan / ends.size())) GTEST_SKIP() << "no SHA instructions here";
+  for (std::size_t lane = 0; lane + 1 < ends.size(); ++lane) EXPECT_EQ(ends[lane], begins[lane + 1]) << lane;
+  EXPECT_EQ(ends.back(), noted->of(1).value().front());
+}
+
 TEST(Midstates, ThoseThatCameWithPiecesAreUsed) {
   const std::string content = noise(5 * kSpan + 7);
   const auto giver = noted_of(content);
