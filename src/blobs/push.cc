@@ -152,6 +152,7 @@ net::Task<bool> Service::Impl::push(std::shared_ptr<Session> session, Digest dig
   const MonotonicTime began = system_clock().monotonic();
   KR_CO_CHECK(co_await open_file(session));  // of the empty blob
   std::shared_ptr<blob::Upload> upload = session->upload;
+  if (std::ranges::count(owners(digest), options_.self) == 0) upload->expect_to_pass_on();
   KR_CO_CHECK(co_await ingest_pool_.run([upload, digest] { return upload->finish(digest); }));
   session->is_as_hinted = session->hints.digest == digest && session->hints.bytes == upload->bytes();
   session->complete = true;

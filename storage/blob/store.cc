@@ -19,6 +19,8 @@
 namespace kraken::blob {
 namespace {
 
+// Each has a window in the disk's queue: fewer leave the disk idle during a flush, and a sync of the log waits behind more.
+constexpr std::size_t kSyncThreads = 3;
 constexpr std::size_t kComparedMax = 1024;  // blobs of which is remembered what was compared
 // The blobs whose midstates are remembered. A shorter one is hashed within milliseconds anyhow, and half of the spans that
 // a process keeps are left to uploads.
@@ -85,7 +87,7 @@ Result<std::unique_ptr<Store>> Store::open(Options options) {
   KR_CHECK(store->load_id());
   if (o.sync) KR_CHECK(file::sync_folder(o.path.has_parent_path() ? o.path.parent_path() : std::filesystem::path(".")));
   KR_CHECK(store->remove_leftovers());
-  store->syncer_ = std::make_unique<Syncer>(2, options.flush_bytes);
+  store->syncer_ = std::make_unique<Syncer>(kSyncThreads, o);
   return store;
 }
 

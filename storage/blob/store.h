@@ -46,8 +46,10 @@ struct Options {
   bool sync = true;
   /// A written window of this size is sent to the disk while the next one comes.
   std::uint64_t window_bytes = 8u << 20;
-  /// `append` waits while more windows of one upload than this are on their way to the disk.
+  /// `append` waits while so many windows of its upload are on their way to the disk, and `shared_windows_max` of all uploads.
   std::uint32_t windows_max = 8;
+  /// So a push comes at the speed of the network though the disk is slower, and its copies can begin sooner.
+  std::uint32_t shared_windows_max = 32;
   /// The disk's own cache is flushed whenever an upload has grown by so much.
   std::uint64_t flush_bytes = 32u << 20;
 };
@@ -79,8 +81,9 @@ class Upload {
 
   /// The bytes will be named by their SHA-512: hashed in the same pass. Later than the first of them it changes nothing.
   void expect_sha512();
-  /// It will most likely not be placed here: nothing is hurried to the disk, so most of it never gets there. `place` still syncs it all.
-  void expect_to_pass_on() { passes_on_ = true; }
+  /// It will most likely not be placed here: nothing more is hurried to the disk, so most of that never gets there. `place` still syncs
+  /// it all. May be called on a loop.
+  void expect_to_pass_on();
   /// The blob's metainfo is made elsewhere: `piece_sums` will not be called. REQUIRES: no byte has come.
   void expect_no_sums() { summer_.reset(); }
   /// kDiskFull below the reserve. After an error nothing more can be appended.

@@ -33,6 +33,7 @@ Upload::Upload(Store& store, std::filesystem::path path, UniqueFd fd, std::uint6
 Upload::~Upload() {
   store_.in_flight_bytes_ -= reserved_bytes_;
   if (placed_) return;
+  store_.syncer_->withdraw(writeback_);
   for (const char* suffix : {"", kAnew}) {
     const std::string path = path_.string() + suffix;
     if (::unlink(path.c_str()) != 0 && errno != ENOENT) log::warn("blob.upload_not_removed", "path={} errno={}", path, errno);
@@ -51,6 +52,11 @@ Result<> Upload::reserve(std::uint64_t bytes) {
 
 void Upload::expect_sha512() {
   if (bytes() == 0 && !sha512_) sha512_.emplace();
+}
+
+void Upload::expect_to_pass_on() {
+  passes_on_ = true;
+  store_.syncer_->withdraw(writeback_);
 }
 
 Result<> Upload::append(std::string_view bytes) {
@@ -93,8 +99,7 @@ void Upload::allocate_until(std::uint64_t end) {
 
 Result<> Upload::hand_over() {
   if (!store_.options_.sync || passes_on_ || handed_bytes_ == bytes_) return {};
-  KR_CHECK(writeback_->wait(store_.options_.windows_max - 1));
-  store_.syncer_->add(writeback_, handed_bytes_, bytes_ - handed_bytes_);
+  KR_CHECK(store_.syncer_->add(writeback_, {.offset = handed_bytes_, .length = bytes_ - handed_bytes_}));
   handed_bytes_ = bytes_;
   return {};
 }
@@ -169,7 +174,7 @@ Result<> Upload::write_anew() {
 }
 
 Result<> Upload::sync_bytes() {
-  KR_CHECK(writeback_->wait(0));
+  KR_CHECK(store_.syncer_->wait(*writeback_));
   return file::sync(fd());
 }
 

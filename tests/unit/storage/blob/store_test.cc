@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <gtest/gtest.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -18,13 +19,14 @@
 // In place of libc's: a test says which of the next syncs fails, once, as the kernel reports an error once.
 namespace {
 std::atomic<int> fails_in{0};  // 1: the next one
-int sync_or_fail(long call, int fd) {
+int sync_or_fail(long call, auto... arguments) {
   if (fails_in.load() > 0 && --fails_in == 0) return errno = EIO, -1;
-  return static_cast<int>(::syscall(call, fd));
+  return static_cast<int>(::syscall(call, arguments...));
 }
 }  // namespace
 extern "C" int fdatasync(int fd) { return sync_or_fail(SYS_fdatasync, fd); }
 extern "C" int fsync(int fd) { return sync_or_fail(SYS_fsync, fd); }
+extern "C" int msync(void* mapped, std::size_t length, int flags) { return sync_or_fail(SYS_msync, mapped, length, flags); }
 
 namespace kraken::blob {
 namespace {
