@@ -17,6 +17,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).parent.parent / "tests" / "cluster"))
 from bench_consensus import cpu_seconds
+from bench_disks import own_disks
 from bench_figure import Figure
 from bench_memory import touched_memory
 from bench_turns import in_turns
@@ -283,4 +284,5 @@ def capped(bench) -> Iterator[Figure]:
 
 
 FIGURES = {function.__name__: function
-           for function in (hashing, one_agent, eight_agents, torrents, push_cost, last_put, tag_during_push, announces, first_kilobytes, capped)}
+           for function in (hashing, one_agent, eight_agents, torrents, push_cost, last_put, own_disks, tag_during_push, announces, first_kilobytes,
+                            capped)}
