@@ -57,8 +57,7 @@ def own_disks(bench) -> Iterator[Figure]:
         yield Figure("swarm/own_disks", "s", [], note=f"a disk's writes cannot be limited here: {error}")
         return
     short, long = 256 << 20, 5 * 10**9
-    pushes = [push_to(bench, index, short) for index in range(3)]
-    seconds = [one["patch_seconds"] + one["put_seconds"] for one in pushes]
+    seconds = [push_to(bench, index, short)["seconds"] for index in range(3)]
     yield Figure("swarm/own_disks_push", "s", seconds, peer="bytes / rate", peer_values=[short / RATE], judge=max)
     # Not beside bytes / rate: version 1 of cgroups does not count what the kernel writes back by itself, a tenth of a long push.
     pushes = [push_to(bench, index, long) for index in range(3)]
