@@ -1,6 +1,5 @@
 """The figures of scripts/bench swarm: what a byte costs on its way through real agents, and whether they do what the simulator says."""
 
-import hashlib
 import http.client
 import os
 import re
@@ -10,21 +9,19 @@ import subprocess
 import sys
 import time
 from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor, wait
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).parent.parent / "tests" / "cluster"))
 from bench_consensus import cpu_seconds
-from bench_disks import own_disks
 from bench_figure import Figure
 from bench_memory import touched_memory
+from bench_push import BLOB_BYTES, hashing_rate, last_put, own_disks, push_cost, push_to, tag_during_push
 from bench_turns import in_turns
-from kraken_cluster import Cluster, random_bytes, wait_for
+from kraken_cluster import Cluster, random_bytes
 from netns import Network
 
-BLOB_BYTES = 512 << 20
 CAP = 20_000_000  # bytes a second: two cores carry sixteen hosts of it
 SEEDS = 21  # of the simulator: what is beyond the floor differs by a factor of three between them
 BURST_MS = 200  # what a limit of the product makes up for
@@ -33,21 +30,12 @@ SCATTER = 0.5  # seconds by which runs, and seeds, differ: a shorter time beyond
 
 
 def push(bench, cluster: Cluster, size: int, seed: int = 1) -> str:
-    return bench.program("blob_push", "--to", f"{cluster.nodes[0].host}:15000", "--bytes", str(size), "--seed", str(seed))["digest"]
+    return push_to(bench, cluster.nodes[0], size, "--seed", str(seed))["digest"]
 
 
 def forget(cluster: Cluster, digest: str) -> None:
     for agent in cluster.agents:
         assert agent.api("DELETE", f"/blobs/{digest}").status == 200
-
-
-def hashing_rate() -> float:
-    """MB/s of SHA-256 on one core."""
-    unit, hasher = random_bytes(1 << 20, 1), hashlib.sha256()
-    began = time.monotonic()
-    for _ in range(BLOB_BYTES // len(unit)):
-        hasher.update(unit)
-    return BLOB_BYTES / 1e6 / (time.monotonic() - began)
 
 
 def hashing(bench) -> Iterator[Figure]:
@@ -106,77 +94,6 @@ def torrents(bench) -> Iterator[Figure]:
             agent.pull_blob("bench/many", node.push_blob("bench/many", random_bytes(1_100_000, number)))
         assert agent.metric("kr_p2p_torrents") == 1000
         yield Figure("swarm/1000_torrents", "MB", [agent.resident_bytes() / 1e6], bar=64, at_most=True)
-
-
-def written(cluster: Cluster) -> int:
-    """Bytes that the nodes gave their disks, without those that were unlinked before they got there."""
-    counts = [dict(line.split(": ") for line in Path(f"/proc/{node.process.pid}/io").read_text(encoding="ascii").splitlines()) for node in cluster.nodes]
-    return sum(int(one["write_bytes"]) - int(one["cancelled_write_bytes"]) for one in counts)
-
-
-def is_at_rest(cluster: Cluster) -> bool:
-    """In their first seconds new nodes set up every shard, which is no cost of a push."""
-    processes = [node.process for node in cluster.nodes]
-    before = cpu_seconds(processes)
-    time.sleep(2)
-    return cpu_seconds(processes) - before < 0.1
-
-
-def one_push(bench, index: int, words: list[str]) -> tuple[float, float]:
-    """To that node of a cluster of its own: the nodes' CPU seconds a GB, and the bytes they wrote for one."""
-    with Cluster(bench.kraken, max_replica=2) as cluster:
-        node = cluster.start().nodes[index]
-        wait_for(partial(is_at_rest, cluster), 60, "the new cluster rests")
-        processes = [one.process for one in cluster.nodes]
-        with touched_memory(3 * BLOB_BYTES):
-            cpu, disk = cpu_seconds(processes), written(cluster)
-            bench.program("blob_push", "--to", f"{node.host}:15000", "--bytes", str(BLOB_BYTES), *words)
-            time.sleep(1)  # what a node only passed on is unlinked after the answer
-            return (cpu_seconds(processes) - cpu) / (BLOB_BYTES / 1e9), (written(cluster) - disk) / BLOB_BYTES
-
-
-def push_cost(bench) -> Iterator[Figure]:
-    """A run pushes the same blob to each of three nodes, so that exactly one push goes to a node that is no owner. The two kinds take turns."""
-    kinds: list[tuple[str, list[str], float]] = [("push", [], 2.7), ("push_digest_first", ["--digest-first"], 2.1)]
-    runs, hashing_costs = [], []
-    for _ in range(bench.runs):
-        runs.append({name: [one_push(bench, index, words) for index in range(3)] for name, words, _ in kinds})
-        hashing_costs.append(1000 / hashing_rate())
-    for name, _, most in kinds:
-        costs = [statistics.mean(cpu for cpu, _ in run[name]) for run in runs]
-        yield Figure(f"swarm/{name}_cpu", "s/GB", costs, bar=3, peer="one SHA-256", peer_values=hashing_costs, at_most=True, absolute=True)
-        yield Figure(f"swarm/{name}_written", "GB/GB", [statistics.mean(disk for _, disk in run[name]) for run in runs], bar=most, at_most=True)
-
-
-def last_put(bench) -> Iterator[Figure]:
-    """Beside the PATCH before it, which brought one copy to one node. At a node that is no owner the PUT makes two, here on one disk."""
-    size = 5 * 10**9
-    pushes = []
-    for run in range(bench.runs):
-        with Cluster(bench.kraken, max_replica=2) as cluster, touched_memory(3 * size):
-            node = cluster.start().nodes[run % 3]
-            pushed = bench.program("blob_push", "--to", f"{node.host}:15000", "--bytes", str(size))
-            pushes.append(pushed | {"at_owner": node.has_file(pushed["digest"])})
-    at_others = [one for one in pushes if not one["at_owner"]]
-    for name, some, bar in (("last_put", pushes, 1.5), ("last_put_at_other", at_others, None)):
-        if some:
-            copies = [one["patch_seconds"] for one in some]
-            yield Figure(f"swarm/{name}", "s", [one["put_seconds"] for one in some], bar=bar, peer="one copy", peer_values=copies, at_most=True)
-
-
-def tag_during_push(bench) -> Iterator[Figure]:
-    """The log shares its disk with the blobs. Puts are rare here: each of them flushes the disk's cache, and so shortens the next."""
-    with Cluster(bench.kraken, max_replica=2) as cluster, ThreadPoolExecutor() as pool:
-        node = cluster.start().nodes[0]
-        digest = node.push_taggable("bench/tags", b"bench")
-        pushing = pool.submit(push, bench, cluster, 5 * 10**9)
-        waits: list[float] = []
-        while not wait([pushing], timeout=1).done:
-            began = time.monotonic()
-            assert node.put_tag(f"bench/tags:v{len(waits)}", digest).status == 200
-            waits.append((time.monotonic() - began) * 1e3)
-        pushing.result()
-    yield Figure("swarm/tag_during_push", "ms", waits)
 
 
 def announces(bench) -> Iterator[Figure]:
