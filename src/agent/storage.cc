@@ -71,7 +71,9 @@ class StoredTorrent final : public p2p::Torrent {
   Result<> finish() override {
     KR_CHECK(store_->adopt(metainfo_.digest, metainfo_.length, true, checks_, folder_of(store_->options.download_dir, metainfo_.digest)));
     finished_ = true;
-    status_.reset();
+    // Closing the removed file gives its block back, which may wait for all that the disk has yet to write. The
+    // client's last piece must not.
+    store_->closing.post([status = std::move(status_)] {});
     return {};
   }
   void discard() override { (void)store_->remove(metainfo_.digest); }

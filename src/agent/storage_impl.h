@@ -23,6 +23,8 @@ struct FileStamp {
 };
 
 struct Storage::Impl {
+  static constexpr std::size_t kClosingQueueMax = 256;
+
   struct Cached {
     std::uint64_t bytes = 0;
     std::int64_t used_at = 0;    // wall seconds, as on disk
@@ -95,6 +97,8 @@ struct Storage::Impl {
 
   const StorageOptions options;
   net::FilePool& pool;
+  /// For closing files that were removed, so that it holds none of `pool`'s threads. When it is full the caller closes.
+  net::FilePool closing{1, kClosingQueueMax, "closing"};
   std::atomic<p2p::Scheduler*> scheduler{nullptr};
   std::atomic<std::uint64_t> next_temporary{0};
 

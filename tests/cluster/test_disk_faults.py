@@ -362,6 +362,30 @@ def damage(folder, what):
         return os.path.join(folder, file.read().strip()), 20
 
 
+def test_pulls_end_while_the_disk_is_slow_to_take_blocks_back(kraken, shim):
+    def removed_files(process):
+        names = []
+        for link in glob.glob(f"/proc/{process.pid}/fd/*"):
+            with contextlib.suppress(FileNotFoundError):
+                names.append(os.readlink(link))
+        return [name for name in names if name.endswith("/_status (deleted)")]
+
+    with Cluster(kraken, nodes=1, agents=1) as cluster:
+        node, agent = cluster.nodes[0], cluster.agents[0]
+        fault_environment(agent, shim)
+        cluster.start()
+        switch(agent, "free-hang *")
+        layers = [random_bytes(2 << 20, seed) for seed in range(20)]  # more than an agent has threads for files
+        try:
+            for layer in layers:
+                assert agent.pull_blob("app", node.push_blob("app", layer)) == layer
+            wait_for(lambda: "free-hang" in fired(agent), 60, "the shim fires")
+            assert len(removed_files(agent.process)) == len(layers)
+        finally:
+            switch(agent)
+        wait_for(lambda: not removed_files(agent.process), 60, "the removed files are closed")
+
+
 def test_a_flipped_bit_is_named_by_file_and_set_aside(kraken):
     with Cluster(kraken, nodes=3, max_replica=2) as cluster:
         cluster.start()

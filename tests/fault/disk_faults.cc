@@ -8,6 +8,7 @@
 //   write-full PATTERN BYTES          after so many more bytes writes fail with ENOSPC; the one on the border is short
 //   write-short PATTERN N             every Nth write takes only half of what it was given, as write(2) may
 //   write-fail PATTERN N              the Nth write fails with EIO
+//   free-hang PATTERN                 closing a file that was removed waits until this line is gone
 // Each fault that fires appends its line and the path to FAULT_LOG, so that a test can tell that it did.
 // What is not seen: mmap'ed writes, stdio inside libc, io_uring, sync_file_range. Not with sanitizer builds.
 #include <dlfcn.h>
@@ -34,6 +35,8 @@ template <class F>
 F next(const char* name) {
   return reinterpret_cast<F>(dlsym(RTLD_NEXT, name));
 }
+
+int real_close(int fd) { return next<int (*)(int)>("close")(fd); }
 
 struct Fault {
   std::string kind, pattern, line;
@@ -70,7 +73,7 @@ struct Faults {
     const int fd = ::open(control.c_str(), O_RDONLY | O_CLOEXEC);
     char piece[4096];
     for (ssize_t got = 0; fd >= 0 && (got = ::read(fd, piece, sizeof(piece))) > 0;) text.append(piece, static_cast<std::size_t>(got));
-    if (fd >= 0) ::close(fd);
+    if (fd >= 0) real_close(fd);
     std::istringstream lines(text);
     for (std::string line; std::getline(lines, line);) {
       std::istringstream words(line);
@@ -90,7 +93,7 @@ struct Faults {
     if (fd < 0) return;
     const ssize_t put = next<ssize_t (*)(int, const void*, std::size_t)>("write")(fd, line.data(), line.size());
     static_cast<void>(put);
-    ::close(fd);
+    real_close(fd);
   }
 };
 
@@ -172,6 +175,22 @@ ssize_t allowed(int fd, std::size_t size) {
   return static_cast<ssize_t>(left);
 }
 
+bool freeing_hangs(int fd) {
+  struct stat status {};
+  if (::fstat(fd, &status) != 0 || status.st_nlink > 0) return false;
+  std::string path = path_of(fd);
+  if (path.empty()) return false;
+  path = path.substr(0, path.rfind(" (deleted)"));
+  const std::scoped_lock guard(faults().mutex);
+  faults().refresh();
+  for (Fault& fault : faults().all) {
+    if (fault.kind != "free-hang" || !matches(fault, path)) continue;
+    if (fault.seen++ == 0) faults().fired(fault, path);
+    return true;
+  }
+  return false;
+}
+
 }  // namespace
 
 extern "C" {
@@ -190,5 +209,10 @@ ssize_t pwrite64(int fd, const void* bytes, std::size_t size, off64_t offset) { 
 
 int fsync(int fd) { return sync("fsync", fd); }
 int fdatasync(int fd) { return sync("fdatasync", fd); }
+
+int close(int fd) {
+  while (freeing_hangs(fd)) ::usleep(10'000);
+  return real_close(fd);
+}
 
 }  // extern "C"

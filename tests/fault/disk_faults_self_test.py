@@ -6,7 +6,7 @@ import sys
 import tempfile
 
 CHILD = r"""
-import errno, os, sys, time
+import errno, os, sys, threading, time
 folder = sys.argv[1]
 control = os.environ["FAULT_CONTROL"]
 
@@ -40,7 +40,13 @@ assert [outcome(os.write, other, b"x") for _ in range(3)] == [1, "EIO", 1]
 switch(f"sync-slow *.log 120")
 begun = time.monotonic(); os.fsync(log); assert time.monotonic() - begun > 0.1
 begun = time.monotonic(); os.fsync(other); assert time.monotonic() - begun < 0.1
+switch(f"free-hang {folder}/other")
+os.close(os.dup(other))
+os.unlink(folder + "/other")
+closing = threading.Thread(target=os.close, args=[other])
+closing.start(); closing.join(0.1); assert closing.is_alive()
 switch()
+closing.join(60); assert not closing.is_alive()
 begun = time.monotonic(); assert outcome(os.fsync, log) is None and time.monotonic() - begun < 0.1
 print("ok")
 """
