@@ -342,26 +342,6 @@ def incarnation(node):
     return re.findall(r"raft.start label=\S+ incarnation=([0-9a-f]+)", node.log_text())[-1]
 
 
-def flip(path, at):
-    with open(path, "r+b") as file:
-        file.seek(at)
-        byte = file.read(1)[0]
-        file.seek(at)
-        file.write(bytes([byte ^ 0x10]))
-
-
-def damage(folder, what):
-    """(file, offset) of a byte in the middle of what the node cannot do without."""
-    if what == "WAL":
-        path = max(glob.glob(folder + "/*.log"), key=written_bytes)
-        return path, written_bytes(path) // 2
-    if what == "SST":
-        path = max(glob.glob(folder + "/*.sst"), key=os.path.getsize)
-        return path, os.path.getsize(path) // 2
-    with open(folder + "/CURRENT", encoding="utf-8") as file:
-        return os.path.join(folder, file.read().strip()), 20
-
-
 def test_pulls_end_while_the_disk_is_slow_to_take_blocks_back(kraken, shim):
     def removed_files(process):
         names = []
@@ -384,6 +364,26 @@ def test_pulls_end_while_the_disk_is_slow_to_take_blocks_back(kraken, shim):
         finally:
             switch(agent)
         wait_for(lambda: not removed_files(agent.process), 60, "the removed files are closed")
+
+
+def flip(path, at):
+    with open(path, "r+b") as file:
+        file.seek(at)
+        byte = file.read(1)[0]
+        file.seek(at)
+        file.write(bytes([byte ^ 0x10]))
+
+
+def damage(folder, what):
+    """(file, offset) of a byte in the middle of what the node cannot do without."""
+    if what == "WAL":
+        path = max(glob.glob(folder + "/*.log"), key=written_bytes)
+        return path, written_bytes(path) // 2
+    if what == "SST":
+        path = max(glob.glob(folder + "/*.sst"), key=os.path.getsize)
+        return path, os.path.getsize(path) // 2
+    with open(folder + "/CURRENT", encoding="utf-8") as file:
+        return os.path.join(folder, file.read().strip()), 20
 
 
 def test_a_flipped_bit_is_named_by_file_and_set_aside(kraken):
