@@ -20,6 +20,7 @@ if(KRAKEN_CCACHE)
   # A precompiled header counts by the sum beside it (kraken_precompiled below), not by its bytes, which name the build directory.
   set(environment CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_PCH_EXTSUM=1)
   # Paths below the checkout are hashed relative to it, so that every clone on a machine shares what one has compiled.
+  # Unity builds are the exception: CMake writes whole paths into their sources.
   if(CMAKE_BINARY_DIR MATCHES "^${CMAKE_SOURCE_DIR}/")
     list(APPEND environment CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1)
   endif()
