@@ -225,6 +225,14 @@ class Process:
                     return int(line.split()[1]) * 1024
         raise AssertionError("no resident memory in /proc")
 
+    def open_files(self):
+        """What its descriptors lead to, as /proc names it. One that is closed meanwhile is left out."""
+        folder, names = f"/proc/{self.process.pid}/fd", []
+        for number in os.listdir(folder):
+            with contextlib.suppress(FileNotFoundError):
+                names.append(os.readlink(f"{folder}/{number}"))
+        return names
+
     def is_ready(self):
         port, target = (14002, "/readyz") if self.role == "node" else (16002, "/readiness")
         try:

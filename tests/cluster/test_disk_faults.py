@@ -343,12 +343,8 @@ def incarnation(node):
 
 
 def test_pulls_end_while_the_disk_is_slow_to_take_blocks_back(kraken, shim):
-    def removed_files(process):
-        names = []
-        for link in glob.glob(f"/proc/{process.pid}/fd/*"):
-            with contextlib.suppress(FileNotFoundError):
-                names.append(os.readlink(link))
-        return [name for name in names if name.endswith("/_status (deleted)")]
+    def removed_files(agent):
+        return [name for name in agent.open_files() if name.endswith("/_status (deleted)")]
 
     with Cluster(kraken, nodes=1, agents=1) as cluster:
         node, agent = cluster.nodes[0], cluster.agents[0]
@@ -360,10 +356,10 @@ def test_pulls_end_while_the_disk_is_slow_to_take_blocks_back(kraken, shim):
             for layer in layers:
                 assert agent.pull_blob("app", node.push_blob("app", layer)) == layer
             wait_for(lambda: "free-hang" in fired(agent), 60, "the shim fires")
-            assert len(removed_files(agent.process)) == len(layers)
+            assert len(removed_files(agent)) == len(layers)
         finally:
             switch(agent)
-        wait_for(lambda: not removed_files(agent.process), 60, "the removed files are closed")
+        wait_for(lambda: not removed_files(agent), 60, "the removed files are closed")
 
 
 def flip(path, at):

@@ -4,7 +4,6 @@
 usage: test_write_back_faults.py KRAKEN [TEST..]
 """
 
-import os
 import time
 
 from kraken_cluster import Cluster, digest_of, random_bytes, run_tests, wait_for
@@ -44,8 +43,7 @@ class Site:
             sockets = [line.split() for line in file]
         inode = next(fields[9] for fields in sockets if fields[1].endswith(f":{held.client[1]:04X}") and fields[3] == "01")
         for node in self.nodes:
-            folder = f"/proc/{node.process.pid}/fd"
-            if any(os.readlink(f"{folder}/{name}") == f"socket:[{inode}]" for name in os.listdir(folder)):
+            if f"socket:[{inode}]" in node.open_files():
                 return node
         raise AssertionError(f"no node has the connection from {held.client}")
 
