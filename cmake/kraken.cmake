@@ -20,7 +20,6 @@ if(KRAKEN_CCACHE)
   # A precompiled header counts by the sum beside it (kraken_precompiled below), not by its bytes, which name the build directory.
   set(environment CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_PCH_EXTSUM=1)
   # Paths below the checkout are hashed relative to it, so that every clone on a machine shares what one has compiled.
-  # Unity builds are the exception: CMake writes whole paths into their sources.
   if(CMAKE_BINARY_DIR MATCHES "^${CMAKE_SOURCE_DIR}/")
     list(APPEND environment CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1)
   endif()
@@ -96,9 +95,10 @@ function(kraken_precompiled target header)
   target_precompile_headers(${target} PRIVATE ${CMAKE_SOURCE_DIR}/${header})
   file(SHA256 ${CMAKE_SOURCE_DIR}/cmake/precompiled.h all)
   file(SHA256 ${CMAKE_SOURCE_DIR}/${header} own)
-  file(SHA256 ${CMAKE_SOURCE_DIR}/cmake/kraken.cmake options)
+  # Only what goes into the header may count: another sum makes every file of the tree compile again.
+  set(options "$<TARGET_PROPERTY:${target},COMPILE_OPTIONS> $<TARGET_PROPERTY:${target},COMPILE_DEFINITIONS>")
   file(GENERATE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/${target}.dir/cmake_pch.hxx.pch.sum
-       CONTENT "${all} ${own} ${options} ${CMAKE_CXX_COMPILER_VERSION} ${KRAKEN_SANITIZE}\n")
+       CONTENT "${all} ${own} ${options} ${CMAKE_CXX_COMPILER_VERSION}\n")
 endfunction()
 
 function(kraken_reuse_precompiled target precompiled)

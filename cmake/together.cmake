@@ -5,18 +5,35 @@
 
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
-# kraken_together(<number> <targets> <sources>): as together.py prints it.
-function(kraken_together number targets sources)
+# kraken_together(<targets> <sources>): as together.py prints it. One file that includes the sources takes their place in each target.
+# Not CMake's UNITY_BUILD: it writes whole paths into that file, and then no two clones share a compiler cache.
+function(kraken_together targets sources)
+  set(text "")
+  foreach(source IN LISTS sources)
+    file(RELATIVE_PATH name ${CMAKE_SOURCE_DIR} ${source})
+    string(APPEND text "#include \"${name}\"\n")
+  endforeach()
+  # Named after its first source, so that it keeps its name when other groups change.
   list(GET sources 0 first)
+  file(RELATIVE_PATH name ${CMAKE_SOURCE_DIR} ${first})
+  set(group ${CMAKE_BINARY_DIR}/together/${name})
+  file(CONFIGURE OUTPUT ${group} CONTENT "${text}" @ONLY)
+
   foreach(target IN LISTS targets)
-    set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE GROUP)
-    set_source_files_properties(${sources} TARGET_DIRECTORY ${target} PROPERTIES UNITY_GROUP ${number})
+    get_target_property(folder ${target} SOURCE_DIR)
+    get_target_property(listed ${target} SOURCES)
+    set(kept ${group})
+    foreach(source IN LISTS listed)
+      cmake_path(ABSOLUTE_PATH source BASE_DIRECTORY ${folder} NORMALIZE OUTPUT_VARIABLE path)
+      if(NOT path IN_LIST sources)
+        list(APPEND kept ${source})
+      endif()
+    endforeach()
+    set_target_properties(${target} PROPERTIES SOURCES "${kept}")
     # What one file waits for (kraken_reuse_precompiled), all wait for.
     get_source_file_property(headers ${first} TARGET_DIRECTORY ${target} OBJECT_DEPENDS)
     if(headers)
-      get_target_property(folder ${target} BINARY_DIR)
-      set_source_files_properties(${folder}/CMakeFiles/${target}.dir/Unity/unity_${number}_cxx.cxx
-        TARGET_DIRECTORY ${target} PROPERTIES OBJECT_DEPENDS "${headers}")
+      set_source_files_properties(${group} TARGET_DIRECTORY ${target} PROPERTIES OBJECT_DEPENDS "${headers}")
     endif()
   endforeach()
 endfunction()

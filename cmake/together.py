@@ -98,12 +98,10 @@ def main() -> None:
     alike: dict[str, list[Path]] = {}
     for source, names in targets.items():
         alike.setdefault(";".join(names), []).append(Path(source))
-    number = 0
     for joined, paths in alike.items():
         for members in groups(paths):
             if len(members) > 1:
-                number += 1
-                print(f'kraken_together({number} "{joined}" "{";".join(map(str, members))}")')
+                print(f'kraken_together("{joined}" "{";".join(map(str, members))}")')
 
 
 if __name__ == "__main__":

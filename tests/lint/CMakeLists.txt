@@ -4,6 +4,7 @@ add_test(NAME lint_include_rules_find_offences COMMAND Python3::Interpreter ${CM
 add_test(NAME lint_known_bugs COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/known_bugs.py ${CMAKE_SOURCE_DIR})
 add_test(NAME lint_known_bugs_find_offences COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/known_bugs.py --self-test)
 add_test(NAME lint_together COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/test_together.py)
+add_test(NAME lint_clones COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/test_clones.py)
 if(CMAKE_BUILD_TYPE STREQUAL "Release")
   add_test(NAME lint_new_files COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/new_files.py ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
   set_tests_properties(lint_new_files PROPERTIES TIMEOUT 3000 LABELS long)

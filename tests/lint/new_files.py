@@ -56,12 +56,16 @@ def is_python(path: Path) -> bool:
         return path.suffix == "" and file.readline().startswith(b"#!/usr/bin/env python3")
 
 
-def commands(build: Path) -> dict[str, dict[str, str]]:
-    """By file, as the build compiles it, without what only makes machine code."""
+def commands(root: Path, build: Path) -> dict[str, dict[str, str]]:
+    """By file, as the build compiles it, without what only makes machine code. Files that are compiled as one have that one's command."""
     out = {}
     for entry in json.loads((build / "compile_commands.json").read_text(encoding="utf-8")):
         entry["command"] = re.sub(r" -(flto=\S+|ffat-lto-objects|fprofile-use=\S+|Wno-profile-\S+|Wno-backend-plugin)", "", entry["command"])
-        out[str(Path(entry["file"]).resolve())] = entry
+        entry["command"] = re.sub(r" -o \S+ -c \S+", "", entry["command"])
+        path = Path(entry["file"]).resolve()
+        grouped = path.is_relative_to(build / "together")
+        for name in re.findall(r'#include "(.+)"', path.read_text(encoding="utf-8")) if grouped else [path]:
+            out[str(root / name)] = entry
     return out
 
 
@@ -75,8 +79,7 @@ def compiled_alike(paths: list[Path], known: dict[str, dict[str, str]]) -> list[
     """Groups that can be one translation unit: most of clang-tidy's time goes to the headers."""
     alike: dict[str, list[Path]] = {}
     for path in paths:
-        options = re.sub(r" -o \S+ -c \S+", "", known[str(path)]["command"])
-        alike.setdefault(options, []).append(path)
+        alike.setdefault(known[str(path)]["command"], []).append(path)
     return [group for some in alike.values() for group in together.groups(some)]
 
 
@@ -114,8 +117,9 @@ def main() -> None:
     if sources:
         code, said = run(FORMAT, *(["-i"] if fix else ["--dry-run", "-Werror"]), *sources)
         problems += [said] if code != 0 else []
-    known = commands(build)
+    known = commands(root, build)
     compiled = [path for path in sources if path.suffix == ".cc" and str(path) in known]
+    problems += [f"{path}: no target compiles it, so clang-tidy cannot read it" for path in sources if path.suffix == ".cc" and path not in compiled]
     keys = {path: cache / key_of(path, root, known[str(path)]) for path in compiled}
     groups = compiled_alike([path for path in compiled if not keys[path].exists()], known)
     cache.mkdir(parents=True, exist_ok=True)
