@@ -70,12 +70,14 @@ def check_placed(cluster, digests, nodes):
 
 
 class Clients:
-    """Pushes and pulls at the nodes in turn. A request that fails is tried once more, at the next node; failing there too, it counts."""
+    """Pushes and pulls at the nodes in turn. A request that fails is tried once more, at the next node; failing there too, it counts.
+    `one_is_dead`: a restart then takes the quorum and the last copy of some blobs away, so the second try waits for its end."""
 
-    def __init__(self, nodes, digests):
+    def __init__(self, nodes, digests, one_is_dead=False):
         self.nodes, self.pushed, self.known = list(nodes), {}, dict(digests)
         self.refused, self.requests, self.retried = [], 0, 0
         self.trying_again = set()  # threads
+        self.one_is_dead, self.restarting = one_is_dead, False
         self.stopping = threading.Event()
         self.threads = [threading.Thread(target=self._run, args=(number,), daemon=True) for number in range(2)]
 
@@ -97,6 +99,8 @@ class Clients:
         except (*UNREACHABLE, AssertionError):
             self.retried += 1
             self.trying_again.add(threading.get_ident())
+        while self.one_is_dead and self.restarting and not self.stopping.is_set():
+            time.sleep(0.05)
         time.sleep(1.2)  # a leader change may be under way: clients wait for Retry-After
         try:
             return what(nodes[(first + 1) % len(nodes)])
@@ -134,10 +138,13 @@ def rolling_restart(cluster, nodes, entries, clients=None):
     for node in nodes:
         if clients:
             wait_for(lambda: not clients.trying_again, 60, "every client's second try is over")
+            clients.restarting = True
         if node.process is not None:
             node.stop()
         node.start()
         cluster.wait_ready([node], 120)
+        if clients:
+            clients.restarting = False
 
 
 def epoch(node):
@@ -373,7 +380,7 @@ def test_replace_a_failed_node(kraken):
         failed.kill()
         shutil.rmtree(failed.folder)
         entries = entries_of(nodes[:2]) + [(new.host, "origin2", 30000)]
-        with Clients(nodes[:2], digests) as clients:
+        with Clients(nodes[:2], digests, one_is_dead=True) as clients:
             rolling_restart(cluster, nodes[:2], entries, clients)
             cluster.write_config(new, hashstate(entries))
             new.start()
