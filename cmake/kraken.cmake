@@ -92,7 +92,8 @@ function(kraken_precompiled target header)
   add_library(${target} STATIC ${source})
   target_link_libraries(${target} PUBLIC kraken_options ${ARGN})
   target_compile_options(${target} PRIVATE "SHELL:-Xclang -fno-pch-timestamp")
-  target_precompile_headers(${target} PRIVATE ${CMAKE_SOURCE_DIR}/${header})
+  # In quotes, or CMake writes the whole path into a file that the cache hashes for each user of the header.
+  target_precompile_headers(${target} PRIVATE "\"${header}\"")
   file(SHA256 ${CMAKE_SOURCE_DIR}/cmake/precompiled.h all)
   file(SHA256 ${CMAKE_SOURCE_DIR}/${header} own)
   # Only what goes into the header may count: another sum makes every file of the tree compile again.

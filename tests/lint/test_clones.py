@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
-"""Two clones of the tree write the same for the compiler cache to hash, and clang-tidy finds the files that they compile as one."""
+"""A second clone finds in the compiler cache what the first has compiled, and clang-tidy finds the files that are compiled as one."""
 
+import os
 import shutil
 import subprocess
 import tempfile
@@ -9,6 +10,8 @@ from pathlib import Path
 import new_files
 
 ROOT = Path(__file__).resolve().parents[2]
+HEADER = "CMakeFiles/kraken_precompiled_product.dir/cmake_pch.hxx.pch"
+GROUP = "src/base/CMakeFiles/kraken_src_base.dir/__/__/together/src/base/assert.cc.o"
 
 
 def configured(clone: Path, comment: str) -> Path:
@@ -24,18 +27,28 @@ def configured(clone: Path, comment: str) -> Path:
     return clone / "build" / "tsan"
 
 
-def written(build: Path, pattern: str) -> dict[Path, str]:
-    return {path.relative_to(build): path.read_text(encoding="utf-8") for path in build.glob(pattern)}
+def compile_base(build: Path) -> list[str]:
+    """Compiles the first group of src/base with its precompiled header, and nothing else. Returns what the cache said of the group."""
+    log = build / "cache.log"
+    for output in (HEADER, GROUP):
+        log.unlink(missing_ok=True)
+        command = subprocess.check_output(["ninja", "-t", "commands", "-s", output], cwd=build, text=True)
+        (build / output).parent.mkdir(parents=True, exist_ok=True)
+        subprocess.run(command, shell=True, cwd=build, env=os.environ | {"CCACHE_STATSLOG": str(log)}, check=True)
+    return log.read_text(encoding="utf-8").splitlines()
 
 
 with tempfile.TemporaryDirectory() as folder:
-    one, other = (Path(folder).resolve() / name for name in ("one", "other"))
-    builds = configured(one, "One."), configured(other, "Another.")
-    for pattern in ("together/**/*.cc", "CMakeFiles/*/*.pch.sum"):
-        assert written(builds[0], pattern), pattern
-        assert written(builds[0], pattern) == written(builds[1], pattern), pattern
+    one, other, cache = (Path(folder).resolve() / name for name in ("one", "other", "cache"))
+    # Depend mode, as in CI, hashes the most: also what the precompiled header was made of.
+    os.environ.update(CCACHE_DIR=str(cache), CCACHE_DEPEND="1")
+    first, second = configured(one, "One."), configured(other, "Another.")
 
-    known = new_files.commands(one, builds[0])
-    members = [line.split('"')[1] for text in written(builds[0], "together/**/*.cc").values() for line in text.splitlines()]
+    known = new_files.commands(one, first)
+    members = [line.split('"')[1] for group in first.glob("together/**/*.cc") for line in group.read_text(encoding="utf-8").splitlines()]
     assert "tests/unit/consensus/raft/known_bugs_test.cc" in members
     assert [name for name in members if str(one / name) not in known] == []
+
+    assert "cache_miss" in compile_base(first)
+    assert "direct_cache_hit" in compile_base(second)
+    assert bytes(one) not in (second / HEADER).read_bytes(), "the precompiled header would be of no use once the first clone is gone"
