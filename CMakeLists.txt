@@ -1,5 +1,5 @@
 # Kraken: one binary, `kraken`, and the tests and benchmarks around it.
-# The tree is the architecture: every folder is one static library (consensus/group has its formats in a second), and its DEPS are the edges that docs/architecture.md allows.
+# The tree is the architecture: every folder is one static library (consensus/group has its formats in a second), and its DEPS are the edges that docs/design/architecture.md allows.
 cmake_minimum_required(VERSION 3.25)
 project(kraken LANGUAGES CXX)
 

@@ -3,7 +3,7 @@
 set -euo pipefail
 KRAKEN_ROOT=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 
-# Everything comes from Debian 12. What each is for: docs/architecture.md, "Dependencies".
+# Everything comes from Debian 12. What each is for: docs/design/architecture.md, "Dependencies".
 KRAKEN_PACKAGES=(
   clang-19 lld-19 llvm-19 libclang-rt-19-dev cmake ninja-build ccache pkg-config git python3 python3-pip ca-certificates
   libboost1.81-dev librocksdb-dev libsnappy-dev libbz2-dev liblz4-dev libzstd-dev zlib1g-dev libisal-dev libssl-dev

@@ -96,7 +96,7 @@ void add_replicate(CLI::App& app, Invocation& invocation) {
   add_output_option(*command, invocation);
   command->footer(
       "Example:\n  kraken replicate --remote tokyo --dry-run\n\n"
-      "Nodes do the same by themselves every six hours. docs/replication.md has the configuration.");
+      "Nodes do the same by themselves every six hours. docs/guides/replication.md has the configuration.");
   command->callback(
       [&invocation, words] { invocation.run = [&invocation, words] { return run(*words, invocation.output); }; });
 }

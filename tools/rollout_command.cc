@@ -90,7 +90,7 @@ void add_rollout(CLI::App& app, Invocation& invocation) {
   command->footer(
       "Examples:\n  kraken rollout status --host 10.0.0.1\n  kraken rollout finish --host 10.0.0.1\n\n"
       "Until `finish` every node can go back to the older binary; afterwards those that run it are refused. "
-      "docs/upgrade.md has the steps.");
+      "docs/operations/upgrade.md has the steps.");
   command->callback(
       [&invocation, words] { invocation.run = [&invocation, words] { return run(*words, invocation.output); }; });
 }

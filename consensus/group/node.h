@@ -138,7 +138,7 @@ struct PeerStatus {
 /// since 0 is the system group (consensus §1.3). REQUIRES: shards is a power of two.
 ShardId shard_of(std::uint16_t prefix, std::uint16_t shards);
 
-/// Where an upgrade stands, as this node sees it (docs/upgrade.md).
+/// Where an upgrade stands, as this node sees it (docs/operations/upgrade.md).
 struct Rollout {
   std::uint32_t version = 1;            // in force
   std::uint32_t next = 1;               // what this node's binary knows

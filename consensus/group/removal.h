@@ -10,7 +10,7 @@
 namespace kraken::group {
 
 /// Whether a committed configuration here is without the replica for good. An id is given once, by the configuration whose next_replica
-/// passes it, so one that was given and is missing never comes back (docs/consensus.md "Destroying").
+/// passes it, so one that was given and is missing never comes back (docs/design/consensus.md "Destroying").
 inline bool is_removed(const raft::Core& core, raft::ReplicaId replica) {
   const auto view = core.view();
   const raft::ConfState& conf = core.conf();

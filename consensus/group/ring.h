@@ -55,7 +55,7 @@ struct AdoptedRing {
   std::vector<RingNode> nodes;
   /// Every shard has satisfied this epoch: replicas and records are where the active nodes say, nobody is leaving.
   bool settled = false;
-  /// The version in force: what is replicated may be of it, and of no later one (docs/upgrade.md).
+  /// The version in force: what is replicated may be of it, and of no later one (docs/operations/upgrade.md).
   std::uint32_t version = 1;
 };
 

@@ -1,6 +1,6 @@
 // What the nodes' binaries know, and which version is in force. It rises by an operator's word alone (`kraken rollout
 // finish`), once every node of the ring knows the next: until then each of them can go back to its older binary
-// (docs/upgrade.md).
+// (docs/operations/upgrade.md).
 
 #include <algorithm>
 

@@ -1,5 +1,5 @@
 #pragma once
-// What the agents fetch and give, for the page that draws it (docs/swarm.md).
+// What the agents fetch and give, for the page that draws it (docs/design/swarm.md).
 //
 //   GET /swarm/look              {"agents": how many run, "unanswered": [why], "hosts": [{"name", ...}]}, a host being
 //                                an agent's answer to GET /x/swarm

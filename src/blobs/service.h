@@ -1,6 +1,6 @@
 #pragma once
 // Blobs of the cluster, as a role sees them: uploads, the push, reads, and getting a blob to where it belongs
-// (design §6; "life of a blob" in docs/architecture.md is the protocol). One per node.
+// (design §6; "life of a blob" in docs/design/architecture.md is the protocol). One per node.
 //
 // A push:   start_upload -> append.. -> commit. Nothing is renamed into blobs/ on any node before the digest's `Arrive` is
 //           acknowledged; `commit` returns when a write quorum of stores has the bytes, synced, and `Commit` is in the log.

@@ -1,5 +1,5 @@
 #pragma once
-// The walk through a shard for what version 1 left behind, a step at a time (docs/lifecycle.md, "Collection"). No entry
+// The walk through a shard for what version 1 left behind, a step at a time (docs/design/blob-lifecycle.md, "Collection"). No entry
 // of version 1 left a task that collects.
 //
 //   1. What the shard's indexes name becomes a manifest of its repository (complete_index.h).

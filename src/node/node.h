@@ -5,7 +5,7 @@
 // on node.host alone. A node that starts before the others listens, answers 503 and says whom it waits for; it is ready
 // when its shards have leaders and have caught up. Stop is the reverse: leaderships are handed on while requests are still
 // taken, then no more connections, what runs gets http.drain to end, then threads end.
-// Threads: open, start and stop from main. docs/architecture.md has the picture.
+// Threads: open, start and stop from main. docs/design/architecture.md has the picture.
 
 #include <cstdint>
 #include <memory>

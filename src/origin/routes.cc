@@ -108,7 +108,7 @@ net::Task<void> get_blob(Shared context, http::Exchange& exchange) {
   co_return co_await blobs::send(exchange, status, std::move(headers), *source);
 }
 
-/// Ours (docs/protocol.md): what is being pushed to this node. HEAD only asks whether it is.
+/// Ours (docs/design/peer-protocol.md): what is being pushed to this node. HEAD only asks whether it is.
 net::Task<void> arriving(Shared context, http::Exchange& exchange) {
   KR_CO_TRY(const Repository repository, Repository::parse(exchange.param(0)));
   KR_CO_TRY(const Digest digest, digest_of(exchange, 1));

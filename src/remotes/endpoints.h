@@ -1,5 +1,5 @@
 #pragma once
-// Who is told of pushes, deletes and pulls (docs/notifications.md), and of which. Threads: any; constant.
+// Who is told of pushes, deletes and pulls (docs/guides/webhooks.md), and of which. Threads: any; constant.
 
 #include <string>
 #include <vector>

@@ -7,7 +7,7 @@
 //                without an entry in the log
 //   verify_ref   src/metadata/ref_sweeper.h
 //   remove_refs  the same
-//   collect      a blob that nothing may need any more: condemned, and a grace later gone, if that is so (docs/lifecycle.md)
+//   collect      a blob that nothing may need any more: condemned, and a grace later gone, if that is so (docs/design/blob-lifecycle.md)
 //   forget_tag   what a deleted tag named cannot be had back any more
 // The last three run in pages (backlog.h), and no other task waits for them.
 // Others are added by whoever runs them (write_back.h). Tasks of kinds that nobody runs stay where they are.

@@ -1,5 +1,5 @@
 #pragma once
-// Blobs that were collected leave the backends whose entry says `delete: all` (docs/backends.md).
+// Blobs that were collected leave the backends whose entry says `delete: all` (docs/guides/backends.md).
 //
 // The cluster knows only its own images. So it deletes only where an object names it as the owner, and it writes that
 // object only into a backend that is empty: anywhere else, images of which it knows nothing may need the same layers.

@@ -183,7 +183,7 @@ def test_s3_brings_back_what_was_pushed(kraken):
 def test_the_trial_of_the_page_as_it_is_typed(kraken):
     """With its S3 server, and on an address of the test's own."""
     here = os.path.dirname(os.path.abspath(__file__))
-    with open(f"{here}/../../docs/backends.md", encoding="utf-8") as file:
+    with open(f"{here}/../../docs/guides/backends.md", encoding="utf-8") as file:
         section = file.read().split("## To try one")[1].split("\n## ")[0]
     found = re.findall(r"^```(\w*)\n(.*?)^```$", section, re.MULTILINE | re.DOTALL)
     settings, (_, typed) = next(text for language, text in found if language == "yaml"), [text for language, text in found if not language]

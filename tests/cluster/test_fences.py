@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """What must not stop the cluster, or lie: nodes that are restarted one after the other, a leader that is paused, wall clocks that
-jump, a quorum that is gone (docs/consensus.md "Reads", "Time", "Fences")."""
+jump, a quorum that is gone (docs/design/consensus.md "Reads", "Time", "Fences")."""
 import os
 import re
 import struct

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Agents that join by a token or by the shared secret: the page docs/joining.md as it is typed, and who is refused."""
+"""Agents that join by a token or by the shared secret: the page docs/guides/agent-enrollment.md as it is typed, and who is refused."""
 
 import http.client
 import http.server

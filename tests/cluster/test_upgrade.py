@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Today's binary and the released one (tests/released): its folders open whole, nodes go forth and back one by one while clients write,
-and only `kraken rollout finish` ends that (docs/upgrade.md)."""
+and only `kraken rollout finish` ends that (docs/operations/upgrade.md)."""
 import fcntl
 import hashlib
 import json

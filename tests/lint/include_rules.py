@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks who includes whom against the table of docs/architecture.md, and where libraries and impure calls may stand.
+"""Checks who includes whom against the table of docs/design/architecture.md, and where libraries and impure calls may stand.
 
 usage: include_rules.py [ROOT]
 Exit code 1 and one line for each offence. `include_rules.py --self-test` proves that each kind of offence is found.

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks that the table "Known bugs of others" of docs/consensus.md has its 35 rows, and that every test it names exists.
+"""Checks that the table "Known bugs of others" of docs/design/consensus.md has its 35 rows, and that every test it names exists.
 
 usage: known_bugs.py ROOT      exit code 1 and one line for each offence
        known_bugs.py --self-test
@@ -58,7 +58,7 @@ def main():
         section = f.read().split("## Known bugs of others", 1)[-1].split("\n## ", 1)[0]
     found = offences(section, tests_of(root))
     for line in found:
-        print(f"docs/consensus.md: {line}")
+        print(f"docs/design/consensus.md: {line}")
     print(f"{len(found)} offences")
     return 1 if found else 0
 

@@ -1,6 +1,6 @@
 """Clients that write down what they did: tags by every door, compare-and-swap, lists; and blobs.
 
-What an answer means (docs/architecture.md): 2xx it happened; 409, 412 the condition did not hold, and where the tag stood; 404 a
+What an answer means (docs/design/architecture.md): 2xx it happened; 409, 412 the condition did not hold, and where the tag stood; 404 a
 linearizable read found nothing; 429, 503, 507 nothing was changed; any other answer to a write, or none, leaves it open.
 """
 import http.client

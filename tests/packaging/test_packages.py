@@ -126,7 +126,7 @@ def test_the_debian_package_keeps_the_rules(work: str) -> None:
     listed = re.search(r"<!-- depends -->\n`([^`]*)`", read(os.path.join(SOURCE, "docs", "install.md")))
     depends = subprocess.run(["dpkg-deb", "-f", deb, "Depends"], check=True, stdout=subprocess.PIPE, text=True).stdout.strip()
     libraries = " ".join(re.split(r"[ |(]", one)[0] for one in depends.split(", ") if one.startswith(("lib", "zlib")))
-    assert listed and listed.group(1) == libraries, f"docs/install.md should list: {libraries}"
+    assert listed and listed.group(1) == libraries, f"docs/start/install.md should list: {libraries}"
 
 
 def test_the_units_are_hardened(work: str) -> None:

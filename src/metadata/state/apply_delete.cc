@@ -1,4 +1,4 @@
-// How a repository comes to have a blob, and deletes it (docs/lifecycle.md, "Deleting a blob").
+// How a repository comes to have a blob, and deletes it (docs/design/blob-lifecycle.md, "Deleting a blob").
 
 #include "src/metadata/state/applier.h"
 #include "src/metadata/state/members.h"

@@ -1,6 +1,6 @@
 #pragma once
 // A peer's zone stands in its id, as its client does in BitTorrent's: so it passes through every tracker and every
-// handshake as they are, stock's too (docs/protocol.md). Pure. Threads: any.
+// handshake as they are, stock's too (docs/design/peer-protocol.md). Pure. Threads: any.
 
 #include <string_view>
 

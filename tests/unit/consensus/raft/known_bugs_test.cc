@@ -1,5 +1,5 @@
 // Bugs that other systems shipped, each as the fact that holds here instead. The number is the row of the table "Known bugs of
-// others" in docs/consensus.md, which names the tests of the rows that are decided outside the core, too.
+// others" in docs/design/consensus.md, which names the tests of the rows that are decided outside the core, too.
 #include "consensus/raft/quorum.h"
 #include "tests/unit/consensus/raft/harness.h"
 

@@ -1,4 +1,4 @@
-// What nothing needs any more goes, and nothing else does (docs/lifecycle.md, "Collection").
+// What nothing needs any more goes, and nothing else does (docs/design/blob-lifecycle.md, "Collection").
 
 #include <gtest/gtest.h>
 

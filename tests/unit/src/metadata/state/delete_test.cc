@@ -1,4 +1,4 @@
-// A repository deletes a blob: what its readers and others see, and when the blob goes (docs/lifecycle.md, "Deleting a
+// A repository deletes a blob: what its readers and others see, and when the blob goes (docs/design/blob-lifecycle.md, "Deleting a
 // blob").
 
 #include <gtest/gtest.h>
