@@ -54,7 +54,7 @@ def main():
         self_test()
         return 0
     root = sys.argv[1]
-    with open(os.path.join(root, "docs", "consensus.md"), encoding="utf-8") as f:
+    with open(os.path.join(root, "docs", "design", "consensus.md"), encoding="utf-8") as f:
         section = f.read().split("## Known bugs of others", 1)[-1].split("\n## ", 1)[0]
     found = offences(section, tests_of(root))
     for line in found:
