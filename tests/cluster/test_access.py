@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Users and rights: the page docs/security.md as it is typed, and what each identity gets at each port."""
 
 import base64
@@ -10,70 +9,35 @@ import tempfile
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from http.server import BaseHTTPRequestHandler
 from typing import Any
 
-from kraken_cluster import Answer, Cluster, Node, digest_of, image_manifest, random_bytes, request, run_tests, wait_for, write_layout
-from test_tls import PAGE, Typist
+import pytest
 
-HASH = "$2b$04$abcdefghijklmnopqrstuuPWRtT5yx7FBi4dcf6ROhboeNunUrLQ."  # of this:
-PASSWORD = "geheim"
-RULES = """\
-    - {repositories: [team-a/**], to: [user:alice], may: [push, overwrite]}
-    - {repositories: [team-b/**], to: [user:bob], may: [push, overwrite, delete]}
-    - {repositories: [public/**], to: [anyone], may: [pull]}
-    - {repositories: [public/**], to: [user:alice], may: [push]}
-    - {repositories: ["**"], to: [group:agents], may: [pull]}
-    - {repositories: ["**"], to: [user:root], may: [admin]}
-"""
+from tests.harness import (
+    ROOT,
+    Cluster,
+    MockServer,
+    Node,
+    digest_of,
+    image_manifest,
+    random_bytes,
+    request,
+    wait_for,
+    write_layout,
+)
+from tests.harness.access import HASH, PASSWORD, basic, bearer, guarded, push
+from tests.harness.typist import Typist
 
+PAGE = ROOT / "docs/security.md"
 
-def basic(user: str, password: str = PASSWORD) -> dict[str, str]:
-    return {"Authorization": "Basic " + base64.b64encode(f"{user}:{password}".encode()).decode()}
 
 
 def base64url(content: bytes) -> str:
     return base64.urlsafe_b64encode(content).decode().rstrip("=")
 
 
-def bearer(node: Node, user: str | dict[str, str], *scopes: str) -> dict[str, str]:
-    """As docker fetches it; "" is nobody, and a header is what he logs in with."""
-    login = user if isinstance(user, dict) else basic(user) if user else {}
-    answer = request("GET", node.host, 15000, "/token?service=kraken&" + "&".join(f"scope={scope}" for scope in scopes), headers=login)
-    assert answer.status == 200, answer
-    return {"Authorization": "Bearer " + answer.json()["token"]}
-
-
-def guarded(kraken: str, nodes: int, agents: int = 0) -> Cluster:
-    """With certificates, and with the users alice, bob and root."""
-    cluster = Cluster(kraken, nodes=nodes, agents=agents)
-    users = os.path.join(cluster.folder, "users")
-    with open(users, "w", encoding="utf-8") as file:
-        file.write("".join(f"{user}:{HASH}\n" for user in ("alice", "bob", "root")))
-    for name, folder in cluster.certify().items():
-        with open(os.path.join(cluster.folder, f"{name}.yaml"), "a", encoding="utf-8") as file:
-            file.write(f"tls: {{dir: {folder}}}\n")
-            if name.startswith("node"):
-                file.write(f"access:\n  htpasswd: {users}\n  rules:\n{RULES}")
-    return cluster
-
-
-def push(node: Node, who: dict[str, str], repository: str, tag: str, layer: bytes) -> list[Answer]:
-    """The answers of an image's push, up to the first that is no success."""
-    answers = []
-    config = b"{}"
-    for content in (layer, config):
-        answers.append(node.registry("POST", f"/v2/{repository}/blobs/uploads/", body=b"", headers=who))
-        if answers[-1].status != 202:
-            return answers
-        location = answers[-1].headers["Location"]
-        answers.append(node.registry("PUT", f"{location}?digest={digest_of(content)}", body=content, headers=who))
-        assert answers[-1].status == 201, answers[-1]
-    manifest = image_manifest((digest_of(config), len(config)), [(digest_of(layer), len(layer))])
-    answers.append(node.registry("PUT", f"/v2/{repository}/manifests/{tag}", body=manifest, headers=who))
-    return answers
-
-
+@pytest.mark.needs("skopeo")
 def test_the_page_as_it_is_typed(kraken: str) -> None:
     with open(PAGE, encoding="utf-8") as file:
         section = file.read().split("## Users and rights")[1].split("\n##")[0]
@@ -411,7 +375,7 @@ def test_others_may_say_who_asks(kraken: str) -> None:
     with guarded(kraken, nodes=1) as cluster:
         node = cluster.nodes[0]
         Issuer.key = subprocess.run(["openssl", "genpkey", "-quiet", "-algorithm", "RSA"], check=True, capture_output=True).stdout
-        server = ThreadingHTTPServer((f"{cluster.subnet.prefix}.200", 0), Issuer)
+        server = MockServer((f"{cluster.subnet.prefix}.200", 0), Issuer)
         threading.Thread(target=server.serve_forever, daemon=True).start()
         with open(node.config, "a", encoding="utf-8") as file:
             file.write("    - {repositories: [ci/**], to: [group:builders], may: [push]}\n")
@@ -456,7 +420,3 @@ def test_it_does_not_start_where_nobody_can_be_known(kraken: str) -> None:
             node.start()
             assert node.wait_exit() != 0, what
             assert told in node.log_text(), (what, node.log_text()[-500:])
-
-
-if __name__ == "__main__":
-    run_tests(globals())

@@ -1,26 +1,25 @@
-#!/usr/bin/env python3
 """Agents that are killed, lied to, or lose their tracker still deliver the right bytes."""
 import contextlib
 import json
 import os
 import socket
 import struct
-import sys
 import threading
 import time
 
-from kraken_cluster import OCI_MANIFEST, SLACK, UNREACHABLE, Cluster, announce, digest_of, infohash_of, random_bytes, request, run_tests, wait_for
-
-
-def pull_in_thread(agent, digest, results, key, repository="r/x"):
-    def run():
-        try:
-            results[key] = digest_of(agent.pull_blob(repository, digest, timeout=180))
-        except (AssertionError, *UNREACHABLE) as error:
-            results[key] = error
-    thread = threading.Thread(target=run)
-    thread.start()
-    return thread
+from tests.harness import (
+    OCI_MANIFEST,
+    SLACK,
+    Cluster,
+    announce,
+    digest_of,
+    infohash_of,
+    random_bytes,
+    request,
+    wait_for,
+)
+from tests.harness.peers import read_exactly, varint
+from tests.harness.pulls import pull_in_thread
 
 
 def test_agent_killed_in_the_middle_of_a_pull_resumes(kraken):
@@ -104,24 +103,6 @@ def test_paused_holder_delays_no_pull(kraken):
         print(f"  40 MB with a frozen holder: {time.monotonic() - start:.2f} s", flush=True)
         cluster.nodes[1].resume()
         assert time.monotonic() - start < 5 * 5 * SLACK
-
-
-def varint(value):
-    out = b""
-    while value > 0x7f:
-        out += bytes([value & 0x7f | 0x80])
-        value >>= 7
-    return out + bytes([value])
-
-
-def read_exactly(peer, size):
-    data = b""
-    while len(data) < size:
-        part = peer.recv(size - len(data))
-        if not part:
-            raise ConnectionError("closed")
-        data += part
-    return data
 
 
 def lie(peer, infohash, name, pieces, peer_id):
@@ -298,7 +279,3 @@ def test_referrers_are_listed_by_nodes_and_agents_also_without_any_node(kraken):
         # Neither 404 nor an empty list: both would say that there are none.
         unknown = agent.registry("GET", f"/v2/{repository}/referrers/{digest_of(b'never asked for')}")
         assert unknown.status == 503 and unknown.headers["Retry-After"], unknown
-
-
-if __name__ == "__main__":
-    sys.exit(run_tests(globals()))

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """What a registry's client is answered: by a node and by an agent alike, also for what is gone; and images that an agent has its host's runtime pull."""
 import http.server
 import json
@@ -9,7 +8,7 @@ import tempfile
 import threading
 import time
 
-from kraken_cluster import Cluster, digest_of, image_manifest, random_bytes, request, run_tests
+from tests.harness import Cluster, digest_of, image_manifest, random_bytes, request
 
 DOCKER_MANIFEST = "application/vnd.docker.distribution.manifest.v2+json"
 
@@ -162,7 +161,3 @@ def test_an_agent_has_its_hosts_runtime_pull(kraken):
             with open(log, encoding="utf-8") as lines:
                 image = f"images pull --plain-http {agent.host}:16000/team/app:"
                 assert lines.read().splitlines() == [image + "v1", f"--namespace k8s.io {image}v1", image + "v2"]
-
-
-if __name__ == "__main__":
-    run_tests(globals())

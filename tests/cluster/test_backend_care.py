@@ -1,17 +1,14 @@
-#!/usr/bin/env python3
-"""What an operator sees and does of backends: blobs that leave full disks, lists, tasks that wait, what is missing there.
-
-usage: test_backend_care.py KRAKEN [TEST..]
-"""
+"""What an operator sees and does of backends: blobs that leave full disks, lists, tasks that wait, what is missing there."""
 
 import json
 import os
 import subprocess
 import time
 
-from kraken_cluster import Cluster, digest_of, random_bytes, run_tests, wait_for
-from object_store import ObjectStore
-from test_backends import PORT, Site, check_pull
+from tests.harness import Cluster, digest_of, random_bytes, wait_for
+from tests.harness.object_store import ObjectStore
+from tests.harness.pulls import check_pull
+from tests.harness.testfs import PORT, Site
 
 
 def site(kraken, entry_more="", node_yaml="", agents=0):
@@ -177,7 +174,3 @@ def test_with_delete_all_collected_blobs_leave_the_backend_too(kraken):
         assert node.push_image("library/app", "gone", [b"shared", b"its own"])[0] == gone
         assert made.cluster.nodes[1].pull_blob("library/app", own) == b"its own"
         assert node.status()["problems"] == []
-
-
-if __name__ == "__main__":
-    run_tests(globals())

@@ -1,8 +1,4 @@
-#!/usr/bin/env python3
-"""A backend beside the cluster: what is pushed arrives there, and comes back from there when every node was wiped.
-
-usage: test_backends.py KRAKEN [TEST..]
-"""
+"""A backend beside the cluster: what is pushed arrives there, and comes back from there when every node was wiped."""
 
 import contextlib
 import json
@@ -13,89 +9,23 @@ import subprocess
 import sys
 import tempfile
 
-from kraken_cluster import OCI_MANIFEST, Cluster, Node, digest_of, random_bytes, request, run_tests, wait_for, write_layout
-from typist import Typist
+import pytest
 
-PORT = 14000
-
-
-def answers(host, port, target):
-    try:
-        return request("GET", host, port, target, timeout=5).status == 200
-    except OSError:
-        return False
-
-
-class TestFs:
-    """`kraken testfs` on an address of the cluster's subnet; its files outlive the process."""
-
-    def __init__(self, cluster):
-        self.cluster = cluster
-        self.host = f"{cluster.subnet.prefix}.200"
-        self.root = os.path.join(cluster.folder, "store")
-        self.process = None
-
-    def start(self):
-        os.makedirs(self.root, exist_ok=True)
-        command = [self.cluster.kraken, "testfs", "--host", self.host, "--port", str(PORT), "--root", self.root]
-        with open(os.path.join(self.cluster.folder, "testfs.log"), "ab") as log:
-            self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-        wait_for(lambda: answers(self.host, PORT, "/health"), 20, "testfs answers")
-        return self
-
-    def stop(self):
-        if self.process is not None:
-            self.process.kill()
-            self.process.wait()
-            self.process = None
-
-    def tag(self, repository, tag):
-        """What the tag names there; None where there is none."""
-        path = os.path.join(self.root, "docker/registry/v2/repositories", repository, "_manifests/tags", tag, "current/link")
-        try:
-            with open(path, encoding="utf-8") as file:
-                return file.read()
-        except FileNotFoundError:
-            return None
-
-
-class Site:
-    """A cluster with such a backend for everything, or with these entries."""
-
-    def __init__(self, kraken, agents=0, entries=None):
-        self.cluster = Cluster(kraken, agents=agents)
-        self.store = TestFs(self.cluster)
-        entries = entries or [f"{{testfs: {{addr: '{self.store.host}:{PORT}'}}}}"]
-        self.cluster.node_yaml = "backends:\n" + "".join(f"  - {{namespace: .*, backend: {entry}}}\n" for entry in entries)
-        for process in self.cluster.nodes + self.cluster.agents:
-            self.cluster.write_config(process)
-
-    def __enter__(self):
-        self.cluster.__enter__()
-        return self
-
-    def __exit__(self, *what):
-        self.store.stop()
-        return self.cluster.__exit__(*what)
-
-    def wipe(self):
-        """Nothing that any process knew is left, but for its configuration."""
-        for process in self.cluster.nodes + self.cluster.agents:
-            process.kill()
-        for process in self.cluster.nodes + self.cluster.agents:
-            shutil.rmtree(process.folder, ignore_errors=True)
-        self.cluster.start()
-
-
-def check_pull(process, repository, tag, manifest, layers):
-    """The whole image, as a client pulls it."""
-    answer = process.pull_manifest(repository, tag)
-    assert answer.status == 200, answer
-    assert digest_of(answer.body) == manifest
-    assert answer.headers["Content-Type"] == OCI_MANIFEST
-    assert process.pull_manifest(repository, manifest).body == answer.body
-    for layer in layers:
-        assert process.pull_blob(repository, digest_of(layer)) == layer
+from tests.harness import (
+    Cluster,
+    Node,
+    answers,
+    digest_of,
+    random_bytes,
+    request,
+    require_program,
+    wait_for,
+    write_layout,
+)
+from tests.harness.pulls import check_pull
+from tests.harness.registry_server import docker_registry
+from tests.harness.testfs import Site
+from tests.harness.typist import Typist
 
 
 def test_what_was_pushed_is_pulled_after_every_node_was_wiped(kraken):
@@ -113,19 +43,6 @@ def test_what_was_pushed_is_pulled_after_every_node_was_wiped(kraken):
         for node in site.cluster.nodes:
             assert node.pull_manifest("library/app", "v2").status == 404
             assert node.registry("GET", f"/v2/library/app/blobs/{digest_of(b'nothing')}").status == 404
-
-
-def docker_registry(folder):
-    """Debian's, from its package, which would start a service if it were installed."""
-    if installed := shutil.which("docker-registry"):
-        return installed
-    download = ["apt-get", "download", "-qq", "docker-registry"]
-    if subprocess.run(download, cwd=folder, check=False).returncode != 0:  # nobody has asked yet what there is
-        subprocess.run(["apt-get", "update", "-qq"], check=True)
-        subprocess.run(download, cwd=folder, check=True)
-    package = next(name for name in os.listdir(folder) if name.endswith(".deb"))
-    subprocess.run(["dpkg", "-x", os.path.join(folder, package), folder], check=True)
-    return os.path.join(folder, "usr/bin/docker-registry")
 
 
 def test_a_docker_registry_on_the_same_storage_pulls_what_was_pushed_and_the_other_way_round(kraken):
@@ -180,6 +97,7 @@ def test_s3_brings_back_what_was_pushed(kraken):
             server.kill()
 
 
+@pytest.mark.needs("skopeo")
 def test_the_trial_of_the_page_as_it_is_typed(kraken):
     """With its S3 server, and on an address of the test's own."""
     here = os.path.dirname(os.path.abspath(__file__))
@@ -207,7 +125,7 @@ def test_redis_brings_back_what_was_pushed(kraken):
         socket_of = f"{folder}/socket"
         # Of Debian's redis-tools, which start no service: the server goes by the name that it is called by.
         with subprocess.Popen(["redis-server", "--bind", "127.0.0.1", "--port", "0", "--unixsocket", socket_of, "--save", "", "--dir", folder],
-                              executable=shutil.which("redis-check-rdb"), stdout=subprocess.DEVNULL) as server:
+                              executable=require_program("redis-check-rdb"), stdout=subprocess.DEVNULL) as server:
             try:
                 wait_for(lambda: os.path.exists(socket_of), 20, "Redis answers")
                 # A port that is free now, which the server itself looks for.
@@ -292,6 +210,7 @@ def test_a_deleted_tag_does_not_come_back_from_the_backend(kraken):
         assert site.cluster.nodes[2].pull_manifest("library/app", "v1").status == 404
 
 
+@pytest.mark.needs("skopeo")
 def test_an_image_of_a_real_registry_is_pulled_whole(kraken):
     """Of Debian's docker-registry, or the one that KRAKEN_TEST_REGISTRY names, as https://host/repository:tag."""
     with Cluster(kraken, nodes=1) as cluster, contextlib.ExitStack() as stack:
@@ -337,7 +256,3 @@ def test_an_upstream_registry_is_read_and_may_die(kraken):
             check_pull(cluster.agents[0], "library/app", "v1", manifest, [layer])
             answer = cluster.nodes[0].pull_manifest("library/app", "v2")
             assert answer.status == 503, answer
-
-
-if __name__ == "__main__":
-    run_tests(globals())

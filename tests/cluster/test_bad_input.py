@@ -1,11 +1,9 @@
-#!/usr/bin/env python3
 """Bad input: each kind gets its own clear error, and nothing of it is stored (issue: what must survive)."""
 import json
 import os
 import subprocess
-import sys
 
-from kraken_cluster import OCI_MANIFEST, Cluster, digest_of, random_bytes, request, run_tests
+from tests.harness import OCI_MANIFEST, Cluster, digest_of, random_bytes, request
 
 
 def stored_files(cluster):
@@ -172,12 +170,8 @@ def test_two_nodes_with_one_label(kraken):
         # Another data folder under the same label: a wiped disk, or a second host that claims the label.
         os.rename(impostor.folder, impostor.folder + ".set-aside")
         impostor.start()
-        from kraken_cluster import wait_for
+        from tests.harness import wait_for
         wait_for(lambda: "refus" in impostor.log_text() or not impostor.alive(), 60, "the stranger is refused")
         digest = cluster.nodes[0].push_taggable("r/x", random_bytes(1000, 1))
         assert cluster.nodes[1].put_tag("r/x:t", digest).status == 200
         assert not impostor.alive() or not impostor.is_ready()
-
-
-if __name__ == "__main__":
-    sys.exit(run_tests(globals()))

@@ -1,25 +1,12 @@
-#!/usr/bin/env python3
 """What no manifest names any more leaves the disks, online; what a tag reaches never does."""
 import json
 import random
 import subprocess
-import sys
 import threading
 import time
 
-from kraken_cluster import Cluster, digest_of, random_bytes, run_tests, wait_for
-
-QUICK = "gc:\n  hold: 1s\n  grace: 1s\n"
-
-
-def blobs_on_disk(cluster):
-    """The digests of which some node has a file."""
-    return {digest for node in cluster.nodes for digest in files_of(node)}
-
-
-def files_of(node):
-    found = subprocess.run(["find", f"{node.folder}/blobs", "-type", "f", "-name", "?" * 64], check=True, capture_output=True, text=True)
-    return {"sha256:" + path.rsplit("/", 1)[1] for path in found.stdout.split()}
+from tests.harness import Cluster, digest_of, random_bytes, wait_for
+from tests.harness.disks import QUICK, blobs_on_disk
 
 
 def delete_manifest(node, repository, digest):
@@ -188,8 +175,8 @@ def test_under_load_only_garbage_goes(kraken):
         assert first.status()["problems"] == [], first.status()["problems"]
 
 
-def test_a_power_cut_in_the_middle_of_a_collection_loses_nothing_and_leaves_nothing(kraken, shim):
-    with Cluster(kraken, shim=shim, node_yaml="gc: {hold: 3s, grace: 1s}\n") as cluster:
+def test_a_power_cut_in_the_middle_of_a_collection_loses_nothing_and_leaves_nothing(kraken, tools):
+    with Cluster(kraken, shim=tools.forget_unsynced, node_yaml="gc: {hold: 3s, grace: 1s}\n") as cluster:
         first = cluster.start().nodes[0]
         shared = random_bytes(50_000, 6)
         kept, _ = first.push_image("team/kept", "v1", [shared])
@@ -210,7 +197,3 @@ def test_a_power_cut_in_the_middle_of_a_collection_loses_nothing_and_leaves_noth
         for node in cluster.nodes:
             assert digest_of(node.pull_manifest("team/kept", "v1").body) == kept
             assert node.pull_blob("team/kept", digest_of(shared)) == shared
-
-
-if __name__ == "__main__":
-    sys.exit(run_tests(globals()))

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """A push that is half done: its copies are under way, agents pull it, and nobody gets the end of what turns out wrong."""
 
 import http.client
@@ -6,7 +5,7 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from kraken_cluster import Agent, Cluster, Node, digest_of, random_bytes, request, run_tests, wait_for
+from tests.harness import Agent, Cluster, Node, digest_of, random_bytes, request, wait_for
 
 BYTES = 8 << 20
 HALF = BYTES // 2
@@ -118,7 +117,3 @@ def test_where_every_node_is_an_owner_copies_begin_without_a_digest(kraken: str)
             assert node.registry("PUT", f"{upload}?digest={named}").status == status
             until_no_upload_is_left(cluster)
         assert all(Path(one.blob_file(digest)).read_bytes() == content for one in cluster.nodes)
-
-
-if __name__ == "__main__":
-    run_tests(globals())

@@ -1,9 +1,7 @@
-#!/usr/bin/env python3
 """What a repository deletes is gone there at once, and nobody else notices."""
-import sys
 import threading
 
-from kraken_cluster import Cluster, digest_of, random_bytes, run_tests
+from tests.harness import Cluster, digest_of, random_bytes
 
 
 def delete(node, repository, digest, kind="blobs"):
@@ -87,7 +85,3 @@ def test_a_push_that_was_told_that_a_layer_is_there_may_name_it(kraken):
             end.set()
             deleting.join()
         assert set(deleted) == {202}, deleted
-
-
-if __name__ == "__main__":
-    sys.exit(run_tests(globals()))

@@ -1,16 +1,26 @@
-#!/usr/bin/env python3
-"""Disks that fail, stall, fill up or lie, below real processes (consensus §2.5): test_disk_faults.py KRAKEN --shim libdisk_faults.so"""
+"""Disks that fail, stall, fill up or lie, below real processes (consensus §2.5)."""
 import concurrent.futures
 import contextlib
 import glob
 import os
 import re
 import subprocess
-import sys
 import time
 
-from kraken_cluster import SLACK, UNREACHABLE, Cluster, digest_of, leader_changes, random_bytes, request, run_tests, wait_for, wait_until_leaders_rest, written_bytes
-from workload import Writers
+from tests.harness import (
+    SLACK,
+    UNREACHABLE,
+    Cluster,
+    digest_of,
+    leader_changes,
+    random_bytes,
+    request,
+    require,
+    wait_for,
+    wait_until_leaders_rest,
+    written_bytes,
+)
+from tests.harness.workload import Writers
 
 RESERVE = 48 << 20
 
@@ -58,11 +68,11 @@ def grow(writers, blobs, seconds=120):
     wait_for(lambda: writers.acknowledged()[0] >= before + blobs, seconds, f"{blobs} more blobs acknowledged")
 
 
-def test_a_failed_sync_ends_the_process_and_nothing_acknowledged_is_lost(kraken, shim):
+def test_a_failed_sync_ends_the_process_and_nothing_acknowledged_is_lost(kraken, tools):
     for pattern, what in (("*/metadata/*.log", r"\d+\.log"), ("*/metadata/MANIFEST-*", r"MANIFEST-\d+")):
         with Cluster(kraken, nodes=3, max_replica=2) as cluster:
             node = cluster.nodes[1]
-            fault_environment(node, shim)
+            fault_environment(node, tools.disk_faults)
             cluster.start()
             writers = Writers(cluster).start()
             grow(writers, 10)
@@ -89,10 +99,10 @@ def test_a_failed_sync_ends_the_process_and_nothing_acknowledged_is_lost(kraken,
             print(f"  {writers.acknowledged()} blobs and tags acknowledged, all there", flush=True)
 
 
-def test_the_third_failed_sync_in_a_row_keeps_the_node_down_until_told(kraken, shim):
+def test_the_third_failed_sync_in_a_row_keeps_the_node_down_until_told(kraken, tools):
     with Cluster(kraken, nodes=1) as cluster:
         node = cluster.nodes[0]
-        fault_environment(node, shim)
+        fault_environment(node, tools.disk_faults)
         cluster.start()
         digest = node.push_taggable("library/x", b"content")
         assert node.put_tag("library/x:v1", digest).status == 200
@@ -114,11 +124,11 @@ def test_the_third_failed_sync_in_a_row_keeps_the_node_down_until_told(kraken, s
         assert node.get_tag("library/x:v1").status == 200
 
 
-def test_a_hand_over_on_slow_disks_is_no_outage(kraken, shim):
+def test_a_hand_over_on_slow_disks_is_no_outage(kraken, tools):
     """Leaderships go where the ring has them in the first seconds. Until a vote is synced, nobody knows a leader."""
     with Cluster(kraken, nodes=3) as cluster, concurrent.futures.ThreadPoolExecutor(1) as pool:
         for node in cluster.nodes:
-            fault_environment(node, shim)
+            fault_environment(node, tools.disk_faults)
         cluster.start()
         for node in cluster.nodes:
             switch(node, "sync-slow */metadata/*.log 40")
@@ -129,10 +139,10 @@ def test_a_hand_over_on_slow_disks_is_no_outage(kraken, shim):
         assert leader_changes(cluster.nodes) > 3 * 129, "no shard had a second leader"
 
 
-def test_a_disk_that_stalls_hands_leadership_off_and_writes_go_on(kraken, shim):
+def test_a_disk_that_stalls_hands_leadership_off_and_writes_go_on(kraken, tools):
     with Cluster(kraken, nodes=3, max_replica=2) as cluster:
         node, others = cluster.nodes[0], cluster.nodes[1:]
-        fault_environment(node, shim)
+        fault_environment(node, tools.disk_faults)
         cluster.start()
         digest = others[0].push_taggable("library/x", b"content")
         label = f"origin{node.index}"
@@ -164,15 +174,12 @@ def test_a_disk_that_stalls_hands_leadership_off_and_writes_go_on(kraken, shim):
 
 @contextlib.contextmanager
 def small_disk(folder, size):
-    """A tmpfs of its own at `folder`; yields False where this process may not mount."""
+    """A tmpfs of its own at `folder`."""
     os.makedirs(folder, exist_ok=True)
     done = subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={size}", "kraken-test", folder], stderr=subprocess.PIPE, text=True, check=False)
-    if done.returncode != 0:
-        print(f"  skipped: no file system can be mounted here: {done.stderr.strip()}", flush=True)
-        yield False
-        return
+    require(done.returncode == 0, f"cannot mount a tmpfs: {done.stderr.strip()}")
     try:
-        yield True
+        yield
     finally:
         subprocess.run(["umount", "-l", folder], check=True)
 
@@ -210,9 +217,7 @@ def test_a_full_disk_refuses_writes_with_507_keeps_reads_and_recovers(kraken):
         node = cluster.nodes[0]
         set_reserve(cluster, node)
         metadata = node.folder + "/metadata"
-        with small_disk(metadata, "256m") as mounted:
-            if not mounted:
-                return
+        with small_disk(metadata, "256m"):
             cluster.start()
             digest = node.push_taggable("library/x", b"content")
             assert status_of_put(node, "library/x:v1", digest) == 200
@@ -255,9 +260,7 @@ def test_one_full_disk_of_three_hands_leadership_off_and_writes_go_on(kraken):
         set_reserve(cluster, node)
         metadata = node.folder + "/metadata"
         label = f"origin{node.index}"
-        with small_disk(metadata, "256m") as mounted:
-            if not mounted:
-                return
+        with small_disk(metadata, "256m"):
             cluster.start()
             digest = other.push_taggable("library/x", b"content")
 
@@ -318,12 +321,12 @@ def test_a_full_disk_of_blobs_gives_uploads_to_a_node_with_room(kraken):
         assert full.pull_blob("library/x", layers[1]) == b"small"
 
 
-def test_a_blob_whose_sync_failed_is_written_anew(kraken, shim):
+def test_a_blob_whose_sync_failed_is_written_anew(kraken, tools):
     content = random_bytes(1 << 20, seed=2)
     digest = digest_of(content)
     with Cluster(kraken, nodes=1) as cluster:
         node = cluster.nodes[0]
-        fault_environment(node, shim)
+        fault_environment(node, tools.disk_faults)
         cluster.start()
         location = node.registry("POST", "/v2/library/x/blobs/uploads/", body=b"").headers["Location"]
         assert node.registry("PATCH", location, body=content).status == 202
@@ -342,13 +345,13 @@ def incarnation(node):
     return re.findall(r"raft.start label=\S+ incarnation=([0-9a-f]+)", node.log_text())[-1]
 
 
-def test_pulls_end_while_the_disk_is_slow_to_take_blocks_back(kraken, shim):
+def test_pulls_end_while_the_disk_is_slow_to_take_blocks_back(kraken, tools):
     def removed_files(agent):
         return [name for name in agent.open_files() if name.endswith("/_status (deleted)")]
 
     with Cluster(kraken, nodes=1, agents=1) as cluster:
         node, agent = cluster.nodes[0], cluster.agents[0]
-        fault_environment(agent, shim)
+        fault_environment(agent, tools.disk_faults)
         cluster.start()
         switch(agent, "free-hang *")
         layers = [random_bytes(2 << 20, seed) for seed in range(20)]  # more than an agent has threads for files
@@ -644,7 +647,3 @@ def test_three_of_five_disks_lost_for_good(kraken):
         print(f"  {anew.group(1)} of 129 shards began anew; {len(kept)} of {len(blobs)} blobs had a copy left, all pulled after {time.monotonic() - begun:.1f} s", flush=True)
         for number in range(300):  # in every shard
             cluster.nodes[number % 5].push_blob("library/x", f"after {number}".encode())
-
-
-if __name__ == "__main__":
-    sys.exit(run_tests(globals()))

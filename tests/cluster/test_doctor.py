@@ -1,31 +1,14 @@
-#!/usr/bin/env python3
 """`kraken doctor`: each fault is found, with a sentence that says what to do, also by a user who may read nothing."""
 
 import glob
-import json
 import os
-import subprocess
-import sys
 import tempfile
-from collections.abc import Sequence
 
-from kraken_cluster import Cluster, Process, run_tests
-
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "scripts"))
-from netns import Network
+from tests.harness import Cluster, Process, require
+from tests.harness.doctor import doctor
+from tests.harness.netns import Network
 
 NOBODY = 65534
-
-
-def doctor(kraken: str, config: str, user: int | None = None, prefix: Sequence[str] = ()) -> tuple[int, dict[str, list[str]]]:
-    """Exit code, and what it says by kind: `what: text`."""
-    done = subprocess.run([*prefix, kraken, "doctor", "--config", config, "-o", "json"], capture_output=True, text=True, check=False, user=user)
-    assert done.returncode in (0, 1) and not done.stderr, done
-    said: dict[str, list[str]] = {"good": [], "note": [], "BAD": []}
-    for finding in json.loads(done.stdout):
-        said[finding["kind"]].append(f"{finding['what']}: {finding['text']}")
-    assert done.returncode == (1 if said["BAD"] else 0), done
-    return done.returncode, said
 
 
 def edit(process: Process, before: str, after: str) -> None:
@@ -93,9 +76,6 @@ def test_a_full_disk_of_each_store_is_found_with_how_much_to_free(kraken: str) -
 
 def test_a_loopback_bind_that_others_cannot_reach_is_found(kraken: str) -> None:
     """On a host of its own, beside another one; DoctorAddresses in tests/unit/tools finds the same without root."""
-    if why := Network.missing():
-        print(f"  not tried: {why}", flush=True)
-        return
     with Network(2) as network, Cluster(kraken, nodes=1, agents=1) as cluster:
         here, other = network.places
         node, agent = cluster.nodes[0], cluster.agents[0]
@@ -109,9 +89,7 @@ def test_a_loopback_bind_that_others_cannot_reach_is_found(kraken: str) -> None:
 
 
 def test_without_root_it_says_what_it_could_not_look_at(kraken: str) -> None:
-    if os.geteuid() != 0:
-        print("  not root: the other tests are this one", flush=True)
-        return
+    require(os.geteuid() == 0, "running a command as another user needs root")
     with Cluster(kraken, nodes=1, agents=1) as cluster, tempfile.TemporaryDirectory(prefix="kraken-doctor-") as readable:
         os.chmod(readable, 0o755)
         cluster.start()
@@ -126,7 +104,3 @@ def test_without_root_it_says_what_it_could_not_look_at(kraken: str) -> None:
             assert code == 0 and f"{process.role}: it runs and is ready" in said["good"], said
             if process.role == "node":
                 assert any(one.startswith("store: not looked at") and "sudo" in one for one in said["note"]), said
-
-
-if __name__ == "__main__":
-    run_tests(globals())

@@ -1,14 +1,26 @@
-#!/usr/bin/env python3
 """What must not stop the cluster, or lie: nodes that are restarted one after the other, a leader that is paused, wall clocks that
 jump, a quorum that is gone (docs/design/consensus.md "Reads", "Time", "Fences")."""
 import os
 import re
 import struct
-import sys
 import threading
 import time
 
-from kraken_cluster import SLACK, UNREACHABLE, Cluster, announce, digest_of, infohash_of, leader_changes, random_bytes, request, run_tests, wait_for, wait_until_leaders_rest
+import pytest
+
+from tests.harness import (
+    SLACK,
+    UNREACHABLE,
+    Cluster,
+    announce,
+    digest_of,
+    infohash_of,
+    leader_changes,
+    random_bytes,
+    request,
+    wait_for,
+    wait_until_leaders_rest,
+)
 
 YEAR = 365 * 86400
 
@@ -106,10 +118,9 @@ def task_rows(node):
     return len(request("GET", node.host, 14002, "/inspect?family=task&limit=1000").json().get("rows", []))
 
 
-def test_a_wall_clock_that_jumps_a_year_expires_nothing(kraken, shim):
-    assert shim, "needs --shim libnemesis_shim.so"
+def test_a_wall_clock_that_jumps_a_year_expires_nothing(kraken, tools):
     with Cluster(kraken, nodes=3) as cluster:
-        clocks = WallClocks(cluster, shim)
+        clocks = WallClocks(cluster, tools.nemesis_shim)
         cluster.start()
         node, _, away = cluster.nodes
         # One is away, so that a push leaves a task to copy it there.
@@ -225,6 +236,7 @@ class Load:
             assert not thread.is_alive(), "a client hangs"
 
 
+@pytest.mark.alone
 def test_a_rolling_restart_under_load_fails_no_request_that_was_retried_once(kraken):
     with Cluster(kraken, nodes=3) as cluster:
         cluster.start()
@@ -265,6 +277,7 @@ def test_a_rolling_restart_under_load_fails_no_request_that_was_retried_once(kra
         assert len(busy) > 100 and added < 1.0 * SLACK
 
 
+@pytest.mark.alone
 def test_a_paused_leader_is_replaced(kraken):
     with Cluster(kraken, nodes=3) as cluster:
         cluster.start()
@@ -306,7 +319,3 @@ def test_a_paused_leader_is_replaced(kraken):
         print(f"  paused leader -> every shard written again: {', '.join(f'{one:.2f}' for one in recoveries)} s, median {quantile(recoveries, .5):.2f} s (bar 1.0 s)",
               flush=True)
         assert max(recoveries) < 20 * SLACK
-
-
-if __name__ == "__main__":
-    sys.exit(run_tests(globals()))

@@ -1,30 +1,15 @@
-#!/usr/bin/env python3
 """A fleet of real hosts: three nodes and three agents' hosts, each in namespaces of its own, with an address, a host name, /etc and a localhost of
 its own, and the example configurations as they stand. What a /24 of loopback hides shows here: localhost against the host's address, names.
-Needs root. Run by another user it says so and is counted as skipped; for root it never is."""
+Needs root."""
 import hashlib
 import json
 import os
 import re
 import subprocess
-import sys
 
-from kraken_cluster import (
-    SLACK,
-    UNREACHABLE,
-    Cluster,
-    random_bytes,
-    request,
-    run_tests,
-    wait_for,
-    write_layout,
-)
+from tests.harness import ROOT, SLACK, UNREACHABLE, Cluster, random_bytes, request, wait_for, write_layout
+from tests.harness.netns import Network, ip
 
-ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..")
-sys.path.insert(0, os.path.join(ROOT, "scripts"))
-from netns import Network, ip
-
-SKIPPED = 77  # what ctest lists as skipped
 NODES = [f"kraken-origin-master0{i}-sjc1" for i in (1, 2, 3)]
 AGENTS = ["app1", "app2", "app3"]
 
@@ -129,17 +114,9 @@ def check_another_address(fleet):
 
 
 def test_nodes_and_agents_on_hosts_of_their_own(kraken):
-    missing = Network.missing()
-    if missing:
-        print(f"NOT RUN: {missing}; it wants root and network namespaces", file=sys.stderr)
-        sys.exit(SKIPPED if os.geteuid() != 0 else 1)
     with Network(len(NODES) + len(AGENTS)) as network, Fleet(kraken, network) as fleet:
         fleet.start()
         check_pulls_from_localhost(fleet)
         check_what_is_told(fleet)
         check_whom_the_verbs_ask(fleet)
         check_another_address(fleet)
-
-
-if __name__ == "__main__":
-    run_tests(globals())

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Agents that join by a token or by the shared secret: the page docs/guides/agent-enrollment.md as it is typed, and who is refused."""
 
 import http.client
@@ -14,10 +13,10 @@ import threading
 import time
 from typing import ClassVar
 
-from kraken_cluster import Agent, Cluster, Node, Process, random_bytes, run_tests, wait_for
-from typist import Typist
+from tests.harness import ROOT, Agent, Cluster, MockServer, Node, Process, random_bytes, wait_for
+from tests.harness.typist import Typist
 
-PAGE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "docs", "joining.md")
+PAGE = ROOT / "docs/guides/agent-enrollment.md"
 SHARED = "what-all-of-the-hosts-know"
 DAY = 24 * 3600
 OPENSSL = """\
@@ -275,7 +274,7 @@ def test_a_secret_is_told_to_the_right_cluster_alone(kraken: str) -> None:
         elsewhere = os.path.join(cluster.typist.folder, "elsewhere")
         with open(os.path.join(elsewhere, "ca.crt"), encoding="utf-8") as file:
             Stranger.authority = file.read()
-        server = http.server.ThreadingHTTPServer((host, 0), Stranger)
+        server = MockServer((host, 0), Stranger)
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.load_cert_chain(f"{elsewhere}/a/node.crt", f"{elsewhere}/a/node.key")
         server.socket = context.wrap_socket(server.socket, server_side=True)
@@ -330,7 +329,3 @@ def test_the_authority_for_agents_makes_nobody_else(kraken: str) -> None:
         assert status("kraken://kraken/agent/app1") == 200
         for identity in ("kraken://kraken/node/origin0", "kraken://kraken/client/ci", "kraken://other/agent/app1", "https://nobody"):
             assert status(identity) == 403, identity
-
-
-if __name__ == "__main__":
-    run_tests(globals())

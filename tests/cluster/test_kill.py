@@ -1,10 +1,8 @@
-#!/usr/bin/env python3
 """Killed nodes lose nothing that was acknowledged (issue: what must survive)."""
-import sys
 import time
 
-from kraken_cluster import SLACK, Cluster, run_tests, wait_for
-from workload import Writers
+from tests.harness import SLACK, Cluster, wait_for
+from tests.harness.workload import Writers
 
 PAUSE_SECONDS = 2 * 5  # the promise, with five-fold slack for slow machines
 
@@ -59,10 +57,5 @@ def test_all_nodes_killed_at_once(kraken):
     all_killed(kraken, None)
 
 
-def test_all_nodes_killed_and_what_was_not_synced_forgotten(kraken, shim):
-    assert shim, "needs --shim libforget_unsynced.so"
-    all_killed(kraken, shim)
-
-
-if __name__ == "__main__":
-    sys.exit(run_tests(globals()))
+def test_all_nodes_killed_and_what_was_not_synced_forgotten(kraken, tools):
+    all_killed(kraken, tools.forget_unsynced)

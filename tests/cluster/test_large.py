@@ -1,12 +1,11 @@
-#!/usr/bin/env python3
 """Large blobs: no more memory for being large, no change of leader while they come. Long: with --full."""
 import hashlib
-import socket
-import sys
 import threading
 import time
 
-from kraken_cluster import SLACK, Cluster, run_tests, wait_until_leaders_rest
+import pytest
+
+from tests.harness import Cluster, wait_until_leaders_rest
 
 MEGABYTE = bytes(range(256)) * 4096
 
@@ -33,6 +32,9 @@ def push_large(node, megabytes, seed):
     return digest
 
 
+@pytest.mark.full
+@pytest.mark.alone
+@pytest.mark.timeout(900)
 def test_a_blob_needs_no_more_memory_for_being_large(kraken):
     peaks = []
     for megabytes in (20, 2000):
@@ -46,6 +48,9 @@ def test_a_blob_needs_no_more_memory_for_being_large(kraken):
     assert max(differences) < 10, differences
 
 
+@pytest.mark.long
+@pytest.mark.alone
+@pytest.mark.timeout(1800)
 def test_five_pushes_of_2_gb_at_once_change_no_leader(kraken):
     with Cluster(kraken, nodes=3, max_replica=2) as cluster:
         cluster.start()
@@ -73,7 +78,3 @@ def test_five_pushes_of_2_gb_at_once_change_no_leader(kraken):
         # A machine whose disk does not answer for a second, whoever writes, is a reason to hand over, and none that the pushes gave.
         unasked = {shard: leaders for shard, leaders in changed.items() if not stalls[leaders[0]]}
         assert not unasked, unasked
-
-
-if __name__ == "__main__":
-    sys.exit(run_tests(globals()))

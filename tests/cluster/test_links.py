@@ -1,25 +1,13 @@
-#!/usr/bin/env python3
 """Nodes on hosts of their own, between two of which packets are lost: every push and pull through each works, and the status says which link it is.
 Then a disk that comes back empty: nobody is told to go on with the next node before it may."""
 import os
 import re
 import subprocess
-import sys
 import threading
 import time
 
-from kraken_cluster import (
-    SLACK,
-    UNREACHABLE,
-    Cluster,
-    random_bytes,
-    request,
-    run_tests,
-    wait_for,
-)
-
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "scripts"))
-from netns import Network, ip
+from tests.harness import SLACK, UNREACHABLE, Cluster, random_bytes, request, wait_for
+from tests.harness.netns import Network, ip
 
 OPEN = "tls:\n  server:\n    disabled: true\n"  # beyond loopback
 NOBODY = "02:00:00:00:00:99"  # a frame to this address is lost on the way, and its sender hears nothing
@@ -176,8 +164,6 @@ def check_empty_disk(cluster):
 
 
 def test_a_cut_link_and_an_empty_disk(kraken):
-    if why := Network.missing():
-        sys.exit(f"this test needs hosts of its own: {why}")
     with Network(3) as network, Cluster(kraken, nodes=3, node_yaml=OPEN) as cluster:
         on_hosts(cluster, network)
         cluster.start()
@@ -190,8 +176,6 @@ def test_a_cut_link_and_an_empty_disk(kraken):
 
 def test_four_nodes_pass_requests_on(kraken):
     """Who has no replica of a shard cannot be helped by another leader: its writes go by way of a third node."""
-    if why := Network.missing():
-        sys.exit(f"this test needs hosts of its own: {why}")
     with Network(4) as network, Cluster(kraken, nodes=4, node_yaml=OPEN) as cluster:
         on_hosts(cluster, network)
         cluster.start()
@@ -201,7 +185,3 @@ def test_four_nodes_pass_requests_on(kraken):
             assert push_and_pull(cluster, "again") < 5 * SLACK
         passed = sum(node.metric("kr_raft_passed_on_total") for node in cluster.nodes)
         assert passed > 0, "nothing went by way of another node"
-
-
-if __name__ == "__main__":
-    run_tests(globals())

@@ -1,15 +1,12 @@
-#!/usr/bin/env python3
-"""docs/reference/metrics.md is what processes serve, all of it from their start. `test_metrics.py KRAKEN --write` writes the page anew."""
+"""docs/reference/metrics.md is what processes serve, all of it from their start. Run with --update to regenerate the page."""
 
 import os
 import re
 import subprocess
-import sys
 
-from kraken_cluster import Cluster, Process, random_bytes, request, run_tests
+from tests.harness import ROOT, Cluster, Process, random_bytes, request
 
-PAGE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "docs", "reference", "metrics.md")
-WRITE = False
+PAGE = ROOT / "docs/reference/metrics.md"
 NOT_METRICS = {"kraken_sim", "kraken_cluster"}  # a program and a module of the tests
 HEAD = """# Metrics
 
@@ -57,7 +54,7 @@ def page(nodes: dict[str, Family], agents: dict[str, Family]) -> str:
     return HEAD + "".join(rows)
 
 
-def test_the_page_of_metrics_is_what_processes_serve_from_their_start(kraken: str) -> None:
+def test_the_page_of_metrics_is_what_processes_serve_from_their_start(kraken: str, update: bool) -> None:
     with Cluster(kraken, nodes=1, agents=1) as cluster:
         # Each remote and each endpoint has metrics of its own. To these, which are the node itself, nothing is ever sent.
         itself = f"http://{cluster.nodes[0].host}:15000"
@@ -70,14 +67,14 @@ def test_the_page_of_metrics_is_what_processes_serve_from_their_start(kraken: st
         cluster.start()
         node, agent = cluster.nodes[0], cluster.agents[0]
         served = page(scrape(node), scrape(agent))
-        if WRITE:
+        if update:
             with open(PAGE, "w", encoding="utf-8") as file:
                 file.write(served)
         with open(PAGE, encoding="utf-8") as file:
             written = file.read()
         missing = [line for line in served.splitlines() if line not in written.splitlines()]
         surplus = [line for line in written.splitlines() if line not in served.splitlines()]
-        assert served == written, f"docs/reference/metrics.md lacks {missing} and has {surplus}: write it anew with --write"
+        assert served == written, f"docs/reference/metrics.md lacks {missing} and has {surplus}: regenerate it with --update"
 
         # Nothing appears only once it has been counted.
         _, layers = node.push_image("r/x", "v1", [random_bytes(6_000_000, 1), random_bytes(2_000, 2)])
@@ -96,10 +93,3 @@ def test_the_page_of_metrics_is_what_processes_serve_from_their_start(kraken: st
                     named = set(re.findall(r"\b(?:kr|kraken)_[a-z0-9_]*[a-z0-9]\b", file.read()))
                 unknown = {one for one in named if f"`{one}`" not in written} - NOT_METRICS
                 assert not unknown, f"{name} names metrics that nobody serves: {unknown}"
-
-
-if __name__ == "__main__":
-    if "--write" in sys.argv:
-        sys.argv.remove("--write")
-        WRITE = True
-    run_tests(globals())

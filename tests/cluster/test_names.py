@@ -1,10 +1,10 @@
-#!/usr/bin/env python3
 """A cluster whose hosts have names, and a DNS that keeps silent about some of them (tests/fault/silent_names.cc)."""
 
 import os
 import time
 
-from kraken_cluster import SLACK, Cluster, Node, random_bytes, run_tests, wait_for
+from tests.harness import SLACK, Cluster, Node, random_bytes, wait_for
+from tests.harness.tools import Tools
 
 
 class Names:
@@ -33,9 +33,9 @@ class Names:
         os.rename(self.path + ".new", self.path)
 
 
-def test_names_that_dns_never_answers_cost_neither_quorum_nor_time(kraken: str, shim: str) -> None:
+def test_names_that_dns_never_answers_cost_neither_quorum_nor_time(kraken: str, tools: Tools) -> None:
     with Cluster(kraken, nodes=3, agents=1) as cluster:
-        names = Names(cluster, shim)
+        names = Names(cluster, tools.silent_names)
         agent = cluster.agents[0]
         with open(agent.config, encoding="utf-8") as file:
             text = file.read().replace(f"hosts: [{', '.join(node.host for node in cluster.nodes)}]", "dns: cluster.test")
@@ -66,7 +66,3 @@ def test_names_that_dns_never_answers_cost_neither_quorum_nor_time(kraken: str, 
         names.answer()
         cluster.start()
         assert third.get_tag("r/x:node1").body.decode().strip() == digest
-
-
-if __name__ == "__main__":
-    run_tests(globals())

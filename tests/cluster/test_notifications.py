@@ -1,52 +1,9 @@
-#!/usr/bin/env python3
-"""Endpoints that are told of pushes and deletes: all of them, in order, also those that were away. Those that want it hear of pulls.
+"""Endpoints that are told of pushes and deletes: all of them, in order, also those that were away. Those that want it hear of pulls."""
 
-usage: test_notifications.py KRAKEN [TEST..]
-"""
-
-import http.server
-import json
 import socket
-import threading
-from typing import Any
 
-from kraken_cluster import Cluster, run_tests, wait_for
-
-PORT = 9000
-MEDIA_TYPE = "application/vnd.docker.distribution.events.v2+json"
-
-
-class Listener:
-    """An endpoint. While `status` is no 2xx nothing that it is told counts."""
-
-    def __init__(self, host: str) -> None:
-        self.status = 200
-        self.refused = 0
-        self.events: list[dict[str, Any]] = []
-        listener = self
-
-        class Handler(http.server.BaseHTTPRequestHandler):
-            def do_POST(self) -> None:
-                body = self.rfile.read(int(self.headers["Content-Length"]))
-                assert self.headers["Content-Type"] == MEDIA_TYPE, self.headers
-                if listener.status == 200 and self.headers["Authorization"] == "Bearer word":
-                    listener.events += json.loads(body)["events"]
-                else:
-                    listener.refused += 1
-                self.send_response(listener.status)
-                self.send_header("Content-Length", "0")
-                self.end_headers()
-
-            def log_message(self, *args: object) -> None:
-                del args
-
-        self.server = http.server.ThreadingHTTPServer((host, PORT), Handler)
-        threading.Thread(target=self.server.serve_forever, daemon=True).start()
-
-    def told(self) -> list[tuple[str, str, str, str]]:
-        """Each once, in the order of the first time."""
-        once = {event["id"]: event for event in self.events}
-        return [(event["action"], event["target"]["repository"], event["target"].get("tag", ""), event["target"]["digest"]) for event in once.values()]
+from tests.harness import Cluster, wait_for
+from tests.harness.webhook import PORT, Listener
 
 
 def test_each_push_and_delete_is_told_in_order(kraken: str) -> None:
@@ -109,7 +66,3 @@ def test_pulls_are_told_to_who_wants_them_and_wait_for_nobody(kraken: str) -> No
         assert second.metric("kraken_notifications_total", endpoint="hangs", result="told") == 0
         listener.server.shutdown()
         hanging.close()
-
-
-if __name__ == "__main__":
-    run_tests(globals())

@@ -1,9 +1,7 @@
-#!/usr/bin/env python3
 """One of three nodes down: everything works, for every digest, and what it missed is made good when it is back."""
-import sys
 import time
 
-from kraken_cluster import SLACK, Cluster, digest_of, random_bytes, request, run_tests, wait_for
+from tests.harness import Cluster, digest_of, random_bytes, wait_for
 
 
 def test_push_pull_and_announce_with_one_node_down(kraken):
@@ -72,7 +70,3 @@ def test_two_nodes_down_refuses_writes_and_serves_blobs(kraken):
             assert node.get_tag("r/x:kept").body.decode() == digest
         if answer.status == 503:  # refused for certain: it must not come up afterwards
             assert cluster.nodes[0].get_tag("r/x:lost").status == 404
-
-
-if __name__ == "__main__":
-    sys.exit(run_tests(globals()))

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The operational guide of the origin cluster, followed word for word: a node more, one less, another capacity, a failed node
 replaced; `kraken -origin origin0 -repair` with the lines it prints; a dead disk, the scrub, and the repair of stopped nodes.
 
@@ -11,7 +10,7 @@ import subprocess
 import threading
 import time
 
-from kraken_cluster import SLACK, UNREACHABLE, Cluster, digest_of, random_bytes, run_tests, wait_for
+from tests.harness import SLACK, UNREACHABLE, Cluster, digest_of, random_bytes, wait_for
 
 FAST = "raft:\n  adopt_after: 2s\n"
 LINE = re.compile(r"^origin: (origin\d), content: ([0-9a-f]{64}), (repaired|deleted): OK$")
@@ -390,7 +389,3 @@ def test_replace_a_failed_node(kraken):
         assert not clients.refused, clients.refused[:3]
         after = check_placed(cluster, digests, [nodes[0], nodes[1], new])
         assert {digest for digest, hosts in after.of.items() if new.host in hosts} == had, "the placement was not to change"
-
-
-if __name__ == "__main__":
-    run_tests(globals())

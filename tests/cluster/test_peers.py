@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Rights hold between peers, too: pieces go to those alone who show a capability for the blob, also while all nodes are down."""
 
 import base64
@@ -11,10 +10,11 @@ import struct
 import subprocess
 import time
 
-from kraken_cluster import SLACK, Cluster, Process, digest_of, infohash_of, random_bytes, request, run_tests, wait_for
-from test_access import HASH, basic, push
-from test_agent import pull_in_thread, read_exactly, varint
-from test_doctor import doctor
+from tests.harness import SLACK, Cluster, Process, digest_of, infohash_of, random_bytes, request, wait_for
+from tests.harness.access import HASH, basic, push
+from tests.harness.doctor import doctor
+from tests.harness.peers import read_exactly, varint
+from tests.harness.pulls import pull_in_thread
 
 RULES = """\
     - {repositories: [team-a/**], to: ["agent:agent0", "agent:agent1"], may: [pull]}
@@ -252,7 +252,3 @@ def test_a_fleet_comes_to_encrypt_its_pieces_host_by_host(kraken: str) -> None:
             assert blob.first_bytes(giver, good, tls=nameless) == b"", f"{giver.name} gives a piece to who has no certificate"
             assert blob.first_bytes(giver, "", tls=certified) == b"", "a certificate is no right to the blob"
         wait_for(lambda: "comes without TLS" in node.log_text(), 30, "the log says why")
-
-
-if __name__ == "__main__":
-    run_tests(globals())

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """A process under signals and pipes: SIGHUP ends nothing, a log that nobody reads holds nothing up, and a reader that has had enough
 ends a command quietly."""
 import os
@@ -6,7 +5,7 @@ import signal
 import subprocess
 import time
 
-from kraken_cluster import SLACK, Cluster, run_tests, wait_for
+from tests.harness import SLACK, Cluster, wait_for
 
 
 def edit(process, old, new):
@@ -180,7 +179,3 @@ def test_a_closed_pipe_ends_a_command_quietly(kraken):
             with open("/dev/full", "wb") as full:
                 lost = subprocess.run([kraken, "config", "print", node.config], stdin=subprocess.DEVNULL, stdout=full, stderr=subprocess.PIPE, check=False)
             assert lost.returncode == 1 and b"standard output cannot be written: No space left" in lost.stderr, lost
-
-
-if __name__ == "__main__":
-    run_tests(globals())

@@ -1,9 +1,9 @@
-#!/usr/bin/env python3
 """Push to any node, pull through any agent, peer to peer."""
 import os
-import sys
 
-from kraken_cluster import Cluster, digest_of, random_bytes, run_tests, wait_for
+import pytest
+
+from tests.harness import Cluster, digest_of, random_bytes, wait_for
 
 
 def test_push_to_one_node_pull_through_three_agents(kraken):
@@ -56,6 +56,7 @@ def test_tag_pushed_again_serves_the_new_digest_on_every_node(kraken):
                 assert node.get_tag("r/app:latest").body.decode() == digest
 
 
+@pytest.mark.tsan
 def test_push_kill_pull(kraken):
     """With slow elections, so that it runs under the thread sanitizer too."""
     slow = "raft:\n  beat: 200ms\n  election_min: 3s\n  election_max: 6s\n"
@@ -84,7 +85,3 @@ def pushes(node, content):
     except AssertionError as error:
         assert " 50" in f" {error}", error
         return False
-
-
-if __name__ == "__main__":
-    sys.exit(run_tests(globals()))

@@ -1,10 +1,8 @@
-#!/usr/bin/env python3
 """Whatever a tag reaches can be pulled from every node, whichever way the tag came; or the push is refused, so that its sender tries again."""
 import json
 import os
-import sys
 
-from kraken_cluster import Cluster, digest_of, image_manifest, random_bytes, request, run_tests, wait_for
+from tests.harness import Cluster, digest_of, image_manifest, random_bytes, request, wait_for
 
 OCI_INDEX = "application/vnd.oci.image.index.v1+json"
 DOCKER_LIST = "application/vnd.docker.distribution.manifest.list.v2+json"
@@ -227,7 +225,3 @@ def test_platforms_that_were_left_out(kraken):
             third.push_blob("mirror/app", part)
         assert put_manifest(third, "mirror/app", left_out.digest, left_out.manifest, OCI_MANIFEST).status == 201
         pull_everything(cluster, "mirror/app", "v1", body, [here, left_out])
-
-
-if __name__ == "__main__":
-    sys.exit(run_tests(globals()))

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Nodes on real Redis servers that lose things: one that evicts, and a cluster of six whose master dies."""
 
 import contextlib
@@ -8,8 +7,8 @@ import signal
 import subprocess
 from collections.abc import Iterator
 
-from kraken_cluster import Cluster, random_bytes, run_tests, wait_for
-from test_backends import check_pull
+from tests.harness import Cluster, random_bytes, require_program, wait_for
+from tests.harness.pulls import check_pull
 
 PORT = 7000
 
@@ -24,7 +23,7 @@ def server(cluster: Cluster, host: str, *options: str) -> Iterator[subprocess.Po
     os.mkdir(folder)
     words = ["redis-server", "--bind", host, "--bind-source-addr", host, "--protected-mode", "no", "--port", str(PORT), "--save", "", "--dir", folder]
     # Of Debian's redis-tools, which start no service: the server goes by the name that it is called by.
-    with subprocess.Popen([*words, *options], executable=shutil.which("redis-check-rdb"), stdout=subprocess.DEVNULL) as process:
+    with subprocess.Popen([*words, *options], executable=require_program("redis-check-rdb"), stdout=subprocess.DEVNULL) as process:
         try:
             wait_for(lambda: "PONG" in ask(host, "PING"), 30, "Redis answers")
             yield process
@@ -103,7 +102,3 @@ def test_a_cluster_of_six_takes_and_gives_everything_through_a_failover(kraken: 
         cluster.start()
         for tag, (manifest, layers) in images.items():
             check_pull(node, "library/app", tag, manifest, layers)
-
-
-if __name__ == "__main__":
-    run_tests(globals())

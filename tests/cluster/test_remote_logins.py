@@ -1,18 +1,14 @@
-#!/usr/bin/env python3
-"""Remotes that want a login, over TLS with an authority of the test's own.
-
-usage: test_remote_logins.py KRAKEN [TEST..]
-"""
+"""Remotes that want a login, over TLS with an authority of the test's own."""
 
 import ssl
 import subprocess
 import tempfile
 import threading
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from http.server import BaseHTTPRequestHandler
 
-from kraken_cluster import Cluster, random_bytes, request, run_tests, wait_for
-from registry_server import Authority, Registry, TokenServer
-from test_backends import check_pull, docker_registry
+from tests.harness import Cluster, MockServer, random_bytes, request, wait_for
+from tests.harness.pulls import check_pull
+from tests.harness.registry_server import Authority, Registry, TokenServer, docker_registry
 
 BASIC, TOKEN, WRONG = "kr4ken-s3cret-basic", "kr4ken-s3cret-token", "kr4ken-s3cret-wrong"
 BASIC_HASHED = "$2y$05$abcdefghijklmnopqrstuuP9FvzT/zYJibuZfo2Qxp6d5aonZHwtm"  # by bcrypt
@@ -100,7 +96,7 @@ def test_stocks_origins_get_the_tls_and_the_certificate_of_their_build_index(kra
             tags[tag] = digest
             self.answer(200)
 
-    with Cluster(kraken, nodes=1) as cluster, ThreadingHTTPServer((f"{cluster.subnet.prefix}.201", 0), Stock) as server:
+    with Cluster(kraken, nodes=1) as cluster, MockServer((f"{cluster.subnet.prefix}.201", 0), Stock) as server:
         address = "{}:{}".format(*server.server_address)
         pki = cluster.certify()["node0"]
         context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH, cafile=f"{pki}/ca.crt")
@@ -115,7 +111,3 @@ def test_stocks_origins_get_the_tls_and_the_certificate_of_their_build_index(kra
         wait_for(lambda: manifest in tags.values(), 30, "the tag is there")
         assert {manifest, layer} <= offered
         server.shutdown()
-
-
-if __name__ == "__main__":
-    run_tests(globals())

@@ -1,8 +1,4 @@
-#!/usr/bin/env python3
-"""Two clusters, and other registries, that replicate to each other.
-
-usage: test_replication.py KRAKEN [TEST..]
-"""
+"""Two clusters, and other registries, that replicate to each other."""
 
 import json
 import socket
@@ -10,9 +6,20 @@ import subprocess
 import tempfile
 import time
 
-from kraken_cluster import OCI_MANIFEST, SLACK, Cluster, Node, digest_of, image_manifest, random_bytes, request, run_tests, wait_for
-from test_backends import answers, docker_registry
-from two_clusters import Two
+from tests.harness import (
+    OCI_MANIFEST,
+    SLACK,
+    Cluster,
+    Node,
+    answers,
+    digest_of,
+    image_manifest,
+    random_bytes,
+    request,
+    wait_for,
+)
+from tests.harness.registry_server import docker_registry
+from tests.harness.two_clusters import Two
 
 OCI_INDEX = "application/vnd.oci.image.index.v1+json"
 
@@ -346,7 +353,3 @@ def test_what_a_stock_cluster_sends_is_taken_and_goes_on(kraken):
         image = push_platform(two.here, "library/app", "arm64", 5)
         assert put_index(two.there, "all", [image]).status == 201
         assert two.there.pull_blob("library/app", digest_of(random_bytes(200_000, 5))) == random_bytes(200_000, 5)
-
-
-if __name__ == "__main__":
-    run_tests(globals())

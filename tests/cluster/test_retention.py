@@ -1,9 +1,7 @@
-#!/usr/bin/env python3
 """Tags that are protected stay, old ones go by rule, and a command lists exactly what it then deletes."""
 import subprocess
-import sys
 
-from kraken_cluster import Cluster, digest_of, random_bytes, run_tests, wait_for
+from tests.harness import Cluster, digest_of, random_bytes, wait_for
 
 RULES = """
 gc: {hold: 1s, grace: 1s}
@@ -91,7 +89,3 @@ def test_rules_and_repositories(kraken):
         assert "protected tags" in run(kraken, first, "repo", "rm", "prod/app", "--yes", code=1)
         assert tags_of(second, "prod/app") == ["v1"]
         wait_for(lambda: not any(node.has_file(layer) for node in cluster.nodes), 60, "the disks have the room of the repository back")
-
-
-if __name__ == "__main__":
-    sys.exit(run_tests(globals()))

@@ -1,12 +1,13 @@
-#!/usr/bin/env python3
 """The cluster's own users and rights: the commands of docs/security.md as they are typed, and when they count."""
 
 import os
 import re
 
-from kraken_cluster import Cluster, request, run_tests
-from test_access import basic, push
-from test_tls import PAGE, Typist
+from tests.harness import ROOT, Cluster, request
+from tests.harness.access import basic, push
+from tests.harness.typist import Typist
+
+PAGE = ROOT / "docs/security.md"
 
 
 def guarded(kraken: str, nodes: int) -> Cluster:
@@ -91,7 +92,3 @@ def test_who_is_no_administrator_changes_nothing(kraken: str) -> None:
             for method, path in ("GET", "/rights"), ("PUT", "/rights/rules?to=user:alice&may=admin&repositories=**"), ("DELETE", "/rights/users?name=alice"):
                 answer = request(method, node.host, 14002, path, body=b"" if method == "PUT" else None, headers=headers)
                 assert answer.status == status, (method, path, answer)
-
-
-if __name__ == "__main__":
-    run_tests(globals())

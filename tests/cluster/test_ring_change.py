@@ -1,15 +1,12 @@
-#!/usr/bin/env python3
 """The ring changes under load, by rolling restarts with a new hashstate: a node is added, one is taken out, one is replaced. No request
 that is tried once more fails, and what was acknowledged is there on every node. Prints times and counts."""
-import json
-import os
 import random
 import shutil
 import subprocess
 import threading
 import time
 
-from kraken_cluster import SLACK, UNREACHABLE, Cluster, Node, random_bytes, request, run_tests, wait_for
+from tests.harness import SLACK, UNREACHABLE, Cluster, Node, random_bytes, request, wait_for
 
 FAST = "raft:\n  adopt_after: 1s\n"
 
@@ -330,7 +327,3 @@ def test_clusters_of_one_two_four_and_five_nodes_say_what_they_promise(kraken):
                 cluster.nodes[1].kill()
                 answer = cluster.nodes[0].put_tag("r/x:u", digest, timeout=60)
                 assert answer.status in (503, 504), answer
-
-
-if __name__ == "__main__":
-    run_tests(globals())

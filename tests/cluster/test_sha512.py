@@ -1,10 +1,8 @@
-#!/usr/bin/env python3
 """An image whose every digest is a SHA-512: pushed to one node, pulled from others and through an agent, also while no node answers."""
 import hashlib
 import json
-import sys
 
-from kraken_cluster import OCI_MANIFEST, Cluster, digest_of, random_bytes, run_tests, wait_for
+from tests.harness import OCI_MANIFEST, Cluster, digest_of, random_bytes, wait_for
 
 OCI_INDEX = "application/vnd.oci.image.index.v1+json"
 
@@ -183,7 +181,3 @@ def test_an_index_may_lack_images_where_it_is_allowed_to(kraken):
         push_blob(first, "r/app", b"{ }")
         assert put(first, sha512_of(left_out), left_out).status == 201
         assert third.pull_manifest("r/app", sha512_of(left_out)).body == left_out
-
-
-if __name__ == "__main__":
-    sys.exit(run_tests(globals()))

@@ -1,11 +1,10 @@
-#!/usr/bin/env python3
 """What nodes and agents say about how they are: `kraken status`, /readyz and the metrics agree, and promise only what is true."""
 
 import os
 import re
 import subprocess
 
-from kraken_cluster import Cluster, Node, digest_of, random_bytes, request, run_tests, wait_for
+from tests.harness import Cluster, Node, digest_of, random_bytes, request, wait_for
 
 ALL = "900TB"  # more than any disk has free
 
@@ -152,7 +151,3 @@ def test_agents_are_listed_by_name_while_they_run(kraken: str) -> None:
         assert agent.metric("kraken_disk_full", store="cache") == 1
         assert agent.pull_blob("r/x", digest_of(content)) == content
         assert os.path.exists(agent.folder)
-
-
-if __name__ == "__main__":
-    run_tests(globals())

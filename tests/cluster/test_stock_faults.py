@@ -1,13 +1,11 @@
-#!/usr/bin/env python3
 """What stock Kraken was seen to do, and this must not (issue: what must survive)."""
 import http.client
 import socket
 import struct
-import sys
 import threading
 import time
 
-from kraken_cluster import UNREACHABLE, Cluster, announce, digest_of, infohash_of, random_bytes, request, run_tests, wait_for
+from tests.harness import UNREACHABLE, Cluster, announce, digest_of, infohash_of, random_bytes, request, wait_for
 
 
 def test_two_writers_of_one_tag_leave_nodes_that_agree(kraken):
@@ -147,7 +145,3 @@ def test_malformed_peer_messages_end_no_process(kraken):
             assert process.alive(), f"{process.name} ended: {process.log_text()[-1000:]}"
         assert agent.is_ready() and cluster.nodes[0].is_ready()
         assert agent.pull_blob("r/x", digest) == content
-
-
-if __name__ == "__main__":
-    sys.exit(run_tests(globals()))

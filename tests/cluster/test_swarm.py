@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """What real agents do while a layer arrives: ranges in any order, limits, zones, neighbours that die, and what `kraken swarm` shows of it."""
 
 import http.client
@@ -12,8 +11,8 @@ from contextlib import closing
 from pathlib import Path
 from typing import Any
 
-from kraken_cluster import Agent, Cluster, random_bytes, request, run_tests, wait_for
-from test_agent import pull_in_thread
+from tests.harness import Agent, Cluster, random_bytes, request, wait_for
+from tests.harness.pulls import pull_in_thread
 
 MIB = 1 << 20
 
@@ -177,7 +176,3 @@ def test_kraken_pull_says_what_it_waits_for_and_what_came_from_peers(kraken: str
         wait_for(node.is_ready, 60, "the node is back")
         said = subprocess.run(second, capture_output=True, text=True, timeout=120, check=True).stderr
         assert said.endswith(f", {100 * torrent(cluster.agents[1])['bytes_from_peers'] / (32 * MIB + 1):.0f} % from peers\n"), said
-
-
-if __name__ == "__main__":
-    run_tests(globals())

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """TLS as docs/security.md says it is set up: its commands are typed here, with this cluster's addresses."""
 
 import contextlib
@@ -11,10 +10,12 @@ import signal
 import socket
 import ssl
 import subprocess
-import sys
 from collections.abc import Sequence
 
-from kraken_cluster import (
+import pytest
+
+from tests.harness import (
+    ROOT,
     SECURE,
     SLACK,
     Answer,
@@ -23,18 +24,15 @@ from kraken_cluster import (
     digest_of,
     random_bytes,
     request,
-    run_tests,
     wait_for,
     write_layout,
 )
-from test_upgrade import released_binary
-from typist import Typist
-from workload import Writers
+from tests.harness.netns import Network
+from tests.harness.released import released_binary
+from tests.harness.typist import Typist
+from tests.harness.workload import Writers
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "scripts"))
-from netns import Network
-
-PAGE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "docs", "security.md")
+PAGE = ROOT / "docs/security.md"
 NODE_PORTS = (15000, 5000, 15002, 15003, 5003, 15004, 14002)
 FORWARDED = {"X-Forwarded-For": "10.0.0.9"}  # without it whoever comes from 127.0.0.1 may write
 
@@ -71,6 +69,7 @@ def versions(process: Process, port: int, authority: str) -> list[str]:
     return spoken
 
 
+@pytest.mark.needs("skopeo")
 def test_the_page_as_it_is_typed(kraken: str) -> None:
     with Cluster(kraken, nodes=1, agents=1) as cluster:
         node, agent = cluster.nodes[0], cluster.agents[0]
@@ -206,9 +205,6 @@ class Hosts(Cluster):
 
 
 def test_released_nodes_to_tls_alone_without_a_failed_request(kraken: str) -> None:
-    if why := Network.missing():
-        print(f"  NOT TRIED, which only those see who are not root: {why}", flush=True)
-        return
     with Network(4) as network, Hosts(kraken, network) as cluster:
         cluster.start()
         agent = cluster.agents[0]
@@ -246,7 +242,3 @@ def test_released_nodes_to_tls_alone_without_a_failed_request(kraken: str) -> No
         stranger.start()
         assert stranger.wait_exit() != 0
         assert "want one of the node origin2" in stranger.log_text()
-
-
-if __name__ == "__main__":
-    run_tests(globals())

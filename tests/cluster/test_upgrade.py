@@ -1,49 +1,15 @@
-#!/usr/bin/env python3
 """Today's binary and the released one (tests/released): its folders open whole, nodes go forth and back one by one while clients write,
 and only `kraken rollout finish` ends that (docs/operations/upgrade.md)."""
-import fcntl
 import hashlib
 import json
-import lzma
 import os
 import subprocess
-import tempfile
 
-from kraken_cluster import SLACK, Cluster, digest_of, image_manifest, random_bytes, request, run_tests, wait_for
-from test_backends import PORT, TestFs
-from test_collection import QUICK, blobs_on_disk
-from workload import Writers
-
-RELEASED = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "released")
-VERSION = "a5d13ac"
-
-
-class ReleasedSubnet:
-    """The /24 that the released cluster had. Whoever checks the same folders on this machine takes the same lock."""
-
-    prefix = "127.88.0"
-
-    def __init__(self):
-        self.file = open(os.path.join(tempfile.gettempdir(), f"kraken-release-{self.prefix}.lock"), "w", encoding="utf-8")  # noqa: SIM115 (locked for as long as it is open)
-        fcntl.flock(self.file, fcntl.LOCK_EX)
-
-    def close(self):
-        self.file.close()
-
-
-def released_binary(folder):
-    binary = os.path.join(folder, f"kraken-{VERSION}")
-    with lzma.open(os.path.join(RELEASED, f"kraken-{VERSION}.xz")) as packed, open(binary, "wb") as file:
-        file.write(packed.read())
-    os.chmod(binary, 0o755)
-    return binary
-
-
-def unpack(folder):
-    """The released folders; returns what clients had been promised."""
-    subprocess.run(["tar", "-I", "zstd -d --long=27", "-xf", os.path.join(RELEASED, f"{VERSION}.tar.zst"), "-C", folder], check=True)
-    with open(os.path.join(folder, "acknowledged.json"), encoding="utf-8") as file:
-        return json.load(file)
+from tests.harness import SLACK, Cluster, digest_of, image_manifest, random_bytes, request, wait_for
+from tests.harness.disks import QUICK, blobs_on_disk
+from tests.harness.released import ReleasedSubnet, released_binary, unpack
+from tests.harness.testfs import PORT, TestFs
+from tests.harness.workload import Writers
 
 
 def check_promises(nodes, kept):
@@ -237,7 +203,3 @@ def test_garbage_of_the_released_version_goes_and_nothing_that_a_tag_reaches(kra
         for name in [*kept["tags"], "library/copied:v1"]:
             repository, _, tag = name.rpartition(":")
             assert pull_whole(nodes[2], repository, tag) <= needed
-
-
-if __name__ == "__main__":
-    run_tests(globals())

@@ -1,11 +1,9 @@
-#!/usr/bin/env python3
 """Uploads that are repeated, abandoned or slow, as clients and the proxies in front of them make them."""
 import socket
-import sys
 import threading
 import time
 
-from kraken_cluster import UNREACHABLE, Cluster, digest_of, random_bytes, run_tests
+from tests.harness import UNREACHABLE, Cluster, digest_of, random_bytes
 
 
 def begin(node, repository="ci/app"):
@@ -131,7 +129,3 @@ def test_only_the_first_host_hashes_a_blob_without_midstates(kraken):
             right = [host.metric("kr_sha256_spans_total", midstates="right") for host in hosts]
             assert right[0] == 0 and max(right[1:-1]) >= spans - 1 and right[-1] == spans, right  # but for the span that two parts share
             assert not any(host.metric("kr_sha256_spans_total", midstates="wrong") for host in hosts)
-
-
-if __name__ == "__main__":
-    sys.exit(run_tests(globals()))

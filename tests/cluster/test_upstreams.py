@@ -1,16 +1,12 @@
-#!/usr/bin/env python3
-"""An upstream registry that fails, and one that is slow: what was ever pulled from it goes on being served.
-
-usage: test_upstreams.py KRAKEN [TEST..]
-"""
+"""An upstream registry that fails, and one that is slow: what was ever pulled from it goes on being served."""
 
 import http.client
 import statistics
 import threading
 import time
 
-from kraken_cluster import SLACK, Cluster, digest_of, random_bytes, run_tests, wait_for
-from upstream import FAULTS, Upstream, certificate
+from tests.harness import SLACK, Cluster, digest_of, random_bytes, wait_for
+from tests.harness.upstream import FAULTS, Upstream, certificate
 
 PORT = 14000
 PATIENCE = 10 * SLACK  # three seconds on a quiet machine; whoever waits for the upstream itself waits for twenty
@@ -135,7 +131,3 @@ def test_a_first_pull_does_not_wait_for_the_whole_blob(kraken):
         for agent in cluster.agents:
             wait_for(lambda agent=agent: agent.metric("kr_agent_cached_bytes") >= 0, 10, "the agent answers")
             assert agent.pull_blob("library/app", digest_of(layer)) == layer
-
-
-if __name__ == "__main__":
-    run_tests(globals())

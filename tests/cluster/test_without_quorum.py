@@ -1,12 +1,10 @@
-#!/usr/bin/env python3
 """Pulls by tag while two of three nodes, or all, are frozen or gone, where the configuration allows an answer without a quorum
-(docs/operations.md "Pulls while nodes are gone")."""
+(docs/operations/quorum-loss.md)."""
 import contextlib
 import json
-import sys
 import time
 
-from kraken_cluster import OCI_MANIFEST, SLACK, UNREACHABLE, Cluster, digest_of, random_bytes, request, run_tests, wait_for
+from tests.harness import OCI_MANIFEST, SLACK, UNREACHABLE, Cluster, digest_of, random_bytes, request, wait_for
 
 OCI_INDEX = "application/vnd.oci.image.index.v1+json"
 REPOSITORY = "library/app"
@@ -154,7 +152,3 @@ def test_pulls_by_tag_with_two_of_three_nodes_frozen_and_with_all_killed(kraken)
         with within(1, "started again: the agent's answers are certain again"):
             wait_for(lambda: is_certain(agent.pull_manifest(REPOSITORY, "v1")), 20, "the agent sees it")
         assert agent.pull_manifest(REPOSITORY, "deleted").status == 404
-
-
-if __name__ == "__main__":
-    sys.exit(run_tests(globals()))

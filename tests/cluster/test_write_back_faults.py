@@ -1,13 +1,11 @@
-#!/usr/bin/env python3
-"""Write-back to a backend that fails, by nodes that are killed: whatever was pushed arrives, once, and nothing that was deleted comes back.
-
-usage: test_write_back_faults.py KRAKEN [TEST..]
-"""
+"""Write-back to a backend that fails, by nodes that are killed: whatever was pushed arrives, once, and nothing that was deleted comes back."""
 
 import time
 
-from kraken_cluster import Cluster, digest_of, random_bytes, run_tests, wait_for
-from object_store import ObjectStore, Step, blob_key
+import pytest
+
+from tests.harness import Cluster, digest_of, random_bytes, wait_for
+from tests.harness.object_store import ObjectStore, Step, blob_key
 
 
 class Site:
@@ -158,6 +156,8 @@ def test_a_backend_that_cuts_truncates_and_refuses_has_all_in_the_end(kraken):
         moved_while_it_was_away(site)
 
 
+@pytest.mark.full
+@pytest.mark.slow
 def test_a_backend_that_stalls_in_the_middle_of_a_body_holds_up_nothing_for_good(kraken):
     with Site(kraken) as site:
         layers = [random_bytes(30_000_000, 31)]
@@ -167,7 +167,3 @@ def test_a_backend_that_stalls_in_the_middle_of_a_body_holds_up_nothing_for_good
         site.wait_stored("other", other, [b"other"])
         assert site.store.tag("stalled", "v1") is None
         site.wait_stored("stalled", manifest, layers)
-
-
-if __name__ == "__main__":
-    run_tests(globals())

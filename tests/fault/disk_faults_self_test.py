@@ -1,5 +1,4 @@
-#!/usr/bin/env python3
-"""The shim of disk_faults.cc does what its head says, and nothing where no fault is asked for: disk_faults_self_test.py LIBRARY."""
+"""The shim of disk_faults.cc does what its head says, and nothing where no fault is asked for."""
 import os
 import subprocess
 import sys
@@ -52,19 +51,13 @@ print("ok")
 """
 
 
-def main():
-    library = os.path.abspath(sys.argv[1])
+def test_the_shim_injects_only_the_requested_faults(tools):
     with tempfile.TemporaryDirectory() as folder:
         os.mkdir(folder + "/data")
-        environment = dict(os.environ, LD_PRELOAD=library, FAULT_CONTROL=folder + "/faults", FAULT_LOG=folder + "/fired")
+        environment = dict(os.environ, LD_PRELOAD=tools.disk_faults, FAULT_CONTROL=folder + "/faults", FAULT_LOG=folder + "/fired")
         done = subprocess.run([sys.executable, "-c", CHILD, folder + "/data"], env=environment, stdout=subprocess.PIPE, check=True)
         assert done.stdout == b"ok\n", done
         with open(folder + "/fired", encoding="utf-8") as file:
             fired = file.read().splitlines()
         assert sum("sync-fail" in line and line.endswith("/000004.log") for line in fired) == 4, fired
         assert not any(line.startswith("sync-fail") and line.endswith("/other") for line in fired), fired
-    print("the shim fails what it is told to fail, and nothing else")
-
-
-if __name__ == "__main__":
-    main()

@@ -1,5 +1,4 @@
-#!/usr/bin/env python3
-"""Proves that the shim forgets what was not synced and nothing else. usage: forget_self_test.py SHIM"""
+"""Proves that the shim forgets what was not synced and nothing else."""
 import os
 import signal
 import subprocess
@@ -35,11 +34,11 @@ EXPECTED = {"kept": b"durable", "a": b"moved", "old": b"old", "new": b"new", "go
             "victim": b"v", "winner": b"w", "kept2": b"k"}
 
 
-def main():
+def test_the_shim_forgets_only_unsynced_writes(tools):
     with tempfile.TemporaryDirectory() as folder:
         root, log = os.path.join(folder, "root"), os.path.join(folder, "undo")
         os.mkdir(root)
-        done = subprocess.run([sys.executable, "-c", PROGRAM, root], env=dict(os.environ, LD_PRELOAD=sys.argv[1], FORGET_ROOT=root, FORGET_LOG=log))
+        done = subprocess.run([sys.executable, "-c", PROGRAM, root], env=dict(os.environ, LD_PRELOAD=tools.forget_unsynced, FORGET_ROOT=root, FORGET_LOG=log))
         assert done.returncode == -signal.SIGKILL, done
         subprocess.run([sys.executable, APPLY, root, log], check=True)
         found = {name: open(os.path.join(root, name), "rb").read() for name in os.listdir(root)}
@@ -55,7 +54,3 @@ def main():
         for name in ("old", "new", "gone"):
             del expected[name]
         assert found == expected, found
-        print("what was synced is there, what was not is gone")
-
-
-main()

@@ -9,8 +9,8 @@ import random
 import socket
 import threading
 
-from history import now
-from kraken_cluster import ACCEPT, OCI_MANIFEST, SLACK, UNREACHABLE, digest_of, image_manifest, random_bytes
+from tests.harness import ACCEPT, OCI_MANIFEST, SLACK, UNREACHABLE, digest_of, image_manifest, random_bytes
+from tests.nemesis.history import now
 
 REPOSITORIES = 8
 OPERATIONS_PER_KEY = 700

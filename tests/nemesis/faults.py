@@ -1,14 +1,14 @@
 """The faults. Each is injected, lasts for a while and is healed, in turn or together with another.
 
-A fault gets `world`: cluster (kraken_cluster.Cluster with shims), network, rng, pause_max (seconds), kill/start/leader helpers
+A fault gets `world`: cluster (tests.harness.Cluster with shims), network, rng, pause_max (seconds), kill/start/leader helpers
 (run.py). inject() returns what it did, in words; heal() leaves every process of its running, or starting, and every link open.
 """
 import math
 import os
 import time
 
-import network
-from kraken_cluster import SLACK, wait_for, written_bytes
+from tests.nemesis import network
+from tests.harness import SLACK, wait_for, written_bytes
 
 YEAR = 365 * 86400
 

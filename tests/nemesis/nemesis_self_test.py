@@ -1,5 +1,4 @@
-#!/usr/bin/env python3
-"""Are the nemesis's own tools to be believed? usage: nemesis_self_test.py KRAKEN
+"""Are the nemesis's own tools to be believed?
 
 The proxy holds, refuses, slows and corrupts what it is told to and nothing else; the shim moves the wall clock, fills the disk and
 diverts connections; and a cluster that did lose acknowledged writes, and a list that did lose a name, are found out.
@@ -16,13 +15,11 @@ import tempfile
 import threading
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "cluster"))
-
-import history as histories  # noqa: E402
-from clients import TagClients  # noqa: E402
-from kraken_cluster import LockedSubnet, wait_for  # noqa: E402
-from network import Network  # noqa: E402
-from run import Tools, World, settle  # noqa: E402
+from tests.harness import LockedSubnet, wait_for
+from tests.nemesis import history as histories
+from tests.nemesis.clients import TagClients
+from tests.nemesis.network import Network
+from tests.nemesis.run import World, settle
 
 
 class Echo:
@@ -70,7 +67,7 @@ def test_the_proxy_does_to_a_link_what_it_is_told(tools):
     subnet = LockedSubnet()
     for index in range(3):
         Echo(subnet.prefix, index, 14001)
-    network = Network(tools.proxy, subnet.prefix, 3)
+    network = Network(tools.chaos_proxy, subnet.prefix, 3)
 
     def dial(i, j):
         return socket.create_connection((f"{subnet.prefix}.{100 + 10 * i + j}", 14001))
@@ -105,7 +102,7 @@ def test_the_proxy_does_to_a_link_what_it_is_told(tools):
 def test_the_shim_moves_the_clock_fills_the_disk_and_diverts(tools):
     subnet = LockedSubnet()
     Echo(subnet.prefix, 1, 14001)
-    network = Network(tools.proxy, subnet.prefix, 2)
+    network = Network(tools.chaos_proxy, subnet.prefix, 2)
     with tempfile.NamedTemporaryFile() as file:
         file.write(bytes(16))
         file.flush()
@@ -114,7 +111,7 @@ def test_the_shim_moves_the_clock_fills_the_disk_and_diverts(tools):
                 "for line in sys.stdin:\n"
                 "    s = socket.create_connection((line.strip(), 14001))\n"
                 "    print(int(time.time()), time.monotonic(), os.statvfs('/tmp').f_bavail, s.getpeername()[0], flush=True)\n")
-        environment = dict(os.environ, LD_PRELOAD=tools.shim, NEMESIS_CONTROL=file.name, NEMESIS_PREFIX=subnet.prefix, NEMESIS_SELF="0", NEMESIS_NODES="2")
+        environment = dict(os.environ, LD_PRELOAD=tools.nemesis_shim, NEMESIS_CONTROL=file.name, NEMESIS_PREFIX=subnet.prefix, NEMESIS_SELF="0", NEMESIS_NODES="2")
         process = subprocess.Popen([sys.executable, "-c", code], stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=environment)
 
         def ask():
@@ -187,16 +184,3 @@ def test_a_cluster_whose_disks_go_back_in_time_is_found_out(tools):
         failed = False
     finally:
         world.close(failed)
-
-
-def main():
-    tools = Tools(sys.argv[1])
-    for name, test in list(globals().items()):
-        if name.startswith("test_") and (len(sys.argv) < 3 or name in sys.argv[2:]):
-            began = time.monotonic()
-            test(*([tools] if test.__code__.co_argcount else []))
-            print(f"[ OK   ] {name} ({time.monotonic() - began:.1f} s)", flush=True)
-
-
-if __name__ == "__main__":
-    main()

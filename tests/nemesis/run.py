@@ -1,13 +1,12 @@
-#!/usr/bin/env python3
 """Real nodes under recorded load while a nemesis breaks things; every history is checked for linearizability.
 
-  run.py --binary build/release/tools/kraken --faults kill,pause,partition --seconds 20 --seed 7
-  run.py --binary .. --faults kill_leader+slow_links          two at a time
-  run.py --binary .. --matrix --hours 2                       every fault and many pairs, until the time is over
+  python3 -m tests.nemesis.run --binary build/release/tools/kraken --faults kill,pause,partition --seconds 20 --seed 7
+  python3 -m tests.nemesis.run --binary .. --faults kill_leader+slow_links          two at a time
+  python3 -m tests.nemesis.run --binary .. --matrix --hours 2                       every fault and many pairs, until the time is over
 
 A seed decides the schedule: which faults, where, when, for how long. (The clients' threads and the nodes are not under its control.)
 Exit code 0: every verdict is ok. Histories of failed scenarios are kept, with data and logs, and the last lines name them.
-Helpers (chaos_proxy, the shims, history_check) are looked for in the build folder of the binary. docs/testing.md, "Real processes".
+Helpers (chaos_proxy, the shims, history_check) are looked for in the build folder of the binary.
 """
 import argparse
 import itertools
@@ -19,14 +18,14 @@ import struct
 import subprocess
 import sys
 import time
+from pathlib import Path
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "cluster"))
-
-import history as histories  # noqa: E402
-from clients import BlobClients, TagClients  # noqa: E402
-from faults import KINDS  # noqa: E402
-from kraken_cluster import SLACK, UNREACHABLE, Cluster, request, wait_for  # noqa: E402
-from network import Network  # noqa: E402
+from tests.harness import SLACK, UNREACHABLE, Cluster, request, wait_for
+from tests.harness.tools import Tools
+from tests.nemesis import history as histories
+from tests.nemesis.clients import BlobClients, TagClients
+from tests.nemesis.faults import KINDS
+from tests.nemesis.network import Network
 
 # What each scenario lasts, beside the faults: warming up, and after the last fault is healed.
 WARM_SECONDS, CALM_SECONDS = 1.5, 3.0
@@ -49,7 +48,7 @@ class World:
         self.cluster = Cluster(tools.kraken, nodes=nodes, max_replica=2)
         self.network = None
         self.controls = []
-        shims = [tools.shim, tools.forget if power else tools.disk_faults]
+        shims = [tools.nemesis_shim, tools.forget_unsynced if power else tools.disk_faults]
         for node in self.cluster.nodes:
             os.makedirs(node.folder, exist_ok=True)
             control = node.folder + ".control"
@@ -65,7 +64,7 @@ class World:
                 node.environment.update({"FAULT_CONTROL": node.folder + ".faults", "FAULT_LOG": node.folder + ".fired"})
 
     def start_all(self):
-        self.network = Network(self.tools.proxy, self.cluster.subnet.prefix, len(self.cluster.nodes))
+        self.network = Network(self.tools.chaos_proxy, self.cluster.subnet.prefix, len(self.cluster.nodes))
         self.cluster.start()
 
     def say(self, text):
@@ -156,20 +155,6 @@ class World:
         self.cluster.close(failed=failed)
         if self.network is not None:
             self.network.close()
-
-
-class Tools:
-    def __init__(self, kraken):
-        self.kraken = os.path.abspath(kraken)
-        build = os.path.dirname(os.path.dirname(self.kraken))
-        self.proxy = os.path.join(build, "tests/nemesis/chaos_proxy")
-        self.shim = os.path.join(build, "tests/nemesis/libnemesis_shim.so")
-        self.disk_faults = os.path.join(build, "tests/fault/libdisk_faults.so")
-        self.forget = os.path.join(build, "tests/fault/libforget_unsynced.so")
-        self.history_check = os.path.join(build, "tests/history/history_check")
-        for path in (self.kraken, self.proxy, self.shim, self.disk_faults, self.forget, self.history_check):
-            if not os.path.exists(path):
-                sys.exit(f"{path} is missing: build chaos_proxy nemesis_shim disk_faults forget_unsynced history_check")
 
 
 def settle(world):
@@ -321,7 +306,7 @@ def run_group(tools, options, scenarios, seed, output=sys.stdout):
         finally:
             world.close(failed)
         if failed:
-            print(f"  run again: {sys.argv[0]} --binary {tools.kraken} --nodes {options.nodes} --workload {options.workload} --seconds {options.seconds:.0f} "
+            print(f"  run again: python3 -m tests.nemesis.run --binary {tools.kraken} --nodes {options.nodes} --workload {options.workload} --seconds {options.seconds:.0f} "
                   f"--seed {seed} --faults {rows[-1]['faults']}", file=output, flush=True)
     return rows
 
@@ -363,7 +348,7 @@ def main():
     for name in itertools.chain.from_iterable(scenarios):
         if name not in KINDS:
             sys.exit(f"no fault {name}; there are: {', '.join(KINDS)}")
-    tools = Tools(options.binary)
+    tools = Tools(Path(options.binary).resolve().parents[1], options.binary)
     rows = matrix(tools, options) if options.matrix else run_group(tools, options, scenarios, options.seed)
     if not options.matrix:
         table(rows)

@@ -6,19 +6,36 @@ import ssl
 import subprocess
 import threading
 import time
+from collections.abc import Sequence
 
-from kraken_cluster import OCI_MANIFEST, digest_of
+from tests.harness.images import OCI_MANIFEST, digest_of
+from tests.harness.mock_server import MockServer
+from tests.harness.prerequisites import require_program
 
 FAULTS = ("limited", "silent", "slow", "login", "deleted", "error_page", "cut", "other_bytes")
 
 
-def certificate(folder, name, host, days):
-    """A certificate that signs itself, in `folder`; its file also has the key. 0 days: it ends as soon as it begins."""
+def certificate(folder: str, name: str, host: str, days: int) -> str:
+    """Writes a self-signed certificate and its key to one file. With 0 days it is already expired."""
     path = f"{folder}/{name}.pem"
     with open(path + ".ext", "w", encoding="ascii") as extensions:
         extensions.write(f"subjectAltName=IP:{host}")
-    asked = ["openssl", "req", "-newkey", "rsa:2048", "-nodes", "-keyout", path + ".key", "-out", path + ".csr", "-subj", f"/CN={name}"]
-    signed = ["openssl", "x509", "-req", "-in", path + ".csr", "-signkey", path + ".key", "-days", str(days), "-extfile", path + ".ext", "-out", path + ".crt"]
+    asked = [require_program("openssl"), "req", "-newkey", "rsa:2048", "-nodes", "-keyout", path + ".key", "-out", path + ".csr", "-subj", f"/CN={name}"]
+    signed = [
+        require_program("openssl"),
+        "x509",
+        "-req",
+        "-in",
+        path + ".csr",
+        "-signkey",
+        path + ".key",
+        "-days",
+        str(days),
+        "-extfile",
+        path + ".ext",
+        "-out",
+        path + ".crt",
+    ]
     for words in (asked, signed):
         subprocess.run(words, check=True, capture_output=True)
     with open(path, "w", encoding="ascii") as both:
@@ -29,13 +46,13 @@ def certificate(folder, name, host, days):
 
 
 class Upstream:
-    """`fault` is what every request meets from now on; `blobs` and `tags` are what it has; `bytes_sent` of blobs."""
+    """Serves `blobs` and `tags`. Set `fault` to one of FAULTS to make every request fail that way."""
 
-    def __init__(self, host, port, pem=None):
-        self.fault = None
-        self.rate = None  # bytes per second of a blob
-        self.blobs = {}
-        self.tags = {}
+    def __init__(self, host: str, port: int, pem: str | None = None) -> None:
+        self.fault: str | None = None
+        self.rate: int | None = None  # bytes per second of a blob
+        self.blobs: dict[str, bytes] = {}
+        self.tags: dict[str, str] = {}
         self.blob_reads = 0
         self.bytes_sent = 0
         upstream = self
@@ -43,34 +60,32 @@ class Upstream:
         class Handler(http.server.BaseHTTPRequestHandler):
             protocol_version = "HTTP/1.1"
 
-            def log_message(self, *args):
+            def log_message(self, *args: object) -> None:
                 pass
 
-            def do_HEAD(self):
+            def do_HEAD(self) -> None:
                 upstream.answer(self, with_body=False)
 
-            def do_GET(self):
+            def do_GET(self) -> None:
                 upstream.answer(self, with_body=True)
 
-        self.server = http.server.ThreadingHTTPServer((host, port), Handler)
-        self.server.daemon_threads = True
-        self.server.handle_error = lambda *_: None  # clients that go, or do not like the certificate
+        self.server = MockServer((host, port), Handler)
         if pem is not None:
             context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
             context.load_cert_chain(pem)
             self.server.socket = context.wrap_socket(self.server.socket, server_side=True, do_handshake_on_connect=False)
         threading.Thread(target=self.server.serve_forever, daemon=True).start()
 
-    def close(self):
+    def close(self) -> None:
         self.server.shutdown()
         self.server.server_close()
 
-    def put(self, content):
+    def put(self, content: bytes) -> str:
         digest = digest_of(content)
         self.blobs[digest] = content
         return digest
 
-    def image(self, tag, layers, padding=0):
+    def image(self, tag: str, layers: Sequence[bytes], padding: int = 0) -> str:
         """A manifest of these layers under the tag; its digest."""
         config = b"{}"
         describe = lambda kind, blob: {"mediaType": kind, "digest": self.put(blob), "size": len(blob)}
@@ -84,7 +99,7 @@ class Upstream:
         self.tags[tag] = self.put(json.dumps(manifest).encode())
         return self.tags[tag]
 
-    def answer(self, exchange, with_body):
+    def answer(self, exchange: http.server.BaseHTTPRequestHandler, with_body: bool) -> None:
         reference = exchange.path.rsplit("/", 1)[1]
         is_blob = "/blobs/" in exchange.path
         fault = self.fault
@@ -93,10 +108,12 @@ class Upstream:
         if fault == "limited":
             return self.reply(exchange, 429, b'{"errors":[{"code":"TOOMANYREQUESTS","message":"slow down"}]}', {"Retry-After": "3600"}, with_body)
         if fault == "login":
-            return self.reply(exchange, 401, b'{"errors":[{"code":"UNAUTHORIZED","message":"who are you"}]}', {"WWW-Authenticate": 'Basic realm="upstream"'}, with_body)
+            return self.reply(
+                exchange, 401, b'{"errors":[{"code":"UNAUTHORIZED","message":"who are you"}]}', {"WWW-Authenticate": 'Basic realm="upstream"'}, with_body
+            )
         if fault == "error_page":
             return self.reply(exchange, 200, b"<html>the database is away</html>", {"Content-Type": "text/html"}, with_body)
-        digest = reference if reference.startswith("sha256:") else self.tags.get(reference)
+        digest = reference if reference.startswith("sha256:") else self.tags.get(reference, "")
         content = self.blobs.get(digest)
         if content is None or fault == "deleted":
             return self.reply(exchange, 404, b'{"errors":[{"code":"MANIFEST_UNKNOWN","message":"no such manifest"}]}', {}, with_body)
@@ -104,9 +121,20 @@ class Upstream:
             content = bytes(reversed(content))
         kind = "application/octet-stream" if is_blob else OCI_MANIFEST
         self.blob_reads += 1 if is_blob and with_body else 0
-        return self.reply(exchange, 200, content, {"Content-Type": kind, "Docker-Content-Digest": digest}, with_body, 1000 if fault == "slow" else self.rate, fault == "cut")
+        return self.reply(
+            exchange, 200, content, {"Content-Type": kind, "Docker-Content-Digest": digest}, with_body, 1000 if fault == "slow" else self.rate, fault == "cut"
+        )
 
-    def reply(self, exchange, status, body, headers, with_body, rate=None, is_cut=False):
+    def reply(
+        self,
+        exchange: http.server.BaseHTTPRequestHandler,
+        status: int,
+        body: bytes,
+        headers: dict[str, str],
+        with_body: bool,
+        rate: int | None = None,
+        is_cut: bool = False,
+    ) -> None:
         exchange.send_response(status)
         for name, value in headers.items():
             exchange.send_header(name, value)

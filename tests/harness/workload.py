@@ -1,8 +1,15 @@
 """Writers that remember what was acknowledged, and the check that it is all still there."""
+
 import threading
 import time
+from collections.abc import Callable, Sequence
+from functools import partial
+from typing import Any, Self
 
-from kraken_cluster import UNREACHABLE, digest_of, image_manifest, random_bytes
+from tests.harness.client import UNREACHABLE
+from tests.harness.cluster import Cluster
+from tests.harness.images import digest_of, image_manifest, random_bytes
+from tests.harness.processes import Node
 
 
 class Writers:
@@ -10,23 +17,24 @@ class Writers:
     node; only what got its 200 or 201 counts as acknowledged. Tags are written in order by one thread each, so the last
     acknowledged value, or one that was tried after it, is what may be read."""
 
-    def __init__(self, cluster, threads=3, blob_bytes=40_000):
+    def __init__(self, cluster: Cluster, threads: int = 3, blob_bytes: int = 40_000) -> None:
         self.cluster, self.blob_bytes = cluster, blob_bytes
-        self.blobs = {}          # digest -> content, acknowledged
-        self.tags = {}           # tag -> [acknowledged digest, digests tried since]
-        self.gaps = []           # (seconds without an acknowledged tag write, when), per thread the longest
-        self.failures = []
+        self.blobs: dict[str, bytes] = {}  # digest -> content, acknowledged
+        self.tags: dict[str, list[Any]] = {}  # tag -> [acknowledged digest, digests tried since]
+        self.gaps: list[float] = []  # (seconds without an acknowledged tag write, when), per thread the longest
+        self.failures: list[str] = []
         self.lock = threading.Lock()
         self.stopping = threading.Event()
         self.threads = [threading.Thread(target=self._run, args=(i,), daemon=True) for i in range(threads)]
 
-    def start(self):
+    def start(self) -> Self:
+        self.cluster.cleanup.callback(self.stopping.set)
         for thread in self.threads:
             thread.start()
         return self
 
-    def _attempt(self, round_number, what):
-        """what(node) at node after node until it says it is acknowledged; None when stopping."""
+    def _attempt(self, round_number: int, what: Callable[[Node], object]) -> Node | None:
+        """Calls what(node) on one node after another until it succeeds. Returns None when stopping."""
         tried = 0
         while not self.stopping.is_set():
             node = self.cluster.nodes[(round_number + tried) % len(self.cluster.nodes)]
@@ -36,23 +44,29 @@ class Writers:
                     return node
             except UNREACHABLE:
                 pass
-            except AssertionError as error:  # an answer that is no success: to be one of those that may be tried again
+            except AssertionError as error:  # only retryable statuses are acceptable
                 if not any(code in str(error) for code in ("404", "500", "502", "503", "504")):
                     self.failures.append(str(error))
             time.sleep(0.02)
         return None
 
-    def _run(self, number):
+    def _put_tag(self, node: Node, tag: str, manifest: str) -> bool:
+        answer = node.put_tag(tag, manifest, timeout=20)
+        if answer.status in (400, 409, 412):
+            self.failures.append(f"put {tag}: {answer}")
+        return answer.status == 200
+
+    def _run(self, number: int) -> None:
         last_acknowledged, longest = time.monotonic(), 0.0
         round_number = number
         while not self.stopping.is_set():
             content = random_bytes(self.blob_bytes, f"{number}/{round_number}")
             digest = digest_of(content)
-            if self._attempt(round_number, lambda node: node.push_blob("load/x", content, timeout=20)) is None:
+            if self._attempt(round_number, partial(Node.push_blob, repository="load/x", content=content, timeout=20)) is None:
                 break
             with self.lock:
                 self.blobs[digest] = content
-            if self._attempt(round_number, lambda node: node.push_taggable("load/x", content)) is None:
+            if self._attempt(round_number, partial(Node.push_taggable, repository="load/x", content=content)) is None:
                 break
             manifest = digest_of(image_manifest((digest, len(content)), []))
             tag = f"load/x:t{number}-{round_number % 20}"
@@ -60,13 +74,7 @@ class Writers:
                 entry = self.tags.setdefault(tag, [None, []])
                 entry[1].append(manifest)
 
-            def put(node):
-                answer = node.put_tag(tag, manifest, timeout=20)
-                if answer.status in (400, 409, 412):
-                    self.failures.append(f"put {tag}: {answer}")
-                return answer.status == 200
-
-            if self._attempt(round_number, put) is None:
+            if self._attempt(round_number, partial(self._put_tag, tag=tag, manifest=manifest)) is None:
                 break
             with self.lock:
                 entry[0], entry[1] = manifest, []
@@ -77,11 +85,11 @@ class Writers:
         with self.lock:
             self.gaps.append(longest)
 
-    def acknowledged(self):
+    def acknowledged(self) -> tuple[int, int]:
         with self.lock:
             return len(self.blobs), sum(entry[0] is not None for entry in self.tags.values())
 
-    def stop(self):
+    def stop(self) -> float:
         self.stopping.set()
         for thread in self.threads:
             thread.join(120)
@@ -89,7 +97,7 @@ class Writers:
         assert not self.failures, self.failures[:3]
         return max(self.gaps)
 
-    def check(self, nodes):
+    def check(self, nodes: Sequence[Node]) -> None:
         """Every acknowledged blob and tag, on every one of these nodes."""
         for node in nodes:
             for tag, (acknowledged, tried) in self.tags.items():

@@ -1,20 +1,23 @@
-"""Servers in network namespaces of their own, on one bridge of this machine, so that a link can be cut. Needs root and iproute2; what it
-makes bears this process's number, and goes when it is closed."""
+"""Hosts in separate network namespaces, connected by a bridge. Needs root and iproute2."""
+
 import os
 import shutil
 import subprocess
+from typing import Self
+
+from tests.harness.prerequisites import require
 
 
-def ip(*words):
+def ip(*words: str) -> None:
     subprocess.run(["ip", *words], check=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
 
 
 class Place:
-    def __init__(self, name, link, address):
+    def __init__(self, name: str, link: str, address: str) -> None:
         self.name, self.link, self.address = name, link, address
         self.prefix = ["ip", "netns", "exec", name]  # of a command; the process keeps its number
 
-    def become_host(self, etc, hostname, hosts):
+    def become_host(self, etc: str, hostname: str, hosts: str) -> None:
         """Its commands see this host name, and `etc` as /etc: a new folder with what a program needs, and `hosts` as /etc/hosts."""
         os.makedirs(etc)
         for name in ("group", "ld.so.cache", "nsswitch.conf", "passwd"):
@@ -27,8 +30,8 @@ class Place:
 
 class Network:
     @staticmethod
-    def missing():
-        """Why there can be none; empty if there can."""
+    def missing() -> str:
+        """The reason why network namespaces are unavailable, or ""."""
         if os.geteuid() != 0:
             return "network namespaces need root"
         if not shutil.which("ip"):
@@ -37,14 +40,16 @@ class Network:
         subprocess.run(["ip", "netns", "del", f"kb{os.getpid()}probe"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, check=False)
         return "" if probe.returncode == 0 else f"no network namespaces here: {probe.stdout.strip()}"
 
-    def __init__(self, count):
+    def __init__(self, count: int) -> None:
         number = os.getpid()
         self.bridge = f"kb{number % 10**8}"
         net = f"10.213.{number % 256}"
         self.places = [Place(f"kb{number}n{i}", f"kb{number % 10**7}v{i}", f"{net}.{i + 1}") for i in range(count)]
         self.net = net
 
-    def __enter__(self):
+    def __enter__(self) -> Self:
+        reason = self.missing()
+        require(not reason, reason)
         try:
             ip("link", "add", self.bridge, "type", "bridge")
             ip("addr", "add", f"{self.net}.254/24", "dev", self.bridge)
@@ -61,6 +66,8 @@ class Network:
             raise
         return self
 
-    def __exit__(self, *_):
-        for words in [["link", "del", place.link] for place in self.places] + [["netns", "del", place.name] for place in self.places] + [["link", "del", self.bridge]]:
+    def __exit__(self, *_: object) -> None:
+        for words in (
+            [["link", "del", place.link] for place in self.places] + [["netns", "del", place.name] for place in self.places] + [["link", "del", self.bridge]]
+        ):
             subprocess.run(["ip", *words], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, check=False)

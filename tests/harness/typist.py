@@ -1,13 +1,13 @@
-"""Commands of the documentation, as somebody types them."""
+"""Runs commands from the documentation."""
 
 import os
 import subprocess
 
-from kraken_cluster import SLACK
+from tests.harness.waiting import SLACK
 
 
 class Typist:
-    """Types commands in a folder, where `kraken` is the binary under test."""
+    """Runs shell commands in a directory, with the binary under test as `kraken`."""
 
     def __init__(self, kraken: str, folder: str) -> None:
         self.folder = folder
@@ -16,7 +16,7 @@ class Typist:
         self.environment = {**os.environ, "PATH": f"{folder}/bin:{os.environ['PATH']}"}
 
     def type(self, command: str, code: int = 0, words: str = "") -> str:
-        """`words`: what is typed once the command runs."""
+        """Runs the command with `words` as input, checks its exit code and returns its output."""
         done = subprocess.run(
             command, shell=True, cwd=self.folder, env=self.environment, input=words, capture_output=True, text=True, timeout=60 * SLACK, check=False
         )

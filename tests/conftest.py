@@ -1,0 +1,34 @@
+"""Fixtures for all Python tests. The options that they read are defined in tests/harness/plugin.py."""
+
+import os
+from pathlib import Path
+
+import pytest
+
+from tests.harness.tools import Tools
+
+
+@pytest.fixture(scope="session")
+def build(pytestconfig: pytest.Config) -> Path:
+    """The CMake build directory."""
+    return Path(pytestconfig.option.build).resolve()
+
+
+@pytest.fixture(scope="session")
+def tools(pytestconfig: pytest.Config, build: Path) -> Tools:
+    """The shims and helper programs in the build directory."""
+    return Tools(build, pytestconfig.option.kraken)
+
+
+@pytest.fixture(scope="session")
+def kraken(tools: Tools) -> str:
+    """The absolute path of the binary under test."""
+    if not os.path.exists(tools.kraken):
+        pytest.fail(f"{tools.kraken} does not exist; build it, or pass --build or --kraken", pytrace=False)
+    return tools.kraken
+
+
+@pytest.fixture(scope="session")
+def update(pytestconfig: pytest.Config) -> bool:
+    """Whether to rewrite generated files."""
+    return pytestconfig.option.update

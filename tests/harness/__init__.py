@@ -1,0 +1,44 @@
+"""Runs real Kraken processes for tests and benchmarks. See README.md."""
+
+from tests.harness.client import SECURE, UNREACHABLE, Answer, answers, request
+from tests.harness.cluster import Cluster
+from tests.harness.disks import written_bytes
+from tests.harness.images import ACCEPT, OCI_MANIFEST, digest_of, image_manifest, random_bytes, write_layout
+from tests.harness.leaders import leader_changes, wait_until_leaders_rest
+from tests.harness.mock_server import MockServer
+from tests.harness.paths import ROOT
+from tests.harness.peers import announce, infohash_of
+from tests.harness.prerequisites import require, require_program
+from tests.harness.processes import Agent, Node, Process
+from tests.harness.subnet import LockedSubnet
+from tests.harness.waiting import SLACK, wait_for
+
+__all__ = [
+    "ACCEPT",
+    "OCI_MANIFEST",
+    "ROOT",
+    "SECURE",
+    "SLACK",
+    "UNREACHABLE",
+    "Agent",
+    "Answer",
+    "Cluster",
+    "LockedSubnet",
+    "MockServer",
+    "Node",
+    "Process",
+    "announce",
+    "answers",
+    "digest_of",
+    "image_manifest",
+    "infohash_of",
+    "leader_changes",
+    "random_bytes",
+    "request",
+    "require",
+    "require_program",
+    "wait_for",
+    "wait_until_leaders_rest",
+    "write_layout",
+    "written_bytes",
+]

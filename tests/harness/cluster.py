@@ -1,0 +1,122 @@
+"""A cluster of real nodes and agents on a private loopback subnet."""
+
+import contextlib
+import os
+import shutil
+import subprocess
+import sys
+import tempfile
+from collections.abc import Sequence
+from typing import Self
+
+from tests.harness.client import UNREACHABLE
+from tests.harness.paths import ROOT
+from tests.harness.processes import Agent, Node, Process
+from tests.harness.subnet import LockedSubnet, Subnet
+from tests.harness.waiting import wait_for
+
+
+class Cluster:
+    """Nodes listen on .1, .2, ... and agents on .11, .12, ... Data and logs are kept if the test fails.
+
+    `node_yaml` and `agent_yaml` are appended to each configuration file. `shim` is libforget_unsynced.so.
+    """
+
+    def __init__(
+        self,
+        kraken: str,
+        nodes: int = 3,
+        agents: int = 0,
+        max_replica: int = 3,
+        node_yaml: str = "",
+        agent_yaml: str = "",
+        shim: str | None = None,
+        subnet: Subnet | None = None,
+    ) -> None:
+        self.kraken = os.path.abspath(kraken)
+        self.shim = os.path.abspath(shim) if shim else None
+        self.subnet = subnet or LockedSubnet()
+        self.folder = tempfile.mkdtemp(prefix="kraken-test-")
+        self.cleanup = contextlib.ExitStack()  # unwound by close(), before the processes are killed
+        self.max_replica, self.node_yaml, self.agent_yaml = max_replica, node_yaml, agent_yaml
+        self.nodes = [Node(self, "node", i, f"{self.subnet.prefix}.{i + 1}") for i in range(nodes)]
+        self.agents = [Agent(self, "agent", i, f"{self.subnet.prefix}.{i + 11}") for i in range(agents)]
+        for process in self.nodes + self.agents:
+            self.write_config(process)
+
+    def write_config(self, process: Process, hashstate: str | None = None) -> None:
+        hosts = ", ".join(node.host for node in self.nodes)
+        if process.role == "node":
+            hashstate = hashstate or "".join(f"  {node.host}:\n    label: origin{node.index}\n    weight: 100\n" for node in self.nodes)
+            text = (
+                f"node:\n  host: {process.host}\nhashstate:\n{hashstate}hashring:\n  max_replica: {self.max_replica}\n"
+                f"metadata:\n  path: {process.folder}/metadata\n  reserve: 64MB\n"
+                f"blobs:\n  path: {process.folder}/blobs\n  uploads_path: {process.folder}/uploads\n  reserve: 64MB\n{self.node_yaml}"
+            )
+        else:
+            text = f"agent:\n  host: {process.host}\ncluster:\n  hosts: [{hosts}]\nstore:\n  path: {process.folder}\n  reserve: 64MB\n{self.agent_yaml}"
+        with open(process.config, "w", encoding="utf-8") as file:
+            file.write(text)
+        if self.shim and process.role == "node":
+            os.makedirs(process.folder, exist_ok=True)
+            process.environment = {"LD_PRELOAD": self.shim, "FORGET_ROOT": process.folder, "FORGET_LOG": process.folder + ".undo"}
+
+    def start(self) -> Self:
+        for process in self.nodes + self.agents:
+            process.start()
+        self.wait_ready()
+        return self
+
+    def certify(self) -> dict[str, str]:
+        """Creates a CA and issues certificates. Returns each process's `tls.dir` by process name."""
+        pki = os.path.join(self.folder, "pki")
+        subprocess.run([self.kraken, "cert", "ca", "--dir", pki], check=True, stdout=subprocess.DEVNULL)
+        for process in self.nodes + self.agents:
+            label = f"origin{process.index}" if process.role == "node" else process.name
+            subprocess.run(
+                [self.kraken, "cert", "issue", process.role, "--dir", pki, "--label", label, "--host", process.host, "--out", f"{pki}/{process.name}"],
+                check=True,
+                stdout=subprocess.DEVNULL,
+            )
+        return {process.name: os.path.join(pki, process.name) for process in self.nodes + self.agents}
+
+    def wait_ready(self, processes: Sequence[Process] | None = None, seconds: float = 60) -> None:
+        for process in processes or [*self.nodes, *self.agents]:
+            wait_for(process.is_ready, seconds, f"{process.name} is ready")
+
+    def forget_unsynced(self, node: Node) -> int:
+        """Undoes a killed node's unsynced file operations and returns their number."""
+        apply = ROOT / "tests/fault/apply_undo.py"
+        return int(subprocess.run([sys.executable, apply, node.folder, node.folder + ".undo"], check=True, stdout=subprocess.PIPE).stdout)
+
+    def leaders(self) -> dict[int, str]:
+        """Maps each shard to its leader, according to the first reachable node."""
+        for node in self.nodes:
+            with contextlib.suppress(*UNREACHABLE):
+                return {shard["shard"]: shard["leader"] for shard in node.status()["shards"]}
+        return {}
+
+    def close(self, failed: bool = False) -> None:
+        self.cleanup.close()
+        for process in self.agents + self.nodes:
+            if process.process is not None:
+                with contextlib.suppress(AssertionError):
+                    process.kill()
+        if failed:
+            for process in self.nodes + self.agents:
+                if os.path.exists(process.log):
+                    print(f"---- {process.name} ({process.host}): {process.log}", file=sys.stderr)
+                    print("\n".join(process.log_text().splitlines()[-25:]), file=sys.stderr)
+            print(f"---- data and logs are kept in {self.folder}", file=sys.stderr)
+        else:
+            shutil.rmtree(self.folder, ignore_errors=True)
+        self.subnet.close()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, kind: object, value: object, trace: object) -> None:
+        reports = [process.name for process in self.nodes + self.agents if os.path.exists(process.log) and "Sanitizer" in process.log_text()]
+        self.close(failed=kind is not None or bool(reports))
+        if kind is None:
+            assert not reports, f"a sanitizer reported in {reports}"

@@ -1,0 +1,43 @@
+"""The binaries and data directories in tests/released."""
+
+import fcntl
+import json
+import lzma
+import os
+import subprocess
+import tempfile
+from typing import Any
+
+from tests.harness.paths import ROOT
+from tests.harness.prerequisites import require_program
+
+RELEASED = ROOT / "tests/released"
+RELEASES = {"a5d13ac": 1, "3a4cc6c": 2}  # commit: cluster version, oldest first
+
+
+class ReleasedSubnet:
+    """Locks the subnet that is recorded in the released data directories."""
+
+    prefix = "127.88.0"
+
+    def __init__(self) -> None:
+        self.file = open(os.path.join(tempfile.gettempdir(), f"kraken-release-{self.prefix}.lock"), "w", encoding="utf-8")  # noqa: SIM115 (locked for as long as it is open)
+        fcntl.flock(self.file, fcntl.LOCK_EX)
+
+    def close(self) -> None:
+        self.file.close()
+
+
+def released_binary(folder: str, release: str = "a5d13ac") -> str:
+    binary = os.path.join(folder, f"kraken-{release}")
+    with lzma.open(os.path.join(RELEASED, f"kraken-{release}.xz")) as packed, open(binary, "wb") as file:
+        file.write(packed.read())
+    os.chmod(binary, 0o755)
+    return binary
+
+
+def unpack(folder: str, release: str = "a5d13ac") -> Any:
+    """Extracts a release's data directories and returns the writes that it had acknowledged."""
+    subprocess.run(["tar", "-I", require_program("zstd") + " -d --long=27", "-xf", os.path.join(RELEASED, f"{release}.tar.zst"), "-C", folder], check=True)
+    with open(os.path.join(folder, "acknowledged.json"), encoding="utf-8") as file:
+        return json.load(file)

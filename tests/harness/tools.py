@@ -1,0 +1,34 @@
+"""Locates the programs and LD_PRELOAD shims that CMake builds."""
+
+import os
+from pathlib import Path
+
+from tests.harness.prerequisites import require
+
+
+class Artifact:
+    """An attribute of Tools that holds the absolute path of the CMake target with the same name."""
+
+    def __init__(self, path: str) -> None:
+        self.path = path
+
+    def __set_name__(self, owner: type, name: str) -> None:
+        self.target = name
+
+    def __get__(self, tools: "Tools", owner: type) -> str:
+        path = tools.build / self.path
+        require(path.exists(), f"{path} is missing; build the target {self.target}")
+        return str(path)
+
+
+class Tools:
+    chaos_proxy = Artifact("tests/nemesis/chaos_proxy")
+    disk_faults = Artifact("tests/fault/libdisk_faults.so")
+    forget_unsynced = Artifact("tests/fault/libforget_unsynced.so")
+    history_check = Artifact("tests/history/history_check")
+    nemesis_shim = Artifact("tests/nemesis/libnemesis_shim.so")
+    silent_names = Artifact("tests/fault/libsilent_names.so")
+
+    def __init__(self, build: Path, kraken: str | None = None) -> None:
+        self.build = build
+        self.kraken = os.path.abspath(kraken or build / "tools/kraken")

@@ -1,0 +1,44 @@
+"""A webhook endpoint that records its events."""
+
+import http.server
+import json
+import threading
+from typing import Any
+
+from tests.harness.mock_server import MockServer
+
+PORT = 9000
+MEDIA_TYPE = "application/vnd.docker.distribution.events.v2+json"
+
+
+class Listener:
+    """Records events that carry the token "word". Set `status` to reject them."""
+
+    def __init__(self, host: str) -> None:
+        self.status = 200
+        self.refused = 0
+        self.events: list[dict[str, Any]] = []
+        listener = self
+
+        class Handler(http.server.BaseHTTPRequestHandler):
+            def do_POST(self) -> None:
+                body = self.rfile.read(int(self.headers["Content-Length"]))
+                assert self.headers["Content-Type"] == MEDIA_TYPE, self.headers
+                if listener.status == 200 and self.headers["Authorization"] == "Bearer word":
+                    listener.events += json.loads(body)["events"]
+                else:
+                    listener.refused += 1
+                self.send_response(listener.status)
+                self.send_header("Content-Length", "0")
+                self.end_headers()
+
+            def log_message(self, *args: object) -> None:
+                del args
+
+        self.server = MockServer((host, PORT), Handler)
+        threading.Thread(target=self.server.serve_forever, daemon=True).start()
+
+    def told(self) -> list[tuple[str, str, str, str]]:
+        """(action, repository, tag, digest) of each distinct event, in order of first delivery."""
+        once = {event["id"]: event for event in self.events}
+        return [(event["action"], event["target"]["repository"], event["target"].get("tag", ""), event["target"]["digest"]) for event in once.values()]
