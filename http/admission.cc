@@ -41,9 +41,7 @@ Result<> admit(const RequestHead& head, const Way& way, const Security& security
   }
   if (head.path == kJoin || (security.guard != nullptr && head.path == kToken)) return {};
   if (way.is_certified || !needs_certificate(head, security.writers)) return {};
-  return fail(Code::kDenied,
-              "over TLS this needs a client's certificate that one of this server's authorities (tls.cas) has signed; "
-              "none that is valid was shown");
+  return fail(Code::kDenied, "this request requires a valid client certificate signed by a CA in the server's tls.cas");
 }
 
 }  // namespace kraken::http

@@ -144,7 +144,7 @@ net::Task<bool> is_answered_before_body(ClientConnection& connection) {
       if (is_wanted) co_return false;
       continue;
     }
-    if (text.size() >= kHeadBytesMax) co_return fail(Code::kProtocol, "the answer's head is too large");
+    if (text.size() >= kHeadBytesMax) co_return fail(Code::kProtocol, "the response headers are too large");
     auto room = wire.in.prepare(kHeadReadBytes);
     const auto n = co_await net::read_some(wire.stream, room, &wire.watchdog);
     if (!n && n.error().code == Code::kDeadlineExceeded) co_return false;
@@ -232,10 +232,10 @@ struct ClientImpl {
   std::mutex mutex;  // of the map; a pool itself belongs to its loop
   std::unordered_map<const boost::asio::execution_context*, std::unique_ptr<LoopPool>> pools;
   metrics::Counter& retries =
-      metrics::counter("kr_http_client_retries_total", "Requests sent again because a kept connection had been closed");
-  metrics::Counter& dials = metrics::counter("kr_http_client_dials_total", "Connections opened");
+      metrics::counter("kr_http_client_retries_total", "Outgoing HTTP requests retried because a keep-alive connection had been closed");
+  metrics::Counter& dials = metrics::counter("kr_http_client_dials_total", "Outgoing HTTP connections opened");
   metrics::Counter& failures =
-      metrics::counter("kr_http_client_failures_total", "Requests that got no answer");
+      metrics::counter("kr_http_client_failures_total", "Outgoing HTTP requests that got no response");
 };
 
 void ClientImpl::sweep(LoopPool& pool) const {
@@ -278,7 +278,7 @@ net::Task<Lease> ClientImpl::checkout(const ClientRequest& request, bool fresh_o
     co_return lease;
   }
   if (host.open >= limits.connections_per_host_max)
-    co_return fail(Code::kOverloaded, "{} connections to {}:{} are open already", host.open, request.host, request.port);
+    co_return fail(Code::kOverloaded, "too many open connections ({}) to {}:{}", host.open, request.host, request.port);
   Lease lease(pool, host);
   auto connected = co_await connect(request, tls, lease);
   // One of a release before TLS ends a handshake at once, or answers it in words.
@@ -310,7 +310,7 @@ net::Task<void> ClientImpl::send_source(const BodySource& source, ClientConnecti
     if (n == 0) break;
     sent += n;
     if (source.length && sent > *source.length)
-      co_return fail(Code::kInternal, "the body is longer than the {} bytes announced", *source.length);
+      co_return fail(Code::kInternal, "the body is longer than its declared length of {} bytes", *source.length);
     net::Pieces pieces{.first = std::string_view(buffer.data(), n)};
     if (!source.length) {
       chunk_head.clear();
@@ -323,7 +323,7 @@ net::Task<void> ClientImpl::send_source(const BodySource& source, ClientConnecti
   }
   if (!source.length) co_return co_await net::write_all(wire.stream, "0\r\n\r\n", &wire.watchdog);
   if (sent < *source.length)
-    co_return fail(Code::kInternal, "the body ended {} bytes before the length announced", *source.length - sent);
+    co_return fail(Code::kInternal, "the body is {} bytes shorter than its declared length", *source.length - sent);
   co_return Result<>{};
 }
 
@@ -410,13 +410,13 @@ net::Task<void> ClientImpl::receive_head(ClientResponse::Impl& response, Duratio
       wire.in.consume(used);
       header_bytes += used;
       if (ec && ec != beast_http::error::need_more)
-        co_return fail(Code::kProtocol, "the answer is not HTTP: {}", ec.message());
+        co_return fail(Code::kProtocol, "malformed HTTP response: {}", ec.message());
       if (parser.is_header_done() && parser.status() / 100 != 1) co_return Result<>{};
       if (parser.is_header_done()) {
         begin();  // 100 and 103 come before the answer
         continue;
       }
-      if (header_bytes + wire.in.size() >= kHeadBytesMax) co_return fail(Code::kProtocol, "the answer's head is too large");
+      if (header_bytes + wire.in.size() >= kHeadBytesMax) co_return fail(Code::kProtocol, "the response headers are too large");
       break;
     }
     auto room = wire.in.prepare(kHeadReadBytes);
@@ -479,7 +479,7 @@ ClientResponse::~ClientResponse() = default;
 net::Task<std::size_t> ClientResponse::read(std::span<char> into) {
   auto& impl = *impl_;
   if (impl.body.done) co_return std::size_t{0};
-  if (!impl.lease.connection) co_return fail(Code::kClosed, "the answer's body failed before");
+  if (!impl.lease.connection) co_return fail(Code::kClosed, "an earlier read of the response body failed");
   auto n = co_await read_body(impl.lease.connection->wire, *impl.parser, impl.body, into);
   if (!n) {
     impl.lease.drop();
@@ -496,13 +496,13 @@ net::Task<std::string> ClientResponse::read_all(std::size_t bytes_max) {
   std::string out;
   if (impl.body.done) co_return out;
   if (content_length.value_or(0) > bytes_max)
-    co_return fail(Code::kTooLarge, "the answer has {} bytes, more than {}", *content_length, bytes_max);
+    co_return fail(Code::kTooLarge, "the response is too large: {} bytes (limit {})", *content_length, bytes_max);
   for (std::size_t used = 0;;) {
     const auto known = content_length ? static_cast<std::size_t>(*content_length) : used + kStep;
     out.resize(std::min(std::max(known, used + 1), bytes_max + 1));
     KR_CO_TRY(const auto n, co_await read(std::span<char>(out).subspan(used)));
     used += n;
-    if (used > bytes_max) co_return fail(Code::kTooLarge, "the answer has more than {} bytes", bytes_max);
+    if (used > bytes_max) co_return fail(Code::kTooLarge, "the response is larger than {} bytes", bytes_max);
     if (n > 0 && !impl.body.done) continue;
     out.resize(used);
     co_return out;

@@ -87,17 +87,17 @@ std::string new_trace_id() {
 
 Probe::Probe(std::string server)
     : server_(std::move(server)),
-      seconds_(metrics::histogram("kr_http_request_seconds", "From a request's head to the end of its answer",
+      seconds_(metrics::histogram("kr_http_request_seconds", "Time from receiving an HTTP request's headers to the end of the response, in seconds",
                                   metrics::latency_bounds(), {{"server", server_}})),
-      connections_(metrics::gauge("kr_http_connections", "Open connections", {{"server", server_}})),
-      refused_(metrics::counter("kr_http_connections_refused_total", "Connections refused because there were too many",
+      connections_(metrics::gauge("kr_http_connections", "Open incoming HTTP connections", {{"server", server_}})),
+      refused_(metrics::counter("kr_http_connections_refused_total", "Incoming HTTP connections rejected at the connection limit",
                                 {{"server", server_}})),
-      aborted_(metrics::counter("kr_http_answers_aborted_total", "Answers cut off after their head was sent",
+      aborted_(metrics::counter("kr_http_answers_aborted_total", "HTTP responses aborted after their headers were sent",
                                 {{"server", server_}})),
-      handshakes_failed_(metrics::counter("kraken_tls_handshakes_failed_total", "Connections that ended before TLS was agreed on",
+      handshakes_failed_(metrics::counter("kraken_tls_handshakes_failed_total", "Incoming connections that failed the TLS handshake",
                                           {{"server", server_}})),
       plain_(metrics::counter("kraken_plain_connections_total",
-                              "Connections from other hosts that came without TLS to a port that has it", {{"server", server_}})) {
+                              "Unencrypted connections from other hosts to a TLS port", {{"server", server_}})) {
   requests(Method::kGet, 200);  // served from the start
 }
 
@@ -106,7 +106,7 @@ metrics::Counter& Probe::requests(Method method, int status) {
                     static_cast<std::size_t>(std::clamp(status, 0, static_cast<int>(kStatuses) - 1));
   auto* counter = requests_[slot].load(std::memory_order_acquire);
   if (counter == nullptr) {
-    counter = &metrics::counter("kr_http_requests_total", "Requests answered; code 0 is one that got no answer",
+    counter = &metrics::counter("kr_http_requests_total", "HTTP requests served; code 0 means that no response was sent",
                                 {{"server", server_}, {"method", std::string(name_of(method))}, {"code", std::to_string(status)}});
     requests_[slot].store(counter, std::memory_order_release);
   }
@@ -175,7 +175,7 @@ net::Task<void> Connection::find_out_language() {
   }
   way_ = {.is_secure = true, .is_certified = wire_.stream.is_certified()};
   if (way_.is_certified && core_.security.guard != nullptr) {
-    const auto facts = net::read_certificates({.path = "what was shown", .text = wire_.stream.shown()});
+    const auto facts = net::read_certificates({.path = "the peer's certificate", .text = wire_.stream.shown()});
     if (facts) way_.identity = facts->front().identity;
   }
   co_return secured;
@@ -193,11 +193,11 @@ Result<> Connection::parse_buffered(std::size_t& header_bytes) {
                                                    : header_bytes + wire_.in.size() >= core_.limits.header_bytes;
   if (too_large || ec == beast_http::error::header_limit) {
     head_status_ = 431;
-    return fail(Code::kTooLarge, "the request's head is larger than {} bytes", core_.limits.header_bytes);
+    return fail(Code::kTooLarge, "the request headers are larger than {} bytes", core_.limits.header_bytes);
   }
   if (ec && ec != beast_http::error::need_more) {
     head_status_ = ec == beast_http::error::bad_version ? 505 : 400;
-    return fail(Code::kInvalidArgument, "the request cannot be read: {}", ec.message());
+    return fail(Code::kInvalidArgument, "malformed HTTP request: {}", ec.message());
   }
   return {};
 }
@@ -215,7 +215,7 @@ net::Task<void> Connection::read_head() {
     // An empty line or two in front of a request is forgiven (RFC 9112 §2.2).
     while (!begun && !wire_.in.empty() && (wire_.in.view().front() == '\r' || wire_.in.view().front() == '\n')) {
       wire_.in.consume(1);
-      if (++header_bytes > core_.limits.header_bytes) co_return fail(Code::kClosed, "nothing but line ends");
+      if (++header_bytes > core_.limits.header_bytes) co_return fail(Code::kClosed, "too many empty lines before the request");
     }
     if (!wire_.in.empty()) {
       if (!begun) wire_.watchdog.arm(core_.limits.header_timeout);
@@ -278,11 +278,11 @@ Result<> Connection::check_head() {
     if (equal_ignoring_case(line.name, "Host")) ++hosts;
     if (!equal_ignoring_case(line.name, "Transfer-Encoding")) continue;
     if (!head_.chunked || !is_1_1 || !equal_ignoring_case(line.value, "chunked"))
-      return fail(Code::kInvalidArgument, "the transfer coding \"{}\" is not understood here", line.value);
+      return fail(Code::kInvalidArgument, "unsupported Transfer-Encoding \"{}\"", line.value);
   }
-  if (hosts > 1 || (is_1_1 && hosts == 0)) return fail(Code::kInvalidArgument, "a request has exactly one Host line");
+  if (hosts > 1 || (is_1_1 && hosts == 0)) return fail(Code::kInvalidArgument, "the request must have exactly one Host header");
   if (head_.path.empty() || head_.path.front() != '/')
-    return fail(Code::kInvalidArgument, "the request's target is not a path");
+    return fail(Code::kInvalidArgument, "the request target is not a path");
   head_status_ = 0;
 
   body_ = Body{};
@@ -342,7 +342,7 @@ net::Task<void> Connection::refuse(int status, std::string text) {
 }
 
 net::Task<void> Connection::refuse_connection() {
-  const Error error{Code::kUnavailable, fmt::format("{} connections are open on this port, no more are taken (http.connections_max)",
+  const Error error{Code::kUnavailable, fmt::format("too many connections on this port (limit {}); retry later or raise http.connections_max",
                                                     core_.limits.connections_max)};
   auto answer = core_.error_writer(head_, error);
   core_.probe.request_done(head_.method, answer.status, Duration::zero());
@@ -408,7 +408,7 @@ net::Task<void> Connection::answer_outcome(Result<> outcome) {
   if (!answer_.started) co_return co_await answer_error(outcome.error());
   if (outcome) {
     log::error("http.unfinished_answer", "method={} path={}", head_.method_name, head_.path);
-    outcome = fail(Code::kInternal, "the answer was not finished");
+    outcome = fail(Code::kInternal, "the handler did not finish the response");
   }
   abort();
   co_return fail(Code::kClosed, "{}", outcome.error().detail);
@@ -505,14 +505,14 @@ net::Task<std::string> Connection::read_all(std::size_t bytes_max) {
   constexpr std::size_t kStep = 64 * 1024;
   std::string out;
   if (head_.content_length.value_or(0) > bytes_max)
-    co_return fail(Code::kTooLarge, "the body has {} bytes, more than {}", *head_.content_length, bytes_max);
+    co_return fail(Code::kTooLarge, "the request body is too large: {} bytes (limit {})", *head_.content_length, bytes_max);
   for (std::size_t used = 0;;) {
     // One byte more than is allowed, so that a body of exactly bytes_max is seen to end.
     const auto known = head_.content_length ? static_cast<std::size_t>(*head_.content_length) : kStep + used;
     out.resize(std::min(std::max(known, used + 1), bytes_max + 1));
     KR_CO_TRY(const auto n, co_await read(std::span<char>(out).subspan(used)));
     used += n;
-    if (used > bytes_max) co_return fail(Code::kTooLarge, "the body has more than {} bytes", bytes_max);
+    if (used > bytes_max) co_return fail(Code::kTooLarge, "the request body is larger than {} bytes", bytes_max);
     if (n > 0 && !body_.done) continue;
     out.resize(used);
     co_return out;
@@ -561,7 +561,7 @@ void Connection::begin_answer(int status, const Headers& headers, Framing framin
 }
 
 net::Task<void> Connection::reply(int status, Headers headers, std::string body) {
-  if (answer_.started) co_return fail(Code::kInternal, "a request is answered once");
+  if (answer_.started) co_return fail(Code::kInternal, "the response has already started");
   if (!record_.empty()) KR_CO_CHECK(co_await core_.security.guard->write_down(std::exchange(record_, {}), status));
   begin_answer(status, headers, Framing::kLength, body.size());
   net::Pieces pieces;
@@ -584,7 +584,7 @@ net::Task<void> Connection::reply_file(int status, Headers headers, int fd, std:
 }
 
 net::Task<void> Connection::start(int status, Headers headers, std::optional<std::uint64_t> content_length) {
-  if (answer_.started) co_return fail(Code::kInternal, "a request is answered once");
+  if (answer_.started) co_return fail(Code::kInternal, "the response has already started");
   if (!record_.empty()) KR_CO_CHECK(co_await core_.security.guard->write_down(std::exchange(record_, {}), status));
   begin_answer(status, headers, content_length ? Framing::kLength : Framing::kChunked, content_length.value_or(0));
   const bool more = !answer_.no_body && content_length.value_or(1) > 0;
@@ -593,7 +593,7 @@ net::Task<void> Connection::start(int status, Headers headers, std::optional<std
 }
 
 net::Task<void> Connection::write(std::string_view bytes) {
-  if (!answer_.started || answer_.finished) co_return fail(Code::kInternal, "a write outside of an answer");
+  if (!answer_.started || answer_.finished) co_return fail(Code::kInternal, "cannot write: no response is in progress");
   if (answer_.no_body || bytes.empty()) co_return Result<>{};
   net::Pieces pieces;
   if (answer_.framing == Framing::kChunked) {
@@ -609,7 +609,7 @@ net::Task<void> Connection::write(std::string_view bytes) {
     pieces.first = wire_.out;
   } else {
     if (answer_.framing == Framing::kLength) {
-      if (bytes.size() > answer_.remaining) co_return fail(Code::kInternal, "more was written than announced");
+      if (bytes.size() > answer_.remaining) co_return fail(Code::kInternal, "the response is longer than its Content-Length");
       answer_.remaining -= bytes.size();
     }
     pieces.first = bytes;
@@ -618,10 +618,10 @@ net::Task<void> Connection::write(std::string_view bytes) {
 }
 
 net::Task<void> Connection::write_file(int fd, std::uint64_t offset, std::uint64_t length) {
-  if (!answer_.started || answer_.finished) co_return fail(Code::kInternal, "a write outside of an answer");
+  if (!answer_.started || answer_.finished) co_return fail(Code::kInternal, "cannot write: no response is in progress");
   if (answer_.no_body || length == 0) co_return Result<>{};
   if (answer_.framing == Framing::kLength) {
-    if (length > answer_.remaining) co_return fail(Code::kInternal, "more was written than announced");
+    if (length > answer_.remaining) co_return fail(Code::kInternal, "the response is longer than its Content-Length");
     answer_.remaining -= length;
   }
   if (answer_.framing == Framing::kChunked) {
@@ -637,10 +637,10 @@ net::Task<void> Connection::write_file(int fd, std::uint64_t offset, std::uint64
 }
 
 net::Task<void> Connection::finish() {
-  if (!answer_.started || answer_.finished) co_return fail(Code::kInternal, "there is no answer to finish");
+  if (!answer_.started || answer_.finished) co_return fail(Code::kInternal, "cannot finish: no response is in progress");
   if (!answer_.no_body) {
     if (answer_.framing == Framing::kLength && answer_.remaining > 0)
-      co_return fail(Code::kInternal, "{} bytes of the answer were announced and not written", answer_.remaining);
+      co_return fail(Code::kInternal, "the response is {} bytes shorter than its Content-Length", answer_.remaining);
     if (answer_.framing == Framing::kChunked)
       KR_CO_CHECK(co_await net::write_all(wire_.stream, "0\r\n\r\n", &wire_.watchdog));
   }

@@ -40,11 +40,11 @@ Result<std::optional<Range>> parse_range(std::string_view header, std::uint64_t 
   if (!first) {
     if (!trim(spec.substr(0, dash)).empty() || !last) return std::nullopt;
     const auto length = std::min(*last, size);  // the last so many bytes
-    if (length == 0) return fail(Code::kRangeNotSatisfiable, "the range \"{}\" holds none of {} bytes", spec, size);
+    if (length == 0) return fail(Code::kRangeNotSatisfiable, "range \"{}\" selects none of the {} bytes", spec, size);
     return Range{size - length, length};
   }
   if (last && *last < *first) return std::nullopt;
-  if (*first >= size) return fail(Code::kRangeNotSatisfiable, "the range \"{}\" begins behind {} bytes", spec, size);
+  if (*first >= size) return fail(Code::kRangeNotSatisfiable, "range \"{}\" starts past the end of the content ({} bytes)", spec, size);
   const auto end = last ? std::min(*last, size - 1) : size - 1;
   return Range{*first, end - *first + 1};
 }
@@ -57,7 +57,7 @@ std::string unsatisfied(std::uint64_t size) { return fmt::format("bytes */{}", s
 
 Result<ContentRange> parse_content_range(std::string_view header) {
   constexpr std::string_view kUnit = "bytes ";
-  const auto bad = [&] { return fail(Code::kProtocol, "Content-Range \"{}\" cannot be read", header.substr(0, 100)); };
+  const auto bad = [&] { return fail(Code::kProtocol, "invalid Content-Range \"{}\"", header.substr(0, 100)); };
   auto rest = trim(header);
   if (rest.size() < kUnit.size() || !equal_ignoring_case(rest.substr(0, kUnit.size()), kUnit)) return bad();
   rest = trim(rest.substr(kUnit.size()));

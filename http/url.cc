@@ -114,10 +114,10 @@ std::vector<std::pair<std::string, std::string>> parse_query(std::string_view qu
 Result<Url> parse_url(std::string_view text) {
   Url out;
   const auto scheme_end = text.find("://");
-  if (scheme_end == std::string_view::npos) return fail(Code::kInvalidArgument, "\"{}\" has no http:// in front", text);
+  if (scheme_end == std::string_view::npos) return fail(Code::kInvalidArgument, "invalid URL \"{}\": missing http:// or https://", text);
   out.scheme = std::string(text.substr(0, scheme_end));
   if (out.scheme != "http" && out.scheme != "https")
-    return fail(Code::kInvalidArgument, "\"{}\": only http and https are known", text);
+    return fail(Code::kInvalidArgument, "invalid URL \"{}\": the scheme must be http or https", text);
   out.port = out.scheme == "http" ? 80 : 443;
   auto rest = text.substr(scheme_end + 3);
   const auto path = rest.find_first_of("/?");
@@ -127,7 +127,7 @@ Result<Url> parse_url(std::string_view text) {
   else
     out.target = (rest[path] == '?' ? "/" : "") + std::string(rest.substr(path));
   if (authority.find('@') != std::string_view::npos)
-    return fail(Code::kInvalidArgument, "the URL has a user name or password in it");
+    return fail(Code::kInvalidArgument, "the URL must not contain a username or password");
   const auto bracket = authority.rfind(']');
   const auto colon = authority.find(':', bracket == std::string_view::npos ? 0 : bracket);
   auto host = authority.substr(0, colon);
@@ -135,10 +135,10 @@ Result<Url> parse_url(std::string_view text) {
     const auto digits = authority.substr(colon + 1);
     const auto [end, ec] = std::from_chars(digits.data(), digits.data() + digits.size(), out.port);
     if (ec != std::errc{} || end != digits.data() + digits.size())
-      return fail(Code::kInvalidArgument, "\"{}\": the port is not a number up to 65535", text);
+      return fail(Code::kInvalidArgument, "invalid port in \"{}\": expected a number up to 65535", text);
   }
   if (host.size() >= 2 && host.front() == '[' && host.back() == ']') host = host.substr(1, host.size() - 2);
-  if (host.empty()) return fail(Code::kInvalidArgument, "\"{}\" names no host", text);
+  if (host.empty()) return fail(Code::kInvalidArgument, "invalid URL \"{}\": missing host", text);
   out.host = std::string(host);
   return out;
 }

@@ -104,7 +104,7 @@ net::Task<std::size_t> read_body(Wire& wire, MessageParser<is_request>& parser, 
         if (body.done) co_return std::size_t{0};
         if (used > 0 && !wire.in.empty() && !ec) continue;
         // A chunk's head or the trailers may not grow without bound.
-        if (wire.in.size() >= kChunkedReadBytes) co_return fail(Code::kInvalidArgument, "a chunk's head is too long");
+        if (wire.in.size() >= kChunkedReadBytes) co_return fail(Code::kInvalidArgument, "the chunk header is too long");
       }
       const std::size_t direct = std::min<std::uint64_t>(parser.chunk_left(), into.size());
       if (direct >= kChunkedReadBytes) body.has_long_chunks = true;

@@ -64,15 +64,15 @@ Adoption agreement(const AdoptionView& view, const Candidate& wish) {
   for (const NodeReport& report : view.reports)
     if (wish.find(report.label) && std::ranges::find(wish.for_it, &report) == wish.for_it.end()) others.push_back(report.label);
   if (!others.empty() && !mutant(Mutant::kAdoptedByOne))
-    return wait(fmt::format("{} of {} nodes have the new hashstate; another one has {}", wish.for_it.size(), wish.nodes->size(), join(others)));
+    return wait(fmt::format("{} of {} nodes have the new hashstate; it differs on {}", wish.for_it.size(), wish.nodes->size(), join(others)));
   for (const WishNode& node : *wish.nodes)
     if (!view.state.active(node.label) && std::ranges::none_of(wish.for_it, [&](const auto* report) { return report->label == node.label; }))
       unheard.push_back(node.label);
-  if (!unheard.empty()) return wait(fmt::format("the new hashstate adds {}, which has not been heard", join(unheard)), better_leader(view, wish));
+  if (!unheard.empty()) return wait(fmt::format("the new hashstate adds {}, which has not been reached", join(unheard)), better_leader(view, wish));
   for (const NodeReport* report : wish.for_it) {
     const RingNode* row = view.state.active(report->label);
     if (row && row->incarnation != report->incarnation)
-      return wait(fmt::format("{} runs with another metadata folder than the ring's: replace it first (kraken repair replace {})", report->label, report->label));
+      return wait(fmt::format("{} runs with a different metadata directory than the one registered in the ring; replace it first (kraken repair replace {})", report->label, report->label));
   }
   return wait({});
 }
@@ -81,7 +81,7 @@ Adoption agreement(const AdoptionView& view, const Candidate& wish) {
 std::string no_majority(const AdoptionView& view, const Candidate& wish) {
   if (mutant(Mutant::kAdoptedByOne)) return {};
   if (wish.for_it.size() * 2 <= wish.nodes->size())
-    return fmt::format("{} of {} nodes have the new hashstate, a majority must", wish.for_it.size(), wish.nodes->size());
+    return fmt::format("{} of {} nodes have the new hashstate; a majority is required", wish.for_it.size(), wish.nodes->size());
   std::size_t voters = 0, agreed = 0;
   for (const std::uint32_t number : view.system_voters) {
     const RingNode* row = view.state.member(number);
@@ -89,7 +89,7 @@ std::string no_majority(const AdoptionView& view, const Candidate& wish) {
     ++voters;
     if (std::ranges::any_of(wish.for_it, [&](const auto* report) { return report->label == row->label; })) ++agreed;
   }
-  if (agreed * 2 <= voters) return fmt::format("{} of {} voters of the system group have the new hashstate, a majority must", agreed, voters);
+  if (agreed * 2 <= voters) return fmt::format("{} of {} voters of the system group have the new hashstate; a majority is required", agreed, voters);
   return {};
 }
 
@@ -131,7 +131,7 @@ Adoption decide_adoption(const AdoptionView& view, const Order& order) {
   if (view.force) return {.command = std::move(command), .waits_for = {}};
 
   const auto leaving = std::ranges::count_if(view.state.nodes, [&](const RingNode& row) { return row.active() && !wish->find(row.label); });
-  if (leaving > 1) return {.command = {}, .waits_for = fmt::format("{} nodes would leave at once; take them out one by one, or: kraken repair adopt --force", leaving)};
+  if (leaving > 1) return {.command = {}, .waits_for = fmt::format("{} nodes would leave at once; remove them one at a time, or run `kraken repair adopt --force`", leaving)};
   if (!view.state.settled() && !mutant(Mutant::kAdoptedUnsettled)) {
     const auto open = std::ranges::count(view.state.satisfied, false);
     return {.command = {}, .waits_for = fmt::format("{} of {} shards, or their blobs, are still moving to the ring of epoch {}", open, view.state.shards, view.state.epoch)};
@@ -140,10 +140,10 @@ Adoption decide_adoption(const AdoptionView& view, const Order& order) {
   if (const SystemOutcome outcome = after.apply(SystemCommand(command)); outcome != SystemOutcome::kDone)
     return {.command = {}, .waits_for = std::string(to_string(outcome))};
   if (std::string why = lost_quorum(view, after, order); !why.empty())
-    return {.command = {}, .waits_for = why + "; bring nodes back, or: kraken repair adopt --force"};
+    return {.command = {}, .waits_for = why + "; bring the nodes back, or run `kraken repair adopt --force`"};
   const auto youngest = std::ranges::min_element(wish->for_it, {}, [](const auto* report) { return report->since; });
   if ((*youngest)->since < view.stable_for)
-    return {.command = {}, .waits_for = fmt::format("the new hashstate is adopted once it has been the same for {} s",
+    return {.command = {}, .waits_for = fmt::format("the new hashstate will be adopted once it has been stable for {} s",
                                                     std::chrono::duration_cast<std::chrono::seconds>(view.stable_for).count())};
   return {.command = std::move(command), .waits_for = {}};
 }
@@ -151,13 +151,13 @@ Adoption decide_adoption(const AdoptionView& view, const Order& order) {
 Result<Replace> decide_replacement(const ReplacementView& view) {
   const std::string& label = view.label;
   const RingNode* const row = view.state.active(label);
-  if (!row) return fail(Code::kNotFound, "no node of the ring is called {}", label);
-  if (view.heard) return fail(Code::kConflict, "{} is up with the folder that is in the ring; stop it first, if it is to be replaced", label);
+  if (!row) return fail(Code::kNotFound, "node {} is not in the ring", label);
+  if (view.heard) return fail(Code::kConflict, "{} is running with its registered metadata directory; stop it first to replace it", label);
   for (const Hearing& other : view.others)
     if (view.state.has(other.label, other.incarnation) && std::ranges::find(other.hears, label) != other.hears.end())
-      return fail(Code::kConflict, "{} is still heard by {}; stop it first, if it is to be replaced", label, other.label);
+      return fail(Code::kConflict, "{} is still reachable from {}; stop it first to replace it", label, other.label);
   if (!view.knocks || *view.knocks == row->incarnation)
-    return fail(Code::kNotFound, "nobody with another folder knocks as {}; start the new node first, with an empty metadata.path", label);
+    return fail(Code::kNotFound, "no replacement for {} has tried to connect; start the new node first, with an empty metadata.path", label);
   return Replace{.label = label, .old_incarnation = row->incarnation, .new_incarnation = *view.knocks};
 }
 

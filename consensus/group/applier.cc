@@ -112,7 +112,7 @@ void Applier::flush_locked() const {
   std::vector<std::uint64_t> indexes;
   indexes.reserve(states_.size());
   for (const State& state : states_) indexes.push_back(state.index.load(std::memory_order_acquire));
-  if (const auto flushed = rows_.flush(); !flushed) die("of what was applied", flushed.error());
+  if (const auto flushed = rows_.flush(); !flushed) die("writing the applied state", flushed.error());
   for (std::size_t i = 0; i < indexes.size(); ++i) states_[i].stored.store(indexes[i], std::memory_order_release);
 }
 
@@ -162,7 +162,7 @@ void Applier::loop() {
       flush();
       item.work();
       // It may have changed the store by other ways: rows that are imported or destroyed.
-      if (const auto cleared = rows_.clear(); !cleared) die("of what was applied", cleared.error());
+      if (const auto cleared = rows_.clear(); !cleared) die("writing the applied state", cleared.error());
     }
     finish(turn);
   }
@@ -233,7 +233,7 @@ void Applier::finish(Turn& turn) {
   const std::map<ShardId, AppliedState> progress = turn.rows.progress();
   const MonotonicTime now = system_clock().monotonic();
   if (rows_.bytes() == 0) waiting_since_ = now;
-  if (const auto written = rows_.write(turn.rows.take_batch()); !written) die("of what was applied", written.error());
+  if (const auto written = rows_.write(turn.rows.take_batch()); !written) die("writing the applied state", written.error());
   const bool full = rows_.bytes() >= kWaitingBytes || now - waiting_since_ >= kWaitsAtMost;
   {
     const std::scoped_lock lock(view_mutex_);
@@ -260,7 +260,7 @@ void Applier::finish(Turn& turn) {
 }
 
 void Applier::die(const std::string& what, const Error& error) {
-  end_process("raft.apply_failed", fmt::format("{} error=\"{}\" The process ends, since it cannot go on without this", what, error.to_string()));
+  end_process("raft.apply_failed", fmt::format("{} error=\"{}\" Exiting because committed entries cannot be applied", what, error.to_string()));
 }
 
 }  // namespace kraken::group

@@ -7,7 +7,7 @@ namespace kraken::group {
 Result<std::optional<Answer>> ApplyTurn::apply(ShardId shard, const raft::Entry& entry) {
   AppliedState& at = progress_.at(shard);
   if (entry.index != at.index + 1)
-    return fail(Code::kInternal, "entry {} follows {}", raft::raw(entry.index), raft::raw(at.index));
+    return fail(Code::kInternal, "log entry {} is out of sequence after entry {}", raft::raw(entry.index), raft::raw(at.index));
   const AppliedState before = at;
   at.index = entry.index;
   at.term = entry.term;

@@ -80,10 +80,10 @@ Result<std::vector<raft::Message>> BeatCoder::decode(std::string_view payload) {
   std::uint32_t previous = 0;
   while (!in.empty()) {
     const std::uint8_t flags = in.u8();
-    if (flags > kKnown) return fail(Code::kProtocol, "beat: unknown flags {}", flags);
+    if (flags > kKnown) return fail(Code::kProtocol, "heartbeat: unknown flags {}", flags);
     const std::uint64_t group = flags & kGroupFar ? varint(in) : std::uint64_t{previous} + 1;
     // Groups are 16 bits wide, so that a peer cannot make what is remembered grow without end.
-    if (group > 0xffff) return fail(Code::kProtocol, "beat: group {}", group);
+    if (group > 0xffff) return fail(Code::kProtocol, "heartbeat: invalid group {}", group);
     previous = static_cast<std::uint32_t>(group);
     Last& last = last_of((flags & kIsResponse) != 0, previous);
     if (flags & kReplicas) {
@@ -93,8 +93,8 @@ Result<std::vector<raft::Message>> BeatCoder::decode(std::string_view payload) {
     if (flags & kTerm) last.term = raft::Term{varint(in)};
     if (flags & kIndex) last.index = raft::Index{varint(in)};
     last.read_seq = flags & kReadSeq ? varint(in) : last.read_seq + 1;
-    if (!in.ok()) return fail(Code::kProtocol, "beat: cut short");
-    if (raw(last.from) == 0 || raw(last.to) == 0) return fail(Code::kProtocol, "beat: replica 0");
+    if (!in.ok()) return fail(Code::kProtocol, "heartbeat: truncated");
+    if (raw(last.from) == 0 || raw(last.to) == 0) return fail(Code::kProtocol, "heartbeat: invalid replica ID 0");
     const raft::Hdr h{.group = raft::GroupId{previous}, .from = last.from, .to = last.to, .term = last.term};
     if (flags & kIsResponse) {
       beats.emplace_back(raft::BeatResp{.h = h, .match = last.index, .read_seq = last.read_seq});

@@ -179,7 +179,7 @@ void Engine::replace_rows(const Group& group, const raft::SnapMeta& meta, std::u
       if (!*alive) return snapshots_->forget(shard, meta.snap_id);
       // What came meanwhile by other ways must not go back.
       const raft::Index has = applier_->applied(shard);
-      const auto committed = has >= meta.index ? fail(Code::kConflict, "the shard has applied {} meanwhile", raft::raw(has))
+      const auto committed = has >= meta.index ? fail(Code::kConflict, "the shard has already applied index {}", raft::raw(has))
                                                : ready->commit(log);
       ready.reset();  // its folder goes, and another try makes the same
       snapshots_->forget(shard, meta.snap_id);
@@ -210,7 +210,7 @@ void Engine::installed(ShardId shard, const raft::SnapMeta& meta, bool ok) {
     group->sizes.clear();
     group->log_bytes = 0;
     group->lost = false;
-    rows_are_anothers(*group, meta.index, "it has taken over a snapshot");
+    rows_are_anothers(*group, meta.index, "it installed a snapshot");
   }
   step(*group, raft::in::SnapInstalled{.meta = meta, .ok = ok});
 }

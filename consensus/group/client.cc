@@ -34,7 +34,7 @@ void Engine::propose(ShardId shard, std::string command, PendingPtr pending) {
     if (stopped_) return answers_.add(pending, fail(Code::kCancelled, "this node is stopping"));
     ClientShard& client = clients_[shard.value()];
     if (client.waiting.size() >= options_.limits.requests_waiting)
-      return answers_.add(pending, fail(Code::kOverloaded, "shard {}: {} proposals wait", shard.value(), client.waiting.size()));
+      return answers_.add(pending, fail(Code::kOverloaded, "shard {}: too many pending proposals ({})", shard.value(), client.waiting.size()));
     Proposal& proposal = client.waiting.emplace_back();
     proposal.pending = std::move(pending);
     proposal.command = std::move(command);
@@ -49,7 +49,7 @@ void Engine::read(ShardId shard, PendingPtr pending) {
     if (stopped_) return answers_.add(pending, fail(Code::kCancelled, "this node is stopping"));
     ClientShard& client = clients_[shard.value()];
     if (client.reads.size() >= options_.limits.requests_waiting)
-      return answers_.add(pending, fail(Code::kOverloaded, "shard {}: {} reads wait", shard.value(), client.reads.size()));
+      return answers_.add(pending, fail(Code::kOverloaded, "shard {}: too many pending reads ({})", shard.value(), client.reads.size()));
     client.reads.push_back(std::move(pending));
     active_.insert(shard);
     pump(shard);
@@ -70,7 +70,7 @@ void Engine::ask(ShardId shard, std::string query, Request::Kind kind, PendingPt
     if (stopped_) return answers_.add(pending, fail(Code::kCancelled, "this node is stopping"));
     ClientShard& client = clients_[shard.value()];
     if (client.queries.size() >= options_.limits.requests_waiting)
-      return answers_.add(pending, fail(Code::kOverloaded, "shard {}: {} queries wait", shard.value(), client.queries.size()));
+      return answers_.add(pending, fail(Code::kOverloaded, "shard {}: too many pending queries ({})", shard.value(), client.queries.size()));
     client.queries.push_back({.pending = std::move(pending), .query = std::move(query), .kind = kind});
     active_.insert(shard);
     pump(shard);
@@ -145,7 +145,7 @@ void Engine::read_elsewhere(ShardId shard, ClientShard& client) {
     return;
   std::erase_if(client.reads, [&](PendingPtr& read) {
     if (!read->executor) return false;
-    answers_.add(std::move(read), fail(Code::kNotLeader, "shard {}: this replica hears no leader", shard.value()));
+    answers_.add(std::move(read), fail(Code::kNotLeader, "shard {}: this replica has no contact with a leader", shard.value()));
     return true;
   });
 }
@@ -327,9 +327,9 @@ void Engine::proposal_answered(Try& tried, Reply& reply) {
       --proposal.tries;
       return retry_proposal(client, tried.sequence, kRetryPause);
     case Reply::Outcome::kOverloaded:
-      return refuse_proposal(client, tried.sequence, Code::kOverloaded, "the shard's leader has too much in flight");
+      return refuse_proposal(client, tried.sequence, Code::kOverloaded, "the shard leader has too many proposals in flight");
     case Reply::Outcome::kDiskFull:
-      return refuse_proposal(client, tried.sequence, Code::kDiskFull, "the disk of the shard's leader is too full");
+      return refuse_proposal(client, tried.sequence, Code::kDiskFull, "the shard leader's disk is full");
   }
 }
 
@@ -351,7 +351,7 @@ void Engine::proposal_applied(ClientShard& client, std::uint64_t sequence, Reply
       [[fallthrough]];
     case Verdict::kForgotten:
     case Verdict::kOutOfWindow:
-      return answers_.add(std::move(proposal.pending), fail(Code::kOutcomeUnknown, "the proposal's session is gone"));
+      return answers_.add(std::move(proposal.pending), fail(Code::kOutcomeUnknown, "the proposal's session has expired"));
   }
 }
 
@@ -379,12 +379,12 @@ void Engine::session_answered(Try& tried, const Reply& reply) {
     // A session is an entry too: what waits for it gets the answer that it would get itself.
     std::erase_if(client.waiting, [&](Proposal& proposal) {
       if (proposal.tries > 0) return false;
-      answers_.add(std::move(proposal.pending), fail(Code::kDiskFull, "the disk of the shard's leader is too full"));
+      answers_.add(std::move(proposal.pending), fail(Code::kDiskFull, "the shard leader's disk is full"));
       return true;
     });
   }
   if (reply.outcome == Reply::Outcome::kDone)
-    log::error("raft.session", "shard={} A newer start of this node has used the shard: another process runs with this node's folder or a copy of it",
+    log::error("raft.session", "shard={} A newer instance of this node has used the shard: another process is running with this node's metadata directory or a copy of it",
                tried.shard.value());
   client.pause = now_ + kNoLeaderPause;
 }
@@ -414,7 +414,7 @@ void Engine::query_answered(Try& tried, Reply& reply) {
   ClientShard& client = clients_[tried.shard.value()];
   if (reply.outcome == Reply::Outcome::kDone) return answers_.add(std::move(tried.query.pending), std::move(reply.result));
   if (reply.outcome == Reply::Outcome::kOverloaded)
-    return answers_.add(std::move(tried.query.pending), fail(Code::kUnavailable, "the replica that was asked could not answer in time"));
+    return answers_.add(std::move(tried.query.pending), fail(Code::kUnavailable, "the queried replica could not respond in time"));
   tried.query.elsewhere = tried.target == self_;
   client.queries.push_back(std::move(tried.query));
   client.pause = now_ + kRetryPause;
@@ -433,16 +433,16 @@ void Engine::expire() {
   lose([this](const Try& tried) { return tried.target != self_ && now_ - tried.sent > kAnswerPatience; });
   for (auto& [id, tried] : tries_) {
     for (PendingPtr& reader : tried.readers)
-      if (reader->deadline <= now_) answers_.add(reader, fail(Code::kDeadlineExceeded, "shard {}: no quorum answered in time", tried.shard.value()));
+      if (reader->deadline <= now_) answers_.add(reader, fail(Code::kDeadlineExceeded, "shard {}: timed out waiting for a quorum", tried.shard.value()));
     std::erase_if(tried.readers, [](const PendingPtr& reader) { return reader->done.load(); });
     if (tried.query.pending && tried.query.pending->deadline <= now_)
-      answers_.add(tried.query.pending, fail(Code::kDeadlineExceeded, "shard {}: no replica answered in time", tried.shard.value()));
+      answers_.add(tried.query.pending, fail(Code::kDeadlineExceeded, "shard {}: timed out waiting for a replica to respond", tried.shard.value()));
   }
   for (const auto& group : groups_) {
     if (!group) continue;
     std::erase_if(group->waiting_reads, [&](const auto& one) {
       if (one.second->deadline <= now_)
-        answers_.add(one.second, fail(Code::kDeadlineExceeded, "shard {}: this replica is behind", group->shard.value()));
+        answers_.add(one.second, fail(Code::kDeadlineExceeded, "shard {}: timed out waiting for this replica to catch up", group->shard.value()));
       return one.second->done.load();
     });
   }
@@ -458,21 +458,21 @@ void Engine::expire_shard(ShardId shard, ClientShard& client) {
   for (auto& [sequence, proposal] : client.in_flight) {
     if (!late(proposal.pending)) continue;
     answers_.add(proposal.pending,
-                 proposal.tries > 0 ? fail(Code::kOutcomeUnknown, "shard {}: no answer in time; the write may or may not happen", shard.value())
-                                    : fail(Code::kUnavailable, "shard {}: no leader took the proposal in time", shard.value()));
+                 proposal.tries > 0 ? fail(Code::kOutcomeUnknown, "shard {}: timed out; the write may or may not be applied", shard.value())
+                                    : fail(Code::kUnavailable, "shard {}: no leader accepted the proposal before the timeout", shard.value()));
   }
   // What has been answered leaves the window, so that `low` can move on.
   std::erase_if(client.in_flight, [](const auto& one) { return one.second.pending->done.load(); });
   for (Proposal& proposal : client.waiting)
     if (late(proposal.pending))
-      answers_.add(proposal.pending, fail(Code::kUnavailable, "shard {}: no leader was found in time", shard.value()));
+      answers_.add(proposal.pending, fail(Code::kUnavailable, "shard {}: no leader was found before the timeout", shard.value()));
   std::erase_if(client.waiting, [](const Proposal& one) { return one.pending->done.load(); });
   for (PendingPtr& read : client.reads)
-    if (late(read)) answers_.add(read, fail(Code::kUnavailable, "shard {}: no leader was found in time", shard.value()));
+    if (late(read)) answers_.add(read, fail(Code::kUnavailable, "shard {}: no leader was found before the timeout", shard.value()));
   std::erase_if(client.reads, [](const PendingPtr& one) { return one->done.load(); });
   for (RemoteQuery& query : client.queries)
     if (late(query.pending))
-      answers_.add(query.pending, fail(Code::kUnavailable, "shard {}: no replica was found in time", shard.value()));
+      answers_.add(query.pending, fail(Code::kUnavailable, "shard {}: no replica was found before the timeout", shard.value()));
   std::erase_if(client.queries, [](const RemoteQuery& one) { return one.pending->done.load(); });
 }
 

@@ -29,7 +29,7 @@ void Engine::take_space(const kv::DiskGuard::State& state) {
   if (state.full != disk_.full || state.critical != disk_.critical)
     log::error("raft.disk", "full={} critical={} available={} reserve={} {}", state.full, state.critical, state.available_bytes,
                options_.limits.disk_reserve_bytes,
-               state.full ? "No proposals are taken and leadership is handed off until space is freed" : "Proposals are taken again");
+               state.full ? "Rejecting proposals and transferring leadership until disk space is freed" : "Accepting proposals again");
   disk_ = state;
   tell_aside();
   if (!state.full) return;

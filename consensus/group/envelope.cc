@@ -45,7 +45,7 @@ Result<Envelope> decode_envelope(std::string_view bytes) {
   Reader in(bytes);
   Envelope envelope;
   const std::uint8_t version = in.u8();
-  if (in.ok() && version != kVersion) return fail(Code::kUnsupported, "log entry: version {}, known is {}", version, kVersion);
+  if (in.ok() && version != kVersion) return fail(Code::kUnsupported, "log entry: unsupported version {} (this binary uses {})", version, kVersion);
   const std::uint8_t kind = in.u8();
   const std::uint64_t advance = in.u64();
   const std::string_view incarnation = in.raw(16);
@@ -55,8 +55,8 @@ Result<Envelope> decode_envelope(std::string_view bytes) {
   envelope.stamp.low = in.u64();
   envelope.command = in.rest();
   KR_CHECK(in.finish("log entry"));
-  if (kind < 1 || kind > 3) return fail(Code::kUnsupported, "log entry: kind {}", kind);
-  if (advance > static_cast<std::uint64_t>(Duration::max().count())) return fail(Code::kCorrupt, "log entry: time goes back");
+  if (kind < 1 || kind > 3) return fail(Code::kUnsupported, "log entry: unknown kind {}", kind);
+  if (advance > static_cast<std::uint64_t>(Duration::max().count())) return fail(Code::kCorrupt, "log entry: invalid time increment");
   envelope.kind = static_cast<Envelope::Kind>(kind);
   envelope.advance = Duration(static_cast<Duration::rep>(advance));
   envelope.stamp.incarnation = Incarnation::from(incarnation);

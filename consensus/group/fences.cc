@@ -28,7 +28,7 @@ void Engine::watch_disk() {
   const Duration outstanding = writer_->outstanding();
   if (outstanding > options_.timings.disk_dead)
     end_process("raft.disk_dead",
-                fmt::format("seconds={} A write of the log under {} does not come back; the process ends. Look at the disk (dmesg, smartctl)",
+                fmt::format("seconds={} Exiting because a Raft log write in {} is hung. Check the disk (dmesg, smartctl)",
                             std::chrono::duration_cast<std::chrono::seconds>(outstanding).count(), options_.folder.string()));
   // Said before it is acted upon, by more than the time between two beats: storage that all nodes share stalls for all of them,
   // and then each has heard of the others before it would give its leaderships to one that is no better off.
@@ -72,7 +72,7 @@ void Engine::send_aside(std::size_t peer) {
 }
 
 Result<> Engine::on_aside(std::size_t peer, std::string_view payload) {
-  if (payload.size() != 1 || static_cast<unsigned char>(payload[0]) > 1) return fail(Code::kProtocol, "aside: malformed");
+  if (payload.size() != 1 || static_cast<unsigned char>(payload[0]) > 1) return fail(Code::kProtocol, "malformed step-aside frame");
   if (payload[0] == '\1') {
     aside_.insert(peer);
   } else {
@@ -131,7 +131,7 @@ Result<> Engine::on_log_ends(std::size_t peer, std::string_view payload) {
     for (const raft::Core::Peer& follower : group->core.peers()) {
       const LogEnd acknowledged{.shard = end.shard, .replica = follower.id, .term = group->core.view().term, .last = follower.match};
       if (!has_forgotten(end, acknowledged)) continue;
-      log::error("raft.forgotten", "peer={} shard={} acknowledged={} last={} Its disk lost what it had synced", members_[peer].label, end.shard.value(),
+      log::error("raft.forgotten", "peer={} shard={} acknowledged={} last={} The peer's disk lost synced writes", members_[peer].label, end.shard.value(),
                  raft::raw(acknowledged.last), raft::raw(end.last));
       forgotten_.insert_or_assign(peer, acknowledged);
       tell_forgotten(peer);
@@ -156,7 +156,7 @@ Result<> Engine::on_acknowledged(std::size_t peer, std::string_view payload) {
     if (!group) continue;
     const LogEnd log = log_end(*group);
     if (!has_forgotten(log, acknowledged)) continue;
-    end_process(kLostSynced, fmt::format("shard {} had acknowledged {} to {} and ends at {}", log.shard.value(), raft::raw(acknowledged.last),
+    end_process(kLostSynced, fmt::format("shard {} acknowledged index {} to {}, but its log ends at {}", log.shard.value(), raft::raw(acknowledged.last),
                                          members_[peer].label, raft::raw(log.last)));
   }
   return {};
@@ -195,7 +195,7 @@ void Engine::say_digests() {
 }
 
 Result<> Engine::on_digests(std::size_t peer, std::string_view payload) {
-  if (payload.size() % kDigestBytes != 0) return fail(Code::kProtocol, "digests: {} bytes", payload.size());
+  if (payload.size() % kDigestBytes != 0) return fail(Code::kProtocol, "digests: invalid length of {} bytes", payload.size());
   if (!system_) return {};
   for (Reader in(payload); !in.empty();) {
     const ShardId shard{in.u16()};
@@ -234,7 +234,7 @@ void Engine::judge(Group& group) {
   const auto differences = group.votes.differences(voters);
   if (!group.fenced.empty()) {
     if (voters.size() > 1 && group.votes.agreeing(voters, group.core.self(), group.fenced_at) > voters.size() / 2)
-      return lift_fence(group, "a majority is as this replica");
+      return lift_fence(group, "a majority agrees with this replica");
     if (!group.odd && differences.size() > voters.size() / 2) {
       group.odd = true;
       set_sick(group);
@@ -261,8 +261,8 @@ void Engine::judge(Group& group) {
 
 void Engine::report(const Group& group, const DigestVotes::Difference& one) const {
   log::error("raft.digest_mismatch",
-             "shard={} index={} {}={} {}={} Two replicas of this shard hold different rows after the same entries: a fault of memory, "
-             "disk or program. Who differs from the majority stops serving the shard and says what to do",
+             "shard={} index={} {}={} {}={} Two replicas have different state after applying the same entries, which indicates a "
+             "memory, disk or software fault. A replica that differs from the majority stops serving the shard and logs recovery steps",
              group.shard.value(), raft::raw(one.index), options_.label, one.ours.hex(), label_of(one.peer), one.theirs.hex());
 }
 
@@ -271,9 +271,9 @@ void Engine::fence(Group& group, const std::vector<DigestVotes::Difference>& dif
   group.odd = differences.size() > voters / 2;
   const DigestVotes::Difference& one = differences.front();
   const std::string help =
-      group.odd ? fmt::format("The others are right: stop this node, move its metadata folder aside (kraken repair does both) and start it again")
-               : fmt::format("No majority is known to agree, so no replica serves the shard. Where one is to be trusted, POST /raft/release?shard={} at "
-                             "its node's admin port, then repair the nodes of the others",
+      group.odd ? fmt::format("The other replicas form a majority: stop this node, run `kraken repair --set-aside --data <metadata.path>` and start it with --replace")
+               : fmt::format("No majority is known to agree, so no replica serves the shard. If you trust one replica, POST /raft/release?shard={} to its "
+                             "node's admin port, then repair the other nodes",
                              group.shard.value());
   group.fenced = fmt::format("its rows differ from those of {} of {} replicas since index {} ({} here, {} on {}). {}", differences.size(), voters,
                              raft::raw(one.index), one.ours.hex(), one.theirs.hex(), label_of(one.peer), help);
@@ -321,7 +321,7 @@ bool Engine::release(ShardId shard) {
   if (!group || group->fenced.empty() || group->halted || group->lost) return false;
   now_ = clock_.monotonic();
   group->released = true;
-  lift_fence(*group, "released by hand");
+  lift_fence(*group, "released by an operator");
   return true;
 }
 

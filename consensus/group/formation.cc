@@ -38,8 +38,9 @@ void Engine::pledge_to_founder() {
   const Incarnation incarnation = *linked_[to];
   if (pledge_ && *pledge_ != incarnation) {
     log::error("raft.formation",
-               "This node bound itself to another metadata folder of {} ({}). If that is gone for good and no node of the "
-               "cluster has data yet, empty the metadata folders of all nodes and start again",
+               "This node already agreed to form a cluster with a different metadata directory of {} ({}). If that "
+               "directory is permanently lost and no node has data yet, empty the metadata directories of all nodes and "
+               "restart them",
                members_[to].label, pledge_->hex());
     return;
   }
@@ -60,13 +61,13 @@ void Engine::pledge_to_founder() {
 }
 
 Result<> Engine::on_pledge(std::size_t peer, std::string_view payload) {
-  if (payload.size() != 16) return fail(Code::kProtocol, "pledge: {} bytes", payload.size());
+  if (payload.size() != 16) return fail(Code::kProtocol, "pledge: invalid length of {} bytes", payload.size());
   if (system_) {
     send_state(peer);
     return {};
   }
   if (Incarnation::from(payload) != identity_.incarnation || founder() != self_ || !inbound_[peer])
-    return fail(Code::kProtocol, "a pledge that is meant for another node");
+    return fail(Code::kProtocol, "received a cluster formation pledge meant for another node");
   pledged_.insert_or_assign(members_[peer].label, *inbound_[peer]);
   try_form();
   return {};
@@ -108,15 +109,15 @@ std::string Engine::told_state() const {
 Result<> Engine::on_state(std::size_t, std::string_view payload) {
   KR_TRY(SystemState state, decode_system_state(payload));
   if (system_) {
-    if (state.cluster_id != system_->cluster_id) return fail(Code::kProtocol, "the state of another cluster");
+    if (state.cluster_id != system_->cluster_id) return fail(Code::kProtocol, "received the state of another cluster");
     system_changed(std::move(state));
     return {};
   }
   heard_of_cluster(state.cluster_id, state.recovery_epoch);
   if (forming_ || !state.has(options_.label, identity_.incarnation)) return {};  // not taken in yet
-  if (state.shards != options_.shards) return fail(Code::kProtocol, "a cluster of {} shards", state.shards);
+  if (state.shards != options_.shards) return fail(Code::kProtocol, "received cluster state with a different shard count ({})", state.shards);
   if (state.epoch == 1 && state.founder != identity_.incarnation && pledge_ != state.founder)
-    return fail(Code::kProtocol, "the first state of a founder that this node did not bind itself to");
+    return fail(Code::kProtocol, "received initial cluster state from an unexpected founding node");
   forming_ = true;
   writer_->put(first_rows(state), [this, state] {
     post([this, state] { become_member(state); });

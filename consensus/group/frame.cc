@@ -117,7 +117,7 @@ Result<Message> read_message(Reader& in) {
   h.from = raft::ReplicaId{in.u64()};
   h.to = raft::ReplicaId{in.u64()};
   h.term = raft::Term{in.u64()};
-  if (in.ok() && (raw(h.from) == 0 || raw(h.to) == 0)) return fail(Code::kProtocol, "message: replica 0");
+  if (in.ok() && (raw(h.from) == 0 || raw(h.to) == 0)) return fail(Code::kProtocol, "message: invalid replica ID 0");
   const auto index = [&] { return raft::Index{in.u64()}; };
   const auto term = [&] { return raft::Term{in.u64()}; };
   Message message;
@@ -180,7 +180,7 @@ Result<Message> read_message(Reader& in) {
     default:
       return fail(Code::kProtocol, "message: unknown kind {}", static_cast<int>(tag));
   }
-  if (!in.ok()) return fail(Code::kProtocol, "message: cut short");
+  if (!in.ok()) return fail(Code::kProtocol, "message: truncated");
   return message;
 }
 
@@ -204,16 +204,16 @@ Result<FrameHeader> decode_frame_header(std::string_view bytes) {
   KR_ASSERT(bytes.size() >= kFrameHeaderBytes);
   const bool checks = static_cast<std::uint8_t>(bytes[4]) == header_check(bytes.substr(0, 8));
   Reader in(bytes.substr(0, kFrameHeaderBytes));
-  if (in.u16() != kMagic) return fail(Code::kProtocol, "frame: these bytes are not of a Kraken node");
+  if (in.u16() != kMagic) return fail(Code::kProtocol, "frame: bad magic number; the sender is not a Kraken node");
   const std::uint8_t version = in.u8();
-  if (version != kFrameVersion) return fail(Code::kProtocol, "frame: version {}, known is {}", version, kFrameVersion);
+  if (version != kFrameVersion) return fail(Code::kProtocol, "frame: unsupported version {} (this binary uses {})", version, kFrameVersion);
   const std::uint8_t kind = in.u8();
   if (kind < static_cast<std::uint8_t>(FrameKind::kHello) || kind > static_cast<std::uint8_t>(FrameKind::kAcknowledged))
     return fail(Code::kProtocol, "frame: unknown kind {}", kind);
   FrameHeader header{.kind = static_cast<FrameKind>(kind), .bytes = in.u32()};
   header.checksum = in.u64();
   header.bytes &= 0xffffff;  // above it stands the check
-  if (!checks) return fail(Code::kProtocol, "frame: the header does not match its check");
+  if (!checks) return fail(Code::kProtocol, "frame: header checksum mismatch");
   if (header.bytes > kFrameBytesMax)
     return fail(Code::kProtocol, "frame: {} bytes, at most {} are allowed", header.bytes, kFrameBytesMax);
   return header;

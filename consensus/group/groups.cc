@@ -116,8 +116,8 @@ void Engine::collect_roles(Group& group) {
   }
   if (out_.conflict) {
     log::error("raft.diverged",
-               "shard={} index={} our_term={} their_term={} This replica's state differs from its leader's; it stops. Move the "
-               "metadata folder aside and let the node join again",
+               "shard={} index={} our_term={} their_term={} This replica's state differs from its leader's; it has stopped. Stop "
+               "the node, move its metadata directory aside and start it with --replace",
                group.shard.value(), raft::raw(out_.conflict->index), raft::raw(out_.conflict->ours), raft::raw(out_.conflict->theirs));
     group.stopped = true;
   }

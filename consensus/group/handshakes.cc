@@ -27,15 +27,15 @@ Hello Engine::hello(std::size_t peer, Hello::Purpose purpose) const {
 /// Of one that comes from before an offline recovery, to the one that came through it.
 std::string Engine::bygone(const std::string& label, std::uint64_t recovery_epoch) const {
   if (recovery_epoch >= recovery_epoch_) return {};
-  return fmt::format("{} was lost when the others gave it up and went on without it (recovery epoch {}, now it is {}): what it has may "
-                     "contradict what was written since. On {}: `kraken repair --set-aside --data <metadata.path>`, then start it with --replace",
+  return fmt::format("the cluster was recovered from quorum loss without {} (its recovery epoch is {}, the cluster's is {}), so its data may "
+                     "conflict with later writes. On {}, run `kraken repair --set-aside --data <metadata.path>`, then start it with --replace",
                      label, recovery_epoch, recovery_epoch_, label);
 }
 
 std::string Engine::objection(const std::string& label, const Incarnation& cluster_id, const PeerMemory& self,
                               std::span<const std::uint32_t> earlier) {
   if (label == options_.label)
-    return fmt::format("two nodes have the label {}; give each node of the hashstate its own", label);
+    return fmt::format("two nodes have the label {}; labels in the hashstate must be unique", label);
   const auto peer = slot_of(label);
   if (!peer) return fmt::format("the label {} is not in the hashstate of {}", label, options_.label);
   if (system_) {
@@ -44,15 +44,15 @@ std::string Engine::objection(const std::string& label, const Incarnation& clust
     const RingNode* row = system_->active(label);
     if (row && row->incarnation != self.incarnation) {
       strangers_.insert_or_assign(label, Stranger{.incarnation = self.incarnation, .seen = clock_.monotonic()});
-      return fmt::format("the metadata folder of {} (incarnation {}) is not the one that is a member ({}): its disk was "
-                         "replaced, or two nodes have this label. What forgot its votes must not vote; bring the old folder back, "
-                         "or, if it is gone for good, take the new one in its place: kraken repair replace {}",
+      return fmt::format("the metadata directory of {} (incarnation {}) is not the registered one ({}): its disk was replaced, or "
+                         "two nodes have this label. It cannot vote safely. Restore the old directory or, if that is permanently "
+                         "lost, run: kraken repair replace {}",
                          label, self.incarnation.hex(), row->incarnation.hex(), label);
     }
     const RingNode* former = row ? nullptr : system_->member(label, self.incarnation);
     const bool wished = std::ranges::find(options_.members, label, &Member::label) != options_.members.end();
     if (!row && !wished && !(former && former->state == NodeState::kLeaving))
-      return fmt::format("{} is not in the ring, nor in the hashstate of {}; if it was taken out, it is safe to stop", label, options_.label);
+      return fmt::format("{} is not in the ring, nor in the hashstate of {}; if it was removed, it is safe to stop", label, options_.label);
   }
   const auto known = known_.find(label);
   if (known == known_.end()) return {};
@@ -67,13 +67,13 @@ std::string Engine::objection(const std::string& label, const Incarnation& clust
     case Start::kLater: return {};
     case Start::kOlder:
     case Start::kForked:
-      return fmt::format("{} runs with an older copy of its metadata folder (start {}, it was seen at {}): it has forgotten what it "
-                         "promised since. Move the folder aside",
+      return fmt::format("{} runs with an older copy of its metadata directory (boot {}, last seen at boot {}) and may have lost "
+                         "votes and acknowledged writes. Move the directory aside and start the node with --replace",
                          label, self.boot_epoch, known->second.boot_epoch);
-    case Start::kTwin: return fmt::format("two processes run as {} with copies of one metadata folder; stop one of them", label);
+    case Start::kTwin: return fmt::format("two processes run as {} with copies of one metadata directory; stop one of them", label);
     case Start::kUnknown:
-      return fmt::format("{} has been started {} times since it was met here: whether its metadata folder is still the same cannot be told. "
-                         "On {}: `kraken repair --set-aside --data <metadata.path>`, then start it with --replace",
+      return fmt::format("{} has restarted {} times since it last connected to this node, so its metadata directory cannot be verified. On "
+                         "{}, run `kraken repair --set-aside --data <metadata.path>`, then start it with --replace",
                          label, self.boot_epoch - known->second.boot_epoch, label);
   }
   return {};
@@ -111,19 +111,19 @@ net::Task<Welcome> Engine::greet(Hello from) {
                   .earlier = identity_.earlier,
                   .recovery_epoch = recovery_epoch_};
   if (from.token != options_.cluster_token) {
-    welcome.reason = "its cluster token is another one";
+    welcome.reason = "the cluster token does not match";
   } else if (from.to != options_.label) {
-    welcome.reason = fmt::format("it looks for {}, but this is {}; look at the hashstate's addresses", from.to, options_.label);
+    welcome.reason = fmt::format("expected to reach {}, but reached {}; check the addresses in the hashstate", from.to, options_.label);
   } else if (std::string why = too_old(from.from, from.knows); !why.empty()) {
     welcome.reason = std::move(why);
   } else if (from.shards != options_.shards) {
-    welcome.reason = fmt::format("it has {} shards, {} has {}; the number is fixed once a cluster has formed", from.shards, options_.label, options_.shards);
+    welcome.reason = fmt::format("the connecting node has {} shards, but {} has {}; raft.shards cannot change after the cluster has formed", from.shards, options_.label, options_.shards);
   } else if (!system_ && from.cluster_id.empty() && from.members != members_hash_) {
-    welcome.reason = fmt::format("its hashstate differs from that of {}; give all nodes the same", options_.label);
+    welcome.reason = fmt::format("its hashstate differs from that of {}; configure the same hashstate on all nodes", options_.label);
   } else if (!from.cluster_id.empty() && !bygone(from.from, from.recovery_epoch).empty()) {
     welcome.reason = bygone(from.from, from.recovery_epoch);
   } else if (const auto heard = heard_of_ring(from.from, from.self, from.recovery_epoch, from.ring); !heard) {
-    welcome.reason = fmt::format("the ring it shows cannot be read: {}", heard.error().to_string());
+    welcome.reason = fmt::format("cannot decode the connecting node's ring: {}", heard.error().to_string());
   } else {
     welcome.reason = objection(from.from, from.cluster_id, from.self, from.earlier);
     if (!welcome.reason.empty() && from.replace && strangers_.contains(from.from)) replace_wanted_.insert(from.from);
@@ -156,9 +156,9 @@ net::Task<void> Engine::welcomed(std::size_t peer, Welcome welcome) {
   KR_CO_CHECK(heard_of_ring(welcome.label, welcome.self, welcome.recovery_epoch, welcome.ring));
   // It refuses this node as well, but for a ring that it cannot read.
   if (std::string why = too_old(welcome.label, welcome.knows); !why.empty()) co_return fail(Code::kDenied, "{}", why);
-  if (!welcome.accepted) co_return fail(Code::kDenied, "{} refuses this node: {}", member.label, welcome.reason);
+  if (!welcome.accepted) co_return fail(Code::kDenied, "{} rejected this node: {}", member.label, welcome.reason);
   if (welcome.label != member.label)
-    co_return fail(Code::kDenied, "{}:{} answers as {}, the hashstate has {} there", member.host, member.port, welcome.label, member.label);
+    co_return fail(Code::kDenied, "{}:{} identifies as {}, but the hashstate lists {} at that address", member.host, member.port, welcome.label, member.label);
   if (std::string why = objection(welcome.label, welcome.cluster_id, welcome.self, welcome.earlier); !why.empty())
     co_return fail(Code::kDenied, "{}", why);
   if (std::string why = bygone(welcome.label, welcome.recovery_epoch); !why.empty() && !welcome.cluster_id.empty())

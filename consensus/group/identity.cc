@@ -15,7 +15,7 @@ std::string key(char what) { return kv::shard_prefix(kv::kNodeShard) + what; }
 
 Result<> check_version(std::uint8_t version, std::string_view what) {
   if (version == kVersion) return {};
-  return fail(Code::kUnsupported, "{}: version {}, known is {}; this folder was written by another release", what, version, kVersion);
+  return fail(Code::kUnsupported, "{}: unsupported version {} (expected {}); this directory was written by another release", what, version, kVersion);
 }
 
 }  // namespace
@@ -111,7 +111,7 @@ Result<LoadedIdentity> load_identity(const kv::View& view) {
   }
   KR_TRY(const auto pledge, view.get(kv::Family::kRaft, pledge_key()));
   if (pledge) {
-    if (pledge->size() != 16) return fail(Code::kCorrupt, "pledge: {} bytes", pledge->size());
+    if (pledge->size() != 16) return fail(Code::kCorrupt, "pledge: invalid length of {} bytes", pledge->size());
     loaded.pledge = Incarnation::from(*pledge);
   }
   KR_TRY(const auto epoch, view.get(kv::Family::kRaft, recovery_key()));

@@ -18,7 +18,7 @@ std::string encode(const std::vector<LogEnd>& ends) {
 
 Result<std::vector<LogEnd>> decode_log_ends(std::string_view payload) {
   constexpr std::size_t kBytes = 2 + 3 * 8;
-  if (payload.size() % kBytes != 0) return fail(Code::kProtocol, "log ends: {} bytes", payload.size());
+  if (payload.size() % kBytes != 0) return fail(Code::kProtocol, "log ends: invalid length of {} bytes", payload.size());
   std::vector<LogEnd> ends;
   ends.reserve(payload.size() / kBytes);
   for (Reader in(payload); !in.empty();) {

@@ -49,8 +49,8 @@ Result<std::string_view> unseal(char what, ShardId shard, std::uint64_t index, s
 }
 
 constexpr std::string_view kAdvice =
-    "This node does not start, since it might contradict what it promised. The other nodes have the data: "
-    "`kraken repair --set-aside --data <metadata.path>` moves the folder aside; then start the node with --replace, and it is filled from them";
+    "Refusing to start, because this node may have lost votes or acknowledged writes. To restore it from the other nodes, move its directory "
+    "aside with `kraken repair --set-aside --data <metadata.path>`, then start the node with --replace";
 
 }  // namespace
 
@@ -86,8 +86,8 @@ Result<raft::Entry> decode_entry(ShardId shard, raft::Index index, std::string_v
   const std::uint8_t kind = in.u8();
   const std::string_view data = in.rest();
   KR_CHECK(in.finish("log entry"));
-  if (version != kVersion) return fail(Code::kUnsupported, "log entry: version {}, known is {}", version, kVersion);
-  if (kind > static_cast<std::uint8_t>(raft::Kind::kConfig)) return fail(Code::kUnsupported, "log entry: kind {}", kind);
+  if (version != kVersion) return fail(Code::kUnsupported, "log entry: unsupported version {} (this binary uses {})", version, kVersion);
+  if (kind > static_cast<std::uint8_t>(raft::Kind::kConfig)) return fail(Code::kUnsupported, "log entry: unknown kind {}", kind);
   entry.kind = static_cast<raft::Kind>(kind);
   if (!data.empty()) entry.data = std::make_shared<const std::string>(data);
   return entry;
@@ -106,7 +106,7 @@ Result<raft::HardState> decode_hard_state(ShardId shard, std::string_view bytes)
   raft::HardState state{.term = raft::Term{in.u64()}, .vote = std::nullopt};
   const std::uint64_t vote = in.u64();
   KR_CHECK(in.finish("hard state"));
-  if (version != kVersion) return fail(Code::kUnsupported, "hard state: version {}, known is {}", version, kVersion);
+  if (version != kVersion) return fail(Code::kUnsupported, "hard state: unsupported version {} (this binary uses {})", version, kVersion);
   if (vote != 0) state.vote = raft::ReplicaId{vote};
   return state;
 }
@@ -124,7 +124,7 @@ Result<raft::SnapMeta> decode_snap_meta(ShardId shard, std::string_view bytes) {
   raft::SnapMeta meta{.index = raft::Index{in.u64()}, .term = raft::Term{in.u64()}, .conf = {}, .snap_id = in.u64()};
   auto conf = raft::decode_conf(in.rest());
   KR_CHECK(in.finish("snapshot meta"));
-  if (version != kVersion) return fail(Code::kUnsupported, "snapshot meta: version {}, known is {}", version, kVersion);
+  if (version != kVersion) return fail(Code::kUnsupported, "snapshot meta: unsupported version {} (this binary uses {})", version, kVersion);
   if (!conf) return fail(Code::kCorrupt, "snapshot meta of shard {}: malformed configuration", shard.value());
   meta.conf = std::move(*conf);
   return meta;
@@ -166,7 +166,7 @@ Result<std::string> load_fence(const kv::View& view, ShardId shard) {
   const std::uint8_t version = in.u8();
   std::string why(in.bytes());
   KR_CHECK(in.finish("fence"));
-  if (version != kVersion) return fail(Code::kUnsupported, "fence: version {}, known is {}", version, kVersion);
+  if (version != kVersion) return fail(Code::kUnsupported, "fence: unsupported version {} (this binary uses {})", version, kVersion);
   return why;
 }
 
@@ -182,7 +182,7 @@ Result<AppliedState> decode_applied(std::string_view bytes) {
   const std::uint8_t version = in.u8();
   AppliedState state{.index = raft::Index{in.u64()}, .term = raft::Term{in.u64()}, .now = Duration(in.i64()), .digest = {}};
   if (version > kAppliedVersion)
-    return fail(Code::kUnsupported, "applied state: version {}, known is {}", version, kAppliedVersion);
+    return fail(Code::kUnsupported, "applied state: unsupported version {} (this binary uses {})", version, kAppliedVersion);
   if (version == kAppliedVersion) state.digest = {.high = in.u64(), .low = in.u64()};  // version 1 had none
   KR_CHECK(in.finish("applied state"));
   return state;
@@ -227,11 +227,11 @@ Result<> load_entries(const kv::View& view, ShardId shard, raft::SnapMeta snap, 
                      [&](std::string_view key, std::string_view value) {
                        checked = [&]() -> Result<> {
                          if (key != entry_key(shard, next))
-                           return fail(Code::kCorrupt, "shard {}: the log has a gap or begins wrong: index {} is not there",
+                           return fail(Code::kCorrupt, "shard {}: the log has a gap: index {} is missing",
                                        shard.value(), raw(next));
                          KR_TRY(const raft::Entry entry, decode_entry(shard, next, value));
                          if (entry.term < term)
-                           return fail(Code::kCorrupt, "shard {}: the term goes back at index {}", shard.value(), raw(next));
+                           return fail(Code::kCorrupt, "shard {}: the term decreases at index {}", shard.value(), raw(next));
                          if (entry.kind == raft::Kind::kConfig) {
                            auto conf = raft::decode_conf(entry.data ? std::string_view(*entry.data) : std::string_view());
                            if (!conf)
@@ -258,7 +258,7 @@ Result<LoadedLog> load(const kv::View& view, ShardId shard) {
   } else {
     // A replica that was made by a message and has not got its first snapshot yet: its log is empty, and begins nowhere.
     KR_TRY(const auto replica, load_replica(view, shard));
-    if (!replica) return fail(Code::kCorrupt, "shard {}: the record where its log begins is missing", shard.value());
+    if (!replica) return fail(Code::kCorrupt, "shard {}: the log's start record is missing", shard.value());
   }
   KR_TRY(const auto hard_state, view.get(Family::kRaft, hard_state_key(shard)));
   if (hard_state) {
@@ -278,7 +278,7 @@ Result<LoadedLog> load(const kv::View& view, ShardId shard) {
   KR_TRY(log.fence, load_fence(view, shard));
   log.boot.applied = log.applied.index;
   if (log.applied.index < snap.index || log.applied.index > log.boot.last)
-    return fail(Code::kCorrupt, "shard {}: applied is {}, but the log on disk is [{}, {}]", shard.value(),
+    return fail(Code::kCorrupt, "shard {}: the applied index is {}, but the log on disk is [{}, {}]", shard.value(),
                 raw(log.applied.index), raw(log.boot.first), raw(log.boot.last));
   return log;
 }

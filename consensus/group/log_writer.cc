@@ -90,7 +90,7 @@ void LogWriter::write(std::vector<Item>& items) {
   const Result<> written = store_.write(batch, kv::Durability::kSynced);
   began_.store(0, std::memory_order_relaxed);
   if (!written)
-    end_process("raft.log_failed", fmt::format("error=\"{}\" The outcome of this write of the log is not known, so the process ends; a start reads what the disk has",
+    end_process("raft.log_failed", fmt::format("error=\"{}\" Exiting because the outcome of a Raft log write is unknown; a restart recovers from the data on disk",
                                                written.error().to_string()));
   syncs_.fetch_add(1, std::memory_order_relaxed);
   counters().log_sync_seconds.observe(std::chrono::duration<double>(clock_.monotonic() - began).count());

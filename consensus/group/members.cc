@@ -285,9 +285,9 @@ MembershipStatus Engine::membership() const {
   if (own && own->active()) {
     status.standing = "member";
   } else if (own && own->state == NodeState::kLeaving) {
-    status.standing = fmt::format("leaving the ring: {} replicas are still here, do not stop this node yet", status.replicas);
+    status.standing = fmt::format("leaving the ring: {} replicas remain, do not stop this node yet", status.replicas);
   } else if (status.replicas > 0) {
-    status.standing = fmt::format("not in the ring; {} replicas are still here", status.replicas);
+    status.standing = fmt::format("not in the ring; {} replicas remain", status.replicas);
   } else {
     status.standing = "not in the ring: 0 replicas here, safe to stop";
   }

@@ -71,13 +71,13 @@ void Engine::mend() {
     applier_->renew_view();
     if (mended) {
       counters().tables_mended.add();
-      log::warn("store.mended", "family={} table={} Its damaged rows were taken from the other nodes",
+      log::warn("store.mended", "family={} table={} Restored the corrupt rows from the other nodes",
                 kv::name(gap->family), gap->table);
     } else if (!closing_) {
       counters().mends_failed.add();
       log::error("store.not_mended",
-                 "family={} table={} error=\"{}\" Other nodes answer for these rows. It is tried again; if this stays, "
-                 "move this node's metadata folder aside and start it with --replace",
+                 "family={} table={} error=\"{}\" Other nodes serve these rows. The repair will be retried; if the "
+                 "error persists, stop this node, move its metadata directory aside and start it with --replace",
                  kv::name(gap->family), gap->table, mended.error().to_string());
     }
   }
@@ -138,7 +138,7 @@ Result<> Engine::write_pieces(const kv::Gap& gap, std::vector<RowRange>& missing
       for (const auto& [key, value] : piece.rows.rows) batch.put(gap.family, key, value);
     }
     if (!all)
-      return word->say(fail(Code::kConflict, "no other replica stands where this one does, with the same rows"));
+      return word->say(fail(Code::kConflict, "no other replica has the same applied index and state as this one"));
     const auto written = store_.write(batch, kv::Durability::kSynced);
     word->say(written ? Result<std::string>() : std::unexpected(written.error()));
   });
@@ -164,14 +164,14 @@ Result<Engine::Given> Engine::ask_replica(Request request, std::size_t turn) {
   const auto asked = std::make_shared<std::size_t>(kNobody);
   const auto ask = [this, turn, word, asked, request = std::move(request)]() mutable {
     const Group* group = group_of(request.shard);
-    if (!group) return word->say(fail(Code::kNotFound, "no replica here"));
+    if (!group) return word->say(fail(Code::kNotFound, "this node has no replica of the shard"));
     std::vector<std::size_t> peers;
     for (const raft::ReplicaId replica : replicas_of(*group))
       if (const auto peer = peer_of(replica);
           peer && *peer != self_ && answers(*peer) && known_by(*peer) >= kRowsVersion)
         peers.push_back(*peer);
     if (peers.empty())
-      return word->say(fail(Code::kUnavailable, "shard {}: no other replica that could give them is reached",
+      return word->say(fail(Code::kUnavailable, "shard {}: no other replica that could supply the rows is reachable",
                             request.shard.value()));
     std::erase_if(rows_asked_, [](const auto& one) { return one.second.expired(); });
     request.id = next_id_++;
@@ -193,7 +193,7 @@ bool Engine::rows_answered(const Reply& reply) {
   if (const auto word = found->second.lock())
     word->say(reply.outcome == Reply::Outcome::kDone
                   ? Result<std::string>(reply.result)
-                  : fail(Code::kUnavailable, "the other replica cannot give them either"));
+                  : fail(Code::kUnavailable, "the other replica cannot supply the rows either"));
   rows_asked_.erase(found);
   return true;
 }

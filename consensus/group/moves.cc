@@ -311,7 +311,7 @@ bool Engine::question_answered(const Reply& reply) {
   if (question.destroy) {
     group->doomed.erase(question.replica);
   } else if (!group->core.view().is_leader && now_ - group->led >= options_.timings.orphan) {
-    log::info("raft.orphan", "shard={} replica={} It was removed while it could not hear of it", question.shard.value(), raft::raw(question.replica));
+    log::info("raft.orphan", "shard={} replica={} The replica was removed from its group while it was unreachable", question.shard.value(), raft::raw(question.replica));
     destroy(*group, raft::sequence_of(question.replica) + 1);
   }
   return true;

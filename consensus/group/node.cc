@@ -17,9 +17,9 @@ namespace {
 Result<> check(const NodeOptions& options) {
   std::set<std::string> labels;
   for (const Member& member : options.members) {
-    if (member.label.empty() || member.label.size() > 255) return fail(Code::kInvalidArgument, "a node without a label, or with one of more than 255 bytes");
+    if (member.label.empty() || member.label.size() > 255) return fail(Code::kInvalidArgument, "every node needs a label of 1 to 255 bytes");
     if (!labels.insert(member.label).second)
-      return fail(Code::kInvalidArgument, "two nodes have the label {}; give each its own", member.label);
+      return fail(Code::kInvalidArgument, "two nodes have the label {}; labels must be unique", member.label);
     if (!(member.weight > 0)) return fail(Code::kInvalidArgument, "the weight of {} must be above 0", member.label);
   }
   if (!labels.contains(options.label))
@@ -28,26 +28,26 @@ Result<> check(const NodeOptions& options) {
     return fail(Code::kInvalidArgument, "raft.shards is {}: it must be a power of two up to {}", options.shards, kv::kShardsMax);
   const Timings& timings = options.timings;
   if (timings.beat <= Duration::zero() || timings.election_min < 2 * timings.beat || timings.election_max <= timings.election_min)
-    return fail(Code::kInvalidArgument, "raft timings: beat > 0, election_min >= 2 beats and election_max > election_min are needed");
+    return fail(Code::kInvalidArgument, "invalid raft timings: the heartbeat interval must be positive, election_min at least 2 heartbeats, and election_max greater than election_min");
   return {};
 }
 
 Result<Identity> identify(const NodeOptions& options, const LoadedIdentity& loaded) {
   if (!loaded.identity) {
-    if (loaded.system) return fail(Code::kCorrupt, "the metadata folder belongs to a cluster but has no identity");
+    if (loaded.system) return fail(Code::kCorrupt, "the metadata directory belongs to a cluster but has no identity");
     return Identity{.label = options.label, .shards = options.shards, .incarnation = Incarnation::random()};
   }
   Identity identity = *loaded.identity;
   if (identity.label != options.label)
     return fail(Code::kConflict,
-                "the metadata folder belongs to the node {}, this one is {}: set node.label back, or metadata.path to this "
-                "node's own folder",
+                "the metadata directory belongs to node {}, but this node is {}; restore node.label, or set metadata.path to "
+                "this node's own directory",
                 identity.label, options.label);
   if (identity.shards != options.shards)
-    return fail(Code::kConflict, "the metadata folder has {} shards, raft.shards is {}: the number is fixed once a cluster has formed",
+    return fail(Code::kConflict, "the metadata directory has {} shards, but raft.shards is {}; the number cannot change after the cluster has formed",
                 identity.shards, options.shards);
   if (loaded.system && loaded.system->shards != options.shards)
-    return fail(Code::kCorrupt, "the metadata folder's cluster has {} shards, its identity {}", loaded.system->shards, options.shards);
+    return fail(Code::kCorrupt, "the metadata directory is inconsistent: its cluster state has {} shards, but its identity has {}", loaded.system->shards, options.shards);
   return identity;
 }
 
@@ -92,9 +92,9 @@ Result<std::unique_ptr<Node>> Node::open(NodeOptions options, StateMachine& mach
 
 net::Task<std::string> Node::propose(ShardId shard, std::string command, Duration deadline) {
   Engine& engine = impl_->engine;
-  if (shard.value() > shards()) co_return fail(Code::kInvalidArgument, "shard {} of {}", shard.value(), shards());
+  if (shard.value() > shards()) co_return fail(Code::kInvalidArgument, "shard {} is out of range (the cluster has {})", shard.value(), shards());
   if (command.size() > engine.options().limits.command_bytes)
-    co_return fail(Code::kTooLarge, "a command of {} bytes, at most {} are allowed", command.size(), engine.options().limits.command_bytes);
+    co_return fail(Code::kTooLarge, "the command is too large: {} bytes (limit {})", command.size(), engine.options().limits.command_bytes);
   auto start = [&engine, shard, &command](PendingPtr pending) { engine.propose(shard, std::move(command), std::move(pending)); };
   auto result = co_await wait(engine.clock().monotonic() + deadline, start);
   if (!result && result.error().code == Code::kCancelled)
@@ -104,7 +104,7 @@ net::Task<std::string> Node::propose(ShardId shard, std::string command, Duratio
 
 net::Task<std::string> Node::query(ShardId shard, std::string query, Read read, Duration deadline) {
   Engine& engine = impl_->engine;
-  if (shard.value() > shards()) co_return fail(Code::kInvalidArgument, "shard {} of {}", shard.value(), shards());
+  if (shard.value() > shards()) co_return fail(Code::kInvalidArgument, "shard {} is out of range (the cluster has {})", shard.value(), shards());
   const MonotonicTime until = engine.clock().monotonic() + deadline;
   if (const std::uint32_t life = engine.local(shard); life != 0) {
     Result<std::string> ready;
@@ -129,13 +129,13 @@ net::Task<std::string> Node::query(ShardId shard, std::string query, Read read, 
 
 net::Task<StaleAnswer> Node::query_stale(ShardId shard, std::string query, Duration deadline) {
   Engine& engine = impl_->engine;
-  if (shard.value() > shards()) co_return fail(Code::kInvalidArgument, "shard {} of {}", shard.value(), shards());
+  if (shard.value() > shards()) co_return fail(Code::kInvalidArgument, "shard {} is out of range (the cluster has {})", shard.value(), shards());
   auto start = [&engine, shard, &query](PendingPtr pending) { engine.query_stale(shard, std::move(query), std::move(pending)); };
   KR_CO_TRY(const std::string bytes, co_await wait(engine.clock().monotonic() + deadline, start));
   Reader in(bytes);
   StaleAnswer answer{.result = {}, .index = in.u64(), .age = Duration(in.i64())};
   answer.result = in.rest();
-  if (!in.ok()) co_return fail(Code::kProtocol, "shard {}: a stale answer cut short", shard.value());
+  if (!in.ok()) co_return fail(Code::kProtocol, "shard {}: truncated response to a stale read", shard.value());
   co_return answer;
 }
 
@@ -199,7 +199,7 @@ void Node::on_address(std::function<void(const std::string&, const std::string&)
 }
 
 net::Task<void> Node::report_satisfied(ShardId shard, std::uint64_t epoch) {
-  if (shard.value() == 0 || shard.value() > shards()) co_return fail(Code::kInvalidArgument, "shard {} of {}", shard.value(), shards());
+  if (shard.value() == 0 || shard.value() > shards()) co_return fail(Code::kInvalidArgument, "shard {} is out of range (the cluster has {})", shard.value(), shards());
   if (!impl_->engine.post([this, shard, epoch] { impl_->engine.report_satisfied(shard, epoch); }))
     co_return fail(Code::kCancelled, "this node is stopping");
   co_return Result<>{};
@@ -240,7 +240,7 @@ net::Task<std::uint32_t> Node::finish_rollout() {
   if (in_force >= wanted) co_return in_force;
   KR_CO_TRY(const std::string result, co_await propose(kSystemShard, encode(SystemCommand(**command)), std::chrono::seconds(20)));
   const auto outcome = static_cast<SystemOutcome>(result.empty() ? 1 : result[0]);
-  if (outcome != SystemOutcome::kDone) co_return fail(Code::kConflict, "version {} stays in force: {}; try again", in_force, to_string(outcome));
+  if (outcome != SystemOutcome::kDone) co_return fail(Code::kConflict, "the cluster version remains {}: {}; try again", in_force, to_string(outcome));
   // It is in force; whoever asks this node next shall hear so.
   for (int round = 0; round < 500 && in_force < wanted; ++round) {
     KR_CO_CHECK(co_await net::sleep_for(std::chrono::milliseconds(10)));

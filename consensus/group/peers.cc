@@ -98,7 +98,7 @@ Result<> Engine::frame(std::size_t peer, FrameKind kind, std::string_view payloa
     case FrameKind::kAcknowledged:
       return on_acknowledged(peer, payload);
     default:
-      return fail(Code::kProtocol, "frame: kind {} does not belong here", static_cast<int>(kind));
+      return fail(Code::kProtocol, "frame: unexpected kind {}", static_cast<int>(kind));
   }
 }
 

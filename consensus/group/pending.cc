@@ -22,7 +22,7 @@ net::Task<std::string> wait(MonotonicTime deadline, std::function<void(PendingPt
         if (!waiting || waiting->done.exchange(true)) return;
         auto to = waiting->executor;
         boost::asio::post(to, [waiting = std::move(waiting)] {
-          waiting->finish(fail(Code::kCancelled, "cancelled; a write may or may not happen"));
+          waiting->finish(fail(Code::kCancelled, "cancelled; a write may or may not be applied"));
         });
       });
     }

@@ -22,18 +22,18 @@ Result<std::vector<Folder>> read_folders(const std::vector<Survivor>& survivors)
   for (const Survivor& survivor : survivors) {
     KR_TRY(LoadedIdentity loaded, load_identity(*survivor.store));
     if (!loaded.identity || !loaded.system)
-      return fail(Code::kInvalidArgument, "{}: this node never was in a cluster; leave it out", survivor.folder);
+      return fail(Code::kInvalidArgument, "{}: this node was never in a cluster; omit its directory", survivor.folder);
     for (std::size_t i = 0; i < folders.size(); ++i) {
       if (folders[i].identity.label == loaded.identity->label)
-        return fail(Code::kConflict, "{} and {} are both of {}; give the newer one alone", survivors[i].folder, survivor.folder, loaded.identity->label);
+        return fail(Code::kConflict, "{} and {} both belong to {}; specify only the newer one", survivors[i].folder, survivor.folder, loaded.identity->label);
       if (folders[i].system.cluster_id != loaded.system->cluster_id)
         return fail(Code::kConflict, "{} belongs to another cluster than {}", survivor.folder, survivors[i].folder);
     }
     if (!loaded.system->has(loaded.identity->label, loaded.identity->incarnation))
-      return fail(Code::kConflict, "{}: the cluster knows another folder of {}; leave it out", survivor.folder, loaded.identity->label);
+      return fail(Code::kConflict, "{}: the cluster has a different metadata directory registered for {}; omit this one", survivor.folder, loaded.identity->label);
     folders.push_back({.identity = *loaded.identity, .system = *loaded.system, .epoch = loaded.recovery_epoch});
   }
-  if (folders.empty()) return fail(Code::kInvalidArgument, "no folder was given");
+  if (folders.empty()) return fail(Code::kInvalidArgument, "no metadata directory was specified");
   return folders;
 }
 
@@ -170,15 +170,15 @@ Result<RecoveryPlan> plan_recovery(const std::vector<Survivor>& survivors) {
 Result<> check_majority_lost(const RecoveryPlan& plan, const std::set<std::string>& running) {
   for (const ShardPlan& shard : plan.shards) {
     if (shard.kind == ShardPlan::Kind::kGone && !running.empty())
-      return fail(Code::kConflict, "none of these folders has shard {}, and {} may have it: stop what answers, and name its folder too",
+      return fail(Code::kConflict, "none of these directories has shard {}, but {} may have it; stop the running nodes and include their directories",
                   shard.shard.value(), fmt::join(running, ", "));
     if (shard.kind != ShardPlan::Kind::kRecovers) continue;
     const auto answering = static_cast<std::size_t>(std::ranges::count_if(shard.missing, [&](const std::string& label) { return running.contains(label); }));
     const std::size_t there = shard.voters.size() - shard.missing.size() + answering;
     if (answering > 0 && there > shard.voters.size() / 2)
       return fail(Code::kConflict,
-                  "of the {} replicas of shard {} on {}, {} are there: {} answer, the others were given. That is a majority, so nothing is "
-                  "lost: start the stopped nodes instead",
+                  "of the {} replicas of shard {} on {}, {} are available ({} running, the rest in the specified directories). That is a "
+                  "majority, so nothing is lost: start the stopped nodes instead",
                   shard.voters.size(), shard.shard.value(), fmt::join(shard.voters, ", "), there, answering);
   }
   return {};
@@ -207,18 +207,18 @@ std::string describe(const RecoveryPlan& plan) {
         continue;
       case ShardPlan::Kind::kGone:
         ++gone;
-        text += fmt::format("shard {:>4}  none of these folders has it: ALL of it is lost; it begins anew, empty\n", shard.shard.value());
+        text += fmt::format("shard {:>4}  not in any of these directories: ALL of its data is lost; it restarts empty\n", shard.shard.value());
         continue;
       case ShardPlan::Kind::kRecovers:
         break;
     }
     ++recovers;
-    text += fmt::format("shard {:>4}  goes on from {}", shard.shard.value(), plan.labels[shard.copies.front().survivor]);
+    text += fmt::format("shard {:>4}  recovers from {}", shard.shard.value(), plan.labels[shard.copies.front().survivor]);
     for (const ShardCopy& copy : shard.copies)
-      text += fmt::format("; {}: last {} of term {}, applied {}", plan.labels[copy.survivor], raw(copy.last), raw(copy.last_term), raw(copy.applied));
-    text += fmt::format("; missing {}: what they acknowledged behind {} is lost\n", fmt::join(shard.missing, ", "), raw(shard.copies.front().last));
+      text += fmt::format("; {}: last index {} in term {}, applied {}", plan.labels[copy.survivor], raw(copy.last), raw(copy.last_term), raw(copy.applied));
+    text += fmt::format("; missing {}: writes they acknowledged after index {} are lost\n", fmt::join(shard.missing, ", "), raw(shard.copies.front().last));
   }
-  text += fmt::format("{} shards go on from the longest log that is left and may lose their latest writes, {} are lost and begin anew, {} have a majority here and are left as they are\n",
+  text += fmt::format("{} shards recover from the longest surviving log and may lose their latest writes, {} are lost and restart empty, {} still have a majority and are unchanged\n",
                       recovers, gone, keeps);
   return text;
 }

@@ -38,7 +38,7 @@ Result<std::optional<std::uint64_t>> load(const kv::View& view, char what, Shard
   const std::uint8_t version = in.u8();
   const std::uint64_t value = in.u64();
   KR_CHECK(in.finish("replica record"));
-  if (version != kVersion) return fail(Code::kUnsupported, "replica record: version {}, known is {}", version, kVersion);
+  if (version != kVersion) return fail(Code::kUnsupported, "replica record: unsupported version {} (this binary uses {})", version, kVersion);
   if (sum != checksum(what, shard, value)) return fail(Code::kCorrupt, "shard {}: record '{}' fails its checksum", shard.value(), what);
   return value;
 }
@@ -51,7 +51,7 @@ std::string encode_replica(ShardId shard, raft::ReplicaId self) { return number(
 Result<std::optional<raft::ReplicaId>> load_replica(const kv::View& view, ShardId shard) {
   KR_TRY(const auto value, load(view, 'r', shard));
   if (!value) return std::nullopt;
-  if (*value == 0) return fail(Code::kCorrupt, "shard {}: replica 0", shard.value());
+  if (*value == 0) return fail(Code::kCorrupt, "shard {}: invalid replica ID 0", shard.value());
   return raft::ReplicaId{*value};
 }
 

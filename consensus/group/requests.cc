@@ -32,7 +32,7 @@ Result<std::vector<Request>> decode_requests(std::string_view payload) {
       request.to = in.u32();
       kind = in.u8();
       // So a request takes two hops at most: what is passed on says nothing of a third node.
-      if (in.ok() && (request.to == 0 || kind < 1 || kind > 6)) return fail(Code::kProtocol, "request: kind {} is not passed on to member {}", kind, request.to);
+      if (in.ok() && (request.to == 0 || kind < 1 || kind > 6)) return fail(Code::kProtocol, "request: cannot relay kind {} to member {}", kind, request.to);
     }
     request.id = in.u64();
     request.shard = ShardId{in.u16()};
@@ -48,7 +48,7 @@ Result<std::vector<Request>> decode_requests(std::string_view payload) {
       request.stamp.low = in.u64();
     }
     request.body = in.bytes();
-    if (!in.ok()) return fail(Code::kProtocol, "request: cut short");
+    if (!in.ok()) return fail(Code::kProtocol, "request: truncated");
     requests.push_back(std::move(request));
   }
   return requests;
@@ -72,7 +72,7 @@ Result<std::vector<Reply>> decode_replies(std::string_view payload) {
     const std::uint8_t verdict = in.u8();
     reply.index = in.u64();
     reply.result = in.bytes();
-    if (!in.ok()) return fail(Code::kProtocol, "reply: cut short");
+    if (!in.ok()) return fail(Code::kProtocol, "reply: truncated");
     if (outcome > static_cast<std::uint8_t>(Reply::Outcome::kNotReplica) ||
         verdict > static_cast<std::uint8_t>(Verdict::kOutOfWindow))
       return fail(Code::kProtocol, "reply: unknown outcome {} or verdict {}", outcome, verdict);

@@ -180,7 +180,7 @@ void Engine::lead_from_where_all_are_reached() {
     group->next_return = now_ + kMakeRoomPause;
     hand_over(*group, *best);
   }
-  for (const auto& [label, shards] : handed) log::info("raft.make_room", "to={} shards={} It reaches nodes that this one does not", label, shards);
+  for (const auto& [label, shards] : handed) log::info("raft.make_room", "to={} shards={} Transferring leadership to a node that can reach nodes this one cannot", label, shards);
 }
 
 bool Engine::reaches_a_quorum(const Group& group) const {

@@ -17,7 +17,7 @@ Result<RowRange> decode_row_range(ShardId shard, std::string_view bytes) {
   KR_CHECK(in.finish("row range"));
   if (family == 0 || family >= kv::kFamilies || range.from < kv::shard_prefix(shard) || range.to > end_of(shard) ||
       range.from >= range.to)
-    return fail(Code::kProtocol, "row range: it makes no sense");
+    return fail(Code::kProtocol, "row range: invalid range");
   range.family = kv::family_at(family);
   return range;
 }
@@ -49,7 +49,7 @@ Result<RangeRows> decode_range_rows(const RowRange& asked, std::string_view byte
 
 Result<RangeRows> read_range(const kv::View& view, const RowRange& range) {
   KR_TRY(const AppliedState applied, load_applied(view, range.shard));
-  if (applied.index == raft::Index{}) return fail(Code::kNotFound, "shard {} is not here", range.shard.value());
+  if (applied.index == raft::Index{}) return fail(Code::kNotFound, "shard {} is not on this node", range.shard.value());
   RangeRows rows{.index = applied.index, .digest = applied.digest, .until = range.to, .rows = {}};
   std::size_t bytes = 0;
   KR_CHECK(view.scan(range.family, range.from, range.to, false, [&](std::string_view key, std::string_view value) {

@@ -77,7 +77,7 @@ Result<> Sessions::load(ShardId id, const kv::View& rows) {
     session.used = Duration(in.i64());
     read = in.finish("session");
     if (read) read = at.finish("session key");
-    if (read && (version < 1 || version > kVersion)) read = fail(Code::kUnsupported, "session: version {}, known is {}", version, kVersion);
+    if (read && (version < 1 || version > kVersion)) read = fail(Code::kUnsupported, "session: unsupported version {} (this binary uses {})", version, kVersion);
     if (read) shard.emplace(Incarnation::from(incarnation), std::move(session));
     return read.has_value();
   }));
@@ -92,7 +92,7 @@ Result<> Sessions::load(ShardId id, const kv::View& rows) {
     if (!placed) return false;
     const auto session = shard.find(Incarnation::from(incarnation));
     if (session == shard.end()) {
-      placed = fail(Code::kCorrupt, "shard {}: the result of a session that is not there", id.value());
+      placed = fail(Code::kCorrupt, "shard {}: found a result for an unknown session", id.value());
       return false;
     }
     session->second.results.emplace(sequence, Session::Kept{.result = std::string(value), .old_row = true});
@@ -120,7 +120,7 @@ Result<> Sessions::load_slots(ShardId id, const kv::View& rows, Shard& sessions)
     if (!read) return false;
     const auto session = sessions.find(Incarnation::from(incarnation));
     if (session == sessions.end() || slot >= kSessionWindow) {
-      read = fail(Code::kCorrupt, "shard {}: slot {} of a session that is not there", id.value(), slot);
+      read = fail(Code::kCorrupt, "shard {}: slot {} is out of range or belongs to an unknown session", id.value(), slot);
       return false;
     }
     session->second.low = std::max(session->second.low, low);

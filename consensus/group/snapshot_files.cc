@@ -75,7 +75,7 @@ std::string encode(const SnapshotManifest& manifest) {
 Result<SnapshotManifest> decode_manifest(std::string_view bytes) {
   Reader in(bytes);
   if (const std::uint8_t version = in.u8(); version != kVersion)
-    return fail(Code::kProtocol, "snapshot manifest: version {}, known is {}", version, kVersion);
+    return fail(Code::kProtocol, "snapshot manifest: unsupported version {} (this binary uses {})", version, kVersion);
   SnapshotManifest manifest;
   manifest.shard = ShardId{in.u16()};
   manifest.meta.snap_id = in.u64();
@@ -93,7 +93,7 @@ Result<SnapshotManifest> decode_manifest(std::string_view bytes) {
     const std::string_view raw = in.raw(32);
     if (!in.ok() || family == 0 || family >= kv::kFamilies || file.bytes == 0 || file.bytes > kSnapshotFileBytesMax || file.rows == 0 ||
         file.rows > file.bytes)
-      return fail(Code::kProtocol, "snapshot manifest: table {} makes no sense", i);
+      return fail(Code::kProtocol, "snapshot manifest: table {} is invalid", i);
     file.family = kv::family_at(family);
     file.digest = *Digest::from_raw(raw);
     if (!manifest.files.empty() && file.family < manifest.files.back().family)
@@ -168,9 +168,9 @@ Result<> SnapshotIntake::resume() {
 }
 
 Result<> SnapshotIntake::append(Position at, std::string_view bytes) {
-  if (complete() || at != position_) return fail(Code::kProtocol, "snapshot: bytes of table {} at {} came, wanted were those of {} at {}", at.file, at.offset, position_.file, position_.offset);
+  if (complete() || at != position_) return fail(Code::kProtocol, "snapshot: received table {} at offset {}, expected table {} at offset {}", at.file, at.offset, position_.file, position_.offset);
   const SnapshotManifest::File& wanted = manifest_.files[position_.file];
-  if (bytes.size() > wanted.bytes - position_.offset) return fail(Code::kProtocol, "snapshot: table {} is longer than was said", at.file);
+  if (bytes.size() > wanted.bytes - position_.offset) return fail(Code::kProtocol, "snapshot: table {} is longer than its declared size", at.file);
   if (position_.offset == 0) {
     KR_TRY(fd_, file::open(table_path(folder_, position_.file), O_RDWR | O_CREAT | O_TRUNC, 0600));
     hash_ = Sha256();
@@ -186,7 +186,7 @@ Result<> SnapshotIntake::finish_table() {
     ::unlink(table_path(folder_, position_.file).c_str());
     fd_.reset();
     position_.offset = 0;
-    return fail(Code::kDigestMismatch, "snapshot: table {} is not what its digest says", position_.file);
+    return fail(Code::kDigestMismatch, "snapshot: digest mismatch in table {}", position_.file);
   }
   KR_CHECK(file::sync(fd_.get()));
   fd_.reset();
@@ -211,13 +211,13 @@ Result<std::unique_ptr<kv::ShardImport>> SnapshotIntake::import(kv::Store& store
       if (auto added = import->add(wanted.family, key, value); !added) return fail(Code::kProtocol, "snapshot: {}", added.error().detail);
       if (wanted.family == kv::Family::kSession && key == key_of_applied) applied = value;
     }
-    if (rows != wanted.rows) return fail(Code::kProtocol, "snapshot: table {} has {} rows, {} were said", i, rows, wanted.rows);
+    if (rows != wanted.rows) return fail(Code::kProtocol, "snapshot: table {} has {} rows, expected {}", i, rows, wanted.rows);
   }
   KR_TRY(const AppliedState state, decode_applied(applied));
   if (state.index != manifest_.meta.index || state.term != manifest_.meta.term)
-    return fail(Code::kProtocol, "snapshot: it ends at index {}, promised was {}", raft::raw(state.index), raft::raw(manifest_.meta.index));
+    return fail(Code::kProtocol, "snapshot: the last index is {}, expected {}", raft::raw(state.index), raft::raw(manifest_.meta.index));
   if (!manifest_.state_digest.empty() && state.digest.hex() != manifest_.state_digest)
-    return fail(Code::kProtocol, "snapshot: its state digest is {}, promised was {}", state.digest.hex(), manifest_.state_digest);
+    return fail(Code::kProtocol, "snapshot: the state digest is {}, expected {}", state.digest.hex(), manifest_.state_digest);
   return import;
 }
 
@@ -234,7 +234,7 @@ Result<> remove_stale_snapshots(const std::filesystem::path& folder, const kv::V
     stale.push_back(entry.path());
   }
   for (const std::filesystem::path& one : stale) {
-    log::info("raft.snapshot_leftover", "removes {}", one.string());
+    log::info("raft.snapshot_leftover", "removing {}", one.string());
     std::filesystem::remove_all(one, ec);
   }
   return {};

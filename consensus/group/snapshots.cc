@@ -103,7 +103,7 @@ net::Task<void> Snapshots::send(net::Stream stream, std::string rest) {
   Reader in(wanted.payload);
   const std::uint64_t snap_id = in.u64();
   if (wanted.kind != FrameKind::kSnapshotGet || !in.finish("snapshot request"))
-    co_return fail(Code::kProtocol, "no snapshot request");
+    co_return fail(Code::kProtocol, "malformed snapshot request");
   std::shared_ptr<Offer> offer;
   {
     const std::scoped_lock lock(mutex_);
@@ -152,7 +152,7 @@ net::Task<void> Snapshots::send_tables(net::Stream& stream, std::string& buffer,
   SnapshotIntake::Position at{.file = in.u32(), .offset = in.u64()};
   if (from.kind != FrameKind::kSnapshotFrom || !in.finish("snapshot position") || at.file > manifest.files.size() ||
       (at.file < manifest.files.size() ? at.offset >= manifest.files[at.file].bytes : at.offset != 0))
-    co_return fail(Code::kProtocol, "a snapshot position that makes no sense");
+    co_return fail(Code::kProtocol, "invalid snapshot position");
   // A tenth of a second's worth at a slow rate, so that it flows.
   const std::size_t chunk = options_.rate == 0 ? kChunkBytes : std::clamp<std::size_t>(options_.rate / 10, 1024, kChunkBytes);
   std::string bytes(chunk, '\0');
@@ -160,7 +160,7 @@ net::Task<void> Snapshots::send_tables(net::Stream& stream, std::string& buffer,
     KR_CO_TRY(const UniqueFd table, file::open(table_path(offer->folder, at.file), O_RDONLY));
     while (at.offset < manifest.files[at.file].bytes) {
       KR_CO_TRY(const std::size_t got, file::read_at(table.get(), bytes, at.offset));
-      if (got == 0) co_return fail(Code::kIo, "snapshot: table {} has become shorter", at.file);
+      if (got == 0) co_return fail(Code::kIo, "snapshot: table {} is truncated", at.file);
       if (const Duration pause = reserve(got); pause > Duration::zero()) KR_CO_CHECK(co_await net::sleep_for(pause));
       Writer payload;
       payload.u32(static_cast<std::uint32_t>(at.file)).u64(at.offset).raw(std::string_view(bytes).substr(0, got));
@@ -240,7 +240,7 @@ net::Task<void> Snapshots::take_manifest(net::Stream& stream, std::string& buffe
   KR_CO_TRY(const SnapshotManifest manifest, decode_manifest(frame.payload));
   if (manifest.shard != fetch.shard || manifest.meta.snap_id != fetch.meta.snap_id || manifest.meta.index != fetch.meta.index ||
       manifest.meta.term != fetch.meta.term)
-    co_return fail(Code::kProtocol, "snapshot: the manifest is of another one");
+    co_return fail(Code::kProtocol, "snapshot: the manifest belongs to a different snapshot");
   const std::filesystem::path folder = inbound_folder(fetch.shard, fetch.meta.snap_id);
   // An earlier one of the shard that did not come to its end is of no use any more.
   std::error_code ec;
@@ -267,7 +267,7 @@ net::Task<void> Snapshots::take_tables(net::Stream& stream, std::string& buffer,
       continue;
     }
     if (frame->kind == FrameKind::kSnapshotEnd) {
-      if (!intake.complete()) co_return fail(Code::kProtocol, "snapshot: it ended early");
+      if (!intake.complete()) co_return fail(Code::kProtocol, "snapshot: the transfer ended early");
       co_return Result<>{};
     }
     Reader in(frame->payload);

@@ -113,7 +113,7 @@ std::string Engine::not_ready() const {
     for (std::size_t peer = 0; peer < members_.size(); ++peer)
       if (peer != self_ && !transport_->up_both(peer)) missing += (missing.empty() ? "" : ", ") + members_[peer].label;
     if (std::string why = refusal(); !why.empty()) return why;
-    if (must_join_) return "a cluster exists already: this node waits until its ring has this node";
+    if (must_join_) return "a cluster already exists; this node is waiting to be added to its ring";
     return missing.empty() ? "the cluster is forming" : "the cluster forms once these nodes have been reached: " + missing;
   }
   if (const RingNode* own = system_->member(self_member_); !own || own->state == NodeState::kDead) return membership().standing;
@@ -134,11 +134,11 @@ std::string Engine::not_ready() const {
       return why.empty() ? fmt::format("shard {} has no leader", group->shard.value()) : why;
     }
     if (!was_ready && group->applied < view.commit)
-      return fmt::format("shard {} has applied {} of {}", group->shard.value(), raft::raw(group->applied), raft::raw(view.commit));
+      return fmt::format("shard {} has applied {} of {} entries", group->shard.value(), raft::raw(group->applied), raft::raw(view.commit));
     if (view.is_leader && !view.serving) return fmt::format("shard {} has a new leader", group->shard.value());
     // What a leader has to send comes with its first beats: until then a follower cannot know that it lacks nothing.
     if (!was_ready && !view.is_leader && clock_.monotonic() - 3 * options_.timings.beat < group->first_heard)
-      return fmt::format("shard {} has only just heard of its leader", group->shard.value());
+      return fmt::format("shard {} has only just made contact with its leader", group->shard.value());
   }
   // A replica that has everything and only waits to vote, because another node of its shard is away, serves like any other.
   const auto serves = [this](const Placement& target, const Group* group) {
@@ -156,7 +156,7 @@ std::string Engine::not_ready() const {
       all_serve = all_serve && serves(targets_[shard], group_of(ShardId{static_cast<std::uint16_t>(shard)}));
   if (filling_ && !all_serve) {
     const auto [belong, here] = belonging();
-    return fmt::format("this node came with an empty disk: {} of the {} shards that belong here have come. Restart or replace no other node until all have", here, belong);
+    return fmt::format("this node started with an empty disk and has received {} of its {} shards. Do not restart or replace another node until it has all of them", here, belong);
   }
   was_ready_ = true;
   return {};

@@ -64,11 +64,11 @@ std::uint64_t hash_of(std::vector<WishNode> nodes) {
 std::string_view to_string(SystemOutcome outcome) {
   switch (outcome) {
     case SystemOutcome::kDone: return "done";
-    case SystemOutcome::kMalformed: return "it makes no sense";
-    case SystemOutcome::kStale: return "the ring has changed meanwhile";
-    case SystemOutcome::kNotSettled: return "the ring before is not satisfied yet";
-    case SystemOutcome::kUnknownLabel: return "no node of the ring has this label";
-    case SystemOutcome::kIncarnation: return "another data folder than the ring's";
+    case SystemOutcome::kMalformed: return "the command is malformed";
+    case SystemOutcome::kStale: return "the ring changed concurrently";
+    case SystemOutcome::kNotSettled: return "the previous ring change is still in progress";
+    case SystemOutcome::kUnknownLabel: return "no node in the ring has this label";
+    case SystemOutcome::kIncarnation: return "the metadata directory is not the one registered in the ring";
   }
   return "unknown";
 }
@@ -103,10 +103,10 @@ bool raises_version(std::string_view command) {
 
 Result<SystemCommand> decode_system_command(std::string_view bytes) {
   Reader in(bytes);
-  if (in.u8() != static_cast<std::uint8_t>(kSystemMark)) return fail(Code::kCorrupt, "no system command");
+  if (in.u8() != static_cast<std::uint8_t>(kSystemMark)) return fail(Code::kCorrupt, "not a system command");
   const std::uint8_t version = in.u8();
   const auto tag = static_cast<Tag>(in.u8());
-  if (in.ok() && version != kVersion) return fail(Code::kUnsupported, "system command: version {}, known is {}", version, kVersion);
+  if (in.ok() && version != kVersion) return fail(Code::kUnsupported, "system command: unsupported version {} (this binary uses {})", version, kVersion);
   SystemCommand command;
   switch (tag) {
     case Tag::kAdoptRing: {
@@ -140,7 +140,7 @@ Result<SystemCommand> decode_system_command(std::string_view bytes) {
     }
     default:
       if (!in.ok()) break;
-      return fail(Code::kUnsupported, "system command: kind {} is not known here", static_cast<int>(tag));
+      return fail(Code::kUnsupported, "system command: unknown kind {}", static_cast<int>(tag));
   }
   KR_CHECK(in.finish("system command"));
   return command;
@@ -313,7 +313,7 @@ Result<SystemState> decode_system_state(std::string_view bytes) {
   Reader in(bytes);
   const std::uint8_t version = in.u8();
   if (in.ok() && version != kFirstState && version != kLaterState)
-    return fail(Code::kUnsupported, "system state: form {}, known is {}; a newer binary wrote it: start that one", version, kLaterState);
+    return fail(Code::kUnsupported, "system state: unsupported format {} (this binary supports up to {}); run the newer binary that wrote it", version, kLaterState);
   SystemState state;
   state.cluster_id = read_incarnation(in);
   state.founder = read_incarnation(in);
@@ -337,18 +337,18 @@ Result<SystemState> decode_system_state(std::string_view bytes) {
     if (!in.ok()) break;
     if (what < 1 || what > 3 || row.member <= last || row.member >= state.next_member || !sensible(wish) || row.incarnation.empty() ||
         (row.active() && state.active(row.label)))
-      return fail(Code::kCorrupt, "system state: node {} makes no sense", i);
+      return fail(Code::kCorrupt, "system state: node {} is invalid", i);
     last = row.member;
     state.nodes.push_back(std::move(row));
   }
   if (in.ok() && state.feature_version > kKnownVersion)
-    return fail(Code::kUnsupported, "the cluster's version is {}, this binary knows {}: start the binary that the other nodes run",
+    return fail(Code::kUnsupported, "the cluster version is {}, but this binary supports up to {}; start the binary that the other nodes run",
                 state.feature_version, kKnownVersion);
   const std::string_view bits = in.bytes();
   KR_CHECK(in.finish("system state"));
   if (!std::has_single_bit(state.shards) || state.shards > kv::kShardsMax || state.replicas == 0 || state.epoch == 0 ||
       bits.size() != (state.shards + 7u) / 8 || state.ring().empty())
-    return fail(Code::kCorrupt, "system state: it makes no sense");
+    return fail(Code::kCorrupt, "system state: malformed");
   for (std::size_t i = 0; i < state.shards; ++i) state.satisfied.push_back((static_cast<std::uint8_t>(bits[i / 8]) >> (i % 8) & 1) != 0);
   return state;
 }
@@ -400,7 +400,7 @@ std::string SystemMachine::unknown(ShardId shard, std::string_view command) cons
   const auto decoded = decode_system_command(command);
   if (!decoded) return decoded.error().code == Code::kUnsupported ? decoded.error().detail : std::string();
   const auto* raise = std::get_if<RaiseVersion>(&*decoded);
-  return raise && raise->version > kKnownVersion ? fmt::format("it puts version {} into force, known here is {}", raise->version, kKnownVersion) : std::string();
+  return raise && raise->version > kKnownVersion ? fmt::format("it raises the cluster version to {}, but this binary supports up to {}", raise->version, kKnownVersion) : std::string();
 }
 
 std::string SystemMachine::apply(const ApplyContext& context, std::string_view command, kv::Overlay& rows) {

@@ -27,9 +27,9 @@ void Engine::lose_rows(Group& group, const std::string& why) {
   if (group.lost) return;
   if (replicas_of(group).size() == 1)
     end_process("raft.apply_failed",
-                fmt::format("shard={} error=\"{}\" Nobody else has these rows", group.shard.value(), why));
+                fmt::format("shard={} error=\"{}\" No other replica has these rows", group.shard.value(), why));
   group.lost = group.odd = true;
-  group.fenced = fmt::format("a row cannot be read ({}), so all are being taken from another node", why);
+  group.fenced = fmt::format("a row is unreadable ({}), so the shard is being restored from another node", why);
   log::error("raft.rows_lost", "shard={} index={} This replica does not serve the shard: {}", group.shard.value(),
              raft::raw(group.applied) + 1, group.fenced);
   abort_proposals(group);
@@ -75,7 +75,7 @@ void Engine::rows_taken(ShardId shard, raft::Index index) {
   Group* group = group_of(shard);
   if (!group || stopped_) return;
   group->lost = false;
-  rows_are_anothers(*group, index, "its rows were taken from another replica");
+  rows_are_anothers(*group, index, "its rows were restored from another replica");
   step(*group, raft::in::Applied{index});
   schedule_turn();
 }
@@ -103,11 +103,10 @@ bool Engine::take_lost_rows() {
     if (taken) {
       counters().rows_taken.add();
     } else if (!closing_) {
-      log::error(
-          "raft.rows_not_taken",
-          "shard={} error=\"{}\" Other nodes serve the shard. It is tried again; if this stays, move this node's "
-          "metadata folder aside and start it with --replace",
-          shard.value(), taken.error().to_string());
+      log::error("raft.rows_not_taken",
+                 "shard={} error=\"{}\" Other nodes serve the shard. The restore will be retried; if the error "
+                 "persists, stop this node, move its metadata directory aside and start it with --replace",
+                 shard.value(), taken.error().to_string());
     }
     all = all && taken;
   }
@@ -131,7 +130,7 @@ Result<> Engine::take_shard(ShardId shard, std::size_t turn) {
   const auto done = std::make_shared<Word<bool>>();
   post([this, shard, meta, done, import = std::move(import)]() mutable {
     const Group* group = group_of(shard);
-    if (!group || !group->lost) return done->say(fail(Code::kCancelled, "the replica is gone"));
+    if (!group || !group->lost) return done->say(fail(Code::kCancelled, "the replica was removed"));
     replace_rows(*group, meta, std::move(import), kv::Batch(), [this, shard, meta, done](Result<> replaced) {
       if (replaced) post([this, shard, meta] { rows_taken(shard, meta.index); });
       done->say(replaced ? Result<bool>(true) : std::unexpected(std::move(replaced).error()));
@@ -155,7 +154,7 @@ Result<> Engine::wait_for_log(ShardId shard, raft::Index index) {
     if (there) return {};
     std::this_thread::sleep_for(kPause);
   }
-  return fail(Code::kUnavailable, "the log here has not come to {}", raft::raw(index));
+  return fail(Code::kUnavailable, "the local log has not reached index {}", raft::raw(index));
 }
 
 }  // namespace kraken::group

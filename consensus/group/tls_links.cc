@@ -18,15 +18,15 @@ std::string identity_of(const std::string& label, const net::Certificates& own) 
 }
 
 std::string shown_identity(const net::Stream& stream) {
-  const auto facts = net::read_certificates({.path = "what was shown", .text = stream.shown()});
+  const auto facts = net::read_certificates({.path = "the peer's certificate", .text = stream.shown()});
   return facts ? facts->front().identity : std::string();
 }
 
 std::string why_not(const net::Stream& stream, const std::string& label, const net::Certificates& own) {
-  if (!stream.is_certified()) return "it showed no certificate that is valid here";
+  if (!stream.is_certified()) return "it presented no valid certificate";
   const std::string shown = shown_identity(stream);
   const std::string wanted = identity_of(label, own);
-  return shown == wanted ? std::string() : fmt::format("its certificate is of \"{}\", not of {}", shown, wanted);
+  return shown == wanted ? std::string() : fmt::format("its certificate identifies \"{}\", expected {}", shown, wanted);
 }
 
 }  // namespace
@@ -41,7 +41,7 @@ net::Task<net::Stream> dial(const net::Certificates* own, Member to, Duration ti
   const auto secured = co_await stream.secure(*client, to.host, &watchdog);
   if (secured) {
     if (const std::string why = why_not(stream, to.label, *own); !why.empty())
-      co_return fail(Code::kDenied, "{}:{} is not believed to be {}: {}", to.host, to.port, to.label, why);
+      co_return fail(Code::kDenied, "cannot authenticate {}:{} as {}: {}", to.host, to.port, to.label, why);
     co_return std::move(stream);
   }
   // One of a release before TLS closes at once.
@@ -65,7 +65,7 @@ std::string objection_to(const net::Certificates* own, const net::Stream& stream
   if (!has_identity(own)) return {};
   if (stream.has_tls()) return why_not(stream, label, *own);
   if (own->takes_plain()) return {};
-  return "it speaks without TLS, which tls.server.disabled would have to allow here";
+  return "it connected without TLS, which is only accepted with tls.server.disabled";
 }
 
 }  // namespace kraken::group

@@ -111,7 +111,7 @@ net::Task<OwnedFrame> read_frame(net::Stream& stream, std::string& buffer, Durat
       co_return owned;
     }
     // Whoever has not shaken hands sends nothing long.
-    if (buffer.size() > kHandshakeBytesMax) co_return fail(Code::kProtocol, "a handshake of more than {} bytes", kHandshakeBytesMax);
+    if (buffer.size() > kHandshakeBytesMax) co_return fail(Code::kProtocol, "the handshake is larger than {} bytes", kHandshakeBytesMax);
     KR_CO_TRY(const std::size_t got, co_await net::read_some(stream, chunk, &watchdog));
     buffer.append(chunk, 0, got);
   }
@@ -122,7 +122,7 @@ net::Task<void> Transport::serve(net::Socket socket) {
   KR_CO_CHECK(co_await begin_tls(certificates_.get(), stream));
   std::string buffer;
   KR_CO_TRY(const OwnedFrame first, co_await read_frame(stream, buffer, kHandshake));
-  if (first.kind != FrameKind::kHello) co_return fail(Code::kProtocol, "the first frame is no hello");
+  if (first.kind != FrameKind::kHello) co_return fail(Code::kProtocol, "the first frame is not a hello frame");
   KR_CO_TRY(const Hello hello, decode_hello(first.payload));
   Welcome welcome;
   welcome.reason = objection_to(certificates_.get(), stream, hello.from);
@@ -247,7 +247,7 @@ net::Task<void> Transport::connect(std::size_t peer) {
     KR_CO_CHECK(co_await net::write_all(*stream, hello, &watchdog));
   }
   KR_CO_TRY(const OwnedFrame answer, co_await read_frame(*stream, buffer, kHandshake));
-  if (answer.kind != FrameKind::kWelcome) co_return fail(Code::kProtocol, "the first answer is no welcome");
+  if (answer.kind != FrameKind::kWelcome) co_return fail(Code::kProtocol, "the first response is not a welcome frame");
   KR_CO_TRY(const Welcome welcome, decode_welcome(answer.payload));
   KR_CO_CHECK(co_await callbacks_.welcomed(peer, welcome));
   if (stopping_) co_return fail(Code::kCancelled, "stopping");
@@ -260,7 +260,7 @@ net::Task<void> Transport::connect(std::size_t peer) {
   // Nothing is ever sent back on this connection; reading finds out when it ends.
   std::string nothing(16, '\0');
   KR_CO_CHECK(co_await net::read_some(*stream, nothing));
-  co_return fail(Code::kProtocol, "bytes on a connection that is for writing");
+  co_return fail(Code::kProtocol, "unexpected data on a send-only connection");
 }
 
 void Transport::note_refused(std::size_t peer, const std::string& why) {

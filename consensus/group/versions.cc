@@ -21,15 +21,15 @@ std::uint32_t Engine::cluster_version() const { return system_ ? system_->featur
 std::string Engine::too_old(const std::string& label, std::uint32_t knows) const {
   if (knows >= cluster_version()) return {};
   return fmt::format(
-      "{} runs an older binary (version {}) than the cluster needs since `kraken rollout finish` (version {}): install "
-      "the binary that the other nodes run on {} and start it again, on the same folders",
+      "{} runs an older binary (version {}) than the cluster needs since `kraken rollout finish` (version {}); on {}, "
+      "install the binary that the other nodes run and restart with the same directories",
       label, knows, cluster_version(), label);
 }
 
 Rollout Engine::rollout() const {
   Rollout all{.version = cluster_version(), .next = kKnownVersion, .waits_for = {}};
   if (!system_) {
-    all.waits_for.emplace_back("this node is in no cluster yet");
+    all.waits_for.emplace_back("this node is not in a cluster yet");
     return all;
   }
   if (all.version >= all.next) return all;
@@ -38,7 +38,7 @@ Rollout Engine::rollout() const {
     if (row.state == NodeState::kDead || row.member == self_member_) continue;
     const auto slot = slot_of(row.label);
     if (!slot || !transport_->up_both(*slot) || linked_[*slot] != row.incarnation) {
-      all.waits_for.push_back(fmt::format("{} is not heard by {}", row.label, options_.label));
+      all.waits_for.push_back(fmt::format("{} is unreachable from {}", row.label, options_.label));
     } else if (known_by(*slot) < all.next) {
       all.waits_for.push_back(fmt::format("{} runs an older binary (version {})", row.label, known_by(*slot)));
     }
@@ -50,7 +50,7 @@ Result<RaiseVersion> Engine::raise() const {
   const Rollout now = rollout();
   if (!now.waits_for.empty())
     return fail(Code::kConflict,
-                "version {} stays in force, since not every node is known to understand version {}: {}", now.version,
+                "the cluster version remains {} because not every node is known to support version {}: {}", now.version,
                 now.next, fmt::join(now.waits_for, "; "));
   return RaiseVersion{.epoch = system_->epoch, .version = now.next};
 }
@@ -66,7 +66,7 @@ void Engine::halt(Group& group, const std::string& why) {
   }
   group.halted = group.odd = true;
   group.fenced = fmt::format(
-      "{}. Install the binary that the other nodes run and start this node again, on the same folders", why);
+      "{}. Install the binary that the other nodes run and restart this node with the same directories", why);
   log::error("raft.halted", "shard={} index={} This replica has stopped: {}", group.shard.value(),
              raft::raw(group.applied) + 1, group.fenced);
   abort_proposals(group);

@@ -24,7 +24,7 @@ class Word {
     constexpr std::chrono::milliseconds kSlice(20);
     for (Duration waited{}; waited < patience && !closing; waited += kSlice)
       if (there_.try_acquire_for(kSlice)) return std::move(said_);
-    return fail(closing ? Code::kCancelled : Code::kUnavailable, "no answer in time");
+    return fail(closing ? Code::kCancelled : Code::kUnavailable, "timed out");
   }
 
  private:

@@ -42,7 +42,9 @@ net::Task<AgentNames::Seen> AgentNames::look(std::string name, WallTime now) {
 
 net::Task<void> AgentNames::take(std::string name, Holder holder, std::uint64_t revision) {
   KR_CO_TRY(const bool is_ours, co_await rows_.put(row_of(name), text_of(holder), revision));
-  if (!is_ours) co_return fail(Code::kConflict, "two hosts ask for the name {} at the same moment", name);
+  if (!is_ours)
+    co_return fail(Code::kConflict,
+                   "two hosts are enrolling as agent {} at the same time; give each its own agent.label", name);
   co_return Result<>{};
 }
 

@@ -23,7 +23,7 @@ Result<> append(const std::string& file, std::string_view line) {
   ::close(fd);
   if (written < 0) return fail_errno(error, file);
   if (static_cast<std::size_t>(written) != line.size())
-    return fail(Code::kDiskFull, "{}: only a part of a line was written", file);
+    return fail(Code::kDiskFull, "{}: short write of an audit record", file);
   return {};
 }
 
@@ -34,7 +34,7 @@ net::Task<void> Audit::write(config::Access::Audit to, std::string line) {
   const auto written = co_await pool_.run(work);
   if (written) co_return Result<>{};
   if (to.required)
-    co_return fail(Code::kUnavailable, "the audit log cannot be written, and has to be: {}", written.error().detail);
+    co_return fail(Code::kUnavailable, "cannot write the required audit log: {}", written.error().detail);
   log::error("access.audit_lost", "error=\"{}\"", written.error().detail);
   co_return Result<>{};
 }

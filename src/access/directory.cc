@@ -23,7 +23,7 @@ Result<> check_who(const std::string& who) {
   const bool is_known = who.starts_with("user:") || who.starts_with("agent:");
   const bool is_word = std::ranges::none_of(who, [](unsigned char c) { return c <= ' ' || c >= 0x7F; });
   if (is_known && is_word && !who.ends_with(':')) return {};
-  return fail(Code::kInvalidArgument, "\"{:.100}\" is nobody; it is user:NAME or agent:LABEL", who);
+  return fail(Code::kInvalidArgument, "invalid member \"{:.100}\": expected user:NAME or agent:LABEL", who);
 }
 
 }  // namespace
@@ -50,9 +50,9 @@ Result<std::string> Directory::member(const std::string& group, const std::strin
     return std::isalnum(c) != 0 || std::string_view("-_.").contains(static_cast<char>(c));
   });
   if (group.empty() || group.size() > 128 || !is_word)
-    return fail(Code::kInvalidArgument, "a group's name has 1 to 128 letters, digits, '-', '_' and '.'");
+    return fail(Code::kInvalidArgument, "invalid group name: use 1 to 128 letters, digits, '-', '_' or '.'");
   if (group == "users" || group == "agents")
-    return fail(Code::kInvalidArgument, "group:{} is everybody of that kind already", group);
+    return fail(Code::kInvalidArgument, "group:{} is built in and cannot be changed", group);
   return fmt::format("{}{} {}", kMembers, group, who);
 }
 
@@ -73,7 +73,7 @@ Result<> Directory::take(std::string_view name, const std::string& value) {
     groups_[who].push_back("group:" + group);
     return {};
   }
-  if (!name.starts_with(kRules)) return fail(Code::kUnsupported, "this version does not know such a setting");
+  if (!name.starts_with(kRules)) return fail(Code::kUnsupported, "setting is not supported by this version");
   auto [to, repositories] = words_of(name.substr(kRules.size()));
   config::AccessRule one{.repositories = {std::move(repositories)}, .to = {std::move(to)}, .may = may_of(value)};
   KR_CHECK(rule(one));

@@ -16,10 +16,11 @@ std::vector<std::string> missing(const AccessRule& rule, const Groups& groups, c
   };
   std::vector<std::string> out;
   if (!fits({rule.repositories, {"anyone"}, {"pull"}}, subject, Verb::kPull, repository))
-    out.push_back(repository + " is none of its repositories");
-  if (!fits({{"**"}, rule.to, {"pull"}}, subject, Verb::kPull, repository)) out.push_back("it is not for " + subject);
+    out.push_back(repository + " does not match its repositories");
+  if (!fits({{"**"}, rule.to, {"pull"}}, subject, Verb::kPull, repository))
+    out.push_back("it does not apply to " + subject);
   if (!fits({{"**"}, {"anyone"}, rule.may}, subject, verb, repository))
-    out.push_back(fmt::format("it does not let {}", name_of(verb)));
+    out.push_back(fmt::format("it does not allow {}", name_of(verb)));
   return out;
 }
 
@@ -33,7 +34,7 @@ std::string text_of(const AccessRule& rule) {
 Explanation explain(const Rules& rules, const std::string& subject, Verb verb, const std::string& repository) {
   const std::string asked = fmt::format("{} {} {}", subject, name_of(verb), repository);
   if (const AccessRule* const rule = rules.find(subject, verb, repository); rule != nullptr)
-    return {.is_allowed = true, .lines = {"yes: " + asked, "by the rule " + text_of(*rule)}};
+    return {.is_allowed = true, .lines = {"yes: " + asked, "allowed by rule " + text_of(*rule)}};
   const AccessRule* nearest = nullptr;
   std::vector<std::string> lacks;
   for (const AccessRule& rule : rules.all()) {
@@ -44,7 +45,7 @@ Explanation explain(const Rules& rules, const std::string& subject, Verb verb, c
   }
   Explanation out{.is_allowed = false, .lines = {"no: " + asked}};
   if (nearest != nullptr) {
-    out.lines.push_back("the nearest rule is " + text_of(*nearest));
+    out.lines.push_back("the closest rule is " + text_of(*nearest));
     out.lines.push_back(fmt::format("but {}", fmt::join(lacks, ", and ")));
   }
   return out;

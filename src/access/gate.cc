@@ -74,9 +74,9 @@ Gate::Gate(std::shared_ptr<const net::Certificates> certificates, net::FilePool&
 Result<std::shared_ptr<Gate>> Gate::open(const config::Access& access,
                                          std::shared_ptr<const net::Certificates> certificates, net::FilePool& pool) {
   if (certificates->identity().find("/node/") == std::string::npos)
-    return fail(
-        Code::kInvalidArgument,
-        "access needs a certificate that `kraken cert issue node` made: nodes know each other, and sign logins, by it");
+    return fail(Code::kInvalidArgument,
+                "access control requires a node certificate to authenticate nodes and sign tokens; create one with "
+                "`kraken cert issue node`");
   std::shared_ptr<Gate> gate(new Gate(std::move(certificates), pool));
   KR_CHECK(gate->take(access));
   return gate;
@@ -85,7 +85,7 @@ Result<std::shared_ptr<Gate>> Gate::open(const config::Access& access,
 Result<> Gate::take(const config::Access& access) {
   if (!access.is_on())
     return fail(Code::kInvalidArgument,
-                "a running node goes on asking who comes: without `access` it has to start anew");
+                "cannot disable access control on a running node; restart the node to apply the change");
   Htpasswd users;
   if (!access.htpasswd.empty()) {
     auto read = Htpasswd::read(access.htpasswd);
@@ -125,7 +125,7 @@ void Gate::share(Directory directory) {
   }();
   // Each was read already.
   if (const auto done = put_together(configured); !done)
-    log::error("access.not_taken", "what=\"rights stay as they were\" error=\"{}\"", done.error().detail);
+    log::error("access.not_taken", "what=\"keeping the previous permissions\" error=\"{}\"", done.error().detail);
 }
 
 std::string Gate::shared_state() const {
@@ -157,7 +157,7 @@ void Gate::refresh() {
   }
   const std::scoped_lock lock(mutex_);
   if (error != error_ && !error.empty())
-    log::error("access.not_read", "what=\"the users stay as they were\" error=\"{}\"", error);
+    log::error("access.not_read", "what=\"keeping the previous users\" error=\"{}\"", error);
   error_ = error;
 }
 
@@ -204,14 +204,14 @@ net::Task<Gate::Caller> Gate::caller_of_login(std::string login, std::string add
   if (!passwords_.remembers(user, password)) {
     if (const auto wait = guesses_.wait(address, user, system_clock().monotonic()); wait > wait.zero())
       co_return Caller{.subject = {},
-                       .wrong = fmt::format("too many wrong passwords: try again in {} s", wait.count()),
+                       .wrong = fmt::format("too many failed login attempts; try again in {} s", wait.count()),
                        .wait = wait};
     KR_CO_TRY(const bool is_right, co_await passwords_.check(user, password));
     if (!is_right) {
       guesses_.was_wrong(address, user, system_clock().monotonic());
       // People type passwords there.
       const std::string tried = passwords_.mark_of(user).empty() ? user.substr(0, 3) + "..." : user;
-      co_return Caller{.subject = {}, .wrong = "the user or the password is wrong", .tried = tried};
+      co_return Caller{.subject = {}, .wrong = "invalid username or password", .tried = tried};
     }
     guesses_.was_right(address, user);
   }
@@ -230,7 +230,7 @@ Gate::Caller Gate::caller_of_token(Result<Token> token) const {
   if (!token) return {.subject = {}, .wrong = std::move(token).error().detail};
   constexpr std::string_view kUser = "user:";
   if (token->subject.starts_with(kUser) && token->mark != passwords_.mark_of(token->subject.substr(kUser.size())))
-    return {.subject = {}, .wrong = "the password has changed since the token was made"};
+    return {.subject = {}, .wrong = "the password has changed since the token was issued; log in again"};
   return {.subject = token->subject, .token = *std::move(token)};
 }
 
@@ -320,31 +320,33 @@ std::optional<Answer> Gate::decide(const RequestHead& head, const Way& way, cons
       return std::nullopt;
     case Need::Who::kNamed:
       if (!is_anyone) return std::nullopt;
-      return ask_for_login(head, way, "", "", "log in first");
+      return ask_for_login(head, way, "", "", "authentication required");
     case Need::Who::kLogin:
       // Whoever fetched a token without a name has learned how to come with one.
       if (!is_anyone || caller.token) return std::nullopt;
-      return ask_for_login(head, way, "", "", "log in first, or ask for a token without a name");
+      return ask_for_login(head, way, "", "", "authentication required; log in or request an anonymous token");
     case Need::Who::kRight: {
       const std::string_view repository = repository_in(head, need);
       const std::string scope = scope_of(need.verb, repository);
       if (!rules()->allow(caller.subject, need.verb, repository)) {
-        if (is_anyone) return ask_for_login(head, way, scope, "", "log in: not everybody may do this");
-        return refuse(head, 403, "DENIED",
-                      fmt::format("{} has no right to {} {}", caller.subject, name_of(need.verb), repository));
+        if (is_anyone)
+          return ask_for_login(head, way, scope, "", "authentication required: anonymous access is not allowed");
+        return refuse(
+            head, 403, "DENIED",
+            fmt::format("{} does not have {} permission on {}", caller.subject, name_of(need.verb), repository));
       }
       if (caller.token && !caller.token->covers(need.verb, repository))
         return ask_for_login(head, way, scope, "insufficient_scope",
-                             "the token is not for this: ask for one with the scope " + scope);
+                             "insufficient token scope; request a token with scope " + scope);
       return std::nullopt;
     }
     case Need::Who::kNode:
     case Need::Who::kUndeclared:
       break;
   }
-  if (is_anyone) return ask_for_login(head, way, "", "", "log in: this is for administrators");
+  if (is_anyone) return ask_for_login(head, way, "", "", "authentication required; log in as an administrator");
   if (rules()->allow_everywhere(caller.subject, Verb::kAdmin)) return std::nullopt;
-  return refuse(head, 403, "DENIED", fmt::format("{} is no administrator", caller.subject));
+  return refuse(head, 403, "DENIED", fmt::format("{} does not have admin permission", caller.subject));
 }
 
 net::Task<std::optional<Answer>> Gate::refusal(RequestHead& head, const Way& way, const Need& need, Caller& caller) {

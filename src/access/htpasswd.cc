@@ -29,19 +29,19 @@ std::string wrong_hash(std::string_view hash) {
       std::isdigit(static_cast<unsigned char>(hash[4])) != 0 &&
       std::isdigit(static_cast<unsigned char>(hash[5])) != 0 && hash[6] == '$' &&
       std::ranges::all_of(hash.substr(7), [](unsigned char c) { return std::isalnum(c) != 0 || c == '.' || c == '/'; });
-  if (!is_bcrypt) return "has no bcrypt hash: `htpasswd -B` makes one";
+  if (!is_bcrypt) return "has no bcrypt hash; create one with `htpasswd -B`";
   const int cost = (hash[4] - '0') * 10 + (hash[5] - '0');
   if (cost < kCostLeast || cost > kCostMost)
-    return fmt::format("has a hash of cost {}; it is {} to {}, and 10 is usual", cost, kCostLeast, kCostMost);
+    return fmt::format("has a bcrypt cost of {}; expected {} to {} (10 is typical)", cost, kCostLeast, kCostMost);
   return {};
 }
 
 /// Names stand in rules, headers and logs, where blanks at an end get lost.
 std::string wrong_user(std::string_view user) {
   if (user.empty() || user.size() > kUserBytesMax)
-    return fmt::format("has no name of 1 to {} characters", kUserBytesMax);
+    return fmt::format("must have a name of 1 to {} characters", kUserBytesMax);
   if (std::ranges::any_of(user, [](unsigned char c) { return c <= ' ' || c >= 0x7F; }))
-    return "has a name with a blank, or with letters that are not ASCII";
+    return "has whitespace or non-ASCII characters in the name";
   if (user.find(':') != std::string_view::npos) return "has a colon in the name";
   return {};
 }
@@ -56,7 +56,8 @@ Result<Htpasswd> Htpasswd::parse(std::string_view text, const std::string& file)
     if (line.ends_with('\r')) line.remove_suffix(1);
     if (line.empty() || line.starts_with('#')) continue;
     const auto colon = line.find(':');
-    if (colon == std::string_view::npos) return fail(Code::kInvalidArgument, "{}:{} is no USER:HASH", file, number);
+    if (colon == std::string_view::npos)
+      return fail(Code::kInvalidArgument, "{}:{} is not in the format USER:HASH", file, number);
     if (const auto added = out.add(line.substr(0, colon), line.substr(colon + 1)); !added)
       return fail(Code::kInvalidArgument, "{}:{} {}", file, number, added.error().detail);
     if (out.hashes_.size() > kUsersMax)
@@ -68,7 +69,7 @@ Result<Htpasswd> Htpasswd::parse(std::string_view text, const std::string& file)
 Result<> Htpasswd::add(std::string_view user, std::string_view hash) {
   std::string wrong = wrong_user(user);
   if (wrong.empty()) wrong = wrong_hash(hash);
-  if (wrong.empty() && !hashes_.emplace(user, hash).second) wrong = "has a user who stands above already";
+  if (wrong.empty() && !hashes_.emplace(user, hash).second) wrong = "has a duplicate username";
   if (!wrong.empty()) return fail(Code::kInvalidArgument, "{}", wrong);
   return {};
 }
@@ -104,14 +105,14 @@ std::string Htpasswd::hash_of(std::string_view user) const {
 Result<std::string> line_of(const std::string& user, const std::string& password) {
   KR_CHECK(Htpasswd::check_user(user));
   if (password.empty() || password.size() > kPasswordBytesMax || password.find('\0') != std::string::npos)
-    return fail(Code::kInvalidArgument, "a password has 1 to {} bytes; this one has {}", kPasswordBytesMax,
-                password.size());
+    return fail(Code::kInvalidArgument, "password must be 1 to {} bytes long, without NUL bytes; got {} bytes",
+                kPasswordBytesMax, password.size());
   std::array<char, CRYPT_GENSALT_OUTPUT_SIZE> setting{};
   const auto data = std::make_unique<crypt_data>();
   if (::crypt_gensalt_rn("$2y$", kCostUsual, nullptr, 0, setting.data(), static_cast<int>(setting.size())) == nullptr)
-    return fail_errno(errno, "no salt for a password");
+    return fail_errno(errno, "cannot generate a password salt");
   const char* const hash = ::crypt_rn(password.c_str(), setting.data(), data.get(), sizeof *data);
-  if (hash == nullptr) return fail_errno(errno, "the password cannot be hashed");
+  if (hash == nullptr) return fail_errno(errno, "cannot hash the password");
   return user + ":" + hash;
 }
 

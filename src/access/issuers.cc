@@ -152,13 +152,13 @@ Issuers::Desk Issuers::desk() const {
 
 net::Task<Token> Issuers::read(std::string text, WallTime now, seconds grace) {
   const auto in_time = [&](Token token) -> Result<Token> {
-    if (now > token.until + kSkew + grace) return denied("the token has ended");
+    if (now > token.until + kSkew + grace) return denied("the token has expired");
     return token;
   };
   if (auto known = this->known(text, now)) co_return in_time(*std::move(known));
   const auto parts = parts_of(text);
   const auto issuer = parts ? find(text_at(parts->claims, "iss")) : nullptr;
-  if (!issuer) co_return denied("this is no token of an issuer that is known here");
+  if (!issuer) co_return denied("the token is not from a trusted issuer");
   auto token = check(*issuer, text, now);
   if (!token && token.error().code == Code::kNotFound) {
     KR_CO_CHECK(co_await fetch_soon(issuer));
@@ -177,16 +177,15 @@ Result<Token> Issuers::check(const Issuer& issuer, std::string_view text, WallTi
   const std::string algorithm = text_at(header, "alg");
   const config::Issuer& said = issuer.said;
   if (std::ranges::find(said.algorithms, algorithm) == said.algorithms.end())
-    return denied(fmt::format("the token is signed by \"{:.32}\", which is not taken here", algorithm));
+    return denied(fmt::format("token signing algorithm \"{:.32}\" is not allowed", algorithm));
   for (const char* member : kRefused)
-    if (header.contains(member))
-      return denied(fmt::format("the token's header has \"{}\", which is not taken here", member));
-  if (!is_for(claims, said.audience)) return denied("the token is for another audience");
+    if (header.contains(member)) return denied(fmt::format("token header parameter \"{}\" is not allowed", member));
+  if (!is_for(claims, said.audience)) return denied("the token has the wrong audience (aud)");
   const auto until = time_at(claims, "exp");
-  if (!until) return denied("the token has no end");
+  if (!until) return denied("the token has no expiration time (exp)");
   for (const char* begin : {"nbf", "iat"})
     if (const auto from = time_at(claims, begin); from && *from > now + kSkew)
-      return denied("the token is not good yet");
+      return denied("the token is not valid yet");
 
   const auto has_signed = [&](const net::PublicKey& key) {
     return key.algorithm() == algorithm && key.has_signed(parts->text, parts->signature);
@@ -196,7 +195,7 @@ Result<Token> Issuers::check(const Issuer& issuer, std::string_view text, WallTi
     for (const json& one : *chain)
       certificates.push_back(one.is_string() ? from_base64(one.get<std::string>()).value_or("") : "");
     KR_TRY(const auto key, net::PublicKey::of_chain(certificates, issuer.certificates, now));
-    if (!has_signed(key)) return denied("the signature is not of the certificate that comes with it");
+    if (!has_signed(key)) return denied("the signature does not match the attached certificate");
   } else {
     const std::string name = text_at(header, "kid");
     const std::scoped_lock lock(mutex_);
@@ -204,13 +203,13 @@ Result<Token> Issuers::check(const Issuer& issuer, std::string_view text, WallTi
       return name.empty() || std::ranges::find(key.names, name) != key.names.end();
     };
     if (std::ranges::none_of(issuer.keys, is_named))
-      return fail(Code::kNotFound, "the token's key is none of the issuer's");
+      return fail(Code::kNotFound, "the token's signing key is not in the issuer's key set");
     if (std::ranges::none_of(issuer.keys, [&](const IssuerKey& key) { return is_named(key) && has_signed(key.key); }))
-      return denied("the signature is none of the issuer's");
+      return denied("the token's signature does not match any of the issuer's keys");
   }
 
   const std::string user = text_at(claims, said.user);
-  if (!is_word(user)) return denied(fmt::format("the token's claim \"{}\" names nobody", said.user));
+  if (!is_word(user)) return denied(fmt::format("token claim \"{}\" is missing or is not a valid username", said.user));
   Token token{.subject = fmt::format("user:{}/{}{}", said.issuer, user, groups_in(claims, said.groups)),
               .mark = {},
               .scopes = scopes_in(claims),
@@ -256,7 +255,7 @@ net::Task<void> Issuers::fetch(std::shared_ptr<Issuer> issuer) {
   if (!text && text.error().code == Code::kCancelled) co_return std::unexpected(text.error());
   auto keys = text ? read_jwks(*text) : std::unexpected(text.error());
   if (!keys) {
-    log::warn("access.keys_not_fetched", "issuer={} from={} what=\"the old ones stay\" error=\"{}\"",
+    log::warn("access.keys_not_fetched", "issuer={} from={} what=\"keeping the previous keys\" error=\"{}\"",
               issuer->said.issuer, from, keys.error().detail);
     co_return Result<>();
   }
@@ -278,7 +277,7 @@ net::Task<std::string> Issuers::download(std::string address) {
     KR_CO_TRY(request.tls, net::TlsClient::make(trusted, true, ""));
   }
   KR_CO_TRY(auto response, co_await client_.send(std::move(request)));
-  if (response.status != 200) co_return fail(Code::kUnavailable, "it answers {}", response.status);
+  if (response.status != 200) co_return fail(Code::kUnavailable, "the server returned HTTP {}", response.status);
   co_return co_await response.read_all(kSetBytesMax);
 }
 

@@ -21,7 +21,7 @@ constexpr std::int64_t kSecondsMax = 365 * 24 * 3600;
 net::Task<json> read_object(Exchange& exchange) {
   KR_CO_TRY(const std::string body, co_await exchange.read_all(kBodyBytesMax));
   json object = json::parse(body, nullptr, false);
-  if (!object.is_object()) co_return fail(Code::kInvalidArgument, "the body is no JSON object");
+  if (!object.is_object()) co_return fail(Code::kInvalidArgument, "the request body is not a JSON object");
   co_return object;
 }
 
@@ -75,9 +75,10 @@ net::Task<void> add(Exchange& exchange, Joining& joining) {
   const std::int64_t lasts = number_at(body, "seconds");
   const JoinToken form{.authority = std::string(64, '0'), .id = text_at(body, "id"), .secret = text_at(body, "hash")};
   if (uses < 1 || uses > kUsesMax || lasts < 1 || lasts > kSecondsMax || !JoinToken::parse(form.str()))
-    co_return fail(Code::kInvalidArgument,
-                   "a token has an id, the hash of its secret, 1 to {} uses and lasts up to {} seconds", kUsesMax,
-                   kSecondsMax);
+    co_return fail(
+        Code::kInvalidArgument,
+        "a join token requires an ID, the hash of its secret, 1 to {} uses and a lifetime of at most {} seconds",
+        kUsesMax, kSecondsMax);
   KR_CO_TRY(const std::string authority, joining.fingerprint());
   const auto replaces = body.find("replaces");
   KR_CO_CHECK(co_await joining.tokens().add({.id = form.id,

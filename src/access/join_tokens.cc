@@ -46,8 +46,8 @@ std::optional<KnownToken> token_in(const SharedRows::Row& row) {
 }  // namespace
 
 std::string why_not(const KnownToken& token, WallTime now) {
-  if (token.until <= now) return "the token has ended";
-  if (token.uses == 0) return "the token is used up";
+  if (token.until <= now) return "the token has expired";
+  if (token.uses == 0) return "the token has no uses left";
   return {};
 }
 
@@ -65,7 +65,7 @@ net::Task<JoinTokens::Found> JoinTokens::row(std::string id) {
 
 net::Task<void> JoinTokens::add(KnownToken token) {
   KR_CO_TRY(const bool is_new, co_await rows_.put(name_of(token.id), text_of(token), 0));
-  if (!is_new) co_return fail(Code::kConflict, "there is a token {} already", token.id);
+  if (!is_new) co_return fail(Code::kConflict, "join token {} already exists", token.id);
   co_return Result<>{};
 }
 
@@ -80,19 +80,19 @@ net::Task<std::vector<KnownToken>> JoinTokens::list() {
 net::Task<void> JoinTokens::revoke(std::string id) {
   for (int i = 0; i < kTriesMax; ++i) {
     KR_CO_TRY(const Found found, co_await row(id));
-    if (found.revision == 0) co_return fail(Code::kNotFound, "there is no token {}", id);
+    if (found.revision == 0) co_return fail(Code::kNotFound, "join token {} not found", id);
     KR_CO_TRY(const bool is_gone, co_await rows_.put(name_of(id), std::nullopt, found.revision));
     if (is_gone) co_return Result<>{};
   }
-  co_return fail(Code::kOverloaded, "many agents join by the token {} at this moment: try again", id);
+  co_return fail(Code::kOverloaded, "too many agents are enrolling with token {} at once; try again", id);
 }
 
 net::Task<KnownToken> JoinTokens::find(std::string id, std::string secret, WallTime now) {
   KR_CO_TRY(const Found found, co_await row(std::move(id)));
   if (!found.token || !equal_secrets(found.token->hash, Digest::of(secret).hex()))
-    co_return fail(Code::kNotFound, "the cluster knows no such token; `kraken cert token --agents` makes one");
+    co_return fail(Code::kNotFound, "unknown join token; create one with `kraken cert token --agents`");
   if (found.token->until <= now)
-    co_return fail(Code::kDenied, "the token has ended; `kraken cert token --agents` makes another");
+    co_return fail(Code::kDenied, "the token has expired; create a new one with `kraken cert token --agents`");
   co_return *found.token;
 }
 
@@ -105,7 +105,7 @@ net::Task<void> JoinTokens::use(std::string id, WallTime now) {
     KR_CO_TRY(const bool is_ours, co_await rows_.put(name_of(id), text_of(*found.token), found.revision));
     if (is_ours) co_return Result<>{};
   }
-  co_return fail(Code::kOverloaded, "many agents join at this moment: try again");
+  co_return fail(Code::kOverloaded, "too many agents are enrolling at once; try again");
 }
 
 net::Task<void> JoinTokens::forget(WallTime now) {

@@ -50,8 +50,9 @@ Joining::Joining(const Options& options, std::shared_ptr<const net::Certificates
 Result<std::string> Joining::authority() const {
   const net::TlsFiles own = certificates_->files();
   if (certificates_->identity().empty() || folder_.empty())
-    return fail(Code::kUnsupported,
-                "this node has no certificate of `kraken cert issue node` in tls.dir, so no agent can join by it");
+    return fail(
+        Code::kUnsupported,
+        "this node cannot enroll agents: tls.dir has no node certificate; create one with `kraken cert issue node`");
   return net::root_of(own.certificate, own.authorities, system_clock().wall());
 }
 
@@ -66,11 +67,10 @@ Result<net::TlsFiles> Joining::agents_authority() const {
   const std::filesystem::path folder(folder_);
   std::error_code ec;
   if (!std::filesystem::exists(folder / "agents-ca.key", ec))
-    return fail(
-        Code::kUnsupported,
-        "this node signs no certificates of agents: {} has no agents-ca.key. `kraken cert issue agents-ca` makes "
-        "it",
-        folder_);
+    return fail(Code::kUnsupported,
+                "this node cannot sign agent certificates: {} has no agents-ca.key; create it with `kraken cert issue "
+                "agents-ca`",
+                folder_);
   net::TlsFiles files;
   KR_TRY(files.certificate, net::PemFile::read(folder / "agents-ca.crt"));
   KR_TRY(files.key, net::PemFile::read(folder / "agents-ca.key"));
@@ -85,7 +85,8 @@ Result<Joining::Right> Joining::right_of_certificate(const Asked& asked) const {
   KR_TRY(const std::string identity, net::signer_of(asked.request, asked.signature, chain,
                                                     certificates_->files().authorities, system_clock().wall()));
   const auto own = net::Identity::parse(certificates_->identity());
-  if (!own || !own->has_mate(identity, "agent")) return fail(Code::kDenied, "{} is no agent of this cluster", identity);
+  if (!own || !own->has_mate(identity, "agent"))
+    return fail(Code::kDenied, "{} is not an agent of this cluster", identity);
   return Right{.label = net::Identity::parse(identity)->label, .by = "its certificate"};
 }
 
@@ -93,8 +94,9 @@ net::Task<Joining::Right> Joining::right_of(const Asked& asked, std::string addr
   if (!asked.certificate.empty()) co_return right_of_certificate(asked);
   const std::string what = asked.token.empty() ? std::string(kSharedSecret) : asked.token;
   if (const auto wait = guesses_.wait(address, what, system_clock().monotonic()); wait > wait.zero())
-    co_return fail(Code::kOverloaded, "too many wrong secrets from {}: try again in {} s", address, wait.count());
-  Result<Right> right = fail(Code::kNotFound, "the cluster has no shared secret, or another one (AUTH_SECRET)");
+    co_return fail(Code::kOverloaded, "too many failed enrollment attempts from {}; try again in {} s", address,
+                   wait.count());
+  Result<Right> right = fail(Code::kNotFound, "the shared secret (AUTH_SECRET) is wrong or is not set on the cluster");
   if (!asked.token.empty()) {
     const auto token = co_await tokens_.find(asked.token, asked.secret, system_clock().wall());
     if (token) {
@@ -127,11 +129,10 @@ net::Task<void> Joining::settle(const Right& right, const std::string& key, Wall
   KR_CO_TRY(const AgentNames::Seen seen, co_await names_.look(right.label, now));
   const bool is_repeated = seen.holder && seen.holder->key == key;
   if (seen.holder && !is_repeated && !right.replaces)
-    co_return fail(
-        Code::kDenied,
-        "another host is the agent {} until its certificate ends: give this one another agent.label, or make "
-        "the token with --replace",
-        right.label);
+    co_return fail(Code::kDenied,
+                   "another host is enrolled as agent {} until its certificate expires; set a different agent.label, "
+                   "or create the token with --replace",
+                   right.label);
   if (!right.token.empty() && !is_repeated) KR_CO_CHECK(co_await tokens_.use(right.token, now));
   co_return co_await names_.take(right.label, {.key = key, .until = until}, seen.revision);
 }

@@ -50,7 +50,7 @@ Result<net::PublicKey> key_of(const json& key) {
   if (type == "RSA") return net::PublicKey::rsa(bytes_at(key, "n"), bytes_at(key, "e"));
   if (type == "EC" && text_at(key, "crv") == "P-256")
     return net::PublicKey::p256(bytes_at(key, "x"), bytes_at(key, "y"));
-  return fail(Code::kUnsupported, "a key of the type \"{:.32}\"", type);
+  return fail(Code::kUnsupported, "unsupported key type \"{:.32}\"", type);
 }
 
 }  // namespace
@@ -59,7 +59,7 @@ Result<std::vector<IssuerKey>> read_jwks(std::string_view text) {
   const json set = json::parse(text, nullptr, false);
   const auto keys = set.is_object() ? set.find("keys") : set.end();
   if (!set.is_object() || keys == set.end() || !keys->is_array())
-    return fail(Code::kInvalidArgument, "this is no JSON object with a list `keys`");
+    return fail(Code::kInvalidArgument, "invalid JWKS: expected a JSON object with a `keys` array");
   std::vector<IssuerKey> out;
   for (const json& one : *keys) {
     if (!one.is_object() || out.size() == kKeysMax) continue;
@@ -71,7 +71,7 @@ Result<std::vector<IssuerKey>> read_jwks(std::string_view text) {
     if (std::string name = text_at(one, "kid"); !name.empty()) found.names.push_back(std::move(name));
     out.push_back(std::move(found));
   }
-  if (out.empty()) return fail(Code::kInvalidArgument, "there is no key for RS256 or ES256 in it");
+  if (out.empty()) return fail(Code::kInvalidArgument, "the JWKS has no RS256 or ES256 key");
   return out;
 }
 

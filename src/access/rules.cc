@@ -60,7 +60,7 @@ Result<Rules> Rules::make(std::vector<config::AccessRule> rules, Groups groups) 
     unsigned verbs = 0;
     for (const std::string& name : rule.may) {
       const auto verb = verb_of(name);
-      if (!verb) return fail(Code::kInvalidArgument, "\"{}\" is no right", name);
+      if (!verb) return fail(Code::kInvalidArgument, "unknown permission \"{}\"", name);
       verbs |= with_implied(*verb);
     }
     for (const std::string& text : rule.repositories) {

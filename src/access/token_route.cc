@@ -40,7 +40,7 @@ Result<Asked> asked_in(std::string_view form, bool is_form) {
     if (key == "password") password = value;
   }
   if (!is_form) return asked;
-  if (grant != "password") return fail(Code::kUnsupported, "tokens are given for a password: grant_type=password");
+  if (grant != "password") return fail(Code::kUnsupported, "unsupported grant type; use grant_type=password");
   asked.login = user + ":" + password;
   return asked;
 }

@@ -76,7 +76,7 @@ Result<std::vector<Scope>> parse_scopes(const std::vector<std::string>& values) 
   std::vector<Scope> out;
   for (std::string_view rest : values) {
     if (rest.size() > kScopeBytesMax)
-      return fail(Code::kTooLarge, "a scope has more than {} characters", kScopeBytesMax);
+      return fail(Code::kTooLarge, "scope is longer than {} characters", kScopeBytesMax);
     while (!rest.empty()) {
       std::string_view one = rest.substr(0, rest.find(' '));
       rest.remove_prefix(std::min(one.size() + 1, rest.size()));
@@ -91,7 +91,7 @@ Result<std::vector<Scope>> parse_scopes(const std::vector<std::string>& values) 
             scope.actions.emplace_back(known);
       }
       if (!Repository::parse(scope.repository)) continue;
-      if (out.size() == kScopesMax) return fail(Code::kTooLarge, "more than {} scopes are asked for", kScopesMax);
+      if (out.size() == kScopesMax) return fail(Code::kTooLarge, "too many scopes requested (limit {})", kScopesMax);
       out.push_back(std::move(scope));
     }
   }
@@ -130,27 +130,27 @@ Result<std::string> Tokens::sign(const Token& token, WallTime now) const {
 Result<Token> Tokens::verify(const std::string& text, WallTime now) const {
   const auto first = text.find('.');
   const auto last = text.rfind('.');
-  if (text.size() > kTokenBytesMax || first == last) return fail(Code::kDenied, "this is no token");
+  if (text.size() > kTokenBytesMax || first == last) return fail(Code::kDenied, "malformed token");
   const json header = object_in(std::string_view(text).substr(0, first));
   const json claims = object_in(std::string_view(text).substr(first + 1, last - first - 1));
   const auto chain = header.find("x5c");
   if (text_at(header, "alg") != kAlgorithm || header.contains("crit") || chain == header.end() || !chain->is_array() ||
       chain->size() != 1 || !chain->front().is_string())
-    return fail(Code::kDenied, "this is no token of a node");
+    return fail(Code::kDenied, "the token was not issued by a node");
   const auto certificate = from_base64(chain->front().get<std::string>());
   const auto signature = from_base64url(std::string_view(text).substr(last + 1));
-  if (!certificate || !signature) return fail(Code::kDenied, "this is no token of a node");
+  if (!certificate || !signature) return fail(Code::kDenied, "the token was not issued by a node");
   KR_TRY(const std::string signer, net::signer_of(std::string_view(text).substr(0, last), *signature, *certificate,
                                                   certificates_->files().authorities, now));
   const auto own = net::Identity::parse(certificates_->identity());
   if (!own || !own->has_mate(signer, own->role) || text_at(claims, "iss") != signer ||
       text_at(claims, "aud") != own->cluster)
-    return fail(Code::kDenied, "the token is not of this cluster");
+    return fail(Code::kDenied, "the token was not issued by this cluster");
   const auto begin = claims.find("iat");
   const auto end = claims.find("exp");
   if (begin == claims.end() || end == claims.end() || !begin->is_number_integer() || !end->is_number_integer() ||
       begin->get<std::int64_t>() > number_of(now + kSkew))
-    return fail(Code::kDenied, "the token does not say when it is good");
+    return fail(Code::kDenied, "the token's validity period is missing or has not started");
   return Token{.subject = text_at(claims, "sub"),
                .mark = text_at(claims, "mark"),
                .scopes = scopes_in(claims),
@@ -170,7 +170,7 @@ Result<Token> Tokens::read(const std::string& text, WallTime now, seconds grace)
     KR_TRY(token, verify(text, now));
     known_.add(std::move(key), *token, token->until + kKeep, now);
   }
-  if (now > token->until + kSkew + grace) return fail(Code::kDenied, "the token has ended");
+  if (now > token->until + kSkew + grace) return fail(Code::kDenied, "the token has expired");
   return *std::move(token);
 }
 

@@ -93,7 +93,7 @@ Result<ClusterHosts> cluster_hosts(const config::AgentConfig& config) {
   KR_TRY(hosts.build_indexes, hosts_of(config.build_index, config.cluster, kBuildIndexPort, failures));
   KR_TRY(hosts.origins, hosts_of({}, config.cluster, kOriginPort, failures));
   if (hosts.trackers->empty() || hosts.build_indexes->empty())
-    return fail(Code::kInvalidArgument, "the agent does not know its cluster; set cluster.hosts to one or more nodes, for example [10.0.0.1, 10.0.0.2]");
+    return fail(Code::kInvalidArgument, "no cluster is configured for the agent; set cluster.hosts to one or more nodes, for example [10.0.0.1, 10.0.0.2]");
   return hosts;
 }
 
@@ -229,7 +229,7 @@ class Running final : public Agent {
   }
 
   net::Task<void> preload(QualifiedTag tag, std::string runtime, std::string ns) {
-    if (runtime != "docker" && runtime != "containerd") co_return fail(Code::kInvalidArgument, "runtime {} is neither docker nor containerd", runtime);
+    if (runtime != "docker" && runtime != "containerd") co_return fail(Code::kInvalidArgument, "unsupported runtime {}: expected docker or containerd", runtime);
     const std::string here = net::is_loopback(config_.agent.host) ? config_.agent.host : "127.0.0.1";
     std::string registry = config::host_with_port(here, ports().registry);
     if (runtime == "containerd") co_return co_await containerd_pull(std::move(ns), std::move(registry), std::move(tag), kPreloadMax);
@@ -355,7 +355,7 @@ class Running final : public Agent {
   std::string listed_as_;  // the address under which the cluster has this agent; on the loop of scope_, and after it has ended
   std::unique_ptr<http::Server> registry_;
   std::unique_ptr<http::Server> api_;
-  metrics::Gauge& cached_bytes_ = metrics::gauge("kr_agent_cached_bytes", "Bytes of whole blobs in the agent's cache");
+  metrics::Gauge& cached_bytes_ = metrics::gauge("kr_agent_cached_bytes", "Bytes of complete blobs in the agent's cache");
   bool stopped_ = false;
   net::Scope scope_;
 };

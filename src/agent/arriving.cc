@@ -19,7 +19,7 @@ constexpr std::size_t kAskedAtOnce = 32;
 }  // namespace
 
 net::Task<http::ClientResponse> Cluster::arriving(http::Method method, std::string ns, Digest digest) {
-  Error outcome{Code::kNotFound, fmt::format("no blob {}", digest.str())};
+  Error outcome{Code::kNotFound, fmt::format("blob {} not found", digest.str())};
   if (!knows_origins()) co_return std::unexpected(std::move(outcome));
   KR_CO_TRY(const auto hosts, co_await hosts_.origins->in_order(digest.prefix()));
   std::vector<net::Task<http::ClientResponse>> questions;

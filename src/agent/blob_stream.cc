@@ -111,7 +111,7 @@ net::Task<registry::Slice> BlobStream::slice(std::span<char> buffer) {
       const std::uint64_t promised = blob_.coming->bytes();
       KR_CO_TRY(blob_, co_await blobs_.open_whole(ns_, digest_));
       if (blob_.bytes() != promised)
-        co_return fail(Code::kUnavailable, "{} is not as long as its push said", digest_.str());
+        co_return fail(Code::kUnavailable, "blob {} does not have the size declared by its push", digest_.str());
       co_return co_await slice(buffer);
     }
     KR_CO_TRY(const std::size_t bytes, co_await blob_.coming->read(into));

@@ -104,12 +104,12 @@ net::Task<OpenBlob> Blobs::open_whole(std::string ns, Digest digest) {
 }
 
 net::Task<OpenBlob> Blobs::pass_through(std::string ns, Digest digest) {
-  if (!cluster_.knows_origins()) co_return fail(Code::kDiskFull, "the agent's disk has no room for {}, and without cluster.hosts it knows no node to pass it on from", digest.str());
+  if (!cluster_.knows_origins()) co_return fail(Code::kDiskFull, "not enough space on the agent's disk for {}; free disk space, or set cluster.hosts to stream the blob from a node", digest.str());
   KR_CO_TRY(auto metainfo, co_await cluster_.metainfo(ns, digest));
   KR_CO_CHECK(metainfo.check());
-  if (metainfo.digest != digest) co_return fail(Code::kProtocol, "the tracker's metainfo of {} names {}", digest.str(), metainfo.digest.str());
+  if (metainfo.digest != digest) co_return fail(Code::kProtocol, "requested metainfo for {}, but the tracker returned metainfo for {}", digest.str(), metainfo.digest.str());
   passed_total_.add();
-  log::info("agent.passing_through", "digest={} bytes={} the disk has no room for it", digest.str(), metainfo.length);
+  log::info("agent.passing_through", "digest={} bytes={} not enough disk space to cache the blob", digest.str(), metainfo.length);
   co_return OpenBlob{.passing = std::make_unique<PassThrough>(cluster_, passing_, std::move(ns), std::move(metainfo))};
 }
 
@@ -136,7 +136,7 @@ net::Task<void> Blobs::check_holders(std::string ns, Digest digest) {
   const auto byte = co_await cluster_.part(std::move(ns), digest, 0, 1, 0);
   // Nodes that are away say nothing about it: then neighbours are worth the wait.
   if (byte || cluster_.heard() == heard) co_return Result<>{};
-  co_return fail(Code::kUnavailable, "no neighbour gives {}, and the nodes have it no more: {}", digest.str(), byte.error().detail);
+  co_return fail(Code::kUnavailable, "no peer serves {}, and the nodes no longer have it: {}", digest.str(), byte.error().detail);
 }
 
 net::Task<void> Blobs::remove_blob(Digest digest) {
@@ -161,7 +161,7 @@ net::Task<std::unique_ptr<registry::BlobSource>> Blobs::open(Repository reposito
 }
 
 net::Task<std::string> Blobs::read_all(std::unique_ptr<registry::BlobSource> source, std::uint64_t bytes_max) {
-  if (source->bytes() > bytes_max) co_return fail(Code::kTooLarge, "it has {} bytes, more than {}", source->bytes(), bytes_max);
+  if (source->bytes() > bytes_max) co_return fail(Code::kTooLarge, "blob is too large: {} bytes (limit {})", source->bytes(), bytes_max);
   std::string content(static_cast<std::size_t>(source->bytes()), '\0');
   for (std::span<char> rest(content); !rest.empty();) {
     KR_CO_TRY(const auto slice, co_await source->next(rest.first(std::min(rest.size(), kReadBytes))));
@@ -169,7 +169,7 @@ net::Task<std::string> Blobs::read_all(std::unique_ptr<registry::BlobSource> sou
     // What is given as a file's is in the page cache.
     if (slice.fd >= 0) {
       KR_CO_TRY(const auto read, file::read_at(slice.fd, rest.first(bytes), slice.offset));
-      if (read != bytes) co_return fail(Code::kCorrupt, "the cached file is short");
+      if (read != bytes) co_return fail(Code::kCorrupt, "the cached file is truncated");
     }
     rest = rest.subspan(bytes);
   }
@@ -193,7 +193,7 @@ net::Task<std::string> Blobs::read(Repository repository, Digest digest, std::ui
     patience = kNeighboursPatience;
   }
   auto source = co_await fetch(repository.str(), digest, patience);
-  if (!source && source.error().code == Code::kDeadlineExceeded) co_return fail(Code::kUnavailable, "neither a node nor a neighbour gives {}", digest.str());
+  if (!source && source.error().code == Code::kDeadlineExceeded) co_return fail(Code::kUnavailable, "timed out fetching {} from nodes and peers", digest.str());
   if (!source) co_return std::unexpected(std::move(source).error());
   co_return co_await read_all(*std::move(source), bytes_max);
 }
@@ -229,7 +229,7 @@ net::Task<registry::ManifestContent> Blobs::content_of(Repository repository, Ta
   if (!body) co_return std::unexpected(std::move(body).error());
   // By digest anything may be asked for here; what is no manifest is unknown as one.
   auto manifest = Manifest::parse(*body, "");
-  if (!manifest) co_return fail(Code::kNotFound, "{} is no manifest: {}", digest.str(), manifest.error().detail);
+  if (!manifest) co_return fail(Code::kNotFound, "{} is not a manifest: {}", digest.str(), manifest.error().detail);
   if (is_new && !found.stale && goes_direct()) small_.fetch_ahead(repository.str(), *manifest, direct_max_);
   if (tagged && !found.stale) names_.confirm(repository, digest);
   names_.add_children(repository, digest, *manifest);
@@ -242,11 +242,11 @@ net::Task<registry::ManifestContent> Blobs::content_of(Repository repository, Ta
 }
 
 net::Task<registry::PutOutcome> Blobs::put(registry::ManifestPut) {
-  co_return fail(Code::kUnsupported, "an agent only serves pulls; push to a node");
+  co_return fail(Code::kUnsupported, "agents only serve pulls; push to a cluster node");
 }
 
 net::Task<registry::RemoveOutcome> Blobs::remove(Repository, registry::Reference, registry::Precondition) {
-  co_return fail(Code::kUnsupported, "an agent only serves pulls; delete on a node");
+  co_return fail(Code::kUnsupported, "agents only serve pulls; send the delete to a cluster node");
 }
 
 net::Task<registry::Page> Blobs::list(Repository repository, std::string after, std::size_t count) {

@@ -87,7 +87,7 @@ class Blobs final : public registry::BlobReader, public registry::Manifests, pub
   std::uint64_t direct_max_;
   PassingMemory passing_{kPassingBytesMax};
   metrics::Counter& passed_total_ =
-      metrics::counter("kr_agent_passed_through_total", "Blobs sent to a client without being kept, for want of room");
+      metrics::counter("kr_agent_passed_through_total", "Blobs that the agent streamed to a client without caching them, for lack of disk space");
   SmallBlobs small_{storage_, cluster_, scope_};
   ManifestNames names_{cluster_, tags_};
   net::Scope scope_;

@@ -49,7 +49,7 @@ net::Task<Cluster::Answer> Cluster::ask_one(net::HostPort host, Ask ask, Duratio
 
 net::Task<Cluster::Answer> Cluster::ask(Hosts& hosts, Ask ask) {
   const MonotonicTime end = now() + ask.all;
-  Error last{Code::kUnavailable, "no host answered"};
+  Error last{Code::kUnavailable, "no node responded"};
   std::optional<Answer> lack;
   for (int round = 0; round < ask.rounds && !lack; ++round) {
     KR_CO_TRY(const auto order, co_await hosts.in_order(ask.key));
@@ -110,7 +110,7 @@ net::Task<p2p::AnnounceReply> Cluster::announce(InfoHash infohash, Digest digest
   }
   if (answer->status != 200) co_return std::unexpected(http::error_from(answer->status, answer->body, "announce"));
   const nlohmann::json reply = nlohmann::json::parse(answer->body, nullptr, false);
-  if (!reply.is_object()) co_return fail(Code::kProtocol, "announce: the answer is no JSON object");
+  if (!reply.is_object()) co_return fail(Code::kProtocol, "announce: the response is not a JSON object");
   p2p::AnnounceReply out;
   if (const auto interval = reply.find("interval"); interval != reply.end() && interval->is_number_integer())
     out.interval = Duration(interval->get<std::int64_t>());
@@ -132,7 +132,7 @@ net::Task<std::optional<MetaInfo>> Cluster::metainfo_now(std::string ns, Digest 
                .rounds = 3};
   KR_CO_TRY(const auto answer, co_await ask(*hosts_.trackers, std::move(question)));
   if (answer.status == 202) co_return std::nullopt;
-  if (answer.status == 404) co_return fail(Code::kNotFound, "no blob {}", digest.str());
+  if (answer.status == 404) co_return fail(Code::kNotFound, "blob {} not found", digest.str());
   if (answer.status != 200) co_return std::unexpected(http::error_from(answer.status, answer.body, fmt::format("metainfo of {}", digest.str())));
   co_return MetaInfo::parse(answer.body);
 }
@@ -167,7 +167,7 @@ http::Headers json_headers() { return {{"Content-Type", "application/json"}}; }
 net::Task<std::string> Cluster::tell(std::string presence, std::size_t key) {
   Ask question{.method = http::Method::kPost, .target = kAgentsPath, .headers = json_headers(), .body = std::move(presence), .key = key, .each = 1s, .all = 3s};
   KR_CO_TRY(auto answer, co_await ask(*hosts_.trackers, std::move(question)));
-  if (answer.status != 200) co_return std::unexpected(http::error_from(answer.status, answer.body, "telling a node of this agent"));
+  if (answer.status != 200) co_return std::unexpected(http::error_from(answer.status, answer.body, "reporting this agent to a node"));
   co_return std::move(answer.body);
 }
 
@@ -233,7 +233,7 @@ net::Task<Cluster::Tag> Cluster::stale_tag(QualifiedTag tag, Duration limit) {
   const std::string name = tag.str();
   Ask question{.target = tag_path(tag) + "?stale=true", .each = std::min<Duration>(limit / 3, 2s), .all = limit};
   KR_CO_TRY(auto seen, co_await ask_tag(std::move(tag), std::move(question)));
-  if (!seen.stale) co_return fail(Code::kProtocol, "tag {}: a node that does not say how stale its answer is", name);
+  if (!seen.stale) co_return fail(Code::kProtocol, "tag {}: the node's response does not report its staleness", name);
   co_return seen;
 }
 
@@ -245,7 +245,7 @@ bool is_registrys(const http::Headers& headers) { return headers.has("Docker-Dis
 /// The names that a list has under `key`, in order.
 Result<registry::Page> page_of(const http::Headers& headers, std::string_view body, const char* key) {
   const nlohmann::json reply = nlohmann::json::parse(body, nullptr, false);
-  if (!reply.is_object()) return fail(Code::kProtocol, "a node's list is no JSON object");
+  if (!reply.is_object()) return fail(Code::kProtocol, "the node's list response is not a JSON object");
   registry::Page page;
   page.stale = registry::stale_headers(headers);
   if (const auto names = reply.find(key); names != reply.end() && names->is_array())
@@ -276,7 +276,7 @@ net::Task<registry::Page> Cluster::tags(Repository repository, std::string after
     // To a build-index a repository without tags is as one that does not exist; to a registry it is not.
     Ask exists{.target = fmt::format("/v2/{}/tags/list?n=0", repository.str()), .each = 2s, .all = 3s};
     const auto known = co_await ask(*hosts_.build_indexes, std::move(exists));
-    if (known && known->status == 404 && is_registrys(known->headers)) co_return fail(Code::kNotFound, "no repository {}: nothing was pushed to it", repository.str());
+    if (known && known->status == 404 && is_registrys(known->headers)) co_return fail(Code::kNotFound, "repository {} not found", repository.str());
   }
   page.more = count > 0 && (page.more || page.names.size() > count);
   if (page.names.size() > count) page.names.resize(count);
@@ -290,7 +290,7 @@ net::Task<Cluster::Referrers> Cluster::referrers(Repository repository, DigestNa
                .all = 6s,
                .rounds = 2};
   KR_CO_TRY(auto answer, co_await ask(*hosts_.build_indexes, std::move(question)));
-  if (answer.status == 404) co_return fail(Code::kUnsupported, "the cluster does not list referrers yet; clients keep them under a tag");
+  if (answer.status == 404) co_return fail(Code::kUnsupported, "the cluster does not support the referrers API yet; use the referrers tag schema");
   if (answer.status != 200) co_return std::unexpected(http::error_from(answer.status, answer.body, fmt::format("referrers of {}", subject.str())));
   co_return Referrers{.json = std::move(answer.body), .more = answer.headers.has("Link"), .stale = registry::stale_headers(answer.headers)};
 }
@@ -298,7 +298,7 @@ net::Task<Cluster::Referrers> Cluster::referrers(Repository repository, DigestNa
 net::Task<Digest> Cluster::content_of(DigestName name) {
   Ask question{.target = "/digests/" + name.str(), .key = name.key().prefix(), .bytes_max = 4096, .each = 1s, .all = 6s, .rounds = 2};
   KR_CO_TRY(const auto answer, co_await ask(*hosts_.build_indexes, std::move(question)));
-  if (answer.status == 404) co_return fail(Code::kNotFound, "nothing was pushed as {}", name.str());
+  if (answer.status == 404) co_return fail(Code::kNotFound, "digest {} not found", name.str());
   if (answer.status != 200) co_return std::unexpected(http::error_from(answer.status, answer.body, name.str()));
   co_return digest_in(answer.body);
 }
@@ -306,7 +306,7 @@ net::Task<Digest> Cluster::content_of(DigestName name) {
 net::Task<registry::Page> Cluster::catalog(std::string after, std::size_t count) {
   Ask question{.target = fmt::format("/v2/_catalog?n={}&last={}", count, http::query_escape(after)), .each = 5s, .all = 15s};
   KR_CO_TRY(const auto answer, co_await ask(*hosts_.build_indexes, std::move(question)));
-  if (answer.status == 404 && !is_registrys(answer.headers)) co_return fail(Code::kUnsupported, "the nodes are of a release that has no catalog for agents; ask a node");
+  if (answer.status == 404 && !is_registrys(answer.headers)) co_return fail(Code::kUnsupported, "the nodes run a release that does not serve the catalog to agents; request it from a node");
   if (answer.status != 200) co_return std::unexpected(http::error_from(answer.status, answer.body, "catalog"));
   KR_CO_TRY(auto page, page_of(answer.headers, answer.body, "repositories"));
   page.more = answer.headers.has("Link");
@@ -318,7 +318,7 @@ net::Task<std::string> Cluster::manifest_type(Repository repository, Digest dige
   KR_CO_TRY(const auto answer, co_await ask(*hosts_.build_indexes, std::move(question)));
   if (answer.status == 404 && is_registrys(answer.headers)) co_return fail(Code::kNotFound, "{} has no manifest {}", repository.str(), digest.str());
   const std::string type(answer.headers.first("Content-Type"));
-  if (answer.status != 200 || !Manifest::known(type)) co_return fail(Code::kUnsupported, "a node of an older release does not say what {} was pushed as", digest.str());
+  if (answer.status != 200 || !Manifest::known(type)) co_return fail(Code::kUnsupported, "the node runs an older release that does not report the media type of {}", digest.str());
   co_return type;
 }
 
@@ -347,7 +347,7 @@ std::string held_blob_path(const std::string& ns, const Digest& digest) {
 }  // namespace
 
 net::Task<std::string> Cluster::blob(std::string ns, Digest digest, std::uint64_t bytes_max) {
-  if (hosts_.origins->empty()) co_return fail(Code::kUnavailable, "no origin is known");
+  if (hosts_.origins->empty()) co_return fail(Code::kUnavailable, "no origin is configured; set cluster.hosts");
   Ask question{.target = held_blob_path(ns, digest),
                .key = digest.prefix(),
                .bytes_max = static_cast<std::size_t>(bytes_max),
@@ -357,12 +357,12 @@ net::Task<std::string> Cluster::blob(std::string ns, Digest digest, std::uint64_
   KR_CO_TRY(auto answer, co_await ask(*hosts_.origins, std::move(question)));
   if (answer.status != 200) co_return std::unexpected(http::error_from(answer.status, answer.body, digest.str()));
   if (Digest::of(answer.body) != digest)
-    co_return fail(Code::kDigestMismatch, "what a node gave as {} has another SHA-256", digest.str());
+    co_return fail(Code::kDigestMismatch, "digest mismatch in blob {} received from a node", digest.str());
   co_return std::move(answer.body);
 }
 
 net::Task<std::string> Cluster::part(std::string ns, Digest digest, std::uint64_t offset, std::uint64_t bytes, std::size_t attempt) {
-  if (hosts_.origins->empty()) co_return fail(Code::kUnavailable, "no origin is known");
+  if (hosts_.origins->empty()) co_return fail(Code::kUnavailable, "no origin is configured; set cluster.hosts");
   Ask question{.target = held_blob_path(ns, digest),
                .headers = {{"Range", fmt::format("bytes={}-{}", offset, offset + bytes - 1)}},
                .key = digest.prefix() + attempt,
@@ -372,13 +372,13 @@ net::Task<std::string> Cluster::part(std::string ns, Digest digest, std::uint64_
                .rounds = 2};
   KR_CO_TRY(auto answer, co_await ask(*hosts_.origins, std::move(question)));
   if (answer.status != 206) co_return std::unexpected(http::error_from(answer.status, answer.body, digest.str()));
-  if (answer.body.size() != bytes) co_return fail(Code::kProtocol, "a node gave {} of {} bytes of {}", answer.body.size(), bytes, digest.str());
+  if (answer.body.size() != bytes) co_return fail(Code::kProtocol, "a node returned {} of {} bytes of {}", answer.body.size(), bytes, digest.str());
   co_return std::move(answer.body);
 }
 
 net::Task<http::ClientResponse> Cluster::coming(std::string ns, Digest digest) {
   const MonotonicTime end = now() + kComingMax;
-  Error last{Code::kUnavailable, "no host answered"};
+  Error last{Code::kUnavailable, "no node responded"};
   KR_CO_TRY(const auto order, co_await hosts_.origins->in_order(digest.prefix()));
   for (const net::HostPort& host : order) {
     if (now() >= end) break;

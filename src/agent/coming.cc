@@ -6,7 +6,7 @@ namespace kraken::agent {
 
 net::Task<std::size_t> Coming::read(std::span<char> into) {
   KR_CO_TRY(const std::size_t got, co_await response_.read(into));
-  if (got == 0) co_return fail(Code::kClosed, "a node gave {} of {} bytes", at_, bytes_);
+  if (got == 0) co_return fail(Code::kClosed, "a node closed the connection after {} of {} bytes", at_, bytes_);
   at_ += got;
   if (file_ != nullptr) {
     const auto written = co_await file_->append(into.first(got));

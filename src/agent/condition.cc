@@ -42,8 +42,8 @@ net::Task<Condition::Seen> Condition::look() {
   const vitals::Disk cache = disk();
   if (cache.full)
     seen.lacks = fmt::format(
-        "the disk of {} is full, below store.reserve: what does not fit is passed to clients without being kept. Free "
-        "some space",
+        "the disk of {} is full (free space is below store.reserve): blobs that do not fit are streamed to clients "
+        "without being cached. Free some space",
         cache_);
   else if (certificates_)
     seen.lacks = certificates_->problem();

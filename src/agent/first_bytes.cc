@@ -45,7 +45,7 @@ net::Task<std::optional<char>> FirstBytes::next(p2p::Download& download) {
 Result<std::size_t> FirstBytes::catch_up(std::span<char> read) {
   const std::size_t known = std::min(read.size(), given_ - compared_);
   if (std::memcmp(read.data(), bytes_.data() + compared_, known) != 0)
-    return fail(Code::kCorrupt, "a node gave other bytes at {} than their piece has", offset_);
+    return fail(Code::kCorrupt, "data received from a node at offset {} differs from the verified piece", offset_);
   compared_ += known;
   std::memmove(read.data(), read.data() + known, read.size() - known);
   return read.size() - known;

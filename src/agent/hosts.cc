@@ -57,7 +57,7 @@ net::Task<void> Hosts::look_up() {
 net::Task<std::vector<net::HostPort>> Hosts::in_order(std::size_t key) {
   if (names_ != nullptr) KR_CO_CHECK(co_await look_up());
   std::scoped_lock lock(mutex_);
-  if (hosts_.empty()) co_return fail(Code::kUnavailable, "no host of the cluster is configured");
+  if (hosts_.empty()) co_return fail(Code::kUnavailable, "no cluster host is configured; set cluster.hosts");
   std::vector<net::HostPort> order = hosts_;
   std::ranges::rotate(order, order.begin() + static_cast<std::ptrdiff_t>(key % order.size()));
   // Last of all who failed in this very role: a host may have several ports of it.

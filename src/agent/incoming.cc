@@ -38,7 +38,8 @@ Result<> Incoming::write(std::span<const char> bytes) {
 net::Task<void> Incoming::keep(Digest digest, std::shared_ptr<const MetaInfo> metainfo) {
   auto job = [this, digest, metainfo]() -> Result<> {
     KR_CHECK(write({}));  // of the empty blob
-    if (hash_.finish() != digest) return fail(Code::kDigestMismatch, "what came as {} is another blob", digest.str());
+    if (hash_.finish() != digest)
+      return fail(Code::kDigestMismatch, "digest mismatch in downloaded blob {}", digest.str());
     if (metainfo != nullptr) {
       KR_TRY(const UniqueFd meta, file::open(folder_ / kMetaName, O_WRONLY | O_CREAT | O_TRUNC, 0644));
       KR_CHECK(file::write_at(meta.get(), metainfo->json(), 0));

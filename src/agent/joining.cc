@@ -97,10 +97,11 @@ net::Task<json> Joining::ask(net::HostPort node, std::string body, std::shared_p
   if (!response) co_return std::unexpected(std::move(response).error().within(name));
   KR_CO_TRY(const std::string text, co_await response->read_all(kAnswerBytesMax));
   if (response->status == 404)
-    co_return fail(Code::kUnsupported, "{} is of a release whose nodes cannot be joined", name);
+    co_return fail(Code::kUnsupported, "{} runs a release without agent enrollment; upgrade the node", name);
   if (response->status != 200) co_return fail(http::code_of(response->status), "{}: {}", name, text);
   json answer = json::parse(text, nullptr, false);
-  if (!answer.is_object()) co_return fail(Code::kProtocol, "{} answers something else than a node", name);
+  if (!answer.is_object())
+    co_return fail(Code::kProtocol, "{} did not return a JSON object; check that it is a Kraken node", name);
   co_return answer;
 }
 
@@ -109,14 +110,14 @@ net::Task<void> Joining::join_at(net::HostPort node) {
   KR_CO_TRY(const auto onlooker, net::TlsClient::make_onlooker());
   KR_CO_TRY(const json shown, co_await ask(node, {}, onlooker));
   const std::string name = config::host_with_port(node.host, node.port);
-  const net::PemFile authority{.path = "the authority of " + name, .text = text_at(shown, "authority")};
+  const net::PemFile authority{.path = "the CA certificate of " + name, .text = text_at(shown, "authority")};
   KR_CO_TRY(const auto facts, net::read_certificates(authority));
   const std::string& fingerprint = facts.front().fingerprint;
   if (options_.token && options_.token->authority != fingerprint)
     co_return fail(
         Code::kDenied,
-        "{} is not of the cluster that made the token, and was told nothing: its authority has the SHA-256 {}", name,
-        fingerprint);
+        "{} is not in the cluster that issued the token, so the token was not sent: its CA has SHA-256 fingerprint {}",
+        name, fingerprint);
   const net::TlsFiles trusted{.certificate = {}, .key = {}, .passphrase = {}, .authorities = {authority}};
   KR_CO_TRY(const auto tls, net::TlsClient::make(trusted, false, config::kNodesName));
 
@@ -139,7 +140,8 @@ net::Task<void> Joining::join_at(net::HostPort node) {
   }
   KR_CO_TRY(const json answer, co_await ask(node, body.dump(), tls));
   if (!options_.token && !equal_secrets(text_at(answer, "proof"), expected))
-    co_return fail(Code::kDenied, "{} does not know the shared secret (AUTH_SECRET), and is not believed", name);
+    co_return fail(Code::kDenied, "{} is not trusted: it did not prove that it has the shared secret (AUTH_SECRET)",
+                   name);
   co_return co_await take(answer, {authority});
 }
 
@@ -169,9 +171,10 @@ net::Task<void> Joining::take(const json& answer, std::vector<net::PemFile> trus
     const net::PemFile made{.path = "the new certificate", .text = text_at(answer, "certificate")};
     KR_TRY(const net::PemFile own, net::PemFile::read(folder / "agent.key"));
     KR_TRY(const bool is_ours, net::is_key_of(own, {}, made));
-    if (!is_ours) return fail(Code::kProtocol, "the certificate that came is of another key");
+    if (!is_ours) return fail(Code::kProtocol, "the issued certificate does not match this agent's key");
     if (const std::string why = net::why_not_trusted(made, trusted, false, system_clock().wall()); !why.empty())
-      return fail(Code::kProtocol, "the certificate that came is not good: {}. Do the clocks agree?", why);
+      return fail(Code::kProtocol, "the issued certificate is invalid: {}; check that the clocks are synchronized",
+                  why);
     KR_CHECK(file::replace(folder / "ca.crt", text_at(answer, "authorities")));
     return file::replace(folder / "agent.crt", made.text);
   };
@@ -179,7 +182,7 @@ net::Task<void> Joining::take(const json& answer, std::vector<net::PemFile> trus
 }
 
 net::Task<void> Joining::ask_all(bool renews) {
-  Error last{Code::kInvalidArgument, "no node is known: say --join HOST, or set cluster.hosts"};
+  Error last{Code::kInvalidArgument, "no node is configured; pass --join HOST or set cluster.hosts"};
   for (const net::HostPort& node : options_.nodes) {
     auto done = co_await net::with_deadline(kTryMax, renews ? renew_at(node) : join_at(node), "join");
     if (done) co_return Result<>{};
@@ -197,7 +200,7 @@ net::Task<void> Joining::join() {
     if (held.lives(system_clock().wall())) co_return Result<>{};
     if (!options_.token && options_.shared_secret.empty())
       co_return fail(Code::kInvalidArgument,
-                     "{} has no certificate yet: say --token too, with what `kraken cert token --agents` prints",
+                     "{} has no certificate yet; pass --token with a join token from `kraken cert token --agents`",
                      options_.folder);
     const auto done = co_await ask_all(false);
     if (done) {
@@ -218,7 +221,9 @@ net::Task<void> Joining::renew(bool lives) {
     auto renewed = co_await ask_all(true);
     if (renewed || renewed.error().code != Code::kDenied || !can_join) co_return renewed;
   }
-  if (!can_join) co_return fail(Code::kDenied, "it has ended: `kraken agent --join HOST --token TOKEN` gets another");
+  if (!can_join)
+    co_return fail(Code::kDenied,
+                   "the agent's certificate has expired; enroll again with `kraken agent --join HOST --token TOKEN`");
   co_return co_await ask_all(false);
 }
 

@@ -41,7 +41,8 @@ void walk(const fs::path& top, const std::function<void(const fs::path&, const D
 Result<MetaInfo> read_metainfo(const fs::path& folder, const Digest& digest) {
   KR_TRY(const std::string json, file::read_all(folder / kMetaName, kMetaBytesMax));
   KR_TRY(auto metainfo, MetaInfo::parse(json));
-  if (metainfo.digest != digest) return fail(Code::kCorrupt, "{} is of another blob", (folder / kMetaName).string());
+  if (metainfo.digest != digest)
+    return fail(Code::kCorrupt, "{} belongs to a different blob", (folder / kMetaName).string());
   return metainfo;
 }
 

@@ -6,7 +6,7 @@ namespace kraken::agent {
 
 net::Task<p2p::AnnounceReply> Neighbours::announce(InfoHash infohash, Digest digest, PeerInfo self, p2p::Claim claim) {
   if (self.ip.empty())
-    co_return fail(Code::kUnavailable, "this host has no way to the cluster yet, and so no address to tell");
+    co_return fail(Code::kUnavailable, "this host has no route to the cluster yet, so it has no address to announce");
   if (!access_.has_rights()) claim = {};
   const bool is_reachable = !net::is_loopback(self.ip);
   KR_CO_TRY(p2p::AnnounceReply reply, co_await cluster_.announce(infohash, digest, std::move(self), std::move(claim)));

@@ -28,7 +28,8 @@ net::Task<PassingMemory::Share> PassingMemory::take(std::uint64_t bytes) {
     }
     auto waited = co_await given_back_.wait(seen, kMemoryWait);
     if (!waited && waited.error().code == Code::kDeadlineExceeded)
-      co_return fail(Code::kOverloaded, "the agent's disk is full, and too many blobs pass through its memory already");
+      co_return fail(Code::kOverloaded,
+                     "the agent's disk is full, and too many blobs are already being streamed without caching");
     if (!waited) co_return std::unexpected(waited.error());
   }
 }
@@ -53,16 +54,16 @@ net::Task<void> PassThrough::fetch(std::uint32_t piece) {
       content_ = *std::move(got);
       break;
     }
-    Error error =
-        got ? Error{Code::kCorrupt, fmt::format("a node gave a wrong piece {} of {}", piece, metainfo_.digest.str())}
-            : got.error();
+    Error error = got ? Error{Code::kCorrupt, fmt::format("a node returned corrupt data for piece {} of {}", piece,
+                                                          metainfo_.digest.str())}
+                      : got.error();
     log::warn("agent.passing_failed", "digest={} piece={} error={}", metainfo_.digest.str(), piece, error.to_string());
     if (attempt + 1 == kAttemptsMax || error.code == Code::kCancelled) co_return std::unexpected(std::move(error));
   }
   if (piece == hashed_) {
     hasher_.update(content_);
     if (++hashed_ == metainfo_.piece_count() && hasher_.finish() != metainfo_.digest)
-      co_return fail(Code::kDigestMismatch, "what came as {} has another SHA-256", metainfo_.digest.str());
+      co_return fail(Code::kDigestMismatch, "digest mismatch in downloaded blob {}", metainfo_.digest.str());
   }
   piece_ = piece;
   co_return Result<>{};

@@ -25,7 +25,7 @@ PeerAccess::PeerAccess(std::filesystem::path file, Duration grace)
 
 Result<> PeerAccess::learn(std::string_view answer) {
   const auto said = nlohmann::json::parse(answer, nullptr, false);
-  if (!said.is_object()) return fail(Code::kProtocol, "a node's answer is no JSON object");
+  if (!said.is_object()) return fail(Code::kProtocol, "the node's response is not a JSON object");
   const nlohmann::json::json_pointer place("/p2p/access");
   const bool is_told = said.contains(place) && said[place].is_string();
   const auto text = is_told ? said[place].get<std::string>() : std::string();
@@ -34,7 +34,7 @@ Result<> PeerAccess::learn(std::string_view answer) {
   if (word == word_) return {};
   word_ = word;
   log::info("agent.peer_access", "access={} what=\"{}\"", text.empty() ? "none" : text,
-            word == Word::kOn ? "peers have to show a right to what they fetch" : "peers fetch what they ask for");
+            word == Word::kOn ? "peer authorization is enabled" : "peer authorization is disabled");
   return file::replace(file_, text);
 }
 

@@ -41,7 +41,7 @@ net::Task<Reply> ask(std::string path, std::string method, std::string target) {
   for (;;) {
     auto [ec, n] = co_await socket.async_read_some(asio::buffer(part), net::kTuple);
     if (ec == asio::error::eof) break;
-    if (ec) co_return std::unexpected(net::error_of(ec, "docker pull: read answer"));
+    if (ec) co_return std::unexpected(net::error_of(ec, "docker pull: read response"));
     if (answer.size() < kAnswerBytesMax) answer.append(part, 0, n);
   }
   const std::size_t end = answer.find("\r\n\r\n");
@@ -97,7 +97,7 @@ net::Task<void> pull_with_tool(std::string ns, std::string image) {
     ended = co_await run_program({tool, "pull", image});
   }
   if (!ended && ended.error().code == Code::kNotFound)
-    co_return fail(Code::kUnsupported, "preload through containerd runs ctr{}, which is not in this agent's PATH: install it (Debian's package containerd has ctr)",
+    co_return fail(Code::kUnsupported, "preloading into containerd requires ctr{} in the agent's PATH; install it (ctr is in Debian's containerd package)",
                    ns.empty() || ns == "k8s.io" ? " or crictl" : "");
   if (!ended) co_return std::unexpected(std::move(ended).error());
   if (ended->code != 0) co_return fail(Code::kUnavailable, "{} pull {}: exit code {}: {}", tool, image, ended->code, last_line(ended->output));
@@ -109,14 +109,14 @@ net::Task<void> pull_with_tool(std::string ns, std::string image) {
 net::Task<void> docker_pull(DockerEndpoint docker, std::string registry, QualifiedTag tag, Duration timeout) {
   constexpr std::string_view kScheme = "unix://";
   if (!docker.host.starts_with(kScheme))
-    co_return fail(Code::kInvalidArgument, "docker pull: docker_host {} is no unix:// socket", docker.host);
+    co_return fail(Code::kInvalidArgument, "docker pull: docker_host {} is not a unix:// socket", docker.host);
   std::string image = fmt::format("fromImage={}&tag={}", http::query_escape(registry + "/" + tag.repository.str()), http::query_escape(tag.tag.str()));
   auto pulling = pull(docker.host.substr(kScheme.size()), std::move(docker.version), std::move(image));
   co_return co_await net::with_deadline(timeout, std::move(pulling), "docker pull");
 }
 
 net::Task<void> containerd_pull(std::string ns, std::string registry, QualifiedTag tag, Duration timeout) {
-  if (!is_namespace(ns)) co_return fail(Code::kInvalidArgument, "namespace \"{:.80}\" is none of containerd's: want letters, digits and ._-", ns);
+  if (!is_namespace(ns)) co_return fail(Code::kInvalidArgument, "invalid containerd namespace \"{:.80}\": use letters, digits and ._-", ns);
   auto pulling = pull_with_tool(std::move(ns), registry + "/" + tag.str());
   co_return co_await net::with_deadline(timeout, std::move(pulling), "containerd pull");
 }

@@ -70,7 +70,7 @@ Result<pid_t> spawn(const std::vector<std::string>& words, int output) {
   const int error = ::posix_spawnp(&pid, arguments[0], &files, &attributes, arguments.data(), environ);
   posix_spawnattr_destroy(&attributes);
   posix_spawn_file_actions_destroy(&files);
-  if (error == ENOENT) return fail(Code::kNotFound, "no program {} in PATH", words[0]);
+  if (error == ENOENT) return fail(Code::kNotFound, "executable {} not found in PATH", words[0]);
   if (error != 0) return fail_errno(error, "start " + words[0]);
   return pid;
 }

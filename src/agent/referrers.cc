@@ -27,10 +27,10 @@ Result<std::vector<registry::Referrer>> parse(const std::string& json) {
   const nlohmann::json index = nlohmann::json::parse(json, nullptr, false);
   const auto entries = index.is_object() ? index.find("manifests") : index.end();
   if (!index.is_object() || entries == index.end() || !entries->is_array())
-    return fail(Code::kProtocol, "referrers: the answer is no index");
+    return fail(Code::kProtocol, "referrers: the response is not an image index");
   std::vector<registry::Referrer> listed;
   for (const nlohmann::json& entry : *entries) {
-    if (!entry.is_object()) return fail(Code::kProtocol, "referrers: an entry is no object");
+    if (!entry.is_object()) return fail(Code::kProtocol, "referrers: an entry is not a JSON object");
     KR_TRY(const DigestName name, DigestName::parse(text_of(entry, "digest")));
     registry::Referrer one{.digest = name.key(),
                            .media_type = text_of(entry, "mediaType"),
@@ -68,7 +68,7 @@ net::Task<registry::ReferrersPage> Referrers::list(Repository repository, Digest
   if (said.error().code != Code::kUnavailable) co_return std::unexpected(std::move(said).error());
   auto known = co_await pool_.run([this, &name] { return kept(name); });
   if (!known)
-    co_return fail(Code::kUnavailable, "referrers of {}: {}, and this agent has not listed them before", subject.str(),
+    co_return fail(Code::kUnavailable, "referrers of {}: {}, and this agent has no cached list", subject.str(),
                    said.error().detail);
   KR_CO_TRY(page.referrers, parse(known->json));
   page.stale = registry::Staleness{.age = known->age, .remembered = true};
@@ -108,7 +108,7 @@ Result<Referrers::Kept> Referrers::kept(const std::string& name) const {
       std::from_chars(begin, begin + kSumDigits, sum, 16).ptr != begin + kSumDigits ||
       std::from_chars(begin + kSumDigits + 1, begin + end, seconds).ptr != begin + end ||
       crc32(std::string_view(content).substr(kSumDigits + 1)) != sum)
-    return fail(Code::kCorrupt, "{}: damaged", name);
+    return fail(Code::kCorrupt, "{}: checksum mismatch", name);
   return Kept{.json = content.substr(end + 1), .age = age_of(seconds)};
 }
 

@@ -157,11 +157,12 @@ net::Task<Storage::Impl::Claim> make_room(std::shared_ptr<Storage::Impl> impl, s
     }
     const auto leaving = impl->leaving(missing, in_use, or_all);
     if (!leaving || leaving->empty() || ++round > kRoundsMax)
-      co_return fail(Code::kDiskFull,
-                     "the agent's disk has no room for {} bytes: {} are missing, and what is in use stays", bytes,
-                     missing);
+      co_return fail(
+          Code::kDiskFull,
+          "not enough space on the agent's disk for {} bytes: {} more are needed, and blobs in use cannot be evicted",
+          bytes, missing);
     for (const Digest& digest : *leaving) {
-      log::info("agent.evicted", "digest={} for room", digest.str());
+      log::info("agent.evicted", "digest={} to free disk space", digest.str());
       if (scheduler != nullptr) KR_CO_CHECK(co_await scheduler->remove(digest));
       auto remove = [impl, digest] { return impl->remove(digest); };
       KR_CO_CHECK(co_await impl->pool.run(remove));

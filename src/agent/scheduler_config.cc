@@ -66,7 +66,7 @@ class Fields {
   }
   template <class Take>
   void number(const nlohmann::json& value, std::string_view name, Take take) {
-    if (!value.is_number_integer() || (!value.is_number_unsigned() && value.get<std::int64_t>() < 0)) return wrong(name, "a whole number, 0 or more");
+    if (!value.is_number_integer() || (!value.is_number_unsigned() && value.get<std::int64_t>() < 0)) return wrong(name, "a non-negative integer");
     take(value.get<std::int64_t>());
   }
   void wrong(std::string_view name, std::string_view what) {
@@ -81,7 +81,7 @@ class Fields {
 
 Result<config::Scheduler> parse_scheduler_config(std::string_view json) {
   const nlohmann::json document = nlohmann::json::parse(json, nullptr, false);
-  if (!document.is_object()) return fail(Code::kInvalidArgument, "decode body: no JSON object");
+  if (!document.is_object()) return fail(Code::kInvalidArgument, "decode body: not a JSON object");
   config::Scheduler made;
   Result<> outcome;
   Fields top(document, "", outcome);

@@ -40,10 +40,10 @@ Result<> allocate(int fd, std::uint64_t bytes) {
   const auto length = static_cast<off_t>(bytes);
   // Only if need be: ext4 writes a file that was ever emptied to the disk when it is closed, and whoever closes it waits.
   KR_TRY(const std::uint64_t before, file::size(fd));
-  if (before > 0 && ::ftruncate(fd, 0) != 0) return fail_errno(errno, "emptying a file");
+  if (before > 0 && ::ftruncate(fd, 0) != 0) return fail_errno(errno, "truncating a file");
   if (bytes == 0 || ::fallocate(fd, 0, 0, length) == 0) return {};
-  if (errno != EOPNOTSUPP && errno != ENOSYS) return fail_errno(errno, "making room for a blob");
-  if (::ftruncate(fd, length) != 0) return fail_errno(errno, "making room for a blob");
+  if (errno != EOPNOTSUPP && errno != ENOSYS) return fail_errno(errno, "allocating disk space for a blob");
+  if (::ftruncate(fd, length) != 0) return fail_errno(errno, "allocating disk space for a blob");
   return {};
 }
 
@@ -158,14 +158,14 @@ Result<> Storage::Impl::set_aside(const Digest& digest) {
     bytes = found->second.bytes;
     cached.erase(found);
   }
-  log::warn("agent.blob_damaged", "digest={} what of it is wrong is fetched again", digest.str());
+  log::warn("agent.blob_damaged", "digest={} corrupt pieces will be downloaded again", digest.str());
   const fs::path from = folder_of(options.cache_dir, digest);
   const fs::path to = folder_of(options.download_dir, digest);
   std::error_code ec;
   fs::remove(from / kMetaName, ec);  // it may be what is wrong
   fs::remove_all(to, ec);
   KR_CHECK(file::make_folders(to.parent_path()));
-  if (::rename(from.c_str(), to.c_str()) != 0) return fail_errno(errno, "setting a damaged blob aside");
+  if (::rename(from.c_str(), to.c_str()) != 0) return fail_errno(errno, "moving a corrupt blob out of the cache");
   std::scoped_lock lock(mutex);
   parts[digest] = {.bytes = bytes, .last_use = ++uses};
   return {};
@@ -248,8 +248,8 @@ Result<std::shared_ptr<p2p::Torrent>> Storage::Impl::find(const std::shared_ptr<
   KR_TRY(auto whole, open_cached(digest));
   if (!whole) return open_part(self, digest);
   auto metainfo = read_metainfo(folder_of(options.cache_dir, digest), digest);
-  if (!metainfo) return fail(Code::kNotFound, "{} has no metainfo here", digest.str());
-  if (metainfo->length != whole->bytes) return fail(Code::kCorrupt, "{} has {} bytes, its metainfo {}", digest.str(), whole->bytes, metainfo->length);
+  if (!metainfo) return fail(Code::kNotFound, "no cached metainfo for blob {}", digest.str());
+  if (metainfo->length != whole->bytes) return fail(Code::kCorrupt, "blob {} has {} bytes, but its metainfo specifies {}", digest.str(), whole->bytes, metainfo->length);
   const Bitfield all(metainfo->piece_count(), true);
   return std::make_shared<StoredTorrent>(self, *std::move(metainfo), std::move(whole->checks), std::move(*whole->fd), UniqueFd(), all, true);
 }
@@ -259,14 +259,14 @@ Result<std::shared_ptr<p2p::Torrent>> Storage::Impl::open_part(const std::shared
   {
     std::scoped_lock lock(mutex);
     const auto found = parts.find(digest);
-    if (found == parts.end()) return fail(Code::kNotFound, "nothing of {} is here", digest.str());
+    if (found == parts.end()) return fail(Code::kNotFound, "blob {} is not in the cache", digest.str());
     trusted = found->second.trusted && !(found->second.checks && found->second.checks->damaged());
   }
   const fs::path folder = folder_of(options.download_dir, digest);
   const auto useless = [&](std::string_view why) {
     log::warn("agent.part_useless", "digest={} reason={}", digest.str(), why);
     (void)remove(digest);
-    return fail(Code::kNotFound, "nothing usable of {} is here", digest.str());
+    return fail(Code::kNotFound, "the partial download of {} is unusable", digest.str());
   };
   auto metainfo = read_metainfo(folder, digest);
   if (!metainfo && metainfo.error().code == Code::kNotFound) return std::unexpected(std::move(metainfo).error());  // create() looks at what is there
@@ -276,7 +276,7 @@ Result<std::shared_ptr<p2p::Torrent>> Storage::Impl::open_part(const std::shared
   auto status = file::open(folder / kStatusName, O_RDWR | O_CREAT, 0644);
   if (!status) return useless(status.error().detail);
   KR_TRY(const std::uint64_t bytes, file::size(fd->get()));
-  if (bytes != metainfo->length) return useless("its length is wrong");
+  if (bytes != metainfo->length) return useless("wrong file size");
 
   PieceChecks::without_readahead(fd->get());
   auto checks = std::make_shared<PieceChecks>(*metainfo);
@@ -406,7 +406,7 @@ net::Task<std::shared_ptr<p2p::Torrent>> Storage::find(Digest digest, std::strin
   auto impl = impl_;
   {
     std::scoped_lock lock(impl->mutex);
-    if (!impl->cached.contains(digest) && !impl->parts.contains(digest)) co_return fail(Code::kNotFound, "nothing of {} is here", digest.str());
+    if (!impl->cached.contains(digest) && !impl->parts.contains(digest)) co_return fail(Code::kNotFound, "blob {} is not in the cache", digest.str());
   }
   auto job = [impl, digest] { return impl->find(impl, digest); };
   co_return co_await impl->pool.run(job);

@@ -38,12 +38,12 @@ net::Task<TagLookup::Found> TagLookup::find(QualifiedTag tag, Want want) {
   if (without_quorum_) co_return co_await find_now(std::move(tag), want);
   KR_CO_TRY(auto said, co_await cluster_.tag(tag, known_manifest(tag, want)));
   learn(tag, said.digest);
-  if (!said.digest) co_return fail(Code::kNotFound, "no tag {}", tag.str());
+  if (!said.digest) co_return fail(Code::kNotFound, "tag {} not found", tag.str());
   co_return Found{*said.digest, std::nullopt, said.pushed_as, std::move(said.manifest)};
 }
 
 net::Task<TagLookup::Found> TagLookup::find_now(QualifiedTag tag, Want want) {
-  Result<Cluster::Tag> said = fail(Code::kUnavailable, "no node of the cluster answers");
+  Result<Cluster::Tag> said = fail(Code::kUnavailable, "the cluster is unreachable");
   Result<> reach;
   if (silent_) reach = co_await check_cluster();
   if (reach) {
@@ -55,7 +55,7 @@ net::Task<TagLookup::Found> TagLookup::find_now(QualifiedTag tag, Want want) {
   }
   if (said && !said->stale) {
     learn(tag, said->digest);
-    if (!said->digest) co_return fail(Code::kNotFound, "no tag {}", tag.str());
+    if (!said->digest) co_return fail(Code::kNotFound, "tag {} not found", tag.str());
     co_return Found{*said->digest, std::nullopt, said->pushed_as, std::move(said->manifest)};
   }
   co_return best(tag, said);
@@ -74,12 +74,14 @@ Result<TagLookup::Found> TagLookup::best(const QualifiedTag& tag, const Result<C
     if (said->stale->age) learn(tag, said->digest, *said->stale->age);
     // It may have come since; what was remembered has gone.
     if (!said->digest)
-      return fail(Code::kUnavailable, "no tag {} on the replica that was asked, and no quorum answers", tag.str());
+      return fail(Code::kUnavailable, "tag {} is unknown to a possibly stale replica, and no quorum is available",
+                  tag.str());
     found = {*said->digest, said->stale, said->pushed_as};
   } else if (known) {
     found = {known->digest, registry::Staleness{.age = known->age, .remembered = true}};
   } else {
-    return fail(Code::kUnavailable, "tag {}: {}, and this agent does not remember it", tag.str(), said.error().detail);
+    return fail(Code::kUnavailable, "tag {}: {}, and this agent has not cached the tag", tag.str(),
+                said.error().detail);
   }
   stale_total_.add();
   const MonotonicTime now = system_clock().monotonic();
@@ -112,7 +114,8 @@ net::Task<void> TagLookup::check_cluster() {
     const auto looked = co_await looked_.wait(seen, silent_ ? kGlance : kPatience);
     if (!looked && looked.error().code == Code::kDeadlineExceeded) set_silent(true);
   }
-  if (silent_) co_return fail(Code::kUnavailable, "no node of the cluster answers, and this agent does not have it");
+  if (silent_)
+    co_return fail(Code::kUnavailable, "the cluster is unreachable, and the content is not in this agent's cache");
   co_return Result<>{};
 }
 
@@ -127,9 +130,9 @@ net::Task<void> TagLookup::look() {
 void TagLookup::set_silent(bool silent) {
   if (silent_.exchange(silent) == silent) return;
   if (silent) {
-    log::warn("agent.cluster_silent", "no node answers; tags are answered from what this agent remembers");
+    log::warn("agent.cluster_silent", "the cluster is unreachable; serving tags from this agent's cache");
   } else {
-    log::info("agent.cluster_answers", "a node answers again");
+    log::info("agent.cluster_answers", "the cluster is reachable again");
   }
 }
 

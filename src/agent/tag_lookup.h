@@ -66,7 +66,8 @@ class TagLookup {
   net::FilePool& pool_;
   const bool without_quorum_;
   metrics::Counter& stale_total_ =
-      metrics::counter("kr_agent_stale_tags_total", "Tags that were answered without the cluster's quorum");
+      metrics::counter("kr_agent_stale_tags_total",
+                       "Tag lookups that the agent served without confirmation by a quorum, and so possibly stale");
   std::atomic<bool> silent_{false};  // no node answered the last question
   std::atomic<bool> looking_{false};
   std::atomic<bool> saving_{false};

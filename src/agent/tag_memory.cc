@@ -60,7 +60,8 @@ void TagMemory::load() {
   auto text = file::read_all(file_, (2 * tags_max_ + kLinesAtLeast) * kLineBytesMax);
   if (!text) {
     if (text.error().code == Code::kNotFound) return;
-    log::warn("agent.tags_unreadable", "file={} error=\"{}\" begun anew", file_.string(), text.error().detail);
+    log::warn("agent.tags_unreadable", "file={} error=\"{}\" starting with an empty tag cache", file_.string(),
+              text.error().detail);
     rewrite_ = true;
     return;
   }
@@ -73,7 +74,8 @@ void TagMemory::load() {
     rest.remove_prefix(end == std::string_view::npos ? rest.size() : end + 1);
   }
   if (damaged > 0) {
-    log::warn("agent.tags_damaged", "file={} lines={} damaged={} left out", file_.string(), lines_, damaged);
+    log::warn("agent.tags_damaged", "file={} lines={} damaged={} skipped the corrupt lines", file_.string(), lines_,
+              damaged);
     rewrite_ = true;
   }
   drop_oldest();

@@ -52,10 +52,10 @@ net::Task<bool> Service::is_only_elsewhere(Digest digest) {
 
 net::Task<void> Service::Impl::write_back(Digest digest, std::string place) {
   KR_CO_TRY(const auto found, co_await metadata_.get_blob(digest));
-  if (!found.readable()) co_return fail(Code::kNotFound, "no blob {}", digest.str());
+  if (!found.readable()) co_return fail(Code::kNotFound, "blob {} not found", digest.str());
   if (std::ranges::binary_search(found.row->backends, place)) co_return Result<>();
   // The same one first for all who ask, so that they share its transfer.
-  Error last{Code::kUnavailable, fmt::format("blob {}: none of its holders answers", digest.str())};
+  Error last{Code::kUnavailable, fmt::format("blob {}: all nodes that hold it are unreachable", digest.str())};
   for (const std::string& label : ring_.get()->order(digest.shard_id())) {
     const auto named = std::ranges::find(found.row->holders, label, &metadata::Holder::label);
     if (named == found.row->holders.end() || named->suspect) continue;
@@ -80,10 +80,10 @@ net::Task<void> Service::Impl::write_back_here(Digest digest, std::string place)
 net::Task<void> Service::Impl::write_back_now(Digest digest, std::string name) {
   const backend::Place* const place = options_.backends == nullptr ? nullptr : options_.backends->named(name);
   if (place == nullptr)
-    co_return fail(Code::kUnsupported, "{} is configured without the backend {}", options_.self, name);
+    co_return fail(Code::kUnsupported, "node {} has no backend {} in its configuration", options_.self, name);
   if (write_backs_.fetch_add(1) >= options_.write_backs_max) {
     --write_backs_;
-    co_return fail(Code::kOverloaded, "{} writes {} blobs to backends already", options_.self,
+    co_return fail(Code::kOverloaded, "node {} has reached its limit of {} concurrent write-backs", options_.self,
                    options_.write_backs_max);
   }
   struct Running {
@@ -103,8 +103,8 @@ net::Task<void> Service::Impl::write_back_now(Digest digest, std::string name) {
 }
 
 net::Task<void> Service::Impl::refresh(std::string name, Digest digest, Duration patience) {
-  if (options_.backends == nullptr) co_return fail(Code::kNotFound, "no blob {}", digest.str());
-  Error last{Code::kUnavailable, fmt::format("blob {}: none of its owners answers", digest.str())};
+  if (options_.backends == nullptr) co_return fail(Code::kNotFound, "blob {} not found", digest.str());
+  Error last{Code::kUnavailable, fmt::format("blob {}: all of its owners are unreachable", digest.str())};
   for (const std::string& label : owners(digest)) {
     auto got = co_await (label == options_.self ? refresh_here(name, digest, patience)
                                                 : peers_.refresh(label, name, digest, patience));
@@ -150,7 +150,7 @@ Result<> Service::Impl::refresh_failed(const std::string& refresh) {
 
 net::Task<void> Service::Impl::refresh_now(std::string name, Digest digest, std::shared_ptr<Run> run) {
   if (options_.backends == nullptr)
-    co_return fail(Code::kUnsupported, "{} is configured without backends", options_.self);
+    co_return fail(Code::kUnsupported, "node {} has no backends configured", options_.self);
   KR_CO_TRY(const auto found, co_await metadata_.get_blob(digest));
   auto repository = Repository::parse(name);
   // Where the record says that it is, else where its namespace belongs.
@@ -159,7 +159,7 @@ net::Task<void> Service::Impl::refresh_now(std::string name, Digest digest, std:
     if (place == nullptr) place = options_.backends->named(recorded);
   if (place == nullptr) place = options_.backends->for_blobs(name);
   if (place == nullptr)
-    co_return fail(Code::kUnsupported, "{} is configured without a backend for {}", options_.self, name);
+    co_return fail(Code::kUnsupported, "node {} has no backend configured for {}", options_.self, name);
   if (found.readable()) {
     KR_CO_TRY(const auto have, co_await who_has(digest, found.row->holders));
     if (!have.empty()) {  // somebody was quicker
@@ -168,7 +168,7 @@ net::Task<void> Service::Impl::refresh_now(std::string name, Digest digest, std:
     }
   }
   KR_CO_TRY(const bool is_going, co_await is_being_purged(*place, metadata_, digest));
-  if (is_going) co_return fail(Code::kNotFound, "no blob {}", digest.str());
+  if (is_going) co_return fail(Code::kNotFound, "blob {} not found", digest.str());
   const std::string key = place->layout.blob(name, digest);
   auto opened = co_await place->backend->open(key, 0);
   if (!opened) co_return failed(*place, std::move(opened).error());
@@ -198,8 +198,8 @@ net::Task<void> Service::Impl::refresh_now(std::string name, Digest digest, std:
     const auto cancelled = co_await cancel_upload(id);  // it may be gone already
     static_cast<void>(cancelled);
     if (pushed.error().code == Code::kDigestMismatch)
-      log::error("blobs.wrong_in_backend", "digest={} backend={} what=\"other bytes under its name\"", digest.str(),
-                 place->name);
+      log::error("blobs.wrong_in_backend", "digest={} backend={} what=\"the stored object does not match its digest\"",
+                 digest.str(), place->name);
     co_return failed(*place, std::move(pushed).error());
   }
   counters().refreshed_bytes.add(static_cast<double>(*appended));

@@ -82,7 +82,8 @@ class Walk {
 
   net::Task<void> look_at(std::vector<std::string> keys) {
     looked_ += keys.size();
-    if (looked_ > kFoldersMax) co_return fail(Code::kTooLarge, "more than {} folders for one page", kFoldersMax);
+    if (looked_ > kFoldersMax)
+      co_return fail(Code::kTooLarge, "listing one page would scan more than {} directories", kFoldersMax);
     std::vector<net::Task<std::vector<std::string>>> questions;
     for (const std::string& key : keys) {
       const Open& open = open_.at(key);

@@ -38,7 +38,7 @@ net::Task<void> BackendTags::note(Repository repository, TagName tag, std::optio
 
 net::Task<Digest> BackendTags::find(Repository repository, TagName tag) {
   const std::string name = repository.str() + ":" + tag.str();
-  const auto none = fail(Code::kNotFound, "no tag {}", name);
+  const auto none = fail(Code::kNotFound, "tag {} not found", name);
   const backend::Place* const place = backends_.for_tag(repository, tag);
   if (place == nullptr) co_return none;
   {
@@ -80,7 +80,8 @@ net::Task<std::string> BackendTags::arrive(Repository repository, std::vector<Ta
       const auto there = co_await place->tag(repository, tag);
       if (there && *there == digest) break;
       if (!there && there.error().code == Code::kCancelled) co_return std::unexpected(there.error());
-      if (now() >= until) co_return fmt::format("{} is stored, and not yet in the {}", tag.str(), place->title());
+      if (now() >= until)
+        co_return fmt::format("{} is stored in the cluster but not yet written to {}", tag.str(), place->title());
       KR_CO_CHECK(co_await net::sleep_for(kArrivePause));
     }
   }

@@ -53,11 +53,11 @@ net::Task<bool> bring(const backend::Place& place, metadata::Client& metadata, b
 }
 
 Result<> may_leave(const Digest& digest, const metadata::BlobFound& found, const StoreId& store) {
-  if (!found.readable()) return fail(Code::kNotFound, "no blob {}", digest.str());
+  if (!found.readable()) return fail(Code::kNotFound, "blob {} not found", digest.str());
   const bool is_kept = found.row->holder(store) != nullptr && found.row->has_durable_backend();
   if (is_kept && found.row->size > kSmallBytes) return {};
-  return fail(Code::kConflict, "blob {} stays: {}", digest.str(),
-              is_kept ? "it is small" : "no durable backend has it");
+  return fail(Code::kConflict, "cannot evict blob {}: {}", digest.str(),
+              is_kept ? "the blob is too small to replicate during its upload" : "no durable backend has it");
 }
 
 net::Task<Left> leave_to_backend(const backend::Backends& backends, metadata::Client& metadata, Digest digest,
@@ -67,14 +67,14 @@ net::Task<Left> leave_to_backend(const backend::Backends& backends, metadata::Cl
   const metadata::BlobRow& row = *found.row;
   const backend::Place* const place = durable_place(backends, row);
   if (place == nullptr)
-    co_return fail(Code::kConflict, "blob {} stays: its backend is not in this node's configuration", digest.str());
+    co_return fail(Code::kConflict, "cannot evict blob {}: its backend is not configured on this node", digest.str());
   if (!mutant(Mutant::kLeavesUnasked)) {
     const auto object = co_await place->backend->stat(place->layout.blob("", digest));
     if (!object && object.error().code != Code::kNotFound)
       co_return std::unexpected(Error(object.error()).within(place->title()));
     if (!object || object->bytes != row.size || (object->digest && object->digest != digest)) {
-      log::warn("blobs.lost_by_backend", "digest={} backend={} what=\"it is written there again\"", digest.str(),
-                place->name);
+      log::warn("blobs.lost_by_backend", "digest={} backend={} what=\"writing the blob to the backend again\"",
+                digest.str(), place->name);
       KR_CO_CHECK(co_await metadata.unbacked(digest, place->name));
       co_return Left{.bytes = 0, .lost_by = place};
     }

@@ -18,7 +18,7 @@ constexpr Duration kReleasePatience = std::chrono::seconds(3);
 
 net::Task<void> Service::Impl::remove(Digest digest) {
   KR_CO_TRY(const auto found, co_await metadata_.get_blob(digest));
-  if (!found.readable()) co_return fail(Code::kNotFound, "no blob {}", digest.str());
+  if (!found.readable()) co_return fail(Code::kNotFound, "blob {} not found", digest.str());
   KR_CO_CHECK(co_await metadata_.delete_blob(digest));
   std::map<std::string, std::vector<Digest>> by_label{{options_.self, {digest}}};
   for (const metadata::Holder& holder : found.row->holders) by_label[holder.label] = {digest};

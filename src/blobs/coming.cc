@@ -33,7 +33,8 @@ class Growing final : public Source {
       const bool has_ended = session_->abandoned || session_->complete;
       const bool is_checked = session_->is_as_hinted;
       if (has_ended && !is_checked)
-        co_return fail(Code::kUnavailable, "{} did not come whole", session_->hints.digest->str());
+        co_return fail(Code::kUnavailable, "the transfer of blob {} was incomplete or failed verification",
+                       session_->hints.digest->str());
       std::uint64_t there = session_->received.load(std::memory_order_acquire);
       if (!is_checked) there = std::min(there, blob_bytes - std::min(blob_bytes, kHeldBackBytes));
       if (there > at) {
@@ -87,7 +88,7 @@ Result<std::unique_ptr<Source>> Service::Impl::open_arriving(const Repository& r
     if (!newest || std::pair(session->busy, session->touched) > std::pair(newest->busy, newest->touched))
       newest = session;
   }
-  if (!newest) return fail(Code::kNotFound, "nobody pushes {} to this node", digest.str());
+  if (!newest) return fail(Code::kNotFound, "blob {} is not being pushed to this node", digest.str());
   const std::uint64_t bytes = newest->hints.bytes.value_or(0);
   auto growing = std::make_unique<Growing>(newest, kPusherSilenceMax);
   if (bytes == 0 || !growing->is_admitted()) return fail(Code::kPending, "{} is being pushed", digest.str());
@@ -97,7 +98,7 @@ Result<std::unique_ptr<Source>> Service::Impl::open_arriving(const Repository& r
 
 net::Task<std::unique_ptr<Source>> Service::Impl::open_coming(std::string name, Digest digest, std::uint64_t offset,
                                                               std::optional<std::uint64_t> length) {
-  Error last{Code::kUnavailable, fmt::format("blob {}: none of its owners answers", digest.str())};
+  Error last{Code::kUnavailable, fmt::format("blob {}: all of its owners are unreachable", digest.str())};
   for (const std::string& label : owners(digest)) {
     if (label == options_.self) {
       auto opened = co_await open_coming_here(name, digest, offset, length);
@@ -129,7 +130,7 @@ net::Task<std::unique_ptr<Source>> Service::Impl::open_coming_here(std::string n
     if (run->fills && !run->ended) {
       auto growing = std::make_unique<Growing>(run->upload, kSilenceMax);
       if (!growing->is_admitted())
-        co_return fail(Code::kPending, "{} goes on, and {} read it already", refresh, kReadersMax);
+        co_return fail(Code::kPending, "{} is in progress and already has {} readers", refresh, kReadersMax);
       KR_CO_CHECK(select(*growing, digest, *run->upload->hints.bytes, offset, length));
       co_return growing;
     }
@@ -138,7 +139,7 @@ net::Task<std::unique_ptr<Source>> Service::Impl::open_coming_here(std::string n
       co_return co_await open(digest, offset, length, std::move(in));
     }
     const Duration left = deadline - system_clock().monotonic();
-    if (left <= Duration::zero()) co_return fail(Code::kPending, "{} goes on", refresh);
+    if (left <= Duration::zero()) co_return fail(Code::kPending, "{} is still in progress", refresh);
     const auto waited = co_await run->changed.wait(seen, left);
     if (!waited && waited.error().code == Code::kCancelled) co_return std::unexpected(waited.error());
   }

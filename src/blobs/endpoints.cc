@@ -34,20 +34,20 @@ Result<std::uint64_t> number(std::string_view key, std::string_view text) {
   std::uint64_t value = 0;
   const auto [end, ec] = std::from_chars(text.data(), text.data() + text.size(), value);
   if (ec != std::errc() || end != text.data() + text.size()) {
-    return fail(Code::kInvalidArgument, "{} is no number: \"{:.40}\"", key, text);
+    return fail(Code::kInvalidArgument, "{} is not a number: \"{:.40}\"", key, text);
   }
   return value;
 }
 
 Result<std::uint64_t> number(const http::RequestHead& head, std::string_view key) {
   const auto text = head.query(key);
-  if (!text) return fail(Code::kInvalidArgument, "no {} in the query", key);
+  if (!text) return fail(Code::kInvalidArgument, "missing query parameter {}", key);
   return number(key, *text);
 }
 
 Result<std::string> text(const http::RequestHead& head, std::string_view key) {
   auto value = head.query(key);
-  if (!value || value->empty()) return fail(Code::kInvalidArgument, "no {} in the query", key);
+  if (!value || value->empty()) return fail(Code::kInvalidArgument, "missing query parameter {}", key);
   return *std::move(value);
 }
 

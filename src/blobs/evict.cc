@@ -12,7 +12,7 @@ constexpr Duration kLockTimeout = std::chrono::seconds(60);
 }  // namespace
 
 net::Task<std::uint64_t> Service::Impl::evict(Digest digest) {
-  if (options_.backends == nullptr) co_return fail(Code::kConflict, "there are no backends");
+  if (options_.backends == nullptr) co_return fail(Code::kConflict, "cannot evict blobs: no backends are configured");
   // Most blobs stay, and this node's replica knows that without asking anybody.
   KR_CO_TRY(const auto known, co_await metadata_.get_blob(digest, false, metadata::Read::kLocal));
   KR_CO_CHECK(may_leave(digest, known, store_.id()));
@@ -21,7 +21,7 @@ net::Task<std::uint64_t> Service::Impl::evict(Digest digest) {
   KR_CO_TRY(const Left left, co_await leave_to_backend(*options_.backends, metadata_, digest, store_.id()));
   if (left.lost_by != nullptr) {
     scope().spawn("blobs.write_back", write_back_here(digest, left.lost_by->name));
-    co_return fail(Code::kConflict, "blob {} stays: the {} has lost it", digest.str(), left.lost_by->title());
+    co_return fail(Code::kConflict, "cannot evict blob {}: it is missing from {}", digest.str(), left.lost_by->title());
   }
   auto removed = co_await file_pool_.run([this, digest] { return store_.remove(digest); });
   if (!removed && removed.error().code != Code::kNotFound) co_return std::unexpected(std::move(removed).error());

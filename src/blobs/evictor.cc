@@ -117,7 +117,8 @@ net::Task<void> Evictor::Impl::round() {
   if (gone > 0) log::info("blobs.evicted", "blobs={} bytes={}", blobs_gone, gone);
   if (gone < excess)
     log::warn("blobs.disk_stays_full",
-              "missing_bytes={} what=\"no more of this node's blobs are in a durable backend: add disk\"",
+              "missing_bytes={} what=\"no remaining blob has a copy in a durable backend, so none can be evicted; add "
+              "disk space\"",
               excess - gone);
   co_return Result<>();
 }

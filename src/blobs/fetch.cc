@@ -31,7 +31,7 @@ net::Task<void> Service::Impl::check_local(Digest digest) {
 net::Task<void> Service::Impl::ensure_local_now(Digest digest) {
   for (int attempt = 0; attempt < kAttempts; ++attempt) {
     KR_CO_TRY(auto found, co_await metadata_.get_blob(digest));
-    if (!found.readable()) co_return fail(Code::kNotFound, "no blob {}", digest.str());
+    if (!found.readable()) co_return fail(Code::kNotFound, "blob {} not found", digest.str());
     std::shared_ptr<blob::Upload> fetched;
     auto local = co_await check_local(digest);
     if (!local && local.error().code != Code::kNotFound && local.error().code != Code::kCorrupt) co_return local;
@@ -46,7 +46,7 @@ net::Task<void> Service::Impl::ensure_local_now(Digest digest) {
     // From here on nobody else places, enters or unlinks it on this node.
     KR_CO_TRY(auto guard, co_await locks_.acquire(digest, kLockTimeout));
     KR_CO_TRY(auto now, co_await metadata_.get_blob(digest));
-    if (!now.readable()) co_return fail(Code::kNotFound, "no blob {}", digest.str());
+    if (!now.readable()) co_return fail(Code::kNotFound, "blob {} not found", digest.str());
     if (fetched) {
       KR_CO_CHECK(co_await file_pool_.run([fetched] { return fetched->place(); }));
     } else if (!store_.has(digest)) {
@@ -60,7 +60,7 @@ net::Task<void> Service::Impl::ensure_local_now(Digest digest) {
     const Code code = entered.error().code;
     if (code != Code::kConflict && code != Code::kOutcomeUnknown) co_return std::unexpected(std::move(entered).error());
   }
-  co_return fail(Code::kUnavailable, "blob {}: its record kept changing while this node entered it", digest.str());
+  co_return fail(Code::kUnavailable, "blob {}: its record kept changing while this node registered its replica", digest.str());
 }
 
 net::Task<std::shared_ptr<blob::Upload>> Service::Impl::download(Digest digest, metadata::BlobRow row) {
@@ -98,11 +98,11 @@ net::Task<std::shared_ptr<blob::Upload>> Service::Impl::download(Digest digest, 
   }
   const metadata::Holder* const named = row.holder(store_.id());
   if (answered && named != nullptr && !named->suspect && row.holders.size() == 1) {
-    log::error("blobs.last_copy_lost", "digest={} what=\"its only holder has no good file; push it again\"", digest.str());
+    log::error("blobs.last_copy_lost", "digest={} what=\"the only replica is missing or corrupt; push it again\"", digest.str());
     auto noted = co_await metadata_.suspect(digest, store_.id());
     (void)noted;  // for the operator; the next attempt notes it again
   }
-  co_return fail(Code::kUnavailable, "blob {}: no other node gives it{}", digest.str(), why);
+  co_return fail(Code::kUnavailable, "blob {}: cannot fetch it from any other node{}", digest.str(), why);
 }
 
 void Service::Impl::damaged(const Digest& digest) { scope().spawn("blobs.repair", repair(digest)); }
@@ -137,7 +137,7 @@ net::Task<void> Service::Impl::stage_here(std::string transfer, std::optional<Di
       // Whoever still wants the one that gives way sends it again.
       const auto oldest = std::ranges::min_element(staged_, {}, [](const auto& entry) { return entry.second->touched; });
       if (oldest->second->touched > system_clock().monotonic() - options_.upload_moves) {
-        co_return fail(Code::kOverloaded, "{} transfers wait on this node, no more are taken", staged_.size());
+        co_return fail(Code::kOverloaded, "too many pending transfers on this node ({})", staged_.size());
       }
       staged_.erase(oldest);
     }
@@ -170,7 +170,7 @@ net::Task<StoreId> Service::Impl::place_here(std::string transfer, Digest digest
   if (!staged) {
     // The answer to an earlier call may have been lost.
     if (store_.has(digest)) co_return store_.id();
-    co_return fail(Code::kNotFound, "no transfer {} of blob {} on this node", transfer, digest.str());
+    co_return fail(Code::kNotFound, "transfer {} of blob {} not found on this node", transfer, digest.str());
   }
   if (!staged->digest) KR_CO_CHECK(co_await ingest_pool_.run([staged, digest] { return staged->upload->finish(digest); }));
   KR_CO_TRY(auto guard, co_await locks_.acquire(digest, kLockTimeout));

@@ -20,7 +20,7 @@ net::Task<std::uint64_t> until_received(std::shared_ptr<Session> session, std::u
   for (;;) {
     const std::uint64_t seen = session->grown.version();
     // A push that has its quorum forgets the session while this goes on to the end.
-    if (session->abandoned && !session->complete) co_return fail(Code::kCancelled, "the upload was given up");
+    if (session->abandoned && !session->complete) co_return fail(Code::kCancelled, "the upload was abandoned");
     const bool is_complete = session->complete;
     const std::uint64_t there = session->received;
     if (there >= least || is_complete) co_return there;
@@ -49,11 +49,13 @@ void Service::Impl::follow(const std::shared_ptr<Session>& session, std::optiona
 
 net::Task<void> Service::Impl::send_growing(std::shared_ptr<Session> session, std::shared_ptr<Follower> follower) {
   KR_CO_TRY(const std::uint64_t there, co_await until_received(session, kFollowBytesMin));
-  if (there < kFollowBytesMin) co_return fail(Code::kUnsupported, "it is small");
+  if (there < kFollowBytesMin)
+    co_return fail(Code::kUnsupported, "the blob is too small to replicate during its upload");
   Body body{.fd = session->upload->fd(),
             .grown = [session](std::uint64_t sent) { return until_received(session, sent + 1); },
             .midstates = midstates_to_send(*session->upload)};
-  Result<> staged = fail(Code::kOverloaded, "{} copies follow their pushes already", kFollowingMax);
+  Result<> staged =
+      fail(Code::kOverloaded, "too many replicas are being streamed during uploads (limit {})", kFollowingMax);
   if (++following_ <= kFollowingMax)
     staged = co_await peers_.stage(follower->label, follower->transfer, follower->digest, std::move(body));
   --following_;

@@ -66,7 +66,7 @@ bool was_forwarded(const http::RequestHead& head) { return head.headers.has(kFor
 net::Task<void> forward(http::Exchange& exchange, http::Client& client, ring::Address address) {
   const http::RequestHead& head = exchange.request();
   KR_ASSERT(!was_forwarded(head));
-  if (address.by_way && head.headers.has(kByWayHeader)) co_return fail(Code::kUnavailable, "neither the node that was asked nor this one reaches the one that has it");
+  if (address.by_way && head.headers.has(kByWayHeader)) co_return fail(Code::kUnavailable, "the target node is unreachable, both directly and through this node");
   // A third node finds out by itself whose it is, as if a client had asked it.
   const char* const header = address.by_way ? kByWayHeader : kForwardedHeader;
   auto sent = co_await send_on(exchange, client, std::move(address), head.target, header);
@@ -81,7 +81,7 @@ void add_passing_on(http::Router& router, http::Client& client, ring::Addresses 
       const std::string& target = at->request().target;
       const std::size_t rest = target.find('/', kVia.size());
       const auto address = (*known)(at->param(0));
-      if (!address || rest == std::string::npos || was_forwarded(at->request())) co_return fail(Code::kNotFound, "no node {} to pass this on to", at->param(0));
+      if (!address || rest == std::string::npos || was_forwarded(at->request())) co_return fail(Code::kNotFound, "cannot forward the request to node {}", at->param(0));
       auto sent = co_await send_on(*at, *by, *address, target.substr(rest), kForwardedHeader);
       co_return sent;
     };

@@ -22,7 +22,7 @@ class HttpStream final : public Stream {
   net::Task<std::size_t> read(std::span<char> into) override {
     if (left_ == 0) co_return std::size_t{0};
     KR_CO_TRY(const std::size_t got, co_await response_.read(into.first(std::min<std::uint64_t>(into.size(), left_))));
-    if (got == 0) co_return fail(Code::kClosed, "the other node sent {} bytes too few", left_);
+    if (got == 0) co_return fail(Code::kClosed, "the other node's response ended {} bytes early", left_);
     left_ -= got;
     co_return got;
   }
@@ -45,12 +45,12 @@ HttpPeers::HttpPeers(http::Client& client, ring::Addresses addresses)
 
 net::Task<http::ClientResponse> HttpPeers::ask(std::string label, Ask ask) {
   const std::optional<Address> found = addresses_(label);
-  if (!found) co_return fail(Code::kUnavailable, "no node {} in the ring", label);
+  if (!found) co_return fail(Code::kUnavailable, "node {} is not in the ring", label);
   if (!ask.probe) {
     const std::scoped_lock lock(mutex_);
     const auto down = down_until_.find(label);
     if (down != down_until_.end() && system_clock().monotonic() < down->second) {
-      co_return fail(Code::kUnavailable, "node {} ({}:{}) did not answer a moment ago", label, found->host,
+      co_return fail(Code::kUnavailable, "node {} ({}:{}) was unreachable on a recent attempt", label, found->host,
                      found->port);
     }
   }
@@ -86,8 +86,8 @@ net::Task<http::ClientResponse> HttpPeers::ask(std::string label, Ask ask) {
   Error error = http::error_from(response.status, text ? *text : std::string(), "node " + label);
   const std::string_view code = response.headers.first(kCodeHeader);
   if (found->by_way && response.status == 404 && code.empty())
-    co_return fail(Code::kUnavailable, "node {} is not reached from here, and {} does not pass requests on to it", label, found->host);
-  if (is_new && response.status == 404 && code.empty()) co_return fail(Code::kUnsupported, "node {} is of an older release", label);
+    co_return fail(Code::kUnavailable, "node {} is unreachable from this node, and {} does not relay requests to it", label, found->host);
+  if (is_new && response.status == 404 && code.empty()) co_return fail(Code::kUnsupported, "node {} runs an older release that does not support this request", label);
   unsigned number = 0;
   if (std::from_chars(code.data(), code.data() + code.size(), number).ec == std::errc() && number <= 255) {
     error.code = static_cast<Code>(number);
@@ -170,7 +170,7 @@ net::Task<std::unique_ptr<Stream>> HttpPeers::open(std::string label, Digest dig
            .timeout = std::chrono::seconds(30)};
   KR_CO_TRY(auto response, co_await ask(label, std::move(what)));
   if (response.content_length != length) {
-    co_return fail(Code::kCorrupt, "node {} has another length of blob {}", label, digest.str());
+    co_return fail(Code::kCorrupt, "node {} reports a different size for blob {}", label, digest.str());
   }
   co_return std::make_unique<HttpStream>(std::move(response), length);
 }
@@ -218,7 +218,7 @@ net::Task<Coming> HttpPeers::open_coming(std::string label, std::string name, Di
   const std::string_view bytes = response.headers.first(kBlobBytesHeader);
   const auto [end, ec] = std::from_chars(bytes.data(), bytes.data() + bytes.size(), coming.blob_bytes);
   if (bytes.empty() || ec != std::errc() || end != bytes.data() + bytes.size() || !response.content_length)
-    co_return fail(Code::kProtocol, "node {} does not say how long blob {} is", label, digest.str());
+    co_return fail(Code::kProtocol, "node {} did not report the size of blob {}", label, digest.str());
   coming.stream = std::make_unique<HttpStream>(std::move(response), coming.length);
   co_return coming;
 }

@@ -61,7 +61,7 @@ class Pipeline : public std::enable_shared_from_this<Pipeline> {
       if (post(part)) co_return Result<>();
       KR_CO_CHECK(co_await net::sleep_for(std::chrono::milliseconds(10)));
     }
-    co_return fail(Code::kOverloaded, "uploads are written more slowly than they come; try again");
+    co_return fail(Code::kOverloaded, "uploads are arriving faster than they can be written to disk; try again");
   }
 
   /// False where the pool's queue is full.
@@ -161,7 +161,7 @@ class Feeder : public std::enable_shared_from_this<Feeder> {
     const std::size_t want = length_ ? std::min(until_end, *length_ - read_) : until_end;
     KR_CO_TRY(const std::size_t got, co_await fill({into, want}, body_));
     if (before_ + read_ + got > to_.bytes_max) {
-      co_return fail(Code::kTooLarge, "the blob has more than {} bytes, which would be more than {} pieces", to_.bytes_max, kPiecesMax);
+      co_return fail(Code::kTooLarge, "the blob exceeds the limit of {} bytes ({} pieces); raise metainfogen.piece_lengths", to_.bytes_max, kPiecesMax);
     }
     read_ += got;
     is_short_ = got < want;
@@ -212,7 +212,7 @@ net::Task<void> skip(std::uint64_t bytes, BodyReader body) {
   std::array<char, 16384> buffer;
   while (bytes > 0) {
     KR_CO_TRY(const std::size_t got, co_await body(std::span(buffer).first(std::min<std::uint64_t>(bytes, buffer.size()))));
-    if (got == 0) co_return fail(Code::kInvalidArgument, "the body ended {} bytes before what was there already", bytes);
+    if (got == 0) co_return fail(Code::kInvalidArgument, "the resent body ended {} bytes before the current upload offset", bytes);
     bytes -= got;
   }
   co_return Result<>();

@@ -25,12 +25,12 @@ net::Task<void> Service::Impl::let_go_here(Digest digest, std::uint64_t epoch) {
   KR_CO_TRY(auto guard, co_await locks_.acquire(digest, kLockTimeout));
   auto ring = ring_.get();
   if (ring->epoch() < epoch) {
-    co_return fail(Code::kUnavailable, "{} has not adopted ring {} yet, it works with ring {}", options_.self, epoch, ring->epoch());
+    co_return fail(Code::kUnavailable, "node {} has not adopted ring {} yet and still uses ring {}", options_.self, epoch, ring->epoch());
   }
   KR_CO_TRY(auto found, co_await metadata_.get_blob(digest));
-  if (!found.readable()) co_return fail(Code::kNotFound, "no blob {}", digest.str());
+  if (!found.readable()) co_return fail(Code::kNotFound, "blob {} not found", digest.str());
   if (found.row->holder(store_.id()) == nullptr && !store_.has(digest)) {
-    co_return fail(Code::kNotFound, "{} neither holds blob {} nor has a file of it", options_.self, digest.str());
+    co_return fail(Code::kNotFound, "node {} has no replica of blob {}", options_.self, digest.str());
   }
   auto left = co_await let_go_locked(digest, *std::move(found.row), std::move(ring));
   co_return left;
@@ -45,10 +45,10 @@ net::Task<void> Service::Impl::let_go_locked(Digest digest, metadata::BlobRow ro
   for (const std::string& label : labels) {
     auto held = co_await net::with_deadline(options_.have_timeout, peers_.have(label, digest));
     if (!held && held.error().code == Code::kCancelled) co_return std::unexpected(std::move(held).error());
-    if (!held) co_return fail(Code::kUnavailable, "blob {} stays: its owner {} does not say that it has it: {}", digest.str(), label, held.error().detail);
+    if (!held) co_return fail(Code::kUnavailable, "keeping the replica of blob {}: owner {} did not confirm that it has one: {}", digest.str(), label, held.error().detail);
     const metadata::Holder* const holder = row.holder(held->store);
     if (holder == nullptr || holder->suspect || held->bytes != row.size) {
-      co_return fail(Code::kUnavailable, "blob {} stays: its owner {} is not a holder of all its {} bytes", digest.str(), label, row.size);
+      co_return fail(Code::kUnavailable, "keeping the replica of blob {}: owner {} has no intact replica of {} bytes", digest.str(), label, row.size);
     }
     stores.push_back(held->store);
   }
@@ -89,7 +89,7 @@ net::Task<Scrubbed> Service::Impl::scrub_locked(Digest digest, Orphans orphans) 
   const metadata::BlobRow& row = *found.row;
   const metadata::Holder* const named = row.holder(store_.id());
   if (bytes && *bytes != row.size) {
-    log::error("blobs.wrong_size", "digest={} bytes={} of={} what=\"set aside as .damaged\"", digest.str(), *bytes, row.size);
+    log::error("blobs.wrong_size", "digest={} bytes={} of={} what=\"renamed the file to *.damaged\"", digest.str(), *bytes, row.size);
     KR_CO_CHECK(co_await file_pool_.run([this, digest] { return store_.set_aside(digest); }));
     bytes = fail(Code::kNotFound, "");
   }
@@ -113,7 +113,7 @@ net::Task<Scrubbed> Service::Impl::scrub_locked(Digest digest, Orphans orphans) 
 
 /// The record names this store and the file is not there. While nobody else has the blob it stays named, as suspect.
 net::Task<Scrubbed> Service::Impl::forget_missing(Digest digest) {
-  log::error("blobs.file_missing", "digest={} what=\"the record names this store; copied again from another holder\"", digest.str());
+  log::error("blobs.file_missing", "digest={} what=\"the replica is missing from this disk and will be restored from another node\"", digest.str());
   auto lost = co_await metadata_.lost(digest, store_.id(), static_cast<std::uint32_t>(owners_count()));
   if (lost) co_return Scrubbed::kMissing;
   if (lost.error().code != Code::kConflict) co_return std::unexpected(std::move(lost).error());

@@ -1,5 +1,5 @@
-// Whose a blob is, for nodes that ask who comes (docs/security.md): a digest is read only through a repository that has
-// it.
+// Whose a blob is, for nodes that ask who comes (docs/guides/authorization.md): a digest is read only through a
+// repository that has it.
 
 #include "src/blobs/impl.h"
 #include "src/blobs/proof.h"
@@ -22,7 +22,7 @@ net::Task<bool> Service::Impl::claim(Repository repository, Digest digest) {
   if (!found.readable()) co_return false;
   const backend::Place* const place =
       options_.backends == nullptr ? nullptr : options_.backends->for_blobs(repository.str());
-  if (place == nullptr) co_return fail(Code::kNotFound, "no blob {}", digest.str());
+  if (place == nullptr) co_return fail(Code::kNotFound, "blob {} not found", digest.str());
   KR_CO_CHECK(co_await prove(*place, repository, digest));
   KR_CO_CHECK(co_await metadata_.mount(std::move(repository), digest));
   co_return true;
@@ -31,7 +31,7 @@ net::Task<bool> Service::Impl::claim(Repository repository, Digest digest) {
 net::Task<bool> Service::admit(std::string name, Digest digest) {
   if (!members_only()) co_return true;
   auto repository = Repository::parse(name);
-  if (!repository) co_return fail(Code::kNotFound, "no blob {}", digest.str());
+  if (!repository) co_return fail(Code::kNotFound, "blob {} not found", digest.str());
   // Who has it keeps it, so an old answer will do where it is yes.
   const auto known = co_await find_stale(digest, *repository);
   if (known) co_return true;

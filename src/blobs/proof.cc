@@ -8,7 +8,7 @@ bool tells_repositories(const backend::Place& place) {
 
 net::Task<void> prove(const backend::Place& place, Repository repository, Digest digest) {
   const backend::Layout& layout = place.layout;
-  const auto none = fail(Code::kNotFound, "no blob {}", digest.str());
+  const auto none = fail(Code::kNotFound, "blob {} not found", digest.str());
   if (!tells_repositories(place)) co_return none;
   // Upstream registries are asked in the repository's name; in a docker registry's storage each layer and manifest has
   // a link.

@@ -91,9 +91,9 @@ Error too_few(const Digest& digest, std::size_t placed, std::size_t quorum, cons
   std::string why;
   for (const auto& [label, error] : errors) why += fmt::format("; {}", error.detail);
   if (std::ranges::any_of(errors, [](const auto& one) { return one.second.code == Code::kUnavailable || one.second.code == Code::kClosed; }))
-    why += ". Start the nodes that do not answer; for those that are gone for good start others in their place (kraken status says how)";
+    why += ". Start the unreachable nodes, or replace them if they are permanently lost (see `kraken status`)";
   return {full ? Code::kDiskFull : Code::kUnavailable,
-          fmt::format("blob {}: {} of the {} copies that a push needs could be stored{}", digest.str(), placed, quorum, why)};
+          fmt::format("blob {}: stored only {} of the {} replicas required for a push{}", digest.str(), placed, quorum, why)};
 }
 
 // A push of the largest blob to the slowest disks ends before.
@@ -189,7 +189,7 @@ net::Task<bool> Service::Impl::push(std::shared_ptr<Session> session, Digest dig
     }
     log::debug("blobs.commit_again", "digest={} why={}", digest.str(), committed.error().to_string());
   }
-  co_return fail(Code::kUnavailable, "blob {}: its record kept changing while it was pushed; push again", digest.str());
+  co_return fail(Code::kUnavailable, "blob {}: its record kept changing during the push; push again", digest.str());
 }
 
 /// As a client would that has this node's file.
@@ -218,7 +218,7 @@ net::Task<void> Service::Impl::push_again(Digest digest) {
     static_cast<void>(cancelled);
   }
   if (!pushed && pushed.error().code == Code::kDigestMismatch) {
-    log::error("blobs.damaged", "digest={} what=\"set aside as .damaged\"", digest.str());
+    log::error("blobs.damaged", "digest={} what=\"renamed the file to *.damaged\"", digest.str());
     KR_CO_TRY(auto guard, co_await locks_.acquire(digest, kLockTimeout));
     co_return co_await file_pool_.run([this, digest] { return store_.set_aside(digest); });
   }

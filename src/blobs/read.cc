@@ -93,7 +93,7 @@ class Reading final : public Source {
   }
 
   net::Task<void> next_stream() {
-    Error last{Code::kUnavailable, fmt::format("blob {}: none of its holders answers", metainfo_->metainfo.digest.str())};
+    Error last{Code::kUnavailable, fmt::format("blob {}: all nodes that hold it are unreachable", metainfo_->metainfo.digest.str())};
     while (!candidates_.empty()) {
       const std::string label = candidates_.front();
       candidates_.erase(candidates_.begin());
@@ -122,7 +122,7 @@ class Reading final : public Source {
 
 Result<> select(Source& source, const Digest& digest, std::uint64_t blob_bytes, std::uint64_t offset, std::optional<std::uint64_t> length) {
   if (offset > blob_bytes || length.value_or(0) > blob_bytes - offset) {
-    return fail(Code::kRangeNotSatisfiable, "blob {} has {} bytes", digest.str(), blob_bytes);
+    return fail(Code::kRangeNotSatisfiable, "range not satisfiable: blob {} has {} bytes", digest.str(), blob_bytes);
   }
   source.blob_bytes = blob_bytes;
   source.offset = offset;
@@ -138,7 +138,7 @@ net::Task<metadata::BlobRow> Service::Impl::record(Digest digest, std::optional<
   const bool lacking = found ? now.stale() && !found->readable() : may_be_lacking(found.error().code);
   if (lacking) found = co_await read(metadata_);
   if (!found) co_return std::unexpected(std::move(found).error());
-  if (!found->readable()) co_return fail(Code::kNotFound, "no blob {}", digest.str());
+  if (!found->readable()) co_return fail(Code::kNotFound, "blob {} not found", digest.str());
   co_return *std::move(found->row);
 }
 
@@ -205,7 +205,7 @@ net::Task<std::unique_ptr<Source>> Service::Impl::open_of(Digest digest, const m
 
 net::Task<std::unique_ptr<Source>> Service::Impl::open_local(Digest digest, std::uint64_t offset,
                                                              std::optional<std::uint64_t> length) {
-  if (!store_.has(digest)) co_return fail(Code::kNotFound, "no file of blob {} on this node", digest.str());
+  if (!store_.has(digest)) co_return fail(Code::kNotFound, "blob {} is not stored on this node", digest.str());
   KR_CO_TRY(auto known, co_await metainfo(digest));
   auto reading = std::make_unique<Reading>(shared_from_this(), known);
   KR_CO_CHECK(select(*reading, digest, known->metainfo.length, offset, length));

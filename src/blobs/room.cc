@@ -25,9 +25,9 @@ net::Task<std::string> Service::Impl::room_elsewhere() {
     const auto room = co_await net::with_deadline(kAsk, peers_.has_room(member.label));
     if (!room && room.error().code == Code::kCancelled) co_return std::unexpected(room.error());
     if (room && *room) co_return member.label;
-    others += fmt::format(", {} {}", member.label, room ? "is full" : "does not answer");
+    others += fmt::format(", {} {}", member.label, room ? "is full" : "is unreachable");
   }
-  co_return fail(Code::kDiskFull, "no node has room for an upload: the disk of {} is below blobs.reserve{}",
+  co_return fail(Code::kDiskFull, "no node has space for an upload: free space on {} is below blobs.reserve{}",
                  options_.self, others);
 }
 
@@ -44,9 +44,9 @@ net::Task<void> Service::Impl::watch_room() {
     }
     if (room_.exchange(room) != room)
       log::warn("blobs.room", "full={} {}", room != Room::kHere,
-                room == Room::kHere        ? "Uploads are taken here"
-                : room == Room::kElsewhere ? "What comes to this node goes to others"
-                                           : "No node has room: uploads are refused");
+                room == Room::kHere        ? "This node accepts uploads"
+                : room == Room::kElsewhere ? "Uploads to this node are forwarded to other nodes"
+                                           : "No node has free space; uploads are rejected");
   }
 }
 

@@ -85,7 +85,7 @@ bool Service::is_upload_of(const Repository& repository, const UploadId& id) con
 net::Task<Stat> Service::stat(Digest digest, bool renew, std::optional<Repository> in) {
   if (renew) {
     KR_CO_TRY(auto row, co_await (in ? impl_->metadata_.touch_in(*in, digest) : impl_->metadata_.touch(digest)));
-    if (metadata::is_lost(row)) co_return fail(Code::kNotFound, "blob {}: every disk that had it has lost it; push it again", digest.str());
+    if (metadata::is_lost(row)) co_return fail(Code::kNotFound, "blob {}: all replicas are lost; push it again", digest.str());
     co_return Stat{.bytes = row.size};
   }
   KR_CO_TRY(auto row, co_await impl_->record(digest, std::move(in)));

@@ -19,7 +19,7 @@ constexpr std::size_t kFirstBytes = 64u << 10;
 constexpr Duration kBusyPatience = std::chrono::minutes(2);
 
 std::unexpected<Error> all_move(std::size_t uploads) {
-  return fail(Code::kOverloaded, "{} uploads are under way on this node, no more are taken (blobs.uploads_max)", uploads);
+  return fail(Code::kOverloaded, "too many uploads in progress on this node ({}); retry later or raise blobs.uploads_max", uploads);
 }
 
 /// `first`, and then what `rest` gives.
@@ -88,7 +88,7 @@ net::Task<Taken> Service::Impl::take(UploadId id, std::optional<Digest> commit) 
         co_return taken;
       }
       const auto found = sessions_.find(id);
-      if (found == sessions_.end()) co_return fail(Code::kNotFound, "no upload {} on this node", id.str());
+      if (found == sessions_.end()) co_return fail(Code::kNotFound, "upload {} not found on this node", id.str());
       taken.session = found->second;
       seen = taken.session->freed.version();
       if (!taken.session->busy) {
@@ -102,7 +102,7 @@ net::Task<Taken> Service::Impl::take(UploadId id, std::optional<Digest> commit) 
       }
     }
     const Duration left = until - system_clock().monotonic();
-    if (left <= Duration::zero()) co_return fail(Code::kConflict, "another request is working on upload {}", id.str());
+    if (left <= Duration::zero()) co_return fail(Code::kConflict, "upload {} is in use by another request", id.str());
     auto waited = co_await taken.session->freed.wait(seen, left);
     if (!waited && waited.error().code == Code::kCancelled) co_return std::unexpected(std::move(waited).error());
   }
@@ -149,7 +149,7 @@ net::Task<UploadId> Service::Impl::start_upload(UploadHints hints) {
   if (hints.bytes && *hints.bytes > 0) {
     const std::uint64_t piece_length = piece_lengths().of(*hints.bytes);
     if ((*hints.bytes - 1) / piece_length >= kPiecesMax) {
-      co_return fail(Code::kTooLarge, "{} bytes in pieces of {} are more than {} pieces; raise metainfogen.piece_lengths",
+      co_return fail(Code::kTooLarge, "a blob of {} bytes with piece length {} exceeds the limit of {} pieces; raise metainfogen.piece_lengths",
                      *hints.bytes, piece_length, kPiecesMax);
     }
   }
@@ -169,7 +169,7 @@ net::Task<UploadId> Service::Impl::start_upload(UploadHints hints) {
     const auto oldest = sessions_.find(begun_.front());
     if (oldest != sessions_.end() && !oldest->second->busy && !placed_.contains(oldest->second)) {
       if (oldest->second->touched > session->touched - options_.upload_moves) {
-        co_return fail(Code::kOverloaded, "{} uploads were begun on this node within a minute and got no bytes yet, no more are taken", begun_.size());
+        co_return fail(Code::kOverloaded, "too many empty uploads were started on this node in the last minute ({}); retry later", begun_.size());
       }
       sessions_.erase(oldest);
     }
@@ -251,7 +251,7 @@ net::Task<std::uint64_t> Service::Impl::receive(UploadId id, std::optional<std::
   const std::uint64_t again = session->unanswered.value_or(there);
   const std::uint64_t at = offset.value_or(again);
   if (at > there || (at < there && at != again && resent == Resent::kRefuse)) {
-    co_return fail(Code::kRangeNotSatisfiable, "upload {} has {} bytes, so the next chunk begins there, not at {}", id.str(),
+    co_return fail(Code::kRangeNotSatisfiable, "upload {}: the next chunk must start at offset {}, not {}", id.str(),
                    there, at);
   }
   session->unanswered = at;
@@ -261,7 +261,7 @@ net::Task<std::uint64_t> Service::Impl::receive(UploadId id, std::optional<std::
     if (length) *length -= known;
   }
   if (length && *length > blob_bytes_max() - std::min(there, blob_bytes_max())) {
-    co_return fail(Code::kTooLarge, "{} bytes would be more than {} pieces; raise metainfogen.piece_lengths",
+    co_return fail(Code::kTooLarge, "a blob of {} bytes exceeds the limit of {} pieces; raise metainfogen.piece_lengths",
                    there + *length, kPiecesMax);
   }
   if (!session->upload) {
@@ -312,7 +312,7 @@ Result<std::uint64_t> Service::Impl::upload_bytes(const UploadId& id) const {
     if (!found->second->busy) found->second->unanswered.reset();
     return found->second->received.load();
   }
-  return fail(Code::kNotFound, "no upload {} on this node", id.str());
+  return fail(Code::kNotFound, "upload {} not found on this node", id.str());
 }
 
 net::Task<void> Service::Impl::cancel_upload(UploadId id) {

@@ -24,7 +24,8 @@ struct Reader {
       std::array<char, Midstates::kBytes> encoded{};
       KR_CO_TRY(const std::size_t got, co_await fill(encoded, body));
       if (got == 0) co_return got;
-      if (got < encoded.size()) co_return fail(Code::kInvalidArgument, "the body ends within the midstates of a span");
+      if (got < encoded.size())
+        co_return fail(Code::kInvalidArgument, "the body is truncated inside the SHA-256 midstates of a span");
       midstates->decode(offset, kSpanBytes, {encoded.data(), got});
       span_end += kSpanBytes;
     }

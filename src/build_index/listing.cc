@@ -43,17 +43,17 @@ Result<ListRequest> parse_list_request(const http::RequestHead& request) {
   ListRequest asked;
   std::set<std::string> seen;
   for (auto& [key, value] : http::parse_query(request.query_string)) {
-    if (!seen.insert(key).second) return fail(Code::kInvalidArgument, "query {} is given twice", key);
+    if (!seen.insert(key).second) return fail(Code::kInvalidArgument, "duplicate query parameter {}", key);
     asked.paged = true;
     if (key == "offset") {
       asked.offset = std::move(value);
     } else if (key == "limit") {
       const auto [end, ec] = std::from_chars(value.data(), value.data() + value.size(), asked.limit);
       if (ec != std::errc{} || end != value.data() + value.size() || asked.limit == 0)
-        return fail(Code::kInvalidArgument, "limit={}: want a number above 0", value);
+        return fail(Code::kInvalidArgument, "invalid limit={}: expected a positive integer", value);
       asked.limit = std::min(asked.limit, kPage);
     } else {
-      return fail(Code::kInvalidArgument, "query {} is not known: there are limit and offset", key);
+      return fail(Code::kInvalidArgument, "unknown query parameter {}: expected limit or offset", key);
     }
   }
   return asked;

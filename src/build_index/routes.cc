@@ -80,7 +80,7 @@ Result<Reads> Handlers::reads_of(const http::RequestHead& request) const {
   if (rule.empty()) return deps_.reads;
   if (rule == registry::kTagsStrict) return Reads::kStrict;
   if (rule == registry::kTagsWithoutQuorum) return Reads::kWithoutQuorum;
-  return fail(Code::kInvalidArgument, "{} '{}': want {} or {}", registry::kTagsHeader, rule, registry::kTagsStrict, registry::kTagsWithoutQuorum);
+  return fail(Code::kInvalidArgument, "invalid {} '{}': expected {} or {}", registry::kTagsHeader, rule, registry::kTagsStrict, registry::kTagsWithoutQuorum);
 }
 
 std::optional<std::string> Handlers::manifest_to_enclose(const http::RequestHead& request, const Digest& digest) const {
@@ -160,7 +160,7 @@ net::Task<> Handlers::put_tag(http::Exchange& exchange) {
   if (!digest) co_return co_await refuse(exchange, digest.error());
   if (const auto replicate = exchange.request().query("replicate");
       replicate && *replicate != "true" && *replicate != "false" && !replicate->empty())
-    co_return co_await refuse(exchange, 400, "parse query arg `replicate`: '" + *replicate + "': want true or false");
+    co_return co_await refuse(exchange, 400, "parse query arg `replicate`: '" + *replicate + "': expected true or false");
   const auto told = registry::parse_replicated(exchange.request());
   if (!told) co_return co_await refuse(exchange, told.error());
   if (deps_.replicas != nullptr && *told && (*told)->version)

@@ -39,7 +39,7 @@ class TagStore {
   virtual net::Task<registry::PutOutcome> put(QualifiedTag tag, Digest digest, registry::Precondition precondition) = 0;
   /// As `put`, of the image alone, for another cluster: its tag is decided by versions (registry::Replicas).
   virtual net::Task<registry::PutOutcome> bring(Repository /*repository*/, Digest /*digest*/, std::string /*from*/) {
-    co_return fail(Code::kUnsupported, "nothing is taken from other clusters here");
+    co_return fail(Code::kUnsupported, "replication from other clusters is not supported by this server");
   }
   virtual net::Task<registry::RemoveOutcome> remove(QualifiedTag tag, registry::Precondition precondition) = 0;
   /// Tags of one repository behind `after`, at most `count`, in order; an empty page where the repository is not known, unless a

@@ -159,7 +159,7 @@ net::Task<registry::RemoveOutcome> ClusterTags::remove(QualifiedTag tag, Precond
         co_return registry::RemoveOutcome{!written.done, value_of(written.row)};
       });
   KR_CO_TRY(auto outcome, co_await std::move(removing));
-  if (outcome.conflict && !outcome.winner) co_return fail(Code::kNotFound, "no tag {}", tag.str());
+  if (outcome.conflict && !outcome.winner) co_return fail(Code::kNotFound, "tag {} not found", tag.str());
   co_return outcome;
 }
 
@@ -169,7 +169,7 @@ net::Task<registry::Page> ClusterTags::tags(Repository repository, std::string a
   metadata::Client& metadata = reads == Reads::kStrict ? metadata_ : now.client();
   KR_CO_TRY(const auto found, co_await metadata.list_tags(repository, after, static_cast<std::uint32_t>(count)));
   if (now.stale() && !found.repository_known)
-    co_return fail(Code::kUnavailable, "no repository {} on the replica that was asked, and no quorum answers", name);
+    co_return fail(Code::kUnavailable, "repository {} is unknown to a possibly stale replica, and no quorum is available", name);
   blobs::NamesPage names{.names = {}, .more = found.more};
   for (const auto& tag : found.tags) names.names.push_back(tag.tag.str());
   if (elsewhere_ != nullptr && !now.stale()) {

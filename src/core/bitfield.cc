@@ -36,14 +36,14 @@ std::string Bitfield::encode() const {
 Result<Bitfield> Bitfield::decode(std::string_view bytes, std::uint32_t bits) {
   Reader reader(bytes);
   const std::uint64_t length = reader.u64();
-  if (!reader.ok() || length != bits) return fail(Code::kProtocol, "bitfield of {} bits where the torrent has {} pieces", length, bits);
+  if (!reader.ok() || length != bits) return fail(Code::kProtocol, "the bitfield has {} bits, but the torrent has {} pieces", length, bits);
   Bitfield made(bits);
   for (auto& word : made.words_) {
     word = reader.u64();
     made.count_ += static_cast<std::uint32_t>(std::popcount(word));
   }
-  if (!reader.ok() || !reader.empty()) return fail(Code::kProtocol, "bitfield of {} bits in {} bytes", bits, bytes.size());
-  if (bits % 64 != 0 && made.words_.back() >> (bits % 64) != 0) return fail(Code::kProtocol, "bitfield with bits beyond its {} pieces", bits);
+  if (!reader.ok() || !reader.empty()) return fail(Code::kProtocol, "a bitfield of {} bits cannot be {} bytes long", bits, bytes.size());
+  if (bits % 64 != 0 && made.words_.back() >> (bits % 64) != 0) return fail(Code::kProtocol, "the bitfield has bits set beyond its {} pieces", bits);
   return made;
 }
 

@@ -51,7 +51,7 @@ std::array<std::uint8_t, size> hash_at_once(const EVP_MD* algorithm, std::string
 Result<Digest> Digest::parse(std::string_view text) {
   constexpr std::string_view kPrefix = "sha256:";
   if (!text.starts_with(kPrefix)) {
-    return fail(Code::kInvalidArgument, "a digest is sha256:<64 hexadecimal digits>, this is \"{:.80}\"", text);
+    return fail(Code::kInvalidArgument, "invalid digest \"{:.80}\": expected sha256:<64 hexadecimal digits>", text);
   }
   return from_hex(text.substr(kPrefix.size()));
 }
@@ -59,14 +59,14 @@ Result<Digest> Digest::parse(std::string_view text) {
 Result<Digest> Digest::from_hex(std::string_view hex) {
   Raw raw;
   if (!kraken::from_hex(hex, raw)) {
-    return fail(Code::kInvalidArgument, "a SHA-256 is 64 hexadecimal digits, this is \"{:.80}\"", hex);
+    return fail(Code::kInvalidArgument, "invalid SHA-256 \"{:.80}\": expected 64 hexadecimal digits", hex);
   }
   return Digest(raw);
 }
 
 Result<Digest> Digest::from_raw(std::string_view raw) {
   Raw bytes;
-  if (raw.size() != bytes.size()) return fail(Code::kInvalidArgument, "a digest is 32 bytes, not {}", raw.size());
+  if (raw.size() != bytes.size()) return fail(Code::kInvalidArgument, "invalid digest: expected 32 bytes, got {}", raw.size());
   std::copy(raw.begin(), raw.end(), reinterpret_cast<char*>(bytes.data()));
   return Digest(bytes);
 }

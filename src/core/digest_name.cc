@@ -21,12 +21,12 @@ Result<DigestName> DigestName::parse(std::string_view text) {
   if (text.starts_with(kSha512)) {
     Raw raw;
     if (!from_hex(text.substr(kSha512.size()), raw))
-      return fail(Code::kInvalidArgument, "a SHA-512 is 128 hexadecimal digits, this is \"{:.150}\"", text);
+      return fail(Code::kInvalidArgument, "invalid SHA-512 \"{:.150}\": expected 128 hexadecimal digits", text);
     return DigestName(std::string(kSha512) + to_hex(raw));
   }
   if (!text.starts_with("sha256:"))
     return fail(Code::kInvalidArgument,
-                "a digest is sha256:<64 hexadecimal digits> or sha512:<128 hexadecimal digits>, this is \"{:.80}\"",
+                "invalid digest \"{:.80}\": expected sha256:<64 hexadecimal digits> or sha512:<128 hexadecimal digits>",
                 text);
   KR_TRY(const Digest digest, Digest::parse(text));
   return DigestName(digest);

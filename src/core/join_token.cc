@@ -36,7 +36,9 @@ Result<JoinToken> JoinToken::parse(std::string_view text) {
   }
   const auto& [version, authority, id, secret] = parts;
   if (version != kVersion || !is_hex(authority, 64) || !is_hex(id, 16) || !is_hex(secret, 64))
-    return fail(Code::kInvalidArgument, "this is no whole token of `kraken cert token`: K1, and three parts behind it");
+    return fail(Code::kInvalidArgument,
+                "malformed join token: expected K1 followed by three parts; copy the whole token printed by `kraken "
+                "cert token`");
   return JoinToken{.authority = std::string(authority), .id = std::string(id), .secret = std::string(secret)};
 }
 

@@ -40,7 +40,7 @@ bool is_foreign(const json& object, std::string_view media_type) {
 }
 
 Result<Descriptor> parse_descriptor(const json& object, std::string_view where) {
-  if (!object.is_object()) return bad(fmt::format("{} is no object", where));
+  if (!object.is_object()) return bad(fmt::format("{} is not an object", where));
   const auto digest = object.find("digest");
   if (digest == object.end() || !digest->is_string()) return bad(fmt::format("{} has no digest", where));
   const auto parsed = DigestName::parse(digest->get_ref<const std::string&>());
@@ -60,7 +60,7 @@ Result<std::string> decide_media_type(const json& document, std::string_view con
   std::string from_body;
   if (const auto type = document.find("mediaType"); type != document.end() && type->is_string()) from_body = type->get<std::string>();
   if (!from_body.empty() && Manifest::known(from_header) && from_header != from_body) {
-    return bad(fmt::format("its mediaType is {}, the Content-Type is {}", from_body, from_header));
+    return bad(fmt::format("mediaType {} does not match Content-Type {}", from_body, from_header));
   }
   if (!from_body.empty()) return from_body;
   if (Manifest::known(from_header)) return from_header;
@@ -69,7 +69,7 @@ Result<std::string> decide_media_type(const json& document, std::string_view con
 
 Result<> collect(const json& document, const char* key, bool manifests, Manifest& into, std::set<Digest>& seen) {
   const auto list = document.find(key);
-  if (list == document.end() || !list->is_array()) return bad(fmt::format("no array \"{}\"", key));
+  if (list == document.end() || !list->is_array()) return bad(fmt::format("\"{}\" is missing or not an array", key));
   if (list->size() > kManifestReferencesMax) return fail(Code::kTooLarge, "manifest: more than {} references", kManifestReferencesMax);
   for (const json& object : *list) {
     KR_TRY(Descriptor descriptor, parse_descriptor(object, fmt::format("an entry of \"{}\"", key)));
@@ -93,7 +93,7 @@ bool Manifest::is_index_type(std::string_view type) { return type == media_type:
 
 Result<Manifest> Manifest::parse(std::string_view body, std::string_view content_type) {
   if (body.size() > kManifestBytesMax) return fail(Code::kTooLarge, "manifest: more than {} bytes", kManifestBytesMax);
-  if (too_deep(body)) return bad(fmt::format("nested deeper than {}", kDepthMax));
+  if (too_deep(body)) return bad(fmt::format("nested more than {} levels deep", kDepthMax));
   const json document = json::parse(body, nullptr, false);
   if (document.is_discarded()) return bad("not JSON");
   if (!document.is_object()) return bad("not a JSON object");
@@ -110,7 +110,7 @@ Result<Manifest> Manifest::parse(std::string_view body, std::string_view content
     KR_CHECK(collect(document, "manifests", true, made, seen));
   } else {
     const auto config = document.find("config");
-    if (config == document.end()) return bad("no \"config\"");
+    if (config == document.end()) return bad("\"config\" is missing");
     KR_TRY(Descriptor descriptor, parse_descriptor(*config, "\"config\""));
     seen.insert(descriptor.digest);
     made.references.push_back(std::move(descriptor));

@@ -39,7 +39,7 @@ std::string MetaInfo::json() const {
 Result<MetaInfo> MetaInfo::parse(std::string_view json) {
   const nlohmann::json document = nlohmann::json::parse(json, nullptr, false);
   const auto bad = [](std::string_view why) { return fail(Code::kInvalidArgument, "metainfo: {}", why); };
-  if (!document.is_object() || !document.contains("Info") || !document["Info"].is_object()) return bad("no object \"Info\"");
+  if (!document.is_object() || !document.contains("Info") || !document["Info"].is_object()) return bad("\"Info\" is missing or not an object");
   const nlohmann::json& info = document["Info"];
   const auto number = [&](const char* key, std::uint64_t& out) {
     const auto found = info.find(key);
@@ -48,17 +48,17 @@ Result<MetaInfo> MetaInfo::parse(std::string_view json) {
     return true;
   };
   MetaInfo made;
-  if (!number("PieceLength", made.piece_length)) return bad("PieceLength is no number");
-  if (!number("Length", made.length)) return bad("Length is no number");
+  if (!number("PieceLength", made.piece_length)) return bad("PieceLength is not a number");
+  if (!number("Length", made.length)) return bad("Length is not a number");
   const auto name = info.find("Name");
-  if (name == info.end() || !name->is_string()) return bad("Name is no string");
+  if (name == info.end() || !name->is_string()) return bad("Name is not a string");
   KR_TRY(made.digest, Digest::from_hex(name->get_ref<const std::string&>()));
   const auto sums = info.find("PieceSums");
   if (sums != info.end() && !sums->is_null()) {
-    if (!sums->is_array() || sums->size() > kPiecesMax) return bad("PieceSums is no array, or too long");
+    if (!sums->is_array() || sums->size() > kPiecesMax) return bad("PieceSums is not an array or is too long");
     made.piece_sums.reserve(sums->size());
     for (const nlohmann::json& sum : *sums) {
-      if (!sum.is_number_unsigned() || sum.get<std::uint64_t>() > 0xffffffffU) return bad("a piece sum is no 32-bit number");
+      if (!sum.is_number_unsigned() || sum.get<std::uint64_t>() > 0xffffffffU) return bad("a piece checksum is not a 32-bit number");
       made.piece_sums.push_back(sum.get<std::uint32_t>());
     }
   }
@@ -82,10 +82,10 @@ Result<> MetaInfo::check() const {
 PieceLengths::PieceLengths() : lengths_{{0, 4u << 20}} {}
 
 Result<PieceLengths> PieceLengths::make(std::map<std::uint64_t, std::uint64_t> lengths) {
-  if (lengths.empty()) return fail(Code::kInvalidArgument, "piece_lengths is empty; stock's default is {{0: 4MB}}");
+  if (lengths.empty()) return fail(Code::kInvalidArgument, "piece_lengths is empty; Uber Kraken's default is {{0: 4MB}}");
   for (const auto& [size, length] : lengths) {
     if (length == 0 || length % PieceSummer::kUnitBytes != 0) {
-      return fail(Code::kInvalidArgument, "piece length {} (for blobs from {} bytes) is no multiple of {} bytes", length, size,
+      return fail(Code::kInvalidArgument, "piece length {} (for blobs from {} bytes) is not a multiple of {} bytes", length, size,
                   PieceSummer::kUnitBytes);
     }
   }

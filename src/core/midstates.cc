@@ -29,7 +29,8 @@ Sha256Lanes big_endian(Sha256Lanes lanes) {
 }
 
 metrics::Counter& spans_hashed(std::string_view midstates) {
-  return metrics::counter("kr_sha256_spans_total", "Spans of 512 KiB that were hashed from another host's midstates",
+  return metrics::counter("kr_sha256_spans_total",
+                          "Spans of 512 KiB hashed from SHA-256 midstates supplied by another host",
                           {{"midstates", std::string(midstates)}});
 }
 

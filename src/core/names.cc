@@ -48,8 +48,8 @@ std::string shown(std::string_view text) {
 Result<Repository> Repository::parse(std::string_view text) {
   const auto refuse = [&](std::string_view why) {
     return fail(Code::kInvalidArgument,
-                "repository \"{}\" {}; a name is lower-case letters and digits, separated by '.', '_', '__' or '-', "
-                "in components joined by '/'",
+                "repository \"{}\" {}; use lowercase letters and digits, separated by '.', '_', '__' or '-', in "
+                "components joined by '/'",
                 shown(text), why);
   };
   if (text.empty()) return refuse("is empty");
@@ -67,7 +67,7 @@ Result<TagName> TagName::parse(std::string_view text) {
                     std::ranges::all_of(text, [](char c) { return is_alphanumeric(c) || c == '_' || c == '.' || c == '-'; });
   if (!good) {
     return fail(Code::kInvalidArgument,
-                "tag \"{}\" is not valid; a tag is 1 to 128 letters, digits, '_', '.' or '-', not beginning with '.' or '-'",
+                "tag \"{}\" is not valid; use 1 to 128 letters, digits, '_', '.' or '-', not beginning with '.' or '-'",
                 shown(text));
   }
   return TagName(std::string(text));
@@ -87,7 +87,7 @@ Result<Namespace> Namespace::parse(std::string_view text) {
   const bool printable = std::ranges::all_of(text, [](char c) { return c > ' ' && c <= '~' && c != '\\'; });
   const bool climbs = text == ".." || text.starts_with("../") || text.ends_with("/..") || text.find("/../") != std::string_view::npos;
   if (text.empty() || text.size() > kRepositoryCharactersMax || !printable || climbs) {
-    return fail(Code::kInvalidArgument, "namespace \"{}\" is not valid; it is 1 to 255 printable characters without '..'",
+    return fail(Code::kInvalidArgument, "namespace \"{}\" is not valid; use 1 to 255 printable characters without '..'",
                 shown(text));
   }
   return Namespace(std::string(text));

@@ -20,7 +20,7 @@ Result<Bytes20<Tag>> Bytes20<Tag>::parse(std::string_view hex40) {
 template <class Tag>
 Result<Bytes20<Tag>> Bytes20<Tag>::from_raw(std::string_view raw20) {
   Raw raw;
-  if (raw20.size() != raw.size()) return fail(Code::kInvalidArgument, "an id is 20 bytes, not {}", raw20.size());
+  if (raw20.size() != raw.size()) return fail(Code::kInvalidArgument, "invalid ID: expected 20 bytes, got {}", raw20.size());
   std::ranges::copy(raw20, reinterpret_cast<char*>(raw.data()));
   return Bytes20(raw);
 }
@@ -29,12 +29,12 @@ template <class Tag>
 Result<Bytes20<Tag>> Bytes20<Tag>::from_json(const nlohmann::json& array) {
   Raw raw;
   if (!array.is_array() || array.size() != raw.size()) {
-    return fail(Code::kInvalidArgument, "an id is an array of 20 numbers");
+    return fail(Code::kInvalidArgument, "invalid ID: expected an array of 20 numbers");
   }
   for (std::size_t i = 0; i < raw.size(); ++i) {
     const nlohmann::json& number = array[i];
     if (!number.is_number_unsigned() || number.get<std::uint64_t>() > 255) {
-      return fail(Code::kInvalidArgument, "number {} of an id is not 0 to 255", i);
+      return fail(Code::kInvalidArgument, "invalid ID: element {} must be 0 to 255", i);
     }
     raw[i] = number.get<std::uint8_t>();
   }
@@ -67,7 +67,7 @@ nlohmann::ordered_json PeerInfo::json() const {
 }
 
 Result<PeerInfo> PeerInfo::from_json(const nlohmann::json& object) {
-  if (!object.is_object()) return fail(Code::kInvalidArgument, "a peer is an object");
+  if (!object.is_object()) return fail(Code::kInvalidArgument, "the peer must be a JSON object");
   PeerInfo peer;
   const auto id = object.find("peer_id");
   if (id == object.end()) return fail(Code::kInvalidArgument, "the peer has no peer_id");
@@ -75,7 +75,7 @@ Result<PeerInfo> PeerInfo::from_json(const nlohmann::json& object) {
   const auto ip = object.find("ip");
   if (ip == object.end() || !ip->is_string() || ip->get_ref<const std::string&>().empty() ||
       ip->get_ref<const std::string&>().size() > 255) {
-    return fail(Code::kInvalidArgument, "the peer's ip is missing or no address");
+    return fail(Code::kInvalidArgument, "the peer's ip is missing or invalid");
   }
   peer.ip = ip->get<std::string>();
   const auto port = object.find("port");

@@ -9,7 +9,7 @@ Result<RepositoryPattern> RepositoryPattern::parse(std::string_view text) {
   std::string example(text);
   std::ranges::replace(example, '*', 'x');
   if (auto repository = Repository::parse(example); !repository)
-    return fail(Code::kInvalidArgument, "\"{:.255}\" fits no repository: {}", text, repository.error().detail);
+    return fail(Code::kInvalidArgument, "invalid repository pattern \"{:.255}\": {}", text, repository.error().detail);
   return RepositoryPattern(std::string(text));
 }
 

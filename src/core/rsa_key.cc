@@ -16,14 +16,15 @@ int no_password(char* /*into*/, int /*size*/, int /*is_writing*/, void* /*data*/
 }  // namespace
 
 Result<RsaKey> RsaKey::parse(std::string_view pem) {
-  if (pem.size() > kPemBytesMax) return fail(Code::kInvalidArgument, "a private key is no {} bytes long", pem.size());
+  if (pem.size() > kPemBytesMax)
+    return fail(Code::kInvalidArgument, "the private key is too large ({} bytes)", pem.size());
   const std::unique_ptr<BIO, decltype(&BIO_free)> text(BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())),
                                                        BIO_free);
   std::shared_ptr<EVP_PKEY> key(PEM_read_bio_PrivateKey(text.get(), nullptr, no_password, nullptr), EVP_PKEY_free);
   // What is left in OpenSSL's queue would be taken for the next TLS connection's error.
   ERR_clear_error();
   if (!key || EVP_PKEY_base_id(key.get()) != EVP_PKEY_RSA)
-    return fail(Code::kInvalidArgument, "this is no RSA key in PEM without a password");
+    return fail(Code::kInvalidArgument, "the private key is not an unencrypted RSA key in PEM format");
   return RsaKey(std::move(key));
 }
 
@@ -37,7 +38,7 @@ Result<std::string> RsaKey::sign(std::string_view text) const {
       EVP_DigestSign(context.get(), reinterpret_cast<unsigned char*>(out.data()), &length, bytes, text.size()) == 1;
   ERR_clear_error();
   // A key may be too short for a signature over a SHA-256.
-  if (!is_signed) return fail(Code::kInvalidArgument, "the RSA key cannot sign");
+  if (!is_signed) return fail(Code::kInvalidArgument, "cannot sign with the RSA key");
   out.resize(length);
   return out;
 }

@@ -27,13 +27,13 @@ class StoreId {
   /// Exactly 32 hex digits.
   static Result<StoreId> parse(std::string_view text) {
     Raw raw{};
-    if (!from_hex(text, raw)) return fail(Code::kInvalidArgument, "store id: want 32 hex digits, got '{}'", text);
+    if (!from_hex(text, raw)) return fail(Code::kInvalidArgument, "store id: expected 32 hex digits, got '{}'", text);
     return StoreId(raw);
   }
   /// Exactly 16 bytes.
   static Result<StoreId> from_raw(std::string_view bytes) {
     Raw raw{};
-    if (bytes.size() != raw.size()) return fail(Code::kCorrupt, "store id: want 16 bytes, got {}", bytes.size());
+    if (bytes.size() != raw.size()) return fail(Code::kCorrupt, "store id: expected 16 bytes, got {}", bytes.size());
     for (std::size_t i = 0; i < raw.size(); ++i) raw[i] = static_cast<std::uint8_t>(bytes[i]);
     return StoreId(raw);
   }

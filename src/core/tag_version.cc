@@ -15,7 +15,7 @@ Result<PushStamp> parse_stamp(std::string_view text) {
   const auto [end, ec] = std::from_chars(text.data(), text.data() + text.size(), stamp.time_ms);
   const std::string_view rest = text.substr(static_cast<std::size_t>(end - text.data()));
   if (ec != std::errc() || !rest.starts_with('.') || !is_cluster_id(rest.substr(1)))
-    return fail(Code::kInvalidArgument, "\"{:.64}\" is no version of a tag: want <milliseconds>.<cluster id>", text);
+    return fail(Code::kInvalidArgument, "invalid tag version \"{:.64}\": expected <milliseconds>.<cluster id>", text);
   stamp.cluster = rest.substr(1);
   return stamp;
 }
@@ -66,7 +66,7 @@ Result<TagVersion> TagVersion::parse(std::string_view text) {
     KR_TRY(const PushStamp stamp, parse_stamp(text.substr(0, text.find(','))));
     if (stamp.cluster != version.push.cluster) add(version.seen, stamp);
     if (version.seen.size() > kSeenMax)
-      return fail(Code::kInvalidArgument, "a version of more than {} clusters", kSeenMax);
+      return fail(Code::kInvalidArgument, "the tag version lists more than {} clusters", kSeenMax);
   }
   return version;
 }

@@ -33,9 +33,9 @@ bool has_files(const config::Tls& tls) {
 
 std::string about_its_end(WallTime from, WallTime until, WallTime now) {
   const Days left = until - now;
-  if (left.count() <= 0) return fmt::format("ended {:.0f} days ago", -left.count());
+  if (left.count() <= 0) return fmt::format("expired {:.0f} days ago", -left.count());
   if (left > std::min(kWarnAtMost, Days(until - from) / 3)) return {};
-  return fmt::format("ends in {:.0f} days", left.count());
+  return fmt::format("expires in {:.0f} days", left.count());
 }
 
 Certificates::Certificates(config::Tls tls) : tls_(std::move(tls)) {}
@@ -57,7 +57,7 @@ Result<std::shared_ptr<Certificates>> Certificates::open(const config::Tls& tls,
   if (!has_files(out->tls_)) return out;
   if (const auto looked = out->look(); !looked) {
     if (!tls.server.disabled) return std::unexpected(Error(looked.error()).within("tls"));
-    log::error("tls.off", "what=\"all connections are plain\" error=\"{}\"", looked.error().detail);
+    log::error("tls.off", "what=\"all connections are unencrypted\" error=\"{}\"", looked.error().detail);
   }
   return out;
 }
@@ -65,7 +65,7 @@ Result<std::shared_ptr<Certificates>> Certificates::open(const config::Tls& tls,
 void Certificates::refresh() {
   if (!has_files(tls_)) return;
   if (const auto looked = look(); !looked)
-    log::error("tls.not_read", "what=\"all goes on as it was\" error=\"{}\"", looked.error().detail);
+    log::error("tls.not_read", "what=\"keeping the previous TLS configuration\" error=\"{}\"", looked.error().detail);
 }
 
 /// An error is told once.
@@ -97,8 +97,8 @@ Result<> Certificates::take(const Files& files) {
     from_ = facts.front().from;
     until_ = facts.front().until;
     identity_ = facts.front().identity;
-    days_left_ =
-        &metrics::gauge("tls_cert_expiry_days", "Until a certificate of this process ends", {{"cert", "server"}});
+    days_left_ = &metrics::gauge("tls_cert_expiry_days", "Days until this process's TLS certificate expires",
+                                 {{"cert", "server"}});
     log::info("tls.certificate", "file={} sha256={} days_left={:.0f}", files.server.certificate.path,
               facts.front().fingerprint, Days(until_ - system_clock().wall()).count());
   }
@@ -158,8 +158,7 @@ std::string Certificates::problem() const {
   if (server_ == nullptr) return {};
   const std::string end = about_its_end(from_, until_, system_clock().wall());
   if (end.empty()) return {};
-  return fmt::format("the certificate {} {}: put a new one in its place (kraken cert issue --replace)",
-                     tls_.server.cert.path, end);
+  return fmt::format("the certificate {} {}; renew it with `kraken cert issue --replace`", tls_.server.cert.path, end);
 }
 
 }  // namespace kraken::net

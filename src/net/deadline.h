@@ -55,7 +55,7 @@ Task<T> with_deadline(Duration limit, Task<T> task, std::string what = "deadline
   alarm->disarm();
   auto outcome = detail::outcome(exception, std::move(result));
   if (alarm->fired && !outcome && outcome.error().code == Code::kCancelled)
-    co_return fail(Code::kDeadlineExceeded, "{}: no end within {} ms", what,
+    co_return fail(Code::kDeadlineExceeded, "{}: timed out after {} ms", what,
                    std::chrono::duration_cast<std::chrono::milliseconds>(limit).count());
   co_return outcome;
 }

@@ -66,7 +66,7 @@ struct Race {
     std::string out;
     for (std::size_t i = 0; i < std::min(attempts.size(), kNamed); ++i) {
       const Attempt& one = attempts[i];
-      out += fmt::format("{}{}: {}", i == 0 ? "" : ", ", one.to.address().to_string(), one.ec == asio::error::in_progress ? "no answer in time" : one.ec.message());
+      out += fmt::format("{}{}: {}", i == 0 ? "" : ", ", one.to.address().to_string(), one.ec == asio::error::in_progress ? "timed out" : one.ec.message());
     }
     if (attempts.size() > kNamed) out += fmt::format(", and {} more", attempts.size() - kNamed);
     return out;
@@ -123,7 +123,7 @@ Task<Socket> dial(Resolver& names, std::string host, std::uint16_t port, Duratio
   race->close_others();
   if (!ended) co_return std::unexpected(Error(ended.error()).within(what));
   if (race->won == nullptr) {
-    if (race->attempts.empty()) co_return fail(Code::kUnavailable, "{}: no time left", what);
+    if (race->attempts.empty()) co_return fail(Code::kUnavailable, "{}: timed out before the first attempt", what);
     // No descriptors: that is this process's fault, and says nothing about the other side.
     const bool own = error_of(race->attempts.back().ec, what).code == Code::kOverloaded;
     co_return fail(own ? Code::kOverloaded : Code::kUnavailable, "{}: {}", what, race->why());
@@ -144,18 +144,18 @@ void limit_unacknowledged(Socket& socket, Duration limit) {
 
 Result<HostPort> parse_host_port(std::string_view text) {
   const auto colon = text.rfind(':');
-  if (colon == std::string_view::npos) return fail(Code::kInvalidArgument, "\"{}\" is not host:port", text);
+  if (colon == std::string_view::npos) return fail(Code::kInvalidArgument, "invalid address \"{}\": expected host:port", text);
   auto host = text.substr(0, colon);
   const auto digits = text.substr(colon + 1);
   if (host.size() >= 2 && host.front() == '[' && host.back() == ']') {
     host = host.substr(1, host.size() - 2);
   } else if (host.find(':') != std::string_view::npos) {
-    return fail(Code::kInvalidArgument, "\"{}\": an IPv6 address is written [address]:port", text);
+    return fail(Code::kInvalidArgument, "invalid address \"{}\": write an IPv6 address as [address]:port", text);
   }
   unsigned port = 0;
   const auto [end, ec] = std::from_chars(digits.data(), digits.data() + digits.size(), port);
   if (ec != std::errc{} || end != digits.data() + digits.size() || port > 65535)
-    return fail(Code::kInvalidArgument, "\"{}\": the port is not a number up to 65535", text);
+    return fail(Code::kInvalidArgument, "invalid port in \"{}\": expected a number up to 65535", text);
   return HostPort{std::string(host), static_cast<std::uint16_t>(port)};
 }
 

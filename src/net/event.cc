@@ -65,7 +65,7 @@ Task<void> Event::wait(std::uint64_t seen, Duration timeout) {
   std::scoped_lock lock(state->mutex);
   std::erase(state->sleepers, sleeper);
   if (state->version != seen) co_return Result<>{};
-  if (!ec) co_return fail(Code::kDeadlineExceeded, "nothing happened in time");
+  if (!ec) co_return fail(Code::kDeadlineExceeded, "wait timed out");
   co_return fail(Code::kCancelled, "wait cancelled");
 }
 
@@ -110,14 +110,14 @@ Task<Semaphore::Permit> Semaphore::acquire(Duration timeout) {
     --permits_;
     co_return Permit(this);
   }
-  if (waiting_.size() >= waiting_max_) co_return fail(Code::kOverloaded, "{} are waiting already", waiting_.size());
+  if (waiting_.size() >= waiting_max_) co_return fail(Code::kOverloaded, "the queue is full ({} waiting)", waiting_.size());
   auto executor = co_await asio::this_coro::executor;
   Waiter waiter(executor, timeout);
   waiting_.push_back(&waiter);
   auto [ec] = co_await waiter.timer.async_wait(kTuple);
   if (waiter.granted) co_return Permit(this);
   std::erase(waiting_, &waiter);
-  if (!ec) co_return fail(Code::kDeadlineExceeded, "no turn in time");
+  if (!ec) co_return fail(Code::kDeadlineExceeded, "timed out waiting in the queue");
   co_return fail(Code::kCancelled, "wait cancelled");
 }
 

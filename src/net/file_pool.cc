@@ -20,7 +20,7 @@ namespace asio = boost::asio;
 struct FilePool::Impl {
   Impl(std::size_t queue_max_, const std::string& name)
       : queue_max(queue_max_),
-        refused(metrics::counter("kr_pool_refused_total", "Jobs refused because the queue was full", {{"pool", name}})) {}
+        refused(metrics::counter("kr_pool_refused_total", "Jobs rejected by a thread pool because its queue was full", {{"pool", name}})) {}
 
   enum class Offer { kTaken, kFull, kStopped };
   Offer offer(std::move_only_function<void()> job) {
@@ -105,8 +105,8 @@ Task<void> FilePool::execute(std::move_only_function<void()> job) {
       work = nullptr;
       back(Result<>{});
     });
-    if (offer == Impl::Offer::kFull) back(fail(Code::kOverloaded, "{} jobs are waiting for a thread", impl->queue_max));
-    if (offer == Impl::Offer::kStopped) back(fail(Code::kCancelled, "the pool has stopped"));
+    if (offer == Impl::Offer::kFull) back(fail(Code::kOverloaded, "the thread pool queue is full ({} jobs)", impl->queue_max));
+    if (offer == Impl::Offer::kStopped) back(fail(Code::kCancelled, "the thread pool has stopped"));
   };
   auto result =
       co_await asio::async_initiate<const asio::use_awaitable_t<>, void(Result<>)>(initiation, asio::use_awaitable, std::move(job));

@@ -146,7 +146,7 @@ namespace {
 
 Error io_error(const boost::system::error_code& ec, std::string_view what, const Watchdog* watchdog) {
   if (watchdog != nullptr && watchdog->expired())
-    return Error{Code::kDeadlineExceeded, fmt::format("{}: the other side is too slow", what)};
+    return Error{Code::kDeadlineExceeded, fmt::format("{}: timed out waiting for the peer", what)};
   return error_of(ec, what);
 }
 
@@ -156,7 +156,7 @@ Error errno_error(int error, std::string_view what) {
 
 Task<void> wait_writable(Socket& socket, Watchdog* watchdog) {
   if (watchdog != nullptr) {
-    if (watchdog->expired()) co_return fail(Code::kDeadlineExceeded, "write: the other side is too slow");
+    if (watchdog->expired()) co_return fail(Code::kDeadlineExceeded, "write: timed out waiting for the peer");
     watchdog->wait_begins();
   }
   auto [ec] = co_await socket.async_wait(Socket::wait_write, kTuple);
@@ -198,7 +198,7 @@ Sent send_once(int out, int fd, std::uint64_t offset, std::uint64_t length) {
 
 Task<std::size_t> read_or_end(Socket& socket, std::span<char> into, Watchdog* watchdog) {
   if (watchdog != nullptr) {
-    if (watchdog->expired()) co_return fail(Code::kDeadlineExceeded, "read: the other side is too slow");
+    if (watchdog->expired()) co_return fail(Code::kDeadlineExceeded, "read: timed out waiting for the peer");
     watchdog->wait_begins();
   }
   auto buffer = asio::buffer(into.data(), into.size());
@@ -211,7 +211,7 @@ Task<std::size_t> read_or_end(Socket& socket, std::span<char> into, Watchdog* wa
 
 Task<std::size_t> read_some(Socket& socket, std::span<char> into, Watchdog* watchdog) {
   KR_CO_TRY(const auto n, co_await read_or_end(socket, into, watchdog));
-  if (n == 0) co_return fail(Code::kClosed, "read: closed by the other side");
+  if (n == 0) co_return fail(Code::kClosed, "read: connection closed by peer");
   co_return n;
 }
 
@@ -307,7 +307,7 @@ Task<void> send_file(Socket& socket, FilePool& pool, int fd, std::uint64_t offse
       KR_CO_TRY(sent, std::move(ran));
       refusals = 0;
     }
-    if (sent.at_end) co_return fail(Code::kCorrupt, "the file ends {} bytes early", length);
+    if (sent.at_end) co_return fail(Code::kCorrupt, "the file is truncated by {} bytes", length);
     if (sent.bytes == 0) {
       if (sent.error != EAGAIN && sent.error != EWOULDBLOCK)
         co_return std::unexpected(errno_error(sent.error, "sendfile"));

@@ -37,7 +37,7 @@ Result<> add_extension(X509* to, X509* issuer, int id, const std::string& value)
   X509V3_set_ctx(&context, issuer, to, nullptr, nullptr, 0);
   const Extension extension(X509V3_EXT_conf_nid(nullptr, &context, id, value.c_str()));
   if (!extension || X509_add_ext(to, extension.get(), -1) != 1)
-    return fail(Code::kInvalidArgument, "a certificate cannot have \"{}\": {}", value, reason());
+    return fail(Code::kInvalidArgument, "invalid certificate extension \"{}\": {}", value, reason());
   return {};
 }
 
@@ -51,7 +51,8 @@ struct Body {
 Result<Certificate> sign(const Body& body, EVP_PKEY* own, X509* signer, EVP_PKEY* signing, WallTime now) {
   Certificate out(X509_new());
   std::array<unsigned char, kSerialBytes> serial{};
-  if (!out || RAND_bytes(serial.data(), kSerialBytes) != 1) return fail(Code::kInternal, "certificate: {}", reason());
+  if (!out || RAND_bytes(serial.data(), kSerialBytes) != 1)
+    return fail(Code::kInternal, "cannot create the certificate: {}", reason());
   serial[0] = (serial[0] & 0x7F) | 0x40;  // positive, and of one length
   BIGNUM* const number = BN_bin2bn(serial.data(), kSerialBytes, nullptr);
   BN_to_ASN1_INTEGER(number, X509_get_serialNumber(out.get()));
@@ -63,24 +64,26 @@ Result<Certificate> sign(const Body& body, EVP_PKEY* own, X509* signer, EVP_PKEY
   X509_NAME* const name = X509_get_subject_name(out.get());
   if (X509_NAME_add_entry_by_txt(name, "CN", MBSTRING_UTF8,
                                  reinterpret_cast<const unsigned char*>(body.common_name.c_str()), -1, -1, 0) != 1)
-    return fail(Code::kInvalidArgument, "\"{}\" cannot be the name in a certificate: {}", body.common_name, reason());
+    return fail(Code::kInvalidArgument, "invalid certificate common name \"{}\": {}", body.common_name, reason());
   X509* const issuer = signer == nullptr ? out.get() : signer;
   X509_set_issuer_name(out.get(), X509_get_subject_name(issuer));
   for (const auto& [id, value] : body.extensions) KR_CHECK(add_extension(out.get(), issuer, id, value));
-  if (X509_sign(out.get(), signing, EVP_sha256()) == 0) return fail(Code::kInternal, "certificate: {}", reason());
+  if (X509_sign(out.get(), signing, EVP_sha256()) == 0)
+    return fail(Code::kInternal, "cannot create the certificate: {}", reason());
   return out;
 }
 
 Result<Key> new_key() {
   std::string curve = "P-256";
   Key key(EVP_PKEY_Q_keygen(nullptr, nullptr, "EC", curve.data()));
-  if (!key) return fail(Code::kInternal, "no key can be made: {}", reason());
+  if (!key) return fail(Code::kInternal, "cannot generate a private key: {}", reason());
   return key;
 }
 
 Result<std::string> text_of(X509* certificate) {
   const openssl::Bio out(BIO_new(BIO_s_mem()));
-  if (PEM_write_bio_X509(out.get(), certificate) != 1) return fail(Code::kInternal, "certificate: {}", reason());
+  if (PEM_write_bio_X509(out.get(), certificate) != 1)
+    return fail(Code::kInternal, "cannot create the certificate: {}", reason());
   return openssl::taken(out.get());
 }
 
@@ -89,7 +92,7 @@ Result<std::string> text_of(EVP_PKEY* key, const std::string& passphrase) {
   const EVP_CIPHER* const cipher = passphrase.empty() ? nullptr : EVP_aes_256_cbc();
   if (PEM_write_bio_PKCS8PrivateKey(out.get(), key, cipher, passphrase.data(), static_cast<int>(passphrase.size()),
                                     nullptr, nullptr) != 1)
-    return fail(Code::kInternal, "certificate: {}", reason());
+    return fail(Code::kInternal, "cannot create the certificate: {}", reason());
   return openssl::taken(out.get());
 }
 
@@ -106,8 +109,8 @@ Result<> check_word(const std::string& what, const std::string& word) {
     return std::isalnum(c) != 0 || c == '.' || c == '-' || c == '_' || c == ':';
   });
   if (is_good) return {};
-  return fail(Code::kInvalidArgument,
-              "the {} \"{}\" is not made of up to 64 letters, digits and the signs . - _ :", what, word);
+  return fail(Code::kInvalidArgument, "invalid {} \"{}\": use up to 64 letters, digits, '.', '-', '_' or ':'", what,
+              word);
 }
 
 /// An authority that can sign now.
@@ -121,10 +124,12 @@ struct Signer {
 Result<Signer> signer_in(const TlsFiles& authority, WallTime now) {
   KR_TRY(const std::vector<CertificateFacts> facts, read_certificates(authority.certificate));
   if (!facts.front().is_authority || !facts.front().identity.starts_with(kClusterScheme))
-    return fail(Code::kInvalidArgument, "{} is no authority that `kraken cert` made", authority.certificate.path);
+    return fail(Code::kInvalidArgument, "{} is not a CA certificate created by `kraken cert`",
+                authority.certificate.path);
   KR_TRY(const bool fits, is_key_of(authority.key, authority.passphrase, authority.certificate));
   if (!fits)
-    return fail(Code::kInvalidArgument, "{} is not the key of {}", authority.key.path, authority.certificate.path);
+    return fail(Code::kInvalidArgument, "private key {} does not match certificate {}", authority.key.path,
+                authority.certificate.path);
   if (facts.front().until <= now) return fail(Code::kInvalidArgument, "{} has expired", authority.certificate.path);
   const openssl::Bio text = openssl::reader(authority.certificate.text);
   return Signer{.certificate = openssl::next_certificate(text.get()),
@@ -146,7 +151,7 @@ Result<Request> read_request(const std::string& text) {
   const bool is_good = key != nullptr && openssl::is_p256(key) && X509_REQ_verify(request.get(), key) == 1;
   ERR_clear_error();
   if (!is_good)
-    return fail(Code::kInvalidArgument, "the request for a certificate is not signed by its own key, of P-256");
+    return fail(Code::kInvalidArgument, "the certificate signing request must be signed by its own P-256 key");
   return request;
 }
 
@@ -214,14 +219,14 @@ Result<std::string> make_key() {
 Result<std::string> ask_for_certificate(const PemFile& key) {
   ERR_clear_error();
   const Key own = openssl::read_key(key.text, {});
-  if (!own) return fail(Code::kInvalidArgument, "{} has no private key that can be read: {}", key.path, reason());
+  if (!own) return fail(Code::kInvalidArgument, "cannot read a private key from {}: {}", key.path, reason());
   const Request request(X509_REQ_new());
   const openssl::Bio out(BIO_new(BIO_s_mem()));
   if (X509_REQ_set_version(request.get(), X509_REQ_VERSION_1) != 1 ||
       X509_REQ_set_pubkey(request.get(), own.get()) != 1 ||
       X509_REQ_sign(request.get(), own.get(), EVP_sha256()) == 0 ||
       PEM_write_bio_X509_REQ(out.get(), request.get()) != 1)
-    return fail(Code::kInternal, "{}: no certificate can be asked for: {}", key.path, reason());
+    return fail(Code::kInternal, "{}: cannot create a certificate signing request: {}", key.path, reason());
   return openssl::taken(out.get());
 }
 
@@ -234,17 +239,18 @@ Result<std::string> key_of_request(const std::string& request) {
   const bool is_good =
       length > 0 && EVP_Digest(der, static_cast<std::size_t>(length), sum.data(), &bytes, EVP_sha256(), nullptr) == 1;
   OPENSSL_free(der);
-  if (!is_good) return fail(Code::kInternal, "a key has no digest: {}", reason());
+  if (!is_good) return fail(Code::kInternal, "cannot compute the key fingerprint: {}", reason());
   return to_hex(std::span(sum).first(bytes));
 }
 
 Result<std::string> issue_agent(const TlsFiles& agents_authority, const AgentCertificate& wanted, WallTime now) {
-  KR_CHECK(check_word("host's name", wanted.label));
+  KR_CHECK(check_word("hostname", wanted.label));
   KR_CHECK(check_word("address", wanted.address));
   KR_TRY(const Request request, read_request(wanted.request));
   KR_TRY(const Signer signer, signer_in(agents_authority, now));
   if (!signer.identity.ends_with(openssl::kAgentsAuthority))
-    return fail(Code::kInvalidArgument, "{} is not the authority for agents that `kraken cert issue agents-ca` made",
+    return fail(Code::kInvalidArgument,
+                "{} is not an agent CA certificate; create one with `kraken cert issue agents-ca`",
                 agents_authority.certificate.path);
   const std::string cluster = signer.identity.substr(0, signer.identity.size() - openssl::kAgentsAuthority.size());
   const Body body{.common_name = wanted.label,

@@ -51,13 +51,13 @@ Result<std::vector<std::string>> addresses_of(std::string_view host) {
 std::unexpected<Error> bind_error(int error, std::string_view host, std::uint16_t port) {
   if (error == EADDRINUSE)
     return fail(Code::kAlreadyExists,
-                "port {} on {} is taken by another process; stop it or configure another port (`ss -ltnp` shows who)",
+                "port {} on {} is already in use; stop the other process (see `ss -ltnp`) or configure another port",
                 port, host);
   if (error == EADDRNOTAVAIL)
     return fail(Code::kInvalidArgument, "{} is not an address of this host, so port {} cannot be bound there", host, port);
-  if (error == EAFNOSUPPORT) return fail(Code::kInvalidArgument, "{} is an IPv6 address, and this host has IPv6 switched off", host);
+  if (error == EAFNOSUPPORT) return fail(Code::kInvalidArgument, "{} is an IPv6 address, but IPv6 is disabled on this host", host);
   if (error == EACCES)
-    return fail(Code::kDenied, "port {} on {} needs a privilege this process does not have; use one above 1023", port,
+    return fail(Code::kDenied, "permission denied binding port {} on {}; use a port above 1023", port,
                 host);
   return fail_errno(error, fmt::format("listening on {}:{}", host, port));
 }
@@ -72,7 +72,7 @@ struct Listener {
 Result<Listener> open_listener(const std::string& address, std::uint16_t port) {
   boost::system::error_code ec;
   tcp::endpoint endpoint(asio::ip::make_address(address, ec), port);
-  if (ec) return fail(Code::kInvalidArgument, "{} is no address", address);
+  if (ec) return fail(Code::kInvalidArgument, "invalid IP address {}", address);
   Listener out{.address = address, .port = port, .v6 = endpoint.address().is_v6(), .fd = {}};
   out.fd = UniqueFd(::socket(endpoint.protocol().family(), SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
   if (!out.fd) return bind_error(errno, address, port);
@@ -153,7 +153,7 @@ Result<Socket> Acceptor::Impl::take(const Executor& target) {
     socket.set_option(tcp::no_delay(true), ec);
     return socket;
   }
-  return fail(Code::kUnavailable, "no connection waits");
+  return fail(Code::kUnavailable, "no pending connection");
 }
 
 Acceptor::Acceptor() : impl_(std::make_shared<Impl>()) {}
@@ -201,7 +201,7 @@ Task<Socket> Acceptor::accept_for(std::function<Executor()> target) {
 
 Result<Socket> Acceptor::accept_now(Executor target) {
   auto socket = impl_->take(target);
-  if (!socket && socket.error().code == Code::kCancelled) return fail(Code::kUnavailable, "no connection waits");
+  if (!socket && socket.error().code == Code::kCancelled) return fail(Code::kUnavailable, "no pending connection");
   return socket;
 }
 
@@ -246,8 +246,8 @@ bool is_loopback(std::string_view host) { return config::is_loopback(host); }
 Result<> check_bind(std::string_view host, bool is_allowed) {
   if (is_allowed || is_loopback(host)) return {};
   return fail(Code::kDenied,
-              "{} is not a loopback address, and there is no certificate for TLS (tls.dir): whoever reaches the port may see "
-              "and change all that passes. If the network is trusted, say so: tls: {{server: {{disabled: true}}}}",
+              "{} is not a loopback address and no TLS certificate is configured, so anyone who can reach the port could read "
+              "and modify data. Set tls.dir or, on a trusted network, set tls: {{server: {{disabled: true}}}}",
               host);
 }
 

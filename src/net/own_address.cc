@@ -106,8 +106,8 @@ Result<OwnAddresses> own_addresses(const OwnAddressOptions& options, const HostV
     }
     if (own.empty() && !view.host.empty()) {
       return fail(Code::kInvalidArgument,
-                  "{} is {}, which is not an address of this host; where a process is started, its host (--host, "
-                  "KRAKEN_HOST) is what it binds",
+                  "{} resolves to {}, which is not an address of this host; set --host or KRAKEN_HOST to a local "
+                  "address to listen on",
                   options.host, fmt::join(view.host, ", "));
     }
     const Texts named = beyond_this_host(own);

@@ -46,7 +46,7 @@ struct OwnAddresses {
   friend bool operator==(const OwnAddresses&, const OwnAddresses&) = default;
 };
 
-/// The rules, as a pure function; docs/operations.md has them for people. `last`: what was told before, which stays
+/// The rules, as a pure function. `last`: what was told before, which stays
 /// while it can. kInvalidArgument: `host` is another host.
 Result<OwnAddresses> own_addresses(const OwnAddressOptions& options, const HostView& view, const std::string& last);
 

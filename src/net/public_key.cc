@@ -43,20 +43,21 @@ std::shared_ptr<EVP_PKEY> key_of(const char* type, const Builder& parts) {
 
 Result<PublicKey> PublicKey::checked(std::shared_ptr<EVP_PKEY> key) {
   ERR_clear_error();
-  if (!key) return fail(Code::kInvalidArgument, "these are not the numbers of a key");
+  if (!key) return fail(Code::kInvalidArgument, "invalid public key parameters");
   const int bits = EVP_PKEY_bits(key.get());
   const bool is_rsa = EVP_PKEY_base_id(key.get()) == EVP_PKEY_RSA;
   if (is_rsa && (bits < kRsaBitsMin || bits > kRsaBitsMax))
-    return fail(Code::kInvalidArgument, "an RSA key of {} bits is not taken: {} to {}", bits, kRsaBitsMin, kRsaBitsMax);
+    return fail(Code::kInvalidArgument, "unsupported RSA key size of {} bits: expected {} to {}", bits, kRsaBitsMin,
+                kRsaBitsMax);
   if (!is_rsa && !openssl::is_p256(key.get()))
-    return fail(Code::kInvalidArgument, "a key is of RSA or of the curve P-256");
+    return fail(Code::kInvalidArgument, "unsupported key type: expected RSA or P-256");
   return PublicKey(std::move(key));
 }
 
 Result<PublicKey> PublicKey::rsa(std::string_view modulus, std::string_view exponent) {
   const std::size_t bytes_max = kRsaBitsMax / 8 + 1;
   if (modulus.empty() || modulus.size() > bytes_max || exponent.empty() || exponent.size() > 8)
-    return fail(Code::kInvalidArgument, "these are not the numbers of an RSA key");
+    return fail(Code::kInvalidArgument, "invalid RSA modulus or exponent");
   const Builder parts(OSSL_PARAM_BLD_new());
   const Number n = number_of(modulus);
   const Number e = number_of(exponent);
@@ -68,7 +69,7 @@ Result<PublicKey> PublicKey::rsa(std::string_view modulus, std::string_view expo
 Result<PublicKey> PublicKey::p256(std::string_view x, std::string_view y) {
   constexpr std::size_t kBytes = 32;
   if (x.size() != kBytes || y.size() != kBytes)
-    return fail(Code::kInvalidArgument, "a point of P-256 has two numbers of 32 bytes");
+    return fail(Code::kInvalidArgument, "invalid P-256 key: each coordinate must be 32 bytes");
   std::string point = "\x04";  // both of them follow
   point.append(x).append(y);
   const Builder parts(OSSL_PARAM_BLD_new());
@@ -80,7 +81,7 @@ Result<PublicKey> PublicKey::p256(std::string_view x, std::string_view y) {
 Result<PublicKey> PublicKey::of_chain(const std::vector<std::string>& chain, const PemFile& authorities, WallTime now) {
   ERR_clear_error();
   if (chain.empty() || chain.size() > kChainMax)
-    return fail(Code::kDenied, "a chain has 1 to {} certificates", kChainMax);
+    return fail(Code::kDenied, "the certificate chain must have 1 to {} certificates", kChainMax);
   const openssl::Bio pem(BIO_new(BIO_s_mem()));
   std::shared_ptr<EVP_PKEY> key;
   for (const std::string& der : chain) {
@@ -88,14 +89,14 @@ Result<PublicKey> PublicKey::of_chain(const std::vector<std::string>& chain, con
     const openssl::Certificate one(
         der.size() > kCertificateBytesMax ? nullptr : d2i_X509(nullptr, &at, static_cast<long>(der.size())));
     ERR_clear_error();
-    if (!one) return fail(Code::kDenied, "the chain has something else than certificates");
+    if (!one) return fail(Code::kDenied, "the certificate chain has a malformed certificate");
     PEM_write_bio_X509(pem.get(), one.get());
     if (!key) key = {X509_get_pubkey(one.get()), EVP_PKEY_free};
   }
-  const PemFile shown{.path = "the signature's certificate", .text = openssl::taken(pem.get())};
+  const PemFile shown{.path = "the signing certificate", .text = openssl::taken(pem.get())};
   const std::string why = why_not_trusted(shown, {authorities}, false, now);
   ERR_clear_error();
-  if (!why.empty()) return fail(Code::kDenied, "the signature's certificate is not trusted: {}", why);
+  if (!why.empty()) return fail(Code::kDenied, "the signing certificate is not trusted: {}", why);
   return checked(std::move(key));
 }
 

@@ -59,11 +59,11 @@ struct Resolver::State : std::enable_shared_from_this<State> {
     const auto at = now();
     if (name->running > 1 || (name->running == 1 && at - name->begun < limits.stuck_after)) return {};
     if (running >= limits.lookups_max)
-      return fail(Code::kUnavailable, "{} lookups wait for DNS already, and no more begin", running);
+      return fail(Code::kUnavailable, "too many DNS lookups in progress ({})", running);
     try {
       std::thread([state = shared_from_this(), text, name] { state->run(text, *name); }).detach();
     } catch (const std::system_error& error) {
-      return fail(Code::kUnavailable, "no thread for the lookup: {}", error.what());
+      return fail(Code::kUnavailable, "cannot start a thread for the DNS lookup: {}", error.what());
     }
     name->begun = at;
     ++name->running;
@@ -80,7 +80,7 @@ struct Resolver::State : std::enable_shared_from_this<State> {
     name.ended = now();
     ++name.lookups;
     name.failure.reset();
-    if (answer && answer->empty()) answer = fail(Code::kNotFound, "it has no address");
+    if (answer && answer->empty()) answer = fail(Code::kNotFound, "DNS returned no addresses");
     if (answer) {
       name.addresses = *std::move(answer);
       name.answered = name.ended;
@@ -163,7 +163,7 @@ Task<Resolver::Addresses> Resolver::addresses(std::string text, Duration timeout
     if (known) timeout = std::min(timeout, state->limits.patience);
     if (timeout <= Duration::zero()) {
       if (known) co_return name->addresses;
-      co_return fail(Code::kUnavailable, "resolving {}: no answer yet", text);
+      co_return fail(Code::kUnavailable, "resolving {}: no DNS response yet", text);
     }
     seen = name->lookups;
     wait.emplace(state, name, executor);
@@ -185,11 +185,11 @@ Task<Resolver::Addresses> Resolver::addresses(std::string text, Duration timeout
       result = name->addresses;
     } else {
       result = fail(Code::kUnavailable, "resolving {}: {}", text,
-                    name->failure && ended ? name->failure->detail : "no answer in time");
+                    name->failure && ended ? name->failure->detail : "timed out");
     }
   }
   if (now_silent && result)
-    log::warn("net.dns_silent", "name={} what=\"DNS does not answer; the last known addresses stay in use\"", text);
+    log::warn("net.dns_silent", "name={} what=\"DNS is not responding; using the last known addresses\"", text);
   co_return result;
 }
 

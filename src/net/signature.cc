@@ -54,7 +54,7 @@ Result<std::string> certificate_of(const TlsFiles& own) {
   const openssl::Bio pem = openssl::reader(own.certificate.text);
   const Certificate certificate = openssl::next_certificate(pem.get());
   ERR_clear_error();
-  if (!certificate) return fail(Code::kInvalidArgument, "{} has no certificate in PEM", own.certificate.path);
+  if (!certificate) return fail(Code::kInvalidArgument, "{} contains no PEM certificate", own.certificate.path);
   return der_of(certificate.get());
 }
 
@@ -62,15 +62,15 @@ Result<std::string> sign(const TlsFiles& own, std::string_view text) {
   ERR_clear_error();
   const Key key = openssl::read_key(own.key.text, own.passphrase.text);
   if (!key || !is_p256(key.get()))
-    return fail(Code::kInvalidArgument, "{} has no key that can sign: `kraken cert issue node` makes one",
-                own.key.path);
+    return fail(Code::kInvalidArgument,
+                "{} contains no usable P-256 signing key; create one with `kraken cert issue node`", own.key.path);
   const Context context(EVP_MD_CTX_new());
   std::string der(static_cast<std::size_t>(EVP_PKEY_size(key.get())), '\0');
   std::size_t length = der.size();
   if (EVP_DigestSignInit(context.get(), nullptr, EVP_sha256(), nullptr, key.get()) != 1 ||
       EVP_DigestSign(context.get(), reinterpret_cast<unsigned char*>(der.data()), &length, bytes_of(text),
                      text.size()) != 1)
-    return fail(Code::kInternal, "{} cannot sign: {}", own.key.path, openssl::reason());
+    return fail(Code::kInternal, "cannot sign with {}: {}", own.key.path, openssl::reason());
   der.resize(length);
   return flat(der);
 }
@@ -93,10 +93,10 @@ Result<std::string> signer_of(std::string_view text, std::string_view signature,
   EVP_PKEY* const key = certificate ? X509_get0_pubkey(certificate.get()) : nullptr;
   const bool is_theirs = key != nullptr && is_p256(key) && openssl::has_signed(key, text, signature);
   ERR_clear_error();
-  if (!is_theirs) return fail(Code::kDenied, "the signature is not of the certificate that comes with it");
+  if (!is_theirs) return fail(Code::kDenied, "the signature does not match the attached certificate");
   const std::string why = why_not_trusted(chain, authorities, false, now);
   ERR_clear_error();
-  if (!why.empty()) return fail(Code::kDenied, "the signature's certificate is not trusted: {}", why);
+  if (!why.empty()) return fail(Code::kDenied, "the signing certificate is not trusted: {}", why);
   KR_TRY(const auto facts, read_certificates(chain));
   return facts.front().identity;
 }

@@ -22,7 +22,7 @@ constexpr char kHandshake = 0x16;       // the type of the first record (RFC 844
 Error closed() { return Error{Code::kClosed, "TLS: the connection is closed"}; }
 
 Error too_slow(const char* what) {
-  return Error{Code::kDeadlineExceeded, fmt::format("{}: the other side is too slow", what)};
+  return Error{Code::kDeadlineExceeded, fmt::format("{}: timed out waiting for the peer", what)};
 }
 
 /// Of this thread, from one wait to the next.
@@ -58,9 +58,9 @@ Task<std::uint64_t> warm(FilePool& pool, int fd, std::uint64_t offset, std::uint
 Result<> Stream::move_to(const Executor& loop) {
   boost::system::error_code ec;
   const auto protocol = socket_.local_endpoint(ec).protocol();
-  if (ec) return std::unexpected(error_of(ec, "a connection changes loops"));
+  if (ec) return std::unexpected(error_of(ec, "moving a connection to another event loop"));
   const int fd = socket_.release(ec);  // the descriptor stays, which is all that OpenSSL knows of it
-  if (ec) return std::unexpected(error_of(ec, "a connection changes loops"));
+  if (ec) return std::unexpected(error_of(ec, "moving a connection to another event loop"));
   socket_ = Socket(loop, protocol, fd);
   return {};
 }
@@ -120,7 +120,7 @@ Task<bool> Stream::begins_with_tls(Watchdog* watchdog) {
     char byte = 0;
     const auto n = ::recv(socket_.native_handle(), &byte, 1, MSG_PEEK | MSG_DONTWAIT);
     if (n > 0) co_return byte == kHandshake;
-    if (n == 0) co_return fail(Code::kClosed, "closed by the other side");
+    if (n == 0) co_return fail(Code::kClosed, "connection closed by peer");
     if (errno == EINTR) continue;
     if (errno != EAGAIN && errno != EWOULDBLOCK)
       co_return std::unexpected(error_of({errno, boost::system::system_category()}, "read"));
@@ -133,7 +133,7 @@ Task<void> Stream::shake_hands(Watchdog* watchdog) {
     if (!usable()) co_return std::unexpected(closed());
     KR_CO_TRY(const Tls::Step step, tls_->handshake());
     if (step.wants == Tls::Wants::kNothing) co_return Result<>{};
-    if (step.wants == Tls::Wants::kEnd) co_return fail(Code::kClosed, "TLS handshake: closed by the other side");
+    if (step.wants == Tls::Wants::kEnd) co_return fail(Code::kClosed, "TLS handshake: connection closed by peer");
     KR_CO_CHECK(co_await wait(step.wants, watchdog));
   }
 }
@@ -155,7 +155,7 @@ Task<void> Stream::write_tls(std::string_view bytes, Watchdog* watchdog) {
   while (!bytes.empty()) {
     if (!usable()) co_return std::unexpected(closed());
     KR_CO_TRY(const Tls::Step step, tls_->write(bytes.data(), std::min(bytes.size(), kRecordsBytes)));
-    if (step.wants == Tls::Wants::kEnd) co_return fail(Code::kClosed, "TLS write: closed by the other side");
+    if (step.wants == Tls::Wants::kEnd) co_return fail(Code::kClosed, "TLS write: connection closed by peer");
     if (step.wants == Tls::Wants::kNothing) {
       bytes.remove_prefix(step.bytes);
       KR_CO_CHECK(co_await moved(step.bytes, watchdog));
@@ -197,7 +197,7 @@ Task<void> Stream::send_file_tls(FilePool& pool, int fd, std::uint64_t offset, s
     if (!usable()) co_return std::unexpected(closed());
     const std::span<char> into = scratch().first(std::min<std::uint64_t>(warm_until - offset, kRecordsBytes));
     KR_CO_TRY(const std::size_t got, file::read_at(fd, into, offset));
-    if (got == 0) co_return fail(Code::kCorrupt, "the file ends {} bytes early", end - offset);
+    if (got == 0) co_return fail(Code::kCorrupt, "the file is truncated by {} bytes", end - offset);
     std::size_t sent = 0;
     Tls::Step step;
     while (sent < got && step.wants == Tls::Wants::kNothing) {
@@ -205,7 +205,7 @@ Task<void> Stream::send_file_tls(FilePool& pool, int fd, std::uint64_t offset, s
       sent += step.bytes;
     }
     offset += sent;
-    if (step.wants == Tls::Wants::kEnd) co_return fail(Code::kClosed, "TLS write: closed by the other side");
+    if (step.wants == Tls::Wants::kEnd) co_return fail(Code::kClosed, "TLS write: connection closed by peer");
     if (sent > 0) KR_CO_CHECK(co_await moved(sent, watchdog));
     if (step.wants != Tls::Wants::kNothing) KR_CO_CHECK(co_await wait(step.wants, watchdog));
   }
@@ -218,7 +218,7 @@ Task<std::size_t> read_or_end(Stream& stream, std::span<char> into, Watchdog* wa
 
 Task<std::size_t> read_some(Stream& stream, std::span<char> into, Watchdog* watchdog) {
   KR_CO_TRY(const std::size_t n, co_await read_or_end(stream, into, watchdog));
-  if (n == 0) co_return fail(Code::kClosed, "read: closed by the other side");
+  if (n == 0) co_return fail(Code::kClosed, "read: connection closed by peer");
   co_return n;
 }
 

@@ -28,7 +28,7 @@ Code code_of(const boost::system::error_code& ec) {
 }  // namespace
 
 Error error_of(const boost::system::error_code& ec, std::string_view what) {
-  if (ec == asio::error::eof) return Error{Code::kClosed, fmt::format("{}: closed by the other side", what)};
+  if (ec == asio::error::eof) return Error{Code::kClosed, fmt::format("{}: connection closed by peer", what)};
   return Error{code_of(ec), fmt::format("{}: {}", what, ec.message())};
 }
 

@@ -28,7 +28,7 @@ Result<std::unique_ptr<Tls>> Tls::make(const TlsClient& client, int fd, const st
   const bool named = config::is_address(name) ? X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), name.c_str()) == 1
                                               : SSL_set1_host(ssl, name.c_str()) == 1 &&
                                                     SSL_set_tlsext_host_name(ssl, name.c_str()) == 1;  // NOLINT
-  if (!named) return fail(Code::kInvalidArgument, "TLS: nothing can be called \"{}\"", name);
+  if (!named) return fail(Code::kInvalidArgument, "TLS: invalid server name \"{}\"", name);
   if (SSL_set_fd(ssl, fd) != 1) return fail(Code::kInternal, "TLS: {}", reason());
   return tls;
 }
@@ -58,18 +58,19 @@ Result<Tls::Step> Tls::step(int result, const char* what) {
     case SSL_ERROR_ZERO_RETURN:
       return Step{.wants = Wants::kEnd, .bytes = 0};
     case SSL_ERROR_SYSCALL:
-      return fail(Code::kClosed, "{}: {}", what, error == 0 ? "closed by the other side" : std::strerror(error));
+      return fail(Code::kClosed, "{}: {}", what, error == 0 ? "connection closed by peer" : std::strerror(error));
     default:
       break;
   }
   const unsigned long last = ERR_peek_last_error();
   if (ERR_GET_LIB(last) == ERR_LIB_SSL && ERR_GET_REASON(last) == SSL_R_UNEXPECTED_EOF_WHILE_READING) {
     ERR_clear_error();
-    return fail(Code::kClosed, "{}: closed by the other side", what);
+    return fail(Code::kClosed, "{}: connection closed by peer", what);
   }
   if (const long verified = SSL_get_verify_result(ssl_); verified != X509_V_OK && !host_.empty()) {
     ERR_clear_error();
-    return fail(Code::kDenied, "the certificate of {} is not good: {}", host_, X509_verify_cert_error_string(verified));
+    return fail(Code::kDenied, "cannot verify the certificate of {}: {}", host_,
+                X509_verify_cert_error_string(verified));
   }
   return fail(Code::kProtocol, "{}: {}", what, reason());
 }
@@ -98,8 +99,9 @@ Result<Tls::Step> Tls::write(const char* from, std::size_t bytes) {
 Result<Tls::Step> Tls::end() {
   ERR_clear_error();
   const int result = SSL_shutdown(ssl_);
-  return result >= 0 ? Step{}
-                     : step(result, "TLS end");  // 0: the other side has not said it yet, and nobody waits for that
+  return result >= 0
+             ? Step{}
+             : step(result, "TLS shutdown");  // 0: the other side has not said it yet, and nobody waits for that
 }
 
 std::string Tls::shown() const {

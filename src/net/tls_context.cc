@@ -28,16 +28,17 @@ Result<> show(SSL_CTX* context, const TlsFiles& files) {
   const openssl::Bio chain = reader(files.certificate.text);
   const Certificate own = next_certificate(chain.get());
   if (!own || SSL_CTX_use_certificate(context, own.get()) != 1)
-    return fail(Code::kInvalidArgument, "{} is no certificate: {}", files.certificate.path, reason());
+    return fail(Code::kInvalidArgument, "{} is not a valid certificate: {}", files.certificate.path, reason());
   while (Certificate next = next_certificate(chain.get()))
     if (SSL_CTX_add0_chain_cert(context, next.get()) == 1) static_cast<void>(next.release());
   const PemFile& file = files.key.path.empty() ? files.certificate : files.key;
   const openssl::Key key = openssl::read_key(file.text, files.passphrase.text);
   if (!key)
-    return fail(Code::kInvalidArgument, "{} has no private key that can be read{}: {}", file.path,
-                files.passphrase.path.empty() ? "" : " with " + files.passphrase.path, reason());
+    return fail(Code::kInvalidArgument, "cannot read a private key from {}{}: {}", file.path,
+                files.passphrase.path.empty() ? "" : " with the passphrase in " + files.passphrase.path, reason());
   if (SSL_CTX_use_PrivateKey(context, key.get()) != 1 || SSL_CTX_check_private_key(context) != 1)
-    return fail(Code::kInvalidArgument, "{} is not the key of {}: {}", file.path, files.certificate.path, reason());
+    return fail(Code::kInvalidArgument, "private key {} does not match certificate {}: {}", file.path,
+                files.certificate.path, reason());
   return {};
 }
 
@@ -51,7 +52,7 @@ Result<> trust(SSL_CTX* context, const std::vector<PemFile>& authorities, bool t
       X509_STORE_add_cert(SSL_CTX_get_cert_store(context), authority.get());
       if (tell_clients) SSL_CTX_add_client_CA(context, authority.get());
     }
-    if (!has_any) return fail(Code::kInvalidArgument, "{} has no certificates of authorities: {}", file.path, reason());
+    if (!has_any) return fail(Code::kInvalidArgument, "{} contains no CA certificates: {}", file.path, reason());
   }
   return {};
 }

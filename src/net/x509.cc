@@ -98,7 +98,7 @@ Result<std::vector<CertificateFacts>> read_certificates(const PemFile& file) {
   ERR_clear_error();
   std::vector<CertificateFacts> out;
   for (const Certificate& certificate : certificates_of(file)) out.push_back(facts_of(certificate.get()));
-  if (out.empty()) return fail(Code::kInvalidArgument, "{} has no certificate in PEM", file.path);
+  if (out.empty()) return fail(Code::kInvalidArgument, "{} contains no PEM certificate", file.path);
   return out;
 }
 
@@ -131,7 +131,7 @@ Result<std::string> root_of(const PemFile& file, const std::vector<PemFile>& aut
       if (why_not_trusted(file, {alone}, false, now).empty()) return alone.text;
     }
   }
-  return fail(Code::kNotFound, "none of the authorities here has signed {}", file.path);
+  return fail(Code::kNotFound, "{} is not signed by a trusted CA", file.path);
 }
 
 bool names_host(const PemFile& file, const std::string& host) {
@@ -145,7 +145,7 @@ Result<bool> is_key_of(const PemFile& key, const PemFile& passphrase, const PemF
   ERR_clear_error();
   const std::vector<Certificate> chain = certificates_of(certificate);
   const Key read = openssl::read_key(key.text, passphrase.text);
-  if (!read) return fail(Code::kInvalidArgument, "{} has no private key that can be read: {}", key.path, reason());
+  if (!read) return fail(Code::kInvalidArgument, "cannot read a private key from {}: {}", key.path, reason());
   return !chain.empty() && X509_check_private_key(chain.front().get(), read.get()) == 1;
 }
 

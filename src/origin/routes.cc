@@ -37,7 +37,7 @@ Result<> check_namespace(const http::Exchange& exchange, std::size_t param) {
 Result<std::optional<Repository>> reader_of(const Context& context, const std::string& name) {
   if (!context.blobs.members_only()) return std::nullopt;
   auto repository = Repository::parse(name);
-  if (!repository) return fail(Code::kNotFound, "no repository {:.128}", name);
+  if (!repository) return fail(Code::kNotFound, "repository {:.128} not found", name);
   return *std::move(repository);
 }
 
@@ -56,7 +56,7 @@ bool is_refused(Door door, http::Method method, std::string_view pattern) {
 }
 
 net::Task<void> refuse_here(http::Exchange& exchange) {
-  return reply_text(exchange, 403, "this port only reads here: send " + exchange.request().method_name + " to the origin's own port (15002)\n");
+  return reply_text(exchange, 403, "this route is read-only on this port; send " + exchange.request().method_name + " to the origin port (default 15002)\n");
 }
 
 namespace {
@@ -157,14 +157,14 @@ net::Task<void> overwrite_metainfo(Shared context, http::Exchange& exchange) {
   std::uint64_t piece_length = 0;
   const auto [end, ec] = std::from_chars(text.data(), text.data() + text.size(), piece_length);
   if (text.empty() || ec != std::errc() || end != text.data() + text.size() || piece_length == 0) {
-    co_return fail(Code::kInvalidArgument, "invalid piece_length argument: \"{:.40}\" is no positive number", text);
+    co_return fail(Code::kInvalidArgument, "invalid piece_length argument: \"{:.40}\" is not a positive integer", text);
   }
   KR_CO_TRY(const auto metainfo, co_await context->blobs.metainfo(digest));
   const bool same = metainfo->piece_length == piece_length;
   auto replied = co_await reply_text(
       exchange, same ? 200 : 409,
       same ? std::string()
-           : fmt::format("the metainfo of {} has pieces of {} bytes and never changes: its infohash is in use",
+           : fmt::format("cannot change the piece length of {} from {} bytes: its infohash is in use",
                          digest.str(), metainfo->piece_length));
   co_return replied;
 }
@@ -182,7 +182,7 @@ net::Task<void> prefetch(Shared context, http::Exchange& exchange) {
 net::Task<void> replicate(Shared context, http::Exchange& exchange) {
   KR_CO_CHECK(check_namespace(exchange, 0));
   KR_CO_TRY(const Digest digest, digest_of(exchange, 1));
-  if (!context->to_remote) co_return fail(Code::kDenied, "no remotes are configured here");
+  if (!context->to_remote) co_return fail(Code::kDenied, "no remotes are configured");
   KR_CO_CHECK(co_await context->blobs.stat(digest, true));
   KR_CO_CHECK(co_await context->to_remote(exchange.param(0), digest, exchange.param(2)));
   auto replied = co_await reply_empty(exchange, 200);

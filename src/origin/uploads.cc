@@ -23,7 +23,7 @@ Result<Chunk> parse_chunk(std::string_view header) {
   if (header.empty()) return fail(Code::kInvalidArgument, "no Content-Range header");
   const auto dash = header.find('-');
   if (dash == std::string_view::npos || header.find('-', dash + 1) != std::string_view::npos) {
-    return fail(Code::kInvalidArgument, "invalid Content-Range \"{:.80}\": want <start>-<end>, end exclusive", header);
+    return fail(Code::kInvalidArgument, "invalid Content-Range \"{:.80}\": expected <start>-<end>, end exclusive", header);
   }
   Chunk chunk;
   const auto number = [](std::string_view text, std::uint64_t& into) {
@@ -31,7 +31,7 @@ Result<Chunk> parse_chunk(std::string_view header) {
     return ec == std::errc() && end == text.data() + text.size();
   };
   if (!number(header.substr(0, dash), chunk.start) || !number(header.substr(dash + 1), chunk.end) || chunk.end < chunk.start) {
-    return fail(Code::kInvalidArgument, "invalid Content-Range \"{:.80}\": want <start>-<end>, end exclusive", header);
+    return fail(Code::kInvalidArgument, "invalid Content-Range \"{:.80}\": expected <start>-<end>, end exclusive", header);
   }
   return chunk;
 }
@@ -46,7 +46,7 @@ net::Task<bool> forwarded(const Context& context, http::Exchange& exchange, cons
   auto sent = co_await blobs::forward(exchange, context.client, *address);
   if (!sent && !exchange.started() && sent.error().code != Code::kUnavailable) {
     // It was reached and went while it had the request: its sessions went with it.
-    co_return fail(Code::kUnavailable, "upload {} is on node {}, which went away: {}", id.str(), *owner, sent.error().detail);
+    co_return fail(Code::kUnavailable, "upload {} is on node {}, which is unreachable: {}", id.str(), *owner, sent.error().detail);
   }
   if (!sent) co_return std::unexpected(std::move(sent).error());
   co_return true;

@@ -10,11 +10,11 @@ constexpr std::chrono::seconds kSkew{60};  // of the hosts' clocks
 Result<> Admission::check(const Digest& digest, const PeerInfo& peer, const std::string& shown, WallTime now) const {
   const Rule rule = rule_();
   if (!rule.is_on) return {};
-  if (shown.empty()) return fail(Code::kDenied, "it shows no capability");
+  if (shown.empty()) return fail(Code::kDenied, "the peer presented no capability");
   KR_TRY(const Capability capability, capabilities_.read(shown, now));
   if (const std::string why = capability.why_not(digest, peer.peer_id, peer.ip); !why.empty())
-    return fail(Code::kDenied, "its capability is no good: {}", why);
-  if (now > capability.until + kSkew + rule.grace) return fail(Code::kDenied, "its capability has ended");
+    return fail(Code::kDenied, "the peer's capability is invalid: {}", why);
+  if (now > capability.until + kSkew + rule.grace) return fail(Code::kDenied, "the peer's capability has expired");
   return {};
 }
 

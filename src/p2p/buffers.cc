@@ -57,7 +57,7 @@ net::Task<BufferPool::Buffer> BufferPool::acquire() {
           state->free.pop_back();
         } else {
           void* map = ::mmap(nullptr, kBufferBytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-          if (map == MAP_FAILED) co_return fail(Code::kOverloaded, "no memory for a buffer");
+          if (map == MAP_FAILED) co_return fail(Code::kOverloaded, "out of memory allocating a buffer");
           data = static_cast<char*>(map);
         }
         ++state->out;

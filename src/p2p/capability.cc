@@ -40,7 +40,7 @@ std::string written(const Capability& capability) {
 
 Result<Capability> capability_in(std::string_view said) {
   Reader in(said);
-  if (in.raw(kKind.size()) != kKind) return fail(Code::kDenied, "this is no capability");
+  if (in.raw(kKind.size()) != kKind) return fail(Code::kDenied, "malformed capability");
   Capability out;
   out.repository = in.bytes();
   const std::string_view digest = in.raw(out.digest.raw().size());
@@ -57,10 +57,10 @@ Result<Capability> capability_in(std::string_view said) {
 }  // namespace
 
 std::string Capability::why_not(const Digest& blob, const PeerId& peer, std::string_view address) const {
-  if (digest != blob) return "it is for another blob";
-  if (peer_id != peer) return "it is another peer's";
+  if (digest != blob) return "it was issued for another blob";
+  if (peer_id != peer) return "it was issued to another peer";
   if (std::ranges::find(addresses, plain(address)) == addresses.end())
-    return fmt::format("it is for a peer at {}", fmt::join(addresses, " or "));
+    return fmt::format("it was issued to a peer at {}", fmt::join(addresses, " or "));
   return {};
 }
 
@@ -79,7 +79,7 @@ Result<Capabilities::Signer> Capabilities::signer_of(std::string_view said, std:
                                                      std::string_view certificate, WallTime now) const {
   std::string name(Digest::of(certificate).raw());
   if (auto known = signers_.find(name, now)) {
-    if (!known->key.has_signed(said, signature)) return fail(Code::kDenied, "its signature is wrong");
+    if (!known->key.has_signed(said, signature)) return fail(Code::kDenied, "the capability's signature is invalid");
     return *std::move(known);
   }
   const std::vector<net::PemFile> authorities = certificates_->files().authorities;
@@ -91,21 +91,21 @@ Result<Capabilities::Signer> Capabilities::signer_of(std::string_view said, std:
     signers_.add(std::move(name), signer, now + kSignerKept, now);
     return signer;
   }
-  return fail(Code::kDenied, "no authority here knows who signed it");
+  return fail(Code::kDenied, "the capability's signer is not certified by a trusted CA");
 }
 
 Result<Capability> Capabilities::verify(const std::string& text, WallTime now) const {
   const auto bytes = text.size() > kTextBytesMax ? std::nullopt : from_base64url(text);
-  if (!bytes) return fail(Code::kDenied, "this is no capability");
+  if (!bytes) return fail(Code::kDenied, "malformed capability");
   Reader in(*bytes);
   const std::string_view said = in.bytes();
   const std::string_view certificate = in.bytes();
   const std::string_view signature = in.raw(kSignatureBytes);
-  if (!in.finish("capability")) return fail(Code::kDenied, "this is no capability");
+  if (!in.finish("capability")) return fail(Code::kDenied, "malformed capability");
   KR_TRY(const Signer signer, signer_of(said, signature, certificate, now));
   const auto own = net::Identity::parse(certificates_->identity());
   if (!own || !own->has_mate(signer.identity, "node"))
-    return fail(Code::kDenied, "{} signed it, which is no node of this cluster", signer.identity);
+    return fail(Code::kDenied, "the capability was signed by {}, which is not a node of this cluster", signer.identity);
   return capability_in(said);
 }
 

@@ -8,7 +8,7 @@ namespace kraken::p2p {
 net::Task<void> Encryption::dialled(net::Stream& stream, PeerInfo peer) const {
   if (!is_on) co_return Result<>{};
   const auto client = certificates ? certificates->peer_client() : nullptr;
-  if (client == nullptr) co_return fail(Code::kDenied, "p2p.encryption is on, and this host has no certificate");
+  if (client == nullptr) co_return fail(Code::kDenied, "p2p.encryption is on, but this host has no certificate");
   // Trackers hand out addresses, where a node's certificate may have names alone. The cluster's own authority gives one
   // name to all its nodes, and to nobody else.
   const bool is_our_node = peer.origin && !certificates->identity().empty();
@@ -21,8 +21,8 @@ net::Task<void> Encryption::accepted(net::Stream& stream) const {
     if (is_secure) KR_CO_CHECK(co_await stream.secure(*server, nullptr, net::TlsVersions::kFrom13));
   }
   if (!is_on || stream.is_certified()) co_return Result<>{};
-  co_return fail(Code::kDenied, "p2p.encryption is on, and it {}",
-                 stream.has_tls() ? "shows no certificate that is valid here" : "comes without TLS");
+  co_return fail(Code::kDenied, "p2p.encryption is on, but the peer {}",
+                 stream.has_tls() ? "presented no valid certificate" : "connected without TLS");
 }
 
 }  // namespace kraken::p2p

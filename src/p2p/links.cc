@@ -132,7 +132,7 @@ net::Task<void> Scheduler::Impl::shake_inbound(net::Stream stream) {
   KR_CO_TRY(const auto frame, co_await inbox.frame(stream));
   auto message = frame ? decode(*frame) : Decoded<Message>(std::unexpected(frame.error()));
   if (message && !std::holds_alternative<Handshake>(*message))
-    message = std::unexpected(Violation{Breach::kBadHandshake, "the first message is no handshake"});
+    message = std::unexpected(Violation{Breach::kBadHandshake, "the first message is not a handshake"});
   if (!message) {
     breach(peer, message.error());
     co_return Result<>{};
@@ -140,7 +140,7 @@ net::Task<void> Scheduler::Impl::shake_inbound(net::Stream stream) {
   const auto& handshake = std::get<Handshake>(*message);
   peer.peer_id = handshake.peer_id;
   if (handshake.peer_id == options.peer_id) {
-    breach(peer, {Breach::kWrongPeer, "it has this host's own id"});
+    breach(peer, {Breach::kWrongPeer, "the peer uses this host's peer ID"});
     co_return Result<>{};
   }
   // Before anything is looked up: who has no right learns nothing of what is here.
@@ -198,9 +198,9 @@ net::Task<void> Scheduler::Impl::shake_outbound(SessionPtr session, PeerInfo pee
   auto message = decode(**frame);
   if (!message) co_return refuse(message.error());
   const auto* handshake = std::get_if<Handshake>(&*message);
-  if (handshake == nullptr) co_return refuse({Breach::kBadHandshake, "the first message is no handshake"});
+  if (handshake == nullptr) co_return refuse({Breach::kBadHandshake, "the first message is not a handshake"});
   if (handshake->peer_id != peer.peer_id)
-    co_return refuse({Breach::kWrongPeer, fmt::format("it is {}", handshake->peer_id.hex())});
+    co_return refuse({Breach::kWrongPeer, fmt::format("unexpected peer ID {}", handshake->peer_id.hex())});
   auto bitfield = check(*handshake, session->metainfo(), session->torrent->infohash());
   if (!bitfield) co_return refuse(bitfield.error());
   // Who has all of it takes nothing, and shows nothing.
@@ -209,7 +209,7 @@ net::Task<void> Scheduler::Impl::shake_outbound(SessionPtr session, PeerInfo pee
   const bool may_take = !is_asked || (!has_all && admits(handshake->digest, as_it_comes(stream.socket(), peer), handshake->capability));
   if (!may_take && !has_all) {
     failure = swarm::DialFailure::kRefused;
-    co_return fail(Code::kDenied, "it has no right to the blob");
+    co_return fail(Code::kDenied, "the peer is not authorized to download the blob");
   }
   if (session->failed) co_return Result<>{};
   auto link = std::make_shared<Link>(swarm::ConnectionId(next_connection++), std::move(stream), session);
@@ -265,13 +265,13 @@ std::optional<Violation> Scheduler::Impl::handle(const LinkPtr& link, const Mess
   swarm::Swarm& swarm = link->session->swarm;
   link->active_at = now();
   if (const auto* request = std::get_if<PieceRequest>(&message)) {
-    if (!link->may_take) return Violation{Breach::kNoRight, "it asks for a piece and showed no capability"};
+    if (!link->may_take) return Violation{Breach::kNoRight, "the peer requested a piece without a capability"};
     if (request->offset != 0 || request->length != link->session->metainfo().piece_bytes(request->piece)) {
       queue(*link, PieceError{request->piece, std::string(kPartText)});
     } else if (!swarm.have().test(request->piece)) {
       queue(*link, PieceError{request->piece, "piece not available"});
     } else if (!giver.requested(now(), link->id, request->piece, swarm.share_of(link->id))) {
-      return Violation{Breach::kTooManyRequests, "too many requests wait"};
+      return Violation{Breach::kTooManyRequests, "too many pending requests"};
     }
   } else if (const auto* announced = std::get_if<AnnouncePiece>(&message)) {
     swarm.peer_has(now(), link->id, announced->piece);
@@ -362,7 +362,7 @@ net::Task<void> Scheduler::Impl::send_piece(LinkPtr link, std::uint32_t piece) {
     if (!checked) {
       log::error("p2p.damaged", "digest={} piece={} error={}", session->metainfo().digest.str(), piece, checked.error().to_string());
       if (checked.error().code == Code::kCorrupt) torrent->damaged(piece);
-      queue(*link, PieceError{piece, "piece is damaged"});
+      queue(*link, PieceError{piece, "piece is corrupt"});
       link->upload.reset();
       giver.finished(link->id);
       give();

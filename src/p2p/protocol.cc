@@ -69,7 +69,7 @@ Decoded<Message> decode_handshake(const wire::BitfieldBody& body) {
   handshake.capability = body.capability();
   for (const auto& [peer, bitfield] : body.remote_bitfield_bytes()) {
     const auto id = PeerId::parse(peer);
-    if (!id) return violation(Breach::kBadHandshake, "a neighbour's id is not 40 hexadecimal digits");
+    if (!id) return violation(Breach::kBadHandshake, "a remote peer id is not 40 hexadecimal digits");
     handshake.neighbours.emplace_back(*id, bitfield);
   }
   std::ranges::sort(handshake.neighbours);
@@ -133,8 +133,8 @@ Decoded<std::uint32_t> decode_frame_head(std::string_view head) {
 Decoded<Message> decode(std::string_view frame) {
   wire::Message in;
   if (!in.ParseFromArray(frame.data(), static_cast<int>(frame.size())))
-    return violation(Breach::kNotProtobuf, "frame of {} bytes is no message", frame.size());
-  const auto missing = [&] { return violation(Breach::kBodyMissing, "type {} without its body", static_cast<int>(in.type())); };
+    return violation(Breach::kNotProtobuf, "frame of {} bytes is not a valid message", frame.size());
+  const auto missing = [&] { return violation(Breach::kBodyMissing, "message of type {} has no body", static_cast<int>(in.type())); };
   switch (in.type()) {
     case wire::Message::BITFIELD:
       if (!in.has_bitfield()) return missing();

@@ -96,7 +96,7 @@ net::Task<std::optional<Violation>> Scheduler::Impl::receive(LinkPtr link, Piece
   // Else the verdict on the first bytes would be taken for one on these.
   if (link->landing == piece) KR_CO_CHECK(co_await until_judged(link));
   const auto verdict = session->swarm.payload_begins(now(), link->id, piece);
-  if (!verdict) co_return Violation{Breach::kUnasked, fmt::format("payload of piece {} that was not asked for", piece)};
+  if (!verdict) co_return Violation{Breach::kUnasked, fmt::format("unrequested payload for piece {}", piece)};
   settle(session);
   const auto receipt = std::make_shared<Receipt>();
   receipt->is_wanted = *verdict == swarm::Payload::kTake;
@@ -156,7 +156,7 @@ void Scheduler::Impl::judge(const LinkPtr& link, const PiecePayload& payload, co
     ++totals.bad_pieces;
     counters.bad_pieces.add();
     session->swarm.piece_bad(now(), link->id, piece);  // which closes it
-    return breach(peer, {Breach::kBadPiece, fmt::format("piece {} does not match its sum", piece)});
+    return breach(peer, {Breach::kBadPiece, fmt::format("checksum mismatch in piece {}", piece)});
   }
   (peer.origin ? totals.bytes_from_origins : totals.bytes_from_peers) += payload.length;
   (peer.origin ? counters.from_origins : counters.from_peers).add(static_cast<double>(payload.length));

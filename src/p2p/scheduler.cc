@@ -18,21 +18,21 @@ constexpr Duration kGivingFor = 2s;  // a peer that takes piece after piece asks
 }  // namespace
 
 Metrics::Metrics()
-    : from_origins(metrics::counter("kr_p2p_received_bytes_total", "Piece bytes received and checked", {{"from", "origin"}})),
-      from_peers(metrics::counter("kr_p2p_received_bytes_total", "Piece bytes received and checked", {{"from", "peer"}})),
+    : from_origins(metrics::counter("kr_p2p_received_bytes_total", "Piece bytes received and verified, by source", {{"from", "origin"}})),
+      from_peers(metrics::counter("kr_p2p_received_bytes_total", "Piece bytes received and verified, by source", {{"from", "peer"}})),
       given(metrics::counter("kr_p2p_given_bytes_total", "Piece bytes sent to peers")),
       pieces_given(metrics::counter("kr_p2p_given_pieces_total", "Pieces sent to peers")),
-      bad_pieces(metrics::counter("kr_p2p_bad_pieces_total", "Pieces whose sum did not match; their senders are banned")),
-      discarded(metrics::counter("kr_p2p_discarded_pieces_total", "Pieces that came twice")),
-      dials_failed(metrics::counter("kr_p2p_dials_failed_total", "Outgoing connections that came to nothing")),
-      refused(metrics::counter("kr_p2p_refused_total", "Handshakes refused for want of room")),
-      denied(metrics::counter("kraken_p2p_denied_total", "Handshakes refused since the peer showed no right to the blob, or no good certificate")),
-      downloads_done(metrics::counter("kr_p2p_downloads_total", "Downloads that ended", {{"result", "done"}})),
-      downloads_failed(metrics::counter("kr_p2p_downloads_total", "Downloads that ended", {{"result", "failed"}})),
+      bad_pieces(metrics::counter("kr_p2p_bad_pieces_total", "Received pieces that failed their checksum; their senders are banned")),
+      discarded(metrics::counter("kr_p2p_discarded_pieces_total", "Received pieces discarded as duplicates")),
+      dials_failed(metrics::counter("kr_p2p_dials_failed_total", "Failed outgoing peer connections")),
+      refused(metrics::counter("kr_p2p_refused_total", "Peer handshakes rejected for lack of connection capacity")),
+      denied(metrics::counter("kraken_p2p_denied_total", "Peer handshakes rejected for a missing or invalid capability or certificate")),
+      downloads_done(metrics::counter("kr_p2p_downloads_total", "Finished peer-to-peer downloads, by result", {{"result", "done"}})),
+      downloads_failed(metrics::counter("kr_p2p_downloads_total", "Finished peer-to-peer downloads, by result", {{"result", "failed"}})),
       links(metrics::gauge("kr_p2p_connections", "Open peer connections")),
       torrents(metrics::gauge("kr_p2p_torrents", "Torrents in memory")) {
   for (std::size_t i = 0; i < kBreachCount; ++i)
-    breaches[i] = &metrics::counter("kr_p2p_protocol_violations_total", "Connections closed for what the peer sent",
+    breaches[i] = &metrics::counter("kr_p2p_protocol_violations_total", "Peer connections closed because of a protocol violation",
                                     {{"reason", std::string(name_of(static_cast<Breach>(i)))}});
 }
 
@@ -95,7 +95,7 @@ class Handle final : public Download {
       const auto piece = static_cast<std::uint32_t>(offset / metainfo.piece_length);
       session_->swarm.reader_at(impl_.now(), reader_, piece);
       const Duration left = deadline - impl_.now();
-      if (left <= Duration::zero()) co_return fail(Code::kDeadlineExceeded, "no piece of {} came in time", metainfo.digest.str());
+      if (left <= Duration::zero()) co_return fail(Code::kDeadlineExceeded, "timed out waiting for a piece of {}", metainfo.digest.str());
       auto waited = co_await session_->changed.wait(seen, left);
       if (!waited && waited.error().code == Code::kCancelled) co_return std::unexpected(waited.error());
     }
@@ -108,7 +108,7 @@ class Handle final : public Download {
       if (session_->failed) co_return std::unexpected(*session_->failed);
       const Duration left = deadline - impl_.now();
       if (left <= Duration::zero())
-        co_return fail(Code::kDeadlineExceeded, "{} is not complete in time", session_->metainfo().digest.str());
+        co_return fail(Code::kDeadlineExceeded, "timed out downloading {}", session_->metainfo().digest.str());
       auto waited = co_await session_->changed.wait(seen, left);
       if (!waited && waited.error().code == Code::kCancelled) co_return std::unexpected(waited.error());
     }
@@ -135,7 +135,7 @@ void Scheduler::Impl::tick_session(const SessionPtr& session) {
     settle(session);
   }
   if (session->downloading && !session->swarm.is_verified() && time - session->progress_at > options.leecher_tti) {
-    fail_session(session, Error{Code::kUnavailable, fmt::format("no piece of {} came from any peer for {} s", session->metainfo().digest.str(),
+    fail_session(session, Error{Code::kUnavailable, fmt::format("no piece of {} received from any peer for {} s", session->metainfo().digest.str(),
                                                                 std::chrono::duration_cast<std::chrono::seconds>(options.leecher_tti).count())});
     return;
   }
@@ -146,7 +146,7 @@ void Scheduler::Impl::tick_session(const SessionPtr& session) {
   const bool idle = session->links.empty() && session->readers == 0 && time - session->used_at > options.seeder_tti;
   // A part that nobody downloads ends too, and with it the task that waits to hash it.
   if (idle && session->swarm.is_verified()) forget(session);
-  else if (idle && !session->downloading) fail_session(session, Error{Code::kCancelled, "nobody uses it"});
+  else if (idle && !session->downloading) fail_session(session, Error{Code::kCancelled, "the torrent is idle"});
 }
 
 net::Task<void> Scheduler::Impl::tick_loop() {

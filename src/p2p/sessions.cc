@@ -25,7 +25,7 @@ net::Task<SessionPtr> Scheduler::Impl::session_for(std::string ns, Digest digest
       const SessionPtr session = found->second;
       if (session->torrent->checks().damaged()) {
         // Opened anew, the store keeps what of the file is right; only the rest is fetched.
-        fail_session(session, Error{Code::kCorrupt, fmt::format("the disk damaged {}", digest.str())});
+        fail_session(session, Error{Code::kCorrupt, fmt::format("blob {} is corrupt on disk", digest.str())});
         continue;
       }
       if (download && !session->downloading && !session->swarm.is_verified()) {
@@ -71,10 +71,10 @@ net::Task<SessionPtr> Scheduler::Impl::open_session(std::string ns, Digest diges
   auto torrent = co_await store.find(digest, ns);
   if (!torrent) {
     if (!download || torrent.error().code != Code::kNotFound) co_return std::unexpected(torrent.error());
-    if (announcer == nullptr) co_return fail(Code::kUnsupported, "this host only serves");
+    if (announcer == nullptr) co_return fail(Code::kUnsupported, "this host only seeds blobs and cannot download them");
     KR_CO_TRY(auto metainfo, co_await announcer->metainfo(ns, digest));
     if (metainfo.digest != digest)
-      co_return fail(Code::kProtocol, "the tracker's metainfo of {} names {}", digest.str(), metainfo.digest.str());
+      co_return fail(Code::kProtocol, "requested metainfo for {}, but the tracker returned metainfo for {}", digest.str(), metainfo.digest.str());
     KR_CO_CHECK(metainfo.check());
     torrent = co_await store.create(std::move(metainfo));
     if (!torrent) co_return std::unexpected(torrent.error());

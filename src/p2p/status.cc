@@ -9,11 +9,11 @@ namespace {
 
 std::string what_it_waits_for(const Session& session) {
   if (session.swarm.is_verified()) return {};
-  if (session.swarm.has_all()) return "the check of its SHA-256";
-  if (!session.downloading) return "a client that asks for it";
+  if (session.swarm.has_all()) return "SHA-256 verification";
+  if (!session.downloading) return "a client request";
   if (session.swarm.useful() > 0) return {};
   if (!session.announce_error.empty()) return "a tracker: " + session.announce_error;
-  return session.links.empty() ? "a peer that answers" : "a neighbour that gives what is missing";
+  return session.links.empty() ? "a reachable peer" : "a peer that has the missing pieces";
 }
 
 TorrentStatus status_of(const Session& session) {

@@ -29,7 +29,7 @@ Result<> hash_range(BlobHasher& hasher, Torrent& torrent, std::uint64_t offset, 
   while (length > 0) {
     const std::size_t want = std::min<std::uint64_t>(length, buffer.size() - offset % buffer.size());
     KR_TRY(const std::size_t got, file::read_at(torrent.fd(), std::span(buffer).first(want), offset));
-    if (got == 0) return fail(Code::kCorrupt, "the file ends {} bytes early", length);
+    if (got == 0) return fail(Code::kCorrupt, "the file is truncated by {} bytes", length);
     hasher.update(std::string_view(buffer.data(), got));
     offset += got;
     length -= got;
@@ -101,9 +101,9 @@ net::Task<void> Scheduler::Impl::hash_loop(SessionPtr session) {
     log::warn("p2p.digest_mismatch", "digest={} senders={}", metainfo.digest.str(), session->contributors.size());
     if (suspects.size() >= kSuspectsMax) suspects.erase(suspects.begin());
     suspects[metainfo.digest].insert(session->contributors.begin(), session->contributors.end());
-    fail_session(session,
-                 Error{Code::kDigestMismatch,
-                       fmt::format("what came as {} has another SHA-256; it was discarded", metainfo.digest.str())});
+    fail_session(session, Error{Code::kDigestMismatch,
+                                fmt::format("digest mismatch in downloaded blob {}; the download was discarded",
+                                            metainfo.digest.str())});
     co_return Result<>{};
   }
   if (!finished) {

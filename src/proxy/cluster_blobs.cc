@@ -114,7 +114,7 @@ net::Task<> ClusterBlobs::start_elsewhere(http::Exchange& exchange) {
 
 Result<> ClusterBlobs::check(const Repository& repository, const UploadId& id) const {
   if (!blobs_.members_only() || blobs_.is_upload_of(repository, id)) return {};
-  return fail(Code::kNotFound, "no upload {} on this node", id.str());
+  return fail(Code::kNotFound, "upload {} not found on this node", id.str());
 }
 
 net::Task<std::uint64_t> ClusterBlobs::status(Repository repository, UploadId id) {
@@ -164,7 +164,7 @@ net::Task<> ClusterBlobs::forward(http::Exchange& exchange, UploadId id) {
   const auto owner = blobs_.session_owner(id);
   const auto address = owner ? addresses_(*owner) : std::nullopt;
   if (!address || blobs::was_forwarded(exchange.request()))
-    co_return fail(Code::kNotFound, "no node holds the upload {}", id.str());
+    co_return fail(Code::kNotFound, "upload {} not found on any node", id.str());
   co_return co_await blobs::forward(exchange, client_, *address);
 }
 

@@ -1,6 +1,6 @@
 #pragma once
 // The registry's blobs over the cluster's blob service. Any repository reads any blob that it has not deleted, as stock's do; on a node that
-// asks who comes only what it has (docs/security.md).
+// asks who comes only what it has (docs/guides/authorization.md).
 // Threads: any. What is passed to the constructor outlives it.
 
 #include <string>

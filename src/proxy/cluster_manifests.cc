@@ -52,7 +52,7 @@ std::optional<registry::Staleness> stale_of(const std::optional<metadata::Stalen
 
 /// A replica that lacks something proves nothing.
 std::unexpected<Error> unproven(const Error& not_found) {
-  return fail(Code::kUnavailable, "{}, says the replica that was asked, but no quorum answers", not_found.detail);
+  return fail(Code::kUnavailable, "{} according to a possibly stale replica; no quorum is available to confirm it", not_found.detail);
 }
 
 }  // namespace
@@ -90,7 +90,7 @@ net::Task<registry::ManifestContent> ClusterManifests::read(metadata::Client& me
   KR_CO_TRY(const auto found, co_await std::move(reading));
   auto value = value_of(found.row);
   if (!value) {
-    Error missing{Code::kNotFound, fmt::format("no tag {}:{}", repository.str(), tag->str())};
+    Error missing{Code::kNotFound, fmt::format("tag {}:{} not found", repository.str(), tag->str())};
     if (found.tombstone) co_return std::unexpected(std::move(missing));
     co_return co_await tag_elsewhere(std::move(repository), *tag, std::move(missing));
   }
@@ -118,7 +118,7 @@ net::Task<registry::ManifestContent> ClusterManifests::manifest_elsewhere(Reposi
   }
   auto body = co_await net::with_deadline(kElsewhereMax, reader_.read(repository, digest, kManifestBytesMax));
   if (!body && body.error().code == Code::kDeadlineExceeded)
-    co_return fail(Code::kUnavailable, "manifest {} comes slowly from its backend, and goes on coming: try again", digest.str());
+    co_return fail(Code::kUnavailable, "manifest {} is still being fetched from its backend; try again", digest.str());
   if (!body) co_return std::unexpected(std::move(body).error());
   KR_CO_TRY(auto manifest, Manifest::parse(*body, ""));
   co_return registry::ManifestContent{.digest = digest, .media_type = std::move(manifest.media_type), .body = *std::move(body)};
@@ -129,7 +129,7 @@ net::Task<registry::ManifestContent> ClusterManifests::get_stale(Repository repo
   KR_CO_TRY(const auto seen, co_await std::move(reading));
   auto value = value_of(seen.found.row);
   // A replica that lacks it proves nothing.
-  if (!value) co_return fail(Code::kUnavailable, "no tag {}:{} on the replica that was asked", repository.str(), tag.str());
+  if (!value) co_return fail(Code::kUnavailable, "tag {}:{} is unknown to a possibly stale replica", repository.str(), tag.str());
   value->pushed_as = seen.found.pushed_as;
   auto getting = content_of(metadata_, std::move(repository), *value, true);
   KR_CO_TRY(auto content, co_await std::move(getting));
@@ -255,7 +255,7 @@ net::Task<registry::RemoveOutcome> ClusterManifests::remove(Repository repositor
       });
   KR_CO_TRY(auto outcome, co_await std::move(removing));
   // What is not there is that, whatever was expected of it.
-  if (outcome.conflict && !outcome.winner) co_return fail(Code::kNotFound, "no tag {}:{}", repository.str(), tag.str());
+  if (outcome.conflict && !outcome.winner) co_return fail(Code::kNotFound, "tag {}:{} not found", repository.str(), tag.str());
   co_return outcome;
 }
 
@@ -272,7 +272,7 @@ net::Task<registry::Page> ClusterManifests::list(Repository repository, std::str
     KR_CO_TRY(names, co_await elsewhere_->with_tags(std::move(names), std::move(repository), std::move(after), limit));
   }
   if (!found.repository_known && names.names.empty()) {
-    const Error unknown{Code::kNotFound, fmt::format("no repository {}: nothing was pushed to it", name)};
+    const Error unknown{Code::kNotFound, fmt::format("repository {} not found", name)};
     if (now.stale()) co_return unproven(unknown);
     co_return std::unexpected(unknown);
   }

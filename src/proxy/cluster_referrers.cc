@@ -76,8 +76,8 @@ net::Task<registry::ReferrersPage> ClusterReferrers::list(Repository repository,
                                                           std::optional<DigestName> behind) {
   if (!in_force())
     co_return fail(Code::kUnsupported,
-                   "referrers are listed once every node runs a release that does, and `kraken rollout finish` was "
-                   "said; until then clients keep them under a tag");
+                   "the referrers API requires cluster version 2; upgrade all nodes and run `kraken rollout finish` "
+                   "(until then clients use the referrers tag schema)");
   std::optional<Digest> after;
   if (behind) {
     KR_CO_TRY(after, co_await metadata::content_of(metadata_, *std::move(behind)));

@@ -52,11 +52,11 @@ std::string_view advice(Code code) {
     case Code::kCancelled:
     case Code::kClosed:
     case Code::kOverloaded:
-      return "; try again, repeating is safe";
+      return "; it is safe to retry";
     case Code::kOutcomeUnknown:
-      return "; it may or may not have happened: read it back, or repeat it";
+      return "; the write may or may not have been applied: read it back or retry";
     case Code::kDiskFull:
-      return "; free space on the named node or push to another one, reads go on";
+      return "; free disk space on that node or push to another node (reads still work)";
     default:
       return "";
   }
@@ -112,14 +112,14 @@ void add_stale_headers(http::Headers& headers, const Staleness& stale) {
   if (!stale.age) {
     headers.add("Kraken-Stale", fmt::format("age=unknown, index={}", stale.index));
     headers.add("Warning", stale.remembered ? "110 kraken \"stale: remembered by this agent since an unknown time\""
-                                            : "110 kraken \"stale: the replica has heard no leader since it started\"");
+                                            : "110 kraken \"stale: the replica has had no contact with a leader since it started\"");
     return;
   }
   const double seconds = std::chrono::duration<double>(*stale.age).count();
   headers.add("Kraken-Stale", fmt::format("age={:.3f}, index={}", seconds, stale.index));
   headers.add("Age", std::to_string(std::chrono::duration_cast<std::chrono::seconds>(*stale.age).count()));
   headers.add("Warning", stale.remembered
-                             ? fmt::format("110 kraken \"stale: no node answers this agent, to which the cluster confirmed it {:.3f} s ago\"", seconds)
+                             ? fmt::format("110 kraken \"stale: the cluster is unreachable, last confirmed to this agent {:.3f} s ago\"", seconds)
                              : fmt::format("110 kraken \"stale: the replica was up to date {:.3f} s ago\"", seconds));
 }
 
@@ -155,7 +155,7 @@ Result<bool> stale_asked(const http::RequestHead& request) {
   const std::string text = request.query("stale").value_or("false");
   if (text == "true") return true;
   if (text == "false" || text.empty()) return false;
-  return fail(Code::kInvalidArgument, "stale={}: want true or false", text);
+  return fail(Code::kInvalidArgument, "invalid stale={}: expected true or false", text);
 }
 
 std::string warning_of(std::string_view text) {

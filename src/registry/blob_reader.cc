@@ -11,7 +11,7 @@ net::Task<std::string> BlobReader::read(Repository repository, Digest digest, st
   auto opened = open(std::move(repository), digest);
   KR_CO_TRY(auto source, co_await std::move(opened));
   if (source->bytes() > bytes_max)
-    co_return fail(Code::kTooLarge, "{} has {} bytes, at most {} are read here", digest.str(), source->bytes(),
+    co_return fail(Code::kTooLarge, "blob {} is too large: {} bytes (limit {})", digest.str(), source->bytes(),
                    bytes_max);
   std::string content;
   content.reserve(source->bytes());
@@ -32,12 +32,12 @@ net::Task<std::string> BlobReader::read(Repository repository, Digest digest, st
                                static_cast<off_t>(slice.offset + done));
       if (got < 0 && errno == EINTR) continue;
       if (got < 0) co_return fail_errno(errno, digest.str());
-      if (got == 0) co_return fail(Code::kCorrupt, "{}: the file is shorter than its record", digest.str());
+      if (got == 0) co_return fail(Code::kCorrupt, "blob {}: the file is shorter than its recorded size", digest.str());
       done += static_cast<std::size_t>(got);
     }
   }
   if (content.size() != source->bytes() || Digest::of(content) != digest)
-    co_return fail(Code::kCorrupt, "{}: what was read has another digest", digest.str());
+    co_return fail(Code::kCorrupt, "blob {}: the content does not match the digest", digest.str());
   co_return content;
 }
 

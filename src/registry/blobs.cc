@@ -35,7 +35,7 @@ net::Task<> write_selected(http::Exchange& exchange, BlobSource& source, Slice s
     sent += slice.bytes;
     KR_CO_TRY(slice, co_await source.next(buffer));
   }
-  if (sent != bytes) co_return fail(Code::kCorrupt, "{} of {} bytes were there", sent, bytes);
+  if (sent != bytes) co_return fail(Code::kCorrupt, "blob is truncated: read {} of {} bytes", sent, bytes);
   co_return Result<>{};
 }
 
@@ -44,7 +44,7 @@ net::Task<> write_selected(http::Exchange& exchange, BlobSource& source, Slice s
 http::Answer blob_refused(const http::Exchange& exchange, const Error& error) {
   const auto name = sha512_in(exchange);
   if (!name || error.code != Code::kNotFound) return answer_of(error, kBlobErrors);
-  return refuse(404, "BLOB_UNKNOWN", "no blob " + name->str());
+  return refuse(404, "BLOB_UNKNOWN", "blob not found: " + name->str());
 }
 
 net::Task<> Handlers::get_blob(http::Exchange& exchange, Repository repository, Digest digest) {

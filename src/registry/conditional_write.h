@@ -27,7 +27,7 @@ net::Task<Outcome> write_if(Precondition precondition, std::function<net::Task<S
     if (!outcome.lost()) co_return outcome;
     stands = std::move(outcome.winner);
   }
-  co_return fail(Code::kOverloaded, "the tag changed {} times while this conditional write was under way", kTriesMax);
+  co_return fail(Code::kOverloaded, "the tag changed {} times during this conditional write", kTriesMax);
 }
 
 }  // namespace kraken::registry

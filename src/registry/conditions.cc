@@ -53,8 +53,8 @@ Result<Precondition> parse_precondition(const http::Headers& headers) {
     // What can never match would be refused or let pass for ever, and nobody would be told why.
     if (!readable)
       return fail(Code::kInvalidArgument,
-                  "{} '{}': want *, or \"<Kraken-Tag-Revision>\" or \"sha256:<digest the tag points to>\", or several "
-                  "with commas",
+                  "invalid {} '{}': expected *, \"<Kraken-Tag-Revision>\", \"sha256:<digest the tag points to>\" or a "
+                  "comma-separated list",
                   name, shown(*header));
   }
   return precondition;

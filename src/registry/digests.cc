@@ -5,10 +5,9 @@
 namespace kraken::registry {
 
 http::Answer no_sha512() {
-  return refuse(
-      400, "DIGEST_INVALID",
-      "sha512 digests are taken once every node runs a release that knows them, and `kraken rollout finish` was "
-      "said; until then push by sha256");
+  return refuse(400, "DIGEST_INVALID",
+                "sha512 digests require cluster version 2; upgrade all nodes and run `kraken rollout finish`, or push "
+                "with sha256");
 }
 
 std::string name_asked(const http::Exchange& exchange, const Digest& digest) {
@@ -25,7 +24,7 @@ std::optional<DigestName> sha512_in(const http::Exchange& exchange) {
 
 net::Task<Digest> Handlers::content_of(DigestName name) {
   if (const auto digest = name.sha256()) co_return *digest;
-  if (interfaces_.aliases == nullptr) co_return fail(Code::kNotFound, "nothing was pushed as {}", name.str());
+  if (interfaces_.aliases == nullptr) co_return fail(Code::kNotFound, "digest {} not found", name.str());
   co_return co_await interfaces_.aliases->find(std::move(name));
 }
 

@@ -31,7 +31,7 @@ http::Answer references_missing(const std::vector<DigestName>& missing, const st
   for (const auto& digest : missing) {
     nlohmann::ordered_json entry;
     entry["code"] = "MANIFEST_BLOB_UNKNOWN";
-    entry["message"] = "the manifest refers to " + digest.str() + ", which the cluster does not have: push it first" + (why.empty() ? why : " (" + why + ")");
+    entry["message"] = "the manifest references " + digest.str() + ", which is not in the cluster; push it first" + (why.empty() ? why : " (" + why + ")");
     entry["detail"] = {{"digest", digest.str()}};
     errors.push_back(std::move(entry));
   }
@@ -45,16 +45,16 @@ http::Answer references_missing(const std::vector<DigestName>& missing, const st
 /// 412; the detail is where the tag stands, empty where it does not exist. By digest there is no tag, and no revision.
 http::Answer conflict(const std::optional<TagValue>& winner) {
   nlohmann::json detail = nlohmann::json::object();
-  std::string message = "it does not exist";
+  std::string message = "the tag or manifest does not exist";
   if (winner) {
     detail["digest"] = winner->digest.str();
     message = "the manifest " + winner->digest.str() + " exists";
   }
   if (winner && winner->revision != 0) {
     detail["revision"] = winner->revision;
-    message = "the tag stands at " + winner->digest.str() + ", revision " + std::to_string(winner->revision);
+    message = "the tag points to " + winner->digest.str() + ", revision " + std::to_string(winner->revision);
   }
-  auto answer = refuse(412, "CONFLICT", "the condition of this request does not hold: " + message + "; read it and decide again", detail);
+  auto answer = refuse(412, "CONFLICT", "precondition failed: " + message + "; read the current value before retrying", detail);
   if (winner && winner->revision != 0) answer.headers.add("Kraken-Tag-Revision", std::to_string(winner->revision));
   return answer;
 }
@@ -112,11 +112,11 @@ net::Task<> Handlers::put_manifest(http::Exchange& exchange, Repository reposito
   put.keep = interfaces_.guard != nullptr && !interfaces_.guard->may(request, http::Verb::kOverwrite, repository.str());
   // Which of two values a tag has, clusters settle between themselves: it may be the other's.
   if (put.keep && *told && (*told)->version)
-    co_return co_await send(exchange, refuse(403, "DENIED", "replicating tags to " + repository.str() + " takes the right to overwrite"));
+    co_return co_await send(exchange, refuse(403, "DENIED", "replicating tags to " + repository.str() + " requires the overwrite permission"));
   if (const auto* tag = std::get_if<TagName>(&reference)) {
     const auto parameters = http::parse_query(request.query_string);
     if (std::ranges::any_of(parameters, [](const auto& one) { return one.first == "tag"; }))
-      co_return co_await send(exchange, refuse(400, "TAG_INVALID", "?tag= names more tags of a manifest that is put by its digest"));
+      co_return co_await send(exchange, refuse(400, "TAG_INVALID", "the tag parameter is only allowed when pushing a manifest by digest"));
     put.tags.push_back(*tag);
   } else {
     for (const auto& [key, text] : http::parse_query(request.query_string)) {
@@ -126,12 +126,12 @@ net::Task<> Handlers::put_manifest(http::Exchange& exchange, Repository reposito
       put.tags.push_back(std::move(*name));
     }
     if (put.tags.size() > kTagsPerPutMax)
-      co_return co_await send(exchange, refuse(414, "TAG_INVALID", "at most 16 tags in one request"));
+      co_return co_await send(exchange, refuse(414, "TAG_INVALID", "too many tags in one request (limit 16)"));
   }
 
   auto body = co_await exchange.read_all(kManifestBytesMax);
   if (!body && body.error().code == Code::kTooLarge)
-    co_return co_await send(exchange, refuse(413, "MANIFEST_INVALID", "a manifest may have at most 4194304 bytes"));
+    co_return co_await send(exchange, refuse(413, "MANIFEST_INVALID", "the manifest is too large (limit 4194304 bytes)"));
   if (!body) co_return std::unexpected(std::move(body).error());
   put.body = std::move(*body);
   put.digest = Digest::of(put.body);
@@ -143,7 +143,7 @@ net::Task<> Handlers::put_manifest(http::Exchange& exchange, Repository reposito
       put.pushed_as = name;
     }
     if (*asked != name)
-      co_return co_await send(exchange, refuse(400, "DIGEST_INVALID", "the path says " + asked->str() + ", the body is " + name.str()));
+      co_return co_await send(exchange, refuse(400, "DIGEST_INVALID", "digest mismatch: expected " + asked->str() + ", got " + name.str()));
   }
   auto manifest = Manifest::parse(put.body, media_type_of(request.headers.first("Content-Type")));
   if (!manifest) {

@@ -17,7 +17,7 @@ Result<std::optional<Replicated>> parse_replicated(const http::RequestHead& requ
   const std::string_view from = request.headers.first(kClusterHeader);
   if (from.empty()) return std::optional<Replicated>();
   if (!is_cluster_id(from))
-    return fail(Code::kInvalidArgument, "{}: want a cluster's id, 32 hexadecimal digits", kClusterHeader);
+    return fail(Code::kInvalidArgument, "invalid {}: expected a cluster ID of 32 hexadecimal digits", kClusterHeader);
   Replicated told{.from = std::string(from), .version = std::nullopt};
   if (const std::string_view text = request.headers.first(kTagVersionHeader); !text.empty()) {
     KR_TRY(told.version, TagVersion::parse(text));
@@ -43,7 +43,8 @@ net::Task<> Handlers::take_delete(http::Exchange& exchange, Repository repositor
   if (auto* tag = std::get_if<TagName>(&reference)) {
     if (told.version)
       co_return co_await take_tag(exchange, std::move(repository), std::move(*tag), std::nullopt, std::move(told));
-    co_return co_await send(exchange, refuse(400, "UNSUPPORTED", "the delete of a tag needs its version"));
+    co_return co_await send(exchange,
+                            refuse(400, "UNSUPPORTED", "a replicated tag deletion requires the tag's version"));
   }
   const auto dropped =
       co_await interfaces_.replicas->drop(std::move(repository), std::get<Digest>(reference), std::move(told.from));

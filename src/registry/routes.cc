@@ -15,7 +15,7 @@ using http::Verb;
 /// For who opens the address in a browser, and for load balancers that look whether "/" is there.
 net::Task<> root(http::Exchange& exchange) {
   http::Headers headers{{"Content-Type", "text/plain; charset=utf-8"}};
-  return exchange.reply(200, std::move(headers), "This is a container registry: docker pull <this address>/<name>:<tag>. Its API begins at /v2/.\n");
+  return exchange.reply(200, std::move(headers), "This is a container registry: docker pull <this address>/<name>:<tag>. The API is at /v2/.\n");
 }
 
 net::Task<> only(http::Exchange& exchange, const std::string& methods, std::string message) {
@@ -25,18 +25,18 @@ net::Task<> only(http::Exchange& exchange, const std::string& methods, std::stri
 }
 
 net::Task<> pull_only(http::Exchange& exchange) {
-  return only(exchange, "GET, HEAD", "this is an agent, it only serves pulls: push to a node of the cluster (port 15000)");
+  return only(exchange, "GET, HEAD", "agents only serve pulls; push to a cluster node (default port 15000)");
 }
 
 /// Paths under /v2/ that match no route: an endpoint that has no such method, or a name with "..", "" or a slash too many in it.
 net::Task<> unknown_path(http::Exchange& exchange, const http::Router& endpoints) {
   const auto& rest = exchange.param(0);
   if (const auto known = endpoints.find(exchange.request().method, exchange.request().path); !known.allow.empty())
-    return only(exchange, known.allow, "this endpoint takes " + known.allow);
+    return only(exchange, known.allow, "method not allowed; this endpoint supports " + known.allow);
   if (rest.find("..") != std::string::npos || rest.find('\0') != std::string::npos ||
       rest.find("//") != std::string::npos)
     return send(exchange,
-                refuse(400, "NAME_INVALID", "the path has a component that no name may have", {{"path", shown(rest)}}));
+                refuse(400, "NAME_INVALID", "the path has an invalid name component", {{"path", shown(rest)}}));
   return send(exchange, refuse(404, "UNSUPPORTED", "no such endpoint; see the OCI distribution specification 1.1",
                                {{"path", shown(rest)}}));
 }
@@ -145,7 +145,7 @@ void add_routes(http::Router& router, Interfaces interfaces, Mode mode) {
 
   const http::Handler unknown = [endpoints](http::Exchange& exchange) { return unknown_path(exchange, *endpoints); };
   const http::Handler only_post = [](http::Exchange& exchange) {
-    return only(exchange, "POST", "POST begins an upload; its Location tells how far it is");
+    return only(exchange, "POST", "use POST to start an upload, then GET its Location for the upload status");
   };
   for (const auto method : {Method::kGet, Method::kHead}) {
     router.add(method, "/v2/<rest...>", Need::a_login(), unknown);

@@ -25,7 +25,7 @@ Result<PageRequest> parse_page(const http::RequestHead& request) {
     const auto [end, ec] = std::from_chars(n->data(), n->data() + n->size(), count);
     // Digits that overflow are a number too large to matter: clamped like any other.
     const bool digits = !n->empty() && std::ranges::all_of(*n, [](char c) { return c >= '0' && c <= '9'; });
-    if (!digits) return fail(Code::kInvalidArgument, "n={}: want how many names to list, 0 to {}", *n, kPageMax);
+    if (!digits) return fail(Code::kInvalidArgument, "invalid n={}: expected a page size from 0 to {}", *n, kPageMax);
     page.count = ec == std::errc::result_out_of_range ? kPageMax : std::min<std::uint64_t>(count, kPageMax);
   }
   return page;
@@ -41,7 +41,7 @@ net::Task<Page> catalog_for(const http::RequestHead& request, const http::Guard&
   Page out;
   bool more = asked.count > 0;
   for (std::size_t pages = 0; more && out.names.size() < asked.count; ++pages) {
-    if (pages == kPagesMax) co_return fail(Code::kTooLarge, "too many repositories lie between those that you may see: say behind which to go on, ?last=NAME");
+    if (pages == kPagesMax) co_return fail(Code::kTooLarge, "too many repositories were skipped for lack of permission; continue from a later name with ?last=NAME");
     KR_CO_TRY(auto next, co_await tags.catalog(asked.last, kPageMax));
     add_staleness(out.stale, next.stale);
     more = next.more && !next.names.empty();

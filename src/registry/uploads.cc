@@ -52,10 +52,10 @@ Result<Chunk> parse_chunk(const http::RequestHead& request) {
   std::uint64_t last = 0;
   if (dash == std::string_view::npos || !parse_number(text.substr(0, dash), first) ||
       !parse_number(text.substr(dash + 1), last) || last < first || last - first == UINT64_MAX)
-    return fail(Code::kInvalidArgument, "Content-Range '{}': want <first byte>-<last byte>", whole);
+    return fail(Code::kInvalidArgument, "invalid Content-Range '{}': expected <first byte>-<last byte>", whole);
   const std::uint64_t length = last - first + 1;
   if (request.content_length && *request.content_length != length)
-    return fail(Code::kInvalidArgument, "Content-Range '{}' is {} bytes, Content-Length says {}", whole, length,
+    return fail(Code::kInvalidArgument, "Content-Range '{}' covers {} bytes, but Content-Length is {}", whole, length,
                 *request.content_length);
   chunk.offset = first;
   chunk.length = length;
@@ -69,7 +69,7 @@ BodyReader body_of(http::Exchange& exchange) {
 http::Answer upload_unknown(const std::string& id) {
   return refuse(
       404, "BLOB_UPLOAD_UNKNOWN",
-      "no upload session " + id + " (its node restarted, or it ended): start again with POST .../blobs/uploads/");
+      "upload session " + id + " not found (it ended, or its node restarted); start again with POST .../blobs/uploads/");
 }
 
 /// A request on a session failed: the client begins again where the session is gone, and goes on from where it stands after a
@@ -86,7 +86,7 @@ net::Task<http::Answer> refused_upload(BlobWriter& writer, Repository repository
 }
 
 http::Answer digest_missing() {
-  return refuse(400, "DIGEST_INVALID", "the query has no digest: PUT <upload location>?digest=sha256:<64 hex digits>");
+  return refuse(400, "DIGEST_INVALID", "missing digest parameter; use PUT <upload location>?digest=sha256:<64 hex digits>");
 }
 
 }  // namespace
@@ -116,7 +116,7 @@ net::Task<> Handlers::start_upload(http::Exchange& exchange) {
   if (!repository) co_return co_await send(exchange, std::move(refusal));
   const std::string algorithm = request.query("digest-algorithm").value_or("sha256");
   if (algorithm != "sha256" && algorithm != "sha512")
-    co_return co_await send(exchange, refuse(400, "UNSUPPORTED", "digest-algorithm " + shown(algorithm) + ": want sha256 or sha512"));
+    co_return co_await send(exchange, refuse(400, "UNSUPPORTED", "unsupported digest-algorithm " + shown(algorithm) + ": expected sha256 or sha512"));
   if (algorithm == "sha512" && !takes_sha512()) co_return co_await send(exchange, no_sha512());
   if (const auto mount = request.query("mount"); mount) {
     const auto name = DigestName::parse(*mount);

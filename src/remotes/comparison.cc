@@ -40,7 +40,7 @@ net::Task<void> Comparison::compare_led(std::string remote) {
     }
   }
   if (different > 0)
-    log::warn("replication.different", "remote={} values={} what=\"they are sent again\"", remote, different);
+    log::warn("replication.different", "remote={} values={} what=\"replicating them again\"", remote, different);
   co_return Result<>();
 }
 
@@ -58,10 +58,10 @@ net::Task<ComparedPage> Comparison::next(std::string remote, Place place, bool a
 }
 
 net::Task<ComparedPage> Comparison::look(std::string remote, Place place, bool adds_tasks) {
-  if (replication_.target(remote) == nullptr)
-    co_return fail(Code::kNotFound, "no remote {} is configured here", remote);
+  if (replication_.target(remote) == nullptr) co_return fail(Code::kNotFound, "remote {} is not configured", remote);
   if (!content_.metadata().keeps_versions())
-    co_return fail(Code::kUnavailable, "replication begins once `kraken rollout finish` was said here");
+    co_return fail(Code::kUnavailable,
+                   "replication requires cluster version 2; upgrade all nodes and run `kraken rollout finish`");
   const auto& shards = content_.metadata().shards();
   ComparedPage page;
   if (place.shard >= shards.count()) co_return page;

@@ -37,7 +37,7 @@ net::Task<std::size_t> Bytes::read(std::span<char> into) {
   if (left_.bytes == 0) co_return std::size_t{0};
   const std::span<char> part = into.first(std::min<std::uint64_t>(into.size(), left_.bytes));
   auto got = co_await files_.run([this, part] { return file::read_at(left_.fd, part, left_.offset); });
-  if (got && *got == 0) got = fail(Code::kCorrupt, "a blob's file is shorter than its record");
+  if (got && *got == 0) got = fail(Code::kCorrupt, "the blob file is shorter than its recorded size");
   if (!got) co_return ours(std::move(got).error());
   left_.offset += *got;
   left_.bytes -= *got;
@@ -83,13 +83,12 @@ net::Task<std::shared_ptr<Bytes>> Content::open(Digest digest, std::uint64_t off
 
 net::Task<std::string> Content::text(Digest digest) const {
   KR_CO_TRY(const auto bytes, co_await size(digest));
-  if (!bytes || *bytes > kManifestBytesMax)
-    co_return fail(Code::kPending, "the manifest {} cannot be read", digest.str());
+  if (!bytes || *bytes > kManifestBytesMax) co_return fail(Code::kPending, "cannot read manifest {}", digest.str());
   KR_CO_TRY(const auto source, co_await open(digest, 0, *bytes));
   std::string text(*bytes, '\0');
   for (std::size_t done = 0; done < text.size();) {
     KR_CO_TRY(const std::size_t got, co_await source->read(std::span(text).subspan(done)));
-    if (got == 0) co_return fail(Code::kPending, "the manifest {} ends early", digest.str());
+    if (got == 0) co_return fail(Code::kPending, "manifest {} is truncated", digest.str());
     done += got;
   }
   co_return text;

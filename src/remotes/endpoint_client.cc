@@ -9,7 +9,7 @@ namespace {
 constexpr std::size_t kAnswerMax = 64 << 10;
 
 metrics::Counter* count_of(const Endpoint& endpoint, const char* result) {
-  return &metrics::counter("kraken_notifications_total", "Events for endpoints",
+  return &metrics::counter("kraken_notifications_total", "Webhook events, by endpoint and result",
                            {{"endpoint", endpoint.settings.name}, {"result", result}});
 }
 
@@ -45,7 +45,8 @@ net::Task<void> EndpointClient::send(std::span<const Event> events, const std::s
   request.timeout = endpoint_->settings.timeout;
   KR_CO_TRY(auto answer, co_await client_->send(std::move(request)));
   KR_CO_CHECK(co_await answer.read_all(kAnswerMax));
-  if (answer.status < 200 || answer.status >= 300) co_return fail(Code::kUnavailable, "it answers {}", answer.status);
+  if (answer.status < 200 || answer.status >= 300)
+    co_return fail(Code::kUnavailable, "the server returned HTTP {}", answer.status);
   if (std::exchange(failures_, 0) > 0)
     log::info("notifications.endpoint_works", "endpoint={}", endpoint_->settings.name);
   told_->add(static_cast<double>(events.size()));
@@ -54,7 +55,7 @@ net::Task<void> EndpointClient::send(std::span<const Event> events, const std::s
 
 Duration EndpointClient::failed(const Error& error) {
   if (failures_++ == 0)
-    log::warn("notifications.endpoint_fails", "endpoint={} error=\"{}\" what=\"what it was not told of waits\"",
+    log::warn("notifications.endpoint_fails", "endpoint={} error=\"{}\" what=\"undelivered events stay queued\"",
               endpoint_->settings.name, error.detail);
   again_->add();
   return failures_ < endpoint_->settings.threshold ? retry_ : endpoint_->settings.backoff;

@@ -26,7 +26,8 @@ Duration doubled(Duration least, Duration most, std::uint32_t failures) {
 }
 
 metrics::Counter& failures_of(const std::string& remote, Code code) {
-  return metrics::counter("kraken_replication_failures_total", "Values that a remote did not take at that time",
+  return metrics::counter("kraken_replication_failures_total",
+                          "Failed attempts to replicate a tag or manifest to a remote",
                           {{"remote", remote}, {"reason", std::string(info(code).name)}});
 }
 
@@ -37,10 +38,10 @@ Lane::Lane(Options options, const Remote& remote, const Content& content, http::
     : options_(options),
       remote_(remote),
       server_(client, std::move(server)),
-      bytes_(metrics::counter("kraken_replication_sent_bytes_total", "Bytes of blobs that were sent to a remote",
+      bytes_(metrics::counter("kraken_replication_sent_bytes_total", "Blob bytes replicated to a remote",
                               {{"remote", remote.name()}})),
-      values_(metrics::counter("kraken_replication_sent_total",
-                               "Tags and manifests that a remote has since it was told", {{"remote", remote.name()}})),
+      values_(metrics::counter("kraken_replication_sent_total", "Tags and manifests replicated to a remote",
+                               {{"remote", remote.name()}})),
       waiting_(remote.name()),
       places_(options.running_max, options.queued_max) {
   failures_of(remote.name(), Code::kUnavailable);  // served from the start
@@ -90,8 +91,8 @@ Duration Lane::failed(const std::string& task, const Value& value, const Error& 
   failures_of(remote_.name(), error.code).add();
   if (is_trouble(error.code)) {
     if (failures_ == 0)
-      log::warn("replication.remote_fails", "remote={} error=\"{}\" what=\"what was pushed waits\"", remote_.name(),
-                error.detail);
+      log::warn("replication.remote_fails", "remote={} error=\"{}\" what=\"pending replications stay queued\"",
+                remote_.name(), error.detail);
     waiting_.set_trouble(error.detail);
     return backed_off();
   }

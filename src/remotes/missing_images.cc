@@ -46,8 +46,7 @@ net::Task<std::string> MissingImages::get_here(metadata::MissingImages missing) 
   });
   if (remotes.empty()) co_return std::string();
   if (missing.manifests.size() > options_.asked_max)
-    co_return fmt::format("{} images are missing, which is too many to ask another cluster for",
-                          missing.manifests.size());
+    co_return fmt::format("too many missing images ({}) to fetch from another cluster", missing.manifests.size());
 
   std::vector<std::shared_ptr<blobs::Run>> runs;
   for (const Digest& digest : missing.manifests) {
@@ -65,14 +64,16 @@ net::Task<std::string> MissingImages::get_here(metadata::MissingImages missing) 
       if (run.ended) break;
       const auto waited = co_await run.changed.wait(seen, until - now());
       if (!waited && waited.error().code == Code::kDeadlineExceeded)
-        co_return fail(Code::kUnavailable, "{}, which the index names, is still coming from another cluster",
+        co_return fail(Code::kUnavailable,
+                       "manifest {}, referenced by the index, is still being fetched from another cluster",
                        missing.manifests[i].str());
       KR_CO_CHECK(waited);
     }
     if (run.result) continue;
     const Error& error = run.result.error();
     if (backend::may_pass(error))
-      co_return fail(Code::kUnavailable, "{}, which the index names, is not here, and cannot be had from {}",
+      co_return fail(Code::kUnavailable,
+                     "manifest {}, referenced by the index, is missing and cannot be fetched from {}",
                      missing.manifests[i].str(), error.detail);
     if (why.empty()) why = error.detail;
   }
@@ -87,7 +88,7 @@ net::Task<void> MissingImages::get_one(Repository repository, Digest digest, std
   const std::string name = fmt::format("{}@{}", image.repository.str(), digest.str());
   if (auto taken = co_await take(std::move(image), 1); !taken)
     co_return std::unexpected(std::move(taken).error().within(remote));
-  log::info("replication.image_from_remote", "remote={} image={} what=\"an index names it\"", remote, name);
+  log::info("replication.image_from_remote", "remote={} image={} what=\"referenced by an index\"", remote, name);
   co_return Result<>();
 }
 
@@ -125,7 +126,8 @@ net::Task<MissingImages::Image> MissingImages::read(std::string remote, Reposito
   KR_CO_TRY(auto download, co_await replication_.target(remote)->open(repository, name, 0));
   KR_CO_TRY(std::string text, co_await backend::read_small(std::move(download), kManifestBytesMax));
   const DigestName given = name.is_sha512() ? DigestName::sha512_of(text) : DigestName(Digest::of(text));
-  if (given != name) co_return fail(Code::kDigestMismatch, "it gives other bytes under the name {}", name.str());
+  if (given != name)
+    co_return fail(Code::kDigestMismatch, "digest mismatch in manifest {} received from the remote", name.str());
   co_return Image{std::move(remote), std::move(repository), std::move(name), std::move(text)};
 }
 
@@ -139,7 +141,7 @@ net::Task<void> MissingImages::take(Image image, int depth) {
       continue;
     }
     if (depth > kIndexDepthMax)
-      co_return fail(Code::kInvalidArgument, "indexes are nested deeper than {}", kIndexDepthMax);
+      co_return fail(Code::kInvalidArgument, "indexes are nested more than {} levels deep", kIndexDepthMax);
     KR_CO_TRY(Image child, co_await read(image.remote, image.repository, name));
     KR_CO_CHECK(co_await take(std::move(child), depth + 1));
   }

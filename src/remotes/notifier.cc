@@ -95,7 +95,8 @@ net::Task<void> Notifier::Impl::tell(Lane& lane, ShardId shard) {
       const Duration age = std::max(page.now - task.row.created, Duration::zero());
       if (age > options.keep) {
         lane.client.dropped();
-        log::warn("notifications.dropped", "endpoint={} repository={} what=\"it waited for too long\"",
+        log::warn("notifications.dropped",
+                  "endpoint={} repository={} what=\"the event expired before it could be delivered\"",
                   lane.client.endpoint().settings.name, task.row.repository.str());
       } else {
         KR_CO_CHECK(co_await send(lane, shard, task, age));

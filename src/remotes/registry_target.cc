@@ -38,13 +38,15 @@ net::Task<bool> RegistryTarget::meet() {
   const std::string cluster(answer.headers.first(kClusterHeader));
   const bool is_one = is_cluster_id(cluster);
   if (!is_one && answer.status / 100 == 5)
-    co_return fail(Code::kUnavailable, "{} answered {}", server_.host(), answer.status);
+    co_return fail(Code::kUnavailable, "{} returned HTTP {}", server_.host(), answer.status);
   if (!is_one && has_to_be_kraken)
     co_return fail(Code::kUnsupported,
-                   "{} is no Kraken that keeps versions of tags: upgrade it, or say type: registry or stock",
+                   "{} is not a Kraken cluster that supports tag versions; upgrade it, or set the remote's type to "
+                   "registry or stock",
                    server_.host());
   if (is_one && cluster == content_.metadata().here().cluster)
-    co_return fail(Code::kInvalidArgument, "{} is this very cluster", server_.host());
+    co_return fail(Code::kInvalidArgument, "remote {} is this cluster; a cluster cannot replicate to itself",
+                   server_.host());
   has_met_ = true;
   if (is_one) remote_.learn_cluster(cluster);
   co_return is_one;
@@ -83,7 +85,7 @@ net::Task<std::optional<Digest>> RegistryTarget::look_up(Repository repository, 
   const auto digest = Digest::parse(found->headers.first("Docker-Content-Digest"));
   if (digest) co_return *digest;
   if (const auto asked = Digest::parse(reference); asked) co_return *asked;
-  co_return fail(Code::kProtocol, "{} does not say which manifest {} is", server_.host(), reference);
+  co_return fail(Code::kProtocol, "{} did not return a digest for manifest {}", server_.host(), reference);
 }
 
 net::Task<void> RegistryTarget::send_all(Value value, Seen& seen, int depth) {
@@ -91,9 +93,10 @@ net::Task<void> RegistryTarget::send_all(Value value, Seen& seen, int depth) {
   KR_CO_CHECK(co_await send_manifest(value.repository, *value.manifest, seen, depth));
   if (!value.tag) co_return Result<>();
   KR_CO_TRY(const auto row, co_await content_.manifest(value.repository, *value.manifest));
-  if (!row) co_return fail(Code::kPending, "{} was deleted meanwhile", value.str());
+  if (!row) co_return fail(Code::kPending, "{} was deleted during replication", value.str());
   if (row->opaque())
-    co_return fail(Code::kUnsupported, "{} names a blob that is no manifest: no registry takes that", value.str());
+    co_return fail(Code::kUnsupported, "cannot replicate {} to a registry: it references a blob that is not a manifest",
+                   value.str());
   if (!is_kraken()) {
     KR_CO_TRY(const auto there, co_await look_up(value.repository, value.tag->str()));
     if (there == value.manifest) co_return Result<>();

@@ -79,7 +79,7 @@ net::Task<void> Replication::add_task(std::string remote, Value value, std::uint
 
 net::Task<void> Replication::send_again(QualifiedTag tag) const {
   KR_CO_TRY(const auto found, co_await content_.metadata().get_tag(tag.repository, tag.tag));
-  if (!found.row) co_return fail(Code::kNotFound, "no tag {}", tag.str());
+  if (!found.row) co_return fail(Code::kNotFound, "tag {} not found", tag.str());
   for (const auto& lane : lanes_) {
     if (!lane->remote().matches(tag.repository, tag.tag.str())) continue;
     Value value{
@@ -96,7 +96,7 @@ net::Task<void> Replication::send_blob(std::string name, Digest digest, std::str
     KR_CO_TRY(const bool is_sent, co_await lane->stock()->send_blob(name, digest, asked));
     if (is_sent) co_return Result<>();
   }
-  co_return fail(Code::kDenied, "{} is the origin of no remote that is configured here", origin);
+  co_return fail(Code::kDenied, "{} is not the origin of any configured remote", origin);
 }
 
 std::vector<RemoteState> Replication::states() const {

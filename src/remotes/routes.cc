@@ -13,7 +13,7 @@ net::Task<void> replicate(Comparison& comparison, http::Exchange& exchange) {
   const std::string remote = exchange.request().query("remote").value_or("");
   const std::string dry_run = exchange.request().query("dry_run").value_or("false");
   if (dry_run != "true" && dry_run != "false")
-    co_return fail(Code::kInvalidArgument, "dry_run is true or false, not \"{:.20}\"", dry_run);
+    co_return fail(Code::kInvalidArgument, "invalid dry_run \"{:.20}\": expected true or false", dry_run);
   const bool adds_tasks = dry_run == "false";
   // The first page before the head: whatever is wrong from the start gets a status of its own.
   KR_CO_TRY(auto page, co_await comparison.next(remote, Place(), adds_tasks));

@@ -80,10 +80,10 @@ Result<std::string> Server::target_of(const http::ClientResponse& response) cons
   const std::string location(response.headers.first("Location"));
   if (location.starts_with('/')) return location;
   const auto url = http::parse_url(location);
-  if (!url) return fail(Code::kProtocol, "{} takes an upload, and does not say where", host());
+  if (!url) return fail(Code::kProtocol, "{} started an upload without a valid Location header", host());
   if (url->host != options_.address.host || url->port != options_.address.port)
-    return fail(Code::kDenied, "{} wants uploads to go to {}:{}, which is another server", host(), url->host,
-                url->port);
+    return fail(Code::kDenied, "{} returned an upload location on a different server, {}:{}, which is not allowed",
+                host(), url->host, url->port);
   return url->target;
 }
 

@@ -46,7 +46,7 @@ net::Task<std::vector<net::HostPort>> StockOrigins::locations(net::HostPort orig
     all.push_back(std::move(one));
     at = end + 1;
   }
-  if (all.empty()) co_return fail(Code::kProtocol, "{} names no origin for {}", origin.host, digest.str());
+  if (all.empty()) co_return fail(Code::kProtocol, "{} returned no origin for {}", origin.host, digest.str());
   co_return all;
 }
 
@@ -70,7 +70,7 @@ net::Task<std::unique_ptr<backend::Download>> StockOrigins::open(net::HostPort o
   for (const net::HostPort& place : places) {
     answer = co_await ask(place, request_of(http::Method::kGet, target));
     if (answer && answer->status == 202) {
-      answer = fail(Code::kUnavailable, "{} is getting {} from its backend", place.host, digest.str());
+      answer = fail(Code::kUnavailable, "{} is fetching {} from its backend", place.host, digest.str());
     } else if (answer) {
       answer = co_await backend::accepted(*std::move(answer), place.host);
     }

@@ -35,7 +35,7 @@ net::Task<std::optional<Digest>> StockTarget::find(Repository repository, std::s
 net::Task<std::unique_ptr<backend::Download>> StockTarget::open(Repository repository, DigestName name,
                                                                 std::uint64_t offset) {
   const auto digest = name.sha256();
-  if (!digest) co_return fail(Code::kNotFound, "stock knows nothing by a SHA-512");
+  if (!digest) co_return fail(Code::kNotFound, "Uber Kraken does not support SHA-512 digests");
   KR_CO_TRY(auto at, co_await origin());
   co_return co_await origins_.open(std::move(at), repository.str(), *digest, offset);
 }
@@ -76,7 +76,7 @@ net::Task<void> StockTarget::send_tag(Value value, net::HostPort origin, int dep
   KR_CO_TRY(const auto stands, co_await find(value.repository, value.tag->str()));
   const bool may_be_later = !remote_.cluster().empty();  // it compared the versions
   if (stands == value.manifest || may_be_later) co_return Result<>();
-  co_return fail(Code::kConflict, "the remote keeps its old value of {}, {}: stock never moves a tag", name,
+  co_return fail(Code::kConflict, "the remote kept tag {} at {}: Uber Kraken never overwrites a tag", name,
                  stands ? stands->str() : "none");
 }
 

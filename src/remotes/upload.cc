@@ -97,7 +97,7 @@ net::Task<std::optional<Uploads::Session>> Uploads::begin(Repository repository,
     }
   }
   const std::string target = fmt::format("/v2/{}/blobs/uploads/", repository.str());
-  Result<http::ClientResponse> begun = fail(Code::kDenied, "no other repository is known to have it");
+  Result<http::ClientResponse> begun = fail(Code::kDenied, "no repository to mount the blob from");
   if (const auto other = sent_.find(digest); other != sent_.end() && other->second != repository) {
     const std::string from = fmt::format("?mount={}&from={}", digest.str(), http::query_escape(other->second.str()));
     begun = co_await server_.ask_well(request_of(http::Method::kPost, target + from), repository.str());

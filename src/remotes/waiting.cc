@@ -14,13 +14,14 @@ MonotonicTime now() { return system_clock().monotonic(); }
 
 Waiting::Waiting(std::string remote)
     : remote_(std::move(remote)),
-      lag_(metrics::gauge(
-          "kraken_replication_lag_seconds",
-          "Age of the oldest value that the remote does not have yet, of the shards that this node leads",
-          {{"remote", remote_}})),
-      count_(metrics::gauge("kraken_replication_waiting",
-                            "Tags and manifests that the remote does not have yet, of the shards that this node leads",
-                            {{"remote", remote_}})) {}
+      lag_(metrics::gauge("kraken_replication_lag_seconds",
+                          "Age in seconds of the oldest tag or manifest waiting for replication to a remote, in the "
+                          "shards that this node leads",
+                          {{"remote", remote_}})),
+      count_(
+          metrics::gauge("kraken_replication_waiting",
+                         "Tags and manifests waiting for replication to a remote, in the shards that this node leads",
+                         {{"remote", remote_}})) {}
 
 void Waiting::add(const std::string& task, std::string name, MonotonicTime since) {
   const std::scoped_lock lock(mutex_);

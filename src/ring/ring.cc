@@ -7,19 +7,19 @@
 namespace kraken::ring {
 
 Result<Ring> Ring::make(std::vector<Member> members, Hash hash, std::uint64_t epoch) {
-  if (members.empty()) return fail(Code::kInvalidArgument, "hashstate: no member; name at least one host");
+  if (members.empty()) return fail(Code::kInvalidArgument, "hashstate: no members; list at least one host");
   std::set<std::string_view> hosts;
   std::set<std::string_view> labels;
   for (const Member& member : members) {
     if (member.host.empty()) return fail(Code::kInvalidArgument, "hashstate: a member has no host");
     if (member.label.empty()) return fail(Code::kInvalidArgument, "hashstate: {} has no label", member.host);
     if (!std::isfinite(member.weight) || member.weight <= 0) {
-      return fail(Code::kInvalidArgument, "hashstate: {} ({}) has weight {}; a weight is a number above 0", member.host,
+      return fail(Code::kInvalidArgument, "hashstate: {} ({}) has weight {}; the weight must be a positive number", member.host,
                   member.label, member.weight);
     }
-    if (!hosts.insert(member.host).second) return fail(Code::kInvalidArgument, "hashstate: {} is named twice", member.host);
+    if (!hosts.insert(member.host).second) return fail(Code::kInvalidArgument, "hashstate: {} is listed twice", member.host);
     if (!labels.insert(member.label).second) {
-      return fail(Code::kInvalidArgument, "hashstate: two members have the label {}; each needs its own", member.label);
+      return fail(Code::kInvalidArgument, "hashstate: two members have the label {}; labels must be unique", member.label);
     }
   }
   Ring made;

@@ -19,7 +19,7 @@ constexpr std::uint32_t kPage = 500;
 Result<> BackendRepair::start(bool dry_run) {
   {
     const std::scoped_lock lock(mutex_);
-    if (status_.running) return fail(Code::kConflict, "the backends are being compared already");
+    if (status_.running) return fail(Code::kConflict, "a backend repair is already running");
     status_ = Status();
     status_.running = true;
   }

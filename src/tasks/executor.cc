@@ -32,7 +32,7 @@ constexpr std::uint32_t kEntriesAtOnce = 512;  // of a page of a backlog
 constexpr int kPagesMax = 100;  // of one look; what lies behind comes when these have gone
 
 metrics::Counter& ended(TaskKind kind, bool well) {
-  return metrics::counter("kr_tasks_run_total", "Tasks that were run",
+  return metrics::counter("kr_tasks_run_total", "Background tasks run, by kind and result",
                           {{"kind", std::string(metadata::state::name(kind))}, {"result", well ? "done" : "again"}});
 }
 
@@ -419,7 +419,7 @@ net::Task<void> Executor::Impl::copy(Due due) {
   }
   if (failed) co_return std::unexpected(*std::move(failed));
   deferred[id] = {.until = now() + options.probe_interval, .failures = 0, .waits_for = silent};
-  co_return fail(Code::kUnavailable, "blob {}: {} of its owners do not answer", task.row.digest.str(), silent.size());
+  co_return fail(Code::kUnavailable, "blob {}: {} of its owners are unreachable", task.row.digest.str(), silent.size());
 }
 
 Executor::Executor(Options options, metadata::Client& metadata, blobs::Service& blobs, net::Loop& loop)

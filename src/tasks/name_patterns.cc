@@ -23,7 +23,7 @@ Result<TagPattern> TagPattern::make(const std::string& text) {
   TagPattern made;
   made.pattern_ = std::make_shared<const re2::RE2>(text, re2::RE2::Quiet);
   if (!made.pattern_->ok())
-    return fail(Code::kInvalidArgument, "\"{}\" is no regular expression: {}", text, made.pattern_->error());
+    return fail(Code::kInvalidArgument, "invalid regular expression \"{}\": {}", text, made.pattern_->error());
   return made;
 }
 

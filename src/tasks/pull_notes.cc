@@ -25,7 +25,7 @@ constexpr const char* kSince = "pulls/noted_since";
 
 metrics::Counter& count_of(const std::string& result) {
   return metrics::counter("kraken_pull_notes_total",
-                          "Pulls of tags that were to be written down, at most one a tag and day",
+                          "Updates of a tag's last pull time (at most one per tag per day), by result",
                           {{"result", result}});
 }
 
@@ -75,7 +75,9 @@ net::Task<void> PullNotes::run() {
     wait = options_.write_interval;
     const auto written = co_await write();
     if (!written && written.error().code == Code::kCancelled) co_return written;
-    if (!written) log::warn("pull_notes.not_written", "error=\"{}\" what=\"they wait\"", written.error().to_string());
+    if (!written)
+      log::warn("pull_notes.not_written", "error=\"{}\" what=\"the pull times stay queued\"",
+                written.error().to_string());
     forget_written(options_.written_max);
   }
 }

@@ -24,9 +24,10 @@ net::Task<bool> Purge::is_own(const backend::Place& place) {
   std::string objection;
   if (owner.empty() || owner != cluster) {
     objection = fmt::format(
-        "{} keeps collected blobs in spite of `delete: all`, since {}. If it has no images but this cluster's, put an "
-        "object {} there with the text {}",
-        place.title(), owner.empty() ? "it was not empty when this cluster came" : "it is another cluster's",
+        "garbage collection does not delete from {} despite `delete: all`, because {}. If it holds only this cluster's "
+        "images, create the object {} there with the content {}",
+        place.title(),
+        owner.empty() ? "it was not empty when this cluster first used it" : "it belongs to another cluster",
         place.layout.owner(), cluster);
   }
   const std::scoped_lock lock(mutex_);

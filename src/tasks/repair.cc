@@ -210,7 +210,7 @@ bool Repair::Impl::walked(ShardId shard, Led& state, Walk found, bool whole) {
   state.let_go_left = found.let_go;
   const bool clean = found.open == 0 && !state.again;
   if (found.without_copy > 0) {
-    log::error("repair.no_good_copy", "shard={} blobs={} what=\"nobody who answers has them: push them again\"", shard.value(), found.without_copy);
+    log::error("repair.no_good_copy", "shard={} blobs={} what=\"no reachable node has these blobs; push them again\"", shard.value(), found.without_copy);
   }
   state.last = std::move(found);
   state.next_at = now() + options.interval;
@@ -232,11 +232,11 @@ void Repair::Impl::worked(Led& state) {
 }
 
 void Repair::Impl::publish() {
-  static metrics::Gauge& copies = gauge("kr_repair_copies_left", "Copies that owners lack, in the shards that this node leads");
-  static metrics::Gauge& bytes = gauge("kr_repair_bytes_left", "Their bytes");
-  static metrics::Gauge& surplus = gauge("kr_repair_let_go_left", "Surplus copies, in the shards that this node leads");
-  static metrics::Gauge& without = gauge("kr_repair_blobs_without_copy", "Records that nobody has a good copy of");
-  static metrics::Gauge& rate = gauge("kr_repair_bytes_per_second", "Copied, over the last half minute");
+  static metrics::Gauge& copies = gauge("kr_repair_copies_left", "Blob replicas that repair has yet to create, in the shards that this node leads");
+  static metrics::Gauge& bytes = gauge("kr_repair_bytes_left", "Blob bytes copied by repair");
+  static metrics::Gauge& surplus = gauge("kr_repair_let_go_left", "Surplus blob replicas that repair has yet to delete, in the shards that this node leads");
+  static metrics::Gauge& without = gauge("kr_repair_blobs_without_copy", "Blobs with no intact replica on any reachable node");
+  static metrics::Gauge& rate = gauge("kr_repair_bytes_per_second", "Bytes per second copied by repair, averaged over the last 30 seconds");
   RepairStatus status;
   status.epoch = blobs.ring()->epoch();
   status.shards_led = led.size();

@@ -81,7 +81,7 @@ net::Task<void> Repair::Impl::act_now(Digest digest) {
     }
     for (const std::string& label : plan.copy) {
       if (plan.good == 0) {
-        failed = Error{Code::kUnavailable, fmt::format("blob {}: nobody who answers has a good copy", digest.str())};
+        failed = Error{Code::kUnavailable, fmt::format("blob {}: no reachable node has an intact replica", digest.str())};
         break;
       }
       auto copied = co_await copy(label, digest, row.size);
@@ -159,7 +159,7 @@ net::Task<void> Repair::Impl::forget(Digest digest, metadata::Holder holder, std
   auto marked = co_await metadata.suspect(digest, holder.store);
   if (marked) {
     log::error("repair.last_copy_lost", "digest={} store={} of={} what=\"push it again\"", digest.str(), holder.store.str(), holder.label);
-    co_return fail(Code::kUnavailable, "blob {}: its last copy was on {}, whose disk is gone", digest.str(), holder.label);
+    co_return fail(Code::kUnavailable, "blob {}: its last replica was on {}, whose disk is lost", digest.str(), holder.label);
   }
   if (marked.error().code == Code::kConflict || marked.error().code == Code::kNotFound) co_return Result<>();
   co_return std::unexpected(std::move(marked).error());

@@ -106,8 +106,8 @@ struct Repair::Impl : std::enable_shared_from_this<Impl> {
   std::deque<RepairEvent> events;
   std::uint64_t copies_done = 0, bytes_done = 0, let_go_done = 0;
 
-  metrics::Counter& copies_total = metrics::counter("kr_repair_copies_total", "Copies made on owners that lacked a blob");
-  metrics::Counter& copied_bytes_total = metrics::counter("kr_repair_copied_bytes_total", "Their bytes");
+  metrics::Counter& copies_total = metrics::counter("kr_repair_copies_total", "Blob replicas created by repair");
+  metrics::Counter& copied_bytes_total = metrics::counter("kr_repair_copied_bytes_total", "Blob bytes copied by repair");
 
   mutable std::mutex mutex;
   RepairStatus published;

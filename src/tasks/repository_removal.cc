@@ -129,7 +129,7 @@ net::Task<RepositoryContent> content_of(metadata::Client& metadata, Repository r
   RepositoryContent content;
   for (std::string after;;) {
     KR_CO_TRY(const auto page, co_await metadata.list_tags(repository, after, kPage));
-    if (!page.repository_known) co_return fail(Code::kNotFound, "there is no repository {}", repository.str());
+    if (!page.repository_known) co_return fail(Code::kNotFound, "repository {} not found", repository.str());
     content.tags += page.tags.size();
     if (!page.more || page.tags.empty()) break;
     after = page.tags.back().tag.str();

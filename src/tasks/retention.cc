@@ -20,7 +20,7 @@ constexpr std::uint32_t kPage = 500;
 constexpr std::size_t kFew = 10;
 
 metrics::Counter& removed(const std::string& what) {
-  return metrics::counter("kraken_retention_removed_total", "Tags and manifests that a rule of `retention` let go",
+  return metrics::counter("kraken_retention_removed_total", "Tags and manifests deleted by retention rules",
                           {{"what", what}});
 }
 
@@ -45,10 +45,11 @@ net::Task<std::vector<NamedTag>> tags_of(metadata::Client& metadata, Repository 
 }  // namespace
 
 std::string Retention::why_off() const {
-  if (rules_.empty()) return "no `retention` is configured";
-  if (!metadata_.collects()) return "it begins with version 2: `kraken rollout finish`";
+  if (rules_.empty()) return "no `retention` rules are configured";
+  if (!metadata_.collects())
+    return "retention requires cluster version 2; upgrade all nodes and run `kraken rollout finish`";
   if (metadata_.references_lost())
-    return "this cluster has lost a quorum for good, and tags may have been lost with it";
+    return "retention is disabled: this cluster was recovered from a permanent quorum loss and may have lost tags";
   return {};
 }
 
@@ -83,7 +84,9 @@ net::Task<void> Retention::run() {
 net::Task<void> Retention::look_at(ShardId shard) {
   KR_CO_TRY(const RetentionPlan found, co_await plan(shard));
   for (const auto& held : found.held)
-    log::warn("retention.held", "repository={} tags={} of={} what=\"most would go: `kraken retention run` does it\"",
+    log::warn("retention.held",
+              "repository={} tags={} of={} what=\"skipped because most tags would be deleted; run `kraken retention "
+              "run` to delete them\"",
               held.repository.str(), held.going, held.tags);
   for (const Going& going : found.going) {
     const auto is_held = [&](const RetentionPlan::Held& held) { return held.repository == going.repository; };

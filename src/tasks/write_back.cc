@@ -86,7 +86,7 @@ Result<> WriteBack::told(const backend::Place& place, Result<> result) {
     return result;
   }
   if (known == failures_.end() || now() - known->second.at >= kFailureLasts)
-    log::warn("tasks.backend_fails", "backend={} error=\"{}\" what=\"what was pushed waits\"", place.name,
+    log::warn("tasks.backend_fails", "backend={} error=\"{}\" what=\"pending write-backs stay queued\"", place.name,
               result.error().detail);
   failures_.insert_or_assign(place.name, Failure{.why = result.error().detail, .at = now()});
   return result;
@@ -176,7 +176,7 @@ net::Task<void> WriteBack::write_tag(const backend::Place& place, Repository rep
 }
 
 net::Task<void> WriteBack::remove_tag(const backend::Place& place, Repository repository, TagName tag) {
-  if (!place.deletes) co_return fail(Code::kUnsupported, "nothing is to be deleted in {}", place.name);
+  if (!place.deletes) co_return fail(Code::kUnsupported, "deletion is disabled for backend {}", place.name);
   KR_CO_CHECK(co_await place.backend->remove(place.layout.tag(repository, tag)));
   if (!place.layout.has_links()) co_return Result<>();
   co_return co_await backend::remove_below(*place.backend, place.layout.tag_folder(repository, tag));

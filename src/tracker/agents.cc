@@ -34,11 +34,11 @@ net::Task<void> take(http::Exchange& exchange, Agents& agents, std::string acces
 
 Result<> Agents::hear(std::string_view json) {
   const auto said = nlohmann::json::parse(json, nullptr, false);
-  if (!said.is_object()) return fail(Code::kInvalidArgument, "an agent says who it is in a JSON object");
+  if (!said.is_object()) return fail(Code::kInvalidArgument, "the agent report must be a JSON object");
   std::pair<std::string, std::string> key{text_of(said, "name"), text_of(said, "address")};
   for (const std::string& word : {key.first, key.second})
     if (word.empty() || word.size() > kNameBytes || !std::ranges::all_of(word, is_plain))
-      return fail(Code::kInvalidArgument, "an agent's name and address have 1 to {} characters of ASCII", kNameBytes);
+      return fail(Code::kInvalidArgument, "an agent's name and address must be 1 to {} ASCII characters", kNameBytes);
   std::string problem = text_of(said, "problem").substr(0, kProblemBytes);
   std::ranges::replace_if(problem, [](char c) { return !is_plain(c); }, ' ');
 
@@ -50,7 +50,8 @@ Result<> Agents::hear(std::string_view json) {
   }
   if (agents_.size() >= kMost && !agents_.contains(key)) {
     std::erase_if(agents_, [&](const auto& agent) { return now - agent.second.at > kForgotten; });
-    if (agents_.size() >= kMost) return fail(Code::kOverloaded, "{} agents are listed here already", kMost);
+    if (agents_.size() >= kMost)
+      return fail(Code::kOverloaded, "too many agents are registered on this node (limit {})", kMost);
   }
   agents_.insert_or_assign(std::move(key), Told{.problem = std::move(problem), .at = now, .port = port_of(said)});
   return {};

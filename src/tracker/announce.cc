@@ -25,7 +25,7 @@ Result<json> parse_object(std::string_view body) {
 Result<PeerInfo> parse_peer(const json& object) {
   const auto peer = object.find("peer");
   if (peer == object.end() || peer->is_null())
-    return fail(Code::kInvalidArgument, "announce: \"peer\" is missing; it says who announces");
+    return fail(Code::kInvalidArgument, "announce: \"peer\" is missing");
   auto parsed = PeerInfo::from_json(*peer);
   if (!parsed) return fail(Code::kInvalidArgument, "announce: peer: {}", parsed.error().detail);
   const auto& ip = parsed->ip;
@@ -78,7 +78,7 @@ Result<Announce> parse_announce(std::string_view body) {
     if (!parsed) return fail(Code::kInvalidArgument, "announce: name: {}", parsed.error().detail);
     announce.digest = *parsed;
   } else {
-    return fail(Code::kInvalidArgument, "announce: one of \"digest\" and \"name\" must be there");
+    return fail(Code::kInvalidArgument, "announce: \"digest\" or \"name\" is required");
   }
   const auto infohash = object.find("info_hash");
   if (infohash != object.end() && !infohash->is_null()) {

@@ -10,7 +10,7 @@ namespace kraken::tracker {
 namespace {
 
 metrics::Counter& batches(const char* result) {
-  return metrics::counter("kr_tracker_peer_batches_total", "Batches of peers proposed to the log",
+  return metrics::counter("kr_tracker_peer_batches_total", "Batches of peer announcements proposed to the Raft log, by result",
                           {{"result", result}});
 }
 

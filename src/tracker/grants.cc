@@ -30,11 +30,10 @@ net::Task<std::string> Grants::grant(const http::RequestHead& head, Announce ann
 net::Task<std::string> Grants::examine(const http::RequestHead& head, Announce announce) {
   if (!announce.ns)
     co_return fail(Code::kDenied,
-                   "the announce does not say which repository is pulled: agents of earlier releases need p2p.access: "
-                   "off on the nodes");
+                   "the announce request has no repository; upgrade the agent, or set p2p.access: off on the nodes");
   const std::string& repository = announce.ns->str();
   if (!guard_.may(head, http::Verb::kPull, repository))
-    co_return fail(Code::kDenied, "no right to pull {}", repository);
+    co_return fail(Code::kDenied, "no pull permission on {}", repository);
   const WallTime now = system_clock().wall();
   std::string name(Digest::of(fmt::format("{}@{}", repository, announce.digest.str())).raw());
   auto infohash = members_.find(name, now);
@@ -44,7 +43,8 @@ net::Task<std::string> Grants::examine(const http::RequestHead& head, Announce a
     members_.add(std::move(name), *infohash, now + kMemberKept, now);
   }
   // Peers are found by the infohash, and the right is to the digest.
-  if (announce.infohash != infohash) co_return fail(Code::kNotFound, "{} is another torrent", announce.digest.str());
+  if (announce.infohash != infohash)
+    co_return fail(Code::kNotFound, "the infohash does not match blob {}", announce.digest.str());
   if (!announce.wants_capability) co_return std::string();
   // Neighbours see the same address as this node, unless there is a translation on the way that the agent names.
   co_return capabilities_.sign({.repository = repository,

@@ -29,7 +29,8 @@ void choose_holders(std::vector<PeerInfo>& holders, const Handout& handout) {
 Result<Policy> parse_policy(std::string_view text) {
   if (text == "default") return Policy::kDefault;
   if (text == "completeness") return Policy::kCompleteness;
-  return fail(Code::kInvalidArgument, "peerhandoutpolicy.priority '{}': want default or completeness", text);
+  return fail(Code::kInvalidArgument, "invalid peerhandoutpolicy.priority '{}': expected default or completeness",
+              text);
 }
 
 std::vector<PeerInfo> peers_for_ours(Handout handout, std::vector<PeerInfo> holders) {

@@ -89,7 +89,7 @@ net::Task<> Handlers::announce_digest(http::Exchange& exchange) {
   auto parsed = parse_digest_announce(body);
   if (!parsed) co_return co_await refuse(exchange, parsed.error());
   if (deps_.guard != nullptr && !deps_.guard->may(exchange.request(), http::Verb::kPull, parsed->ns.str())) {
-    const Error denied{Code::kDenied, "no right to pull " + parsed->ns.str()};
+    const Error denied{Code::kDenied, "no pull permission on " + parsed->ns.str()};
     co_return co_await refuse(exchange, denied);
   }
   if (deps_.forward) {

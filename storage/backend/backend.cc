@@ -16,7 +16,7 @@ constexpr std::size_t kKeysMax = 200'000;  // that are looked through for names
 net::Task<std::vector<std::string>> Backend::names(std::string prefix, std::string after, std::size_t limit) {
   const std::string folder = prefix.substr(0, prefix.rfind('/') + 1);
   KR_CO_TRY(const auto keys, co_await list(folder, kKeysMax));
-  if (keys.size() == kKeysMax) co_return fail(Code::kTooLarge, "there are {} keys or more below {}", kKeysMax, folder);
+  if (keys.size() == kKeysMax) co_return fail(Code::kTooLarge, "too many keys ({} or more) under {}", kKeysMax, folder);
   std::set<std::string> found;
   for (const std::string& key : keys) {
     if (!key.starts_with(prefix)) continue;
@@ -48,7 +48,7 @@ net::Task<std::string> read_small(std::unique_ptr<Download> download, std::size_
     if (got == 0) break;
     used += got;
   }
-  if (used > bytes_max) co_return fail(Code::kTooLarge, "it has more than {} bytes", bytes_max);
+  if (used > bytes_max) co_return fail(Code::kTooLarge, "the object is larger than {} bytes", bytes_max);
   content.resize(used);
   co_return content;
 }
@@ -74,7 +74,8 @@ net::Task<void> check_stored(Backend& backend, std::string key, std::uint64_t by
     hash.update({buffer.data(), got});
   }
   if (read == bytes && hash.finish() == digest) co_return Result<>();
-  co_return fail(Code::kDigestMismatch, "{} is not the {} bytes of {} that were written", key, bytes, digest.str());
+  co_return fail(Code::kDigestMismatch, "object {} differs from what was written: expected {} bytes with digest {}",
+                 key, bytes, digest.str());
 }
 
 }  // namespace kraken::backend

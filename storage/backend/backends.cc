@@ -35,7 +35,7 @@ net::Task<Digest> Place::tag(Repository repository, TagName tag) const {
   KR_CO_TRY(std::string link, co_await backend->read_small(key, kLinkBytesMax));
   while (link.ends_with('\n') || link.ends_with('\r') || link.ends_with(' ')) link.pop_back();
   auto digest = Digest::parse(link);
-  if (!digest) co_return fail(Code::kCorrupt, "{} names no manifest: {}", key, digest.error().detail);
+  if (!digest) co_return fail(Code::kCorrupt, "{} does not contain a manifest digest: {}", key, digest.error().detail);
   co_return digest;
 }
 

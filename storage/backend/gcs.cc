@@ -26,7 +26,7 @@ Result<GcsAccess> access_of(const config::GcsBackend& settings) {
   if (!endpoint.contains("://")) endpoint.insert(0, "https://");
   KR_TRY(access.endpoint, http::parse_url(endpoint));
   if (access.endpoint.target != "/")
-    return fail(Code::kInvalidArgument, "`endpoint` is a host and perhaps a port, without a path");
+    return fail(Code::kInvalidArgument, "`endpoint` must be a host with an optional port and no path");
   KR_TRY(access.tls, net::TlsClient::make({}));
   access.elsewhere.tls = access.tls;
   return access;
@@ -36,11 +36,11 @@ Result<GcsAccess> access_of(const config::GcsBackend& settings) {
 Result<> check_way(const GcsAccess& access) {
   const bool is_secure = access.endpoint.scheme == "https";
   if (!is_secure && !net::is_loopback(access.endpoint.host))
-    return fail(Code::kInvalidArgument, "its login would go to {} for everybody to read: it has no TLS",
+    return fail(Code::kInvalidArgument, "refusing to send credentials to {} without TLS; use an https endpoint",
                 access.endpoint.host);
   const auto check_tokens = [&](const http::Url& server, std::string_view name) -> Result<> {
     if (server.scheme == "https" || (!is_secure && net::is_loopback(server.host))) return {};
-    return fail(Code::kInvalidArgument, "the account's `{}` has no TLS", name);
+    return fail(Code::kInvalidArgument, "the account's `{}` must use https", name);
   };
   if (const auto* const account = std::get_if<GcsAccount>(&*access.who))
     return check_tokens(account->token_server, "token_uri");
@@ -61,8 +61,8 @@ Result<Gcs::Options> Gcs::options_of(const config::GcsBackend& settings, const c
     KR_CHECK(check_way(options.access));
   } else if (options.access.endpoint.scheme == "https") {
     return fail(Code::kInvalidArgument,
-                "the login is missing: give a service account's key as `access_file`, or `credentials: instance` for "
-                "that of this host");
+                "missing credentials; set `access_file` to a service account key, or set `credentials: instance` to "
+                "use this host's service account");
   }
   std::string_view root = settings.root_directory;
   root.remove_prefix(std::min(root.find_first_not_of('/'), root.size()));

@@ -20,10 +20,10 @@ Result<GcsAccount> GcsAccount::parse(std::string_view text) {
     return is_text ? json[name].get<std::string>() : std::string();
   };
   if (value("type") != "service_account")
-    return fail(Code::kInvalidArgument, "the login is not the JSON of a service account's key");
+    return fail(Code::kInvalidArgument, "the credentials are not a service account key in JSON format");
   KR_TRY(RsaKey key, RsaKey::parse(value("private_key")));
   auto server = http::parse_url(value("token_uri"));
-  if (!server) return fail(Code::kInvalidArgument, "the service account's `token_uri` is no address");
+  if (!server) return fail(Code::kInvalidArgument, "the service account's `token_uri` is not a valid URL");
   GcsAccount account{.email = value("client_email"),
                      .key_id = value("private_key_id"),
                      .key = std::move(key),

@@ -32,7 +32,7 @@ Result<std::uint64_t> number_at(const json& value, const char* name) {
   std::uint64_t number = 0;
   const auto [end, ec] = std::from_chars(digits.data(), digits.data() + digits.size(), number);
   if (digits.empty() || ec != std::errc() || end != digits.data() + digits.size())
-    return fail(Code::kProtocol, "the answer says no {} of the object", name);
+    return fail(Code::kProtocol, "the response has no valid {} for the object", name);
   return number;
 }
 
@@ -75,7 +75,7 @@ Result<Stored> parse_stored(std::string_view text) {
 Result<KeyPage> parse_page(std::string_view text) {
   const json list = json::parse(text, nullptr, false);
   // An empty list has no items.
-  if (!list.is_object()) return fail(Code::kProtocol, "the answer is no list of objects");
+  if (!list.is_object()) return fail(Code::kProtocol, "the response is not an object listing");
   KeyPage page;
   for (const json& item : at(list, "items")) page.keys.push_back(text_at(item, "name"));
   for (const json& folder : at(list, "prefixes"))
@@ -88,7 +88,8 @@ Result<Token> parse_token(std::string_view text) {
   const json answer = json::parse(text, nullptr, false);
   const json& lasts = at(answer, "expires_in");
   Token token{.text = text_at(answer, "access_token"), .lasts_seconds = 0};
-  if (token.text.empty() || !lasts.is_number_unsigned()) return fail(Code::kProtocol, "the answer has no token");
+  if (token.text.empty() || !lasts.is_number_unsigned())
+    return fail(Code::kProtocol, "the response has no valid token");
   token.lasts_seconds = lasts.get<std::uint64_t>();
   return token;
 }
@@ -96,7 +97,7 @@ Result<Token> parse_token(std::string_view text) {
 Result<AccountToken> parse_account_token(std::string_view text) {
   const json answer = json::parse(text, nullptr, false);
   AccountToken token{.text = text_at(answer, "accessToken"), .expires = text_at(answer, "expireTime")};
-  if (token.text.empty()) return fail(Code::kProtocol, "the answer has no token of the account");
+  if (token.text.empty()) return fail(Code::kProtocol, "the response has no token for the service account");
   return token;
 }
 

@@ -30,7 +30,7 @@ bool is_visible(std::string_view text) {
 }
 
 Result<Lasting<std::string>> lasting(std::string token, Duration lasts) {
-  if (!is_visible(token)) return fail(Code::kProtocol, "the answer has no token");
+  if (!is_visible(token)) return fail(Code::kProtocol, "the response has no valid token");
   return Lasting<std::string>{.login = std::move(token), .lasts = std::clamp(lasts, Duration::zero(), kTokenLastsMax)};
 }
 
@@ -60,8 +60,8 @@ Result<GcsIdentity> GcsIdentity::parse(std::string_view text) {
   };
   if (value(json, "type") != "external_account")
     return fail(Code::kInvalidArgument,
-                "`credentials: web_identity` needs the JSON of an external account, as `access_file` or by "
-                "GOOGLE_APPLICATION_CREDENTIALS in the environment");
+                "`credentials: web_identity` requires an external account JSON file; set `access_file` or the "
+                "environment variable GOOGLE_APPLICATION_CREDENTIALS");
   const nlohmann::json source = json.value("credential_source", nlohmann::json());
   const nlohmann::json format = source.is_object() ? source.value("format", nlohmann::json()) : nlohmann::json();
   GcsIdentity identity{.audience = value(json, "audience"),
@@ -72,14 +72,15 @@ Result<GcsIdentity> GcsIdentity::parse(std::string_view text) {
                        .impersonated = {}};
   if (identity.token_file.empty())
     return fail(Code::kInvalidArgument,
-                "the external account takes its token from no `file`, which alone is known here");
+                "the external account has no `file` credential source; other sources are not supported");
   auto server = http::parse_url(value(json, "token_url"));
-  if (!server) return fail(Code::kInvalidArgument, "the external account's `token_url` is no address");
+  if (!server) return fail(Code::kInvalidArgument, "the external account's `token_url` is not a valid URL");
   identity.token_server = *std::move(server);
   if (const std::string url = value(json, "service_account_impersonation_url"); !url.empty()) {
     auto impersonated = http::parse_url(url);
     if (!impersonated)
-      return fail(Code::kInvalidArgument, "the external account's `service_account_impersonation_url` is no address");
+      return fail(Code::kInvalidArgument,
+                  "the external account's `service_account_impersonation_url` is not a valid URL");
     identity.impersonated = *std::move(impersonated);
   }
   return identity;
@@ -89,7 +90,7 @@ Result<std::optional<GcsLogin::Who>> GcsLogin::who(const config::GcsBackend& set
                                                    const config::Environment& environment) {
   if (settings.credentials == "instance") {
     auto server = http::parse_url("http://" + environment("GCE_METADATA_HOST").value_or(kInstanceServer));
-    if (!server) return fail(Code::kInvalidArgument, "GCE_METADATA_HOST is no host");
+    if (!server) return fail(Code::kInvalidArgument, "GCE_METADATA_HOST is not a valid host");
     return GcsInstance{.server = *std::move(server)};
   }
   const bool is_identity = settings.credentials == "web_identity";
@@ -142,7 +143,7 @@ net::Task<GcsLogin::Given> GcsLogin::ask_instance(GcsInstance instance) {
 
 net::Task<GcsLogin::Given> GcsLogin::exchange(GcsIdentity identity) {
   auto theirs = co_await files_.run([&identity] { return file::read_all(identity.token_file, kFileBytesMax); });
-  if (!theirs) co_return fail(Code::kDenied, "the token to exchange: {}", theirs.error().detail);
+  if (!theirs) co_return fail(Code::kDenied, "cannot read the web identity token: {}", theirs.error().detail);
   while (theirs->ends_with('\n')) theirs->pop_back();
   if (!identity.token_field.empty()) {
     const auto json = nlohmann::json::parse(*theirs, nullptr, false);
@@ -189,7 +190,7 @@ net::Task<std::string> GcsLogin::answer_of(http::Url server, Named named, http::
   if (response.status == 200) co_return text;
   const auto said = gcs_json::parse_refusal(text);
   const bool may_pass = response.status >= 500 || response.status == 429;
-  co_return fail(may_pass ? Code::kUnavailable : Code::kDenied, "{} gives no token: it answered {}{}{}{}{:.{}}",
+  co_return fail(may_pass ? Code::kUnavailable : Code::kDenied, "cannot get a token from {}: HTTP {}{}{}{}{:.{}}",
                  server.host, response.status, said ? " " : "", said ? said->reason : "", said ? ": " : "",
                  said ? said->message : "", kMessageShown);
 }

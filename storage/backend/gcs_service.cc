@@ -127,15 +127,13 @@ Error GcsService::refusal(const GcsRequest& request, int status, std::string_vie
   const auto said = gcs_json::parse_refusal(text);
   std::string message = said ? said->message : "";
   while (message.ends_with('.')) message.pop_back();
-  const std::string what =
-      fmt::format("{} of {}/{}: answered {}{}{:.{}}", http::name_of(request.method), access_.bucket, request.name,
-                  status, message.empty() ? "" : ": ", message, kMessageShown);
+  const std::string what = fmt::format("{} of {}/{}: HTTP {}{}{:.{}}", http::name_of(request.method), access_.bucket,
+                                       request.name, status, message.empty() ? "" : ": ", message, kMessageShown);
   // Of an upload that begins, and of a list, only the bucket can be missing.
   const bool is_about_bucket = request.name.empty() || request.method == http::Method::kPost;
   if (status == 404 && (is_about_bucket || text.contains("bucket does not exist")))
-    return {Code::kDenied, what + "; make the bucket, or correct `bucket` or `endpoint`"};
-  if (status == 401 && login_ == nullptr)
-    return {Code::kDenied, what + "; give a service account's key as `access_file`"};
+    return {Code::kDenied, what + "; create the bucket, or correct `bucket` or `endpoint`"};
+  if (status == 401 && login_ == nullptr) return {Code::kDenied, what + "; set `access_file` to a service account key"};
   if (status == 400 && (message.contains("MD5") || message.contains("md5"))) return {Code::kDigestMismatch, what};
   if (said && said->reason.ends_with("ateLimitExceeded")) return {Code::kOverloaded, what};
   return {meaning_of(status), what};

@@ -35,7 +35,7 @@ struct Progress {
 Result<> check_complete(const WholeAnswer& answer, const std::string& name, const Digest& digest) {
   KR_TRY(const gcs_json::Stored stored, gcs_json::parse_stored(answer.text));
   if (stored.digest == digest) return {};
-  return fail(Code::kDigestMismatch, "{}: the service has other bytes than it was sent", name);
+  return fail(Code::kDigestMismatch, "{}: the stored object differs from the uploaded data", name);
 }
 
 /// "bytes=0-524287"; where there is no such header, nothing was kept.
@@ -52,7 +52,7 @@ Result<Progress> progress_of(const WholeAnswer& answer, const Session& session) 
   if (is_range) range.remove_prefix(kBefore.size());
   const auto [end, ec] = std::from_chars(range.data(), range.data() + range.size(), last);
   if (!is_range || ec != std::errc() || end != range.data() + range.size() || last >= session.file.bytes)
-    return fail(Code::kProtocol, "{}: the service does not say what it has kept", session.name);
+    return fail(Code::kProtocol, "{}: the server returned an invalid Range for the resumable upload", session.name);
   return Progress{.is_complete = false, .kept = last + 1};
 }
 
@@ -71,7 +71,7 @@ net::Task<Progress> put(const Session& session, std::uint64_t from, std::uint64_
 
 /// Sends what the service lacks, until it lacks nothing. After a failure it is asked what it has.
 net::Task<void> send_all(const Session& session) {
-  Error why{Code::kUnavailable, session.name + ": the service keeps nothing of what it is sent"};
+  Error why{Code::kUnavailable, session.name + ": the resumable upload is making no progress"};
   std::uint64_t kept = 0;
   bool is_kept_known = true;
   for (int in_vain = 0; in_vain < kInVainMax; ++in_vain) {
@@ -95,7 +95,7 @@ net::Task<void> send_all(const Session& session) {
 Result<std::string> target_of(std::string_view location) {
   if (location.starts_with('/')) return std::string(location);
   auto url = http::parse_url(location);
-  if (!url) return fail(Code::kProtocol, "the service began an upload and does not say where");
+  if (!url) return fail(Code::kProtocol, "the server started an upload without a valid Location header");
   return std::move(url->target);
 }
 
@@ -114,10 +114,12 @@ net::Task<std::string> md5_of(net::FilePool& files, File file) {
       return got;
     };
     KR_CO_TRY(const std::size_t got, co_await files.run(hash_step));
-    if (got == 0) co_return fail(Code::kDigestMismatch, "the file ends after {} of {} bytes", offset, file.bytes);
+    if (got == 0)
+      co_return fail(Code::kDigestMismatch, "the file is truncated: read {} of {} bytes", offset, file.bytes);
     offset += got;
   }
-  if (sha256.finish() != file.digest) co_return fail(Code::kDigestMismatch, "the file is not {}", file.digest.str());
+  if (sha256.finish() != file.digest)
+    co_return fail(Code::kDigestMismatch, "the file does not match digest {}", file.digest.str());
   co_return md5.finish();
 }
 
@@ -126,7 +128,7 @@ net::Task<std::string> content_of(net::FilePool& files, File file) {
     std::string content(file.bytes, '\0');
     KR_TRY(const std::size_t got, file::read_at(file.fd, content, 0));
     if (got != content.size())
-      return fail(Code::kDigestMismatch, "the file ends after {} of {} bytes", got, file.bytes);
+      return fail(Code::kDigestMismatch, "the file is truncated: read {} of {} bytes", got, file.bytes);
     return content;
   };
   co_return co_await files.run(read);

@@ -62,7 +62,8 @@ Result<Hdfs::Options> Hdfs::options_of(const config::HdfsBackend& settings) {
   for (const std::string& text : settings.namenodes) {
     KR_TRY(auto namenode, net::parse_host_port(text));
     if (!settings.delegation_token.empty() && !settings.https && !net::is_loopback(namenode.host))
-      return fail(Code::kInvalidArgument, "its token would go to {} for everybody to read: set `https`", namenode.host);
+      return fail(Code::kInvalidArgument, "refusing to send the delegation token to {} without TLS; set `https`",
+                  namenode.host);
     out.access.namenodes.push_back(std::move(namenode));
   }
   if (settings.https) {
@@ -89,14 +90,14 @@ std::string Hdfs::path_of(std::string_view key) const {
 
 net::Task<Object> Hdfs::stat(std::string key) {
   KR_CO_TRY(const hdfs_json::Status status, co_await service_.status(path_of(key)));
-  if (status.is_folder) co_return fail(Code::kNotFound, "{} is a folder", key);
+  if (status.is_folder) co_return fail(Code::kNotFound, "{} is a directory", key);
   co_return Object{.bytes = status.bytes, .digest = {}};
 }
 
 net::Task<std::unique_ptr<Download>> Hdfs::open(std::string key, std::uint64_t offset) {
   KR_CO_TRY(const Object object, co_await stat(key));
   if (offset > object.bytes)
-    co_return fail(Code::kRangeNotSatisfiable, "{} has {} bytes, and none at {}", key, object.bytes, offset);
+    co_return fail(Code::kRangeNotSatisfiable, "{} has {} bytes; offset {} is out of range", key, object.bytes, offset);
   const std::uint64_t left = object.bytes - offset;
   if (left == 0) co_return std::make_unique<Counted>(nullptr, 0);  // HDFS refuses an offset at the end
   HdfsRequest request{.operation = "OPEN", .path = path_of(key), .query = {{"offset", std::to_string(offset)}}};
@@ -119,7 +120,8 @@ net::Task<std::vector<std::string>> Hdfs::list(std::string prefix, std::size_t l
   std::vector<std::string> keys;
   std::vector<Place> left{{prefix, ""}};
   for (int pages = 0; !left.empty() && keys.size() < limit; ++pages) {
-    if (pages == kPagesMax) co_return fail(Code::kTooLarge, "there are {} folders or more below {}", kPagesMax, prefix);
+    if (pages == kPagesMax)
+      co_return fail(Code::kTooLarge, "too many directories ({} or more) under {}", kPagesMax, prefix);
     const Place place = std::move(left.back());
     left.pop_back();
     KR_CO_TRY(const hdfs_json::Listing found, co_await listing(place.folder, place.after));
@@ -149,7 +151,7 @@ net::Task<std::vector<std::string>> Hdfs::names(std::string prefix, std::string 
     next = found.next;
     if (next.empty()) co_return out;
   }
-  co_return fail(Code::kProtocol, "the list of {} has no end", folder);
+  co_return fail(Code::kProtocol, "the listing of {} has too many pages", folder);
 }
 
 net::Task<void> Hdfs::write(std::string key, File file) {
@@ -165,7 +167,7 @@ net::Task<void> Hdfs::put(std::string key, std::string value) {
 
 net::Task<void> Hdfs::store(std::string key, Content content) {
   if (key.contains(':'))
-    co_return fail(Code::kUnsupported, "{}: HDFS takes no colon in a name; leave out `name_path`", key);
+    co_return fail(Code::kUnsupported, "{}: HDFS does not allow colons in file names; remove `name_path`", key);
   // First, since it says what CREATE does not before it has the bytes: no right, no room, safe mode.
   KR_CO_CHECK(co_await make_folder_of(key));
   const std::string name = fmt::format("{}/{}", options_.uploads, fresh_uuid());
@@ -206,7 +208,7 @@ net::Task<void> Hdfs::move(std::string from, std::string key) {
     // Nobody else knows the name: once it is gone it was moved, whatever was answered.
     const auto left = co_await stat(from);
     if (!left && left.error().code == Code::kNotFound) co_return Result<>();
-    if (tries == kMovesMax) co_return fail(Code::kUnavailable, "HDFS does not rename what was uploaded");
+    if (tries == kMovesMax) co_return fail(Code::kUnavailable, "HDFS failed to rename the uploaded file");
     if (moved) {
       KR_CO_CHECK(co_await remove_name(key));  // HttpFS knows no rename over what is there
     } else if (moved.error().code == Code::kNotFound) {
@@ -222,7 +224,7 @@ net::Task<void> Hdfs::make_folder_of(std::string key) {
   KR_CO_TRY(const std::string answer,
             co_await service_.ask({.method = http::Method::kPut, .operation = "MKDIRS", .path = folder}));
   if (hdfs_json::is_done(answer)) co_return Result<>();
-  co_return fail(Code::kUnavailable, "HDFS does not make the folder {}", folder);
+  co_return fail(Code::kUnavailable, "HDFS failed to create directory {}", folder);
 }
 
 net::Task<void> Hdfs::remove_name(std::string key) {

@@ -51,7 +51,7 @@ Result<Status> parse_status(std::string_view json) {
   const Json whole = parsed(json);
   const Json& status = member(whole, "FileStatus");
   if (!member(status, "length").is_number_unsigned())
-    return fail(Code::kProtocol, "HDFS does not say what is there; is it WebHDFS?");
+    return fail(Code::kProtocol, "invalid HDFS file status; check that the server is WebHDFS");
   return status_of(status);
 }
 
@@ -61,7 +61,8 @@ Result<Listing> parse_listing(std::string_view json) {
   const Json& part = member(whole, "DirectoryListing");
   const Json& outer = part.is_null() ? whole : member(part, "partialListing");
   const Json& entries = member(member(outer, "FileStatuses"), "FileStatus");
-  if (!entries.is_array()) return fail(Code::kProtocol, "HDFS does not list a folder; is it WebHDFS?");
+  if (!entries.is_array())
+    return fail(Code::kProtocol, "invalid HDFS directory listing; check that the server is WebHDFS");
   Listing listing;
   for (const Json& entry : entries) listing.entries.push_back(status_of(entry));
   if (number(part, "remainingEntries") > 0 && !listing.entries.empty()) listing.next = listing.entries.back().name;

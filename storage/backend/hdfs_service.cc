@@ -50,18 +50,17 @@ std::string without_token(std::string text, std::string_view target) {
 }
 
 Error refusal(const http::ClientRequest& request, int status, std::string_view text) {
-  const std::string from = fmt::format("{}:{} answered {}", request.host, request.port, status);
+  const std::string from = fmt::format("{}:{} returned HTTP {}", request.host, request.port, status);
   const auto said = hdfs_json::parse_refusal(text);
   if (!said) {
     if (status == 401)
-      return {Code::kDenied, from +
-                                 "; it wants a login: give `delegation_token`, the file of one (Kerberos itself is not "
-                                 "in this version)"};
+      return {
+          Code::kDenied,
+          from + "; authentication is required: set `delegation_token` to a token file (Kerberos is not supported)"};
     // Every port of Hadoop answers so to what it does not know, that of a NameNode's own protocol too.
     if (status == 404)
-      return {Code::kDenied, from +
-                                 " as if it were no WebHDFS: `namenodes` takes the port of the NameNode's web pages, "
-                                 "9870 by default"};
+      return {Code::kDenied,
+              from + " and does not appear to be WebHDFS; use the NameNode's HTTP port (default 9870) in `namenodes`"};
     return {status >= 500 ? Code::kUnavailable : Code::kDenied, from};
   }
   const std::string what =
@@ -202,9 +201,10 @@ net::Task<http::ClientResponse> HdfsService::ask_datanode(http::ClientResponse r
   const std::string& namenode = access_.namenodes[active_].host;
   auto url = http::parse_url(redirect.headers.first("Location"));
   // The text stays unsaid: there is a token in it.
-  if (!url) co_return fail(Code::kProtocol, "{} names no DataNode", namenode);
+  if (!url) co_return fail(Code::kProtocol, "{} did not redirect to a DataNode", namenode);
   if (url->scheme != (access_.tls == nullptr ? "http" : "https"))
-    co_return fail(Code::kDenied, "{} sends to the DataNode {} by {}; see `https`", namenode, url->host, url->scheme);
+    co_return fail(Code::kDenied, "{} redirected to DataNode {} over {}, which does not match the `https` setting",
+                   namenode, url->host, url->scheme);
   auto asking = request_to(url->host, url->port, method, std::move(url->target));
   asking.tls = access_.tls;
   KR_CO_TRY(asking.address, co_await address_outside(namenode, url->host, kDialTimeout, access_.allowed));

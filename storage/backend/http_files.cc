@@ -21,7 +21,7 @@ std::optional<std::uint64_t> size_in(std::string_view content_range) {
   return size;
 }
 
-std::unexpected<Error> only_read() { return fail(Code::kUnsupported, "a web server is only read"); }
+std::unexpected<Error> only_read() { return fail(Code::kUnsupported, "the http backend is read-only"); }
 
 }  // namespace
 
@@ -50,7 +50,7 @@ net::Task<Object> HttpFiles::stat(std::string key) {
   if (size && (first.status == 206 || first.status == kNotSatisfiable)) co_return Object{.bytes = *size, .digest = {}};
   KR_CO_TRY(const auto whole, co_await accepted(std::move(first), options_.url.host));
   if (whole.status == 200 && whole.content_length) co_return Object{.bytes = *whole.content_length, .digest = {}};
-  co_return fail(Code::kProtocol, "{} does not say how long its file is", options_.url.host);
+  co_return fail(Code::kProtocol, "{} did not report the file size", options_.url.host);
 }
 
 net::Task<std::unique_ptr<Download>> HttpFiles::open(std::string key, std::uint64_t offset) {

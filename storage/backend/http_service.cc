@@ -56,8 +56,8 @@ net::Task<http::ClientResponse> accepted(http::ClientResponse response, std::str
   const auto text = co_await response.read_all(kErrorBytesMax);
   std::string_view said = text ? std::string_view(*text).substr(0, kErrorShown) : std::string_view();
   while (said.ends_with('\n') || said.ends_with('\r')) said.remove_suffix(1);
-  co_return fail(meaning_of(response.status), "{} answered {}{}{}", host, response.status, said.empty() ? "" : ": ",
-                 said);
+  co_return fail(meaning_of(response.status), "{} returned HTTP {}{}{}", host, response.status,
+                 said.empty() ? "" : ": ", said);
 }
 
 net::Task<std::unique_ptr<Download>> body_of(http::ClientResponse response, std::uint64_t skipped) {

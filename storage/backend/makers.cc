@@ -149,7 +149,7 @@ Result<Made> make(const config::HttpBackend& settings, const config::Backend& en
   auto url = http::parse_url(settings.download_url.text);
   // Its own error would repeat the address, which may have a key in it.
   if (!url || !url->target.contains("%s"))
-    return fail(Code::kInvalidArgument, "the download_url of an http is no address as http://host/path/%s");
+    return fail(Code::kInvalidArgument, "the http backend's download_url must have the form http://host/path/%s");
   options.url = *std::move(url);
   if (settings.download_timeout > Duration::zero()) options.timeout = settings.download_timeout;
   KR_TRY(TlsClients clients, tls_clients(entry.tls, of(settings.ca)));
@@ -171,7 +171,7 @@ Result<Made> make(const config::ShadowBackend& settings, const config::Backend& 
   KR_TRY(Made shadow, make_backend(side_of(entry, settings.sides.at(1)), means));
   for (const Made* side : {&active, &shadow}) {
     if (side->backend == nullptr || !side->is_written)
-      return fail(Code::kInvalidArgument, "a shadow needs two backends that can be written");
+      return fail(Code::kInvalidArgument, "a shadow backend requires two writable backends");
   }
   // What was lost by the active one is not found, whatever its shadow has.
   return Made{std::make_unique<Shadow>(Shadow::Side(std::move(active.backend), active.layout),
@@ -194,8 +194,7 @@ Result<Registry::Options> registry_options(const config::RegistryBackend& settin
   if (settings.timeout > Duration::zero()) options.timeout = settings.timeout;
   const bool is_plain = options.address.scheme == "http";
   if (is_plain && !options.username.empty() && !net::is_loopback(options.address.host))
-    return fail(Code::kInvalidArgument, "its password would go to {} for everybody to read: it has no TLS",
-                options.address.host);
+    return fail(Code::kInvalidArgument, "refusing to send the password to {} without TLS", options.address.host);
   OfType files{.certificate = settings.certificate,
                .key = settings.key,
                .passphrase = settings.passphrase,

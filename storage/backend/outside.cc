@@ -53,8 +53,8 @@ net::Task<std::string> address_outside(std::string from, std::string host, Durat
     if (may_lead_to(origin.front(), to) || allowed.has(host, to.to_string())) co_return to.to_string();
   }
   co_return fail(Code::kDenied,
-                 "{} leads to {}, which is in a private network: that is followed only if `allow_redirect` names it",
-                 from, host);
+                 "{} redirects to {}, which is in a private network; add it to `allow_redirect` to permit this", from,
+                 host);
 }
 
 }  // namespace kraken::backend

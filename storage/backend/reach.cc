@@ -21,7 +21,7 @@ net::Task<std::string> Reach::ask_all() {
     if (found.error().code == Code::kCancelled) co_return std::unexpected(found.error());
     // An upstream may deny whatever is not there.
     if (found.error().code == Code::kDenied && !place->is_written) continue;
-    co_return fmt::format("the {} does not answer as it should: {}", place->title(), found.error().detail);
+    co_return fmt::format("{} failed its health check: {}", place->title(), found.error().detail);
   }
   co_return std::string();
 }

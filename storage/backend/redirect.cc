@@ -22,16 +22,17 @@ net::Task<http::ClientResponse> follow(http::Client& client, http::ClientRequest
                                        Elsewhere elsewhere) {
   const std::string first = request.host;
   for (int hops = 0; is_redirect(answer); ++hops) {
-    if (hops == kHopsMax) co_return fail(Code::kProtocol, "{} leads on and on", first);
+    if (hops == kHopsMax) co_return fail(Code::kProtocol, "too many redirects from {}", first);
     const http::Url at{.scheme = request.tls == nullptr ? "http" : "https",
                        .host = request.host,
                        .port = request.port,
                        .target = request.target};
     // What it says unsaid: an address may be as good as a password.
     auto next = http::resolve(at, answer.headers.first("Location"));
-    if (!next || !answer.headers.has("Location")) co_return fail(Code::kProtocol, "{} leads to no address", at.host);
+    if (!next || !answer.headers.has("Location"))
+      co_return fail(Code::kProtocol, "{} redirected without a valid Location header", at.host);
     if (at.scheme == "https" && next->scheme != "https")
-      co_return fail(Code::kDenied, "{} leads from https to http", at.host);
+      co_return fail(Code::kDenied, "{} redirected from https to http, which is not allowed", at.host);
     if (next->host != at.host || next->port != at.port || next->scheme != at.scheme) {
       request.headers.remove("Authorization");
       request.tls = next->scheme == "https" ? elsewhere.tls : nullptr;

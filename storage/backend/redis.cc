@@ -86,9 +86,9 @@ class Redis::Reading final : public Download {
 
 net::Task<void> Redis::check_durable() {
   const auto refuse = [](std::string_view why) {
-    return fail(Code::kDenied, "its entry says `durable: true`, but {}; change either", why);
+    return fail(Code::kDenied, "the backend has `durable: true`, but {}; change one of the two settings", why);
   };
-  if (options_.ttl != Duration::zero()) co_return refuse("it has a ttl too");
+  if (options_.ttl != Duration::zero()) co_return refuse("it also has a ttl");
   KR_CO_TRY(const auto masters, co_await servers_.masters());
   for (const net::HostPort& master : masters) {
     KR_CO_TRY(const Reply info, co_await servers_.ask_node(master, {.words = {"INFO"}}));
@@ -97,7 +97,7 @@ net::Task<void> Redis::check_durable() {
     if (info.text.contains("aof_enabled:1")) continue;
     KR_CO_TRY(const Reply save, co_await servers_.ask_node(master, {.words = {"CONFIG", "GET", "save"}}));
     if (save.items.size() != 2 || save.items[1].text.empty())
-      co_return refuse(fmt::format("{}:{} has neither appendonly nor save", master.host, master.port));
+      co_return refuse(fmt::format("{}:{} has neither appendonly nor save enabled", master.host, master.port));
   }
   co_return Result<>();
 }
@@ -120,7 +120,7 @@ net::Task<Redis::Stored> Redis::look(std::string key) {
   if (!bytes && bytes.error().code == Code::kConflict) co_return co_await read_index(std::move(key));
   if (bytes && *bytes == 0) {  // an empty string, or none
     KR_CO_TRY(const std::uint64_t there, co_await number({"EXISTS", key}));
-    if (there == 0) co_return fail(Code::kNotFound, "redis has no {}", key);
+    if (there == 0) co_return fail(Code::kNotFound, "redis: key {} not found", key);
     bytes = co_await number({"STRLEN", key});  // it may have come between the two
   }
   if (!bytes) co_return std::unexpected(std::move(bytes).error());
@@ -129,13 +129,13 @@ net::Task<Redis::Stored> Redis::look(std::string key) {
 
 net::Task<Redis::Stored> Redis::read_index(std::string key) {
   KR_CO_TRY(const Reply reply, co_await ask({"HMGET", key, "size", "part_size", "sha256"}));
-  if (reply.items.size() != 3) co_return fail(Code::kProtocol, "redis: HMGET of {} gives no three values", key);
+  if (reply.items.size() != 3) co_return fail(Code::kProtocol, "redis: HMGET of {} did not return three values", key);
   const auto bytes = number_in(reply.items[0].text);
   const auto part_bytes = number_in(reply.items[1].text);
   Stored stored{.bytes = bytes.value_or(0), .part_bytes = part_bytes.value_or(0)};
   const bool is_index = stored.bytes > 0 && stored.part_bytes > 0 && stored.part_bytes <= resp::kStringBytesMax &&
                         (stored.bytes - 1) / stored.part_bytes < kPartsMax;
-  if (!is_index) co_return fail(Code::kNotFound, "redis has a hash under {} that is no blob's", key);
+  if (!is_index) co_return fail(Code::kNotFound, "redis: the hash at {} is not a blob index", key);
   if (const auto digest = Digest::from_hex(reply.items[2].text)) stored.digest = *digest;
   co_return stored;
 }
@@ -161,14 +161,15 @@ boost::asio::awaitable<Error> Redis::incomplete(std::string key, Stored stored) 
     if (*removed == 1) forgotten = co_await forget_parts(key, stored);
     if (!forgotten) co_return std::move(forgotten).error();
   }
-  co_return Error{Code::kNotFound, fmt::format("redis no longer has all of {}", key)};
+  co_return Error{Code::kNotFound, fmt::format("redis: parts of {} are missing", key)};
 }
 
 net::Task<void> Redis::write(std::string key, File file) {
   Stored stored{.bytes = file.bytes};
   if (file.bytes > options_.part_bytes) stored.part_bytes = options_.part_bytes;
   if (stored.parts() > kPartsMax)
-    co_return fail(Code::kTooLarge, "{} has {} parts of {} bytes", key, stored.parts(), stored.part_bytes);
+    co_return fail(Code::kTooLarge, "{} is too large: it needs {} parts of {} bytes", key, stored.parts(),
+                   stored.part_bytes);
   // An earlier value may be of another type, or have other parts. This also tells early whether we are let in.
   KR_CO_CHECK(co_await remove(key));
   auto written = co_await write_parts(key, file, stored);
@@ -182,7 +183,7 @@ net::Task<void> Redis::write(std::string key, File file) {
   Error error = std::move(written).error();
   if (error.code == Code::kNotFound) {
     error.code = Code::kDenied;
-    error.detail += ", a moment after all was written: is there enough memory (maxmemory)?";
+    error.detail += "; they were just written, so check that Redis has enough memory (maxmemory)";
   }
   if (error.code == Code::kDigestMismatch || error.code == Code::kDenied) {
     // What is wrong or cut must not stay, nor take room. If this fails as well, the first error is what counts.
@@ -245,11 +246,10 @@ net::Task<std::vector<std::string>> Redis::list(std::string prefix, std::size_t 
   for (const net::HostPort& master : masters) {
     std::string cursor = "0";
     do {
-      if (++scans > kScansMax)
-        co_return fail(Code::kTooLarge, "redis has too many keys to look for those below {}", prefix);
+      if (++scans > kScansMax) co_return fail(Code::kTooLarge, "redis: too many keys to scan for prefix {}", prefix);
       RedisCommand scan{.words = {"SCAN", cursor, "MATCH", pattern, "COUNT", std::string(kKeysAScan)}};
       KR_CO_TRY(const Reply reply, co_await servers_.ask_node(master, std::move(scan)));
-      if (reply.items.size() != 2) co_return fail(Code::kProtocol, "redis: SCAN gives no cursor with keys");
+      if (reply.items.size() != 2) co_return fail(Code::kProtocol, "redis: malformed SCAN reply");
       cursor = reply.items[0].text;
       for (const Reply& key : reply.items[1].items) {
         if (keys.size() < limit && !is_part(key.text)) keys.insert(key.text);
@@ -274,7 +274,7 @@ net::Task<std::uint64_t> Redis::number(std::vector<std::string> words) {
   const std::string what = words[0];
   KR_CO_TRY(const Reply reply, co_await ask(std::move(words)));
   if (reply.kind != Reply::Kind::kNumber || reply.number < 0)
-    co_return fail(Code::kProtocol, "redis: {} gives no number", what);
+    co_return fail(Code::kProtocol, "redis: {} did not return a non-negative integer", what);
   co_return static_cast<std::uint64_t>(reply.number);
 }
 

@@ -64,7 +64,7 @@ std::uint16_t redis_slot(std::string_view key) {
 
 Result<SlotMap> SlotMap::parse(const Reply& reply, const net::HostPort& asked) {
   const auto malformed = [&] {
-    return fail(Code::kProtocol, "redis {}:{}: CLUSTER SLOTS gives no map of slots", asked.host, asked.port);
+    return fail(Code::kProtocol, "redis {}:{}: malformed CLUSTER SLOTS reply", asked.host, asked.port);
   };
   // Each range: first slot, last slot, its master, replicas. Each node: host, port, and what does not matter here.
   SlotMap map;
@@ -113,7 +113,7 @@ Result<Redirect> Redirect::parse(std::string_view text, const net::HostPort& ask
   };
   if (colon == std::string_view::npos || !number(slot, out.slot) || out.slot >= kRedisSlots ||
       !number(where.substr(colon + 1), out.to.port) || out.to.port == 0)
-    return fail(Code::kProtocol, "redis {}:{}: \"{}\" does not say where to go", asked.host, asked.port, text);
+    return fail(Code::kProtocol, "redis {}:{}: malformed redirect \"{}\"", asked.host, asked.port, text);
   out.to.host = colon == 0 ? asked.host : std::string(where.substr(0, colon));
   return out;
 }
@@ -144,11 +144,10 @@ net::Task<Reply> RedisCluster::ask(std::string key, RedisCommand command) {
     const std::string_view word = first_word(reply->text);
     if (word == "MOVED" || word == "ASK") {
       if (!options_.is_cluster)
-        co_return fail(Code::kDenied, "redis {}:{} is a node of a cluster: name it under `redis_cluster`", node.host,
-                       node.port);
+        co_return fail(Code::kDenied, "redis {}:{} is a Redis Cluster node; configure it under `redis_cluster`",
+                       node.host, node.port);
       if (++redirects > options_.redirects_max)
-        co_return fail(Code::kUnavailable, "redis {}:{}: {} nodes in a row sent us on", node.host, node.port,
-                       redirects);
+        co_return fail(Code::kUnavailable, "redis {}:{}: too many redirects ({})", node.host, node.port, redirects);
       KR_CO_TRY(const Redirect redirect, Redirect::parse(reply->text, node));
       asking = word == "ASK";  // for this once: the slot is still on its way
       if (!asking) {
@@ -211,7 +210,7 @@ net::Task<SlotMap> RedisCluster::ask_for_map() {
     if (told_by_) candidates.insert(candidates.begin(), *told_by_);
     if (map_) candidates.insert(candidates.end(), map_->nodes().begin(), map_->nodes().end());
   }
-  Error last{Code::kUnavailable, "redis: no node to ask"};
+  Error last{Code::kUnavailable, "redis: no node is available"};
   for (const net::HostPort& node : candidates) {
     auto reply = co_await ask_node(node, {.words = {"CLUSTER", "SLOTS"}});
     if (reply) {

@@ -56,9 +56,9 @@ net::Task<resp::Reply> RedisNodes::ask(net::HostPort node, RedisCommand command,
   const net::Executor executor = co_await boost::asio::this_coro::executor;
   const std::string name = fmt::format("redis {}:{}", node.host, node.port);
   Pool* const found = pool_of(executor, node);
-  if (found == nullptr) co_return fail(Code::kOverloaded, "{}: the cluster has named too many nodes", name);
+  if (found == nullptr) co_return fail(Code::kOverloaded, "{}: the Redis cluster has too many nodes", name);
   Pool& pool = *found;
-  if (pool.busy == kBusyMax) co_return fail(Code::kOverloaded, "{}: {} connections are busy", name, pool.busy);
+  if (pool.busy == kBusyMax) co_return fail(Code::kOverloaded, "{}: all {} connections are busy", name, pool.busy);
   struct Busy {
     std::size_t& count;
     explicit Busy(std::size_t& counted) : count(counted) { ++count; }
@@ -98,7 +98,8 @@ net::Task<void> RedisNodes::wait_for_replica(Connection& connection) {
   KR_CO_TRY(const auto replicas, co_await exchange(connection, std::move(wait), false));
   if (replicas.kind == resp::Reply::Kind::kError) co_return fail(Code::kDenied, "WAIT: {}", replicas.text);
   if (replicas.number > 0) co_return Result<>();
-  co_return fail(Code::kDeadlineExceeded, "no replica has the write after {} ms", kReplicaPatience.count());
+  co_return fail(Code::kDeadlineExceeded, "no Redis replica acknowledged the write within {} ms",
+                 kReplicaPatience.count());
 }
 
 net::Task<std::unique_ptr<RedisNodes::Connection>> RedisNodes::connect(net::HostPort node) {
@@ -113,10 +114,10 @@ net::Task<std::unique_ptr<RedisNodes::Connection>> RedisNodes::connect(net::Host
   KR_CO_TRY(const auto reply, co_await exchange(*connection, std::move(login), false));
   if (reply.kind != resp::Reply::Kind::kError) co_return connection;
   if (reply.text.starts_with("ERR max number of clients"))
-    co_return fail(Code::kOverloaded, "redis {}:{} has no room for more clients", node.host, node.port);
+    co_return fail(Code::kOverloaded, "redis {}:{} has reached its client limit (maxclients)", node.host, node.port);
   // Not in the server's own words: one that does not know AUTH repeats what it was sent.
-  co_return fail(Code::kDenied, "redis {}:{} refuses the login ({}): check username and password", node.host, node.port,
-                 reply.text.substr(0, reply.text.find(' ')));
+  co_return fail(Code::kDenied, "redis {}:{}: authentication failed ({}); check username and password", node.host,
+                 node.port, reply.text.substr(0, reply.text.find(' ')));
 }
 
 Result<> RedisNodes::check_place(const net::HostPort& node, const net::Socket& socket) {
@@ -129,8 +130,7 @@ Result<> RedisNodes::check_place(const net::HostPort& node, const net::Socket& s
   if (is_configured) are_inside_ = true;
   if (are_inside_) return {};
   return fail(Code::kDenied,
-              "redis: the cluster names the node {}:{}, which is in a private network, and no address of the "
-              "configuration is",
+              "redis: refusing to use cluster node {}:{}: it is in a private network, unlike the configured addresses",
               node.host, node.port);
 }
 
@@ -169,7 +169,7 @@ net::Task<resp::Reply> RedisNodes::exchange(Connection& connection, RedisCommand
       unread.remove_prefix(used);
     }
     if (before > 0) continue;
-    if (!unread.empty()) co_return fail(Code::kProtocol, "the server says more than it was asked");
+    if (!unread.empty()) co_return fail(Code::kProtocol, "the server sent unexpected data after its reply");
     connection.watchdog.disarm();
     co_return parser.take();
   }

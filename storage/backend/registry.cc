@@ -50,7 +50,7 @@ std::vector<std::string> others_read(std::string_view scopes, const std::string&
   return others;
 }
 
-std::unexpected<Error> only_read() { return fail(Code::kUnsupported, "an upstream registry is only read"); }
+std::unexpected<Error> only_read() { return fail(Code::kUnsupported, "an upstream registry is read-only"); }
 
 }  // namespace
 
@@ -102,7 +102,8 @@ net::Task<Registry::Login> Registry::log_in(const http::ClientResponse& refused,
   const auto challenges = parse_challenges(refused.headers.get("WWW-Authenticate").value_or(""));
   const auto bearer = std::ranges::find(challenges, "bearer", &Challenge::scheme);
   if (bearer != challenges.end()) co_return co_await ask_token(*bearer, std::move(repository));
-  if (options_.username.empty()) co_return fail(Code::kDenied, "{} wants a user and a password", options_.address.host);
+  if (options_.username.empty())
+    co_return fail(Code::kDenied, "{} requires a username and password", options_.address.host);
   co_return Login{.authorization = "Basic " + base64(options_.username + ":" + options_.password),
                   .until = MonotonicTime::max()};
 }
@@ -110,13 +111,14 @@ net::Task<Registry::Login> Registry::log_in(const http::ClientResponse& refused,
 net::Task<Registry::Login> Registry::ask_token(Challenge challenge, std::string repository) {
   const std::string& host = options_.address.host;
   auto realm = http::parse_url(challenge.value("realm"));
-  if (!realm) co_return fail(Code::kProtocol, "{} names no server for tokens", host);
+  if (!realm) co_return fail(Code::kProtocol, "{} sent an authentication challenge without a valid realm", host);
   if (options_.address.scheme == "https" && realm->scheme != "https")
-    co_return fail(Code::kDenied, "{} wants tokens to be asked for without TLS", host);
+    co_return fail(Code::kDenied, "{} uses a token server without TLS, which is not allowed", host);
   http::Headers headers;
   if (!options_.username.empty()) {
     if (!is_same_site(host, realm->host))
-      co_return fail(Code::kDenied, "{} wants its password to be sent to {}, which is no host of its domain", host,
+      co_return fail(Code::kDenied,
+                     "refusing to send the password for {} to token server {}, which is in a different domain", host,
                      realm->host);
     headers.set("Authorization", "Basic " + base64(options_.username + ":" + options_.password));
   }
@@ -143,7 +145,7 @@ net::Task<Registry::Login> Registry::ask_token(Challenge challenge, std::string 
     const auto until = system_clock().monotonic() + std::max<Duration>(lasts - kTokenMargin, Duration::zero());
     co_return Login{.authorization = "Bearer " + json[name].get<std::string>(), .until = until};
   }
-  co_return fail(Code::kProtocol, "{} gave no token", realm->host);
+  co_return fail(Code::kProtocol, "{} returned no token", realm->host);
 }
 
 net::Task<Digest> Registry::tag(std::string key) {
@@ -153,7 +155,7 @@ net::Task<Digest> Registry::tag(std::string key) {
   KR_CO_TRY(auto whole, co_await get(http::Method::kGet, key, accepting_manifests()));
   KR_CO_TRY(const std::string body, co_await whole.read_all(kManifestBytesMax));
   if (!Manifest::parse(body, whole.headers.first("Content-Type")))
-    co_return fail(Code::kProtocol, "{} gives something that is no manifest", options_.address.host);
+    co_return fail(Code::kProtocol, "{} returned an invalid manifest", options_.address.host);
   co_return Digest::of(body);
 }
 
@@ -190,7 +192,7 @@ net::Task<std::vector<std::string>> Registry::names(std::string prefix, std::str
   KR_CO_TRY(const std::string body, co_await response.read_all(kListBytesMax));
   const auto json = nlohmann::json::parse(body, nullptr, false);
   if (!json.is_object() || !json.contains("tags"))
-    co_return fail(Code::kProtocol, "{} gives something that is no list of tags", options_.address.host);
+    co_return fail(Code::kProtocol, "{} returned an invalid tag list", options_.address.host);
   std::vector<std::string> names;
   for (const auto& tag : json["tags"])
     if (tag.is_string() && tag.get_ref<const std::string&>() > after) names.push_back(tag.get<std::string>());

@@ -77,7 +77,7 @@ Result<> Parser::begin_string(std::int64_t bytes) {
     return {};
   }
   if (bytes < 0 || static_cast<std::uint64_t>(bytes) > kStringBytesMax - text_bytes_)
-    return fail(Code::kProtocol, "the reply has a string of {} bytes", bytes);
+    return fail(Code::kProtocol, "the reply has an invalid string length of {} bytes", bytes);
   text_bytes_ += static_cast<std::uint64_t>(bytes);
   text_missing_ = static_cast<std::uint64_t>(bytes) + kLineEnd.size();
   return {};
@@ -85,7 +85,8 @@ Result<> Parser::begin_string(std::int64_t bytes) {
 
 Result<> Parser::end_string() {
   std::string text = std::exchange(text_, {});
-  if (!text.ends_with(kLineEnd)) return fail(Code::kProtocol, "a string of the reply is longer than announced");
+  if (!text.ends_with(kLineEnd))
+    return fail(Code::kProtocol, "a string in the reply is longer than its declared length");
   text.resize(text.size() - kLineEnd.size());
   add({.kind = Reply::Kind::kText, .text = std::move(text)});
   return {};
@@ -97,8 +98,9 @@ Result<> Parser::begin_list(std::int64_t items) {
     return {};
   }
   if (items < 0 || static_cast<std::uint64_t>(items) > kItemsMax - items_)
-    return fail(Code::kProtocol, "the reply has a list of {} items", items);
-  if (open_.size() == kDepthMax) return fail(Code::kProtocol, "the reply has lists more than {} deep", kDepthMax);
+    return fail(Code::kProtocol, "the reply has an invalid array length of {} items", items);
+  if (open_.size() == kDepthMax)
+    return fail(Code::kProtocol, "the reply has arrays nested more than {} levels deep", kDepthMax);
   items_ += static_cast<std::uint64_t>(items);
   if (items == 0) {
     add({.kind = Reply::Kind::kList});

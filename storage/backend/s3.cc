@@ -45,7 +45,7 @@ S3::S3(http::Client& client, net::FilePool& files, Options options, const Clock&
 net::Task<Object> S3::stat(std::string key) {
   S3Request request{.method = http::Method::kHead, .key = key};
   KR_CO_TRY(const auto response, co_await service_.ask(std::move(request)));
-  if (!response.content_length) co_return fail(Code::kProtocol, "{}: the service does not say its size", key);
+  if (!response.content_length) co_return fail(Code::kProtocol, "{}: the server did not report the object size", key);
   Object object{.bytes = *response.content_length, .digest = {}};
   if (const auto digest = Digest::from_hex(response.headers.first(kDigestHeader))) object.digest = *digest;
   co_return object;
@@ -134,8 +134,8 @@ net::Task<void> S3::check_written(std::string key, File file, Duration patience)
     const bool may_be_late = object || object.error().code == Code::kNotFound;
     if (!may_be_late) co_return std::unexpected(object.error());
     if (waited >= patience)
-      co_return fail(Code::kDigestMismatch, "{}: the service took it, and does not show it {} seconds later", key,
-                     waited / 1s);
+      co_return fail(Code::kDigestMismatch,
+                     "{}: the server accepted the object, but it is not visible after {} seconds", key, waited / 1s);
     KR_CO_CHECK(co_await net::sleep_for(kLookAgainAfter));
   }
 }

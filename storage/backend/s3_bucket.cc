@@ -36,7 +36,7 @@ bool is_region(std::string_view text) {
 Result<S3Bucket> S3Bucket::of(const config::S3Backend& settings) {
   S3Bucket bucket;
   bucket.name = settings.bucket;
-  if (!is_bucket_name(bucket.name)) return fail(Code::kInvalidArgument, "\"{}\" is no name of a bucket", bucket.name);
+  if (!is_bucket_name(bucket.name)) return fail(Code::kInvalidArgument, "invalid bucket name \"{}\"", bucket.name);
   bucket.tls = !settings.disable_ssl;
   bucket.port = bucket.tls ? 443 : 80;
   if (!settings.endpoint.empty()) {
@@ -44,18 +44,18 @@ Result<S3Bucket> S3Bucket::of(const config::S3Backend& settings) {
     const bool has_scheme = settings.endpoint.contains("://");
     KR_TRY(const http::Url url, http::parse_url(has_scheme ? settings.endpoint : scheme + "://" + settings.endpoint));
     if (url.scheme != scheme)
-      return fail(Code::kInvalidArgument, "`endpoint` begins with {}://, and `disable_ssl` is {}", url.scheme,
-                  settings.disable_ssl);
+      return fail(Code::kInvalidArgument, "`endpoint` starts with {}://, but `disable_ssl` is {}; change one of them",
+                  url.scheme, settings.disable_ssl);
     if (url.target != "/")
-      return fail(Code::kInvalidArgument, "`endpoint` is a host and perhaps a port, without a path");
+      return fail(Code::kInvalidArgument, "`endpoint` must be a host with an optional port and no path");
     bucket.endpoint = url.host;
     bucket.port = url.port;
   }
   bucket.region = settings.region;
   if (bucket.region.empty() && bucket.endpoint.empty())
-    return fail(Code::kInvalidArgument, "AWS is asked by region: set `region`, or the `endpoint` of another service");
+    return fail(Code::kInvalidArgument, "missing S3 region; set `region` for AWS, or `endpoint` for another service");
   if (bucket.region.empty()) bucket.region = kDefaultRegion;  // what look-alikes expect
-  if (!is_region(bucket.region)) return fail(Code::kInvalidArgument, "\"{}\" is no region", bucket.region);
+  if (!is_region(bucket.region)) return fail(Code::kInvalidArgument, "invalid region \"{}\"", bucket.region);
   // A certificate for *.host is none for a.b.host.
   const bool has_dots_under_tls = bucket.tls && bucket.name.contains('.');
   bucket.in_path = settings.force_path_style || has_dots_under_tls || is_bare_host(bucket.endpoint);

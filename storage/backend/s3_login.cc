@@ -45,8 +45,8 @@ Result<Who> fixed(const config::S3Backend& settings, const Variables& variables)
     credentials = {variables["AWS_ACCESS_KEY_ID"], variables["AWS_SECRET_ACCESS_KEY"], variables["AWS_SESSION_TOKEN"]};
   if (!credentials.access_key_id.empty() && !credentials.secret_access_key.empty()) return credentials;
   return fail(Code::kInvalidArgument,
-              "the credentials are missing: give `aws_access_key_id` and `aws_secret_access_key`, or both in the "
-              "environment as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
+              "missing credentials; set `aws_access_key_id` and `aws_secret_access_key`, or the environment variables "
+              "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
 }
 
 Result<Who> container(const Variables& variables) {
@@ -57,11 +57,11 @@ Result<Who> container(const Variables& variables) {
                 "`credentials: container` needs AWS_CONTAINER_CREDENTIALS_RELATIVE_URI or _FULL_URI in the "
                 "environment, which ECS and EKS set");
   auto server = http::parse_url(path.empty() ? whole : kContainerServer + path);
-  if (!server) return fail(Code::kInvalidArgument, "AWS_CONTAINER_CREDENTIALS_FULL_URI is no address");
+  if (!server) return fail(Code::kInvalidArgument, "AWS_CONTAINER_CREDENTIALS_FULL_URI is not a valid URL");
   const std::string host = config::plain_host(server->host);
   const bool is_near = config::is_loopback(host) || std::ranges::find(kPlainServers, host) != std::end(kPlainServers);
   if (server->scheme != "https" && !is_near)
-    return fail(Code::kInvalidArgument, "AWS_CONTAINER_CREDENTIALS_FULL_URI leads to {} without TLS", host);
+    return fail(Code::kInvalidArgument, "AWS_CONTAINER_CREDENTIALS_FULL_URI points to {} without TLS; use https", host);
   return S3Container{.server = *std::move(server),
                      .authorization = variables["AWS_CONTAINER_AUTHORIZATION_TOKEN"],
                      .authorization_file = variables["AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"]};
@@ -81,9 +81,9 @@ Result<Who> web_identity(const config::S3Backend& settings, const Variables& var
   if (server.empty())
     server = fmt::format("https://sts.{}.amazonaws.com{}", region, region.starts_with("cn-") ? ".cn" : "");
   auto url = http::parse_url(server);
-  if (!url) return fail(Code::kInvalidArgument, "AWS_ENDPOINT_URL_STS is no address");
+  if (!url) return fail(Code::kInvalidArgument, "AWS_ENDPOINT_URL_STS is not a valid URL");
   if (url->scheme != "https" && !config::is_loopback(url->host))
-    return fail(Code::kInvalidArgument, "AWS_ENDPOINT_URL_STS leads to {} without TLS", url->host);
+    return fail(Code::kInvalidArgument, "AWS_ENDPOINT_URL_STS points to {} without TLS; use https", url->host);
   identity.server = *std::move(url);
   return identity;
 }
@@ -91,7 +91,7 @@ Result<Who> web_identity(const config::S3Backend& settings, const Variables& var
 Result<Who> instance(const Variables& variables) {
   const std::string named = variables["AWS_EC2_METADATA_SERVICE_ENDPOINT"];
   auto server = http::parse_url(named.empty() ? kInstanceServer : named);
-  if (!server) return fail(Code::kInvalidArgument, "AWS_EC2_METADATA_SERVICE_ENDPOINT is no address");
+  if (!server) return fail(Code::kInvalidArgument, "AWS_EC2_METADATA_SERVICE_ENDPOINT is not a valid URL");
   return S3Instance{.server = *std::move(server)};
 }
 
@@ -163,7 +163,7 @@ net::Task<S3Login::Given> S3Login::ask_instance(S3Instance instance) {
   url.target = kInstanceRoles;
   KR_CO_TRY(const std::string roles, co_await text_from(url, http::Method::kGet, headers, ""));
   const std::string role = roles.substr(0, roles.find('\n'));
-  if (role.empty()) co_return fail(Code::kDenied, "this host has no role whose credentials it could use");
+  if (role.empty()) co_return fail(Code::kDenied, "no IAM role is attached to this instance");
   url.target += http::path_escape(role);
   KR_CO_TRY(const std::string json, co_await text_from(url, http::Method::kGet, headers, ""));
   co_return given_in(json);
@@ -185,14 +185,14 @@ net::Task<std::string> S3Login::text_from(http::Url url, http::Method method, ht
   if (response.status == 200) co_return text;
   const auto said = s3_xml::parse_refusal(text);
   const bool may_pass = response.status >= 500 || response.status == 429;
-  co_return fail(may_pass ? Code::kUnavailable : Code::kDenied, "{} gives no credentials: it answered {}{}{}{}{:.{}}",
+  co_return fail(may_pass ? Code::kUnavailable : Code::kDenied, "cannot get credentials from {}: HTTP {}{}{}{}{:.{}}",
                  url.host, response.status, said ? " " : "", said ? said->code : "", said ? ": " : "",
                  said ? said->message : "", kMessageShown);
 }
 
 net::Task<std::string> S3Login::word_in(std::string file) {
   auto text = co_await files_.run([&file] { return file::read_all(file, kTokenBytesMax); });
-  if (!text) co_return fail(Code::kDenied, "the token for S3's credentials: {}", text.error().detail);
+  if (!text) co_return fail(Code::kDenied, "cannot read the token file for S3 credentials: {}", text.error().detail);
   while (text->ends_with('\n')) text->pop_back();
   co_return text;
 }
@@ -211,7 +211,7 @@ Result<S3Login::Given> S3Login::given_in(std::string_view text) const {
   Given given{.login = {value("AccessKeyId"), value("SecretAccessKey"), value("Token")},
               .lasts = until(value("Expiration"))};
   if (given.login.access_key_id.empty() || given.login.secret_access_key.empty())
-    return fail(Code::kProtocol, "what was given as credentials for S3 has no keys");
+    return fail(Code::kProtocol, "the S3 credentials response has no access keys");
   return given;
 }
 

@@ -28,19 +28,20 @@ struct Meaning {
   std::string_view advice;
 };
 constexpr Meaning kMeanings[] = {
-    {"NoSuchBucket", Code::kDenied, "make the bucket, or correct `bucket`, `region` or `endpoint`"},
-    {"InvalidAccessKeyId", Code::kDenied, "the service does not know this `aws_access_key_id`"},
-    {"SignatureDoesNotMatch", Code::kDenied, "`aws_secret_access_key` is not the one of this access key"},
-    {"ExpiredToken", Code::kDenied, "`aws_session_token` has expired: give new credentials"},
-    {"InvalidToken", Code::kDenied, "`aws_session_token` is not the one of this access key"},
-    {"QuotaExceeded", Code::kDenied, "the service has no room left for this bucket"},
+    {"NoSuchBucket", Code::kDenied, "create the bucket, or correct `bucket`, `region` or `endpoint`"},
+    {"InvalidAccessKeyId", Code::kDenied, "the server does not recognize this `aws_access_key_id`"},
+    {"SignatureDoesNotMatch", Code::kDenied, "`aws_secret_access_key` does not match the access key"},
+    {"ExpiredToken", Code::kDenied, "`aws_session_token` has expired; configure new credentials"},
+    {"InvalidToken", Code::kDenied, "`aws_session_token` does not match the access key"},
+    {"QuotaExceeded", Code::kDenied, "the bucket's storage quota is exceeded"},
     {"XAmzContentSHA256Mismatch", Code::kDigestMismatch, ""},
     {"BadDigest", Code::kDigestMismatch, ""},
     {"EntityTooLarge", Code::kTooLarge, ""},
     {"SlowDown", Code::kOverloaded, ""},
-    {"PermanentRedirect", Code::kDenied, "the bucket is elsewhere: correct `region` or `endpoint`"},
+    {"PermanentRedirect", Code::kDenied, "the bucket is at a different endpoint; correct `region` or `endpoint`"},
     {"AuthorizationHeaderMalformed", Code::kDenied, "correct `region`"},
-    {"RequestTimeTooSkewed", Code::kUnavailable, "this host's clock is wrong"},
+    {"RequestTimeTooSkewed", Code::kUnavailable,
+     "this host's clock differs too much from the server's; synchronize it"},
     {"InternalError", Code::kUnavailable, ""},
     {"RequestTimeout", Code::kUnavailable, ""},
     {"OperationAborted", Code::kUnavailable, ""},
@@ -77,7 +78,7 @@ std::string_view right_for(const S3Request& request) {
   const auto aborts = [](const auto& pair) { return pair.first == "uploadId"; };
   switch (request.method) {
     case http::Method::kHead:
-      return "s3:GetObject, and s3:ListBucket, without which what is not there is forbidden";
+      return "s3:GetObject, and s3:ListBucket (without it, missing objects return 403)";
     case http::Method::kGet:
       return request.key.empty() ? "s3:ListBucket" : "s3:GetObject";
     case http::Method::kDelete:
@@ -168,8 +169,9 @@ net::Task<S3Service::Server> S3Service::follow(std::string location, std::string
   const auto url = http::parse_url(location);
   const std::string_view scheme = access_.tls == nullptr ? "http" : "https";
   if (!url || url->scheme != scheme || !is_same_site(from, url->host))
-    co_return fail(Code::kDenied, "{} redirects to {}, which is not followed: it is no {} of its domain", from,
-                   url ? url->host : "no address", scheme);
+    co_return fail(Code::kDenied,
+                   "refusing the redirect from {} to {}: the target must use {} and be in the same domain", from,
+                   url ? url->host : "an invalid URL", scheme);
   KR_CO_TRY(std::string address, co_await address_outside(from, url->host, kLookupMax, access_.elsewhere.allowed));
   co_return Server{.host = url->host, .port = url->port, .address = std::move(address)};
 }
@@ -202,7 +204,7 @@ Error S3Service::refusal(const S3Request& request, int status, std::string_view 
   // Of the text no more than code and message: the rest repeats what was signed, a session's token included.
   const auto said = s3_xml::parse_refusal(text);
   const std::string what = fmt::format(
-      "{} of {}/{}: answered {}{}{}{}{:.{}}", http::name_of(request.method), access_.bucket.name, request.key, status,
+      "{} of {}/{}: HTTP {}{}{}{}{:.{}}", http::name_of(request.method), access_.bucket.name, request.key, status,
       said ? " " : "", said ? said->code : "", said ? ": " : "", said ? said->message : "", kMessageShown);
   const auto meaning = std::ranges::find(kMeanings, said ? said->code : "", &Meaning::s3_code);
   if (meaning != std::end(kMeanings))
@@ -210,9 +212,9 @@ Error S3Service::refusal(const S3Request& request, int status, std::string_view 
   // The answer to a HEAD has no words.
   if (status == 403 && !said)
     return {Code::kDenied,
-            fmt::format("{}; the credentials are wrong, or lack the right {}", what, right_for(request))};
+            fmt::format("{}; the credentials are invalid or lack the permission {}", what, right_for(request))};
   if (said && said->code == "AccessDenied")
-    return {Code::kDenied, fmt::format("{}; the access key needs the right {}", what, right_for(request))};
+    return {Code::kDenied, fmt::format("{}; the access key needs the permission {}", what, right_for(request))};
   return {meaning_of(status), what};
 }
 

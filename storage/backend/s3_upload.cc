@@ -61,7 +61,7 @@ net::Task<void> send_part(Upload& upload, std::size_t index) {
   KR_CO_TRY(const WholeAnswer answer, co_await change_patiently(upload.service, std::move(request)));
   upload.etags[index] = answer.headers.first("ETag");
   if (upload.etags[index].empty())
-    co_return fail(Code::kProtocol, "{}: part {} was given no ETag", upload.key, index + 1);
+    co_return fail(Code::kProtocol, "{}: the server returned no ETag for part {}", upload.key, index + 1);
   co_return Result<>();
 }
 
@@ -119,8 +119,9 @@ net::Task<void> complete(Upload& upload) {
 net::Task<void> take_back(Upload& upload) {
   const auto aborted = co_await change_patiently(upload.service, upload.request(http::Method::kDelete));
   if (!aborted && aborted.error().code != Code::kNotFound)
-    log::warn("s3.upload_left", "key={} error={} help=\"a lifecycle rule of the bucket can remove such parts\"",
-              upload.key, aborted.error().to_string());
+    log::warn("s3.upload_left",
+              "key={} error={} help=\"add a bucket lifecycle rule to abort incomplete multipart uploads\"", upload.key,
+              aborted.error().to_string());
   co_return Result<>();
 }
 
@@ -149,12 +150,14 @@ net::Task<FileParts> hash_parts(net::FilePool& files, File file, std::uint64_t p
         return got;
       };
       KR_CO_TRY(const std::size_t got, co_await files.run(hash_step));
-      if (got == 0) co_return fail(Code::kDigestMismatch, "the file ends after {} of {} bytes", offset, file.bytes);
+      if (got == 0)
+        co_return fail(Code::kDigestMismatch, "the file is truncated: read {} of {} bytes", offset, file.bytes);
       offset += got;
     }
     parts.digests.push_back(is_one ? file.digest : part.finish());
   }
-  if (whole.finish() != file.digest) co_return fail(Code::kDigestMismatch, "the file is not {}", file.digest.str());
+  if (whole.finish() != file.digest)
+    co_return fail(Code::kDigestMismatch, "the file does not match digest {}", file.digest.str());
   co_return parts;
 }
 

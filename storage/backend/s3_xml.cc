@@ -34,14 +34,14 @@ Result<RoleCredentials> parse_role_credentials(std::string_view xml) {
                       .session_token = given.child_value("SessionToken"),
                       .expiration = given.child_value("Expiration")};
   if (out.access_key_id.empty() || out.secret_access_key.empty())
-    return fail(Code::kProtocol, "the answer has no credentials of a role");
+    return fail(Code::kProtocol, "the response has no role credentials");
   return out;
 }
 
 Result<Page> parse_page(std::string_view xml) {
   pugi::xml_document document;
   const pugi::xml_node list = root_of(document, xml, "ListBucketResult");
-  if (!list) return fail(Code::kProtocol, "the answer is no list of keys");
+  if (!list) return fail(Code::kProtocol, "the response is not an object listing");
   // Escaped as asked for, since XML cannot hold every key; a look-alike may not know of that.
   const bool is_escaped = std::string_view(list.child_value("EncodingType")) == "url";
   Page page;
@@ -59,14 +59,14 @@ Result<Page> parse_page(std::string_view xml) {
   KR_CHECK(read_into(page.folders, "CommonPrefixes", "Prefix"));
   if (std::string_view(list.child_value("IsTruncated")) != "true") return page;
   page.next = list.child_value("NextContinuationToken");
-  if (page.next.empty()) return fail(Code::kProtocol, "the list of keys goes on, and does not say how");
+  if (page.next.empty()) return fail(Code::kProtocol, "the object listing is truncated but has no continuation token");
   return page;
 }
 
 Result<UploadsPage> parse_uploads(std::string_view xml) {
   pugi::xml_document document;
   const pugi::xml_node list = root_of(document, xml, "ListMultipartUploadsResult");
-  if (!list) return fail(Code::kProtocol, "the answer is no list of uploads");
+  if (!list) return fail(Code::kProtocol, "the response is not a multipart upload listing");
   UploadsPage page;
   for (const pugi::xml_node upload : list.children("Upload"))
     page.uploads.push_back({.key = upload.child_value("Key"),
@@ -81,7 +81,7 @@ Result<UploadsPage> parse_uploads(std::string_view xml) {
 Result<std::string> parse_upload_id(std::string_view xml) {
   pugi::xml_document document;
   std::string id = root_of(document, xml, "InitiateMultipartUploadResult").child_value("UploadId");
-  if (id.empty()) return fail(Code::kProtocol, "the upload that was begun has no id");
+  if (id.empty()) return fail(Code::kProtocol, "the server returned no ID for the multipart upload");
   return id;
 }
 

@@ -14,7 +14,9 @@ constexpr std::size_t kValueBytesMax = 256;                      // of tags and 
 
 constexpr std::string_view kRegistry = "docker/registry/v2/";
 
-std::unexpected<Error> no_such(const std::string& key) { return fail(Code::kNotFound, "plain names have no {}", key); }
+std::unexpected<Error> no_such(const std::string& key) {
+  return fail(Code::kNotFound, "{} has no equivalent in the backend's plain key layout", key);
+}
 
 }  // namespace
 
@@ -99,7 +101,7 @@ net::Task<std::vector<std::string>> Shadow::names(std::string prefix, std::strin
 net::Task<void> Shadow::write(std::string key, File file) {
   for (const Side* side : {&active_, &shadow_}) {
     const auto there = side->key(key);
-    if (!there) co_return fail(Code::kUnsupported, "{}: plain names have no such blob", key);
+    if (!there) co_return fail(Code::kUnsupported, "{}: the backend's plain key layout cannot store this blob", key);
     // While a bucket is moved, one side has most of it already, with a proof.
     const auto known = co_await (*side)->stat(*there);
     if (known && known->bytes == file.bytes && known->digest == file.digest) continue;
@@ -128,7 +130,7 @@ net::Task<void> Shadow::remove(std::string key) {
 
 metrics::Counter& shadow_differences() {
   return metrics::counter("kraken_backend_shadow_differences_total",
-                          "Reads for which a shadow has something else than its backend");
+                          "Reads for which the shadow backend differed from the active backend");
 }
 
 }  // namespace kraken::backend

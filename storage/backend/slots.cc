@@ -72,7 +72,7 @@ net::Task<Slots::Slot> Slots::take() {
   {
     const std::scoped_lock lock(state->mutex);
     if (state->line.size() >= kWaitingMax)
-      co_return fail(Code::kOverloaded, "{} transfers wait for it already", state->line.size());
+      co_return fail(Code::kOverloaded, "too many transfers are queued for the backend ({})", state->line.size());
     state->line.push_back(waiter);
   }
   for (;;) {

@@ -21,7 +21,7 @@ net::Task<std::vector<std::string>> list_keys(AskPage ask, std::string prefix, s
     next = std::move(page.next);  // a page may be empty, and others follow
     if (next.empty() || keys.size() == limit) co_return keys;
   }
-  co_return fail(Code::kProtocol, "the list below {} has no end", prefix);
+  co_return fail(Code::kProtocol, "the listing of {} has too many pages", prefix);
 }
 
 /// In whole keys a name is followed by a slash: v1-a comes before v1. So what is missing of a page's names can only be

@@ -17,7 +17,7 @@ constexpr auto kPause = 20ms;
 
 Result<sql_table::Tag> tag_of(const std::string& key) {
   const std::size_t colon = key.find(':');
-  if (colon == std::string::npos) return fail(Code::kUnsupported, "{}: a database keeps tags alone", key);
+  if (colon == std::string::npos) return fail(Code::kUnsupported, "{}: the sql backend stores only tags", key);
   return sql_table::Tag{.repository = key.substr(0, colon), .name = key.substr(colon + 1)};
 }
 
@@ -47,7 +47,7 @@ net::Task<std::vector<std::string>> Sql::ask(Work work) {
     job->answer = answer(job->work);
     job->done.notify();
   });
-  if (!is_taken) co_return fail(Code::kOverloaded, "too many wait for the database already");
+  if (!is_taken) co_return fail(Code::kOverloaded, "too many queries are queued for the database");
   KR_CO_CHECK(co_await job->done.wait(seen, kAnswerMax));
   co_return std::move(job->answer);
 }
@@ -133,7 +133,7 @@ net::Task<std::vector<std::string>> Sql::names(std::string prefix, std::string a
 }
 
 net::Task<void> Sql::write(std::string key, File) {
-  co_return fail(Code::kUnsupported, "{}: a database keeps no blobs", key);
+  co_return fail(Code::kUnsupported, "{}: the sql backend cannot store blobs", key);
 }
 
 net::Task<void> Sql::put(std::string key, std::string value) {

@@ -118,11 +118,11 @@ class Mysql final : public SqlClient {
  private:
   Result<std::vector<Row>> execute(const std::string& statement, const std::vector<std::string>& values) override {
     const Statement prepared(::mysql_stmt_init(connection_.get()));
-    if (!prepared) return fail(Code::kOverloaded, "mysql {}: there is no memory for a statement", host_);
+    if (!prepared) return fail(Code::kOverloaded, "mysql {}: out of memory allocating a statement", host_);
     if (::mysql_stmt_prepare(prepared.get(), statement.data(), statement.size()) != 0)
       return failed(*prepared, Code::kClosed);
     if (::mysql_stmt_param_count(prepared.get()) != values.size())
-      return fail(Code::kInternal, "mysql: {} values for: {}", values.size(), statement);
+      return fail(Code::kInternal, "mysql: wrong number of parameters ({}) for: {}", values.size(), statement);
     std::vector<MYSQL_BIND> parameters(values.size());
     for (std::size_t i = 0; i < values.size(); ++i) {
       parameters[i].buffer_type = MYSQL_TYPE_STRING;
@@ -208,21 +208,23 @@ Result<std::unique_ptr<SqlClient>> open_mysql(const config::MysqlServer& server,
   // The library's first call must not come from two threads at once.
   static const bool is_ready = ::mysql_library_init(0, nullptr, nullptr) == 0;
   Connection connection(is_ready ? ::mysql_init(nullptr) : nullptr);
-  if (!connection) return fail(Code::kOverloaded, "mysql {}: there is no memory for a connection", server.host);
+  if (!connection) return fail(Code::kOverloaded, "mysql {}: out of memory allocating a connection", server.host);
   set_options(*connection, server, tls);
   if (::mysql_real_connect(connection.get(), server.host.c_str(), server.user.c_str(), server.password.c_str(),
                            server.database.c_str(), server.port,
                            server.socket.empty() ? nullptr : server.socket.c_str(), 0) == nullptr) {
     const unsigned number = ::mysql_errno(connection.get());
     const std::string_view cure =
-        number == CR_PLUGIN_NOT_ALLOWED ? "; it wants the password itself: add tls=true to the connection_string" : "";
+        number == CR_PLUGIN_NOT_ALLOWED
+            ? "; the server requires cleartext authentication: add tls=true to the connection_string"
+            : "";
     // Of a connection that stood, it would only mean that it is gone.
     const bool is_not_trusted = number == CR_SSL_CONNECTION_ERROR;
     return fail(is_not_trusted ? Code::kDenied : meaning_of(number, Code::kUnavailable), "mysql {}: {} ({}){}",
                 server.host, ::mysql_error(connection.get()), number, cure);
   }
   if (server.tls == Tls::kUnverified && ::mysql_get_ssl_cipher(connection.get()) == nullptr)
-    return fail(Code::kDenied, "mysql {}: the server has no TLS", server.host);
+    return fail(Code::kDenied, "mysql {}: the server does not support TLS", server.host);
   auto client = std::make_unique<Mysql>(std::move(connection), server.host);
   KR_CHECK(client->prepare_session());
   return client;

@@ -45,9 +45,10 @@ Result<> write(SqlClient& client, const Tag& tag, const std::string& value) {
   if (!found && found.error().code == Code::kNotFound) return {};  // somebody has removed it since
   if (!found) return std::unexpected(found.error());
   if (found->is_of(tag)) return {};
-  return fail(Code::kDenied,
-              "the database takes {0}:{1} and {0}:{2} for one tag, and would lose one of them; the cure is: {3}",
-              tag.repository, tag.name, found->tag.name, client.cure());
+  return fail(
+      Code::kDenied,
+      "the database collation treats {0}:{1} and {0}:{2} as the same tag, so one would be lost; fix it with: {3}",
+      tag.repository, tag.name, found->tag.name, client.cure());
 }
 
 Result<> remove(SqlClient& client, const Tag& tag) {

@@ -39,7 +39,8 @@ net::Task<Object> TestFs::stat(std::string key) {
   Object object;
   const auto [end, ec] = std::from_chars(size.data(), size.data() + size.size(), object.bytes);
   if (size.empty() || ec != std::errc() || end != size.data() + size.size())
-    co_return fail(Code::kProtocol, "{}: the service does not say its size; is it a testfs?", key);
+    co_return fail(Code::kProtocol, "{}: the server did not report the object size; check that it is a testfs server",
+                   key);
   co_return object;
 }
 
@@ -57,7 +58,8 @@ net::Task<std::vector<std::string>> TestFs::list(std::string prefix, std::size_t
   if (!response) co_return std::unexpected(std::move(response).error());
   KR_CO_TRY(const std::string body, co_await response->read_all(kListBytesMax));
   const auto names = nlohmann::json::parse(body, nullptr, false);
-  if (!names.is_array() && !names.is_null()) co_return fail(Code::kProtocol, "the list below {} is no list", prefix);
+  if (!names.is_array() && !names.is_null())
+    co_return fail(Code::kProtocol, "the listing of {} is not a JSON array", prefix);
   for (const auto& name : names) {
     if (keys.size() == limit) break;
     if (name.is_string()) keys.push_back(prefix + "/" + name.get<std::string>());

@@ -41,7 +41,8 @@ net::Task<void> write(Backend& backend, Sample sample) {
 net::Task<void> read_back(Backend& backend, Sample sample) {
   constexpr std::size_t kBytesMax = 256;
   KR_CO_TRY(const std::string read, co_await backend.read_small(sample.key, kBytesMax));
-  if (read != sample.content) co_return fail(Code::kCorrupt, "it comes back as \"{}\"", read);
+  if (read != sample.content)
+    co_return fail(Code::kCorrupt, "the test object was read back with different content: \"{}\"", read);
   co_return Result<>();
 }
 
@@ -64,9 +65,9 @@ net::Task<bool> try_sample(Backend& backend, Sample sample) {
 /// It says "not found" of what is not there, or that nobody without a login may know.
 net::Task<std::string> try_upstream(const Place& place) {
   const auto found = co_await place.backend->stat(place.absent_key());
-  if (found || found.error().code == Code::kNotFound) co_return "good; it is only read";
+  if (found || found.error().code == Code::kNotFound) co_return "good; read-only";
   if (found.error().code == Code::kDenied)
-    co_return "it answers, and denies what is not there: " + found.error().detail;
+    co_return "reachable, but denies requests for missing objects: " + found.error().detail;
   co_return std::unexpected(found.error());
 }
 
@@ -76,7 +77,8 @@ net::Task<std::string> try_out(const Place& place) {
   if (!place.is_written) co_return co_await try_upstream(place);
   for (const Sample& sample : samples_for(place)) {
     KR_CO_TRY(const bool is_deleted, co_await try_sample(*place.backend, sample));
-    if (!is_deleted) co_return "good; it deletes nothing, so a deleted tag stays there, and hidden here";
+    if (!is_deleted)
+      co_return "good; the backend does not support deletion, so deleted tags remain there and are hidden by the cluster";
   }
   co_return "good";
 }

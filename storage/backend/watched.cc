@@ -44,7 +44,7 @@ class Transfer final : public Download {
 Result<> Watched::check_answering() const {
   const std::scoped_lock lock(mutex_);
   if (silent_ < kSilentMax || clock_.monotonic() >= try_at_) return {};
-  return fail(Code::kUnavailable, "it does not answer: {}", why_);
+  return fail(Code::kUnavailable, "the backend is unreachable: {}", why_);
 }
 
 Result<> Watched::may_ask() {
@@ -70,7 +70,7 @@ void Watched::note(const Error* error, Duration took) {
     return;
   }
   ++silent_;
-  why_ = gave_up ? "there was no answer in time" : error->detail;
+  why_ = gave_up ? "timed out" : error->detail;
 }
 
 template <class T>
@@ -87,7 +87,7 @@ net::Task<Object> Watched::stat(std::string key) { return ask(inner_->stat(std::
 net::Task<std::unique_ptr<Download>> Watched::open(std::string key, std::uint64_t offset) {
   KR_CO_CHECK(check_answering());
   KR_CO_TRY(Slots::Slot slot, co_await slots_->take());
-  auto opening = net::with_deadline(kOpenMax, inner_->open(std::move(key), offset), "the service");
+  auto opening = net::with_deadline(kOpenMax, inner_->open(std::move(key), offset), "backend request");
   KR_CO_TRY(auto download, co_await ask(std::move(opening)));
   co_return std::make_unique<Transfer>(std::move(download), std::move(slot), reads_);
 }

@@ -45,7 +45,7 @@ Result<> each_unit(int fd, std::uint64_t offset, std::uint64_t end, Ahead& ahead
     ahead.reached(offset);
     const std::span unit(buffer.get(), static_cast<std::size_t>(std::min(end - offset, PieceChecks::kUnitBytes)));
     KR_TRY(const std::size_t got, file::read_at(fd, unit, offset));
-    if (got != unit.size()) return fail(Code::kCorrupt, "the file ends {} bytes early", end - offset - got);
+    if (got != unit.size()) return fail(Code::kCorrupt, "the file is truncated by {} bytes", end - offset - got);
     take(std::string_view(unit.data(), unit.size()));
     offset += unit.size();
   }
@@ -147,7 +147,8 @@ Result<std::size_t> PieceChecks::read(int fd, std::uint64_t offset, std::span<ch
     copied = std::min(bytes.size(), into.size());
     std::memcpy(into.data(), bytes.data(), copied);
   });
-  if (read && !same) read = fail(Code::kCorrupt, "the disk gives other bytes at {} than it was given", begin);
+  if (read && !same)
+    read = fail(Code::kCorrupt, "data read from disk at offset {} differs from what was written", begin);
   if (!read) {
     doubt();
     return std::unexpected(std::move(read).error());
@@ -156,7 +157,7 @@ Result<std::size_t> PieceChecks::read(int fd, std::uint64_t offset, std::span<ch
 }
 
 Result<> PieceChecks::compare(int fd, std::uint32_t piece) {
-  if (piece_sums_.empty()) return fail(Code::kInternal, "a blob without metainfo is verified as a whole");
+  if (piece_sums_.empty()) return fail(Code::kInternal, "cannot verify a single piece of a blob without metainfo");
   const Reading reading(*this, piece);
   std::vector<std::uint32_t> sums;
   std::uint32_t sum = 0;
@@ -164,7 +165,7 @@ Result<> PieceChecks::compare(int fd, std::uint32_t piece) {
     sums.push_back(crc32(bytes));
     sum = sums.size() == 1 ? sums.back() : crc32_combine(sum, sums.back(), bytes.size());
   });
-  if (read && sum != piece_sums_[piece]) read = fail(Code::kCorrupt, "piece {} does not match its sum", piece);
+  if (read && sum != piece_sums_[piece]) read = fail(Code::kCorrupt, "checksum mismatch in piece {}", piece);
   if (read) {
     arrived(piece, sums);
   } else {
@@ -201,7 +202,8 @@ Result<> PieceChecks::verify(int fd, const Digest& digest) {
       sums.push_back(crc32(bytes));
     });
   }
-  if (read && hasher.finish() != digest) read = fail(Code::kCorrupt, "it is not what {} names", digest.str());
+  if (read && hasher.finish() != digest)
+    read = fail(Code::kCorrupt, "the content does not match digest {}", digest.str());
   if (!read) {
     doubt();
     return read;

@@ -76,12 +76,12 @@ Result<std::unique_ptr<Store>> Store::open(Options options) {
   if (::stat(o.uploads_path.c_str(), &uploads) != 0) return fail_errno(errno, fmt::format("stat {}", o.uploads_path.string()));
   if (blobs.st_dev != uploads.st_dev) {
     return fail(Code::kInvalidArgument,
-                "{} and {} are on different filesystems, so an upload could not be renamed into place; put them on one",
+                "{} and {} are on different filesystems, so uploads cannot be renamed into place; put them on the same filesystem",
                 o.path.string(), o.uploads_path.string());
   }
   KR_TRY(store->lock_, file::open(o.path / "lock", O_RDWR | O_CREAT));
   if (::flock(store->lock_.get(), LOCK_EX | LOCK_NB) != 0) {
-    return fail(Code::kConflict, "another process has the blob store {} open; stop it, or set another blobs.path",
+    return fail(Code::kConflict, "the blob store {} is in use by another process; stop it, or set a different blobs.path",
                 o.path.string());
   }
   KR_CHECK(store->load_id());
@@ -98,8 +98,8 @@ Result<> Store::load_id() {
     while (!text->empty() && text->back() == '\n') text->pop_back();
     auto parsed = StoreId::parse(*text);
     if (!parsed) {
-      return fail(Code::kCorrupt, "{} does not hold a store id ({}); restore the file, or remove it to start as a new store "
-                  "whose blobs the other nodes copy again", path.string(), parsed.error().detail);
+      return fail(Code::kCorrupt, "{} does not contain a valid store ID ({}); restore the file, or remove it to start as a "
+                  "new store and copy the blobs from the other nodes again", path.string(), parsed.error().detail);
     }
     id_ = *parsed;
     return {};
@@ -121,7 +121,7 @@ Result<> Store::remove_leftovers() {
     if (failed) return fail_errno(failed.value(), fmt::format("remove leftover upload {}", at->path().string()));
     ++removed;
   }
-  if (ec) return fail_errno(ec.value(), fmt::format("read folder {}", options_.uploads_path.string()));
+  if (ec) return fail_errno(ec.value(), fmt::format("read directory {}", options_.uploads_path.string()));
   if (removed > 0) log::info("blob.leftover_uploads_removed", "path={} count={}", options_.uploads_path.string(), removed);
   return {};
 }
@@ -158,13 +158,13 @@ Result<> Store::check_space(std::uint64_t bytes) const {
   KR_TRY(const file::DiskSpace space, file::disk_space(options_.uploads_path));
   const std::uint64_t promised = in_flight_bytes_.load() + options_.reserve_bytes;
   if (space.available_bytes >= promised && space.available_bytes - promised >= bytes) return {};
-  return fail(Code::kDiskFull, "{}: {} bytes free, {} of them promised to uploads that run and {} kept in reserve: no room "
-              "for {} more; free some, or lower blobs.reserve", options_.path.string(), space.available_bytes,
+  return fail(Code::kDiskFull, "{}: not enough disk space ({} bytes free, {} allocated to running uploads, {} reserved) for "
+              "{} more bytes; free some space or lower blobs.reserve", options_.path.string(), space.available_bytes,
               in_flight_bytes_.load(), options_.reserve_bytes, bytes);
 }
 
 Result<std::unique_ptr<Upload>> Store::create_upload(std::string_view name, std::uint64_t expected_bytes, Reserve reserve) {
-  if (!name_is_safe(name)) return fail(Code::kInvalidArgument, "\"{:.80}\" is no name for an upload", name);
+  if (!name_is_safe(name)) return fail(Code::kInvalidArgument, "invalid upload name \"{:.80}\"", name);
   if (reserve == Reserve::kKept) KR_CHECK(check_space(expected_bytes));
   std::filesystem::path path = options_.uploads_path / name;
   KR_TRY(UniqueFd fd, file::open(path, O_RDWR | O_CREAT | O_EXCL));
@@ -268,7 +268,7 @@ Result<> Store::list(std::uint16_t from, std::uint16_t to,
       std::string name = at->path().filename().string();
       if (name.size() == length && from_hex(name)) found.push_back(std::move(name));
     }
-    if (ec) return fail_errno(ec.value(), fmt::format("read folder {}", folder.string()));
+    if (ec) return fail_errno(ec.value(), fmt::format("read directory {}", folder.string()));
     std::ranges::sort(found);
     return found;
   };
@@ -293,7 +293,7 @@ Result<std::shared_ptr<PieceChecks>> Store::checks(const Blob& blob, const MetaI
   KR_ASSERT(blob.digest == metainfo.digest);
   KR_TRY(const FileState now, FileState::of(blob.fd.get()));
   if (blob.bytes != metainfo.length || static_cast<std::uint64_t>(now.bytes) != metainfo.length) {
-    return fail(Code::kCorrupt, "blob {}: the file has {} bytes, its record says {}", blob.digest.str(), now.bytes,
+    return fail(Code::kCorrupt, "blob {}: the file has {} bytes, expected {}", blob.digest.str(), now.bytes,
                 metainfo.length);
   }
   PieceChecks::without_readahead(blob.fd.get());
@@ -314,7 +314,7 @@ Result<> Store::verify(const Blob& blob, const MetaInfo& metainfo, std::uint64_t
     const std::uint64_t until = std::min(end, metainfo.piece_offset(piece) + metainfo.piece_bytes(piece));
     // A sector that cannot be read is damage too: another holder has the bytes.
     if (const auto same = compared->make_ready(blob.fd.get(), at, until - at); !same)
-      return fail(Code::kCorrupt, "blob {}: piece {} is damaged: {}", blob.digest.str(), piece, same.error().detail);
+      return fail(Code::kCorrupt, "blob {}: piece {} is corrupt: {}", blob.digest.str(), piece, same.error().detail);
     at = until;
   }
   return {};

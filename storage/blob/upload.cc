@@ -71,7 +71,7 @@ void Upload::hash(std::string_view bytes) {
 }
 
 Result<> Upload::write(std::string_view bytes) {
-  if (broken_ || digest_) return fail(Code::kConflict, "the upload has ended or failed; nothing can be appended");
+  if (broken_ || digest_) return fail(Code::kConflict, "cannot append to an upload that has finished or failed");
   broken_ = true;  // until the end of this call
   KR_CHECK(reserve(bytes.size()));
   allocate_until(bytes_ + bytes.size());
@@ -108,7 +108,7 @@ Result<> Upload::end() {
   if (broken_) return fail(Code::kConflict, "the upload has failed");
   if (digest_) return {};
   KR_ASSERT(sha_.bytes() == bytes());
-  if (allocated_bytes_ > bytes() && ::ftruncate(fd(), static_cast<off_t>(bytes())) != 0) return fail_errno(errno, "ending an upload");
+  if (allocated_bytes_ > bytes() && ::ftruncate(fd(), static_cast<off_t>(bytes())) != 0) return fail_errno(errno, "finishing an upload");
   digest_ = sha_.finish();
   return hand_over();
 }
@@ -167,7 +167,7 @@ Result<> Upload::write_anew() {
     return file::write_at(to.get(), part, at);
   }));
   if (sha.finish() != *finished_)
-    return fail(Code::kIo, "blob {}: the disk failed to keep it and cannot give it back; push it again", finished_->str());
+    return fail(Code::kIo, "blob {}: the disk write failed and the data cannot be recovered; push it again", finished_->str());
   KR_CHECK(file::sync(to.get()));
   if (::rename(anew.c_str(), path_.c_str()) != 0) return fail_errno(errno, fmt::format("rename {}", anew.string()));
   return {};
@@ -182,7 +182,7 @@ Result<> Upload::place() {
   KR_ASSERT(finished_);
   if (placed_) {
     if (store_.has(*finished_)) return {};
-    return fail(Code::kConflict, "blob {} was placed and is gone again; begin again", finished_->str());
+    return fail(Code::kConflict, "blob {} was removed right after it was stored; restart the upload", finished_->str());
   }
   KR_CHECK(store_.make_folder_of(*finished_));
   if (store_.options_.sync) {

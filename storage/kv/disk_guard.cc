@@ -22,7 +22,7 @@ Result<> DiskGuard::lay_ballast(std::uint64_t bytes) const {
     KR_TRY(const UniqueFd fd, file::open(beside, O_WRONLY | O_CREAT | O_TRUNC, 0600));
     // Writes zeros where the file system has no call for it.
     if (const int error = ::posix_fallocate(fd.get(), 0, static_cast<off_t>(bytes)); error != 0)
-      return fail_errno(error, "lay down " + ballast().string());
+      return fail_errno(error, "allocate " + ballast().string());
     if (::rename(beside.c_str(), ballast().c_str()) != 0) return fail_errno(errno, "rename " + beside);
     return {};
   }();
@@ -34,7 +34,7 @@ Result<> DiskGuard::make_room() {
   if (options_.reserve_bytes == 0 || !has_ballast()) return {};
   KR_TRY(const file::DiskSpace space, file::disk_space(options_.folder));
   if (space.available_bytes >= options_.reserve_bytes / 2) return {};
-  log::warn("disk.ballast", "given up: {} bytes are free under {}", space.available_bytes, options_.folder.string());
+  log::warn("disk.ballast", "deleting the ballast file: only {} bytes are free in {}", space.available_bytes, options_.folder.string());
   if (::unlink(ballast().c_str()) != 0) return fail_errno(errno, "remove " + ballast().string());
   return {};
 }

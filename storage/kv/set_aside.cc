@@ -50,7 +50,7 @@ Result<std::filesystem::path> find_store(const std::filesystem::path& folder) {
   const std::filesystem::path plain = folder.has_filename() ? folder : folder.parent_path();
   for (const std::filesystem::path& one : {plain, plain / "metadata"})
     if (holds_store(one)) return one;
-  return fail(Code::kNotFound, "{} holds no metadata; name the folder of metadata.path", folder.string());
+  return fail(Code::kNotFound, "{} contains no metadata store; specify the directory set in metadata.path", folder.string());
 }
 
 Result<> check_unused(const std::filesystem::path& folder) {

@@ -77,8 +77,8 @@ class MemoryImport final : public ShardImport {
 
   Result<> add(Family family, std::string_view key, std::string_view value) override {
     if (family == Family::kRaft || raw(family) >= kFamilies)
-      return fail(Code::kInvalidArgument, "import: family {} does not travel", raw(family));
-    if (shard_of_key(key) != shard_) return fail(Code::kInvalidArgument, "import: a key of another shard");
+      return fail(Code::kInvalidArgument, "import: column family {} cannot be imported", raw(family));
+    if (shard_of_key(key) != shard_) return fail(Code::kInvalidArgument, "import: a key belongs to another shard");
     if (family < family_ || (family == family_ && !last_.empty() && key <= last_))
       return fail(Code::kInvalidArgument, "import: keys are not in order");
     family_ = family;

@@ -92,7 +92,7 @@ Result<> Damage::drop(const Gap& gap) {
   rocksdb::DB& db = *db_.load(std::memory_order_acquire);
   const std::scoped_lock no_new_tables(tables_);
   const Quiet quiet(db, (*handles_)[raw(gap.family)]);
-  if (!quiet.status().ok()) return std::unexpected(error_of(quiet.status(), "removal of a damaged table"));
+  if (!quiet.status().ok()) return std::unexpected(error_of(quiet.status(), "removal of a corrupt table"));
   const auto table = table_in(db, gap.table);
   if (!table) return {};
   // RocksDB drops tables below level 0 by their range, and those of level 0 from the oldest on, if there are none
@@ -111,8 +111,8 @@ Result<> Damage::drop(const Gap& gap) {
   KR_CHECK(write_anew(gap, whole ? "" : std::min(gap.from, table->smallestkey), whole ? "" : std::max(gap.to, behind)));
   dropped_.fetch_add(1, std::memory_order_acq_rel);
   const rocksdb::Status status = whole ? drop_family(gap.family, top) : drop_range(gap.family, *table);
-  if (!status.ok()) return std::unexpected(error_of(status, "removal of a damaged table"));
-  if (table_in(db, gap.table)) return fail(Code::kInternal, "the damaged table {} could not be removed", gap.table);
+  if (!status.ok()) return std::unexpected(error_of(status, "removal of a corrupt table"));
+  if (table_in(db, gap.table)) return fail(Code::kInternal, "cannot remove the corrupt table {}", gap.table);
   return {};
 }
 

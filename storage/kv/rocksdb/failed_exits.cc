@@ -78,8 +78,8 @@ Result<> check_failed_exits(const std::filesystem::path& folder) {
   KR_TRY(const std::vector<FailedExit> exits, read_failed_exits(folder));
   if (!exits.empty() && exits.back().why.starts_with(kLostSynced))
     return fail(Code::kCorrupt,
-                "the disk under {} lost what it had synced ({}). What forgot its votes must not vote: `kraken repair --set-aside --data {}`, then start the "
-                "node with --replace; or, if all is there again, `kraken repair --start-again --data {}`",
+                "the disk holding {} lost synced writes ({}), so this node cannot vote safely. Run `kraken repair --set-aside --data {}` and start the node "
+                "with --replace; or, if all data has been restored, run `kraken repair --start-again --data {}`",
                 folder.string(), exits.back().why, folder.string(), folder.string());
   if (exits.size() < kFailedExitsMax) return {};
   const FailedExit& last = exits.back();
@@ -87,8 +87,8 @@ Result<> check_failed_exits(const std::filesystem::path& folder) {
   if (apart > kFailedExitsSeconds) return {};
   // As with damaged data (exit code 6), a supervisor must not start it again.
   return fail(Code::kCorrupt,
-              "the disk under {} has ended this process {} times within {} seconds, so it stays down; the last time: {}. Look at "
-              "the disk (dmesg, smartctl, free space); then `kraken repair --start-again --data {}`",
+              "refusing to start: disk errors in {} stopped this process {} times within {} seconds; last error: {}. Check the "
+              "disk (dmesg, smartctl, free space), then run `kraken repair --start-again --data {}`",
               folder.string(), kFailedExitsMax, apart, last.why, folder.string());
 }
 

@@ -45,8 +45,8 @@ class Import final : public ShardImport {
 
   Result<> add(Family family, std::string_view key, std::string_view value) override {
     if (family == Family::kRaft || raw(family) >= kFamilies)
-      return fail(Code::kInvalidArgument, "import: family {} does not travel", raw(family));
-    if (shard_of_key(key) != shard_) return fail(Code::kInvalidArgument, "import: a key of another shard");
+      return fail(Code::kInvalidArgument, "import: column family {} cannot be imported", raw(family));
+    if (shard_of_key(key) != shard_) return fail(Code::kInvalidArgument, "import: a key belongs to another shard");
     if (family < family_ || (family == family_ && !last_.empty() && key <= last_))
       return fail(Code::kInvalidArgument, "import: keys are not in order");
     const rocksdb::Status status = writers_[raw(family)]->Put(slice(key), slice(value));
@@ -103,7 +103,7 @@ class Import final : public ShardImport {
     }
     KR_CHECK(file::sync_folder(folder_));
     const std::unique_lock none_goes(damage_.tables(), std::try_to_lock);
-    if (!none_goes) return fail(Code::kUnavailable, "import: a damaged table is being removed");
+    if (!none_goes) return fail(Code::kUnavailable, "import: a corrupt table is being removed");
     const std::shared_lock writing(damage_.writes());
     const rocksdb::Status status = db_.IngestExternalFiles(tables);
     // Where the tables belong, RocksDB finds out by reading those that are there, and changes nothing if it cannot.

@@ -39,16 +39,15 @@ Error error_of(const rocksdb::Status& status, std::string_view what) {
 
 void die(const rocksdb::Status& status, std::string_view what) {
   const std::string_view advice =
-      status.IsNoSpace() ? "The disk is full: free some, then start the node again"
-                         : "The outcome of this write is not known, so the process ends; a start reads what the disk has. If it "
-                           "happens again, look at the disk (dmesg, smartctl)";
+      status.IsNoSpace() ? "The disk is full; free some space and restart the node"
+                         : "Exiting because the outcome of the write is unknown; a restart recovers from the data on disk. If "
+                           "this recurs, check the disk (dmesg, smartctl)";
   end_process("store.failed", fmt::format("what=\"{}\" cause=\"{}\" {}", what, status.ToString(), advice));
 }
 
 std::string repair_advice(const std::filesystem::path& folder) {
-  return fmt::format("This node does not start, since it would serve a shorter history than it acknowledged. The other nodes have "
-                     "the data: `kraken repair --set-aside --data {}` moves the folder aside; then start the node with --replace, "
-                     "and it is filled from them", folder.string());
+  return fmt::format("Refusing to start, because acknowledged writes would be missing. To restore this node from the others, move "
+                     "its directory aside with `kraken repair --set-aside --data {}`, then start the node with --replace", folder.string());
 }
 
 namespace {
@@ -156,7 +155,7 @@ class Snapshot final : public View {
   template <class T>
   Result<T> whole(Result<T> read) const {
     if (database_->damage->dropped() == dropped_) return read;
-    return fail(Code::kUnavailable, "a damaged table was removed meanwhile: read again");
+    return fail(Code::kUnavailable, "a corrupt table was removed during the read; try again");
   }
 
   std::shared_ptr<Database> database_;
@@ -178,7 +177,7 @@ class RocksStore final : public Store {
   }
 
   Result<> write(const Batch& batch, Durability durability) override {
-    if (read_only_) return fail(Code::kUnsupported, "{} is open for reading alone", folder_.string());
+    if (read_only_) return fail(Code::kUnsupported, "{} is open read-only", folder_.string());
     rocksdb::WriteBatch writes(batch.bytes() + batch.operations().size() * 16 + 64);
     for (const Batch::Operation& operation : batch.operations()) add(operation, writes);
     count_nothing();
@@ -196,7 +195,7 @@ class RocksStore final : public Store {
   std::unique_ptr<View> snapshot() const override { return std::make_unique<Snapshot>(database_); }
 
   Result<std::unique_ptr<ShardImport>> begin_import(ShardId shard) override {
-    if (read_only_) return fail(Code::kUnsupported, "{} is open for reading alone", folder_.string());
+    if (read_only_) return fail(Code::kUnsupported, "{} is open read-only", folder_.string());
     return rocks::begin_import(*database_->db, database_->handles, shard, folder_ / "import", *database_->damage);
   }
 
@@ -299,7 +298,7 @@ Result<> prepare_logs(const std::filesystem::path& folder, bool read_only) {
   KR_TRY(const std::vector<LogTail> tails, check_wals(folder));
   for (const LogTail& tail : tails) {
     if (read_only) break;
-    if (tail.torn) log::warn("store.torn_tail", "file={} keeps={} bytes: the last write was cut short", tail.path.string(), tail.valid_bytes);
+    if (tail.torn) log::warn("store.torn_tail", "file={} keeps={} bytes: the last write was incomplete", tail.path.string(), tail.valid_bytes);
     KR_CHECK(cut(tail));
   }
   return {};
@@ -313,14 +312,14 @@ std::string damaged_table(const std::filesystem::path& folder) {
     rocksdb::SstFileReader table{rocksdb::Options()};
     rocksdb::Status status = table.Open(entry.path().string());
     if (status.ok()) status = table.VerifyChecksum();
-    if (!status.ok()) return fmt::format("{} is damaged: {}", entry.path().string(), status.ToString());
+    if (!status.ok()) return fmt::format("{} is corrupt: {}", entry.path().string(), status.ToString());
   }
   return {};
 }
 
 Error open_error(const rocksdb::Status& status, const std::filesystem::path& folder) {
   if (status.IsIOError() && status.ToString().find("/LOCK: ") != std::string::npos)
-    return {Code::kConflict, fmt::format("{} is in use by another process; stop it first, or open it for reading alone", folder.string())};
+    return {Code::kConflict, fmt::format("{} is in use by another process; stop it first, or open it read-only", folder.string())};
   Error error = error_of(status, fmt::format("open {}", folder.string()));
   // A file that MANIFEST names and that is not there is damage too.
   const bool missing = (status.IsIOError() || status.IsCorruption()) && status.ToString().find("No such file") != std::string::npos;
@@ -339,7 +338,7 @@ Error open_error(const rocksdb::Status& status, const std::filesystem::path& fol
 Result<> check_tables(rocksdb::DB& db, const std::filesystem::path& folder) {
   const rocksdb::Status status = db.VerifyFileChecksums(rocksdb::ReadOptions());
   if (status.ok()) return {};
-  Error error = error_of(status, "a table file is damaged");
+  Error error = error_of(status, "a table file is corrupt");
   error.code = Code::kCorrupt;
   error.detail += ". " + repair_advice(folder);
   return std::unexpected(std::move(error));

@@ -33,7 +33,7 @@ class BlockCounts final : public rocksdb::Statistics {
 
 metrics::Counter& damaged_reads() {
   static metrics::Counter& total =
-      metrics::counter("kr_store_damaged_reads_total", "Reads of metadata that met damaged bytes on the disk");
+      metrics::counter("kr_store_damaged_reads_total", "Metadata reads that found corrupt data on disk");
   return total;
 }
 
@@ -42,9 +42,8 @@ Error read_error(const rocksdb::DB& db, const rocksdb::Status& status, std::stri
   if (error.code != Code::kCorrupt) return error;
   damaged_reads().add();
   error.detail += fmt::format(
-      ". The disk gave other bytes than were written. This node takes what they held from the others; if this stays, "
-      "stop "
-      "it, type `kraken repair --set-aside --data {}` and start it with --replace",
+      ". The data on disk is corrupt. This node restores it from the other nodes automatically; if the error persists, "
+      "stop the node, run `kraken repair --set-aside --data {}` and start it with --replace",
       db.GetName());
   return error;
 }
@@ -103,7 +102,7 @@ Result<> scan(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* handle, std::string_
   if (status.ok() && missing == missing_before) return {};
   // Which table it was, only another kind of iterator says.
   if (status.ok()) status = walk(db, handle, from, to, reverse).status;
-  if (status.ok()) status = rocksdb::Status::IOError("a table could not be read, and can be now");
+  if (status.ok()) status = rocksdb::Status::IOError("transient error reading a table");
   return std::unexpected(read_error(db, status, fmt::format("scan of {}", handle->GetName())));
 }
 

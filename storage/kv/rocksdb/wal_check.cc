@@ -186,7 +186,7 @@ Result<std::string> read_log(const std::filesystem::path& path) {
 
 std::unexpected<Error> refuse(const std::filesystem::path& path, std::uint64_t at, std::string_view why) {
   return fail(Code::kCorrupt,
-              "{} is damaged at offset {}: {}. {}", path.string(), at, why, rocks::repair_advice(path.parent_path()));
+              "{} is corrupt at offset {}: {}. {}", path.string(), at, why, rocks::repair_advice(path.parent_path()));
 }
 
 Result<> check_manifest(const std::filesystem::path& folder) {
@@ -197,20 +197,20 @@ Result<> check_manifest(const std::filesystem::path& folder) {
     std::error_code ec;
     for (const auto& entry : std::filesystem::directory_iterator(folder, ec))
       if (entry.path().extension() == ".sst" || entry.path().extension() == ".log")
-        return refuse(folder / "CURRENT", 0, fmt::format("it is missing, and there is {}", entry.path().filename().string()));
+        return refuse(folder / "CURRENT", 0, fmt::format("the file is missing, but {} exists", entry.path().filename().string()));
     return {};
   }
   while (!current->empty() && current->back() == '\n') current->pop_back();
   const std::filesystem::path path = folder / *current;
   std::error_code ec;
   if (!current->starts_with("MANIFEST-") || current->find('/') != std::string::npos)
-    return refuse(folder / "CURRENT", 0, "it does not name a MANIFEST");
-  if (!std::filesystem::exists(path, ec)) return refuse(path, 0, "it is missing, and CURRENT names it");
+    return refuse(folder / "CURRENT", 0, "the file does not reference a MANIFEST");
+  if (!std::filesystem::exists(path, ec)) return refuse(path, 0, "the file is missing, but CURRENT references it");
   KR_TRY(const std::string log, read_log(path));
   const WalScan scan = scan_log(log);
   if (scan.damaged)
     return refuse(path, scan.damaged_at,
-                  fmt::format("a fragment that is not valid, and a valid one after it at {}", scan.valid_again_at));
+                  fmt::format("an invalid fragment is followed by a valid one at offset {}", scan.valid_again_at));
   // RocksDB takes a length that goes beyond the end for a write that was cut short, and the tables of that record for lost.
   if (scan.torn && only_length_differs(log, scan.torn_at))
     return refuse(path, scan.torn_at, "the length of its last fragment is wrong");
@@ -241,10 +241,10 @@ Result<std::vector<LogTail>> check_wals(const std::filesystem::path& folder) {
     const WalScan scan = scan_log(log);
     if (torn && scan.valid_bytes > 0)
       return refuse(torn->first, torn->second,
-                    fmt::format("a fragment that is not valid, and valid ones after it in {}", path.filename().string()));
+                    fmt::format("an invalid fragment is followed by valid ones in {}", path.filename().string()));
     if (scan.damaged)
       return refuse(path, scan.damaged_at,
-                    fmt::format("a fragment that is not valid, and a valid one after it at {}", scan.valid_again_at));
+                    fmt::format("an invalid fragment is followed by a valid one at offset {}", scan.valid_again_at));
     if (scan.torn && !torn) torn = {path, scan.torn_at};
     if (scan.valid_bytes < log.size()) tails.push_back({.path = path, .valid_bytes = scan.valid_bytes, .torn = scan.torn});
   }

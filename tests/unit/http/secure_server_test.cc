@@ -116,7 +116,7 @@ TEST_F(SecureServerTest, AWriterShowsACertificateThatIsGood) {
     EXPECT_EQ(ask(tls)->status, 200);
     const auto refused = ask(tls, Method::kPost, passed_on);
     EXPECT_EQ(refused->status, 403);
-    EXPECT_THAT(refused->body, HasSubstr("needs a client's certificate"));
+    EXPECT_THAT(refused->body, HasSubstr("requires a valid client certificate"));
   }
   EXPECT_EQ(ask(client_with({}), Method::kPost)->status, 200);
   EXPECT_EQ(ask(nullptr, Method::kPost)->status, 200);

@@ -130,7 +130,7 @@ TEST_F(ServerTest, AConnectionGoesToTheLoopWithTheFewest) {
   EXPECT_EQ(loops_of_new(3), "010");
   clients.pop_front();
   clients.pop_back();
-  const metrics::Gauge& open = metrics::gauge("kr_http_connections", "Open connections", {{"server", "test"}});
+  const metrics::Gauge& open = metrics::gauge("kr_http_connections", "Open incoming HTTP connections", {{"server", "test"}});
   for (int i = 0; i < 20'000 && open.value() > 1; ++i) ::usleep(1000);
   EXPECT_EQ(loops_of_new(3), "001");
 }
@@ -457,7 +457,7 @@ TEST_F(ServerTest, APortThatIsTakenIsNamed) {
   auto second = server->listen("127.0.0.1", port());
   ASSERT_FALSE(second);
   EXPECT_EQ(Code::kAlreadyExists, second.error().code);
-  EXPECT_NE(std::string::npos, second.error().detail.find(fmt::format("port {} on 127.0.0.1 is taken", port())));
+  EXPECT_NE(std::string::npos, second.error().detail.find(fmt::format("port {} on 127.0.0.1 is already in use", port())));
 }
 
 }  // namespace

@@ -84,12 +84,12 @@ TEST_F(LogStore, ALogThatBeginsTooLateIsRefused) {
 
 TEST_F(LogStore, ALostTailBelowWhatIsAppliedIsRefused) {
   for (std::uint64_t i = 6; i <= 8; ++i) erase(Family::kRaft, entry_key(kShard, Index{i}));
-  expect_refused("applied is 6");
+  expect_refused("applied index is 6");
 }
 
 TEST_F(LogStore, ATermThatGoesBackIsRefused) {
   put(Family::kRaft, entry_key(kShard, Index{8}), encode_entry(kShard, entry(8, 3)));
-  expect_refused("term goes back");
+  expect_refused("term decreases");
 }
 
 TEST_F(LogStore, ATermAboveTheHardStatesIsRefused) {

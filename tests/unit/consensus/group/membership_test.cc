@@ -46,7 +46,7 @@ TEST(Membership, AFolderOfAnotherLabelOrShardCountIsRefused) {
   opened = cluster.start(0, options);
   ASSERT_FALSE(opened);
   EXPECT_EQ(opened.error().code, Code::kConflict);
-  EXPECT_NE(opened.error().detail.find("belongs to the node node0"), std::string::npos);
+  EXPECT_NE(opened.error().detail.find("belongs to node node0"), std::string::npos);
   EXPECT_TRUE(cluster.start(0));
 }
 
@@ -71,7 +71,7 @@ TEST(Membership, AWipedDiskIsRefusedAndNeverVotes) {
   cluster.kill(2);
   cluster.wipe(2);
   ASSERT_TRUE(cluster.start(2));
-  EXPECT_TRUE(Cluster::eventually([&] { return refused(cluster.node(2), "must not vote"); }));
+  EXPECT_TRUE(Cluster::eventually([&] { return refused(cluster.node(2), "cannot vote safely"); }));
   EXPECT_NE(cluster.node(2).not_ready(), "");
   EXPECT_TRUE(cluster.node(2).voters(kShard).empty());
   ASSERT_TRUE(cluster.propose(0, kShard, "put a 2"));
@@ -115,7 +115,7 @@ TEST(Membership, TwoNodesWithOneLabelAreFoundOut) {
   options.listen_port = 14009;
   auto twin = Node::open(options, machine, store);
   ASSERT_TRUE(twin) << twin.error().to_string();
-  EXPECT_TRUE(Cluster::eventually([&] { return refused(**twin, "two nodes have this label") || refused(**twin, "must not vote"); }));
+  EXPECT_TRUE(Cluster::eventually([&] { return refused(**twin, "two nodes have this label") || refused(**twin, "cannot vote safely"); }));
   EXPECT_FALSE((*twin)->ready());
   EXPECT_TRUE(cluster.propose(2, kShard, "put a 1"));
   (*twin)->stop();
@@ -233,7 +233,7 @@ TEST(Membership, ARingThatIsShownIsTakenIfItIsNewerAndNamesBothSides) {
   not_taken(other, "without who is shown it");
   Hello wrong = hello;
   wrong.ring = "what?";
-  EXPECT_NE(say(wrong).reason.find("cannot be read"), std::string::npos);
+  EXPECT_NE(say(wrong).reason.find("cannot decode the connecting node's ring"), std::string::npos);
   wrong.ring = encode(newer);
   wrong.recovery_epoch = 1;
   EXPECT_FALSE(say(wrong).accepted) << "of those that went on without this node";

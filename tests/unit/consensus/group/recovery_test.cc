@@ -137,7 +137,7 @@ TEST_F(Recovery, AShardThatNoSurvivorHasBeginsAnew) {
   const RecoveryPlan plan = plan_recovery(given).value();
   EXPECT_EQ(plan.shards[0].kind, ShardPlan::Kind::kRecovers);
   ASSERT_EQ(plan.shards[1].kind, ShardPlan::Kind::kGone);
-  EXPECT_NE(describe(plan).find("ALL of it is lost"), std::string::npos) << describe(plan);
+  EXPECT_NE(describe(plan).find("ALL of its data is lost"), std::string::npos) << describe(plan);
   EXPECT_EQ(check_majority_lost(plan, {voters[0]}).error().code, Code::kConflict) << "who answers may have it";
   EXPECT_TRUE(check_majority_lost(plan, {}));
   ASSERT_TRUE(carry_out(plan, given));

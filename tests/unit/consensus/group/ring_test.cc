@@ -183,7 +183,7 @@ TEST(Ring, ADiskThatIsGoneIsReplacedAndTheOldFolderNeverVotesAgain) {
   cluster.stop(2);
   cluster.put_store(2, std::move(old));
   ASSERT_TRUE(cluster.start(2));
-  EXPECT_TRUE(Cluster::eventually([&] { return cluster.node(2).not_ready().find("must not vote") != std::string::npos; })) << cluster.node(2).not_ready();
+  EXPECT_TRUE(Cluster::eventually([&] { return cluster.node(2).not_ready().find("cannot vote safely") != std::string::npos; })) << cluster.node(2).not_ready();
   cluster.kill(1);
   EXPECT_FALSE(cluster.propose(0, ShardId{1}, "put x 2", 1500ms)) << "one member and one stranger are no quorum";
 }

@@ -104,7 +104,7 @@ TEST_P(Snapshot, ThePinOfASnapshotThatDoesNotMoveRunsOut) {
   const std::size_t leader = cluster.leader(kShard);
   const auto first = [&] { return cluster.node(leader).status(kShard).first; };
   EXPECT_TRUE(Cluster::eventually([&] { return first() > 50; })) << first();
-  const auto sent = [] { return metrics::counter("kr_raft_snapshot_sent_bytes_total", "Bytes of snapshots sent").value(); };
+  const auto sent = [] { return metrics::counter("kr_raft_snapshot_sent_bytes_total", "Bytes of Raft snapshots sent to other nodes").value(); };
   const double before = sent();
   ASSERT_TRUE(cluster.start(2));
   EXPECT_TRUE(Cluster::eventually([&] { return sent() > before; }));
@@ -128,7 +128,7 @@ TEST(SnapshotOfARestartedFollower, IsGoneOnWithWhereItWas) {
   for (int i = 0; i < 100; ++i) ASSERT_TRUE(cluster.propose(0, kShard, fmt::format("put k{} {}", i, i)));
   const std::size_t leader = cluster.leader(kShard);
   EXPECT_TRUE(Cluster::eventually([&] { return cluster.node(leader).status(kShard).first > 50; }));
-  const auto sent = [] { return metrics::counter("kr_raft_snapshot_sent_bytes_total", "Bytes of snapshots sent").value(); };
+  const auto sent = [] { return metrics::counter("kr_raft_snapshot_sent_bytes_total", "Bytes of Raft snapshots sent to other nodes").value(); };
   const double before = sent();
   const double all = kRows * 400'000;
   ASSERT_TRUE(cluster.start(2));

@@ -88,14 +88,14 @@ TEST_F(TlsLinksTest, NodesKnowEachOtherByTheirCertificates) {
   EXPECT_EQ(met.dialled, "tls");
   EXPECT_EQ(met.objection, "");
   EXPECT_THAT(meet(b, b).objection,
-              HasSubstr("its certificate is of \"kraken://test/node/b\", not of kraken://test/node/a"));
+              HasSubstr("its certificate identifies \"kraken://test/node/b\", expected kraken://test/node/a"));
 }
 
 TEST_F(TlsLinksTest, AnotherNodeWhereOneIsDialledIsRefused) {
   const Own a = authority_.certify("a");
   const Error error = refused(a, authority_.certify("c"));
   EXPECT_EQ(error.code, Code::kDenied);
-  EXPECT_THAT(error.detail, HasSubstr("is not believed to be b"));
+  EXPECT_THAT(error.detail, testing::ContainsRegex("cannot authenticate [^ ]+ as b:"));
 }
 
 TEST_F(TlsLinksTest, TheAuthorityForAgentsMakesNoNodes) {
@@ -104,7 +104,7 @@ TEST_F(TlsLinksTest, TheAuthorityForAgentsMakesNoNodes) {
   const net::TlsFiles node = authority_.sign("node", {"127.0.0.1"}, system_clock().wall(), "a");
   ASSERT_EQ(meet(authority_.open(), b).objection, "");
   authority_.write("node.crt", agents.sign_instead(node.certificate));
-  EXPECT_EQ(meet(authority_.open(), b).objection, "it showed no certificate that is valid here");
+  EXPECT_EQ(meet(authority_.open(), b).objection, "it presented no valid certificate");
   EXPECT_THAT(refused(b, authority_.open()).detail, HasSubstr("unsuitable certificate purpose"));
 }
 

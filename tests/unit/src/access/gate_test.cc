@@ -192,7 +192,7 @@ TEST_F(GateTest, ARefusalSaysTheSameOfWhatIsThereAndWhatIsNot) {
   RequestHead head = ask("team-b/x", basic("alice:geheim"));
   const http::Answer refusal = answer(head, Need::right(Verb::kPull));
   EXPECT_EQ(refusal.status, 403);
-  EXPECT_THAT(refusal.body, HasSubstr("user:alice has no right to pull team-b/x"));
+  EXPECT_THAT(refusal.body, HasSubstr("user:alice does not have pull permission on team-b/x"));
   EXPECT_THAT(refusal.body, Not(HasSubstr("geheim")));
   RequestHead odd = ask("x");
   odd.headers.set("Host", "a\",realm=\"b");

@@ -31,10 +31,10 @@ TEST(Htpasswd, RefusesAllButBcryptWithTheLineAndWithoutTheHash) {
   EXPECT_THAT(refusal_of("alice:$apr1$secret$"), HasSubstr("no bcrypt hash"));
   EXPECT_THAT(refusal_of("alice:*0"), HasSubstr("no bcrypt hash"));
   EXPECT_THAT(refusal_of("alice:" + cost_15), AllOf(HasSubstr("cost 15"), Not(HasSubstr("abcdefgh"))));
-  EXPECT_THAT(refusal_of("alice"), HasSubstr("users:1 is no USER:HASH"));
-  EXPECT_THAT(refusal_of(std::string("alice :") + kHash), HasSubstr("blank"));
-  EXPECT_THAT(refusal_of(std::string(":") + kHash), HasSubstr("no name"));
-  EXPECT_THAT(refusal_of(std::string("a:") + kHash + "\na:" + kHash), HasSubstr("users:2 has a user who stands above"));
+  EXPECT_THAT(refusal_of("alice"), HasSubstr("users:1 is not in the format USER:HASH"));
+  EXPECT_THAT(refusal_of(std::string("alice :") + kHash), HasSubstr("whitespace"));
+  EXPECT_THAT(refusal_of(std::string(":") + kHash), HasSubstr("must have a name"));
+  EXPECT_THAT(refusal_of(std::string("a:") + kHash + "\na:" + kHash), HasSubstr("users:2 has a duplicate username"));
 }
 
 TEST(Htpasswd, MakesLinesThatItTakes) {

@@ -111,13 +111,13 @@ TEST_F(IssuersTest, AreNotBelievedWithoutTheirSignature) {
   const auto unsigned_token = [&](const json& header, const std::string& signature) {
     return base64url(header.dump()) + "." + base64url(claims().dump()) + "." + base64url(signature);
   };
-  EXPECT_THAT(why_not(unsigned_token({{"alg", "none"}}, "")), HasSubstr("\"none\", which is not taken"));
+  EXPECT_THAT(why_not(unsigned_token({{"alg", "none"}}, "")), HasSubstr("algorithm \"none\" is not allowed"));
   EXPECT_THAT(why_not(unsigned_token({{"alg", "HS256"}, {"kid", "one"}}, "a hash made with the public key")),
               HasSubstr("\"HS256\""));
   EXPECT_THAT(why_not(unsigned_token({{"alg", "ES256"}, {"kid", "one"}}, std::string(64, 'x'))),
-              HasSubstr("none of the issuer's"));
+              HasSubstr("does not match any of the issuer's keys"));
   EXPECT_THAT(why_not(unsigned_token({{"alg", "RS256"}, {"kid", "one"}}, std::string(256, 'x'))),
-              HasSubstr("none of the issuer's"));
+              HasSubstr("does not match any of the issuer's keys"));
   for (const char* brought : {"jwk", "jku", "x5u", "crit"})
     EXPECT_THAT(why_not(token(claims(), {{brought, "https://elsewhere"}})), HasSubstr(brought));
   EXPECT_EQ(why_not(token(claims(), {{"x5c", {"AAAA"}}})), "taken") << "it is not looked at where no certificates are";
@@ -129,15 +129,15 @@ TEST_F(IssuersTest, AreNotBelievedForOthersNorAtAnotherTime) {
     said[claim] = value;
     return why_not(token(said));
   };
-  EXPECT_THAT(changed("iss", "https://ci/"), HasSubstr("no token of an issuer"));
-  EXPECT_THAT(changed("aud", "other"), HasSubstr("another audience"));
-  EXPECT_THAT(changed("aud", json{{"registry", 1}}), HasSubstr("another audience"));
-  EXPECT_THAT(changed("exp", in(-minutes(5))), HasSubstr("has ended"));
-  EXPECT_THAT(changed("exp", "tomorrow"), HasSubstr("has no end"));
-  EXPECT_THAT(changed("exp", 1e300), HasSubstr("has no end"));
-  EXPECT_THAT(changed("nbf", in(minutes(5))), HasSubstr("not good yet"));
-  EXPECT_THAT(changed("sub", ""), HasSubstr("names nobody"));
-  EXPECT_THAT(changed("sub", "x group:admins"), HasSubstr("names nobody"));
+  EXPECT_THAT(changed("iss", "https://ci/"), HasSubstr("not from a trusted issuer"));
+  EXPECT_THAT(changed("aud", "other"), HasSubstr("wrong audience"));
+  EXPECT_THAT(changed("aud", json{{"registry", 1}}), HasSubstr("wrong audience"));
+  EXPECT_THAT(changed("exp", in(-minutes(5))), HasSubstr("has expired"));
+  EXPECT_THAT(changed("exp", "tomorrow"), HasSubstr("has no expiration time"));
+  EXPECT_THAT(changed("exp", 1e300), HasSubstr("has no expiration time"));
+  EXPECT_THAT(changed("nbf", in(minutes(5))), HasSubstr("not valid yet"));
+  EXPECT_THAT(changed("sub", ""), HasSubstr("is not a valid username"));
+  EXPECT_THAT(changed("sub", "x group:admins"), HasSubstr("is not a valid username"));
 
   const std::string text = token(claims());
   EXPECT_TRUE(read(text, minutes(5) + seconds(30)));
@@ -158,7 +158,7 @@ TEST_F(IssuersTest, AreAskedForAnUnknownKeyOnceAMinute) {
   ASSERT_EQ(why_not(token(claims())), "taken");
   publish(json::array({jwk("one"), jwk("two")}));
   for (int i = 0; i < 100; ++i)
-    ASSERT_THAT(why_not(token(claims(), {{"kid", "two"}})), HasSubstr("none of the issuer's"));
+    ASSERT_THAT(why_not(token(claims(), {{"kid", "two"}})), HasSubstr("not in the issuer's key set"));
 }
 
 TEST_F(IssuersTest, MayCertifyTheirKeys) {
@@ -168,7 +168,7 @@ TEST_F(IssuersTest, MayCertifyTheirKeys) {
   take({certified});
   const std::string chain = base64(net::certificate_of(signer_).value());
   EXPECT_EQ(why_not(token(claims(), {{"x5c", {chain}}})), "taken");
-  EXPECT_THAT(why_not(token(claims())), HasSubstr("none of the issuer's"));
+  EXPECT_THAT(why_not(token(claims())), HasSubstr("not in the issuer's key set"));
   const net::test::Authority other(folder_.path(), "other");
   certified.certificates = other.files.certificate.path;
   take({certified});

@@ -125,7 +125,7 @@ TEST_F(JoiningTest, ATokenGivesACertificateForTheHostAndWhereItComesFrom) {
   EXPECT_EQ(outcome(ask(key, "app1")), "");
   EXPECT_EQ(uses_left(), 1U);
   EXPECT_EQ(outcome(ask(new_key(), "app2")), "");
-  EXPECT_THAT(outcome(ask(new_key(), "app3")), HasSubstr("the token is used up"));
+  EXPECT_THAT(outcome(ask(new_key(), "app3")), HasSubstr("the token has no uses left"));
   EXPECT_EQ(outcome(ask(key, "app1")), "") << "also once the token is used up";
 }
 
@@ -149,14 +149,14 @@ TEST_F(JoiningTest, TwoNodesNeverTakeTheSameUse) {
     row.value = used_up;
     ++row.revision;
   };
-  EXPECT_THAT(outcome(ask(new_key(), "app1")), HasSubstr("the token is used up"));
+  EXPECT_THAT(outcome(ask(new_key(), "app1")), HasSubstr("the token has no uses left"));
 }
 
 TEST_F(JoiningTest, ANameBelongsToOneHostWhileItsCertificateLives) {
   add_token(5);
   ASSERT_EQ(outcome(ask(new_key(), "app10")), "");
   EXPECT_EQ(outcome(ask(new_key(), "app1")), "");
-  EXPECT_THAT(outcome(ask(new_key(), "app1")), HasSubstr("another host is the agent app1"));
+  EXPECT_THAT(outcome(ask(new_key(), "app1")), HasSubstr("another host is enrolled as agent app1"));
   EXPECT_EQ(uses_left(), 3U) << "who is refused takes no use";
   ASSERT_TRUE(wait(joining_.tokens().revoke(kId)));
   add_token(5, hours(1), true);
@@ -168,21 +168,21 @@ TEST_F(JoiningTest, WrongSecretsAreSlowed) {
   Joining::Asked wrong = ask(new_key(), "app1");
   wrong.secret.back() = '6';
   const Joining::Asked right = ask(new_key(), "app1");
-  for (int i = 0; i < 5; ++i) EXPECT_THAT(outcome(wrong), HasSubstr("denied: the cluster knows no such token"));
-  EXPECT_THAT(outcome(wrong), HasSubstr("too many wrong secrets"));
-  EXPECT_THAT(outcome(right), HasSubstr("too many wrong secrets"));
+  for (int i = 0; i < 5; ++i) EXPECT_THAT(outcome(wrong), HasSubstr("denied: unknown join token"));
+  EXPECT_THAT(outcome(wrong), HasSubstr("too many failed enrollment attempts"));
+  EXPECT_THAT(outcome(right), HasSubstr("too many failed enrollment attempts"));
   EXPECT_EQ(outcome(right, "10.0.0.12"), "") << "others do not wait";
 }
 
 TEST_F(JoiningTest, ATokenThatHasEndedOrWasRevokedIsNone) {
   add_token(5, -hours(1));
-  EXPECT_THAT(outcome(ask(new_key(), "app1")), HasSubstr("the token has ended"));
+  EXPECT_THAT(outcome(ask(new_key(), "app1")), HasSubstr("the token has expired"));
   ASSERT_TRUE(wait(joining_.tokens().forget(system_clock().wall())));
   EXPECT_TRUE(rows_.rows.empty());
   add_token(5);
   ASSERT_TRUE(wait(joining_.tokens().forget(system_clock().wall())));
   ASSERT_TRUE(wait(joining_.tokens().revoke(kId)));
-  EXPECT_THAT(outcome(ask(new_key(), "app1")), HasSubstr("knows no such token"));
+  EXPECT_THAT(outcome(ask(new_key(), "app1")), HasSubstr("unknown join token"));
   EXPECT_EQ(wait(joining_.tokens().revoke(kId)).error().code, Code::kNotFound);
 }
 
@@ -194,16 +194,16 @@ TEST_F(JoiningTest, AnAgentGoesOnByTheCertificateThatItHas) {
   EXPECT_GT(facts_of(*renewed).until, system_clock().wall() + hours(24 * 6));
 
   EXPECT_THAT(outcome(renewal(agents_.join("app2", system_clock().wall() - hours(2)))), HasSubstr("expired"));
-  EXPECT_THAT(outcome(renewal(authority_.sign("client", {}))), HasSubstr("is no agent of this cluster"));
+  EXPECT_THAT(outcome(renewal(authority_.sign("client", {}))), HasSubstr("is not an agent of this cluster"));
   net::test::Authority elsewhere(folder_.path(), "elsewhere");
   EXPECT_THAT(outcome(renewal(elsewhere.sign("agent", {}))), HasSubstr("not trusted"));
   Joining::Asked stolen = renewal(own);
   stolen.request = net::ask_for_certificate(new_key()).value();
-  EXPECT_THAT(outcome(stolen), HasSubstr("the signature is not of the certificate"));
+  EXPECT_THAT(outcome(stolen), HasSubstr("the signature does not match the attached certificate"));
   // Somebody else has been given the name since.
   add_token(1, hours(1), true);
   ASSERT_EQ(outcome(ask(new_key(), "app1")), "");
-  EXPECT_THAT(outcome(renewal(own)), HasSubstr("another host is the agent app1"));
+  EXPECT_THAT(outcome(renewal(own)), HasSubstr("another host is enrolled as agent app1"));
 }
 
 TEST_F(JoiningTest, TheSharedSecretIsShownByBothSidesAndToldByNone) {
@@ -221,14 +221,14 @@ TEST_F(JoiningTest, TheSharedSecretIsShownByBothSidesAndToldByNone) {
   EXPECT_EQ(joined->proof, shared.proof(SharedSecret::Side::kNode, root, asked.request));
   EXPECT_EQ(outcome(by_secret(shared, root)), "") << "a host that is set up anew has another key";
   // What an agent showed to somebody between them is good for nothing here.
-  EXPECT_THAT(outcome(by_secret(shared, std::string(64, 'a'))), HasSubstr("no shared secret, or another one"));
-  EXPECT_THAT(outcome(by_secret(SharedSecret("another"), root)), HasSubstr("no shared secret, or another one"));
+  EXPECT_THAT(outcome(by_secret(shared, std::string(64, 'a'))), HasSubstr("(AUTH_SECRET) is wrong or is not set"));
+  EXPECT_THAT(outcome(by_secret(SharedSecret("another"), root)), HasSubstr("(AUTH_SECRET) is wrong or is not set"));
 }
 
 TEST_F(JoiningTest, ANodeWithoutTheAuthorityForAgentsSaysSo) {
   add_token(1);
   std::filesystem::remove(authority_.folder() / "agents-ca.key");
-  EXPECT_THAT(outcome(ask(new_key(), "app1")), HasSubstr("this node signs no certificates of agents"));
+  EXPECT_THAT(outcome(ask(new_key(), "app1")), HasSubstr("this node cannot sign agent certificates"));
   EXPECT_EQ(uses_left(), 1U);
   Joining plain({.folder = {}, .shared_secret = {}}, net::Certificates::open({}, "node").value(), rows_, pool_,
                 loop_.executor());

@@ -66,13 +66,13 @@ TEST(Rules, AreExplained) {
   EXPECT_TRUE(yes.is_allowed);
   EXPECT_THAT(yes.lines,
               ::testing::ElementsAre("yes: user:alice pull team-a/app",
-                                     "by the rule {repositories: [team-a/**], to: [user:alice], may: [pull]}"));
+                                     "allowed by rule {repositories: [team-a/**], to: [user:alice], may: [pull]}"));
   const Explanation no = explain(rules, "user:alice", Verb::kPush, "team-a/app");
   EXPECT_FALSE(no.is_allowed);
   EXPECT_THAT(no.lines,
               ::testing::ElementsAre("no: user:alice push team-a/app",
-                                     "the nearest rule is {repositories: [team-a/**], to: [user:alice], may: [pull]}",
-                                     "but it does not let push"));
+                                     "the closest rule is {repositories: [team-a/**], to: [user:alice], may: [pull]}",
+                                     "but it does not allow push"));
 }
 
 TEST(Rules, AUserCannotTakeAGroupsName) {

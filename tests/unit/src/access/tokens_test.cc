@@ -74,8 +74,8 @@ TEST_F(TokensTest, EndAndSomeMayGoOnWithThem) {
 
 TEST_F(TokensTest, OfAnybodyElseAreNone) {
   EXPECT_EQ(why_not(forged(authority_.sign("node", {}), {}, claims())), "taken");
-  EXPECT_THAT(why_not(forged(authority_.sign("agent", {}), {}, claims())), HasSubstr("not of this cluster"));
-  EXPECT_THAT(why_not(forged(authority_.sign("client", {}), {}, claims())), HasSubstr("not of this cluster"));
+  EXPECT_THAT(why_not(forged(authority_.sign("agent", {}), {}, claims())), HasSubstr("not issued by this cluster"));
+  EXPECT_THAT(why_not(forged(authority_.sign("client", {}), {}, claims())), HasSubstr("not issued by this cluster"));
   net::test::Authority other(folder_.path(), "other");
   EXPECT_THAT(why_not(forged(other.sign("node", {}), {}, claims())), HasSubstr("not trusted"));
   EXPECT_THAT(why_not(forged(authority_.sign("node", {}, now_ - std::chrono::hours(20)), {}, claims())),
@@ -86,16 +86,16 @@ TEST_F(TokensTest, WithAnotherAlgorithmKeyOrAudienceAreNone) {
   const net::TlsFiles node = authority_.sign("node", {});
   for (const json& header : {json{{"alg", "none"}}, json{{"alg", "HS256"}}, json{{"crit", {"b64"}}},
                              json{{"x5c", json::array()}}, json{{"x5c", {"%%"}}}})
-    EXPECT_THAT(why_not(forged(node, header, claims())), HasSubstr("no token of a node")) << header;
+    EXPECT_THAT(why_not(forged(node, header, claims())), HasSubstr("not issued by a node")) << header;
   for (const char* claim : {"aud", "iss"}) {
     json changed = claims();
     changed[claim] = "other";
-    EXPECT_THAT(why_not(forged(node, {}, changed)), HasSubstr("not of this cluster")) << claim;
+    EXPECT_THAT(why_not(forged(node, {}, changed)), HasSubstr("not issued by this cluster")) << claim;
   }
   for (const char* claim : {"iat", "exp"}) {
     json changed = claims();
     changed.erase(claim);
-    EXPECT_THAT(why_not(forged(node, {}, changed)), HasSubstr("does not say when")) << claim;
+    EXPECT_THAT(why_not(forged(node, {}, changed)), HasSubstr("validity period is missing")) << claim;
   }
   // What the certificate's owner did not sign, and a signature by no key at all.
   const std::string good = forged(node, {}, claims());

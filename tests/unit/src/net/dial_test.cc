@@ -132,7 +132,7 @@ TEST_F(DialTest, EndsInTimeAndWhenItIsCancelled) {
   const auto late = reached({"127.0.0.2"}, milliseconds(50));
   ASSERT_FALSE(late);
   EXPECT_EQ(late.error().code, Code::kUnavailable);
-  EXPECT_EQ(late.error().detail, fmt::format("dial db:{}: 127.0.0.2: no answer in time", live.port()));
+  EXPECT_EQ(late.error().detail, fmt::format("dial db:{}: 127.0.0.2: timed out", live.port()));
   const auto names = name_of({"127.0.0.2", "127.0.0.2"});
   const auto cancelled =
       block_on(loop.executor(), with_deadline(milliseconds(50), dial(*names, "db", live.port(), seconds(600))));

@@ -63,17 +63,17 @@ TEST_F(IssueTest, ItSignsForNobodyWhoHasNoKeyOrNoProperName) {
   const Duration lifetime = hours(1);
   EXPECT_EQ(refused({.request = request, .label = "a", .address = "::1", .lifetime = lifetime}), "signed");
   EXPECT_THAT(refused({.request = request, .label = "a/b", .address = "::1", .lifetime = lifetime}),
-              HasSubstr("the host's name \"a/b\""));
+              HasSubstr("invalid hostname \"a/b\""));
   EXPECT_THAT(refused({.request = request, .label = "a,URI:kraken", .address = "::1", .lifetime = lifetime}),
-              HasSubstr("is not made of"));
+              HasSubstr("use up to 64 letters"));
   std::string changed = request;
   changed[changed.size() / 2] = changed[changed.size() / 2] == 'A' ? 'B' : 'A';
   for (const std::string& bad : {std::string(), std::string("nothing of the kind"), changed})
     EXPECT_THAT(refused({.request = bad, .label = "a", .address = "::1", .lifetime = lifetime}),
-                HasSubstr("not signed by its own key"));
+                HasSubstr("must be signed by its own P-256 key"));
   const auto by_root =
       issue_agent(authority_.files, {.request = request, .label = "a", .address = "::1", .lifetime = lifetime}, now_);
-  EXPECT_THAT(by_root.error().detail, HasSubstr("is not the authority for agents"));
+  EXPECT_THAT(by_root.error().detail, HasSubstr("is not an agent CA certificate"));
 }
 
 TEST_F(IssueTest, ARequestIsKnownByItsKey) {

@@ -23,7 +23,7 @@ TEST(Listen, BindsTheGivenAddressAlone) {
   ASSERT_FALSE(again);
   EXPECT_EQ(Code::kAlreadyExists, again.error().code);
   EXPECT_NE(std::string::npos,
-            again.error().detail.find(fmt::format("port {} on 127.0.0.1 is taken by another process", first->port())));
+            again.error().detail.find(fmt::format("port {} on 127.0.0.1 is already in use; stop the other process", first->port())));
 }
 
 TEST(Listen, AnAddressOfAnotherHostIsRefused) {

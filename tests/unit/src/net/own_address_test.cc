@@ -84,7 +84,7 @@ TEST(OwnAddress, ANameWithSeveralAddresses) {
   host.view.host = {"10.9.9.9"};
   const auto other = own_addresses(host.options, host.view, "");
   ASSERT_FALSE(other);
-  EXPECT_THAT(other.error().detail, HasSubstr("node2 is 10.9.9.9, which is not an address of this host"));
+  EXPECT_THAT(other.error().detail, HasSubstr("node2 resolves to 10.9.9.9, which is not an address of this host"));
 }
 
 TEST(OwnAddress, WhatIsNotKnownYetIsNotTold) {

@@ -90,7 +90,7 @@ TEST_F(ResolverTest, ANameThatNobodyAnswersDelaysNoOther) {
   const auto late = ask(names, "silent", milliseconds(20));
   ASSERT_FALSE(late);
   EXPECT_EQ(late.error().code, Code::kUnavailable);
-  EXPECT_EQ(late.error().detail, "resolving silent: no answer in time");
+  EXPECT_EQ(late.error().detail, "resolving silent: timed out");
   // Neither the end of who waits nor that of the loop waits for DNS.
   scope.stop_and_wait();
 }
@@ -175,7 +175,7 @@ TEST_F(ResolverTest, AFullHouseSaysSoAndAStuckLookupGetsOneMore) {
   const auto refused = ask(names, "silent2");
   ASSERT_FALSE(refused);
   EXPECT_EQ(refused.error().code, Code::kUnavailable);
-  EXPECT_EQ(refused.error().detail, "resolving silent2: 2 lookups wait for DNS already, and no more begin");
+  EXPECT_EQ(refused.error().detail, "resolving silent2: too many DNS lookups in progress (2)");
   EXPECT_EQ(ask(names, "db"), Dns::address("10.0.0.2")) << "what was known is known";
 }
 

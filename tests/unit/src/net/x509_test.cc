@@ -58,7 +58,8 @@ TEST_F(X509Test, AKeyWithAPassphraseIsReadWithItAlone) {
   EXPECT_TRUE(issue(locked, request, now_));
   for (const char* wrong : {"", "other\n"}) {
     locked.passphrase.text = wrong;
-    EXPECT_THAT(issue(locked, request, now_).error().detail, HasSubstr("ca.key has no private key that can be read"));
+    EXPECT_THAT(issue(locked, request, now_).error().detail,
+                testing::ContainsRegex("cannot read a private key from [^ ]*ca.key"));
   }
 }
 
@@ -68,7 +69,8 @@ TEST_F(X509Test, WhatWouldMeanSomethingElseIsNoNameAndNoAuthority) {
     EXPECT_EQ(issue(authority_.files, request, now_).error().code, Code::kInvalidArgument) << host;
   }
   const CertificateRequest request{.role = "node", .label = "a", .hosts = {"h"}, .lifetime = hours(1)};
-  EXPECT_THAT(issue(authority_.sign("node", {"h"}), request, now_).error().detail, HasSubstr("is no authority"));
+  EXPECT_THAT(issue(authority_.sign("node", {"h"}), request, now_).error().detail,
+              HasSubstr("is not a CA certificate"));
   EXPECT_FALSE(read_certificates({.path = "x", .text = "nothing of the kind"}));
 }
 

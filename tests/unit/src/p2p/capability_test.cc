@@ -66,7 +66,7 @@ TEST_F(CapabilityTest, OfANodeIsReadByEveryoneOfTheCluster) {
 }
 
 TEST_F(CapabilityTest, OfAnybodyElseIsNone) {
-  EXPECT_THAT(why_not(Capabilities(agent()).sign(right_).value()), HasSubstr("no node of this cluster"));
+  EXPECT_THAT(why_not(Capabilities(agent()).sign(right_).value()), HasSubstr("not a node of this cluster"));
   net::test::Authority other(folder_.path(), "other");
   EXPECT_THAT(why_not(Capabilities(other.certify("a")).sign(right_).value()), HasSubstr("not trusted"));
   EXPECT_FALSE(Capabilities(other.certify("a")).read(nodes_.sign(right_).value(), now_));
@@ -111,10 +111,10 @@ TEST_F(CapabilityTest, IsGoodForOnePeerAndBlobAndWhereThatPeerComesFrom) {
   }
   PeerInfo moved = peer;
   moved.ip = "10.0.0.12";
-  EXPECT_THAT(why_not(admission, moved, now_), HasSubstr("for a peer at 10.0.0.11 or fd00::b"));
+  EXPECT_THAT(why_not(admission, moved, now_), HasSubstr("issued to a peer at 10.0.0.11 or fd00::b"));
   PeerInfo thief = peer;
   thief.peer_id = random_peer_id();
-  EXPECT_THAT(why_not(admission, thief, now_), HasSubstr("another peer's"));
+  EXPECT_THAT(why_not(admission, thief, now_), HasSubstr("issued to another peer"));
   const auto other_blob = admission.check(Digest::of("another"), peer, nodes_.sign(right_).value(), now_);
   ASSERT_FALSE(other_blob);
   EXPECT_EQ(other_blob.error().code, Code::kDenied);
@@ -127,10 +127,10 @@ TEST_F(CapabilityTest, EndsAndIsGoodForTheGraceWhereThereIsOne) {
   const Admission admission(authority_.certify("b"), [&] { return Admission::Rule{.is_on = is_on, .grace = grace}; });
   const PeerInfo peer{right_.peer_id, "10.0.0.11", 1, false, false};
   EXPECT_EQ(why_not(admission, peer, right_.until + seconds(50)), "taken") << "clocks differ a little";
-  EXPECT_THAT(why_not(admission, peer, right_.until + minutes(2)), HasSubstr("has ended"));
+  EXPECT_THAT(why_not(admission, peer, right_.until + minutes(2)), HasSubstr("has expired"));
   grace = minutes(10);
   EXPECT_EQ(why_not(admission, peer, right_.until + minutes(10)), "taken");
-  EXPECT_THAT(why_not(admission, peer, right_.until + minutes(12)), HasSubstr("has ended"));
+  EXPECT_THAT(why_not(admission, peer, right_.until + minutes(12)), HasSubstr("has expired"));
   EXPECT_FALSE(admission.check(right_.digest, peer, "", now_));
   is_on = false;
   EXPECT_TRUE(admission.check(right_.digest, peer, "", now_));

@@ -72,7 +72,7 @@ TEST_F(Sha512Names, UploadsAreCheckedAndAnsweredByThem) {
   EXPECT_EQ(code_of(wrong), "DIGEST_INVALID");
   const auto unknown = http_->post(blobs + "uploads/?digest-algorithm=sha384");
   EXPECT_EQ(unknown.status, 400);
-  EXPECT_NE(unknown.body.find("want sha256 or sha512"), std::string::npos);
+  EXPECT_NE(unknown.body.find("expected sha256 or sha512"), std::string::npos);
 }
 
 TEST_F(Sha512Names, AreMountedOrUploaded) {

@@ -157,7 +157,7 @@ TEST(Ring, RefusesHashstatesThatCannotBe) {
   refused({{"h0", "origin0", -1}}, "weight -1");
   refused({{"h0", "origin0", std::nan("")}}, "weight nan");
   refused({{"h0", "origin0", 1}, {"h1", "origin0", 1}}, "two members have the label origin0");
-  refused({{"h0", "origin0", 1}, {"h0", "origin1", 1}}, "named twice");
+  refused({{"h0", "origin0", 1}, {"h0", "origin1", 1}}, "listed twice");
   refused({{"h0", "", 1}}, "no label");
 }
 

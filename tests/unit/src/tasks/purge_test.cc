@@ -96,14 +96,14 @@ TEST_F(PurgeTest, ABackendThatHadSomethingBeforeKeepsEverything) {
   put("older", "of somebody else");
   ASSERT_NO_FATAL_FAILURE(come_and_go());
   EXPECT_TRUE(std::filesystem::exists(object()));
-  EXPECT_THAT(purge_.foreign(), testing::ElementsAre(testing::HasSubstr("_kraken_owner there with the text ours")));
+  EXPECT_THAT(purge_.foreign(), testing::ElementsAre(testing::HasSubstr("_kraken_owner there with the content ours")));
 }
 
 TEST_F(PurgeTest, SoDoesAnotherClusters) {
   put("_kraken_owner", "theirs");
   ASSERT_NO_FATAL_FAILURE(come_and_go());
   EXPECT_TRUE(std::filesystem::exists(object()));
-  EXPECT_THAT(purge_.foreign(), testing::ElementsAre(testing::HasSubstr("it is another cluster's")));
+  EXPECT_THAT(purge_.foreign(), testing::ElementsAre(testing::HasSubstr("it belongs to another cluster")));
 }
 
 TEST_F(PurgeTest, AnOperatorMayNameTheOwner) {

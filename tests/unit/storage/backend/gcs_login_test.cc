@@ -202,7 +202,7 @@ TEST(GcsWho, AMetadataServiceIsAskedOnlyWhereTheSettingsSayInstance) {
   }
   EXPECT_EQ(std::get<GcsInstance>(*who("instance", variables).value()).server.port, 1);
   EXPECT_EQ(std::get<GcsInstance>(*who("instance").value()).server.host, "metadata.google.internal");
-  EXPECT_THAT(who("web_identity", variables).error().detail, HasSubstr("needs the JSON of an external account"));
+  EXPECT_THAT(who("web_identity", variables).error().detail, HasSubstr("requires an external account JSON file"));
 }
 
 std::string external_account(const std::string& server, const std::string& token_file, bool impersonates) {
@@ -274,7 +274,7 @@ TEST_F(GcsOthers, ATokenFromElsewhereIsExchanged) {
   EXPECT_EQ(token(*who("web_identity", {{"GOOGLE_APPLICATION_CREDENTIALS", account}}).value()), "exchanged");
   ASSERT_TRUE(file::replace(file, R"({"id": "a stale one"})"));
   EXPECT_THAT(token(*who("web_identity", {}, external_account(server, file, false)).value()),
-              ::testing::AllOf(HasSubstr("answered 403"), Not(HasSubstr("stale"))));
+              ::testing::AllOf(HasSubstr("HTTP 403"), Not(HasSubstr("stale"))));
 }
 
 TEST(GcsAccount, ThatCannotBeUsedIsRefusedWithoutItsText) {
@@ -298,14 +298,15 @@ TEST(GcsSettings, SendNoLoginWithoutTlsBeyondThisHost) {
   };
   EXPECT_EQ(said("http://127.0.0.1:1", "http://127.0.0.1:1/token"), "");
   EXPECT_EQ(said("store.example", "https://tokens.example/token"), "");
-  EXPECT_THAT(said("http://store.example", "https://tokens.example/token"), HasSubstr("no TLS"));
-  EXPECT_THAT(said("https://store.example", "http://127.0.0.1:1/token"), HasSubstr("`token_uri` has no TLS"));
-  EXPECT_THAT(said("http://127.0.0.1:1", "http://tokens.example/token"), HasSubstr("`token_uri` has no TLS"));
-  EXPECT_THAT(said("https://store.example/path", "https://tokens.example/token"), HasSubstr("without a path"));
+  EXPECT_THAT(said("http://store.example", "https://tokens.example/token"),
+              HasSubstr("refusing to send credentials to store.example without TLS"));
+  EXPECT_THAT(said("https://store.example", "http://127.0.0.1:1/token"), HasSubstr("`token_uri` must use https"));
+  EXPECT_THAT(said("http://127.0.0.1:1", "http://tokens.example/token"), HasSubstr("`token_uri` must use https"));
+  EXPECT_THAT(said("https://store.example/path", "https://tokens.example/token"), HasSubstr("and no path"));
 }
 
 TEST(GcsSettings, WantALoginUnlessTheServiceIsAnEmulator) {
-  EXPECT_THAT(Gcs::options_of({.bucket = "b"}, kNoVariables).error().detail, HasSubstr("the login is missing"));
+  EXPECT_THAT(Gcs::options_of({.bucket = "b"}, kNoVariables).error().detail, HasSubstr("missing credentials"));
   EXPECT_TRUE(Gcs::options_of({.bucket = "b", .endpoint = "http://127.0.0.1:1"}, kNoVariables));
 }
 

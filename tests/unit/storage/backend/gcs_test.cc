@@ -201,7 +201,7 @@ TEST_F(GcsTest, AMissingBucketIsNoMissingObject) {
   Gcs nowhere(client_, pool_, test::gcs_options(settings));
   const Error error = run(nowhere.stat("a")).error();
   EXPECT_EQ(error.code, Code::kDenied);
-  EXPECT_THAT(error.detail, HasSubstr("make the bucket"));
+  EXPECT_THAT(error.detail, HasSubstr("create the bucket"));
 }
 
 TEST_F(GcsTest, WhereALoginIsMissingTheErrorSaysSo) {

@@ -276,7 +276,7 @@ TEST(HdfsSettings, PlainNamesKeepNoTagsAndSaySo) {
       configured("[{namespace: .*, backend: {hdfs: {namenodes: ['one:9870']}, name_path: identity}}]");
   EXPECT_TRUE(entry.keeps_blobs());
   EXPECT_FALSE(entry.keeps_tags());
-  EXPECT_THAT(entry.ignored, ElementsAre(HasSubstr("HDFS takes no colon")));
+  EXPECT_THAT(entry.ignored, ElementsAre(HasSubstr("HDFS paths cannot contain the colon")));
 }
 
 }  // namespace

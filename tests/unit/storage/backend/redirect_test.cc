@@ -86,7 +86,7 @@ TEST_F(RedirectTest, FiveInARowAreFollowedAndNoSixth) {
   EXPECT_TRUE(fetch(request(at(*one_, target))));
   const Error error = fetch(request(at(*one_, to(target)))).error();
   EXPECT_EQ(error.code, Code::kProtocol);
-  EXPECT_THAT(error.detail, HasSubstr("on and on"));
+  EXPECT_THAT(error.detail, HasSubstr("too many redirects"));
 }
 
 TEST_F(RedirectTest, WhatIsNoAddressIsNotRepeated) {
@@ -121,10 +121,10 @@ TEST_F(RedirectTest, IntoAPrivateNetworkOnlyFromThereOrWhereTheListHasIt) {
     const auto address = net::block_on(loops_.at(0).executor(), address_outside(from, host, 1s, list));
     return address ? *address : address.error().detail;
   };
-  EXPECT_THAT(leads("192.0.2.1", "10.1.2.3", {}), HasSubstr("only if `allow_redirect` names it"));
+  EXPECT_THAT(leads("192.0.2.1", "10.1.2.3", {}), HasSubstr("add it to `allow_redirect`"));
   EXPECT_EQ(leads("192.0.2.1", "10.1.2.3", {"10.1.0.0/16"}), "10.1.2.3");
   EXPECT_EQ(leads("192.0.2.1", "10.1.2.3", {"other", "10.1.2.3"}), "10.1.2.3");
-  EXPECT_THAT(leads("192.0.2.1", "127.0.0.1", {"10.0.0.0/8"}), HasSubstr("only if"));
+  EXPECT_THAT(leads("192.0.2.1", "127.0.0.1", {"10.0.0.0/8"}), HasSubstr("add it to `allow_redirect`"));
   EXPECT_EQ(leads("192.0.2.1", "localhost", {"LOCALHOST"}).substr(0, 1),
             leads("127.0.0.1", "localhost", {}).substr(0, 1));
   EXPECT_EQ(leads("10.0.0.1", "10.1.2.3", {}), "10.1.2.3");

@@ -33,24 +33,24 @@ TEST(S3Bucket, OfAnAddressOrWhereItIsAskedForIsInThePath) {
 
 TEST(S3Bucket, RefusesWhatCannotBeMeant) {
   const auto refused = [](const config::S3Backend& settings) { return S3Bucket::of(settings).error().detail; };
-  EXPECT_THAT(refused({.region = "eu-west-1", .bucket = "a/b"}), HasSubstr("no name of a bucket"));
+  EXPECT_THAT(refused({.region = "eu-west-1", .bucket = "a/b"}), HasSubstr("invalid bucket name"));
   EXPECT_THAT(refused({.bucket = "b"}), HasSubstr("set `region`"));
-  EXPECT_THAT(refused({.region = "evil.example/", .bucket = "b"}), HasSubstr("no region"));
+  EXPECT_THAT(refused({.region = "evil.example/", .bucket = "b"}), HasSubstr("invalid region"));
   EXPECT_THAT(refused({.bucket = "b", .endpoint = "http://store.example"}), HasSubstr("`disable_ssl` is false"));
-  EXPECT_THAT(refused({.bucket = "b", .endpoint = "store.example/path"}), HasSubstr("without a path"));
+  EXPECT_THAT(refused({.bucket = "b", .endpoint = "store.example/path"}), HasSubstr("and no path"));
 }
 
 TEST(S3Settings, TakeTheCredentialsFromTheEnvironmentWhereTheyHaveNone) {
   config::S3Backend settings{.region = "eu-west-1", .bucket = "b"};
   const auto empty = [](const std::string&) { return std::optional<std::string>(); };
   const auto full = [](const std::string& name) { return std::optional<std::string>(name); };
-  EXPECT_THAT(S3::options_of(settings, empty).error().detail, HasSubstr("credentials are missing"));
+  EXPECT_THAT(S3::options_of(settings, empty).error().detail, HasSubstr("missing credentials"));
   const auto session = [&] {
     return std::get<sigv4::Credentials>(S3::options_of(settings, full).value().access.who).session_token;
   };
   EXPECT_EQ(session(), "AWS_SESSION_TOKEN");
   settings.aws_access_key_id = "id";
-  EXPECT_THAT(S3::options_of(settings, full).error().detail, HasSubstr("credentials are missing"));
+  EXPECT_THAT(S3::options_of(settings, full).error().detail, HasSubstr("missing credentials"));
   settings.aws_secret_access_key.text = "secret";
   EXPECT_EQ(session(), "");
 }

@@ -45,7 +45,7 @@ TEST(S3Who, AMetadataServiceIsAskedOnlyWhereTheSettingsSayInstance) {
   all["AWS_CONTAINER_CREDENTIALS_FULL_URI"] = "http://127.0.0.1:2/";
   for (const char* credentials : {"", "static", "environment"}) {
     EXPECT_TRUE(std::holds_alternative<sigv4::Credentials>(who(credentials, all).value())) << credentials;
-    EXPECT_THAT(refused(credentials, {}), HasSubstr("credentials are missing")) << credentials;
+    EXPECT_THAT(refused(credentials, {}), HasSubstr("missing credentials")) << credentials;
   }
   EXPECT_EQ(std::get<S3Instance>(who("instance", all).value()).server.port, 1);
   EXPECT_EQ(std::get<S3Instance>(who("instance", {}).value()).server.host, "169.254.169.254");
@@ -178,7 +178,7 @@ TEST_F(S3LoginTest, AFileIsReadAnewEachTimeAndWhoRefusesIsNamed) {
   for (const char* credentials : {"container", "web_identity"}) {
     ASSERT_TRUE(file::replace(word_, "a stale word"));
     const auto login = this->login(credentials);
-    EXPECT_THAT(key(*login), ::testing::AllOf(HasSubstr("denied"), HasSubstr("127.0.0.1 gives no credentials"),
+    EXPECT_THAT(key(*login), ::testing::AllOf(HasSubstr("denied"), HasSubstr("cannot get credentials from 127.0.0.1"),
                                               Not(HasSubstr("stale"))));
     ASSERT_TRUE(file::replace(word_, "a word"));
     EXPECT_THAT(key(*login), HasSubstr("id")) << credentials;

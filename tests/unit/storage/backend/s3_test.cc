@@ -99,7 +99,7 @@ TEST_F(S3Test, AWrongSecretIsDeniedAndNeverSaid) {
   S3 denied(client_, pool_, options);
   const Error error = run(denied.open("a", 0)).error();
   EXPECT_EQ(error.code, Code::kDenied);
-  EXPECT_THAT(error.detail, AllOf(HasSubstr("`aws_secret_access_key` is not the one"), Not(HasSubstr("a-wrong-secret")),
+  EXPECT_THAT(error.detail, AllOf(HasSubstr("`aws_secret_access_key` does not match"), Not(HasSubstr("a-wrong-secret")),
                                   Not(HasSubstr(right))));
   EXPECT_EQ(run(denied.stat("a")).error().code, Code::kDenied);
   EXPECT_EQ(run(denied.put("a", "x")).error().code, Code::kDenied);
@@ -111,7 +111,7 @@ TEST_F(S3Test, AMissingBucketIsNoMissingObject) {
   S3 nowhere(client_, pool_, options);
   const Error error = run(nowhere.open("a", 0)).error();
   EXPECT_EQ(error.code, Code::kDenied);
-  EXPECT_THAT(error.detail, HasSubstr("make the bucket"));
+  EXPECT_THAT(error.detail, HasSubstr("create the bucket"));
 }
 
 TEST_F(S3Test, AnObjectHasItsDigestBesideItOnlyIfItWasWrittenWithOne) {
@@ -165,7 +165,7 @@ TEST_F(S3Test, ARedirectIsFollowedWithinItsDomainAlone) {
   S3 s3(client_, pool_, options);
   const Error error = run(s3.stat("a")).error();
   EXPECT_EQ(error.code, Code::kDenied);
-  EXPECT_THAT(error.detail, HasSubstr("redirects to store.example, which is not followed"));
+  EXPECT_THAT(error.detail, HasSubstr("to store.example: the target must use"));
 }
 
 TEST_F(S3Test, AFileThatIsNotItsDigestsIsNotUploaded) {
