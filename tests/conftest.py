@@ -1,10 +1,13 @@
 """Fixtures for all Python tests. The options that they read are defined in tests/harness/plugin.py."""
 
 import os
+from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
+from tests.harness import Cluster, Production
+from tests.harness.plugin import FAILED
 from tests.harness.tools import Tools
 
 
@@ -32,3 +35,22 @@ def kraken(tools: Tools) -> str:
 def update(pytestconfig: pytest.Config) -> bool:
     """Whether to rewrite generated files."""
     return pytestconfig.option.update
+
+
+@pytest.fixture
+def cluster(request: pytest.FixtureRequest, kraken: str) -> Iterator[Production]:
+    """A running cluster in the production profile: the default for new process tests. Takes options from the `cluster` marker."""
+    marker = request.node.get_closest_marker("cluster")
+    production = Production(kraken, **(marker.kwargs if marker else {}))
+    failed = True
+    try:
+        yield production.start()
+        failed = request.node.stash.get(FAILED, False)
+    finally:
+        production.close(failed)
+
+
+@pytest.fixture(params=[Cluster, Production], ids=["plain", "production"])
+def profile(request: pytest.FixtureRequest) -> type[Cluster]:
+    """Runs the test once with each cluster class."""
+    return request.param

@@ -1,7 +1,7 @@
 """Killed nodes lose nothing that was acknowledged (issue: what must survive)."""
 import time
 
-from tests.harness import SLACK, Cluster, wait_for
+from tests.harness import SLACK, wait_for
 from tests.harness.workload import Writers
 
 PAUSE_SECONDS = 2 * 5  # the promise, with five-fold slack for slow machines
@@ -13,8 +13,8 @@ def grow(writers, blobs, seconds=120):
     wait_for(lambda: writers.acknowledged()[0] >= before + blobs, seconds, f"{blobs} more blobs acknowledged")
 
 
-def test_each_node_killed_in_turn_under_load(kraken):
-    with Cluster(kraken, nodes=3, max_replica=2) as cluster:
+def test_each_node_killed_in_turn_under_load(kraken, profile):
+    with profile(kraken, nodes=3, max_replica=2) as cluster:
         cluster.start()
         writers = Writers(cluster).start()
         grow(writers, 30)
@@ -32,8 +32,8 @@ def test_each_node_killed_in_turn_under_load(kraken):
         writers.check(cluster.nodes)
 
 
-def all_killed(kraken, shim):
-    with Cluster(kraken, nodes=3, max_replica=2, shim=shim) as cluster:
+def all_killed(kraken, profile, shim):
+    with profile(kraken, nodes=3, max_replica=2, shim=shim) as cluster:
         cluster.start()
         writers = Writers(cluster).start()
         grow(writers, 40 if shim is None else 15, seconds=300)
@@ -53,9 +53,9 @@ def all_killed(kraken, shim):
         print(f"  {writers.acknowledged()} blobs and tags acknowledged, all there", flush=True)
 
 
-def test_all_nodes_killed_at_once(kraken):
-    all_killed(kraken, None)
+def test_all_nodes_killed_at_once(kraken, profile):
+    all_killed(kraken, profile, None)
 
 
-def test_all_nodes_killed_and_what_was_not_synced_forgotten(kraken, tools):
-    all_killed(kraken, tools.forget_unsynced)
+def test_all_nodes_killed_and_what_was_not_synced_forgotten(kraken, profile, tools):
+    all_killed(kraken, profile, tools.forget_unsynced)

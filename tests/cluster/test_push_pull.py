@@ -3,11 +3,11 @@ import os
 
 import pytest
 
-from tests.harness import Cluster, digest_of, random_bytes, wait_for
+from tests.harness import digest_of, random_bytes, wait_for
 
 
-def test_push_to_one_node_pull_through_three_agents(kraken):
-    with Cluster(kraken, nodes=3, agents=3, max_replica=2) as cluster:
+def test_push_to_one_node_pull_through_three_agents(kraken, profile):
+    with profile(kraken, nodes=3, agents=3, max_replica=2) as cluster:
         cluster.start()
         layers = [random_bytes(size, size) for size in (9_000_001, 4_194_304, 700_000, 1)]
         manifest, digests = cluster.nodes[0].push_image("library/app", "v1", layers)
@@ -21,8 +21,8 @@ def test_push_to_one_node_pull_through_three_agents(kraken):
         assert sum(agent.metric("kr_p2p_received_bytes_total", **{"from": "peer"}) for agent in cluster.agents) > 0
 
 
-def test_any_node_takes_any_request(kraken):
-    with Cluster(kraken, nodes=3, max_replica=2) as cluster:
+def test_any_node_takes_any_request(kraken, profile):
+    with profile(kraken, nodes=3, max_replica=2) as cluster:
         cluster.start()
         for i, node in enumerate(cluster.nodes):
             content = random_bytes(300_000, i)
@@ -37,8 +37,8 @@ def test_any_node_takes_any_request(kraken):
                     assert other.get_tag(f"team/x:t{k}").body.decode() == manifest
 
 
-def test_every_thread_of_a_node_waits_its_turn_and_an_agents_do_not(kraken):
-    with Cluster(kraken, nodes=1, agents=1) as cluster:
+def test_every_thread_of_a_node_waits_its_turn_and_an_agents_do_not(kraken, profile):
+    with profile(kraken, nodes=1, agents=1) as cluster:
         cluster.start()
         for daemon, policy in ((cluster.nodes[0], os.SCHED_BATCH), (cluster.agents[0], os.SCHED_OTHER)):
             threads = os.listdir(f"/proc/{daemon.process.pid}/task")
@@ -46,8 +46,8 @@ def test_every_thread_of_a_node_waits_its_turn_and_an_agents_do_not(kraken):
             assert {os.sched_getscheduler(int(thread)) for thread in threads} == {policy}, daemon.name
 
 
-def test_tag_pushed_again_serves_the_new_digest_on_every_node(kraken):
-    with Cluster(kraken, nodes=3) as cluster:
+def test_tag_pushed_again_serves_the_new_digest_on_every_node(kraken, profile):
+    with profile(kraken, nodes=3) as cluster:
         cluster.start()
         for round_number in range(5):
             digest = cluster.nodes[round_number % 3].push_taggable("r/app", f"content {round_number}".encode())
@@ -57,10 +57,10 @@ def test_tag_pushed_again_serves_the_new_digest_on_every_node(kraken):
 
 
 @pytest.mark.tsan
-def test_push_kill_pull(kraken):
+def test_push_kill_pull(kraken, profile):
     """With slow elections, so that it runs under the thread sanitizer too."""
     slow = "raft:\n  beat: 200ms\n  election_min: 3s\n  election_max: 6s\n"
-    with Cluster(kraken, nodes=3, agents=1, max_replica=2, node_yaml=slow) as cluster:
+    with profile(kraken, nodes=3, agents=1, max_replica=2, node_yaml=slow) as cluster:
         cluster.start()
         layers = [random_bytes(5_000_000, 1), random_bytes(100_000, 2)]
         cluster.nodes[0].push_image("r/app", "before", layers)

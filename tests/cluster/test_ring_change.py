@@ -2,11 +2,10 @@
 that is tried once more fails, and what was acknowledged is there on every node. Prints times and counts."""
 import random
 import shutil
-import subprocess
 import threading
 import time
 
-from tests.harness import SLACK, UNREACHABLE, Cluster, Node, random_bytes, request, wait_for
+from tests.harness import SLACK, UNREACHABLE, Node, random_bytes, request, wait_for
 
 FAST = "raft:\n  adopt_after: 1s\n"
 
@@ -115,8 +114,8 @@ def report(what, began, load, before):
           f"{load.failed - before[2]} failed, slowest so far {load.slowest:.2f} s", flush=True)
 
 
-def test_add_remove_and_replace_under_load(kraken):
-    with Cluster(kraken, nodes=3, node_yaml=FAST) as cluster:
+def test_add_remove_and_replace_under_load(kraken, profile):
+    with profile(kraken, nodes=3, node_yaml=FAST) as cluster:
         cluster.start()
         digests = [cluster.nodes[0].push_taggable("r/x", random_bytes(2_000, i)) for i in range(4)]
         old = list(cluster.nodes)
@@ -156,23 +155,22 @@ def test_add_remove_and_replace_under_load(kraken):
             shutil.rmtree(lost.folder)
             lost.start()
             helper = cluster.nodes[0]
-            command = [cluster.kraken, "repair", "replace", "origin2", "--host", helper.host]
-            wait_for(lambda: subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False).returncode == 0, 60, "the new folder is taken")
+            wait_for(lambda: repair(cluster, "replace", "origin2", "--host", helper.host).returncode == 0, 60, "the new folder is taken")
             wait_for(lambda: settled(staying, 4), 180, "the replaced node has everything")
             cluster.wait_ready([lost])
             report("a node replaced", began, load, before)
         finally:
             load.stop()
         load.check(staying)
-        words = subprocess.run([cluster.kraken, "status", "--host", staying[0].host], stdout=subprocess.PIPE, check=True).stdout.decode()
-        assert "epoch 4" in words, words
+        status = cluster.run("status", "--host", staying[0].host)
+        assert status.returncode == 0 and "epoch 4" in status.stdout, status
         assert load.failed == 0, load.errors[:10]
         assert load.slowest < 10 * SLACK, load.slowest
 
 
-def test_one_comes_and_one_goes_at_once_also_if_who_goes_leads_group_0(kraken):
+def test_one_comes_and_one_goes_at_once_also_if_who_goes_leads_group_0(kraken, profile):
     """Who goes keeps the old file and refuses who comes; as the leader of group 0 it lets another one lead."""
-    with Cluster(kraken, nodes=3, node_yaml=FAST) as cluster:
+    with profile(kraken, nodes=3, node_yaml=FAST) as cluster:
         cluster.start()
         old = list(cluster.nodes)
         digests = [old[0].push_taggable("r/x", random_bytes(2_000, i)) for i in range(4)]
@@ -204,12 +202,12 @@ def test_one_comes_and_one_goes_at_once_also_if_who_goes_leads_group_0(kraken):
 
 def repair(cluster, *words):
     """`kraken repair ..` with what it printed."""
-    return subprocess.run([cluster.kraken, "repair", *words], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False, encoding="utf-8")
+    return cluster.run("repair", *words)
 
 
-def test_a_ring_that_waits_is_forced(kraken):
+def test_a_ring_that_waits_is_forced(kraken, profile):
     """One of four hosts is gone for good and another is wanted elsewhere: two would leave at once, which only an operator may say."""
-    with Cluster(kraken, nodes=4, node_yaml="raft:\n  adopt_after: 600s\n") as cluster:
+    with profile(kraken, nodes=4, node_yaml="raft:\n  adopt_after: 600s\n") as cluster:
         cluster.start()
         staying, leaving, dead = cluster.nodes[:2], cluster.nodes[2], cluster.nodes[3]
         digest = staying[0].push_taggable("r/x", random_bytes(2_000, 1))
@@ -242,8 +240,8 @@ def test_a_ring_that_waits_is_forced(kraken):
         print(f"  from 4 nodes, one of them dead, to 2 by force: {time.monotonic() - began:.1f} s", flush=True)
 
 
-def test_a_node_that_moves_to_another_address_keeps_its_folder_and_its_shards(kraken):
-    with Cluster(kraken, nodes=3, node_yaml=FAST) as cluster:
+def test_a_node_that_moves_to_another_address_keeps_its_folder_and_its_shards(kraken, profile):
+    with profile(kraken, nodes=3, node_yaml=FAST) as cluster:
         cluster.start()
         digests = [cluster.nodes[0].push_taggable("r/x", random_bytes(2_000, i)) for i in range(4)]
         staying, moved = cluster.nodes[:2], cluster.nodes[2]
@@ -280,9 +278,9 @@ def test_a_node_that_moves_to_another_address_keeps_its_folder_and_its_shards(kr
         assert moved.put_tag("r/x:last", digests[0], timeout=60).status == 200
 
 
-def test_a_lost_host_is_replaced_by_one_at_another_address(kraken):
+def test_a_lost_host_is_replaced_by_one_at_another_address(kraken, profile):
     """As the guide has it. The ring knows the new address only once it is settled, so everything must be brought there before."""
-    with Cluster(kraken, nodes=3, node_yaml=FAST + "  shards: 16\n") as cluster:
+    with profile(kraken, nodes=3, node_yaml=FAST + "  shards: 16\n") as cluster:
         cluster.start()
         staying, lost = cluster.nodes[:2], cluster.nodes[2]
         contents = {staying[i % 2].push_blob("r/x", random_bytes(3_000, i)): i for i in range(12)}
@@ -299,8 +297,8 @@ def test_a_lost_host_is_replaced_by_one_at_another_address(kraken):
         assert all(lost.has_file(digest) for digest in contents), "it has its copies"
 
 
-def test_an_admin_endpoint_says_why_it_refuses(kraken):
-    with Cluster(kraken, nodes=1) as cluster:
+def test_an_admin_endpoint_says_why_it_refuses(kraken, profile):
+    with profile(kraken, nodes=1) as cluster:
         cluster.start()
         node = cluster.nodes[0]
         for target, status, words in (("/raft/release?shard=1", 409, "shard 1 is not fenced on origin0"),
@@ -312,9 +310,9 @@ def test_an_admin_endpoint_says_why_it_refuses(kraken):
         assert missing.status == 404 and missing.body == b"", (missing, missing.body)
 
 
-def test_clusters_of_one_two_four_and_five_nodes_say_what_they_promise(kraken):
+def test_clusters_of_one_two_four_and_five_nodes_say_what_they_promise(kraken, profile):
     for count, said in ((1, "not the loss of its disk"), (2, "no write availability if either is down"), (4, "any one node may be down"), (5, "any one node may be down")):
-        with Cluster(kraken, nodes=count) as cluster:
+        with profile(kraken, nodes=count) as cluster:
             cluster.start()
             # A replica that is one entry behind at the moment counts as not ready.
             wait_for(lambda: said in cluster.nodes[-1].status()["words"], 30, f"{count} nodes say: {said}")

@@ -10,6 +10,7 @@ from tests.harness.paths import ROOT
 from tests.harness.peers import announce, infohash_of
 from tests.harness.prerequisites import require, require_program
 from tests.harness.processes import Agent, Node, Process
+from tests.harness.production import Production
 from tests.harness.subnet import LockedSubnet
 from tests.harness.waiting import SLACK, wait_for
 
@@ -27,6 +28,7 @@ __all__ = [
     "MockServer",
     "Node",
     "Process",
+    "Production",
     "announce",
     "answers",
     "digest_of",

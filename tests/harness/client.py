@@ -9,7 +9,7 @@ from typing import Any
 from tests.harness.waiting import SLACK
 
 UNREACHABLE = (OSError, http.client.HTTPException)
-SECURE: dict[str, ssl.SSLContext] = {}  # requests to these hosts use TLS
+SECURE: dict[str, ssl.SSLContext] = {}  # requests to these hosts use TLS; a key "host:port" takes precedence over "host"
 
 
 class Answer:
@@ -31,11 +31,13 @@ def request(
     body: bytes | str | Iterable[bytes] | None = None,
     headers: dict[str, str] | None = None,
     timeout: float = 60,
+    tls: ssl.SSLContext | None = None,
 ) -> Answer:
     """Sends one request on a new connection. Raises one of UNREACHABLE if no complete response arrives."""
+    tls = tls or SECURE.get(f"{host}:{port}") or SECURE.get(host)
     connection = (
-        http.client.HTTPSConnection(host, port, timeout=timeout * SLACK, context=SECURE[host])
-        if host in SECURE
+        http.client.HTTPSConnection(host, port, timeout=timeout * SLACK, context=tls)
+        if tls
         else http.client.HTTPConnection(host, port, timeout=timeout * SLACK)
     )
     try:

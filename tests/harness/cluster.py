@@ -11,6 +11,7 @@ from typing import Self
 
 from tests.harness.client import UNREACHABLE
 from tests.harness.paths import ROOT
+from tests.harness.prerequisites import MissingPrerequisite
 from tests.harness.processes import Agent, Node, Process
 from tests.harness.subnet import LockedSubnet, Subnet
 from tests.harness.waiting import wait_for
@@ -39,6 +40,10 @@ class Cluster:
         self.folder = tempfile.mkdtemp(prefix="kraken-test-")
         self.cleanup = contextlib.ExitStack()  # unwound by close(), before the processes are killed
         self.max_replica, self.node_yaml, self.agent_yaml = max_replica, node_yaml, agent_yaml
+        self.cli_environment: dict[str, str] = {}  # the credentials for run()
+        self.populate(nodes, agents)
+
+    def populate(self, nodes: int, agents: int) -> None:
         self.nodes = [Node(self, "node", i, f"{self.subnet.prefix}.{i + 1}") for i in range(nodes)]
         self.agents = [Agent(self, "agent", i, f"{self.subnet.prefix}.{i + 11}") for i in range(agents)]
         for process in self.nodes + self.agents:
@@ -51,15 +56,27 @@ class Cluster:
             text = (
                 f"node:\n  host: {process.host}\nhashstate:\n{hashstate}hashring:\n  max_replica: {self.max_replica}\n"
                 f"metadata:\n  path: {process.folder}/metadata\n  reserve: 64MB\n"
-                f"blobs:\n  path: {process.folder}/blobs\n  uploads_path: {process.folder}/uploads\n  reserve: 64MB\n{self.node_yaml}"
+                f"blobs:\n  path: {process.folder}/blobs\n  uploads_path: {process.folder}/uploads\n  reserve: 64MB\n"
             )
         else:
-            text = f"agent:\n  host: {process.host}\ncluster:\n  hosts: [{hosts}]\nstore:\n  path: {process.folder}\n  reserve: 64MB\n{self.agent_yaml}"
+            text = f"{self.agent_section(process)}cluster:\n  hosts: [{hosts}]\nstore:\n  path: {process.folder}\n  reserve: 64MB\n"
         with open(process.config, "w", encoding="utf-8") as file:
-            file.write(text)
+            file.write(text + self.extra_yaml(process))
         if self.shim and process.role == "node":
             os.makedirs(process.folder, exist_ok=True)
             process.environment = {"LD_PRELOAD": self.shim, "FORGET_ROOT": process.folder, "FORGET_LOG": process.folder + ".undo"}
+
+    def extra_yaml(self, process: Process) -> str:
+        """The end of a configuration file. Indented lines at its start continue a node's `blobs` or an agent's `store`."""
+        return self.node_yaml if process.role == "node" else self.agent_yaml
+
+    def agent_section(self, agent: Process) -> str:
+        return f"agent:\n  host: {agent.host}\n"
+
+    def run(self, *arguments: str) -> subprocess.CompletedProcess[str]:
+        """Runs a kraken command as an administrator, by default against the first node. `stdout` includes standard error."""
+        environment = {**os.environ, "KRAKEN_HOST": self.nodes[0].host if self.nodes else "", **self.cli_environment}
+        return subprocess.run([self.kraken, *arguments], env=environment, input="", stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
 
     def start(self) -> Self:
         for process in self.nodes + self.agents:
@@ -102,7 +119,8 @@ class Cluster:
             if process.process is not None:
                 with contextlib.suppress(AssertionError):
                     process.kill()
-        if failed:
+        reports = [process.name for process in self.nodes + self.agents if os.path.exists(process.log) and "Sanitizer" in process.log_text()]
+        if failed or reports:
             for process in self.nodes + self.agents:
                 if os.path.exists(process.log):
                     print(f"---- {process.name} ({process.host}): {process.log}", file=sys.stderr)
@@ -111,12 +129,10 @@ class Cluster:
         else:
             shutil.rmtree(self.folder, ignore_errors=True)
         self.subnet.close()
+        assert failed or not reports, f"a sanitizer reported in {reports}"
 
     def __enter__(self) -> Self:
         return self
 
     def __exit__(self, kind: object, value: object, trace: object) -> None:
-        reports = [process.name for process in self.nodes + self.agents if os.path.exists(process.log) and "Sanitizer" in process.log_text()]
-        self.close(failed=kind is not None or bool(reports))
-        if kind is None:
-            assert not reports, f"a sanitizer reported in {reports}"
+        self.close(failed=kind is not None and not isinstance(value, MissingPrerequisite))

@@ -20,7 +20,21 @@ def certificate(folder: str, name: str, host: str, days: int) -> str:
     path = f"{folder}/{name}.pem"
     with open(path + ".ext", "w", encoding="ascii") as extensions:
         extensions.write(f"subjectAltName=IP:{host}")
-    asked = [require_program("openssl"), "req", "-newkey", "rsa:2048", "-nodes", "-keyout", path + ".key", "-out", path + ".csr", "-subj", f"/CN={name}"]
+    asked = [
+        require_program("openssl"),
+        "req",
+        "-newkey",
+        "ec",
+        "-pkeyopt",
+        "ec_paramgen_curve:P-256",
+        "-nodes",
+        "-keyout",
+        path + ".key",
+        "-out",
+        path + ".csr",
+        "-subj",
+        f"/CN={name}",
+    ]
     signed = [
         require_program("openssl"),
         "x509",

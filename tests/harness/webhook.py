@@ -22,7 +22,10 @@ class Listener:
 
         class Handler(http.server.BaseHTTPRequestHandler):
             def do_POST(self) -> None:
-                body = self.rfile.read(int(self.headers["Content-Length"]))
+                length = int(self.headers["Content-Length"])
+                body = self.rfile.read(length)
+                if len(body) < length:
+                    raise ConnectionError("the sender disconnected")
                 assert self.headers["Content-Type"] == MEDIA_TYPE, self.headers
                 if listener.status == 200 and self.headers["Authorization"] == "Bearer word":
                     listener.events += json.loads(body)["events"]
@@ -37,6 +40,10 @@ class Listener:
 
         self.server = MockServer((host, PORT), Handler)
         threading.Thread(target=self.server.serve_forever, daemon=True).start()
+
+    def close(self) -> None:
+        self.server.shutdown()
+        self.server.server_close()
 
     def told(self) -> list[tuple[str, str, str, str]]:
         """(action, repository, tag, digest) of each distinct event, in order of first delivery."""
