@@ -1,7 +1,7 @@
-"""Free memory that costs a benchmark what it costs on a real host.
+"""Pre-faulted free memory.
 
-A virtual machine may give its free memory back to the hypervisor, within seconds and in blocks of 2 MB. The first touch of such a page then
-costs more than all that is to be measured.
+A virtual machine may return free memory to the hypervisor within seconds, in blocks of 2 MB. The next access to such a
+page can cost more than the work being measured.
 """
 
 import contextlib
@@ -10,8 +10,8 @@ from collections.abc import Iterator
 from pathlib import Path
 
 BLOCK = 2 << 20
-WHOLE_BYTES = 128 << 20  # for the huge pages of three nodes' buffers
-MADV_COLD = 20  # which Python does not know; for part of a huge page it splits that
+HUGE_PAGE_BYTES = 128 << 20  # enough for the buffers of three nodes
+MADV_COLD = 20  # missing from Python's mmap; splits a huge page when applied to part of it
 
 
 def available_bytes() -> int:
@@ -21,7 +21,7 @@ def available_bytes() -> int:
 
 def touched_blocks(length: int) -> mmap.mmap:
     memory = mmap.mmap(-1, length, flags=mmap.MAP_PRIVATE | mmap.MAP_ANONYMOUS)
-    with contextlib.suppress(OSError):  # a kernel without huge pages: then this does nothing
+    with contextlib.suppress(OSError):  # the kernel may lack huge pages
         memory.madvise(mmap.MADV_HUGEPAGE)
     for block in range(0, length, BLOCK):
         memory[block] = 1
@@ -30,12 +30,12 @@ def touched_blocks(length: int) -> mmap.mmap:
 
 @contextlib.contextmanager
 def touched_memory(size: int) -> Iterator[None]:
-    """For runs that fill so much of the page cache. Whole blocks are touched and freed but for one page each, which keeps them here."""
+    """Prepare for `size` bytes of page cache. Keeping one page of each touched block stops the hypervisor from reclaiming it."""
     length = min(size * 3 // 2, available_bytes() * 7 // 8) // BLOCK * BLOCK
     with touched_blocks(length) as memory:
-        memory.madvise(mmap.MADV_NOHUGEPAGE)  # else the kernel joins them again
+        memory.madvise(mmap.MADV_NOHUGEPAGE)  # or the kernel would merge the pages again
         for block in range(0, length, BLOCK):
             memory.madvise(MADV_COLD, block, mmap.PAGESIZE)
             memory.madvise(mmap.MADV_DONTNEED, block + mmap.PAGESIZE, BLOCK - mmap.PAGESIZE)
-        touched_blocks(WHOLE_BYTES).close()  # no huge page fits into the others; these stay for a second or two
+        touched_blocks(HUGE_PAGE_BYTES).close()  # the split blocks fit no huge page; these stay for a second or two
         yield

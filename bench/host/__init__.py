@@ -1,0 +1,1 @@
+"""Measures and controls the machine that the benchmarks run on."""

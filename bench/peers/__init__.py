@@ -1,0 +1,1 @@
+"""Third-party servers that the benchmarks compare with or run against."""
