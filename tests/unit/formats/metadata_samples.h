@@ -1,0 +1,172 @@
+#pragma once
+// The fields of every metadata type, by name. These lists are deliberately separate from the codec's: they decide which
+// value each field gets, and the codec decides where it is written. Do not reorder them.
+
+#include "src/metadata/state/queries.h"
+#include "tests/unit/formats/sampler.h"
+
+namespace kraken::metadata::state::samples {
+
+KR_SAMPLE(PushStamp, s.time_ms, s.cluster);
+KR_SAMPLE(TagVersion, s.push, s.seen);
+KR_SAMPLE(MetaInfo, s.digest, s.length, s.piece_length, s.piece_sums);
+
+// rows.h
+KR_SAMPLE(PushId, s.time, s.random);
+KR_SAMPLE(Holder, s.store, s.label, s.suspect);
+KR_SAMPLE(BlobRow, s.state, s.size, s.generation, s.holders, s.backends, s.condemned_at);
+KR_SAMPLE(MarkRow, s.deadline);
+KR_SAMPLE(GoneRow, s.time);
+KR_SAMPLE(MemberRow, s.time);
+KR_SAMPLE(TaskKey, s.due, s.index, s.ordinal);
+KR_SAMPLE(CollectionRow, s.task, s.is_kept);
+KR_SAMPLE(PurgeRow, s.task);
+KR_SAMPLE(WalkRow, s.stage, s.repository, s.last);
+KR_SAMPLE(TagRow, s.digest, s.revision, s.time, s.tombstone);
+KR_SAMPLE(ManifestRow, s.media_type, s.size, s.references, s.subject, s.push, s.revision, s.time, s.tombstone);
+KR_SAMPLE(ReferrerRow, s.media_type, s.size, s.described, s.artifact_type, s.annotations, Later{s.pushed_as});
+KR_SAMPLE(ReferrersIndexed, s.after);
+KR_SAMPLE(PushedAs, s.digest);
+KR_SAMPLE(ElsewhereRow, s.digest);
+KR_SAMPLE(TagVersionRow, s.version, s.revision, s.deleted);
+KR_SAMPLE(DeletedTagRow, s.digest, s.revision, s.time, s.with_manifest);
+KR_SAMPLE(PulledRow, s.time);
+KR_SAMPLE(SettingRow, s.value, s.revision);
+KR_SAMPLE(AliasRow, s.content);
+KR_SAMPLE(MetainfoRow, s.infohash, s.length, s.piece_length, s.piece_sums);
+KR_SAMPLE(RefRow, s.verify);
+KR_SAMPLE(RefName, s.repository, s.manifest, s.push);
+KR_SAMPLE(Claim, s.claimant, s.until);
+KR_SAMPLE(TaskRow, s.kind, s.digest, s.digests, s.repository, s.tag, s.manifest, s.push, s.target, s.tag_revision,
+          s.created, s.revision, s.failures, s.error, s.claim);
+KR_SAMPLE(PeerRow, s.ip, s.port, s.complete, s.expires);
+
+// commands.h
+KR_SAMPLE(Arrive, s.digest, s.push, s.mark_for);
+KR_SAMPLE(Commit, s.digest, s.push, s.generation, s.holders, s.metainfo, s.owners, s.write_back, s.mark_for);
+KR_SAMPLE(Renew, s.digest);
+KR_SAMPLE(Expire, s.digest, s.push);
+KR_SAMPLE(AddRef, s.digest, s.ref, Later{s.members_only});
+KR_SAMPLE(RemoveRef, s.digest, s.ref);
+KR_SAMPLE(Verified, s.digest, s.ref);
+KR_SAMPLE(Condemn, s.digest);
+KR_SAMPLE(Delete, s.digest, s.grace);
+KR_SAMPLE(DeleteBlob, s.digest);
+KR_SAMPLE(ArriveIn, s.digest, s.push, s.mark_for, s.repository, s.is_kept);
+KR_SAMPLE(Mount, s.digest, s.repository);
+KR_SAMPLE(DeleteIn, s.digest, s.repository, s.grace, s.members_only);
+KR_SAMPLE(Unref, s.digest, s.ref, s.hold);
+KR_SAMPLE(Collect, s.digest, s.task, s.revision, s.grace, Later{s.purge});
+KR_SAMPLE(Enlist, s.digests, s.hold, s.walked);
+KR_SAMPLE(Enter, s.digest, s.holder, s.generation);
+KR_SAMPLE(Leave, s.digest, s.store, s.generation, s.owners);
+KR_SAMPLE(Lost, s.digest, s.store, s.owners);
+KR_SAMPLE(Suspect, s.digest, s.store);
+KR_SAMPLE(Backed, s.digest, s.backend);
+KR_SAMPLE(Unbacked, s.digest, s.backend);
+KR_SAMPLE(Expectation, s.kind, s.revision, s.digest);
+KR_SAMPLE(TagTasks, s.write_back, s.replicate_to);
+KR_SAMPLE(PutManifest, s.repository, s.manifest, s.push, s.media_type, s.size, s.references, s.subject, s.tags,
+          s.expect, s.tasks, Later{s.keep});
+KR_SAMPLE(PutReferrer, s.repository, s.manifest, s.push, s.media_type, s.size, s.references, s.subject, s.tags,
+          s.expect, s.tasks, s.described, s.artifact_type, s.annotations, Later{s.keep});
+KR_SAMPLE(IndexReferrers, s.repository);
+KR_SAMPLE(NamedPush, s.repository, s.tags, s.name);
+KR_SAMPLE(NoteElsewhere, s.repository, s.tag, s.names);
+KR_SAMPLE(PutAlias, s.digest, s.content, s.pushed);
+KR_SAMPLE(Retag, s.repository, s.tags, s.manifest, s.expect, s.tasks, s.opaque, Later{s.keep});
+KR_SAMPLE(DeleteLimits, s.tags, s.is_detached, s.remember);
+KR_SAMPLE(DeleteManifest, s.repository, s.manifest, s.only_untagged, s.tombstone, Later{s.only});
+KR_SAMPLE(DeleteTag, s.repository, s.tag, s.expect, s.tombstone, Later{s.remember});
+KR_SAMPLE(ClearTombstone, s.repository, s.tag, s.manifest, s.revision);
+KR_SAMPLE(StampTag, s.repository, s.tag, s.revision, s.here);
+KR_SAMPLE(TakeTag, s.repository, s.tag, s.manifest, s.version, s.here, s.tombstone, s.tasks, Later{s.keep});
+KR_SAMPLE(ToldDelete, s.here, s.remotes);
+KR_SAMPLE(DeleteTagTold, s.repository, s.tag, s.expect, s.tombstone, s.told, Later{s.remember});
+KR_SAMPLE(DeleteManifestTold, s.repository, s.manifest, s.only_untagged, s.tombstone, s.told, Later{s.only});
+KR_SAMPLE(ForgetVersion, s.repository, s.tag, s.revision);
+KR_SAMPLE(PulledTag, s.repository, s.tag);
+KR_SAMPLE(NotePulled, s.tags);
+KR_SAMPLE(PutSetting, s.name, s.value, s.revision);
+KR_SAMPLE(Tick);
+KR_SAMPLE(PeerRecord, s.infohash, s.peer_id, s.ip, s.port, s.complete, s.lasts);
+KR_SAMPLE(PeerBatch, s.records);
+KR_SAMPLE(AddTask, s.task, s.delay);
+KR_SAMPLE(ClaimTask, s.task, s.revision, s.claimant, s.lasts);
+KR_SAMPLE(FinishTask, s.task, s.revision);
+KR_SAMPLE(PostponeTask, s.task, s.revision, s.delay, s.error);
+
+// outcome.h
+KR_SAMPLE(Outcome, s.refusal, s.detail, s.index, s.now, s.blob, s.metainfo_differs, s.tag, s.task_key, s.task,
+          s.removed);
+
+// queries.h
+KR_SAMPLE(TagAnswer, s.now, s.row);
+KR_SAMPLE(GetTag, s.repository, s.tag);
+KR_SAMPLE(NamedTag, s.tag, s.row);
+KR_SAMPLE(TagsAnswer, s.now, s.repository_known, s.tags, s.more);
+KR_SAMPLE(ListTags, s.repository, s.after, s.limit);
+KR_SAMPLE(ListTombstones, s.repository, s.after, s.until);
+KR_SAMPLE(RepositoriesAnswer, s.now, s.repositories, s.more);
+KR_SAMPLE(ListRepositories, s.after, s.limit);
+KR_SAMPLE(ManifestAnswer, s.now, s.row);
+KR_SAMPLE(GetManifest, s.repository, s.manifest);
+KR_SAMPLE(NamedReferrer, s.manifest, s.row);
+KR_SAMPLE(ReferrersAnswer, s.now, s.referrers, s.more, s.indexed);
+KR_SAMPLE(ListReferrers, s.repository, s.subject, s.after, s.limit);
+KR_SAMPLE(AliasAnswer, s.now, s.row);
+KR_SAMPLE(GetAlias, s.digest);
+KR_SAMPLE(PushedTagAnswer, s.now, s.row, s.pushed_as);
+KR_SAMPLE(GetPushedTag, s.repository, s.tag);
+KR_SAMPLE(ElsewhereAnswer, s.now, s.row);
+KR_SAMPLE(GetElsewhere, s.repository, s.tag);
+KR_SAMPLE(TagVersionAnswer, s.now, s.row, s.version);
+KR_SAMPLE(GetTagVersion, s.repository, s.tag);
+KR_SAMPLE(NamedManifest, s.repository, s.manifest);
+KR_SAMPLE(UntaggedManifest, s.repository, s.manifest, s.time, s.size, s.is_attached);
+KR_SAMPLE(UntaggedAnswer, s.now, s.manifests, s.last);
+KR_SAMPLE(ListUntagged, s.after, s.limit, s.with_opaque);
+KR_SAMPLE(NamedMark, s.push, s.row);
+KR_SAMPLE(BlobAnswer, s.now, s.row, s.metainfo, s.marks, s.referenced);
+KR_SAMPLE(GetBlob, s.digest, s.with_metainfo);
+KR_SAMPLE(GetBlobIn, s.digest, s.repository, s.members_only);
+KR_SAMPLE(MembersAnswer, s.now, s.repositories);
+KR_SAMPLE(GetMembers, s.digest);
+KR_SAMPLE(MetainfoAnswer, s.now, s.row);
+KR_SAMPLE(GetMetainfo, s.digest);
+KR_SAMPLE(NamedBlob, s.digest, s.row);
+KR_SAMPLE(BlobsAnswer, s.now, s.blobs, s.more);
+KR_SAMPLE(ListBlobs, s.after, s.limit);
+KR_SAMPLE(UnneededBlob, s.digest, s.state, s.size, s.task, s.revision, s.condemned_at);
+KR_SAMPLE(UnneededAnswer, s.now, s.blobs, s.last);
+KR_SAMPLE(ListUnneeded, s.enlisted, s.after, s.limit);
+KR_SAMPLE(WalkAnswer, s.now, s.row);
+KR_SAMPLE(GetWalk);
+KR_SAMPLE(IndexesAnswer, s.now, s.indexes, s.last);
+KR_SAMPLE(ListIndexes, s.after, s.limit);
+KR_SAMPLE(DeletedTag, s.tag, s.row);
+KR_SAMPLE(DeletedTagsAnswer, s.now, s.tags, s.more);
+KR_SAMPLE(ListDeletedTags, s.repository, s.only, s.after);
+KR_SAMPLE(TagPulled, s.tag, s.row);
+KR_SAMPLE(PulledAnswer, s.now, s.tags, s.more);
+KR_SAMPLE(ListPulled, s.repository, s.after);
+KR_SAMPLE(NamedSetting, s.name, s.row);
+KR_SAMPLE(SettingsAnswer, s.now, s.settings, s.more);
+KR_SAMPLE(ListSettings, s.prefix, s.after);
+KR_SAMPLE(NeedsAnswer, s.now, s.row, s.refs, s.marks, s.gone, s.collection);
+KR_SAMPLE(GetNeeds, s.digest);
+KR_SAMPLE(PurgeAnswer, s.now, s.row);
+KR_SAMPLE(GetPurge, s.digest, s.backend);
+KR_SAMPLE(NamesAnswer, s.now, s.tags, s.indexes);
+KR_SAMPLE(GetNames, s.repository, s.manifest);
+KR_SAMPLE(Task, s.key, s.row);
+KR_SAMPLE(TasksAnswer, s.now, s.tasks, s.more, s.next_due);
+KR_SAMPLE(ListTasks, s.runnable, s.kind, s.after, s.limit);
+KR_SAMPLE(NamedPeer, s.infohash, s.peer_id, s.row);
+KR_SAMPLE(PeersAnswer, s.now, s.peers, s.more);
+KR_SAMPLE(ListPeers, s.infohash, s.after_infohash, s.after_peer, s.limit);
+KR_SAMPLE(TimeAnswer, s.now);
+KR_SAMPLE(GetTime);
+KR_SAMPLE(ErrorAnswer, s.now, s.code, s.detail);
+
+}  // namespace kraken::metadata::state::samples
