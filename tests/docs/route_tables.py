@@ -7,6 +7,7 @@ a function that takes a router and is never reached.
 
 import re
 from dataclasses import dataclass, field
+from functools import cache
 
 # Where servers are constructed.
 ENTRY_POINTS = {"src/node/listeners.cc": "make_servers", "src/agent/agent.cc": "start"}
@@ -54,6 +55,7 @@ class Opaque:
     text: str
 
 
+@cache
 def mask(code):
     """Replaces the contents of literals and brackets with '#', so that a regular expression sees only the top level."""
     code = re.sub(LITERAL, lambda literal: '"' + "#" * (len(literal[0]) - 2) + '"', code, flags=re.DOTALL)
