@@ -34,12 +34,6 @@ PushId Client::new_push(Duration repository_time) const { return {repository_tim
 
 namespace {
 
-Result<ShardId> shard_of(const Shards& shards, const state::Command& command) {
-  if (const Digest* digest = state::sharded_by_digest(command)) return shards.of(*digest);
-  if (const Repository* repository = state::sharded_by_repository(command)) return shards.of(*repository);
-  return fail(Code::kInternal, "{}: no shard was named", state::name(command));
-}
-
 /// Takes bytes, since a Command is as large as its largest kind, and each frame that waits with one is cold afterwards.
 net::Task<state::Outcome> send(Port& port, Result<ShardId> to, std::string command, Duration deadline) {
   KR_CO_TRY(const ShardId shard, std::move(to));
@@ -49,12 +43,25 @@ net::Task<state::Outcome> send(Port& port, Result<ShardId> to, std::string comma
 
 }  // namespace
 
-net::Task<state::Outcome> Client::propose_to(ShardId shard, state::Command command) {
-  return send(port_, shard, state::encode(command), options_.write_deadline);
+Result<> Client::require_version(std::uint32_t version, std::string_view operation) const {
+  if (version == 1 || knows(version)) return {};  // most proposals need not look up the cluster version
+  return fail(Code::kUnavailable, "{} requires cluster version {}; upgrade every node, then run `kraken rollout finish`",
+              operation, version);
 }
 
+net::Task<state::Outcome> Client::submit(std::optional<ShardId> shard, const state::Command& command) {
+  const auto destination = [&]() -> Result<ShardId> {
+    KR_CHECK(require_version(state::required_version(command), state::name(command)));
+    if (!shard) return fail(Code::kInternal, "{}: the command needs an explicit shard", state::name(command));
+    return *shard;
+  };
+  return send(port_, destination(), state::encode(command), options_.write_deadline);
+}
+
+net::Task<state::Outcome> Client::propose_to(ShardId shard, state::Command command) { return submit(shard, command); }
+
 net::Task<state::Outcome> Client::propose(state::Command command) {
-  return send(port_, shard_of(shards_, command), state::encode(command), options_.write_deadline);
+  return submit(state::shard_key(command).shard(shards_), command);
 }
 
 net::Task<state::Answer> Client::query(ShardId shard, state::Query query, Read read) {

@@ -184,23 +184,23 @@ class Client {
   TagTasks tasks_of(const Repository& repository, const std::vector<TagName>& tags) const;
   std::vector<std::string> remotes_of(const Change& change) const;
   /// Whether tags have versions, by which clusters agree: since version 2 of the cluster.
-  bool keeps_versions() const { return knows(2); }
+  bool keeps_versions() const { return supports(state::TakeTag::kWire); }
   /// This cluster, now.
   PushStamp here() const;
   bool references_lost() const { return options_.references_lost && options_.references_lost(); }
   /// Whether referrers have rows and lists: since version 2 of the cluster.
-  bool lists_referrers() const { return knows(2); }
+  bool lists_referrers() const { return supports(state::PutReferrer::kWire); }
   /// Whether blobs' records name backends: the same.
-  bool notes_backends() const { return knows(2); }
+  bool notes_backends() const { return supports(state::Unbacked::kWire); }
   /// Whether a repository has only what was pushed or mounted there: with that option, since version 2 of the cluster.
-  bool members_only() const { return options_.members_only && knows(2); }
+  bool members_only() const { return options_.members_only && supports(state::GetBlobIn::kWire); }
   /// Whether a write can be refused where it would move a tag: the same.
   bool keeps_tags() const { return knows(2); }
   /// Whether there are settings that all nodes know (settings.h), and tags know when they were pulled: the same.
-  bool keeps_settings() const { return knows(2); }
-  bool notes_pulls() const { return knows(2); }
+  bool keeps_settings() const { return supports(state::PutSetting::kWire); }
+  bool notes_pulls() const { return supports(state::NotePulled::kWire); }
   /// Whether content can be named by its SHA-512 (aliases.h): the same.
-  bool knows_sha512() const { return knows(2); }
+  bool knows_sha512() const { return supports(state::PutAlias::kWire); }
   /// A page of them, in order of digest.
   net::Task<state::ReferrersAnswer> list_referrers(Repository repository, Digest subject, std::optional<Digest> after);
   /// Gives rows to those that were pushed before version 2, a thousand manifests at a time.
@@ -250,9 +250,9 @@ class Client {
   /// The task that deletes the blob from that backend; none: no delete can take effect there.
   net::Task<std::optional<state::TaskKey>> get_purge(Digest digest, std::string backend);
   /// Whether tasks collect what nothing needs: since version 2 of the cluster.
-  bool collects() const { return knows(2); }
+  bool collects() const { return supports(state::Collect::kWire); }
   /// How long what a deleted tag named is remembered: as long as its blobs are there in any case. Zero before version 2.
-  Duration remembers() const { return knows(2) ? options_.hold + options_.grace : Duration::zero(); }
+  Duration remembers() const { return supports(state::ListDeletedTags::kWire) ? options_.hold + options_.grace : Duration::zero(); }
   /// A page of the blobs of a shard that nothing needs.
   net::Task<state::UnneededAnswer> list_unneeded(ShardId shard, state::ListUnneeded query, Read read = Read::kLocal);
   /// A step of the walk for what version 1 left behind: tasks look at these blobs a hold later. How many were no tasks' yet.
@@ -285,14 +285,21 @@ class Client {
 
   // ---- whatever has no name above
   /// A refusal comes back as a value. The shard is the command's own; for commands of any shard, `propose_to`.
+  /// kUnavailable if the command needs a later cluster version.
   net::Task<state::Outcome> propose(state::Command command);
   net::Task<state::Outcome> propose_to(ShardId shard, state::Command command);
   /// An ErrorAnswer comes back as an error.
   net::Task<state::Answer> query(ShardId shard, state::Query query, Read read);
   /// Whether the cluster has that version in force, or a later one.
   bool knows(std::uint32_t version) const { return !options_.version || options_.version() >= version; }
+  /// Whether every node knows this command or query. For callers that have a fallback.
+  bool supports(const state::Wire& wire) const { return knows(wire.since); }
+  /// kUnavailable, naming the operation and the remedy, while the cluster version is lower.
+  Result<> require_version(std::uint32_t version, std::string_view operation) const;
 
  private:
+  /// Every proposal passes through here, so none reaches a log that an older node cannot read.
+  net::Task<state::Outcome> submit(std::optional<ShardId> shard, const state::Command& command);
   /// The command, as one that other clusters hear of where there are any.
   template <class Delete>
   state::Command deletion(Delete command, std::string reference) const;

@@ -21,8 +21,9 @@ Result<BlobRow> blob_of(state::Outcome outcome, const std::string& what) {
 net::Task<BlobFound> Client::get_blob(Digest digest, bool with_metainfo, Read read) {
   const ShardId shard = shards_.of(digest);
   // Asked in no repository's name, the row comes without a search for marks and references.
-  auto asking = knows(2) && !with_metainfo ? ask(shard, state::GetBlobIn{digest, Repository()}, read)
-                                           : ask(shard, state::GetBlob{digest, with_metainfo}, read);
+  auto asking = supports(state::GetBlobIn::kWire) && !with_metainfo
+                    ? ask(shard, state::GetBlobIn{digest, Repository()}, read)
+                    : ask(shard, state::GetBlob{digest, with_metainfo}, read);
   KR_CO_TRY(auto answer, co_await std::move(asking));
   BlobFound found;
   found.row = std::move(answer.row);
@@ -32,7 +33,7 @@ net::Task<BlobFound> Client::get_blob(Digest digest, bool with_metainfo, Read re
 }
 
 net::Task<BlobFound> Client::get_blob_in(Repository repository, Digest digest, Read read) {
-  if (!knows(2)) co_return co_await get_blob(digest, false, read);
+  if (!supports(state::GetBlobIn::kWire)) co_return co_await get_blob(digest, false, read);
   state::GetBlobIn question{digest, std::move(repository), members_only()};
   KR_CO_TRY(auto answer, co_await ask(shards_.of(digest), std::move(question), read));
   co_return BlobFound{.row = std::move(answer.row), .metainfo = std::nullopt, .now = answer.now};
@@ -60,7 +61,7 @@ net::Task<BlobRow> Client::renew(std::optional<Repository> in, Digest digest) {
 net::Task<BlobRow> Client::mount(Repository repository, Digest digest) {
   KR_CO_TRY(auto found, co_await get_blob_in(repository, digest));
   if (found.readable() && found.row->state == BlobState::kLive) co_return *std::move(found.row);
-  if (!knows(2)) co_return co_await touch(digest);
+  if (!supports(state::Mount::kWire)) co_return co_await touch(digest);
   state::Mount command{digest, std::move(repository)};
   KR_CO_TRY(auto outcome, co_await propose(std::move(command)));
   if (outcome.refusal == state::Refusal::kWrongState)
@@ -69,7 +70,7 @@ net::Task<BlobRow> Client::mount(Repository repository, Digest digest) {
 }
 
 net::Task<std::vector<Repository>> Client::get_members(Digest digest) {
-  if (!knows(2)) co_return std::vector<Repository>();
+  if (!supports(state::GetMembers::kWire)) co_return std::vector<Repository>();
   state::GetMembers question{digest};
   KR_CO_TRY(auto answer, co_await ask(shards_.of(digest), question, Read::kLinearizable));
   co_return std::move(answer.repositories);
@@ -96,7 +97,8 @@ net::Task<BlobRow> Client::arrive(Digest digest, PushId push, std::optional<Repo
   begins.push = push;
   begins.mark_for = std::max(options_.hold, kPlacedWithin);
   state::Command command = begins;
-  if (knows(2)) command = state::ArriveIn{begins, std::move(repository).value_or(Repository()), is_kept};
+  if (supports(state::ArriveIn::kWire))
+    command = state::ArriveIn{begins, std::move(repository).value_or(Repository()), is_kept};
   auto row = co_await propose_blob(std::move(command), fmt::format("push of {}", digest.str()));
   co_return row;
 }
@@ -160,7 +162,7 @@ net::Task<> Client::delete_blob_in(Repository repository, Digest digest) {
     co_return fail(
         Code::kUnsupported,
         "no blob is deleted since this cluster lost a quorum for good: what refers to it may have been lost");
-  if (!knows(2)) co_return co_await delete_blob(digest);
+  if (!supports(state::DeleteIn::kWire)) co_return co_await delete_blob(digest);
   const MonotonicTime began = system_clock().monotonic();
   for (Duration pause = std::chrono::milliseconds(5);; pause *= 2) {
     state::DeleteIn command{digest, repository, options_.grace, members_only()};
@@ -182,7 +184,7 @@ net::Task<> Client::delete_blob_in(Repository repository, Digest digest) {
 
 net::Task<> Client::unref(Digest digest, state::RefName ref) {
   state::Command command = state::RemoveRef{digest, ref};
-  if (knows(2)) command = state::Unref{digest, std::move(ref), options_.hold};
+  if (supports(state::Unref::kWire)) command = state::Unref{digest, std::move(ref), options_.hold};
   KR_CO_TRY(const auto outcome, co_await propose(std::move(command)));
   if (!outcome.done()) co_return std::unexpected(state::error_of(outcome, "removal of a reference"));
   co_return Result<>();
@@ -220,7 +222,7 @@ net::Task<std::optional<BlobRow>> Client::collect(state::Task task) {
 }
 
 net::Task<std::optional<state::TaskKey>> Client::get_purge(Digest digest, std::string backend) {
-  if (!knows(2)) co_return std::nullopt;
+  if (!supports(state::GetPurge::kWire)) co_return std::nullopt;
   state::GetPurge question{digest, std::move(backend)};
   KR_CO_TRY(const auto answer, co_await ask(shards_.of(digest), std::move(question), Read::kLinearizable));
   co_return answer.row ? std::optional(answer.row->task) : std::nullopt;

@@ -9,8 +9,6 @@ namespace {
 
 constexpr int kTries = 5;  // while pushes come in between
 
-constexpr std::string_view kTooOld = "this cluster takes tags of others once `kraken rollout finish` was said here";
-
 void tell_conflict(const Client& client, const Told& told, const state::Outcome& outcome) {
   conflicts().add();
   const std::string name = fmt::format("{}:{}", told.repository.str(), told.tag.str());
@@ -32,7 +30,8 @@ metrics::Counter& conflicts() {
 }
 
 net::Task<std::optional<TagRow>> take_tag(Client& client, Told told) {
-  if (!client.keeps_versions()) co_return fail(Code::kUnavailable, "{}", kTooOld);
+  // Checked before the clocks: the sender retries this error.
+  KR_CO_CHECK(client.require_version(state::TakeTag::kWire.since, "replication"));
   const PushStamp here = client.here();
   const auto ahead_max = static_cast<std::uint64_t>(kClockAheadMax / std::chrono::milliseconds(1));
   if (told.version.push.time_ms > here.time_ms + ahead_max)
@@ -64,7 +63,6 @@ net::Task<std::optional<TagRow>> take_tag(Client& client, Told told) {
 }
 
 net::Task<> drop_untagged(Client& client, Repository repository, Digest manifest, std::string from) {
-  if (!client.keeps_versions()) co_return fail(Code::kUnavailable, "{}", kTooOld);
   const bool tombstone = client.backing(repository, std::nullopt).hides;
   state::ToldDelete told{
       .here = client.here(),

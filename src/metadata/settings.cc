@@ -19,9 +19,7 @@ net::Task<std::vector<state::NamedSetting>> list_settings(Client& client, std::s
 }
 
 net::Task<std::optional<std::uint64_t>> put_setting(Client& client, state::PutSetting command) {
-  if (!client.keeps_settings())
-    co_return fail(Code::kUnavailable, "this needs version 2 of the cluster: `kraken rollout finish`");
-  KR_CO_TRY(const state::Outcome outcome, co_await client.propose_to(kSystemShard, std::move(command)));
+  KR_CO_TRY(const state::Outcome outcome, co_await client.propose(std::move(command)));
   if (outcome.refusal == state::Refusal::kRevision) co_return std::optional<std::uint64_t>();
   if (!outcome.done()) co_return fail(Code::kInvalidArgument, "{}", outcome.detail);
   co_return std::optional(outcome.index);

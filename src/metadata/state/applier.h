@@ -77,6 +77,7 @@ class Applier {
   void on(const PostponeTask& command);
 
   void refuse(Refusal refusal) { out_.refusal = refusal; }
+  /// `detail` is stored in a session row that replicas compare, so a released text must not change.
   void malformed(std::string detail) {
     out_.refusal = Refusal::kMalformed;
     out_.detail = std::move(detail);

@@ -11,7 +11,7 @@ Outcome Applier::run(const Command& command, std::size_t command_bytes) {
   out_ = {};
   out_.index = at_.index;
   out_.now = at_.now;
-  const auto* repository = sharded_by_repository(command);
+  const auto* repository = repository_of(command);
   if (repository != nullptr && repository->str().empty() && !std::holds_alternative<ArriveIn>(command))
     malformed("no repository");
   else if (std::holds_alternative<PeerBatch>(command) && command_bytes > kPeerBatchBytesMax)

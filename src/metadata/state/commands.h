@@ -12,10 +12,12 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <variant>
 #include <vector>
 
 #include "src/metadata/state/rows.h"
+#include "src/metadata/state/wire.h"
 
 namespace kraken::metadata::state {
 
@@ -38,14 +40,18 @@ inline constexpr Duration kDeletedVersionKeep = std::chrono::hours(24 * 30);
 
 /// A push of this blob begins. No row: makes an `arriving` one. Condemned: revives it. Always: mark `push`.
 struct Arrive {
+  static constexpr Wire kWire{.type = 1, .name = "arrive", .since = 1};
   Digest digest;
   PushId push;
   Duration mark_for = kMarkTime;
+  auto fields(this auto& s) { return std::tie(s.digest, s.push, s.mark_for); }
+  ShardKey shard_key() const { return digest; }
   friend bool operator==(const Arrive&, const Arrive&) = default;
 };
 
 /// The bytes are on these stores, synced. Needs the mark and the generation that Arrive returned.
 struct Commit {
+  static constexpr Wire kWire{.type = 2, .name = "commit", .since = 1};
   Digest digest;
   PushId push;
   std::uint64_t generation = 0;
@@ -54,163 +60,229 @@ struct Commit {
   std::uint32_t owners = 0;               // how many stores ought to hold it; fewer holders: a copy task
   std::optional<std::string> write_back;  // namespace; a write-back task if set
   Duration mark_for = kMarkTime;          // the mark's fresh deadline
+  auto fields(this auto& s) {
+    return std::tie(s.digest, s.push, s.generation, s.holders, s.metainfo, s.owners, s.write_back, s.mark_for);
+  }
+  ShardKey shard_key() const { return digest; }
   friend bool operator==(const Commit&, const Commit&) = default;
 };
 
 /// Makes a condemned blob live again (HEAD, mount).
 struct Renew {
+  static constexpr Wire kWire{.type = 3, .name = "renew", .since = 1};
   Digest digest;
+  auto fields(this auto& s) { return std::tie(s.digest); }
+  ShardKey shard_key() const { return digest; }
   friend bool operator==(const Renew&, const Renew&) = default;
 };
 
 /// Ends a mark whose deadline has passed; an arriving blob without marks loses its row.
 struct Expire {
+  static constexpr Wire kWire{.type = 4, .name = "expire", .since = 1};
   Digest digest;
   PushId push;
+  auto fields(this auto& s) { return std::tie(s.digest, s.push); }
+  ShardKey shard_key() const { return digest; }
   friend bool operator==(const Expire&, const Expire&) = default;
 };
 
 /// This manifest's push needs the digest. Only on a live or condemned record; a condemned one is revived.
 struct AddRef {
+  static constexpr Wire kWire{.type = 5, .name = "add_ref", .since = 1};
   Digest digest;
   RefName ref;
   /// Since version 2 of the cluster: as if there were no record where the repository does not have the blob, and never had it.
   bool members_only = false;
+  auto fields(this auto& s) { return std::tie(s.digest, s.ref); }
+  auto extensions(this auto& s) { return std::tuple(Extension{.field = s.members_only, .since = 2}); }
+  ShardKey shard_key() const { return digest; }
   friend bool operator==(const AddRef&, const AddRef&) = default;
 };
 
 /// Removes exactly that row, any number of times.
 struct RemoveRef {
+  static constexpr Wire kWire{.type = 6, .name = "remove_ref", .since = 1};
   Digest digest;
   RefName ref;
+  auto fields(this auto& s) { return std::tie(s.digest, s.ref); }
+  ShardKey shard_key() const { return digest; }
   friend bool operator==(const RemoveRef&, const RemoveRef&) = default;
 };
 
 /// The repository's row has this push id: its verify task ends.
 struct Verified {
+  static constexpr Wire kWire{.type = 7, .name = "verified", .since = 1};
   Digest digest;
   RefName ref;
+  auto fields(this auto& s) { return std::tie(s.digest, s.ref); }
+  ShardKey shard_key() const { return digest; }
   friend bool operator==(const Verified&, const Verified&) = default;
 };
 
 /// No references and no marks: begin the second grace.
 struct Condemn {
+  static constexpr Wire kWire{.type = 8, .name = "condemn", .since = 1};
   Digest digest;
+  auto fields(this auto& s) { return std::tie(s.digest); }
+  ShardKey shard_key() const { return digest; }
   friend bool operator==(const Condemn&, const Condemn&) = default;
 };
 
 /// A full grace since it was condemned: the row goes.
 struct Delete {
+  static constexpr Wire kWire{.type = 9, .name = "delete", .since = 1};
   Digest digest;
   Duration grace = kGrace;
+  auto fields(this auto& s) { return std::tie(s.digest, s.grace); }
+  ShardKey shard_key() const { return digest; }
   friend bool operator==(const Delete&, const Delete&) = default;
 };
 
 /// An operator's delete of a blob: at once, if it has no references and no marks.
 struct DeleteBlob {
+  static constexpr Wire kWire{.type = 10, .name = "delete_blob", .since = 1};
   Digest digest;
+  auto fields(this auto& s) { return std::tie(s.digest); }
+  ShardKey shard_key() const { return digest; }
   friend bool operator==(const DeleteBlob&, const DeleteBlob&) = default;
 };
 
-/// Since version 2 of the cluster: as Arrive; and if the repository had deleted the blob, it has it again. When the mark has ended a task looks
+/// As Arrive; and if the repository had deleted the blob, it has it again. When the mark has ended a task looks
 /// whether a manifest names the blob.
 struct ArriveIn : Arrive {
+  static constexpr Wire kWire{.type = 16, .name = "arrive_in", .since = 2};
   Repository repository;  // has the blob from now on; "": nobody said whose it is, so if it is new every one has it
   bool is_kept = false;   // also where no manifest names it: it came from a backend, or by the origins' API
+  auto fields(this auto& s) { return std::tie(s.digest, s.push, s.mark_for, s.repository, s.is_kept); }
+  ShardKey shard_key() const { return digest; }
   friend bool operator==(const ArriveIn&, const ArriveIn&) = default;
 };
 
-/// Since version 2: the repository takes a blob that others have. As Renew, for a live one too.
+/// The repository takes a blob that others have. As Renew, for a live one too.
 struct Mount {
+  static constexpr Wire kWire{.type = 17, .name = "mount", .since = 2};
   Digest digest;
   Repository repository;
+  auto fields(this auto& s) { return std::tie(s.digest, s.repository); }
+  ShardKey shard_key() const { return digest; }
   friend bool operator==(const Mount&, const Mount&) = default;
 };
 
-/// Since version 2: this repository has the blob no more; others, and pushes under way, notice nothing. Refused while a manifest of the
+/// This repository has the blob no more; others, and pushes under way, notice nothing. Refused while a manifest of the
 /// repository needs it: `detail` names the manifest. If nothing else needs the blob, it is condemned, and a task collects it.
 struct DeleteIn {
+  static constexpr Wire kWire{.type = 18, .name = "delete_in", .since = 2};
   Digest digest;
   Repository repository;
   Duration grace = kGrace;
   bool members_only = false;  // refused where the repository does not have it, as if there were none
+  auto fields(this auto& s) { return std::tie(s.digest, s.repository, s.grace, s.members_only); }
+  ShardKey shard_key() const { return digest; }
   friend bool operator==(const DeleteIn&, const DeleteIn&) = default;
 };
 
-/// Since version 2: as RemoveRef; and if nothing refers to the blob any more, a task looks `hold` later whether it still is so.
+/// As RemoveRef; and if nothing refers to the blob any more, a task looks `hold` later whether it still is so.
 struct Unref {
+  static constexpr Wire kWire{.type = 21, .name = "unref", .since = 2};
   Digest digest;
   RefName ref;
   Duration hold = kHold;
+  auto fields(this auto& s) { return std::tie(s.digest, s.ref, s.hold); }
+  ShardKey shard_key() const { return digest; }
   friend bool operator==(const Unref&, const Unref&) = default;
 };
 
-/// Since version 2: what a task of kind kCollect is for. Condemns a blob that nothing needs, or lets its row go a full grace later; the task moves
+/// What a task of kind kCollect is for. Condemns a blob that nothing needs, or lets its row go a full grace later; the task moves
 /// to when there is more to do, or ends.
 struct Collect {
+  static constexpr Wire kWire{.type = 19, .name = "collect", .since = 2};
   Digest digest;
   TaskKey task;
   std::uint64_t revision = 0;
   Duration grace = kGrace;
   std::vector<std::string> purge = {};  // backends: when the row goes, a task deletes the blob from each of these that it names
+  auto fields(this auto& s) { return std::tie(s.digest, s.task, s.revision, s.grace); }
+  auto extensions(this auto& s) { return std::tuple(Extension{.field = s.purge, .since = 2}); }
+  ShardKey shard_key() const { return digest; }
   friend bool operator==(const Collect&, const Collect&) = default;
 };
 
-/// Since version 2: a step of the walk for what version 1 left behind. Blobs of the shard that nothing refers to and no task looks at get one,
+/// A step of the walk for what version 1 left behind. Blobs of the shard that nothing refers to and no task looks at get one,
 /// and Outcome::removed says how many they were; others are passed over. A walk never goes back.
 struct Enlist {
+  static constexpr Wire kWire{.type = 22, .name = "enlist", .since = 2};
   std::vector<Digest> digests;  // at most kEnlistMax
   Duration hold = kHold;        // until their tasks look at them
   WalkRow walked;               // how far the walk has come with them
+  auto fields(this auto& s) { return std::tie(s.digests, s.hold, s.walked); }
+  ShardKey shard_key() const { return ShardKey::any(); }
   friend bool operator==(const Enlist&, const Enlist&) = default;
 };
 inline constexpr std::size_t kEnlistMax = 1000;
 
 /// The holder has placed a copy. Clears `suspect` if it is a holder already.
 struct Enter {
+  static constexpr Wire kWire{.type = 11, .name = "enter", .since = 1};
   Digest digest;
   Holder holder;
   std::uint64_t generation = 0;
+  auto fields(this auto& s) { return std::tie(s.digest, s.holder, s.generation); }
+  ShardKey shard_key() const { return digest; }
   friend bool operator==(const Enter&, const Enter&) = default;
 };
 
 /// The store will unlink its file once this succeeded. Renews the generation, also where the store is no holder.
 struct Leave {
+  static constexpr Wire kWire{.type = 12, .name = "leave", .since = 1};
   Digest digest;
   StoreId store;
   std::uint64_t generation = 0;
   std::vector<StoreId>
       owners;  // the stores of the digest's owners now; empty: unknown, and then only a backend lets it go
+  auto fields(this auto& s) { return std::tie(s.digest, s.store, s.generation, s.owners); }
+  ShardKey shard_key() const { return digest; }
   friend bool operator==(const Leave&, const Leave&) = default;
 };
 
 /// The store is gone for good (the proposer knows from group 0). The last holder without a backend stays named:
 /// Suspect.
 struct Lost {
+  static constexpr Wire kWire{.type = 13, .name = "lost", .since = 1};
   Digest digest;
   StoreId store;
   std::uint32_t owners = 0;  // as Commit's: fewer holders left than this add a copy task
+  auto fields(this auto& s) { return std::tie(s.digest, s.store, s.owners); }
+  ShardKey shard_key() const { return digest; }
   friend bool operator==(const Lost&, const Lost&) = default;
 };
 
 /// The holder's file is missing or damaged and nobody else has it: for the operator, and for the next push.
 struct Suspect {
+  static constexpr Wire kWire{.type = 14, .name = "suspect", .since = 1};
   Digest digest;
   StoreId store;
+  auto fields(this auto& s) { return std::tie(s.digest, s.store); }
+  ShardKey shard_key() const { return digest; }
   friend bool operator==(const Suspect&, const Suspect&) = default;
 };
 
 /// That backend has the blob's bytes. Refused while the blob is being deleted there (PurgeRow).
 struct Backed {
+  static constexpr Wire kWire{.type = 15, .name = "backed", .since = 1};
   Digest digest;
   std::string backend;
+  auto fields(this auto& s) { return std::tie(s.digest, s.backend); }
+  ShardKey shard_key() const { return digest; }
   friend bool operator==(const Backed&, const Backed&) = default;
 };
 
-/// Since version 2 of the cluster: the backend was found to have the blob no more.
+/// The backend was found to have the blob no more.
 struct Unbacked {
+  static constexpr Wire kWire{.type = 20, .name = "unbacked", .since = 2};
   Digest digest;
   std::string backend;
+  auto fields(this auto& s) { return std::tie(s.digest, s.backend); }
+  ShardKey shard_key() const { return digest; }
   friend bool operator==(const Unbacked&, const Unbacked&) = default;
 };
 
@@ -226,6 +298,7 @@ struct Expectation {
   static Expectation absent() { return {Kind::kAbsent, 0, {}}; }                             // If-None-Match: *
   static Expectation at(std::uint64_t revision) { return {Kind::kRevision, revision, {}}; }  // If-Match: "<revision>"
   static Expectation at(const Digest& digest) { return {Kind::kDigest, 0, digest}; }         // If-Match: "<digest>"
+  auto fields(this auto& s) { return std::tie(s.kind, s.revision, s.digest); }
   friend bool operator==(const Expectation&, const Expectation&) = default;
 };
 
@@ -233,12 +306,14 @@ struct Expectation {
 struct TagTasks {
   bool write_back = false;
   std::vector<std::string> replicate_to;  // remotes
+  auto fields(this auto& s) { return std::tie(s.write_back, s.replicate_to); }
   friend bool operator==(const TagTasks&, const TagTasks&) = default;
 };
 
 /// Step two of a manifest push: the row, the tags if there are any, the tasks. An opaque one leaves a manifest's row as
 /// it is and only names it. Refused kPushIdLimit after the push id.
 struct PutManifest {
+  static constexpr Wire kWire{.type = 32, .name = "put_manifest", .since = 1};
   Repository repository;
   Digest manifest;
   PushId push;
@@ -252,22 +327,38 @@ struct PutManifest {
   /// Since version 2 of the cluster: those of the tags that may not move. Where one of them names another manifest the whole command is refused,
   /// and `detail` names the tag.
   std::vector<TagName> keep = {};
+  auto fields(this auto& s) {
+    return std::tie(s.repository, s.manifest, s.push, s.media_type, s.size, s.references, s.subject, s.tags, s.expect,
+                    s.tasks);
+  }
+  auto extensions(this auto& s) { return std::tuple(Extension{.field = s.keep, .since = 2}); }
+  ShardKey shard_key() const { return repository; }
   friend bool operator==(const PutManifest&, const PutManifest&) = default;
 };
 
-/// Since version 2 of the cluster: of a manifest with a subject, with its row in the list of the subject's referrers; and of an index, with
+/// Of a manifest with a subject, with its row in the list of the subject's referrers; and of an index, with
 /// the rows that keep what it lists.
 struct PutReferrer : PutManifest {
+  static constexpr Wire kWire{.type = 37, .name = "put_referrer", .since = 2};
   bool described = false;  // as ReferrerRow has it
   std::string artifact_type;
   std::string annotations;
+  auto fields(this auto& s) {
+    return std::tie(s.repository, s.manifest, s.push, s.media_type, s.size, s.references, s.subject, s.tags, s.expect,
+                    s.tasks, s.described, s.artifact_type, s.annotations);
+  }
+  auto extensions(this auto& s) { return std::tuple(Extension{.field = s.keep, .since = 2}); }
+  ShardKey shard_key() const { return repository; }
   friend bool operator==(const PutReferrer&, const PutReferrer&) = default;
 };
 
-/// Since version 2: goes on giving such rows to the repository's manifests that were pushed before, kIndexedAtOnce of them. Outcome::removed says how many
+/// Goes on giving such rows to the repository's manifests that were pushed before, kIndexedAtOnce of them. Outcome::removed says how many
 /// it looked at: fewer than that, and all have been.
 struct IndexReferrers {
+  static constexpr Wire kWire{.type = 38, .name = "index_referrers", .since = 2};
   Repository repository;
+  auto fields(this auto& s) { return std::tie(s.repository); }
+  ShardKey shard_key() const { return repository; }
   friend bool operator==(const IndexReferrers&, const IndexReferrers&) = default;
 };
 inline constexpr std::uint32_t kIndexedAtOnce = 256;
@@ -277,29 +368,37 @@ struct NamedPush {
   Repository repository;
   std::vector<TagName> tags;
   std::string name;  // as PushedAs has it
+  auto fields(this auto& s) { return std::tie(s.repository, s.tags, s.name); }
   friend bool operator==(const NamedPush&, const NamedPush&) = default;
 };
 
-/// Since version 2: what a backend said of a tag that the cluster itself does not have; none: it has none either.
+/// What a backend said of a tag that the cluster itself does not have; none: it has none either.
 struct NoteElsewhere {
+  static constexpr Wire kWire{.type = 49, .name = "note_elsewhere", .since = 2};
   Repository repository;
   TagName tag;
   std::optional<Digest> names;
+  auto fields(this auto& s) { return std::tie(s.repository, s.tag, s.names); }
+  ShardKey shard_key() const { return repository; }
   friend bool operator==(const NoteElsewhere&, const NoteElsewhere&) = default;
 };
 
-/// Since version 2: content has another name than its SHA-256 (DigestName). In the name's shard, for all who ask by it; or of a push, in the
+/// Content has another name than its SHA-256 (DigestName). In the name's shard, for all who ask by it; or of a push, in the
 /// repository's: from now on its tags that still name the manifest answer with the name, and so do lists of referrers.
 struct PutAlias {
+  static constexpr Wire kWire{.type = 48, .name = "put_alias", .since = 2};
   Digest digest;  // the name's key
   Digest content;
   std::optional<NamedPush> pushed;
+  auto fields(this auto& s) { return std::tie(s.digest, s.content, s.pushed); }
+  ShardKey shard_key() const { return pushed ? ShardKey(pushed->repository) : ShardKey(digest); }
   friend bool operator==(const PutAlias&, const PutAlias&) = default;
 };
 
 /// Names a manifest that the repository already has. A row that is opaque has no references to hold a manifest's
 /// layers, so it will do only where `opaque` is set.
 struct Retag {
+  static constexpr Wire kWire{.type = 33, .name = "retag", .since = 1};
   Repository repository;
   std::vector<TagName> tags;  // at least one
   Digest manifest;
@@ -307,6 +406,9 @@ struct Retag {
   TagTasks tasks;
   bool opaque = false;
   std::vector<TagName> keep = {};  // as PutManifest's
+  auto fields(this auto& s) { return std::tie(s.repository, s.tags, s.manifest, s.expect, s.tasks, s.opaque); }
+  auto extensions(this auto& s) { return std::tuple(Extension{.field = s.keep, .since = 2}); }
+  ShardKey shard_key() const { return repository; }
   friend bool operator==(const Retag&, const Retag&) = default;
 };
 
@@ -315,35 +417,47 @@ struct DeleteLimits {
   std::optional<std::vector<TagName>> tags;  // no tag names the manifest but these
   bool is_detached = false;                  // the repository does not have what it is attached to, its subject
   Duration remember{};                       // for so long its tags can be had back
+  auto fields(this auto& s) { return std::tie(s.tags, s.is_detached, s.remember); }
   friend bool operator==(const DeleteLimits&, const DeleteLimits&) = default;
 };
 
 /// Removes the row and every tag that names it; adds the tasks that remove its references. Refused while an index of the repository lists it:
 /// `detail` names the index.
 struct DeleteManifest {
+  static constexpr Wire kWire{.type = 34, .name = "delete_manifest", .since = 1};
   Repository repository;
   Digest manifest;
   bool only_untagged = false;  // retention: refused while a tag names it
   bool tombstone = false;      // a backend matches: leave tombstones, and tasks that delete there
   DeleteLimits only = {};      // since version 2 of the cluster
+  auto fields(this auto& s) { return std::tie(s.repository, s.manifest, s.only_untagged, s.tombstone); }
+  auto extensions(this auto& s) { return std::tuple(Extension{.field = s.only, .since = 2}); }
+  ShardKey shard_key() const { return repository; }
   friend bool operator==(const DeleteManifest&, const DeleteManifest&) = default;
 };
 
 struct DeleteTag {
+  static constexpr Wire kWire{.type = 35, .name = "delete_tag", .since = 1};
   Repository repository;
   TagName tag;
   Expectation expect;
   bool tombstone = false;
   Duration remember{};  // since version 2 of the cluster: for so long the tag can be had back
+  auto fields(this auto& s) { return std::tie(s.repository, s.tag, s.expect, s.tombstone); }
+  auto extensions(this auto& s) { return std::tuple(Extension{.field = s.remember, .since = 2}); }
+  ShardKey shard_key() const { return repository; }
   friend bool operator==(const DeleteTag&, const DeleteTag&) = default;
 };
 
 /// The backend's delete was confirmed, one claim's time ago: the tombstone goes.
 struct ClearTombstone {
+  static constexpr Wire kWire{.type = 36, .name = "clear_tombstone", .since = 1};
   Repository repository;
   std::optional<TagName> tag;  // exactly one of the two
   std::optional<Digest> manifest;
   std::uint64_t revision = 0;  // of the tombstone
+  auto fields(this auto& s) { return std::tie(s.repository, s.tag, s.manifest, s.revision); }
+  ShardKey shard_key() const { return repository; }
   friend bool operator==(const ClearTombstone&, const ClearTombstone&) = default;
 };
 
@@ -354,10 +468,13 @@ struct ClearTombstone {
 
 /// Gives a version to the value that the tag has by a push here. Nothing, if it has one.
 struct StampTag {
+  static constexpr Wire kWire{.type = 40, .name = "stamp_tag", .since = 2};
   Repository repository;
   TagName tag;
   std::uint64_t revision = 0;  // the tag's; refused for another one
   PushStamp here;
+  auto fields(this auto& s) { return std::tie(s.repository, s.tag, s.revision, s.here); }
+  ShardKey shard_key() const { return repository; }
   friend bool operator==(const StampTag&, const StampTag&) = default;
 };
 
@@ -365,6 +482,7 @@ struct StampTag {
 /// that it is the same whenever somebody asks. Compared in this entry: a push here in the last moment counts too.
 /// Outcome::tag is what stands now; `detail` the digest that was lost, where neither push could see the other.
 struct TakeTag {
+  static constexpr Wire kWire{.type = 41, .name = "take_tag", .since = 2};
   Repository repository;
   TagName tag;
   std::optional<Digest> manifest;  // must be in the repository; none: the tag was deleted
@@ -373,6 +491,11 @@ struct TakeTag {
   bool tombstone = false;  // of a delete, as DeleteTag's
   TagTasks tasks;
   bool keep = false;  // refused where the tag would move or go: it is protected here
+  auto fields(this auto& s) {
+    return std::tie(s.repository, s.tag, s.manifest, s.version, s.here, s.tombstone, s.tasks);
+  }
+  auto extensions(this auto& s) { return std::tuple(Extension{.field = s.keep, .since = 2}); }
+  ShardKey shard_key() const { return repository; }
   friend bool operator==(const TakeTag&, const TakeTag&) = default;
 };
 
@@ -380,44 +503,63 @@ struct TakeTag {
 struct ToldDelete {
   PushStamp here;
   std::vector<std::string> remotes;
+  auto fields(this auto& s) { return std::tie(s.here, s.remotes); }
   friend bool operator==(const ToldDelete&, const ToldDelete&) = default;
 };
 struct DeleteTagTold : DeleteTag {
+  static constexpr Wire kWire{.type = 42, .name = "delete_tag_told", .since = 2};
   ToldDelete told;
+  auto fields(this auto& s) { return std::tie(s.repository, s.tag, s.expect, s.tombstone, s.told); }
+  auto extensions(this auto& s) { return std::tuple(Extension{.field = s.remember, .since = 2}); }
+  ShardKey shard_key() const { return repository; }
   friend bool operator==(const DeleteTagTold&, const DeleteTagTold&) = default;
 };
 struct DeleteManifestTold : DeleteManifest {
+  static constexpr Wire kWire{.type = 43, .name = "delete_manifest_told", .since = 2};
   ToldDelete told;
+  auto fields(this auto& s) { return std::tie(s.repository, s.manifest, s.only_untagged, s.tombstone, s.told); }
+  auto extensions(this auto& s) { return std::tuple(Extension{.field = s.only, .since = 2}); }
+  ShardKey shard_key() const { return repository; }
   friend bool operator==(const DeleteManifestTold&, const DeleteManifestTold&) = default;
 };
 
 /// The end of a deleted tag's version, if it is still that of this delete.
 struct ForgetVersion {
+  static constexpr Wire kWire{.type = 44, .name = "forget_version", .since = 2};
   Repository repository;
   TagName tag;
   std::uint64_t revision = 0;
+  auto fields(this auto& s) { return std::tie(s.repository, s.tag, s.revision); }
+  ShardKey shard_key() const { return repository; }
   friend bool operator==(const ForgetVersion&, const ForgetVersion&) = default;
 };
 
 struct PulledTag {
   Repository repository;
   TagName tag;
+  auto fields(this auto& s) { return std::tie(s.repository, s.tag); }
   friend bool operator==(const PulledTag&, const PulledTag&) = default;
 };
-/// Since version 2: these tags of the shard were pulled; those that are not there are passed over.
+/// These tags of the shard were pulled; those that are not there are passed over.
 struct NotePulled {
+  static constexpr Wire kWire{.type = 50, .name = "note_pulled", .since = 2};
   std::vector<PulledTag> tags;  // at most kPulledMax
+  auto fields(this auto& s) { return std::tie(s.tags); }
+  ShardKey shard_key() const { return ShardKey::any(); }
   friend bool operator==(const NotePulled&, const NotePulled&) = default;
 };
 inline constexpr std::size_t kPulledMax = 1000;
 
 // ---- in shard 0
 
-/// Since version 2: writes a setting, or removes it, if its revision is the one that was read. Outcome::index is its new one.
+/// Writes a setting, or removes it, if its revision is the one that was read. Outcome::index is its new one.
 struct PutSetting {
+  static constexpr Wire kWire{.type = 70, .name = "put_setting", .since = 2};
   std::string name;
   std::optional<std::string> value;       // none: it goes
   std::optional<std::uint64_t> revision;  // 0: there is none; none: whatever it is
+  auto fields(this auto& s) { return std::tie(s.name, s.value, s.revision); }
+  ShardKey shard_key() const { return ShardKey::system(); }
   friend bool operator==(const PutSetting&, const PutSetting&) = default;
 };
 
@@ -425,6 +567,9 @@ struct PutSetting {
 
 /// Only moves the shard's replicated time.
 struct Tick {
+  static constexpr Wire kWire{.type = 64, .name = "tick", .since = 1};
+  auto fields(this auto&) { return std::tie(); }
+  ShardKey shard_key() const { return ShardKey::any(); }
   friend bool operator==(const Tick&, const Tick&) = default;
 };
 
@@ -435,44 +580,62 @@ struct PeerRecord {
   std::uint16_t port = 0;
   bool complete = false;
   Duration lasts{};  // from this entry on; 0 removes the record
+  auto fields(this auto& s) { return std::tie(s.infohash, s.peer_id, s.ip, s.port, s.complete, s.lasts); }
   friend bool operator==(const PeerRecord&, const PeerRecord&) = default;
 };
 
 /// One tick's changed peers of the shard, at most kPeerRecordsMax records and kPeerBatchBytesMax encoded.
 struct PeerBatch {
+  static constexpr Wire kWire{.type = 65, .name = "peer_batch", .since = 1};
   std::vector<PeerRecord> records;
+  auto fields(this auto& s) { return std::tie(s.records); }
+  ShardKey shard_key() const { return ShardKey::any(); }
   friend bool operator==(const PeerBatch&, const PeerBatch&) = default;
 };
 
 /// A task that no other command adds (a repair, a replication asked for). Of `task` the kind and its fields count.
 struct AddTask {
+  static constexpr Wire kWire{.type = 66, .name = "add_task", .since = 1};
   TaskRow task;
   Duration delay{};
+  auto fields(this auto& s) { return std::tie(s.task, s.delay); }
+  ShardKey shard_key() const {
+    return task.kind < TaskKind::kRemoveRefs ? ShardKey(task.digest) : ShardKey(task.repository);
+  }
   friend bool operator==(const AddTask&, const AddTask&) = default;
 };
 
 /// Takes the task until now + `lasts`, if its revision is the one read and no claim stands.
 struct ClaimTask {
+  static constexpr Wire kWire{.type = 67, .name = "claim_task", .since = 1};
   TaskKey task;
   std::uint64_t revision = 0;
   std::string claimant;
   Duration lasts{};
+  auto fields(this auto& s) { return std::tie(s.task, s.revision, s.claimant, s.lasts); }
+  ShardKey shard_key() const { return ShardKey::any(); }
   friend bool operator==(const ClaimTask&, const ClaimTask&) = default;
 };
 
 /// Ends it.
 struct FinishTask {
+  static constexpr Wire kWire{.type = 68, .name = "finish_task", .since = 1};
   TaskKey task;
   std::uint64_t revision = 0;
+  auto fields(this auto& s) { return std::tie(s.task, s.revision); }
+  ShardKey shard_key() const { return ShardKey::any(); }
   friend bool operator==(const FinishTask&, const FinishTask&) = default;
 };
 
 /// Due again at now + `delay`; the claim ends. A non-empty `error` counts as a failure.
 struct PostponeTask {
+  static constexpr Wire kWire{.type = 69, .name = "postpone_task", .since = 1};
   TaskKey task;
   std::uint64_t revision = 0;
   Duration delay{};
   std::string error;
+  auto fields(this auto& s) { return std::tie(s.task, s.revision, s.delay, s.error); }
+  ShardKey shard_key() const { return ShardKey::any(); }
   friend bool operator==(const PostponeTask&, const PostponeTask&) = default;
 };
 
@@ -491,9 +654,12 @@ Result<Command> decode_command(std::string_view bytes);
 /// What is not known here about a command of a newer release: its version or type. Empty for all others, malformed ones too.
 std::string unknown_command(std::string_view bytes);
 
-/// What decides the shard: the digest of a command of the digest's shard, else the repository of one of the
-/// repository's shard, else neither.
-const Digest* sharded_by_digest(const Command& command);
-const Repository* sharded_by_repository(const Command& command);
+/// The first cluster version whose nodes can decode the command, given the extensions that it uses.
+std::uint32_t required_version(const Command& command);
+
+ShardKey shard_key(const Command& command);
+inline const Digest* sharded_by_digest(const Command& command) { return shard_key(command).digest(); }
+/// The repository that the command acts on, or null. It does not always select the shard.
+const Repository* repository_of(const Command& command);
 
 }  // namespace kraken::metadata::state

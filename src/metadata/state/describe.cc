@@ -287,7 +287,7 @@ std::string describe_command(std::string_view bytes) {
   if (!command) return fmt::format("unreadable ({}): {}", command.error().detail, to_hex(bytes.substr(0, 64)));
   std::string text(name(*command));
   if (const Digest* digest = sharded_by_digest(*command)) text += " " + digest->str();
-  if (const Repository* repository = sharded_by_repository(*command)) text += " " + repository->str();
+  if (const Repository* repository = repository_of(*command)) text += " " + repository->str();
   std::visit(
       [&text](const auto& c) {
         if constexpr (requires { c.content.str(); }) text += " content=" + c.content.str();

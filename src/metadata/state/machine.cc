@@ -4,22 +4,6 @@
 #include "src/metadata/state/mutants.h"
 
 namespace kraken::metadata::state {
-namespace {
-
-// Tasks belong where their cause is: kinds below 16 to the digest's shard, the others to the repository's.
-ShardId shard_of(const TaskRow& task, const Shards& shards) {
-  return static_cast<std::uint8_t>(task.kind) < 16 ? shards.of(task.digest) : shards.of(task.repository);
-}
-
-bool belongs(const Command& command, ShardId shard, const Shards& shards) {
-  if (const Digest* digest = sharded_by_digest(command)) return shards.of(*digest) == shard;
-  if (const Repository* repository = sharded_by_repository(command)) return shards.of(*repository) == shard;
-  if (std::holds_alternative<PutSetting>(command)) return shard == keys::kSystemShard;
-  if (const auto* add = std::get_if<AddTask>(&command)) return shard_of(add->task, shards) == shard;
-  return true;
-}
-
-}  // namespace
 
 std::string Machine::apply(const ApplyContext& context, std::string_view bytes, kv::Overlay& rows) {
   Outcome refused;
@@ -31,7 +15,7 @@ std::string Machine::apply(const ApplyContext& context, std::string_view bytes, 
     refused.detail = command.error().detail;
     return encode(refused);
   }
-  if (!belongs(*command, context.shard, shards_)) {
+  if (!shard_key(*command).allows(context.shard, shards_)) {
     refused.refusal = Refusal::kWrongShard;
     return encode(refused);
   }

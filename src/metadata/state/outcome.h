@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <tuple>
 
 #include "src/metadata/state/rows.h"
 
@@ -57,6 +58,10 @@ struct Outcome {
   std::uint32_t removed = 0;  // DeleteManifest: tags removed
 
   bool done() const { return refusal == Refusal::kNone; }
+  auto fields(this auto& s) {
+    return std::tie(s.refusal, s.detail, s.index, s.now, s.blob, s.metainfo_differs, s.tag, s.task_key, s.task,
+                    s.removed);
+  }
   friend bool operator==(const Outcome&, const Outcome&) = default;
 };
 

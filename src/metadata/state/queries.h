@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <variant>
 #include <vector>
 
@@ -24,230 +25,311 @@ struct AnswerBase {
 };
 
 struct TagAnswer : AnswerBase {
+  static constexpr Wire kWire{.type = 1, .name = "tag", .since = 1};
   std::optional<TagRow> row;  // may be a tombstone
+  auto fields(this auto& s) { return std::tie(s.now, s.row); }
   friend bool operator==(const TagAnswer&, const TagAnswer&) = default;
 };
 struct GetTag {
+  static constexpr Wire kWire{.type = 1, .name = "get_tag", .since = 1};
   using Answer = TagAnswer;
   Repository repository;
   TagName tag;
+  auto fields(this auto& s) { return std::tie(s.repository, s.tag); }
+  ShardKey shard_key() const { return repository; }
   friend bool operator==(const GetTag&, const GetTag&) = default;
 };
 
 struct NamedTag {
   TagName tag;
   TagRow row;
+  auto fields(this auto& s) { return std::tie(s.tag, s.row); }
   friend bool operator==(const NamedTag&, const NamedTag&) = default;
 };
 struct TagsAnswer : AnswerBase {
+  static constexpr Wire kWire{.type = 2, .name = "tags", .since = 1};
   bool repository_known = false;  // it has at least one tag or manifest
   std::vector<NamedTag> tags;     // in byte order of the name, without tombstones
   bool more = false;
+  auto fields(this auto& s) { return std::tie(s.now, s.repository_known, s.tags, s.more); }
   friend bool operator==(const TagsAnswer&, const TagsAnswer&) = default;
 };
 /// Tags of a repository that come after `after` ("" for the first) in byte order.
 struct ListTags {
+  static constexpr Wire kWire{.type = 2, .name = "list_tags", .since = 1};
   using Answer = TagsAnswer;
   Repository repository;
   std::string after;
   std::uint32_t limit = kPageMax;
+  auto fields(this auto& s) { return std::tie(s.repository, s.after, s.limit); }
+  ShardKey shard_key() const { return repository; }
   friend bool operator==(const ListTags&, const ListTags&) = default;
 };
 
-/// The tags after `after`, up to `until` and at most kPageMax of them, that are deleted while a backend may have them. Since version 2.
+/// The tags after `after`, up to `until` and at most kPageMax of them, that are deleted while a backend may have them.
 struct ListTombstones {
+  static constexpr Wire kWire{.type = 23, .name = "list_tombstones", .since = 2};
   using Answer = TagsAnswer;
   Repository repository;
   std::string after;
   std::string until;
+  auto fields(this auto& s) { return std::tie(s.repository, s.after, s.until); }
+  ShardKey shard_key() const { return repository; }
   friend bool operator==(const ListTombstones&, const ListTombstones&) = default;
 };
 
 struct RepositoriesAnswer : AnswerBase {
+  static constexpr Wire kWire{.type = 3, .name = "repositories", .since = 1};
   std::vector<Repository> repositories;  // in byte order
   bool more = false;
+  auto fields(this auto& s) { return std::tie(s.now, s.repositories, s.more); }
   friend bool operator==(const RepositoriesAnswer&, const RepositoriesAnswer&) = default;
 };
 /// Repositories of this shard that have a tag.
 struct ListRepositories {
+  static constexpr Wire kWire{.type = 3, .name = "list_repositories", .since = 1};
   using Answer = RepositoriesAnswer;
   std::string after;
   std::uint32_t limit = kPageMax;
+  auto fields(this auto& s) { return std::tie(s.after, s.limit); }
+  ShardKey shard_key() const { return ShardKey::any(); }
   friend bool operator==(const ListRepositories&, const ListRepositories&) = default;
 };
 
 struct ManifestAnswer : AnswerBase {
+  static constexpr Wire kWire{.type = 4, .name = "manifest", .since = 1};
   std::optional<ManifestRow> row;  // may be a tombstone
+  auto fields(this auto& s) { return std::tie(s.now, s.row); }
   friend bool operator==(const ManifestAnswer&, const ManifestAnswer&) = default;
 };
 struct GetManifest {
+  static constexpr Wire kWire{.type = 4, .name = "get_manifest", .since = 1};
   using Answer = ManifestAnswer;
   Repository repository;
   Digest manifest;
+  auto fields(this auto& s) { return std::tie(s.repository, s.manifest); }
+  ShardKey shard_key() const { return repository; }
   friend bool operator==(const GetManifest&, const GetManifest&) = default;
 };
 
 struct NamedReferrer {
   Digest manifest;
   ReferrerRow row;
+  auto fields(this auto& s) { return std::tie(s.manifest, s.row, s.row.pushed_as); }
   friend bool operator==(const NamedReferrer&, const NamedReferrer&) = default;
 };
 struct ReferrersAnswer : AnswerBase {
+  static constexpr Wire kWire{.type = 11, .name = "referrers", .since = 2};
   std::vector<NamedReferrer> referrers;  // in order of digest
   bool more = false;
   bool indexed = false;  // else all manifests were looked at, since some may have no row as referrers yet: IndexReferrers mends that
+  auto fields(this auto& s) { return std::tie(s.now, s.referrers, s.more, s.indexed); }
   friend bool operator==(const ReferrersAnswer&, const ReferrersAnswer&) = default;
 };
-/// Manifests of the repository that name this one as their subject, which needs not exist. Since version 2 of the cluster.
+/// Manifests of the repository that name this one as their subject, which needs not exist.
 struct ListReferrers {
+  static constexpr Wire kWire{.type = 11, .name = "list_referrers", .since = 2};
   using Answer = ReferrersAnswer;
   Repository repository;
   Digest subject;
   std::optional<Digest> after;
   std::uint32_t limit = kPageMax;
+  auto fields(this auto& s) { return std::tie(s.repository, s.subject, s.after, s.limit); }
+  ShardKey shard_key() const { return repository; }
   friend bool operator==(const ListReferrers&, const ListReferrers&) = default;
 };
 
 struct AliasAnswer : AnswerBase {
+  static constexpr Wire kWire{.type = 20, .name = "alias", .since = 2};
   std::optional<AliasRow> row;
+  auto fields(this auto& s) { return std::tie(s.now, s.row); }
   friend bool operator==(const AliasAnswer&, const AliasAnswer&) = default;
 };
-/// What a digest that is no SHA-256 stands for. Since version 2 of the cluster.
+/// What a digest that is no SHA-256 stands for.
 struct GetAlias {
+  static constexpr Wire kWire{.type = 20, .name = "get_alias", .since = 2};
   using Answer = AliasAnswer;
   Digest digest;  // the name's key
+  auto fields(this auto& s) { return std::tie(s.digest); }
+  ShardKey shard_key() const { return digest; }
   friend bool operator==(const GetAlias&, const GetAlias&) = default;
 };
 
 struct PushedTagAnswer : TagAnswer {
+  static constexpr Wire kWire{.type = 21, .name = "pushed_tag", .since = 2};
   std::string pushed_as;  // as PushedAs has it; "": by its SHA-256
+  auto fields(this auto& s) { return std::tie(s.now, s.row, s.pushed_as); }
   friend bool operator==(const PushedTagAnswer&, const PushedTagAnswer&) = default;
 };
-/// GetTag, with the name that the manifest was pushed by. Since version 2.
+/// GetTag, with the name that the manifest was pushed by.
 struct GetPushedTag {
+  static constexpr Wire kWire{.type = 21, .name = "get_pushed_tag", .since = 2};
   using Answer = PushedTagAnswer;
   Repository repository;
   TagName tag;
+  auto fields(this auto& s) { return std::tie(s.repository, s.tag); }
+  ShardKey shard_key() const { return repository; }
   friend bool operator==(const GetPushedTag&, const GetPushedTag&) = default;
 };
 
 struct ElsewhereAnswer : AnswerBase {
+  static constexpr Wire kWire{.type = 22, .name = "elsewhere", .since = 2};
   std::optional<ElsewhereRow> row;
+  auto fields(this auto& s) { return std::tie(s.now, s.row); }
   friend bool operator==(const ElsewhereAnswer&, const ElsewhereAnswer&) = default;
 };
-/// What a backend last said of a tag. Since version 2.
+/// What a backend last said of a tag.
 struct GetElsewhere {
+  static constexpr Wire kWire{.type = 22, .name = "get_elsewhere", .since = 2};
   using Answer = ElsewhereAnswer;
   Repository repository;
   TagName tag;
+  auto fields(this auto& s) { return std::tie(s.repository, s.tag); }
+  ShardKey shard_key() const { return repository; }
   friend bool operator==(const GetElsewhere&, const GetElsewhere&) = default;
 };
 
 struct TagVersionAnswer : TagAnswer {
+  static constexpr Wire kWire{.type = 24, .name = "tag_version", .since = 2};
   std::optional<TagVersionRow> version;  // may be of an earlier revision
+  auto fields(this auto& s) { return std::tie(s.now, s.row, s.version); }
   friend bool operator==(const TagVersionAnswer&, const TagVersionAnswer&) = default;
 };
-/// GetTag, with what other clusters know of it. Since version 2.
+/// GetTag, with what other clusters know of it.
 struct GetTagVersion {
+  static constexpr Wire kWire{.type = 24, .name = "get_tag_version", .since = 2};
   using Answer = TagVersionAnswer;
   Repository repository;
   TagName tag;
+  auto fields(this auto& s) { return std::tie(s.repository, s.tag); }
+  ShardKey shard_key() const { return repository; }
   friend bool operator==(const GetTagVersion&, const GetTagVersion&) = default;
 };
 
 struct NamedManifest {
   Repository repository;
   Digest manifest;
+  auto fields(this auto& s) { return std::tie(s.repository, s.manifest); }
   friend bool operator==(const NamedManifest&, const NamedManifest&) = default;
 };
 struct UntaggedManifest : NamedManifest {
   Duration time{};  // when it was pushed
   std::uint64_t size = 0;
   bool is_attached = false;  // to a subject that is there
+  auto fields(this auto& s) { return std::tie(s.repository, s.manifest, s.time, s.size, s.is_attached); }
   friend bool operator==(const UntaggedManifest&, const UntaggedManifest&) = default;
 };
 struct UntaggedAnswer : AnswerBase {
+  static constexpr Wire kWire{.type = 25, .name = "untagged", .since = 2};
   std::vector<UntaggedManifest> manifests;  // in order
   std::optional<NamedManifest> last;     // that was looked at; none: there are no further ones
+  auto fields(this auto& s) { return std::tie(s.now, s.manifests, s.last); }
   friend bool operator==(const UntaggedAnswer&, const UntaggedAnswer&) = default;
 };
-/// Of the next `limit` manifests of this shard those that no tag names and no index lists. Since version 2.
+/// Of the next `limit` manifests of this shard those that no tag names and no index lists.
 struct ListUntagged {
+  static constexpr Wire kWire{.type = 25, .name = "list_untagged", .since = 2};
   using Answer = UntaggedAnswer;
   std::optional<NamedManifest> after;
   std::uint32_t limit = kPageMax;
   bool with_opaque = false;  // also what a tag named that was no manifest
+  auto fields(this auto& s) { return std::tie(s.after, s.limit, s.with_opaque); }
+  ShardKey shard_key() const { return ShardKey::any(); }
   friend bool operator==(const ListUntagged&, const ListUntagged&) = default;
 };
 
 struct NamedMark {
   PushId push;
   MarkRow row;
+  auto fields(this auto& s) { return std::tie(s.push, s.row); }
   friend bool operator==(const NamedMark&, const NamedMark&) = default;
 };
 struct BlobAnswer : AnswerBase {
+  static constexpr Wire kWire{.type = 5, .name = "blob", .since = 1};
   std::optional<BlobRow> row;
   std::optional<MetainfoRow> metainfo;  // where it was asked for
   std::vector<NamedMark> marks;         // the first kMarksShown
   bool referenced = false;
+  auto fields(this auto& s) { return std::tie(s.now, s.row, s.metainfo, s.marks, s.referenced); }
   friend bool operator==(const BlobAnswer&, const BlobAnswer&) = default;
 };
 inline constexpr std::uint32_t kMarksShown = 16;
 struct GetBlob {
+  static constexpr Wire kWire{.type = 5, .name = "get_blob", .since = 1};
   using Answer = BlobAnswer;
   Digest digest;
   bool with_metainfo = false;
+  auto fields(this auto& s) { return std::tie(s.digest, s.with_metainfo); }
+  ShardKey shard_key() const { return digest; }
   friend bool operator==(const GetBlob&, const GetBlob&) = default;
 };
 
-/// As a reader of this repository finds it: no row if the repository has deleted it. Neither marks nor references are looked at. Since version
-/// 2 of the cluster.
+/// As a reader of this repository finds it: no row if the repository has deleted it. Neither marks nor references are looked at.
 struct GetBlobIn {
+  static constexpr Wire kWire{.type = 12, .name = "get_blob_in", .since = 2};
   using Answer = BlobAnswer;
   Digest digest;
   Repository repository;
   bool members_only = false;  // nor a row if the repository never had it
+  auto fields(this auto& s) { return std::tie(s.digest, s.repository, s.members_only); }
+  ShardKey shard_key() const { return digest; }
   friend bool operator==(const GetBlobIn&, const GetBlobIn&) = default;
 };
 
 struct MembersAnswer : AnswerBase {
+  static constexpr Wire kWire{.type = 32, .name = "members", .since = 2};
   std::vector<Repository> repositories;  // in byte order, the first kMembersShown
+  auto fields(this auto& s) { return std::tie(s.now, s.repositories); }
   friend bool operator==(const MembersAnswer&, const MembersAnswer&) = default;
 };
 inline constexpr std::size_t kMembersShown = 16;
-/// Which repositories have a blob, as far as somebody wrote it down. Since version 2.
+/// Which repositories have a blob, as far as somebody wrote it down.
 struct GetMembers {
+  static constexpr Wire kWire{.type = 32, .name = "get_members", .since = 2};
   using Answer = MembersAnswer;
   Digest digest;
+  auto fields(this auto& s) { return std::tie(s.digest); }
+  ShardKey shard_key() const { return digest; }
   friend bool operator==(const GetMembers&, const GetMembers&) = default;
 };
 
 struct MetainfoAnswer : AnswerBase {
+  static constexpr Wire kWire{.type = 6, .name = "metainfo", .since = 1};
   std::optional<MetainfoRow> row;
+  auto fields(this auto& s) { return std::tie(s.now, s.row); }
   friend bool operator==(const MetainfoAnswer&, const MetainfoAnswer&) = default;
 };
 /// Found anywhere is right for ever, so a local read will do; not found needs a linearizable one.
 struct GetMetainfo {
+  static constexpr Wire kWire{.type = 6, .name = "get_metainfo", .since = 1};
   using Answer = MetainfoAnswer;
   Digest digest;
+  auto fields(this auto& s) { return std::tie(s.digest); }
+  ShardKey shard_key() const { return digest; }
   friend bool operator==(const GetMetainfo&, const GetMetainfo&) = default;
 };
 
 struct NamedBlob {
   Digest digest;
   BlobRow row;
+  auto fields(this auto& s) { return std::tie(s.digest, s.row); }
   friend bool operator==(const NamedBlob&, const NamedBlob&) = default;
 };
 struct BlobsAnswer : AnswerBase {
+  static constexpr Wire kWire{.type = 7, .name = "blobs", .since = 1};
   std::vector<NamedBlob> blobs;  // in order of digest
   bool more = false;
+  auto fields(this auto& s) { return std::tie(s.now, s.blobs, s.more); }
   friend bool operator==(const BlobsAnswer&, const BlobsAnswer&) = default;
 };
 /// Records of this shard after `after`; for repair, collection and the scrub.
 struct ListBlobs {
+  static constexpr Wire kWire{.type = 7, .name = "list_blobs", .since = 1};
   using Answer = BlobsAnswer;
   std::optional<Digest> after;
   std::uint32_t limit = kPageMax;
+  auto fields(this auto& s) { return std::tie(s.after, s.limit); }
+  ShardKey shard_key() const { return ShardKey::any(); }
   friend bool operator==(const ListBlobs&, const ListBlobs&) = default;
 };
 
@@ -258,163 +340,218 @@ struct UnneededBlob {
   std::optional<TaskKey> task = {};  // that looks at it again
   std::uint64_t revision = 0;        // of the task
   std::optional<Duration> condemned_at = {};
+  auto fields(this auto& s) { return std::tie(s.digest, s.state, s.size, s.task, s.revision, s.condemned_at); }
   friend bool operator==(const UnneededBlob&, const UnneededBlob&) = default;
 };
 struct UnneededAnswer : AnswerBase {
+  static constexpr Wire kWire{.type = 26, .name = "unneeded", .since = 2};
   std::vector<UnneededBlob> blobs;  // in order of digest
   std::optional<Digest> last;       // that was looked at; none: there are no further ones
+  auto fields(this auto& s) { return std::tie(s.now, s.blobs, s.last); }
   friend bool operator==(const UnneededAnswer&, const UnneededAnswer&) = default;
 };
 /// Blobs of this shard that nothing refers to: `enlisted`, those that a task will collect, from its rows alone; else those that no task looks at,
-/// from all records. Looks at the next `limit`. Since version 2.
+/// from all records. Looks at the next `limit`.
 struct ListUnneeded {
+  static constexpr Wire kWire{.type = 26, .name = "list_unneeded", .since = 2};
   using Answer = UnneededAnswer;
   bool enlisted = true;
   std::optional<Digest> after;
   std::uint32_t limit = kPageMax;
+  auto fields(this auto& s) { return std::tie(s.enlisted, s.after, s.limit); }
+  ShardKey shard_key() const { return ShardKey::any(); }
   friend bool operator==(const ListUnneeded&, const ListUnneeded&) = default;
 };
 
 struct WalkAnswer : AnswerBase {
+  static constexpr Wire kWire{.type = 29, .name = "walk", .since = 2};
   std::optional<WalkRow> row;
+  auto fields(this auto& s) { return std::tie(s.now, s.row); }
   friend bool operator==(const WalkAnswer&, const WalkAnswer&) = default;
 };
-/// How far the walk for what version 1 left behind has come in this shard. Since version 2.
+/// How far the walk for what version 1 left behind has come in this shard.
 struct GetWalk {
+  static constexpr Wire kWire{.type = 29, .name = "get_walk", .since = 2};
   using Answer = WalkAnswer;
+  auto fields(this auto&) { return std::tie(); }
+  ShardKey shard_key() const { return ShardKey::any(); }
   friend bool operator==(const GetWalk&, const GetWalk&) = default;
 };
 
 struct IndexesAnswer : AnswerBase {
+  static constexpr Wire kWire{.type = 30, .name = "indexes", .since = 2};
   std::vector<NamedManifest> indexes;  // in order
   std::optional<NamedManifest> last;   // that was looked at; none: there are no further ones
+  auto fields(this auto& s) { return std::tie(s.now, s.indexes, s.last); }
   friend bool operator==(const IndexesAnswer&, const IndexesAnswer&) = default;
 };
-/// Of the next `limit` manifests of this shard the indexes. Since version 2.
+/// Of the next `limit` manifests of this shard the indexes.
 struct ListIndexes {
+  static constexpr Wire kWire{.type = 30, .name = "list_indexes", .since = 2};
   using Answer = IndexesAnswer;
   std::optional<NamedManifest> after;
   std::uint32_t limit = kPageMax;
+  auto fields(this auto& s) { return std::tie(s.after, s.limit); }
+  ShardKey shard_key() const { return ShardKey::any(); }
   friend bool operator==(const ListIndexes&, const ListIndexes&) = default;
 };
 
 struct DeletedTag {
   TagName tag;
   DeletedTagRow row;
+  auto fields(this auto& s) { return std::tie(s.tag, s.row); }
   friend bool operator==(const DeletedTag&, const DeletedTag&) = default;
 };
 struct DeletedTagsAnswer : AnswerBase {
+  static constexpr Wire kWire{.type = 31, .name = "deleted_tags", .since = 2};
   std::vector<DeletedTag> tags;  // in byte order of the name
   bool more = false;
+  auto fields(this auto& s) { return std::tie(s.now, s.tags, s.more); }
   friend bool operator==(const DeletedTagsAnswer&, const DeletedTagsAnswer&) = default;
 };
 /// What the repository's tags named when they were deleted, as long as that is remembered; also of those that have been pushed again. At most
-/// kPageMax. Since version 2.
+/// kPageMax.
 struct ListDeletedTags {
+  static constexpr Wire kWire{.type = 31, .name = "list_deleted_tags", .since = 2};
   using Answer = DeletedTagsAnswer;
   Repository repository;
   std::optional<TagName> only;  // this one
   std::string after;            // else all behind it
+  auto fields(this auto& s) { return std::tie(s.repository, s.only, s.after); }
+  ShardKey shard_key() const { return repository; }
   friend bool operator==(const ListDeletedTags&, const ListDeletedTags&) = default;
 };
 
 struct TagPulled {
   TagName tag;
   PulledRow row;
+  auto fields(this auto& s) { return std::tie(s.tag, s.row); }
   friend bool operator==(const TagPulled&, const TagPulled&) = default;
 };
 struct PulledAnswer : AnswerBase {
+  static constexpr Wire kWire{.type = 34, .name = "pulled", .since = 2};
   std::vector<TagPulled> tags;  // in byte order of the name
   bool more = false;
+  auto fields(this auto& s) { return std::tie(s.now, s.tags, s.more); }
   friend bool operator==(const PulledAnswer&, const PulledAnswer&) = default;
 };
-/// When the repository's tags behind `after` were last pulled; those that never were are left out. At most kPageMax. Since version 2.
+/// When the repository's tags behind `after` were last pulled; those that never were are left out. At most kPageMax.
 struct ListPulled {
+  static constexpr Wire kWire{.type = 34, .name = "list_pulled", .since = 2};
   using Answer = PulledAnswer;
   Repository repository;
   std::string after;
+  auto fields(this auto& s) { return std::tie(s.repository, s.after); }
+  ShardKey shard_key() const { return repository; }
   friend bool operator==(const ListPulled&, const ListPulled&) = default;
 };
 
 struct NamedSetting {
   std::string name;
   SettingRow row;
+  auto fields(this auto& s) { return std::tie(s.name, s.row); }
   friend bool operator==(const NamedSetting&, const NamedSetting&) = default;
 };
 struct SettingsAnswer : AnswerBase {
+  static constexpr Wire kWire{.type = 33, .name = "settings", .since = 2};
   std::vector<NamedSetting> settings;  // in byte order of the name
   bool more = false;
+  auto fields(this auto& s) { return std::tie(s.now, s.settings, s.more); }
   friend bool operator==(const SettingsAnswer&, const SettingsAnswer&) = default;
 };
-/// Of shard 0: the settings whose names begin with `prefix`, behind `after`. At most kPageMax. Since version 2.
+/// Of shard 0: the settings whose names begin with `prefix`, behind `after`. At most kPageMax.
 struct ListSettings {
+  static constexpr Wire kWire{.type = 33, .name = "list_settings", .since = 2};
   using Answer = SettingsAnswer;
   std::string prefix;
   std::string after;
+  auto fields(this auto& s) { return std::tie(s.prefix, s.after); }
+  ShardKey shard_key() const { return ShardKey::any(); }
   friend bool operator==(const ListSettings&, const ListSettings&) = default;
 };
 
 struct NeedsAnswer : AnswerBase {
+  static constexpr Wire kWire{.type = 27, .name = "needs", .since = 2};
   std::optional<BlobRow> row;
   std::vector<RefName> refs;         // the first kNeedsShown
   std::vector<NamedMark> marks;      // the first kMarksShown
   std::vector<Repository> gone;      // that have deleted it; the first kNeedsShown
   std::optional<CollectionRow> collection;
+  auto fields(this auto& s) { return std::tie(s.now, s.row, s.refs, s.marks, s.gone, s.collection); }
   friend bool operator==(const NeedsAnswer&, const NeedsAnswer&) = default;
 };
 inline constexpr std::uint32_t kNeedsShown = 100;
-/// What keeps a blob, and until when. Since version 2.
+/// What keeps a blob, and until when.
 struct GetNeeds {
+  static constexpr Wire kWire{.type = 27, .name = "get_needs", .since = 2};
   using Answer = NeedsAnswer;
   Digest digest;
+  auto fields(this auto& s) { return std::tie(s.digest); }
+  ShardKey shard_key() const { return digest; }
   friend bool operator==(const GetNeeds&, const GetNeeds&) = default;
 };
 
 struct PurgeAnswer : AnswerBase {
+  static constexpr Wire kWire{.type = 35, .name = "purge", .since = 2};
   std::optional<PurgeRow> row;
+  auto fields(this auto& s) { return std::tie(s.now, s.row); }
   friend bool operator==(const PurgeAnswer&, const PurgeAnswer&) = default;
 };
-/// Whether the blob is being deleted from that backend. Since version 2.
+/// Whether the blob is being deleted from that backend.
 struct GetPurge {
+  static constexpr Wire kWire{.type = 35, .name = "get_purge", .since = 2};
   using Answer = PurgeAnswer;
   Digest digest;
   std::string backend;
+  auto fields(this auto& s) { return std::tie(s.digest, s.backend); }
+  ShardKey shard_key() const { return digest; }
   friend bool operator==(const GetPurge&, const GetPurge&) = default;
 };
 
 struct NamesAnswer : AnswerBase {
+  static constexpr Wire kWire{.type = 28, .name = "names", .since = 2};
   std::vector<TagName> tags;     // the first kNeedsShown, as of the others
   std::vector<Digest> indexes;
+  auto fields(this auto& s) { return std::tie(s.now, s.tags, s.indexes); }
   friend bool operator==(const NamesAnswer&, const NamesAnswer&) = default;
 };
-/// Which tags name a manifest, and which indexes of the repository list it. Since version 2.
+/// Which tags name a manifest, and which indexes of the repository list it.
 struct GetNames {
+  static constexpr Wire kWire{.type = 28, .name = "get_names", .since = 2};
   using Answer = NamesAnswer;
   Repository repository;
   Digest manifest;
+  auto fields(this auto& s) { return std::tie(s.repository, s.manifest); }
+  ShardKey shard_key() const { return repository; }
   friend bool operator==(const GetNames&, const GetNames&) = default;
 };
 
 struct Task {
   TaskKey key;
   TaskRow row;
+  auto fields(this auto& s) { return std::tie(s.key, s.row); }
   friend bool operator==(const Task&, const Task&) = default;
 };
 struct TasksAnswer : AnswerBase {
+  static constexpr Wire kWire{.type = 8, .name = "tasks", .since = 1};
   std::vector<Task> tasks;  // in order of key
   bool more = false;
   /// When the first task that was left out is due, or free of its claim: nothing before then. Replicated time stands
   /// still in a quiet shard, so whoever waits for it proposes a Tick.
   std::optional<Duration> next_due;
+  auto fields(this auto& s) { return std::tie(s.now, s.tasks, s.more, s.next_due); }
   friend bool operator==(const TasksAnswer&, const TasksAnswer&) = default;
 };
 /// Tasks of this shard, first due first. `runnable`: only those that are due at the shard's time and not claimed.
 struct ListTasks {
+  static constexpr Wire kWire{.type = 8, .name = "list_tasks", .since = 1};
   using Answer = TasksAnswer;
   bool runnable = true;
   std::optional<TaskKind> kind;  // only these
   std::optional<TaskKey> after;
   std::uint32_t limit = 100;
+  auto fields(this auto& s) { return std::tie(s.runnable, s.kind, s.after, s.limit); }
+  ShardKey shard_key() const { return ShardKey::any(); }
   friend bool operator==(const ListTasks&, const ListTasks&) = default;
 };
 
@@ -422,36 +559,49 @@ struct NamedPeer {
   InfoHash infohash;
   PeerId peer_id;
   PeerRow row;
+  auto fields(this auto& s) { return std::tie(s.infohash, s.peer_id, s.row); }
   friend bool operator==(const NamedPeer&, const NamedPeer&) = default;
 };
 struct PeersAnswer : AnswerBase {
+  static constexpr Wire kWire{.type = 9, .name = "peers", .since = 1};
   std::vector<NamedPeer> peers;  // not expired, in order of infohash and peer id
   bool more = false;
+  auto fields(this auto& s) { return std::tie(s.now, s.peers, s.more); }
   friend bool operator==(const PeersAnswer&, const PeersAnswer&) = default;
 };
 /// Peers of this shard, or of one infohash of it.
 struct ListPeers {
+  static constexpr Wire kWire{.type = 9, .name = "list_peers", .since = 1};
   using Answer = PeersAnswer;
   std::optional<InfoHash> infohash;
   std::optional<InfoHash> after_infohash;  // go on after this peer of this infohash
   std::optional<PeerId> after_peer;
   std::uint32_t limit = kPageMax;
+  auto fields(this auto& s) { return std::tie(s.infohash, s.after_infohash, s.after_peer, s.limit); }
+  ShardKey shard_key() const { return ShardKey::any(); }
   friend bool operator==(const ListPeers&, const ListPeers&) = default;
 };
 
 /// The shard's replicated time and nothing else.
 struct TimeAnswer : AnswerBase {
+  static constexpr Wire kWire{.type = 10, .name = "time", .since = 1};
+  auto fields(this auto& s) { return std::tie(s.now); }
   friend bool operator==(const TimeAnswer&, const TimeAnswer&) = default;
 };
 struct GetTime {
+  static constexpr Wire kWire{.type = 10, .name = "get_time", .since = 1};
   using Answer = TimeAnswer;
+  auto fields(this auto&) { return std::tie(); }
+  ShardKey shard_key() const { return ShardKey::any(); }
   friend bool operator==(const GetTime&, const GetTime&) = default;
 };
 
 /// The query was malformed or belongs to another shard, or a row could not be read.
 struct ErrorAnswer : AnswerBase {
+  static constexpr Wire kWire{.type = 255, .name = "error", .since = 1};
   std::uint8_t code = 0;  // kraken::Code
   std::string detail;
+  auto fields(this auto& s) { return std::tie(s.now, s.code, s.detail); }
   friend bool operator==(const ErrorAnswer&, const ErrorAnswer&) = default;
 };
 

@@ -569,19 +569,6 @@ Result<Answer> Reading::on(const ListPeers& query) const {
   return answer;
 }
 
-bool belongs(const Query& query, ShardId shard, const Shards& shards) {
-  return std::visit(
-      [&](const auto& q) {
-        if constexpr (requires { q.digest; })
-          return shards.of(q.digest) == shard;
-        else if constexpr (requires { q.repository; })
-          return shards.of(q.repository) == shard;
-        else
-          return true;
-      },
-      query);
-}
-
 }  // namespace
 
 std::string Machine::query(ShardId shard, std::string_view bytes, const kv::View& rows, Duration now) const {
@@ -594,7 +581,8 @@ std::string Machine::query(ShardId shard, std::string_view bytes, const kv::View
   };
   const auto query = decode_query(bytes);
   if (!query) return answer_error(Error{Code::kInvalidArgument, query.error().detail});
-  if (!belongs(*query, shard, shards_))
+  const ShardKey shard_key = std::visit([](const auto& q) { return q.shard_key(); }, *query);
+  if (!shard_key.allows(shard, shards_))
     return answer_error(Error{Code::kInternal, "the query belongs to another shard"});
   const Reading reading(shard, rows, now);
   const Result<Answer> answer = std::visit([&reading](const auto& q) { return reading.on(q); }, *query);

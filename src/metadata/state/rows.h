@@ -10,6 +10,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <vector>
 
 #include "src/base/clock.h"
@@ -30,6 +31,7 @@ struct PushId {
   std::uint64_t random = 0;
   /// 32 hex digits.
   std::string str() const;
+  auto fields(this auto& s) { return std::tie(s.time, s.random); }
   friend auto operator<=>(const PushId&, const PushId&) = default;
 };
 
@@ -46,6 +48,7 @@ struct Holder {
   StoreId store;
   std::string label;     // of the node when it entered: where to ask first, nothing is decided by it
   bool suspect = false;  // its file was found missing or damaged and it was the last holder
+  auto fields(this auto& s) { return std::tie(s.store, s.label, s.suspect); }
   friend bool operator==(const Holder&, const Holder&) = default;
 };
 
@@ -61,6 +64,7 @@ struct BlobRow {
   /// Only then may the last holder go.
   bool has_durable_backend() const;
   bool readable() const { return state != BlobState::kArriving; }
+  auto fields(this auto& s) { return std::tie(s.state, s.size, s.generation, s.holders, s.backends, s.condemned_at); }
   friend bool operator==(const BlobRow&, const BlobRow&) = default;
 };
 
@@ -68,6 +72,7 @@ struct BlobRow {
 /// is not condemned.
 struct MarkRow {
   Duration deadline{};
+  auto fields(this auto& s) { return std::tie(s.deadline); }
   friend bool operator==(const MarkRow&, const MarkRow&) = default;
 };
 
@@ -75,6 +80,7 @@ struct MarkRow {
 /// mounts or names it again. Goes with the blob's row.
 struct GoneRow {
   Duration time{};
+  auto fields(this auto& s) { return std::tie(s.time); }
   friend bool operator==(const GoneRow&, const GoneRow&) = default;
 };
 
@@ -82,6 +88,7 @@ struct GoneRow {
 /// mounted there. Under the name "": every repository has it. Goes with the blob's row, or when the repository deletes the blob (members.h).
 struct MemberRow {
   Duration time{};
+  auto fields(this auto& s) { return std::tie(s.time); }
   friend bool operator==(const MemberRow&, const MemberRow&) = default;
 };
 
@@ -92,6 +99,7 @@ struct TaskKey {
   std::uint32_t ordinal = 0;
   /// "<index>.<ordinal>": stays the same when the task is postponed.
   std::string id() const;
+  auto fields(this auto& s) { return std::tie(s.due, s.index, s.ordinal); }
   friend auto operator<=>(const TaskKey&, const TaskKey&) = default;
 };
 
@@ -100,6 +108,7 @@ struct CollectionRow {
   std::optional<TaskKey> task;  // which will look whether anything does
   /// It is kept all the same, as it came without a repository: from a backend, or by the origins' API.
   bool is_kept = false;
+  auto fields(this auto& s) { return std::tie(s.task, s.is_kept); }
   friend bool operator==(const CollectionRow&, const CollectionRow&) = default;
 };
 
@@ -107,6 +116,7 @@ struct CollectionRow {
 /// a delete may still take it. Goes with its task.
 struct PurgeRow {
   TaskKey task;
+  auto fields(this auto& s) { return std::tie(s.task); }
   friend bool operator==(const PurgeRow&, const PurgeRow&) = default;
 };
 
@@ -126,6 +136,7 @@ struct WalkRow {
   std::optional<Digest> last = {};  // that was looked at; none: the stage begins
   /// Every index has references to all that it reaches.
   bool may_collect() const { return stage >= WalkStage::kBlobs; }
+  auto fields(this auto& s) { return std::tie(s.stage, s.repository, s.last); }
   friend auto operator<=>(const WalkRow&, const WalkRow&) = default;
 };
 
@@ -135,6 +146,7 @@ struct TagRow {
   std::uint64_t revision = 0;  // log index of the entry that wrote it: what compare-and-swap compares
   Duration time{};
   bool tombstone = false;  // deleted, and a backend may still have it: 404, and never read through
+  auto fields(this auto& s) { return std::tie(s.digest, s.revision, s.time, s.tombstone); }
   friend bool operator==(const TagRow&, const TagRow&) = default;
 };
 
@@ -150,6 +162,9 @@ struct ManifestRow {
   Duration time{};
   bool tombstone = false;  // as TagRow's; then references are empty
   bool opaque() const { return media_type.empty(); }
+  auto fields(this auto& s) {
+    return std::tie(s.media_type, s.size, s.references, s.subject, s.push, s.revision, s.time, s.tombstone);
+  }
   friend bool operator==(const ManifestRow&, const ManifestRow&) = default;
 };
 
@@ -161,6 +176,7 @@ struct ReferrerRow {
   std::string artifact_type;   // "": it has none
   std::string annotations;     // a JSON object; "": it has none
   std::string pushed_as = {};  // as PushedAs has it; "": by its SHA-256
+  auto fields(this auto& s) { return std::tie(s.media_type, s.size, s.described, s.artifact_type, s.annotations); }
   friend bool operator==(const ReferrerRow&, const ReferrerRow&) = default;
 };
 inline constexpr std::size_t kAnnotationsMax = 4096;
@@ -168,12 +184,14 @@ inline constexpr std::size_t kAnnotationsMax = 4096;
 /// Family `manifest`: how far the repository's manifests were looked at for subjects. No row: not at all yet.
 struct ReferrersIndexed {
   std::optional<Digest> after;  // in order of digest; none: all, and whatever is pushed since has its row at once
+  auto fields(this auto& s) { return std::tie(s.after); }
   friend bool operator==(const ReferrersIndexed&, const ReferrersIndexed&) = default;
 };
 
 /// Family `tag`, of which tags name a manifest: the name under which it was pushed with that tag. No bytes: its SHA-256.
 struct PushedAs {
   std::string digest;  // "sha512:<128 hexadecimal digits>"
+  auto fields(this auto& s) { return std::tie(s.digest); }
   friend bool operator==(const PushedAs&, const PushedAs&) = default;
 };
 
@@ -181,6 +199,7 @@ struct PushedAs {
 /// answer.
 struct ElsewhereRow {
   Digest digest;
+  auto fields(this auto& s) { return std::tie(s.digest); }
   friend bool operator==(const ElsewhereRow&, const ElsewhereRow&) = default;
 };
 
@@ -190,6 +209,7 @@ struct TagVersionRow {
   TagVersion version;
   std::uint64_t revision = 0;  // the tag's, when this was written
   bool deleted = false;        // the version is that of the delete; the row stays for kDeletedVersionKeep
+  auto fields(this auto& s) { return std::tie(s.version, s.revision, s.deleted); }
   friend bool operator==(const TagVersionRow&, const TagVersionRow&) = default;
 };
 
@@ -199,12 +219,14 @@ struct DeletedTagRow {
   std::uint64_t revision = 0;  // log index of the delete
   Duration time{};             // of the delete
   bool with_manifest = false;  // the manifest was deleted, and the tag with it
+  auto fields(this auto& s) { return std::tie(s.digest, s.revision, s.time, s.with_manifest); }
   friend bool operator==(const DeletedTagRow&, const DeletedTagRow&) = default;
 };
 
 /// Family `tag`, beside the tag's row: when it was last pulled, to a day. Goes with the tag, and stays when the tag moves.
 struct PulledRow {
   Duration time{};
+  auto fields(this auto& s) { return std::tie(s.time); }
   friend bool operator==(const PulledRow&, const PulledRow&) = default;
 };
 
@@ -213,6 +235,7 @@ struct PulledRow {
 struct SettingRow {
   std::string value;
   std::uint64_t revision = 0;  // log index of the entry that wrote it
+  auto fields(this auto& s) { return std::tie(s.value, s.revision); }
   friend bool operator==(const SettingRow&, const SettingRow&) = default;
 };
 inline constexpr std::size_t kSettingNameMax = 512;
@@ -222,6 +245,7 @@ inline constexpr std::size_t kSettingBytesMax = 16 * 1024;
 /// put once and never changed, whether the content is there or not.
 struct AliasRow {
   Digest content;
+  auto fields(this auto& s) { return std::tie(s.content); }
   friend bool operator==(const AliasRow&, const AliasRow&) = default;
 };
 
@@ -234,12 +258,14 @@ struct MetainfoRow {
   std::vector<std::uint32_t> piece_sums;
   static MetainfoRow of(const MetaInfo& metainfo);
   MetaInfo metainfo(const Digest& digest) const;
+  auto fields(this auto& s) { return std::tie(s.infohash, s.length, s.piece_length, s.piece_sums); }
   friend bool operator==(const MetainfoRow&, const MetainfoRow&) = default;
 };
 
 /// Family `ref`: the manifest of that repository needs this digest. The key says all but this.
 struct RefRow {
   std::optional<TaskKey> verify;  // the task that will look at it; none once it is verified
+  auto fields(this auto& s) { return std::tie(s.verify); }
   friend bool operator==(const RefRow&, const RefRow&) = default;
 };
 
@@ -248,6 +274,7 @@ struct RefName {
   Repository repository;
   Digest manifest;
   PushId push;
+  auto fields(this auto& s) { return std::tie(s.repository, s.manifest, s.push); }
   friend auto operator<=>(const RefName&, const RefName&) = default;
 };
 
@@ -274,6 +301,7 @@ std::string_view name(TaskKind kind);
 struct Claim {
   std::string claimant;  // a node's label
   Duration until{};
+  auto fields(this auto& s) { return std::tie(s.claimant, s.until); }
   friend bool operator==(const Claim&, const Claim&) = default;
 };
 
@@ -299,6 +327,10 @@ struct TaskRow {
   std::string error;  // of the last failure, at most kTaskErrorBytesMax
   std::optional<Claim> claim;
   bool is_open() const { return kind == TaskKind::kWriteBackTag && tag_revision == kOpenRevision; }
+  auto fields(this auto& s) {
+    return std::tie(s.kind, s.digest, s.digests, s.repository, s.tag, s.manifest, s.push, s.target, s.tag_revision,
+                    s.created, s.revision, s.failures, s.error, s.claim);
+  }
   friend bool operator==(const TaskRow&, const TaskRow&) = default;
 };
 inline constexpr std::size_t kTaskErrorBytesMax = 200;
@@ -309,6 +341,7 @@ struct PeerRow {
   std::uint16_t port = 0;
   bool complete = false;
   Duration expires{};
+  auto fields(this auto& s) { return std::tie(s.ip, s.port, s.complete, s.expires); }
   friend bool operator==(const PeerRow&, const PeerRow&) = default;
 };
 

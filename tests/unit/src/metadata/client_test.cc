@@ -264,6 +264,30 @@ TEST_F(MetadataClient, WhoMayOnlyAddTagsMovesNone) {
   EXPECT_EQ(push_image(again).what, ManifestPushed::What::kStored);
 }
 
+TEST_F(MetadataClient, ProposesOnlyWhatTheClusterVersionSupports) {
+  std::uint32_t version = 1;
+  ClientOptions options;
+  options.version = [&version] { return version; };
+  Client gated{port, port.shards(), options};
+  state::AddRef add_ref{digest(1), {app(), digest(2), {}}};
+  EXPECT_TRUE(run(gated.propose(add_ref)));
+
+  add_ref.members_only = true;  // a version 2 extension of a version 1 command
+  for (const state::Command& command : {state::Command(add_ref), state::Command(state::Mount{digest(1), app()})}) {
+    version = 1;
+    const auto before = port.proposals();
+    for (const auto& refused : {run(gated.propose(command)), run(gated.propose_to(port.shards().of(digest(1)), command))}) {
+      ASSERT_FALSE(refused) << state::name(command);
+      EXPECT_EQ(refused.error().code, Code::kUnavailable);
+      EXPECT_TRUE(refused.error().detail.contains("requires cluster version 2"));
+    }
+    EXPECT_EQ(port.proposals(), before);
+    version = 2;
+    EXPECT_TRUE(run(gated.propose(command)));
+    EXPECT_EQ(port.proposals(), before + 1);
+  }
+}
+
 TEST_F(MetadataClient, AProtectedTagNeitherMovesNorGoes) {
   push_blobs();
   ClientOptions options;
