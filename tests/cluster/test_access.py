@@ -1,4 +1,4 @@
-"""Users and rights: the page docs/security.md as it is typed, and what each identity gets at each port."""
+"""Authentication and per-port permissions, including the commands of docs/guides/authentication.md."""
 
 import base64
 import json
@@ -15,7 +15,6 @@ from typing import Any
 import pytest
 
 from tests.harness import (
-    ROOT,
     Cluster,
     MockServer,
     Node,
@@ -27,10 +26,7 @@ from tests.harness import (
     write_layout,
 )
 from tests.harness.access import HASH, PASSWORD, basic, bearer, guarded, push
-from tests.harness.typist import Typist
-
-PAGE = ROOT / "docs/security.md"
-
+from tests.harness.typist import Typist, code_blocks
 
 
 def base64url(content: bytes) -> str:
@@ -39,11 +35,9 @@ def base64url(content: bytes) -> str:
 
 @pytest.mark.needs("skopeo")
 def test_the_page_as_it_is_typed(kraken: str) -> None:
-    with open(PAGE, encoding="utf-8") as file:
-        section = file.read().split("## Users and rights")[1].split("\n##")[0]
-    found = re.findall(r"^```(\w*)\n(.*?)^```$", section, re.MULTILINE | re.DOTALL)
-    make, use = ([line for line in text.splitlines() if line] for language, text in found if not language)
-    (settings,) = (text for language, text in found if language == "yaml")
+    section = "guides/authentication.md", "Passwords (htpasswd)"
+    make, use = (block.splitlines() for block in code_blocks(*section))
+    (settings,) = code_blocks(*section, language="yaml")
     with Cluster(kraken, nodes=1) as cluster:
         node = cluster.nodes[0]
         typist = Typist(kraken, os.path.join(cluster.folder, "typed"))

@@ -25,7 +25,7 @@ from tests.harness import (
 from tests.harness.pulls import check_pull
 from tests.harness.registry_server import docker_registry
 from tests.harness.testfs import Site
-from tests.harness.typist import Typist
+from tests.harness.typist import Typist, code_blocks
 
 
 def test_what_was_pushed_is_pulled_after_every_node_was_wiped(kraken):
@@ -101,19 +101,16 @@ def test_s3_brings_back_what_was_pushed(kraken):
 def test_the_trial_of_the_page_as_it_is_typed(kraken):
     """With its S3 server, and on an address of the test's own."""
     here = os.path.dirname(os.path.abspath(__file__))
-    with open(f"{here}/../../docs/guides/backends.md", encoding="utf-8") as file:
-        section = file.read().split("## To try one")[1].split("\n## ")[0]
-    found = re.findall(r"^```(\w*)\n(.*?)^```$", section, re.MULTILINE | re.DOTALL)
-    settings, (_, typed) = next(text for language, text in found if language == "yaml"), [text for language, text in found if not language]
+    section = "guides/backends.md", "Try a backend locally"
+    (settings,), (typed,) = code_blocks(*section, language="yaml"), code_blocks(*section)
     with Cluster(kraken, nodes=1) as cluster:
         host = cluster.nodes[0].host
         typist = Typist(kraken, os.path.join(cluster.folder, "typed"))
         typist.environment["KRAKEN_HOST"] = host
-        write_layout(os.path.join(typist.folder, "debian"), [random_bytes(2_000_000, 5)])
+        write_layout(os.path.join(typist.folder, "image"), [random_bytes(2_000_000, 5)])
         with open(os.path.join(typist.folder, "trial.yaml"), "w", encoding="utf-8") as file:
             file.write(settings)
-        copy, *commands = typed.replace("127.0.0.1", host).replace("kraken node", f"kraken node --host {host}").splitlines()
-        assert copy.startswith("skopeo copy"), "the image is there already"
+        commands = typed.replace("127.0.0.1", host).replace("kraken node", f"kraken node --host {host}").splitlines()
         with open(os.path.join(typist.folder, "typed.sh"), "w", encoding="utf-8") as file:
             file.write("\n".join(["set -e", *commands, "wait"]))
         printed = typist.type(f"timeout 50 {here}/../servers/s3.py -- bash typed.sh")  # all of them, if one waits in vain

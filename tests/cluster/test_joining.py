@@ -1,4 +1,4 @@
-"""Agents that join by a token or by the shared secret: the page docs/guides/agent-enrollment.md as it is typed, and who is refused."""
+"""Enrollment by join token or shared secret, including the commands of docs/guides/agent-enrollment.md."""
 
 import http.client
 import http.server
@@ -13,10 +13,9 @@ import threading
 import time
 from typing import ClassVar
 
-from tests.harness import ROOT, Agent, Cluster, MockServer, Node, Process, random_bytes, wait_for
-from tests.harness.typist import Typist
+from tests.harness import Agent, Cluster, MockServer, Node, Process, random_bytes, wait_for
+from tests.harness.typist import Typist, code_blocks
 
-PAGE = ROOT / "docs/guides/agent-enrollment.md"
 SHARED = "what-all-of-the-hosts-know"
 DAY = 24 * 3600
 OPENSSL = """\
@@ -112,9 +111,8 @@ def check_pull(node: Node, agent: Agent, seed: int) -> None:
 
 
 def test_the_page_as_it_is_typed(kraken: str) -> None:
-    with open(PAGE, encoding="utf-8") as file:
-        found = re.findall(r"^```(\w*)\n(.*?)^```$", file.read(), re.MULTILINE | re.DOTALL)
-    make, (tokens,), (start,), _ = [text.splitlines() for language, text in found if not language]
+    blocks = code_blocks("guides/agent-enrollment.md", "Enroll agents with a join token")
+    make, (tokens,), (start,), (show,) = (block.splitlines() for block in blocks)
     with Secured(kraken, nodes=3) as cluster:
         agent, typist = cluster.agents[0], cluster.typist
 
@@ -133,7 +131,7 @@ def test_the_page_as_it_is_typed(kraken: str) -> None:
             )
         cluster.wait_ready([agent])
         check_pull(cluster.nodes[1], agent, 1)
-        shown = typist.type(f"kraken cert show {cluster.tls(agent)}/agent.crt")
+        shown = typist.type(show.replace("/var/lib/kraken/agent/tls", cluster.tls(agent)))
         assert "kraken://kraken/agent/" in shown and "127.0.0.1" in shown and "signed by  agents of kraken" in shown, shown
 
         # Later starts have neither --join nor --token.

@@ -1,13 +1,11 @@
-"""The cluster's own users and rights: the commands of docs/security.md as they are typed, and when they count."""
+"""Users and permissions stored in the cluster, including the commands of docs/guides/authorization.md."""
 
 import os
 import re
 
-from tests.harness import ROOT, Cluster, request
+from tests.harness import Cluster, request
 from tests.harness.access import basic, push
-from tests.harness.typist import Typist
-
-PAGE = ROOT / "docs/security.md"
+from tests.harness.typist import Typist, code_blocks
 
 
 def guarded(kraken: str, nodes: int) -> Cluster:
@@ -30,10 +28,8 @@ def typist_on(cluster: Cluster, node: int = 0) -> Typist:
 
 
 def test_the_page_as_it_is_typed(kraken: str) -> None:
-    with open(PAGE, encoding="utf-8") as file:
-        section = file.read().split("### Users and rights of the cluster")[1].split("\n##")[0]
-    (found,) = re.findall(r"^```\n(.*?)^```$", section, re.MULTILINE | re.DOTALL)
-    add, enter, grant, listing, revoke, remove = found.splitlines()
+    blocks = code_blocks("guides/authorization.md", "Manage users and permissions with the CLI")
+    add, enter, grant, listing, revoke_defaults, explain, revoke, remove = "".join(blocks).splitlines()
     with guarded(kraken, nodes=3) as cluster:
         cluster.start()
         typist = typist_on(cluster)
@@ -52,15 +48,16 @@ def test_the_page_as_it_is_typed(kraken: str) -> None:
         listed = typist.type(listing)
         assert re.search(r"group:team-a +push,overwrite +team-a/\*\*", listed) and "group:users" in listed, listed
         assert answers("other/app") == [201] * 3, "a grant takes nothing away"
-        typist.type("kraken revoke group:users all '**'")
+        typist.type(revoke_defaults)
         assert answers("other/app") == [403] * 3
         assert answers() == [201] * 3
-        why = typist.type(f"kraken explain access --host {cluster.nodes[1].host} --as user:alice --repository team-a/app --verb overwrite")
+        explain = explain.replace("10.0.0.1", cluster.nodes[1].host)
+        why = typist.type(explain)
         assert "group:team-a" in why, why
         typist.type(revoke)
         assert answers() == [201] * 3
         assert push(cluster.nodes[0], alice, "team-a/app", "v0", b"another")[0].status == 202
-        typist.type(f"kraken explain access --host {cluster.nodes[1].host} --as user:alice --repository team-a/app --verb overwrite", code=1)
+        typist.type(explain, code=1)
         typist.type(remove)
         assert answers() == [401] * 3
         assert "group:team-a" not in typist.type("kraken user list")

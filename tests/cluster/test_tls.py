@@ -1,10 +1,9 @@
-"""TLS as docs/security.md says it is set up: its commands are typed here, with this cluster's addresses."""
+"""TLS setup, renewal and migration, including the commands of docs/guides/tls.md."""
 
 import contextlib
 import gzip
 import http.client
 import os
-import re
 import shutil
 import signal
 import socket
@@ -15,7 +14,6 @@ from collections.abc import Sequence
 import pytest
 
 from tests.harness import (
-    ROOT,
     SECURE,
     SLACK,
     Answer,
@@ -29,19 +27,11 @@ from tests.harness import (
 )
 from tests.harness.netns import Network
 from tests.harness.released import released_binary
-from tests.harness.typist import Typist
+from tests.harness.typist import Typist, code_blocks
 from tests.harness.workload import Writers
 
-PAGE = ROOT / "docs/security.md"
 NODE_PORTS = (15000, 5000, 15002, 15003, 5003, 15004, 14002)
 FORWARDED = {"X-Forwarded-For": "10.0.0.9"}  # without it whoever comes from 127.0.0.1 may write
-
-
-def blocks() -> list[list[str]]:
-    """The commands of the page, block by block."""
-    with open(PAGE, encoding="utf-8") as file:
-        found = re.findall(r"^```(\w*)\n(.*?)^```$", file.read(), re.MULTILINE | re.DOTALL)
-    return [block.splitlines() for language, block in found if not language]
 
 
 def ask(process: Process, port: int, method: str, target: str, authority: str, client: str = "", headers: dict[str, str] | None = None) -> Answer:
@@ -74,8 +64,8 @@ def test_the_page_as_it_is_typed(kraken: str) -> None:
     with Cluster(kraken, nodes=1, agents=1) as cluster:
         node, agent = cluster.nodes[0], cluster.agents[0]
         typist = Typist(kraken, os.path.join(cluster.folder, "typed"))
-        make, use = blocks()[:2]
-        for command in make:
+        create_ca, issue, use = (block.splitlines() for block in code_blocks("guides/tls.md", "Enable TLS"))
+        for command in create_ca + issue:
             typist.type(command.replace("10.0.0.11", agent.host).replace("10.0.0.1", node.host))
         authority, client = (os.path.join(typist.folder, "pki", name) for name in ("ca.crt", "ci"))
         for process, label in ((node, "origin0"), (agent, "app1")):

@@ -1,9 +1,19 @@
 """Runs commands from the documentation."""
 
 import os
+import re
 import subprocess
+import textwrap
 
-from tests.harness.waiting import SLACK
+from tests.harness import ROOT, SLACK
+
+
+def code_blocks(page: str, heading: str, language: str = "sh") -> list[str]:
+    """Returns the code blocks in one second-level section of a page under docs/."""
+    _, _, rest = (ROOT / "docs" / page).read_text(encoding="utf-8").partition(f"\n## {heading}\n")
+    blocks = re.findall(rf"^ *```{language}\n(.*?)^ *```$", rest.partition("\n## ")[0], re.MULTILINE | re.DOTALL)
+    assert blocks, f"docs/{page} has no {language} block under the heading {heading!r}"
+    return [textwrap.dedent(block) for block in blocks]
 
 
 class Typist:
