@@ -48,12 +48,13 @@ net::Task<Digest> content_of(Client& client, DigestName name) {
     KR_CO_TRY(const auto found, co_await ask(client, name.key(), Read::kLinearizable));
     if (found) co_return *found;
   }
-  co_return fail(Code::kNotFound, "nothing was pushed as {}", name.str());
+  co_return fail(Code::kNotFound, "no content has the digest {}", name.str());
 }
 
 net::Task<> put_alias(Client& client, DigestName name, Digest content) {
   if (!client.knows_sha512())
-    co_return fail(Code::kInvalidArgument, "{}: not every node knows such names yet", name.str());
+    co_return fail(Code::kInvalidArgument, "{}: SHA-512 digests require cluster version 2; run `kraken rollout finish`",
+                   name.str());
   state::PutAlias command{name.key(), content, std::nullopt};
   KR_CO_TRY(const auto outcome, co_await client.propose(std::move(command)));
   if (!outcome.done()) co_return std::unexpected(state::error_of(outcome, name.str()));

@@ -52,7 +52,7 @@ net::Task<std::string> Available::EitherPort::query(ShardId shard, std::string q
   const MonotonicTime began = now();
   const bool lacked = lack_.recent();
   Duration trying = lacked ? Duration::zero() : std::max(patience - kUnsettled, kShortTry);
-  Error last{Code::kUnavailable, "no quorum answers"};
+  Error last{Code::kUnavailable, "no quorum is reachable"};
   for (;;) {
     if (trying > Duration::zero()) {
       auto fresh = co_await below_.query(shard, query, read, trying);
@@ -72,7 +72,7 @@ net::Task<std::string> Available::EitherPort::query(ShardId shard, std::string q
     } else if (own.error().code == Code::kCancelled) {
       co_return std::unexpected(std::move(own).error());
     } else if (waited >= patience) {
-      co_return fail(Code::kUnavailable, "shard {}: {}, and no replica of it is in reach of this node", shard.value(),
+      co_return fail(Code::kUnavailable, "shard {}: {}, and this node cannot reach any of its replicas", shard.value(),
                      last.detail);
     }
     if (waited >= deadline) co_return std::unexpected(std::move(last));

@@ -94,7 +94,7 @@ Result<TagFound> tag_found(state::Answer answered) {
   } else if (auto* plain = std::get_if<state::TagAnswer>(&answered)) {
     answer = std::move(*plain);
   } else {
-    return fail(Code::kCorrupt, "metadata: an answer to another question");
+    return fail(Code::kCorrupt, "metadata: the response type does not match the query");
   }
   if (answer.row && answer.row->tombstone)
     found.tombstone = true;
@@ -262,7 +262,7 @@ net::Task<> Client::note_elsewhere(Repository repository, TagName tag, std::opti
   state::NoteElsewhere command{std::move(repository), std::move(tag), names};
   KR_CO_TRY(const auto outcome, co_await propose(std::move(command)));
   if (outcome.done()) co_return Result<>();
-  co_return std::unexpected(state::error_of(outcome, "what a backend has"));
+  co_return std::unexpected(state::error_of(outcome, "caching of a backend's tag"));
 }
 
 net::Task<std::uint32_t> Client::delete_manifest(Repository repository, Digest manifest, bool tombstone) {
@@ -278,7 +278,7 @@ net::Task<std::uint32_t> Client::delete_manifest(Repository repository, Digest m
   state::Command command = deletion(state::DeleteManifest{repository, manifest, false, tombstone, {.tags = std::move(tags), .remember = remembers()}}, manifest.str());
   KR_CO_TRY(auto outcome, co_await propose(std::move(command)));
   if (outcome.refusal == state::Refusal::kReferenced)
-    co_return fail(Code::kConflict, "index {} of this repository lists it; delete that first", outcome.detail);
+    co_return fail(Code::kConflict, "index {} of this repository references the manifest; delete the index first", outcome.detail);
   if (outcome.refusal == state::Refusal::kTagged)
     co_return fail(Code::kUnavailable, "{}: it was tagged {} at the same time; try again", what, outcome.detail);
   if (!outcome.done()) co_return std::unexpected(state::error_of(outcome, what));

@@ -14,7 +14,7 @@ net::Task<typename Q::Answer> ask(Client& client, ShardId shard, Q question, Rea
   state::Query boxed(std::move(question));
   KR_CO_TRY(state::Answer answer, co_await client.query(shard, std::move(boxed), read));
   if (auto* wanted = std::get_if<typename Q::Answer>(&answer)) co_return std::move(*wanted);
-  co_return fail(Code::kCorrupt, "metadata: an answer to another question");
+  co_return fail(Code::kCorrupt, "metadata: the response type does not match the query");
 }
 
 template <class Q>

@@ -129,13 +129,13 @@ net::Task<BlobRow> Client::leave(Digest digest, StoreId store, std::uint64_t gen
 
 net::Task<BlobRow> Client::lost(Digest digest, StoreId store, std::uint32_t owners) {
   state::Lost command{digest, store, owners};
-  auto row = co_await propose_blob(std::move(command), fmt::format("lost holder of {}", digest.str()));
+  auto row = co_await propose_blob(std::move(command), fmt::format("recording a lost replica of {}", digest.str()));
   co_return row;
 }
 
 net::Task<BlobRow> Client::suspect(Digest digest, StoreId store) {
   state::Suspect command{digest, store};
-  auto row = co_await propose_blob(std::move(command), fmt::format("suspect holder of {}", digest.str()));
+  auto row = co_await propose_blob(std::move(command), fmt::format("recording a corrupt replica of {}", digest.str()));
   co_return row;
 }
 
@@ -147,7 +147,7 @@ net::Task<BlobRow> Client::backed(Digest digest, std::string backend) {
 
 net::Task<BlobRow> Client::unbacked(Digest digest, std::string backend) {
   state::Unbacked command{digest, std::move(backend)};
-  co_return co_await propose_blob(std::move(command), fmt::format("a backend's loss of {}", digest.str()));
+  co_return co_await propose_blob(std::move(command), fmt::format("recording that a backend lost {}", digest.str()));
 }
 
 net::Task<> Client::delete_blob(Digest digest) {
@@ -159,9 +159,8 @@ net::Task<> Client::delete_blob(Digest digest) {
 
 net::Task<> Client::delete_blob_in(Repository repository, Digest digest) {
   if (references_lost())
-    co_return fail(
-        Code::kUnsupported,
-        "no blob is deleted since this cluster lost a quorum for good: what refers to it may have been lost");
+    co_return fail(Code::kUnsupported,
+                   "blob deletion is disabled: this cluster recovered from quorum loss, so references may be missing");
   if (!supports(state::DeleteIn::kWire)) co_return co_await delete_blob(digest);
   const MonotonicTime began = system_clock().monotonic();
   for (Duration pause = std::chrono::milliseconds(5);; pause *= 2) {
@@ -173,7 +172,8 @@ net::Task<> Client::delete_blob_in(Repository repository, Digest digest) {
       co_return std::unexpected(state::error_of(outcome, fmt::format("delete of {}", digest.str())));
     KR_CO_TRY(const auto manifest, co_await get_manifest(repository, *needed_by));
     if (manifest.row)
-      co_return fail(Code::kConflict, "manifest {} of this repository needs it; delete that first", needed_by->str());
+      co_return fail(Code::kConflict, "manifest {} of this repository references the blob; delete the manifest first",
+                     needed_by->str());
     // Deleted a moment ago, and a task takes its references away; or its push goes on.
     if (system_clock().monotonic() - began > kReferencesGoWithin)
       co_return fail(Code::kConflict, "manifest {} is being pushed, or was deleted a moment ago; try again",
@@ -197,7 +197,7 @@ net::Task<state::UnneededAnswer> Client::list_unneeded(ShardId shard, state::Lis
 net::Task<std::uint32_t> Client::enlist(ShardId shard, std::vector<Digest> digests, state::WalkRow walked) {
   state::Enlist command{std::move(digests), options_.hold, std::move(walked)};
   KR_CO_TRY(const auto outcome, co_await propose_to(shard, std::move(command)));
-  if (!outcome.done()) co_return std::unexpected(state::error_of(outcome, "search for what nothing needs"));
+  if (!outcome.done()) co_return std::unexpected(state::error_of(outcome, "scan for unreferenced blobs"));
   co_return outcome.removed;
 }
 
@@ -217,7 +217,7 @@ net::Task<std::optional<BlobRow>> Client::collect(state::Task task) {
   state::Collect command{digest, task.key, task.row.revision, options_.grace, options_.purged_backends};
   KR_CO_TRY(auto outcome, co_await propose(std::move(command)));
   if (!outcome.done())
-    co_return std::unexpected(state::error_of(outcome, fmt::format("collection of {}", digest.str())));
+    co_return std::unexpected(state::error_of(outcome, fmt::format("garbage collection of {}", digest.str())));
   co_return std::move(outcome.blob);
 }
 

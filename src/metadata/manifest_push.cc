@@ -147,7 +147,7 @@ net::Task<> bring_back(Client& client, ManifestReader read, const ManifestPush& 
   if (refs.empty()) co_return Result<>{};
   KR_CO_TRY(const auto missing, co_await add_refs(client, std::move(refs)));
   KR_CO_TRY(const bool in_time, co_await put_brought(client, below.brought, id));
-  if (!in_time || !missing.empty()) co_return fail(Code::kUnavailable, "what index {} lists was deleted meanwhile; try again", index.manifest.str());
+  if (!in_time || !missing.empty()) co_return fail(Code::kUnavailable, "content referenced by index {} was deleted during the push; try again", index.manifest.str());
   co_return Result<>{};
 }
 
@@ -250,9 +250,9 @@ net::Task<std::optional<ManifestPushed>> tag_image(Client& client, KnownImages& 
 
 net::Task<ManifestPushed> push_manifest(Client& client, ManifestPush push, ManifestReader read) {
   if (push.tags.size() > state::kTagsMax)
-    co_return fail(Code::kInvalidArgument, "{} tags in one push; at most {}", push.tags.size(), state::kTagsMax);
+    co_return fail(Code::kInvalidArgument, "the push has {} tags; the limit is {}", push.tags.size(), state::kTagsMax);
   if (push.references.size() > kManifestReferencesMax)
-    co_return fail(Code::kInvalidArgument, "{} references; at most {}", push.references.size(), kManifestReferencesMax);
+    co_return fail(Code::kInvalidArgument, "the manifest has {} references; the limit is {}", push.references.size(), kManifestReferencesMax);
   const std::string what = fmt::format("push of {}@{}", push.repository.str(), push.manifest.str());
   KR_CO_CHECK(co_await look_at_kept(client, push));
   KR_CO_TRY(Below gathered, co_await gather(client, read, push));
@@ -294,7 +294,7 @@ net::Task<ManifestPushed> push_manifest(Client& client, ManifestPush push, Manif
     if (!lists_images) KR_CO_CHECK(co_await bring_back(client, std::move(read), push, id));
     co_return ManifestPushed{ManifestPushed::What::kStored, {}, std::move(outcome.tag)};
   }
-  co_return fail(Code::kUnavailable, "{}: took too long; try again", what);
+  co_return fail(Code::kUnavailable, "{}: timed out; try again", what);
 }
 
 }  // namespace kraken::metadata

@@ -31,11 +31,12 @@ net::Task<> look_at_kept(Client& client, const ManifestPush& push) {
 Error tag_stays(const Client& client, const ManifestPush& push, const std::string& tag) {
   const auto name = TagName::parse(tag);
   if (name && client.protection(push.repository, *name).from_overwrite) return is_protected(push.repository, tag);
-  return {Code::kDenied, fmt::format("{}:{} exists, and you may only add tags", push.repository.str(), tag)};
+  return {Code::kDenied, fmt::format("{}:{} already exists, and you do not have permission to overwrite tags",
+                                     push.repository.str(), tag)};
 }
 
 Error is_protected(const Repository& repository, const std::string& tag) {
-  return {Code::kDenied, fmt::format("{}:{} is protected and stays as it is", repository.str(), tag)};
+  return {Code::kDenied, fmt::format("{}:{} is protected and cannot be changed", repository.str(), tag)};
 }
 
 net::Task<> may_delete(Client& client, Repository repository, TagName tag) {
@@ -57,7 +58,7 @@ net::Task<std::optional<std::vector<TagName>>> tags_that_may_go(Client& client, 
   for (const TagName& tag : names.tags)
     if (client.protection(repository, tag).from_delete) co_return std::unexpected(is_protected(repository, tag.str()));
   if (names.tags.size() >= state::kNeedsShown)
-    co_return fail(Code::kConflict, "{} tags or more name {}, and {} has protected ones: delete tags first",
+    co_return fail(Code::kConflict, "at least {} tags reference {}, and {} has protected tags; delete the tags first",
                    state::kNeedsShown, manifest.str(), repository.str());
   co_return std::move(names.tags);
 }

@@ -41,14 +41,15 @@ net::Task<Looked> look_at(Client& client, ManifestReader read, Repository reposi
   if (!body) {
     const bool too_large = body.error().code == Code::kTooLarge;
     const Code code = body.error().code == Code::kNotFound ? Code::kUnavailable : body.error().code;
-    co_return fail(too_large ? Code::kInvalidArgument : code, "{}, which an index names: {}", child.digest.str(),
-                   body.error().detail);
+    co_return fail(too_large ? Code::kInvalidArgument : code, "manifest {} referenced by the index: {}",
+                   child.digest.str(), body.error().detail);
   }
   auto manifest = Manifest::parse(*body, child.media_type);
   // The index may call it something else than it does itself, which is what it will be served as.
   if (!manifest) manifest = Manifest::parse(*body, "");
   if (!manifest)
-    co_return fail(Code::kInvalidArgument, "{}, which an index names: {}", child.digest.str(), manifest.error().detail);
+    co_return fail(Code::kInvalidArgument, "manifest {} referenced by the index: {}", child.digest.str(),
+                   manifest.error().detail);
   KR_CO_TRY(looked.missing, co_await translate(client, repository, manifest->references));
   ManifestPush push = push_of(std::move(repository), child.digest, body->size(), *std::move(manifest));
   looked.children = push.children;
@@ -84,7 +85,7 @@ net::Task<Reached> reach(Client& client, ManifestReader read, Repository reposit
       brought.push_back(*std::move(looked.brought));
     }
     if (references + children.size() > kReachedReferencesMax)
-      co_return fail(Code::kInvalidArgument, "what the index names refers to more than {} blobs",
+      co_return fail(Code::kInvalidArgument, "the manifests of the index reference more than {} blobs",
                      kReachedReferencesMax);
   }
   std::erase_if(reached.brought, [](const auto& level) { return level.empty(); });

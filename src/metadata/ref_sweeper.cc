@@ -37,7 +37,7 @@ net::Task<Swept> verify_ref(Client& client, state::Task task) {
   } else {
     state::Verified command{row.digest, ref};
     KR_CO_TRY(const auto outcome, co_await client.propose(std::move(command)));
-    if (!outcome.done()) co_return std::unexpected(state::error_of(outcome, "verify of a reference"));
+    if (!outcome.done()) co_return std::unexpected(state::error_of(outcome, "verification of a reference"));
   }
   KR_CO_CHECK(co_await end_task(client, here, std::move(task)));
   co_return decision == state::Sweep::kKeep ? Swept::kKept : Swept::kRemoved;

@@ -15,17 +15,17 @@ void tell_conflict(const Client& client, const Told& told, const state::Outcome&
   const std::string kept = outcome.tag ? outcome.tag->digest.str() : "its delete";
   log::warn("replication.conflict", "tag={} kept=\"{}\" lost={} from={}", name, kept, outcome.detail, told.from);
   if (client.options().conflict)
-    client.options().conflict(
-        fmt::format("{} was pushed in two clusters at once: {} stays; {} was replaced, and can be pulled by its digest",
-                    name, kept, outcome.detail));
+    client.options().conflict(fmt::format(
+        "{} was pushed to two clusters concurrently: {} won; {} was replaced, and can be pulled by its digest", name,
+        kept, outcome.detail));
 }
 
 }  // namespace
 
 metrics::Counter& conflicts() {
-  static metrics::Counter& counter = metrics::counter(
-      "kraken_replication_conflicts_total",
-      "Pushes of one tag in two clusters, of which neither could see the other: the earlier one was replaced");
+  static metrics::Counter& counter =
+      metrics::counter("kraken_replication_conflicts_total",
+                       "Concurrent pushes of the same tag to two clusters, resolved by keeping the later push");
   return counter;
 }
 
@@ -35,7 +35,8 @@ net::Task<std::optional<TagRow>> take_tag(Client& client, Told told) {
   const PushStamp here = client.here();
   const auto ahead_max = static_cast<std::uint64_t>(kClockAheadMax / std::chrono::milliseconds(1));
   if (told.version.push.time_ms > here.time_ms + ahead_max)
-    co_return fail(Code::kInvalidArgument, "the clock of cluster {} is {} s ahead of ours: set one of them right",
+    co_return fail(Code::kInvalidArgument,
+                   "the clock of cluster {} is {} s ahead of this cluster's; synchronize the clocks",
                    told.version.push.cluster, (told.version.push.time_ms - here.time_ms) / 1000);
   const bool is_delete = !told.manifest;
   state::TagTasks tasks = client.tasks_of(told.repository, {told.tag});
@@ -56,7 +57,7 @@ net::Task<std::optional<TagRow>> take_tag(Client& client, Told told) {
   KR_CO_TRY(auto outcome, co_await client.propose(std::move(command)));
   if (outcome.refusal == state::Refusal::kExists)
     co_return std::unexpected(is_protected(told.repository, told.tag.str()));
-  if (!outcome.done()) co_return std::unexpected(state::error_of(outcome, "tag of another cluster"));
+  if (!outcome.done()) co_return std::unexpected(state::error_of(outcome, "replicated tag"));
   if (!outcome.detail.empty()) tell_conflict(client, told, outcome);
   if (outcome.tag && outcome.tag->tombstone) outcome.tag.reset();
   co_return std::move(outcome.tag);
@@ -71,7 +72,7 @@ net::Task<> drop_untagged(Client& client, Repository repository, Digest manifest
   state::DeleteManifestTold command{{std::move(repository), manifest, true, tombstone}, std::move(told)};
   KR_CO_TRY(const auto outcome, co_await client.propose(std::move(command)));
   const bool has_reason = outcome.refusal == state::Refusal::kTagged || outcome.refusal == state::Refusal::kNoManifest;
-  if (!outcome.done() && !has_reason) co_return std::unexpected(state::error_of(outcome, "delete of another cluster"));
+  if (!outcome.done() && !has_reason) co_return std::unexpected(state::error_of(outcome, "replicated delete"));
   co_return Result<>{};
 }
 
@@ -93,7 +94,7 @@ net::Task<Versioned> versioned_tag(Client& client, Repository repository, TagNam
     // Refused where the tag has moved meanwhile: read again, as after success.
     KR_CO_CHECK(co_await client.propose(std::move(command)));
   }
-  co_return fail(Code::kOverloaded, "tag {}:{} moves all the time", repository.str(), tag.str());
+  co_return fail(Code::kOverloaded, "tag {}:{} keeps changing; try again", repository.str(), tag.str());
 }
 
 }  // namespace kraken::metadata

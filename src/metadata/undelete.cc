@@ -27,19 +27,21 @@ net::Task<ManifestPush> push_again(Client& client, ManifestReader read, Reposito
   auto reading = read_manifest(client, std::move(read), repository, digest);
   const auto body = co_await std::move(reading);
   if (!body && body.error().code == Code::kNotFound)
-    co_return fail(Code::kNotFound, "manifest {} has gone from the disks since", digest.str());
+    co_return fail(Code::kNotFound, "manifest {} has been garbage-collected; push it again", digest.str());
   if (!body) co_return std::unexpected(body.error());
   KR_CO_TRY(auto manifest, Manifest::parse(*body, ""));
   KR_CO_TRY(const auto unknown, co_await translate(client, repository, manifest.references));
   if (!unknown.empty())
-    co_return fail(Code::kNotFound, "{}, which it names, has gone from the disks since", unknown.front().str());
+    co_return fail(Code::kNotFound, "referenced manifest {} has been garbage-collected; push it again",
+                   unknown.front().str());
   co_return push_of(std::move(repository), digest, body->size(), std::move(manifest));
 }
 
 net::Task<ManifestPushed> put(Client& client, ManifestPush push, ManifestReader read) {
   KR_CO_TRY(auto pushed, co_await push_manifest(client, std::move(push), std::move(read)));
   if (pushed.what != ManifestPushed::What::kMissing) co_return pushed;
-  co_return fail(Code::kNotFound, "{}, which it needs, has gone from the disks since", pushed.missing.front().str());
+  co_return fail(Code::kNotFound, "referenced blob {} has been garbage-collected; push the image again",
+                 pushed.missing.front().str());
 }
 
 }  // namespace
@@ -63,7 +65,7 @@ net::Task<Undeleted> undelete(Client& client, ManifestReader read, Repository re
     const state::ListDeletedTags question{.repository = repository, .only = *tag, .after = {}};
     KR_CO_TRY(const auto known, co_await ask(client, client.shards().of(repository), question, Read::kLinearizable));
     if (known.tags.empty())
-      co_return fail(Code::kNotFound, "nobody deleted the tag {}:{} lately", repository.str(), tag->str());
+      co_return fail(Code::kNotFound, "tag {}:{} has no recent deletion to undo", repository.str(), tag->str());
     back.manifest = known.tags.front().row.digest;
     tags.push_back(*tag);
   } else {
@@ -83,8 +85,8 @@ net::Task<Undeleted> undelete(Client& client, ManifestReader read, Repository re
     if (pushed.what == ManifestPushed::What::kStored) {
       back.tags.push_back(one);
     } else if (tag != nullptr) {
-      co_return fail(Code::kConflict, "the tag {}:{} was pushed since, and names {}", repository.str(), one.str(),
-                     pushed.tag ? pushed.tag->digest.str() : "another manifest");
+      co_return fail(Code::kConflict, "tag {}:{} was pushed again after its deletion and now references {}",
+                     repository.str(), one.str(), pushed.tag ? pushed.tag->digest.str() : "another manifest");
     }
   }
   co_return back;

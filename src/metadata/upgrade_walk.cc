@@ -19,7 +19,7 @@ net::Task<WalkRow> look_at_indexes(Client& client, ManifestReader read, ShardId 
   for (const auto& index : page.indexes) {
     KR_CO_TRY(const auto lacking, co_await complete_index(client, read, index));
     if (lacking.empty()) continue;
-    log::warn("upgrade.image_incomplete", "index={}@{} names={} of={} what=\"no disk has all of it\"",
+    log::warn("upgrade.image_incomplete", "index={}@{} names={} of={} what=\"some of its blobs are missing\"",
               index.repository.str(), index.manifest.str(), lacking.front().str(), lacking.size());
   }
   if (page.last)
@@ -39,7 +39,7 @@ net::Task<WalkRow> look_at_blobs(Client& client, ShardId shard, std::uint32_t li
   const WalkRow next{.stage = page.last ? WalkStage::kBlobs : WalkStage::kDone, .last = page.last};
   KR_CO_TRY(const auto found, co_await client.enlist(shard, std::move(digests), next));
   if (found > 0)
-    log::info("upgrade.garbage_found", "shard={} blobs={} what=\"no manifest names them, so they will go\"",
+    log::info("upgrade.garbage_found", "shard={} blobs={} what=\"unreferenced blobs will be garbage-collected\"",
               shard.value(), found);
   co_return next;
 }

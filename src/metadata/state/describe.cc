@@ -67,7 +67,7 @@ std::string line(const ManifestRow& row) {
 
 std::string line(const ReferrerRow& row) {
   std::string text = fmt::format("media_type={} size={}", in_quotes(row.media_type), row.size);
-  if (!row.described) return text + " described by its manifest alone";
+  if (!row.described) return text + " (annotations are in the manifest)";
   if (!row.pushed_as.empty()) text += " pushed_as=" + in_quotes(row.pushed_as);
   return text + fmt::format(" artifact_type={} annotations={}", in_quotes(row.artifact_type), in_quotes(row.annotations));
 }
@@ -100,7 +100,7 @@ std::string line(const RefRow& row) {
 }
 
 std::string line(const CollectionRow& row) {
-  return (row.is_kept ? "kept, came without a repository" : "goes if nothing needs it") +
+  return (row.is_kept ? "retained (uploaded without a repository)" : "garbage-collected when unreferenced") +
          (row.task ? fmt::format("; task {} due {}", row.task->id(), seconds(row.task->due)) : std::string());
 }
 
@@ -212,7 +212,7 @@ Described describe(kv::Family family, std::string_view key, std::string_view val
   if (kind == keys::kSecond && family == Family::kTag) {
     if (const auto parts = keys::parse_tag_by_manifest(key))
       return {
-          fmt::format("{} {}@{} is named {}", front, parts->repository.str(), parts->manifest.str(), parts->tag.str()),
+          fmt::format("{} {}@{} is tagged {}", front, parts->repository.str(), parts->manifest.str(), parts->tag.str()),
           value.empty() ? "" : value_line<PushedAs>(value)};
   }
   if (kind == keys::kElsewhere && family == Family::kTag) {
@@ -229,14 +229,14 @@ Described describe(kv::Family family, std::string_view key, std::string_view val
   }
   if (kind == keys::kOpenTask && family == Family::kTag) {
     if (const auto parts = keys::parse_open_task(key))
-      return {fmt::format("{} {}:{} has an open task of write-back", front, parts->repository.str(), parts->tag.str()), ""};
+      return {fmt::format("{} {}:{} has a pending write-back task", front, parts->repository.str(), parts->tag.str()), ""};
   }
   if (kind == keys::kSetting && family == Family::kTag) {
     if (const auto name = keys::parse_setting(key)) return {fmt::format("{} setting={}", front, in_quotes(*name)), value_line<SettingRow>(value)};
   }
   if (kind == keys::kVersions && family == Family::kTag) {
     if (const auto parts = keys::parse_tag_version(key))
-      return {fmt::format("{} {}:{} for other clusters", front, parts->repository.str(), parts->tag.str()), value_line<TagVersionRow>(value)};
+      return {fmt::format("{} {}:{} replication version", front, parts->repository.str(), parts->tag.str()), value_line<TagVersionRow>(value)};
   }
   if (kind == keys::kSecond && family == Family::kManifest) {
     if (const auto parts = keys::parse_referrer(key))
@@ -259,7 +259,7 @@ Described describe(kv::Family family, std::string_view key, std::string_view val
   }
   if (kind == keys::kGone && family == Family::kBlob) {
     if (const auto parts = keys::parse_gone(key))
-      return {fmt::format("{} {} gone from {}", front, parts->digest.str(), parts->repository.str()), value_line<GoneRow>(value)};
+      return {fmt::format("{} {} deleted from {}", front, parts->digest.str(), parts->repository.str()), value_line<GoneRow>(value)};
   }
   if (kind == keys::kMember && family == Family::kBlob) {
     if (const auto parts = keys::parse_member(key)) {
@@ -276,7 +276,7 @@ Described describe(kv::Family family, std::string_view key, std::string_view val
       return {fmt::format("{} {} being deleted from {}", front, parts->digest.str(), parts->backend), value_line<PurgeRow>(value)};
   }
   if (kind == keys::kWalk && family == Family::kBlob)
-    return {front + " walk for what version 1 left behind", value_line<WalkRow>(value)};
+    return {front + " upgrade scan of version 1 data", value_line<WalkRow>(value)};
   if (kind == keys::kSecond && family == Family::kPeer && key.size() == 3)
     return {front + " sweep", "next=" + row_key(family, value)};
   return {fmt::format("{} key={}", front, to_hex(key)), to_hex(value.substr(0, 64))};

@@ -26,29 +26,29 @@ RefusalInfo info_of(Refusal refusal) {
     case Refusal::kWrongGeneration:
       return {"wrong_generation", Code::kConflict, "the record's holders changed since it was read; read it again"};
     case Refusal::kNoMark:
-      return {"no_mark", Code::kConflict, "the upload took too long and was expired; push again"};
+      return {"no_mark", Code::kConflict, "the upload has expired; push again"};
     case Refusal::kMarkNotDue:
       return {"mark_not_due", Code::kConflict, "the upload's deadline has not passed"};
     case Refusal::kReferenced:
       return {"referenced", Code::kConflict, "manifests refer to this blob; delete them first"};
     case Refusal::kMarked:
-      return {"marked", Code::kConflict, "the blob was pushed recently and is held for a day"};
+      return {"marked", Code::kConflict, "the blob was pushed recently and is still in its hold period; try again later"};
     case Refusal::kGraceNotOver:
-      return {"grace_not_over", Code::kConflict, "the grace since it was condemned is not over"};
+      return {"grace_not_over", Code::kConflict, "the blob's garbage collection grace period has not ended"};
     case Refusal::kLastHolder:
       return {"last_holder", Code::kConflict, "nobody else is known to have the bytes"};
     case Refusal::kNotAHolder:
       return {"not_a_holder", Code::kConflict, "the store is not a holder of this blob"};
     case Refusal::kPushTooOld:
-      return {"push_too_old", Code::kUnavailable, "the push took too long; begin again"};
+      return {"push_too_old", Code::kUnavailable, "the push timed out; push again"};
     case Refusal::kNoManifest:
       return {"no_manifest", Code::kNotFound, "the repository does not have this manifest"};
     case Refusal::kTagged:
-      return {"tagged", Code::kConflict, "a tag names this manifest"};
+      return {"tagged", Code::kConflict, "a tag references this manifest; delete the tag first"};
     case Refusal::kNoTag:
       return {"no_tag", Code::kNotFound, "there is no such tag"};
     case Refusal::kRevision:
-      return {"revision", Code::kConflict, "the tag is not what was expected"};
+      return {"revision", Code::kConflict, "the tag does not match the precondition"};
     case Refusal::kNoTask:
       return {"no_task", Code::kNotFound, "there is no such task; it ended or was postponed"};
     case Refusal::kTaskRevision:
@@ -60,7 +60,7 @@ RefusalInfo info_of(Refusal refusal) {
     case Refusal::kNoTombstone:
       return {"no_tombstone", Code::kNotFound, "there is no such tombstone"};
     case Refusal::kExists:
-      return {"exists", Code::kDenied, "the tag exists and may not move"};
+      return {"exists", Code::kDenied, "the tag already exists and cannot be overwritten"};
   }
   return {"?", Code::kInternal, "refused for an unknown reason"};
 }

@@ -252,7 +252,7 @@ TEST_F(MetadataClient, WhoMayOnlyAddTagsMovesNone) {
       const auto refused = run(push_manifest(client_of_version, other));
       ASSERT_FALSE(refused) << version << has_row;
       EXPECT_EQ(refused.error().code, Code::kDenied);
-      EXPECT_EQ(refused.error().detail, "library/app:v1 exists, and you may only add tags");
+      EXPECT_EQ(refused.error().detail, "library/app:v1 already exists, and you do not have permission to overwrite tags");
       EXPECT_FALSE(run(client.get_tag(app(), tagged("new"))).value().row);
       ManifestPush untagged = other;
       untagged.tags.clear();
@@ -304,7 +304,7 @@ TEST_F(MetadataClient, AProtectedTagNeitherMovesNorGoes) {
   };
   ASSERT_TRUE(push(1, {tagged("v1"), tagged("latest")}));
   ASSERT_TRUE(push(1, {tagged("v1"), tagged("latest")})) << "the same again";
-  EXPECT_EQ(push(2, {tagged("latest"), tagged("v1")}).error().detail, "library/app:v1 is protected and stays as it is");
+  EXPECT_EQ(push(2, {tagged("latest"), tagged("v1")}).error().detail, "library/app:v1 is protected and cannot be changed");
   EXPECT_EQ(run(guarded.delete_tag(app(), tagged("v1"))).error().code, Code::kDenied);
   EXPECT_EQ(run(guarded.delete_tag(app(), tagged("v2"))).error().code, Code::kNotFound);
   EXPECT_EQ(run(guarded.delete_manifest(app(), digest(1))).error().code, Code::kDenied);
