@@ -1,7 +1,7 @@
 # Kraken: one binary, `kraken`, and the tests and benchmarks around it.
 # The tree is the architecture: every folder is one static library (consensus/group has its formats in a second), and its DEPS are the edges that docs/design/architecture.md allows.
 cmake_minimum_required(VERSION 3.25)
-project(kraken LANGUAGES CXX)
+project(kraken VERSION 0.3.0 LANGUAGES CXX)
 
 if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang" OR CMAKE_CXX_COMPILER_VERSION VERSION_LESS 19)
   message(FATAL_ERROR "Kraken needs clang 19 (g++ 12 miscompiles coroutines with Boost 1.81). Run ./scripts/setup, then use a preset: cmake --preset release")
@@ -22,10 +22,8 @@ foreach(folder IN ITEMS
   add_subdirectory(${folder})
 endforeach()
 
-if(KRAKEN_SANITIZE)
-  set(KRAKEN_TOGETHER all)
-endif()
-if(KRAKEN_TOGETHER)
-  include(together)
+option(KRAKEN_UNITY "Compile several source files as one translation unit" ON)
+if(KRAKEN_UNITY)
+  include(unity)
 endif()
 include(install)

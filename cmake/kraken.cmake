@@ -143,41 +143,32 @@ function(kraken_optimize target)
   endif()
 endfunction()
 
-# The product's functions are inlined across files when its binary is linked: a twentieth of what a put costs. Objects carry machine code too,
-# so that the many test programs are linked as fast as ever.
-set(KRAKEN_FAT_OBJECTS "")
-if(CMAKE_BUILD_TYPE STREQUAL "Release" AND NOT KRAKEN_SANITIZE AND NOT KRAKEN_QUICK)
-  set(KRAKEN_FAT_OBJECTS -flto=thin -ffat-lto-objects)
-endif()
-
-# What the product's code does under load is known from a recorded run (scripts/pgo): 8 % of what a put costs. Named as seen from the build's
-# folder, where compilers run, so that clones share a compiler cache. A function that changed since is compiled as without it, hence the quiet.
+# The optimised release uses ThinLTO. Its libraries hold only bitcode, so machine code is generated once, and only for what a program calls.
+set(KRAKEN_LTO OFF)
 set(KRAKEN_PGO use CACHE STRING "Release builds: use the recorded profile, or record one")
 set(KRAKEN_PROFILE ${CMAKE_SOURCE_DIR}/cmake/kraken.profdata)
-set(KRAKEN_PROFILE_OPTIONS "")
-if(CMAKE_BUILD_TYPE STREQUAL "Release" AND KRAKEN_PGO STREQUAL "record")
-  set(KRAKEN_PROFILE_OPTIONS -fprofile-generate)
-  target_link_options(kraken_options INTERFACE -fprofile-generate)
-elseif(KRAKEN_FAT_OBJECTS AND EXISTS ${KRAKEN_PROFILE})
-  file(RELATIVE_PATH profile ${CMAKE_BINARY_DIR} ${KRAKEN_PROFILE})
-  set(KRAKEN_PROFILE_OPTIONS -fprofile-use=${profile} -Wno-profile-instr-unprofiled -Wno-profile-instr-out-of-date -Wno-backend-plugin)
-endif()
-
-# Off, a changed file is in the binary after a second instead of a minute.
-option(KRAKEN_LTO "Release builds: inline across files when the product is linked" ON)
-function(kraken_link_time_optimize target)
-  if(KRAKEN_FAT_OBJECTS AND KRAKEN_LTO)
-    target_compile_options(${target} PRIVATE ${KRAKEN_FAT_OBJECTS})
-    target_link_options(${target} PRIVATE ${KRAKEN_FAT_OBJECTS} -Wl,--thinlto-cache-dir=${CMAKE_BINARY_DIR}/generated/thinlto)
+if(CMAKE_BUILD_TYPE STREQUAL "Release" AND NOT KRAKEN_SANITIZE AND NOT KRAKEN_QUICK)
+  set(KRAKEN_LTO ON)
+  target_link_options(kraken_options INTERFACE -flto=thin -Wl,--thinlto-cache-dir=${CMAKE_BINARY_DIR}/generated/thinlto,--thinlto-jobs=all)
+  # The profile (scripts/pgo) names private functions by their file, without its directory: see unity.py.
+  set(KRAKEN_RELEASE_OPTIONS -flto=thin "SHELL:-mllvm -static-func-full-module-prefix=false")
+  if(KRAKEN_PGO STREQUAL "record")
+    list(APPEND KRAKEN_RELEASE_OPTIONS -fprofile-generate)
+    # Counters are placed before the link, so optimising there would not change the profile.
+    target_link_options(kraken_options INTERFACE -fprofile-generate -Wl,--lto-O0,--lto-CGO0)
+  else()
+    # A relative path, so that clones share a compiler cache. Functions that changed since the recording are compiled without it.
+    file(RELATIVE_PATH profile ${CMAKE_BINARY_DIR} ${KRAKEN_PROFILE})
+    list(APPEND KRAKEN_RELEASE_OPTIONS -fprofile-use=${profile} -Wno-profile-instr-unprofiled -Wno-profile-instr-out-of-date -Wno-backend-plugin)
   endif()
-endfunction()
+endif()
 
 function(kraken_library target)
   cmake_parse_arguments(arg "" "" "SOURCES;DEPS" ${ARGN})
   add_library(${target} STATIC ${arg_SOURCES})
   target_link_libraries(${target} PUBLIC kraken_options ${arg_DEPS})
-  target_compile_options(${target} PRIVATE ${KRAKEN_FAT_OBJECTS} ${KRAKEN_PROFILE_OPTIONS})
-  if(KRAKEN_PROFILE_OPTIONS MATCHES "profile-use")
+  if(KRAKEN_LTO)
+    target_compile_options(${target} PRIVATE ${KRAKEN_RELEASE_OPTIONS})
     set_property(SOURCE ${arg_SOURCES} APPEND PROPERTY OBJECT_DEPENDS ${KRAKEN_PROFILE})
   endif()
   kraken_reuse_precompiled(${target} kraken_precompiled_product)
@@ -189,3 +180,10 @@ function(kraken_executable target)
   target_link_libraries(${target} PRIVATE kraken_options ${arg_DEPS})
   kraken_reuse_precompiled(${target} kraken_precompiled_product)
 endfunction()
+
+# The version and commit (src/base/build_info.h), in a library of their own so that a new commit recompiles nothing else.
+set(build_info ${CMAKE_BINARY_DIR}/generated/build_info.cc)
+add_custom_target(kraken_build_info_source BYPRODUCTS ${build_info} VERBATIM
+  COMMAND ${CMAKE_COMMAND} -DSOURCE=${CMAKE_SOURCE_DIR} -DVERSION=${PROJECT_VERSION} -DOUTPUT=${build_info} -P ${CMAKE_SOURCE_DIR}/cmake/build_info.cmake)
+add_library(kraken_build_info STATIC ${build_info})
+target_link_libraries(kraken_build_info PRIVATE kraken_options)

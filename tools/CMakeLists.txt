@@ -14,6 +14,3 @@ if(NOT KRAKEN_SANITIZE AND NOT KRAKEN_FUZZ)
   set(jemalloc PkgConfig::jemalloc)
 endif()
 kraken_executable(kraken SOURCES main.cc ${allocator} DEPS kraken_tools ${jemalloc})
-kraken_link_time_optimize(kraken)
-# Its objects are the same without link-time optimisation, so that going from one to the other (the presets release and quick) only links.
-target_compile_options(kraken PRIVATE ${KRAKEN_FAT_OBJECTS})

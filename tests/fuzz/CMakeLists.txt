@@ -4,8 +4,6 @@ if(KRAKEN_FUZZ)
   target_compile_options(kraken_options INTERFACE -O1 -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all)
   target_link_options(kraken_options INTERFACE -fsanitize=fuzzer-no-link,address,undefined)
   target_compile_definitions(kraken_options INTERFACE _GLIBCXX_ASSERTIONS KRAKEN_SANITIZED=1)
-  # In one piece, compiling is a fifth of the work.
-  set_target_properties(kraken_consensus_raft PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
 endif()
 
 # kraken_fuzz_target(<name> DEPS ...): fuzz_replay_<name> runs the kept corpus in every build; fuzz_<name> is the fuzzer, in the preset `fuzz` alone.

@@ -1,9 +1,9 @@
-#!/usr/bin/env python3
-"""Files that came after the first release pass clang-format, clang-tidy, ruff and, tests aside, mypy: new_files.py ROOT BUILD [--fix]
+"""Runs clang-format, clang-tidy, ruff and (except on tests) mypy on files added after the first release.
 
-first_release.txt has the names of the older ones. What clang-tidy found good is remembered by the hash of the file and
-of its command, in ~/.cache/kraken-lint or $KRAKEN_LINT_CACHE, since a file takes it many seconds. --fix formats them in place.
-ruff and mypy come from PyPI, into BUILD/lint."""
+usage: python3 -m tests.lint.new_files BUILD [--fix]
+
+first_release.txt lists the older files. Clean clang-tidy results are cached in ~/.cache/kraken-lint or $KRAKEN_LINT_CACHE, keyed by the
+file, its project headers and its command. --fix formats the files in place. ruff and mypy are installed from PyPI into BUILD/lint."""
 
 import concurrent.futures
 import hashlib
@@ -15,8 +15,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "cmake"))
-import together
+from cmake import unity
 
 CPP = (".cc", ".h")
 TIDY = "clang-tidy-19"
@@ -60,11 +59,11 @@ def commands(root: Path, build: Path) -> dict[str, dict[str, str]]:
     """By file, as the build compiles it, without what only makes machine code. Files that are compiled as one have that one's command."""
     out = {}
     for entry in json.loads((build / "compile_commands.json").read_text(encoding="utf-8")):
-        entry["command"] = re.sub(r" -(flto=\S+|ffat-lto-objects|fprofile-use=\S+|Wno-profile-\S+|Wno-backend-plugin)", "", entry["command"])
+        entry["command"] = re.sub(r" -(flto=\S+|mllvm \S+|fprofile-use=\S+|Wno-profile-\S+|Wno-backend-plugin)", "", entry["command"])
         entry["command"] = re.sub(r" -o \S+ -c \S+", "", entry["command"])
         path = Path(entry["file"]).resolve()
-        grouped = path.is_relative_to(build / "together")
-        for name in re.findall(r'#include "(.+)"', path.read_text(encoding="utf-8")) if grouped else [path]:
+        grouped = path.is_relative_to(build / "unity")
+        for name in re.findall(r'#include "(.+[.]cc)"', path.read_text(encoding="utf-8")) if grouped else [path]:
             out[str(root / name)] = entry
     return out
 
@@ -72,15 +71,16 @@ def commands(root: Path, build: Path) -> dict[str, dict[str, str]]:
 def key_of(path: Path, root: Path, entry: dict[str, str]) -> str:
     """Of what clang-tidy would say of it, wherever the tree is."""
     portable = entry["command"].replace(str(root), "")
-    return hashlib.sha256(b"\0".join((path.read_bytes(), portable.encode(), (root / ".clang-tidy").read_bytes()))).hexdigest()
+    inputs = [path, root / ".clang-tidy", *sorted(unity.headers_of(path))]
+    return hashlib.sha256(b"\0".join([portable.encode(), *(file.read_bytes() for file in inputs)])).hexdigest()
 
 
 def compiled_alike(paths: list[Path], known: dict[str, dict[str, str]]) -> list[list[Path]]:
     """Groups that can be one translation unit: most of clang-tidy's time goes to the headers."""
     alike: dict[str, list[Path]] = {}
     for path in paths:
-        alike.setdefault(known[str(path)]["command"], []).append(path)
-    return [group for some in alike.values() for group in together.groups(some)]
+        alike.setdefault(known[str(path)]["command"] + str(path.parent), []).append(path)
+    return [[source.path for source in group] for some in alike.values() for group in unity.groups(some)]
 
 
 def tidy(group: list[Path], root: Path, build: Path, known: dict[str, dict[str, str]]) -> str:
@@ -88,7 +88,7 @@ def tidy(group: list[Path], root: Path, build: Path, known: dict[str, dict[str, 
     entry = known[str(group[0])]
     source = group[0]
     if len(group) > 1:
-        text = "".join(f'#include "{path}"\n' for path in group)
+        text = unity.unit_text([unity.parse(path) for path in group])
         source = build / "lint" / f"{hashlib.sha256(text.encode()).hexdigest()[:16]}.cc"
         source.parent.mkdir(exist_ok=True)
         source.write_text(text, encoding="utf-8")
@@ -105,9 +105,9 @@ def tidy(group: list[Path], root: Path, build: Path, known: dict[str, dict[str, 
 
 def main() -> None:
     words = [word for word in sys.argv[1:] if word != "--fix"]
-    if len(words) != 2:
+    if len(words) != 1:
         sys.exit(__doc__)
-    root, build = Path(words[0]).resolve(), Path(words[1]).resolve()
+    root, build = unity.ROOT, Path(words[0]).resolve()
     fix = len(words) != len(sys.argv) - 1
     cache = Path(os.environ.get("KRAKEN_LINT_CACHE", Path.home() / ".cache" / "kraken-lint"))
     names = new_files(root)

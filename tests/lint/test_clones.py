@@ -1,17 +1,17 @@
-#!/usr/bin/env python3
 """A second clone finds in the compiler cache what the first has compiled, and clang-tidy finds the files that are compiled as one."""
 
 import os
 import shutil
 import subprocess
-import tempfile
 from pathlib import Path
 
-import new_files
+import pytest
 
-ROOT = Path(__file__).resolve().parents[2]
+from tests.harness import ROOT
+from tests.lint import new_files
+
 HEADER = "CMakeFiles/kraken_precompiled_product.dir/cmake_pch.hxx.pch"
-GROUP = "src/base/CMakeFiles/kraken_src_base.dir/__/__/together/src/base/assert.cc.o"
+GROUP = "src/base/CMakeFiles/kraken_src_base.dir/__/__/unity/kraken_src_base/assert/unit.cc.o"
 
 
 def configured(clone: Path, comment: str) -> Path:
@@ -38,16 +38,18 @@ def compile_base(build: Path) -> list[str]:
     return log.read_text(encoding="utf-8").splitlines()
 
 
-with tempfile.TemporaryDirectory() as folder:
-    one, other, cache = (Path(folder).resolve() / name for name in ("one", "other", "cache"))
+@pytest.mark.full
+def test_clones_share_the_compiler_cache(tmp_path, monkeypatch):
+    one, other = tmp_path / "one", tmp_path / "other"
+    monkeypatch.setenv("CCACHE_DIR", str(tmp_path / "cache"))
     # Depend mode, as in CI, hashes the most: also what the precompiled header was made of.
-    os.environ.update(CCACHE_DIR=str(cache), CCACHE_DEPEND="1")
+    monkeypatch.setenv("CCACHE_DEPEND", "1")
     first, second = configured(one, "One."), configured(other, "Another.")
 
     known = new_files.commands(one, first)
-    members = [line.split('"')[1] for group in first.glob("together/**/*.cc") for line in group.read_text(encoding="utf-8").splitlines()]
-    assert "tests/unit/consensus/raft/known_bugs_test.cc" in members
-    assert [name for name in members if str(one / name) not in known] == []
+    members = [name for line in (first / "unity/sources.txt").read_text().splitlines() for name in line.split(";")[1:]]
+    assert str(one / "tests/unit/consensus/raft/known_bugs_test.cc") in members
+    assert [name for name in members if name not in known] == []
 
     assert "cache_miss" in compile_base(first)
     assert "direct_cache_hit" in compile_base(second)
