@@ -12,7 +12,8 @@ KRAKEN_PACKAGES=(
   libmariadb-dev libsqlite3-dev
   curl skopeo zstd iproute2 redis-tools mariadb-server-core mariadb-client-core
 )
-# What scripts/test --full needs besides: linters, and what tries the packages.
+KRAKEN_TEST_PACKAGES=(python3-pytest python3-pytest-timeout python3-pytest-xdist python3-markdown-it)
+# For scripts/test --full: linters, and the tools that build and test packages.
 KRAKEN_CHECK_PACKAGES=(clang-format-19 clang-tidy-19 debhelper patchelf lintian systemd systemd-container dbus)
 
 say() { printf '%s\n' "$*" >&2; }
@@ -52,14 +53,25 @@ install_packages() {
     die "apt-get install failed; its last lines above say why"
 }
 
-# build PRESET [-DOPTION=VALUE...] [TARGET...]: configures and builds into build/PRESET. quick is a release that is optimised less, in the same
-# folder: for what wants a binary soon. Where a release has been compiled already, its objects are kept, and only the link is the quick one.
+# package_of_commit: prints the Debian package in dist/ that was built from the checked-out source, if there is one.
+package_of_commit() {
+  local commit
+  commit=$(git -C "$KRAKEN_ROOT" describe --always --dirty --abbrev=7 --exclude='*' 2>/dev/null) || return 0
+  [[ $commit = *-dirty ]] || compgen -G "$KRAKEN_ROOT/dist/kraken_*.${commit}_$(dpkg --print-architecture).deb" || true
+}
+
+# configure PRESET [-DOPTION=VALUE...]: configures build/PRESET. The preset quick is a less optimised release in the same directory; an
+# optimised build that is already there stays optimised.
+configure() {
+  local preset=$1 output
+  if [ "$preset" = quick ] && grep -qs '^KRAKEN_QUICK:BOOL=OFF' "$KRAKEN_ROOT/build/release/CMakeCache.txt"; then preset=release; fi
+  output=$(cmake -S "$KRAKEN_ROOT" --preset "$preset" -DKRAKEN_UNIT_TESTS=ON "${@:2}" 2>&1) || { say "$output"; die "cmake --preset $preset failed"; }
+}
+
+# build PRESET [-DOPTION=VALUE...] [TARGET...]
 build() {
-  local preset=$1 options=(-DKRAKEN_UNIT_TESTS=ON)
+  local preset=$1 options=()
   shift
-  if [ "$preset" = quick ] && grep -qs '^KRAKEN_QUICK:BOOL=OFF' "$KRAKEN_ROOT/build/release/CMakeCache.txt"; then
-    options+=(-DKRAKEN_QUICK=OFF -DKRAKEN_LTO=OFF)
-  fi
   while [[ ${1:-} = -D* ]]; do
     options+=("$1")
     shift
@@ -69,8 +81,8 @@ build() {
   [ "$free_kb" -gt 3000000 ] || die "only $((free_kb / 1024)) MB are free under $KRAKEN_ROOT; a build needs 3 GB: free some and run this again"
   cd "$KRAKEN_ROOT"
   say "Building ($preset) ..."
-  cmake --preset "$preset" "${options[@]}" >"build-$preset.log" 2>&1 || { cat "build-$preset.log" >&2; rm -f "build-$preset.log"; die "cmake --preset $preset failed"; }
-  rm -f "build-$preset.log"
+  configure "$preset" "${options[@]}"
   # With huge pages for its heap the compiler waits less for memory, above all in a virtual machine.
-  GLIBC_TUNABLES=glibc.malloc.hugetlb=1 cmake --build --preset "$preset" ${1:+--target "$@"} >&2 || die "the build failed; the first error above says where"
+  GLIBC_TUNABLES=glibc.malloc.hugetlb=1 cmake --build --preset "$preset" -j "$(nproc)" ${1:+--target "$@"} >&2 ||
+    die "the build failed; see the first error above"
 }

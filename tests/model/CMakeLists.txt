@@ -17,6 +17,5 @@ add_test(NAME model_raft_large COMMAND raft_model --states 10000000 -v)
 add_test(NAME model_raft_instant_large COMMAND raft_model --instant 1 --states 10000000 -v)
 set_tests_properties(model_raft model_raft_instant PROPERTIES TIMEOUT 600 LABELS sim)
 set_tests_properties(model_raft_mutants PROPERTIES TIMEOUT 600 LABELS "sim;mutants")
-# Run by name (scripts/test model_raft_large): longer than --full can wait.
-set_tests_properties(model_raft_large model_raft_instant_large PROPERTIES TIMEOUT 3600 LABELS "sim;soak")
+set_tests_properties(model_raft_large model_raft_instant_large PROPERTIES TIMEOUT 3600 LABELS "sim;long")
 add_dependencies(kraken_tests_asan raft_model)

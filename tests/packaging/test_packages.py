@@ -1,7 +1,5 @@
-"""Each package in a root that has nothing else of this checkout: push, pull, status.
+"""Each package in a root that has nothing else of this checkout: push, pull, status."""
 
-usage: test_packages.py FOLDER [NAME...]       FOLDER/dist has the packages; run it by tests/packaging/run
-"""
 import contextlib
 import glob
 import gzip
@@ -18,10 +16,12 @@ import tarfile
 import time
 from collections.abc import Iterator
 
-from empty_root import Packages, Root, debian_root
+import pytest
 
-SOURCE = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", ".."))
-SLACK = float(os.environ.get("KRAKEN_TEST_SLACK", "1"))
+from tests.harness import ROOT, SLACK
+from tests.packaging.empty_root import Packages, Root, debian_root
+
+pytestmark = [pytest.mark.full, pytest.mark.needs("lintian", "systemd-nspawn", "skopeo")]
 CONFIG = "node:\n  host: 127.0.0.1\nhashstate:\n  127.0.0.1:\n    label: origin0\n    weight: 100\nblobs:\n  reserve: 100MB\n"
 
 
@@ -104,7 +104,7 @@ def copy_scripts(root: Root) -> None:
     """What of a checkout `scripts/install --package` is."""
     os.makedirs(root.path("src/scripts"))
     for name in ("install", "lib.sh"):
-        shutil.copy(f"{SOURCE}/scripts/{name}", root.path(f"src/scripts/{name}"))
+        shutil.copy(f"{ROOT}/scripts/{name}", root.path(f"src/scripts/{name}"))
 
 
 def processes_in(root: Root) -> list[str]:
@@ -123,7 +123,7 @@ def test_the_debian_package_keeps_the_rules(work: str) -> None:
                            check=False, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     assert found.returncode == 0, found.stdout
     # What the manual lists is what the package asks for.
-    listed = re.search(r"<!-- depends -->\n`([^`]*)`", read(os.path.join(SOURCE, "docs", "install.md")))
+    listed = re.search(r"<!-- depends -->\n`([^`]*)`", read(os.path.join(ROOT, "docs", "start", "install.md")))
     depends = subprocess.run(["dpkg-deb", "-f", deb, "Depends"], check=True, stdout=subprocess.PIPE, text=True).stdout.strip()
     libraries = " ".join(re.split(r"[ |(]", one)[0] for one in depends.split(", ") if one.startswith(("lib", "zlib")))
     assert listed and listed.group(1) == libraries, f"docs/start/install.md should list: {libraries}"
@@ -131,7 +131,7 @@ def test_the_debian_package_keeps_the_rules(work: str) -> None:
 
 def test_the_units_are_hardened(work: str) -> None:
     for name in ("kraken-node", "kraken-agent"):
-        unit = f"{SOURCE}/packaging/systemd/{name}.service"
+        unit = f"{ROOT}/packaging/systemd/{name}.service"
         found = subprocess.run(["systemd-analyze", "security", "--offline=true", "--threshold=20", "--no-pager", unit],
                                check=False, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
         assert found.returncode == 0, found.stdout
@@ -171,6 +171,29 @@ def test_the_debian_package_is_installed_upgraded_and_purged(work: str) -> None:
     blobs = [name for _, _, names in os.walk(root.path("var/lib/kraken/blobs")) for name in names]
     pulled = os.listdir(root.path("tmp/again/blobs/sha256"))
     assert pulled and all(any(digest in name for name in blobs) for digest in pulled), (pulled, blobs)
+
+
+def test_install_uses_the_package_of_this_commit(work: str) -> None:
+    deb = the_only(f"{work}/dist/kraken_*.deb")
+    packages = Packages()
+    root = debian_root(f"{work}/checkout", packages, ["apt", "git", *packages.depends_of(deb)])
+    copy_scripts(root)
+    git = ["git", "-C", root.path("src"), "-c", "user.name=test", "-c", "user.email=test@example.org"]
+    for arguments in (["init"], ["add", "."], ["commit", "-m", "Add scripts"]):
+        subprocess.run(git + arguments, check=True)
+    commit = subprocess.check_output([*git, "rev-parse", "--short=7", "HEAD"], text=True).strip()
+    architecture = deb.rpartition("_")[2]
+    own = f"src/dist/kraken_0.3.0+git1.{commit}_{architecture}"
+    write(root.path(f"src/dist/kraken_0.3.0+git2.0000000_{architecture}"), "another commit's")
+    shutil.copyfile(deb, root.path(own))
+
+    assert f"Using /{own}" in root.run("/src/scripts/install", "--no-start")
+    version, built_from = re.match(r"kraken (\S+) \(commit (\w+)", root.run("kraken", "version")).groups()
+    assert re.match(rf"{version}\+git\d+\.{built_from}", root.run("dpkg-query", "-W", "-f", "${Version}", "kraken"))
+
+    with open(root.path("src/scripts/install"), "a", encoding="utf-8") as file:
+        file.write("# edited\n")
+    assert root.run("bash", "-c", "source /src/scripts/lib.sh; package_of_commit") == "", "the package lacks uncommitted changes"
 
 
 # What an operator types on a host with systemd. The host's exit code is the script's.
@@ -241,7 +264,7 @@ def test_the_tarball_runs_wherever_it_is_put(work: str) -> None:
     with tarfile.open(the_only(f"{work}/dist/*.tar.gz")) as tar:
         tar.extractall(folder)
     top = the_only(f"{folder}/kraken-*")
-    host = subprocess.run([sys.executable, f"{SOURCE}/packaging/bundle.py", "--host-libraries", top], check=True, stdout=subprocess.PIPE, text=True).stdout
+    host = subprocess.run([sys.executable, f"{ROOT}/packaging/bundle.py", "--host-libraries", top], check=True, stdout=subprocess.PIPE, text=True).stdout
     for path in host.split():
         os.makedirs(os.path.dirname(folder + path), exist_ok=True)
         shutil.copyfile(path, folder + path)
@@ -260,7 +283,7 @@ def test_the_tarball_runs_wherever_it_is_put(work: str) -> None:
 def test_the_image_is_one_and_runs(work: str) -> None:
     layout = the_only(f"{work}/dist/*.oci")
     subprocess.run(["skopeo", "inspect", f"oci:{layout}"], check=True, stdout=subprocess.DEVNULL)
-    subprocess.run([f"{SOURCE}/scripts/package", "image", "--as-built", "--to", f"{work}/again"], check=True, stderr=subprocess.DEVNULL)
+    subprocess.run([f"{ROOT}/scripts/package", "image", "--as-built", "--to", f"{work}/again"], check=True, stderr=subprocess.DEVNULL)
     assert read(f"{layout}/index.json") == read(the_only(f"{work}/again/*.oci") + "/index.json"), "the same build gives the same image"
 
     def blob(descriptor: dict[str, str]) -> bytes:
@@ -284,23 +307,6 @@ def test_bash_completes_what_the_binary_takes(work: str) -> None:
         try() {{ COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); _kraken; echo "${{COMPREPLY[*]}}"; }}
         try kraken sta; try kraken status --ho; try kraken status -o ""; try kraken config ch; try kraken node --config /etc"""
     with open(f"{work}/completion", "w", encoding="utf-8") as file:
-        subprocess.run([f"{SOURCE}/build/release/tools/kraken", "completion"], check=True, stdout=file)
+        subprocess.run([f"{ROOT}/build/release/tools/kraken", "completion"], check=True, stdout=file)
     said = subprocess.run(["bash", "-c", script], check=True, stdout=subprocess.PIPE, text=True).stdout
     assert said.splitlines() == ["status", "--host", "table json", "check", ""], said
-
-
-def main() -> None:
-    work, names = sys.argv[1], sys.argv[2:]
-    subprocess.run(["mount", "--make-rprivate", "/"], check=True)
-    subprocess.run(["mount", "-t", "proc", "proc", "/proc"], check=True)  # of the processes in here
-    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
-    tests = {name: value for name, value in globals().items() if name.startswith("test_")}
-    for name in names or tests:
-        start = time.monotonic()
-        print(f"[ RUN  ] {name}", flush=True)
-        tests[name](work)
-        print(f"[ OK   ] {name} ({time.monotonic() - start:.1f} s)", flush=True)
-
-
-if __name__ == "__main__":
-    main()
