@@ -1,31 +1,28 @@
 """Killed nodes lose nothing that was acknowledged (issue: what must survive)."""
 import time
 
-from tests.harness import SLACK, wait_for
+import pytest
+
+from tests.harness import SLACK
 from tests.harness.workload import Writers
 
 PAUSE_SECONDS = 2 * 5  # the promise, with five-fold slack for slow machines
 
 
-def grow(writers, blobs, seconds=120):
-    """Until so many more blobs have been acknowledged."""
-    before = writers.acknowledged()[0]
-    wait_for(lambda: writers.acknowledged()[0] >= before + blobs, seconds, f"{blobs} more blobs acknowledged")
-
-
+@pytest.mark.slow
 def test_each_node_killed_in_turn_under_load(kraken, profile):
     with profile(kraken, nodes=3, max_replica=2) as cluster:
         cluster.start()
         writers = Writers(cluster).start()
-        grow(writers, 30)
+        writers.wait_for_more(30)
         for node in cluster.nodes:
             node.kill()
             killed = time.monotonic()
-            grow(writers, 5)
+            writers.wait_for_more(5)
             print(f"  {node.name} killed: five more pushes {time.monotonic() - killed:.2f} s later", flush=True)
             node.start()
             cluster.wait_ready([node])
-            grow(writers, 10)
+            writers.wait_for_more(10)
         longest = writers.stop()
         print(f"  {writers.acknowledged()} blobs and tags acknowledged, longest pause of a writer {longest:.2f} s", flush=True)
         assert longest < PAUSE_SECONDS * SLACK
@@ -36,7 +33,7 @@ def all_killed(kraken, profile, shim):
     with profile(kraken, nodes=3, max_replica=2, shim=shim) as cluster:
         cluster.start()
         writers = Writers(cluster).start()
-        grow(writers, 40 if shim is None else 15, seconds=300)
+        writers.wait_for_more(40 if shim is None else 15, seconds=300)
         for node in cluster.nodes:
             node.process.send_signal(9)
         for node in cluster.nodes:

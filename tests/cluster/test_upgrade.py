@@ -1,13 +1,16 @@
-"""Today's binary and the released one (tests/released): its folders open whole, nodes go forth and back one by one while clients write,
-and only `kraken rollout finish` ends that (docs/operations/upgrade.md)."""
+"""Upgrades from the releases in tests/released, and rollbacks to them (docs/operations/upgrade.md)."""
 import hashlib
 import json
 import os
 import subprocess
+from pathlib import Path
 
-from tests.harness import SLACK, Cluster, digest_of, image_manifest, random_bytes, request, wait_for
+import pytest
+
+from tests.harness import OCI_MANIFEST, SLACK, Cluster, Production, digest_of, image_manifest, random_bytes, request, wait_for
 from tests.harness.disks import QUICK, blobs_on_disk
-from tests.harness.released import ReleasedSubnet, released_binary, unpack
+from tests.harness.pulls import check_pull
+from tests.harness.released import LATEST, RELEASES, ReleasedSubnet, released_binary, unpack
 from tests.harness.testfs import PORT, TestFs
 from tests.harness.workload import Writers
 
@@ -29,6 +32,30 @@ def check_promises(nodes, kept):
     for number, (digest, blob) in enumerate(kept["blobs"].items()):
         content = nodes[number % len(nodes)].pull_blob(blob["repository"], digest)
         assert len(content) == blob["bytes"] and digest_of(content) == digest, digest
+    if "version2" in kept:
+        check_version_2(nodes, kept["version2"])
+
+
+def check_version_2(nodes, kept):
+    """Referrers, SHA-512 digests, and the requests that protection and references make the cluster refuse."""
+    for node in nodes:
+        for target, descriptors in kept["referrers"].items():
+            listed = node.registry("GET", target).json()["manifests"]
+            assert len(listed) == len(descriptors) and all(one in listed for one in descriptors), (node.name, target, listed)
+        for target, digest in kept["sha512"].items():
+            body = node.registry("GET", target, headers={"Accept": OCI_MANIFEST}).body
+            assert "sha512:" + hashlib.sha512(body).hexdigest() == digest, (node.name, target)
+        for reason, method, target, body, status in kept["refused"]:
+            assert node.registry(method, target, body=body, headers={"Content-Type": OCI_MANIFEST}).status == status, (node.name, reason, target)
+
+
+def restore(cluster, release):
+    """Gives the nodes the release's data and the configuration that it was written with."""
+    kept = unpack(cluster.folder, release)
+    for node in cluster.nodes:
+        Path(node.config).write_text(Path(cluster.folder, "node.yaml").read_text() + f"node: {{host: {node.host}}}\n")
+        node.environment["KRAKEN_DATA"] = node.folder
+    return kept
 
 
 def start(cluster, node, binary):
@@ -54,6 +81,50 @@ def push_by_sha512(node, status):
     answer = node.registry("POST", f"/v2/r/x/blobs/uploads/?digest={name}", body=b"content")
     assert answer.status == status, answer
     return name
+
+
+def roll_under_load(cluster, binary, writers):
+    """Replaces one process at a time. Writes must succeed in every mix of versions."""
+    for process in cluster.nodes + cluster.agents:
+        replace(cluster, [process], binary)
+        assert os.path.samefile(f"/proc/{process.running.pid}/exe", binary)
+        writers.wait_for_more(5)
+
+
+@pytest.mark.parametrize("release", RELEASES)
+def test_the_data_of_each_release_opens(kraken, release):
+    with Cluster(kraken, subnet=ReleasedSubnet()) as cluster:
+        kept = restore(cluster, release)
+        nodes = cluster.start().nodes
+        check_promises(nodes, kept)
+        assert nodes[0].status()["rollout"]["version"] == RELEASES[release]
+        manifest, _ = nodes[0].push_image("library/new", "v1", [b"written after the upgrade"])
+        check_pull(nodes[2], "library/new", "v1", manifest, [b"written after the upgrade"])
+
+
+def test_the_data_of_the_latest_release_survives_upgrade_and_rollback(kraken, tmp_path):
+    old = released_binary(str(tmp_path), LATEST)
+    with Cluster(old, subnet=ReleasedSubnet()) as cluster:
+        kept = restore(cluster, LATEST)
+        writers = Writers(cluster.start(), threads=2, blob_bytes=2_000).start()
+        for binary in (kraken, old):
+            roll_under_load(cluster, binary, writers)
+            check_promises(cluster.nodes, kept)
+        writers.stop()
+        writers.check(cluster.nodes)
+
+
+def test_a_production_cluster_of_the_latest_release_is_upgraded_and_rolled_back(kraken, tmp_path):
+    old = released_binary(str(tmp_path), LATEST)
+    with Production(old, agents=1) as cluster:
+        writers = Writers(cluster.start(), threads=2, blob_bytes=2_000).start()
+        for tag, binary in (("before-upgrade", kraken), ("before-rollback", old)):
+            layers = [random_bytes(2_000_000, tag)]
+            manifest, _ = cluster.nodes[0].push_image("team-a/app", tag, layers)
+            roll_under_load(cluster, binary, writers)
+            check_pull(cluster.agents[0], "team-a/app", tag, manifest, layers)
+        writers.stop()
+        writers.check(cluster.nodes)
 
 
 def test_released_folders_open_and_nodes_go_forth_and_back(kraken):

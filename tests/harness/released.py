@@ -13,6 +13,7 @@ from tests.harness.prerequisites import require_program
 
 RELEASED = ROOT / "tests/released"
 RELEASES = {"a5d13ac": 1, "3a4cc6c": 2}  # commit: cluster version, oldest first
+LATEST = list(RELEASES)[-1]
 
 
 class ReleasedSubnet:

@@ -10,6 +10,7 @@ from tests.harness.client import UNREACHABLE
 from tests.harness.cluster import Cluster
 from tests.harness.images import digest_of, image_manifest, random_bytes
 from tests.harness.processes import Node
+from tests.harness.waiting import wait_for
 
 
 class Writers:
@@ -88,6 +89,10 @@ class Writers:
     def acknowledged(self) -> tuple[int, int]:
         with self.lock:
             return len(self.blobs), sum(entry[0] is not None for entry in self.tags.values())
+
+    def wait_for_more(self, blobs: int, seconds: float = 120) -> None:
+        goal = self.acknowledged()[0] + blobs
+        wait_for(lambda: self.acknowledged()[0] >= goal, seconds, f"{blobs} more blobs are acknowledged")
 
     def stop(self) -> float:
         self.stopping.set()
