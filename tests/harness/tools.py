@@ -28,6 +28,7 @@ class Tools:
     history_check = Artifact("tests/history/history_check")
     nemesis_shim = Artifact("tests/nemesis/libnemesis_shim.so")
     silent_names = Artifact("tests/fault/libsilent_names.so")
+    unit_storage_backend = Artifact("tests/unit/storage/backend/unit_storage_backend")
 
     def __init__(self, build: Path, kraken: str | None = None) -> None:
         self.build = build
