@@ -23,20 +23,21 @@ Result<> check_subject(const std::string& text) {
   for (const std::string_view kind : {"user:", "agent:", "group:"})
     if (text.starts_with(kind) && text.size() > kind.size()) return {};
   return fail(Code::kInvalidArgument,
-              "\"{}\" is nobody; it is user:NAME, agent:LABEL, group:users, group:agents, group:NAME or anyone", text);
+              "invalid subject \"{}\"; use user:NAME, agent:LABEL, group:users, group:agents, group:NAME or anyone",
+              text);
 }
 
 Result<> check_verb(const std::string& text) {
   if (std::ranges::find(kVerbs, text) != kVerbs.end()) return {};
-  return fail(Code::kInvalidArgument, "\"{}\" is no right; there are {}", text, fmt::join(kVerbs, ", "));
+  return fail(Code::kInvalidArgument, "unknown permission \"{}\"; use one of {}", text, fmt::join(kVerbs, ", "));
 }
 
 Result<std::vector<std::string>> words_of(const Tree& tree, Result<> (*check)(const std::string&)) {
   if (tree.kind != Tree::Kind::kList || tree.list.empty())
-    return fail(Code::kInvalidArgument, "wants a list with something in it");
+    return fail(Code::kInvalidArgument, "must be a non-empty list");
   std::vector<std::string> out;
   for (const Tree& item : tree.list) {
-    if (item.kind != Tree::Kind::kScalar) return fail(Code::kInvalidArgument, "has a value that is no word");
+    if (item.kind != Tree::Kind::kScalar) return fail(Code::kInvalidArgument, "must contain only strings");
     KR_CHECK(check(item.scalar));
     out.push_back(item.scalar);
   }
@@ -44,7 +45,7 @@ Result<std::vector<std::string>> words_of(const Tree& tree, Result<> (*check)(co
 }
 
 Result<AccessRule> rule_of(const Tree& tree) {
-  if (tree.kind != Tree::Kind::kMap) return fail(Code::kInvalidArgument, "is no {{repositories, to, may}}");
+  if (tree.kind != Tree::Kind::kMap) return fail(Code::kInvalidArgument, "must be a map of {{repositories, to, may}}");
   AccessRule rule;
   for (const auto& [key, value] : tree.map) {
     auto* const part = key == "repositories" ? &rule.repositories
@@ -52,14 +53,14 @@ Result<AccessRule> rule_of(const Tree& tree) {
                        : key == "may"        ? &rule.may
                                              : nullptr;
     if (part == nullptr)
-      return fail(Code::kInvalidArgument, "has the key \"{}\"; there are repositories, to and may", key);
+      return fail(Code::kInvalidArgument, "has the unknown key \"{}\"; valid keys are repositories, to and may", key);
     const auto check = part == &rule.repositories ? check_pattern : part == &rule.to ? check_subject : check_verb;
     auto words = words_of(value, check);
     if (!words) return std::unexpected(std::move(words).error().within(key));
     *part = *std::move(words);
   }
   if (rule.repositories.empty() || rule.to.empty() || rule.may.empty())
-    return fail(Code::kInvalidArgument, "needs all of repositories, to and may");
+    return fail(Code::kInvalidArgument, "requires `repositories`, `to` and `may`");
   return rule;
 }
 
@@ -70,17 +71,18 @@ Result<> check(const AccessRule& rule) {
   for (const std::string& text : rule.to) KR_CHECK(check_subject(text));
   for (const std::string& text : rule.may) KR_CHECK(check_verb(text));
   if (rule.repositories.empty() || rule.to.empty() || rule.may.empty())
-    return fail(Code::kInvalidArgument, "a rule needs repositories, somebody and a right");
+    return fail(Code::kInvalidArgument, "a rule requires a repository pattern, a subject and a permission");
   return {};
 }
 
 Result<std::vector<AccessRule>> access_rules_of(const Tree& tree) {
-  if (tree.kind != Tree::Kind::kList) return fail(Code::kInvalidArgument, "is a list of {{repositories, to, may}}");
+  if (tree.kind != Tree::Kind::kList)
+    return fail(Code::kInvalidArgument, "must be a list of {{repositories, to, may}}");
   if (tree.list.size() > kRulesMax) return fail(Code::kInvalidArgument, "has more than {} rules", kRulesMax);
   std::vector<AccessRule> out;
   for (const Tree& entry : tree.list) {
     auto rule = rule_of(entry);
-    if (!rule) return fail(Code::kInvalidArgument, "has a rule ({}) that {}", entry.where(), rule.error().detail);
+    if (!rule) return fail(Code::kInvalidArgument, "has an invalid rule ({}): {}", entry.where(), rule.error().detail);
     out.push_back(*std::move(rule));
   }
   return out;

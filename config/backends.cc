@@ -44,7 +44,7 @@ Result<> read(const std::string& text, std::uint64_t& bytes) {
 }
 Result<> read(const std::string& text, std::uint32_t& count) {
   KR_TRY(const std::uint64_t value, parse_integer(text));
-  if (value > kCountMax) return fail(Code::kInvalidArgument, "\"{}\" is more than {}", text, kCountMax);
+  if (value > kCountMax) return fail(Code::kInvalidArgument, "\"{}\" exceeds the maximum of {}", text, kCountMax);
   count = static_cast<std::uint32_t>(value);
   return {};
 }
@@ -53,7 +53,7 @@ Result<> read(const Tree& tree, Backend& side);
 /// One value, but where the member has several.
 template <class Member>
 Result<> read(const Tree& tree, Member& out) {
-  if (tree.kind != Tree::Kind::kScalar) return fail(Code::kInvalidArgument, "it takes one value");
+  if (tree.kind != Tree::Kind::kScalar) return fail(Code::kInvalidArgument, "expected a single value");
   return read(tree.scalar, out);
 }
 /// A list, or one value with commas: a variable of the environment may name several.
@@ -67,15 +67,15 @@ Result<> read(const Tree& tree, std::vector<std::string>& out) {
     }
     return {};
   }
-  if (tree.kind != Tree::Kind::kList) return fail(Code::kInvalidArgument, "it takes a list");
+  if (tree.kind != Tree::Kind::kList) return fail(Code::kInvalidArgument, "expected a list");
   for (const Tree& item : tree.list) KR_CHECK(read(item, out.emplace_back()));
   return {};
 }
 Result<> read(const Tree& tree, std::vector<NamedFile>& out) {
-  if (tree.kind != Tree::Kind::kList) return fail(Code::kInvalidArgument, "it takes a list");
+  if (tree.kind != Tree::Kind::kList) return fail(Code::kInvalidArgument, "expected a list");
   for (const Tree& item : tree.list) {
     const Tree* const path = item.find("path");
-    if (path == nullptr) return fail(Code::kInvalidArgument, "it takes a list of {{path: file}}");
+    if (path == nullptr) return fail(Code::kInvalidArgument, "expected a list of {{path: file}}");
     KR_CHECK(read(*path, out.emplace_back().path));
   }
   return {};
@@ -116,11 +116,11 @@ class Reader {
         out_.name = value.scalar;
       } else if (key == "durable") {
         const auto durable = parse_boolean(value.scalar);
-        if (!durable) wrong(value, fmt::format("has a durable that cannot be read: {}", durable.error().detail));
+        if (!durable) wrong(value, fmt::format("has an invalid `durable`: {}", durable.error().detail));
         if (durable) out_.durable = *durable;
       } else if (key == "must_ready") {
         const auto must = parse_boolean(value.scalar);
-        if (!must) wrong(value, fmt::format("has a must_ready that cannot be read: {}", must.error().detail));
+        if (!must) wrong(value, fmt::format("has an invalid `must_ready`: {}", must.error().detail));
         if (must) out_.must_ready = *must;
       } else if (key == "delete") {
         out_.deletes = value.scalar != "never";  // doubts.cc says what else does not happen
@@ -136,27 +136,27 @@ class Reader {
       } else if (key == "backend") {
         read_backend(value);
       } else {
-        out_.ignored.push_back(fmt::format("{}: {} of a backend is not in this version", value.where(), key));
+        out_.ignored.push_back(fmt::format("{}: backend key {} is not supported and is ignored", value.where(), key));
       }
     }
     check_names();
     check_tls();
-    if (out_.type.empty()) wrong(entry_, "names no backend; one is `backend: {testfs: {addr: ..}}`");
+    if (out_.type.empty()) wrong(entry_, "has no backend type; add one, such as `backend: {testfs: {addr: ..}}`");
     if (!out_.wrong.empty()) out_.settings = std::monostate();
     return std::move(out_);
   }
 
  private:
   void wrong(const Tree& at, const std::string& what) {
-    out_.wrong.push_back(fmt::format("{}: an entry of backends {}", at.where(), what));
+    out_.wrong.push_back(fmt::format("{}: backend entry {}", at.where(), what));
   }
 
   void check_names() {
-    if (out_.names.empty()) return wrong(entry_, "has no `namespace`, which says whose content it keeps; all is `.*`");
+    if (out_.names.empty()) return wrong(entry_, "has no `namespace`; use `.*` to match all repositories");
     const re2::RE2 pattern(out_.names, re2::RE2::Quiet);
     if (pattern.ok()) return;
-    wrong(entry_,
-          fmt::format("has the namespace \"{}\", which is no regular expression: {}", out_.names, pattern.error()));
+    wrong(entry_, fmt::format("has the namespace \"{}\", which is not a valid regular expression: {}", out_.names,
+                              pattern.error()));
   }
 
   void read_tls(const Tree& tls) {
@@ -166,22 +166,24 @@ class Reader {
                                : key == "key"  ? &out_.tls.key
                                                : nullptr;
       if (out == nullptr || value.kind != Tree::Kind::kScalar) {
-        wrong(value, fmt::format("has the tls \"{}\"; it takes the files `ca`, `cert` and `key`", key));
+        wrong(value,
+              fmt::format("has the invalid tls key \"{}\"; tls takes the file paths `ca`, `cert` and `key`", key));
       } else {
         *out = value.scalar;
       }
     }
-    if (tls.kind != Tree::Kind::kMap) wrong(tls, "has a tls without the files `ca`, `cert` and `key`");
+    if (tls.kind != Tree::Kind::kMap)
+      wrong(tls, "has an invalid `tls`; expected a map of the file paths `ca`, `cert` and `key`");
   }
   void check_tls() {
     if (out_.tls == Backend::Tls()) return;
-    if (!out_.tls.key.empty() && out_.tls.cert.empty()) wrong(entry_, "has a tls with a key and no `cert`");
+    if (!out_.tls.key.empty() && out_.tls.cert.empty()) wrong(entry_, "sets tls.key without tls.cert");
     const auto* const registry = std::get_if<RegistryBackend>(&out_.settings);
     if (registry != nullptr && !registry->certificate.empty() && !out_.tls.cert.empty())
-      wrong(entry_, "has a certificate in `tls` and in `security.tls.client`; take one");
+      wrong(entry_, "sets a certificate in both `tls` and `security.tls.client`; remove one");
     if (out_.type == "testfs" || out_.type.starts_with("redis"))
       out_.ignored.push_back(
-          fmt::format("{}: tls means nothing to a {}, which is spoken to without", entry_.where(), out_.type));
+          fmt::format("{}: tls is ignored because the {} backend does not use TLS", entry_.where(), out_.type));
   }
 
   void read_concurrency(const Tree& value) {
@@ -189,8 +191,8 @@ class Reader {
     if (count && *count >= 1 && *count <= kConcurrencyMax) {
       out_.concurrency = static_cast<std::uint32_t>(*count);
     } else {
-      wrong(value,
-            fmt::format("has the concurrency \"{}\"; it is a number from 1 to {}", value.scalar, kConcurrencyMax));
+      wrong(value, fmt::format("has the invalid concurrency \"{}\"; use a number from 1 to {}", value.scalar,
+                               kConcurrencyMax));
     }
   }
 
@@ -198,8 +200,7 @@ class Reader {
     const auto done = read(value, out_.allow_redirect);
     const auto list = HostList::parse(out_.allow_redirect);
     if (!done || !list)
-      wrong(value,
-            fmt::format("has an allow_redirect that cannot be read: {}", (done ? list.error() : done.error()).detail));
+      wrong(value, fmt::format("has an invalid allow_redirect: {}", (done ? list.error() : done.error()).detail));
   }
 
   void read_bandwidth(const Tree& bandwidth) {
@@ -213,11 +214,11 @@ class Reader {
       } else if (key == "ingress_bits_per_sec") {
         done = read_bits(value, out_.bandwidth.ingress_bits_per_sec);
       } else if (key == "token_size") {
-        out_.ignored.push_back(fmt::format("{}: token_size means nothing here", value.where()));
+        out_.ignored.push_back(fmt::format("{}: token_size is ignored", value.where()));
       } else {
-        wrong(value, fmt::format("has the bandwidth \"{}\", which nobody knows", key));
+        wrong(value, fmt::format("has the unknown bandwidth key \"{}\"", key));
       }
-      if (!done) wrong(value, fmt::format("has a {} that cannot be read: {}", key, done.error().detail));
+      if (!done) wrong(value, fmt::format("has an invalid {}: {}", key, done.error().detail));
     }
     if (!is_on) out_.bandwidth = {};
   }
@@ -231,7 +232,7 @@ class Reader {
     for (const auto& [key, value] : backend.map) {
       if (key == "name_path") continue;
       if (!out_.type.empty())
-        return wrong(backend, fmt::format("names two backends, {} and {}; take one", out_.type, key));
+        return wrong(backend, fmt::format("has two backend types, {} and {}; remove one", out_.type, key));
       out_.type = key;
       read_type(value, name_path);
     }
@@ -248,7 +249,8 @@ class Reader {
     if (out_.type == "sql") return read_settings<SqlBackend>(tree, name_path);
     if (out_.type == "http") return read_settings<HttpBackend>(tree, name_path);
     if (out_.type == "shadow") return read_settings<ShadowBackend>(tree, name_path);
-    if (out_.type != kNoop) wrong(tree, fmt::format("has the backend \"{}\", which nobody knows", out_.type));
+    if (out_.type != kNoop)
+      wrong(tree, fmt::format("has the unknown backend type \"{}\"; see docs/guides/backends.md", out_.type));
   }
 
   template <class Settings>
@@ -257,13 +259,14 @@ class Reader {
     BackendCheck checked = check(read, out_.type);
     for (const std::string& what : checked.wrong) wrong(tree, what);
     for (const std::string& what : checked.ignored)
-      out_.ignored.push_back(fmt::format("{}: an entry of backends {}", tree.where(), what));
+      out_.ignored.push_back(fmt::format("{}: backend entry {}", tree.where(), what));
     if (out_.name.empty()) out_.name = std::move(checked.name);
     if constexpr (std::is_same_v<Settings, ShadowBackend>)
       for (const Backend& side : read.sides) std::ranges::copy(side.ignored, std::back_inserter(out_.ignored));
     out_.settings = std::move(read);
     if (!out_.keeps_blobs() && !out_.keeps_tags())
-      wrong(tree, fmt::format("keeps nothing: a {} has no use for the name_path {}", out_.type, out_.name_path()));
+      wrong(tree,
+            fmt::format("would store nothing: type {} does not support name_path {}", out_.type, out_.name_path()));
   }
 
   template <class Settings>
@@ -273,8 +276,8 @@ class Reader {
     if constexpr (requires { out.name_path; }) {
       if (name_path != nullptr) out.name_path = name_path->scalar;
       if (!out.name_path.empty() && std::ranges::find(kNamePaths, out.name_path) == kNamePaths.end())
-        wrong(tree,
-              fmt::format("has the name_path \"{}\"; it is one of {}", out.name_path, fmt::join(kNamePaths, ", ")));
+        wrong(tree, fmt::format("has the invalid name_path \"{}\"; use one of {}", out.name_path,
+                                fmt::join(kNamePaths, ", ")));
     }
     return out;
   }
@@ -285,11 +288,12 @@ class Reader {
       const std::string path = prefix + key;
       if (value.kind == Tree::Kind::kNull) continue;  // leaves the default
       if (std::ranges::find(kKeysLater, path) != kKeysLater.end()) {
-        out_.ignored.push_back(fmt::format("{}: {} of a {} is not in this version", value.where(), path, out_.type));
+        out_.ignored.push_back(
+            fmt::format("{}: {} of the {} backend is not supported and is ignored", value.where(), path, out_.type));
         continue;
       }
       if (std::ranges::find(kKeysWithoutMeaning, path) != kKeysWithoutMeaning.end()) {
-        out_.ignored.push_back(fmt::format("{}: {} of {} means nothing here", value.where(), path, out_.type));
+        out_.ignored.push_back(fmt::format("{}: {} of the {} backend is ignored", value.where(), path, out_.type));
         continue;
       }
       bool is_known = false;
@@ -298,13 +302,13 @@ class Reader {
         if (field != path) return;
         is_known = true;
         auto done = read(from, member);
-        if (!done) wrong(from, fmt::format("has a {} that cannot be read: {}", field, done.error().detail));
+        if (!done) wrong(from, fmt::format("has an invalid {}: {}", field, done.error().detail));
       });
       if (!is_known && value.kind == Tree::Kind::kMap) {
         take(path + ".", value, out);
         continue;
       }
-      if (!is_known) wrong(value, fmt::format("has the key \"{}\", which a {} does not have", path, out_.type));
+      if (!is_known) wrong(value, fmt::format("has the unknown key \"{}\" for type {}", path, out_.type));
     }
   }
 
@@ -339,7 +343,7 @@ BackendCheck check(ShadowBackend& shadow, const std::string&) {
   BackendCheck out{.name = fmt::format("shadow:{}+{}", shadow.sides[0].name, shadow.sides[1].name), .wrong = {}};
   for (const Backend& side : shadow.sides) {
     if (std::holds_alternative<std::monostate>(side.settings))
-      out.wrong.emplace_back("has a shadow that needs `active_backend` and `shadow_backend`, each with a backend");
+      out.wrong.emplace_back("of type shadow requires both `active_backend` and `shadow_backend`");
   }
   return out;
 }
@@ -370,7 +374,7 @@ std::vector<Backend> backends_of(const Tree& tree) {
   for (const Tree& entry : tree.list) out.push_back(Reader(entry).read_entry());
   if (tree.kind == Tree::Kind::kScalar || tree.kind == Tree::Kind::kMap)
     out.emplace_back().wrong.push_back(
-        fmt::format("{}: backends is a list; begin each entry with a dash", tree.where()));
+        fmt::format("{}: backends must be a list; begin each entry with a dash", tree.where()));
   return out;
 }
 

@@ -27,7 +27,7 @@ Result<> take_host(std::string_view address, MysqlServer& server) {
   const std::string_view port = address.substr(colon + 1);
   const auto [end, ec] = std::from_chars(port.data(), port.data() + port.size(), server.port);
   if (ec != std::errc() || end != port.data() + port.size() || server.port == 0)
-    return fail(Code::kInvalidArgument, "its port is not a number from 1 to 65535");
+    return fail(Code::kInvalidArgument, "the port must be a number from 1 to 65535");
   return {};
 }
 
@@ -38,12 +38,11 @@ Result<> take_address(std::string_view text, MysqlServer& server) {
   std::string_view address;
   if (open != std::string_view::npos) {
     if (!text.ends_with(')'))
-      return fail(Code::kInvalidArgument, "its address has no closing parenthesis before the /");
+      return fail(Code::kInvalidArgument, "the address has no closing parenthesis before the /");
     address = text.substr(open + 1, text.size() - open - 2);
   }
   if (network.empty() || network == "tcp") return take_host(address, server);
-  if (network != "unix")
-    return fail(Code::kInvalidArgument, "it reaches its server neither by tcp(..) nor by unix(..)");
+  if (network != "unix") return fail(Code::kInvalidArgument, "the address must be tcp(..) or unix(..)");
   server.socket = address.empty() ? "/tmp/mysql.sock" : address;
   server.host = "localhost";
   return {};
@@ -57,7 +56,7 @@ Result<> take_tls(std::string_view value, MysqlServer& server) {
     return {};
   }
   const auto is_on = parse_boolean(value);
-  if (!is_on) return fail(Code::kInvalidArgument, "its tls is none of true, false, skip-verify and preferred");
+  if (!is_on) return fail(Code::kInvalidArgument, "tls must be true, false, skip-verify or preferred");
   server.tls = *is_on ? Tls::kVerified : Tls::kNone;
   return {};
 }
@@ -66,7 +65,7 @@ Result<> take_parameter(std::string_view name, std::string_view value, MysqlServ
   if (name == "tls") return take_tls(value, server);
   if (name == "allowCleartextPasswords") {
     const auto may = parse_boolean(value);
-    if (!may) return fail(Code::kInvalidArgument, "its allowCleartextPasswords is neither true nor false");
+    if (!may) return fail(Code::kInvalidArgument, "allowCleartextPasswords must be true or false");
     server.clear_password = *may;
     return {};
   }
@@ -76,7 +75,7 @@ Result<> take_parameter(std::string_view name, std::string_view value, MysqlServ
                                                   : nullptr;
   if (time == nullptr) return {};
   const auto duration = parse_duration(value);
-  if (!duration) return fail(Code::kInvalidArgument, "its {} is no time as 5s is", name);
+  if (!duration) return fail(Code::kInvalidArgument, "{} must be a duration such as 5s", name);
   *time = *duration;
   return {};
 }
@@ -87,7 +86,7 @@ Result<MysqlServer> parse_mysql_server(std::string_view text) {
   // The last slash: passwords and sockets have some too.
   const std::size_t slash = text.rfind('/');
   if (slash == std::string_view::npos)
-    return fail(Code::kInvalidArgument, "it has no / before the database; its form is {}", kForm);
+    return fail(Code::kInvalidArgument, "no / before the database name; expected {}", kForm);
   MysqlServer server;
   std::string_view before = text.substr(0, slash);
   if (const std::size_t at = before.rfind('@'); at != std::string_view::npos) {
@@ -100,7 +99,7 @@ Result<MysqlServer> parse_mysql_server(std::string_view text) {
   const std::size_t question = after.find('?');
   server.database = after.substr(0, question);
   if (server.database.empty())
-    return fail(Code::kInvalidArgument, "it names no database after its last /; its form is {}", kForm);
+    return fail(Code::kInvalidArgument, "no database name after the last /; expected {}", kForm);
   std::string_view parameters = question == std::string_view::npos ? "" : after.substr(question + 1);
   while (!parameters.empty()) {
     const std::string_view one = parameters.substr(0, parameters.find('&'));

@@ -33,19 +33,18 @@ std::string shell_variable(std::string_view text) {
 std::string doubt_of_scalar(Kind kind, const std::string& text) {
   if (kind == Kind::kDuration && text.size() <= 6 && text != "0" &&
       text.find_first_not_of("0123456789") == std::string::npos)
-    return fmt::format("is {0} nanoseconds, as every bare number; did you mean {0}s?", text);
-  if (!is_utf8(text)) return "is not in UTF-8; save the file in that encoding";
+    return fmt::format("is {0} nanoseconds because it has no unit; did you mean {0}s?", text);
+  if (!is_utf8(text)) return "is not valid UTF-8; save the file as UTF-8";
   if (std::ranges::any_of(kLookalikes, [&](std::string_view one) { return text.find(one) != std::string::npos; }))
-    return fmt::format("is \"{}\", with a character that only looks like a quote or a space; type it anew", text);
+    return fmt::format("is \"{}\", which contains a typographic quote or space; retype it in ASCII", text);
   if (text.size() > 1 && text.front() == text.back() && (text.front() == '"' || text.front() == '\''))
-    return fmt::format("is {}, quotes included; take one pair away", text);
+    return fmt::format("is {}, quotes included; remove one pair", text);
   if (const std::string name = shell_variable(text); !name.empty())
-    return fmt::format("is \"{}\"; {} is written ${{{}}}", text, name, name.substr(1));
+    return fmt::format("is \"{}\"; to expand {}, write ${{{}}}", text, name, name.substr(1));
   if (text.find("$(") != std::string::npos || text.find('`') != std::string::npos)
-    return fmt::format("is \"{}\", but no command is run here; put it into a variable of the environment", text);
+    return fmt::format("is \"{}\", but command substitution is not supported; use an environment variable", text);
   if (kind == Kind::kPath && (text == "~" || text.starts_with("~/")))
-    return fmt::format("is \"{}\", a folder named ~: only a shell takes it for the home folder; write the whole path",
-                       text);
+    return fmt::format("is \"{}\", but ~ is not expanded to the home directory; use the full path", text);
   return {};
 }
 
@@ -56,8 +55,8 @@ std::string doubt_of_backend(const std::string& key, const Tree& value) {
   if (key != "delete" || value.kind == Tree::Kind::kNull) return {};
   if (value.scalar == "tags" || value.scalar == "never" || value.scalar == "all") return {};
   return fmt::format(
-      "is \"{}\", which counts as `tags`: a deleted tag is deleted there too, and blobs stay. `all` deletes collected "
-      "blobs too, `never` nothing",
+      "is \"{}\", which is treated as `tags`: tags are deleted from the backend and blobs are kept. Use `all` to "
+      "delete garbage-collected blobs too, or `never` to delete nothing",
       value.scalar);
 }
 
@@ -68,8 +67,9 @@ void check_hosts(const std::vector<HashstateEntry>& hashstate, std::vector<std::
       out.push_back(fmt::format("the host of {} in the hashstate {}", one.label, wrong));
     const auto [first, is_new] = known.emplace(plain_host(one.host), &one);
     if (is_new) continue;
-    out.push_back(fmt::format("hashstate has one host twice, {} as {} and {} as {}; a host is one node",
-                              first->second->host, first->second->label, one.host, one.label));
+    out.push_back(
+        fmt::format("hashstate lists the same host twice, {} as {} and {} as {}; each node needs its own host",
+                    first->second->host, first->second->label, one.host, one.label));
   }
 }
 
@@ -92,7 +92,7 @@ void find_doubts(const std::string& path, Kind kind, const Tree& value, std::vec
 std::string wrong_host(const std::string& host) {
   const bool has_port = host.find(':') != std::string::npos && !is_address(host.substr(0, host.find('%')));
   if (host.find_first_of("/ []") == std::string::npos && !has_port) return {};
-  return fmt::format("is \"{}\"; it is a name or an address alone, without scheme and port", host);
+  return fmt::format("is \"{}\"; use a host name or IP address without scheme and port", host);
 }
 
 std::vector<std::string> doubts(const NodeConfig& config) {

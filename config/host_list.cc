@@ -40,7 +40,7 @@ Result<HostList::Network> HostList::read_network(const std::string& text) {
   if (slash == std::string::npos && is_address) return network;
   const auto bits = parse_integer(text.substr(slash + 1));
   if (!is_address || !bits || *bits > kBits - before)
-    return fail(Code::kInvalidArgument, "\"{}\" is no network as 10.0.0.0/8", text);
+    return fail(Code::kInvalidArgument, "\"{}\" is not a CIDR network such as 10.0.0.0/8", text);
   network.bits = before + *bits;
   return network;
 }
@@ -51,8 +51,8 @@ Result<HostList> HostList::parse(const std::vector<std::string>& items) {
     if (item.contains('/') || is_address(item)) {
       KR_TRY(out.networks_.emplace_back(), read_network(item));
     } else if (item.empty() || item.find_first_of(": *[]@") != std::string::npos) {
-      return fail(Code::kInvalidArgument, "\"{}\" is no host's name or address alone, and no network as 10.0.0.0/8",
-                  item);
+      return fail(Code::kInvalidArgument,
+                  "\"{}\" is not a host name, an IP address or a CIDR network such as 10.0.0.0/8", item);
     } else {
       out.names_.push_back(plain_host(item));
     }

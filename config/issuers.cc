@@ -33,7 +33,8 @@ bool is_safe_place(std::string_view jwks) {
 }
 
 Result<Issuer> issuer_of(const Tree& entry) {
-  if (entry.kind != Tree::Kind::kMap) return fail(Code::kInvalidArgument, "is no {{issuer, audience, jwks}}");
+  if (entry.kind != Tree::Kind::kMap)
+    return fail(Code::kInvalidArgument, "must be a map of {{issuer, audience, jwks}}");
   Issuer out;
   for (const auto& [key, value] : entry.map) {
     const auto* const member = std::ranges::find(kMembers, key, &Member::name);
@@ -43,13 +44,13 @@ Result<Issuer> issuer_of(const Tree& entry) {
     }
     if (key != "algorithms" || value.kind != Tree::Kind::kList)
       return fail(Code::kInvalidArgument,
-                  "has \"{}\" with what is none of it; there are issuer, audience, jwks, certificates, algorithms (a "
-                  "list), user, groups and realm",
+                  "has the unknown or malformed key \"{}\"; valid keys are issuer, audience, jwks, certificates, "
+                  "algorithms (a list), user, groups and realm",
                   key);
     for (const Tree& one : value.list) {
       if (std::ranges::find(kAlgorithms, one.scalar) == kAlgorithms.end())
-        return fail(Code::kInvalidArgument, "has the algorithm \"{}\"; there are {}", one.scalar,
-                    fmt::join(kAlgorithms, " and "));
+        return fail(Code::kInvalidArgument, "has the unsupported algorithm \"{}\"; supported algorithms are {}",
+                    one.scalar, fmt::join(kAlgorithms, " and "));
       out.algorithms.push_back(one.scalar);
     }
   }
@@ -57,17 +58,17 @@ Result<Issuer> issuer_of(const Tree& entry) {
   if (out.issuer.empty() || out.audience.empty() || (out.jwks.empty() && out.certificates.empty()))
     return fail(Code::kInvalidArgument, "needs issuer, audience, and jwks or certificates");
   if (out.issuer.find_first_of(" \t") != std::string::npos)
-    return fail(Code::kInvalidArgument, "has an issuer with a blank in it");
+    return fail(Code::kInvalidArgument, "has whitespace in `issuer`");
   if (!out.jwks.empty() && !is_safe_place(out.jwks))
-    return fail(Code::kInvalidArgument, "has \"{}\" as jwks: it is a file, or an address that begins with https://",
-                out.jwks);
+    return fail(Code::kInvalidArgument, "has the invalid jwks \"{}\"; use a file path or an https:// URL", out.jwks);
   return out;
 }
 
 }  // namespace
 
 Result<std::vector<Issuer>> issuers_of(const Tree& tree) {
-  if (tree.kind != Tree::Kind::kList) return fail(Code::kInvalidArgument, "is a list of {{issuer, audience, jwks}}");
+  if (tree.kind != Tree::Kind::kList)
+    return fail(Code::kInvalidArgument, "must be a list of {{issuer, audience, jwks}}");
   if (tree.list.size() > kIssuersMax) return fail(Code::kInvalidArgument, "has more than {} issuers", kIssuersMax);
   std::vector<Issuer> out;
   for (const Tree& entry : tree.list) {

@@ -61,7 +61,7 @@ class Setter {
         walk(path, value);
       } else if (value.kind != Tree::Kind::kNull) {
         const bool lacks_space = value.scalar.find(':') != std::string::npos;
-        problems_.push_back(fmt::format("{}: {} is a section; its keys go below it{}", value.where(), path, lacks_space ? ", each with a space behind its colon" : ""));
+        problems_.push_back(fmt::format("{}: {} is a section; indent its keys below it{}", value.where(), path, lacks_space ? ", each with a space after the colon" : ""));
       }
       return;
     }
@@ -95,7 +95,7 @@ class Setter {
         }
       }
     }
-    const std::string hint = nearest.empty() ? "`kraken config print` shows all that there are"
+    const std::string hint = nearest.empty() ? "`kraken config print` lists the valid keys"
                                              : fmt::format("did you mean {}?", nearest);
     return fmt::format("{}: unknown key {}; {}", value.where(), path, hint);
   }
@@ -124,9 +124,9 @@ Result<> check_again(const std::filesystem::path& file) {
   std::error_code ec;
   const auto kind = std::filesystem::status(file, ec).type();
   if (kind != std::filesystem::file_type::regular && kind != std::filesystem::file_type::not_found)
-    return fail(Code::kInvalidArgument, "{} is no file that can be read again", file.string());
+    return fail(Code::kInvalidArgument, "{} is not a regular file, so it cannot be reloaded", file.string());
   if (kind == std::filesystem::file_type::regular && std::filesystem::file_size(file, ec) == 0)
-    return fail(Code::kInvalidArgument, "{} is empty, as a file is for a moment while it is written", file.string());
+    return fail(Code::kInvalidArgument, "{} is empty and may still be being written; reload when it is complete", file.string());
   return {};
 }
 
@@ -208,12 +208,12 @@ Result<> check_host(const std::string& key, const std::string& host) {
 
 Result<> check_encryption(const std::string& encryption, const Tls& tls) {
   if (encryption != "on" || tls.has_certificate()) return {};
-  return fail(Code::kInvalidArgument, "p2p.encryption needs tls.dir: peers know each other by their certificates (docs/security.md)");
+  return fail(Code::kInvalidArgument, "p2p.encryption needs tls.dir, because peers authenticate with certificates; see docs/guides/tls.md");
 }
 
 Result<> check_tls(const Tls& tls) {
   if (tls.server.cert.path.empty() && !tls.server.key.path.empty())
-    return fail(Code::kInvalidArgument, "tls.server.key names a key without a certificate; tls.server.cert names it");
+    return fail(Code::kInvalidArgument, "tls.server.key is set without a certificate; set tls.server.cert");
   return {};
 }
 
@@ -224,25 +224,26 @@ Result<> check_access(const Access& access, const Tls& tls) {
   for (const AccessRule& rule : access.rules)
     for (const std::string& to : rule.to)
       if (to.starts_with("group:") && to != "group:users" && to != "group:agents" && !has_groups)
-        return fail(Code::kInvalidArgument, "access.rules: \"{}\" is nobody: no entry of access.issuers says which claim lists `groups`", to);
+        return fail(Code::kInvalidArgument, "access.rules: \"{}\" cannot match any user; set the `groups` claim in an entry of access.issuers", to);
   if (!tls.has_certificate())
-    return fail(Code::kInvalidArgument, "access needs tls.dir: nodes know each other, and sign logins, by what `kraken cert issue node` makes (docs/security.md)");
+    return fail(Code::kInvalidArgument, "access needs tls.dir, because nodes use their certificates to authenticate each other and sign "
+                                        "tokens; run `kraken cert issue node` (docs/guides/tls.md)");
   if (tls.server.disabled || tls.client.disabled)
-    return fail(Code::kInvalidArgument, "access does not go with tls.{}.disabled: anybody on the network could say that he is a node, and read passwords",
+    return fail(Code::kInvalidArgument, "access cannot be combined with tls.{}.disabled, which would expose passwords and let any host "
+                                        "impersonate a node; enable TLS",
                 tls.server.disabled ? "server" : "client");
   return {};
 }
 
 Result<> check_bind(const std::string& key, const std::string& host, const Tls& tls) {
   KR_CHECK(check_tls(tls));
-  if (host.empty()) return fail(Code::kInvalidArgument, "{} is empty; name the address to bind, for example 127.0.0.1", key);
+  if (host.empty()) return fail(Code::kInvalidArgument, "{} is empty; set the address to bind, for example 127.0.0.1", key);
   KR_CHECK(check_host(key, host));
   if (!is_loopback(host) && !tls.server.disabled && !tls.has_certificate()) {
     const std::string_view role = std::string_view(key).substr(0, key.find('.'));
     return fail(Code::kInvalidArgument,
-                "{} is {}, which other machines reach, and there is no certificate for TLS: `kraken cert issue {} --label LABEL --host {}` "
-                "makes one for tls.dir (docs/security.md). Or say tls.server.disabled: true if this network may see and change all that "
-                "passes, or bind 127.0.0.1",
+                "{} is {}, which is reachable from other hosts, but no TLS certificate is configured. Create one with `kraken cert issue {} "
+                "--label LABEL --host {}` and set tls.dir (docs/guides/tls.md), set tls.server.disabled: true on a trusted network, or bind 127.0.0.1",
                 key, host, role, host);
   }
   return {};
@@ -252,7 +253,7 @@ Result<> check_ports(const std::vector<std::pair<std::string_view, std::uint16_t
   for (std::size_t i = 0; i < ports.size(); ++i) {
     for (std::size_t j = 0; j < i; ++j) {
       if (ports[i].second != 0 && ports[i].second == ports[j].second) {
-        return fail(Code::kInvalidArgument, "{} and {} are both {}; give each a port of its own", ports[j].first,
+        return fail(Code::kInvalidArgument, "{} and {} are both {}; use different ports", ports[j].first,
                     ports[i].first, ports[i].second);
       }
     }
@@ -265,7 +266,7 @@ Result<> check_hashstate(const std::vector<HashstateEntry>& hashstate) {
     for (std::size_t j = 0; j < i; ++j) {
       if (hashstate[i].label == hashstate[j].label) {
         return fail(Code::kInvalidArgument,
-                    "hashstate gives the label {} to both {} and {}; a label belongs to one host, so rename one of them",
+                    "hashstate gives the label {} to both {} and {}; labels must be unique, so rename one of them",
                     hashstate[i].label, hashstate[j].host, hashstate[i].host);
       }
     }
@@ -319,30 +320,30 @@ Result<> check(const NodeConfig& config) {
                         {"raft.port", config.raft.port},
                         {"admin.port", config.admin.port}}));
   if (!std::has_single_bit(config.raft.shards)) {
-    return fail(Code::kInvalidArgument, "raft.shards is {}; it is a power of two, for example 128", config.raft.shards);
+    return fail(Code::kInvalidArgument, "raft.shards is {}; it must be a power of two, for example 128", config.raft.shards);
   }
   if (config.raft.election_max <= config.raft.election_min) {
     return fail(Code::kInvalidArgument, "raft.election_max ({}) must be longer than raft.election_min ({})",
                 format_duration(config.raft.election_max), format_duration(config.raft.election_min));
   }
   if (config.raft.election_min < 3 * config.raft.beat) {
-    return fail(Code::kInvalidArgument, "raft.election_min ({}) must be at least three beats of {}",
+    return fail(Code::kInvalidArgument, "raft.election_min ({}) must be at least three times raft.beat ({})",
                 format_duration(config.raft.election_min), format_duration(config.raft.beat));
   }
   if (!config.metainfogen.piece_lengths.contains(0)) {
-    return fail(Code::kInvalidArgument, "metainfogen.piece_lengths has no entry for 0; give one, for example 0: 4MB");
+    return fail(Code::kInvalidArgument, "metainfogen.piece_lengths has no entry for 0; add one, for example 0: 4MB");
   }
   if (config.metadata.path.empty() || config.blobs.path.empty()) {
-    return fail(Code::kInvalidArgument, "metadata.path and blobs.path each name a folder");
+    return fail(Code::kInvalidArgument, "metadata.path and blobs.path must not be empty");
   }
   const auto folder = [](const std::string& path) { return (std::filesystem::path(path) / "").lexically_normal(); };
   if (folder(config.metadata.path) == folder(config.blobs.path) || folder(config.uploads_path()) == folder(config.blobs.path) ||
       folder(config.uploads_path()) == folder(config.metadata.path)) {
-    return fail(Code::kInvalidArgument, "metadata.path, blobs.path and blobs.uploads_path must be three different folders");
+    return fail(Code::kInvalidArgument, "metadata.path, blobs.path and blobs.uploads_path must be three different directories");
   }
   for (const std::string& pattern : config.registry.sparse_indexes)
     if (auto parsed = RepositoryPattern::parse(pattern); !parsed)
-      return fail(Code::kInvalidArgument, "registry.sparse_indexes has {}; it wants names of repositories, for example \"mirror/**\"", parsed.error().detail);
+      return fail(Code::kInvalidArgument, "registry.sparse_indexes has {}; expected repository patterns, for example \"mirror/**\"", parsed.error().detail);
   KR_CHECK(members(config));
   return {};
 }
@@ -352,7 +353,7 @@ Result<> check(const AgentConfig& config) {
   KR_CHECK(check_encryption(config.p2p.encryption, config.tls));
   KR_CHECK(check_host("agent.peer_host", config.agent.peer_host));
   if (is_every_address(config.agent.peer_host)) {
-    return fail(Code::kInvalidArgument, "agent.peer_host is {}, which nobody can dial; name one address, or leave it out", config.agent.peer_host);
+    return fail(Code::kInvalidArgument, "agent.peer_host is {}, which peers cannot connect to; set a specific address or remove the key", config.agent.peer_host);
   }
   KR_CHECK(check_ports({{"agent.registry_port", config.agent.registry_port},
                         {"agent.peer_port", config.agent.peer_port},
@@ -360,10 +361,10 @@ Result<> check(const AgentConfig& config) {
   const bool cluster = !config.cluster.hosts.empty() || !config.cluster.dns.empty() || !config.cluster.members.empty();
   if (!cluster && (config.tracker.hosts.empty() || config.build_index.hosts.empty())) {
     return fail(Code::kInvalidArgument,
-                "the agent does not know its cluster; set cluster.hosts to one or more nodes, for example [10.0.0.1, 10.0.0.2]");
+                "no cluster is configured; set cluster.hosts to one or more nodes, for example [10.0.0.1, 10.0.0.2]");
   }
   if (config.download_dir() == config.cache_dir()) {
-    return fail(Code::kInvalidArgument, "store.download_dir and store.cache_dir must be two different folders");
+    return fail(Code::kInvalidArgument, "store.download_dir and store.cache_dir must be two different directories");
   }
   return {};
 }
@@ -397,7 +398,7 @@ Result<std::vector<Member>> members(const NodeConfig& config) {
   }
   std::sort(out.begin(), out.end(), [](const Member& a, const Member& b) { return a.label < b.label; });
   const auto twice = std::adjacent_find(out.begin(), out.end(), [](const Member& a, const Member& b) { return a.label == b.label; });
-  if (twice != out.end()) return fail(Code::kInvalidArgument, "cluster.static has {} twice; take one out", twice->label);
+  if (twice != out.end()) return fail(Code::kInvalidArgument, "cluster.static has {} twice; remove one", twice->label);
   return out;
 }
 
@@ -407,7 +408,7 @@ Result<std::string> own_label(const NodeConfig& config, const HostIdentity& iden
   for (const Member& member : all) labels.push_back(member.label);
   if (!config.node.label.empty()) {
     if (std::find(labels.begin(), labels.end(), config.node.label) != labels.end()) return config.node.label;
-    return fail(Code::kInvalidArgument, "node.label is {}, which no host of the hashstate has; it has {}", config.node.label,
+    return fail(Code::kInvalidArgument, "node.label is {}, which is not in the hashstate; use one of {}", config.node.label,
                 fmt::join(labels, ", "));
   }
   const std::array<std::vector<std::string>, 3> stages{std::vector{config.node.host}, std::vector{identity.hostname}, identity.addresses};
@@ -419,12 +420,12 @@ Result<std::string> own_label(const NodeConfig& config, const HostIdentity& iden
       }
       if (found.size() == 1) return found.front();
       if (found.size() > 1) {
-        return fail(Code::kInvalidArgument, "this machine could be any of {}; set node.label to the one it is", fmt::join(found, ", "));
+        return fail(Code::kInvalidArgument, "this machine matches several hashstate entries ({}); set node.label to choose one", fmt::join(found, ", "));
       }
     }
   }
   return fail(Code::kInvalidArgument,
-              "no host of the hashstate is this machine (node.host {}, hostname {}); add it, or set node.label to one of {}",
+              "this machine is not in the hashstate (node.host {}, hostname {}); add it, or set node.label to one of {}",
               config.node.host, identity.hostname, fmt::join(labels, ", "));
 }
 

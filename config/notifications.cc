@@ -13,10 +13,10 @@ namespace {
 constexpr std::size_t kEndpointsMax = 16;
 
 Result<std::vector<std::string>> words_of(const Tree& tree) {
-  if (tree.kind != Tree::Kind::kList) return fail(Code::kInvalidArgument, "is a list");
+  if (tree.kind != Tree::Kind::kList) return fail(Code::kInvalidArgument, "must be a list");
   std::vector<std::string> out;
   for (const Tree& item : tree.list) {
-    if (item.kind != Tree::Kind::kScalar) return fail(Code::kInvalidArgument, "has a value that is no word");
+    if (item.kind != Tree::Kind::kScalar) return fail(Code::kInvalidArgument, "must contain only strings");
     out.push_back(item.scalar);
   }
   return out;
@@ -24,23 +24,23 @@ Result<std::vector<std::string>> words_of(const Tree& tree) {
 
 /// As docker's registry writes them: each name with a list of values.
 Result<std::map<std::string, std::string>> headers_of(const Tree& tree) {
-  if (tree.kind != Tree::Kind::kMap) return fail(Code::kInvalidArgument, "is a map of names to values");
+  if (tree.kind != Tree::Kind::kMap) return fail(Code::kInvalidArgument, "must be a map of names to values");
   std::map<std::string, std::string> out;
   for (const auto& [name, value] : tree.map) {
     const Tree& one = value.kind == Tree::Kind::kList && value.list.size() == 1 ? value.list.front() : value;
-    if (one.kind != Tree::Kind::kScalar) return fail(Code::kInvalidArgument, "has {} with no single value", name);
+    if (one.kind != Tree::Kind::kScalar) return fail(Code::kInvalidArgument, "must have a single value for {}", name);
     const bool is_line = std::ranges::none_of(name + one.scalar, [](char c) { return c == '\r' || c == '\n'; });
-    if (!is_line || name.empty()) return fail(Code::kInvalidArgument, "has {}, which is no line of a request", name);
+    if (!is_line || name.empty()) return fail(Code::kInvalidArgument, "has the invalid HTTP header {}", name);
     out.emplace(name, one.scalar);
   }
   return out;
 }
 
 Result<> read_ignored(const Tree& tree, NotifiedEndpoint& out) {
-  if (tree.kind != Tree::Kind::kMap) return fail(Code::kInvalidArgument, "is {{mediatypes, actions}}");
+  if (tree.kind != Tree::Kind::kMap) return fail(Code::kInvalidArgument, "must be a map of {{mediatypes, actions}}");
   for (const auto& [key, value] : tree.map) {
     if (key != "mediatypes" && key != "actions")
-      return fail(Code::kInvalidArgument, "has the key \"{}\"; there are mediatypes and actions", key);
+      return fail(Code::kInvalidArgument, "has the unknown key \"{}\"; valid keys are mediatypes and actions", key);
     KR_TRY((key == "actions" ? out.ignored_actions : out.ignored_media_types), words_of(value));
   }
   return {};
@@ -51,7 +51,7 @@ Result<> read(const std::string& key, const Tree& value, NotifiedEndpoint& out) 
     out.name = value.scalar;
   } else if (key == "url") {
     if (!value.scalar.starts_with("http://") && !value.scalar.starts_with("https://"))
-      return fail(Code::kInvalidArgument, "\"{}\" begins with neither http:// nor https://", value.scalar);
+      return fail(Code::kInvalidArgument, "\"{}\" must start with http:// or https://", value.scalar);
     out.url = value.scalar;
   } else if (key == "headers") {
     KR_TRY(out.headers, headers_of(value));
@@ -73,14 +73,14 @@ Result<> read(const std::string& key, const Tree& value, NotifiedEndpoint& out) 
     }
   } else {
     return fail(Code::kInvalidArgument,
-                "is not known; there are name, url, headers, timeout, threshold, backoff, pulls, ignore and "
+                "is an unknown key; valid keys are name, url, headers, timeout, threshold, backoff, pulls, ignore and "
                 "repositories");
   }
   return {};
 }
 
 Result<NotifiedEndpoint> endpoint_of(const Tree& tree) {
-  if (tree.kind != Tree::Kind::kMap) return fail(Code::kInvalidArgument, "is no {{name, url, ..}}");
+  if (tree.kind != Tree::Kind::kMap) return fail(Code::kInvalidArgument, "must be a map of {{name, url, ..}}");
   NotifiedEndpoint out;
   for (const auto& [key, value] : tree.map) {
     auto done = read(key, value, out);
@@ -88,7 +88,7 @@ Result<NotifiedEndpoint> endpoint_of(const Tree& tree) {
   }
   if (out.name.empty() || out.url.empty()) return fail(Code::kInvalidArgument, "needs a name and a url");
   if (out.timeout < std::chrono::milliseconds(1) || out.backoff < std::chrono::milliseconds(1))
-    return fail(Code::kInvalidArgument, "has a time without a unit, such as 5s");
+    return fail(Code::kInvalidArgument, "has a duration below 1ms; add a unit, as in 5s");
   return out;
 }
 
@@ -97,15 +97,14 @@ Result<NotifiedEndpoint> endpoint_of(const Tree& tree) {
 Result<std::vector<NotifiedEndpoint>> notified_endpoints_of(const Tree& tree) {
   std::vector<NotifiedEndpoint> out;
   if (tree.kind == Tree::Kind::kNull) return out;
-  if (tree.kind != Tree::Kind::kList) return fail(Code::kInvalidArgument, "is a list of {{name, url, ..}}");
+  if (tree.kind != Tree::Kind::kList) return fail(Code::kInvalidArgument, "must be a list of {{name, url, ..}}");
   if (tree.list.size() > kEndpointsMax) return fail(Code::kInvalidArgument, "has more than {} entries", kEndpointsMax);
   for (const Tree& entry : tree.list) {
     auto endpoint = endpoint_of(entry);
     if (!endpoint)
-      return fail(Code::kInvalidArgument, "has an entry ({}) that is wrong: {}", entry.where(),
-                  endpoint.error().detail);
+      return fail(Code::kInvalidArgument, "has an invalid entry ({}): {}", entry.where(), endpoint.error().detail);
     if (std::ranges::find(out, endpoint->name, &NotifiedEndpoint::name) != out.end())
-      return fail(Code::kInvalidArgument, "has two entries that are called {}", endpoint->name);
+      return fail(Code::kInvalidArgument, "has two entries named {}; rename one", endpoint->name);
     out.push_back(*std::move(endpoint));
   }
   return out;

@@ -37,14 +37,15 @@ class Reader {
     } else if (entry_.kind == Tree::Kind::kMap) {
       read_keys("", entry_);
     } else {
-      wrong(entry_, "is neither a list of expressions nor a map");
+      wrong(entry_, "must be a map or a list of regular expressions");
     }
     if (out_.name.empty() || out_.name.size() > kNameMax) wrong(entry_, "needs a name of at most 200 characters");
-    if (out_.server.address.empty()) wrong(entry_, "has no `address`, its host:port");
-    if (out_.match.empty()) wrong(entry_, "has no `match`, so nothing goes there; all is [.*]");
+    if (out_.server.address.empty()) wrong(entry_, "has no `address`; set it to host:port");
+    if (out_.match.empty()) wrong(entry_, "has no `match`; use [.*] to replicate all repositories");
     if (std::ranges::find(kTypes, out_.type) == kTypes.end())
-      wrong(entry_, fmt::format("has the type \"{}\"; it is one of {}", out_.type, fmt::join(kTypes, ", ")));
-    if (out_.type == "stock" && out_.deletes) wrong(entry_, "cannot have `deletes`: a stock cluster deletes no tags");
+      wrong(entry_, fmt::format("has the invalid type \"{}\"; use one of {}", out_.type, fmt::join(kTypes, ", ")));
+    if (out_.type == "stock" && out_.deletes)
+      wrong(entry_, "cannot have `deletes`: Uber Kraken does not support deleting tags");
     return std::move(out_);
   }
 
@@ -54,12 +55,12 @@ class Reader {
   }
 
   void read_match(const Tree& list) {
-    if (list.kind != Tree::Kind::kList) return wrong(list, "has a `match` that is no list");
+    if (list.kind != Tree::Kind::kList) return wrong(list, "must have a list for `match`");
     for (const Tree& item : list.list) {
       const re2::RE2 pattern(item.scalar, re2::RE2::Quiet);
       if (!pattern.ok())
-        wrong(item,
-              fmt::format("has \"{}\" in `match`, which is no regular expression: {}", item.scalar, pattern.error()));
+        wrong(item, fmt::format("has \"{}\" in `match`, which is not a valid regular expression: {}", item.scalar,
+                                pattern.error()));
       out_.match.push_back(item.scalar);
     }
   }
@@ -73,7 +74,7 @@ class Reader {
       } else if (value.kind == Tree::Kind::kMap) {
         read_keys(path + ".", value);
       } else if (value.kind == Tree::Kind::kList) {
-        wrong(value, fmt::format("has a list for {}", path));
+        wrong(value, fmt::format("must have a single value for {}, not a list", path));
       } else {
         read_value(path, value);
       }
@@ -97,13 +98,13 @@ class Reader {
     } else if (path == "security.tls.client.disabled") {
       read_boolean(path, value, out_.server.plain);
     } else {
-      wrong(value, fmt::format("has the key \"{}\", which a remote does not have", path));
+      wrong(value, fmt::format("has the unknown key \"{}\"", path));
     }
   }
 
   void read_boolean(const std::string& path, const Tree& value, bool& out) {
     const auto parsed = parse_boolean(value.scalar);
-    if (!parsed) return wrong(value, fmt::format("has a {} that cannot be read: {}", path, parsed.error().detail));
+    if (!parsed) return wrong(value, fmt::format("has an invalid {}: {}", path, parsed.error().detail));
     out = *parsed;
   }
 
@@ -117,7 +118,7 @@ std::vector<Remote> remotes_of(const Tree& tree) {
   std::vector<Remote> out;
   for (const auto& [name, entry] : tree.map) out.push_back(Reader(name, entry).read());
   if (tree.kind == Tree::Kind::kScalar || tree.kind == Tree::Kind::kList)
-    out.emplace_back().wrong.push_back(fmt::format("{}: remotes is a map of names", tree.where()));
+    out.emplace_back().wrong.push_back(fmt::format("{}: remotes must be a map keyed by name", tree.where()));
   return out;
 }
 

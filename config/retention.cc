@@ -15,19 +15,19 @@ namespace {
 using Kind = Tree::Kind;
 
 std::unexpected<Error> wrong(const Tree& at, const std::string& what) {
-  return fail(Code::kInvalidArgument, "is wrong at {}: {}", at.where(), what);
+  return fail(Code::kInvalidArgument, "is invalid at {}: {}", at.where(), what);
 }
 
 /// Reads each key of a map by the function of that name.
 Result<> read_map(const Tree& tree, const std::string& what,
                   const std::map<std::string, std::function<Result<>(const Tree&)>>& readers) {
-  if (tree.kind != Kind::kMap) return wrong(tree, what + " is a map");
+  if (tree.kind != Kind::kMap) return wrong(tree, what + " must be a map");
   for (const auto& [key, value] : tree.map) {
     const auto reader = readers.find(key);
     if (reader == readers.end()) {
       std::string known;
       for (const auto& [name, read] : readers) known += (known.empty() ? "" : ", ") + name;
-      return wrong(value, fmt::format("{} has the key \"{}\"; known are {}", what, key, known));
+      return wrong(value, fmt::format("{} has the unknown key \"{}\"; valid keys are {}", what, key, known));
     }
     KR_CHECK(reader->second(value));
   }
@@ -39,7 +39,7 @@ Result<std::vector<Item>> read_list(const Tree& tree, const std::string& what,
                                     const std::function<Result<Item>(const Tree&)>& read) {
   std::vector<Item> items;
   if (tree.kind == Kind::kNull) return items;
-  if (tree.kind != Kind::kList) return wrong(tree, what + " is a list");
+  if (tree.kind != Kind::kList) return wrong(tree, what + " must be a list");
   for (const Tree& one : tree.list) {
     KR_TRY(Item item, read(one));
     items.push_back(std::move(item));
@@ -56,7 +56,7 @@ Result<std::string> tags_pattern(const Tree& tree) {
   const re2::RE2 pattern(tree.scalar, re2::RE2::Quiet);
   if (tree.kind != Kind::kScalar || tree.scalar.empty()) return wrong(tree, "a regular expression for tags is missing");
   if (!pattern.ok())
-    return wrong(tree, fmt::format("\"{}\" is no regular expression: {}", tree.scalar, pattern.error()));
+    return wrong(tree, fmt::format("\"{}\" is not a valid regular expression: {}", tree.scalar, pattern.error()));
   return tree.scalar;
 }
 
@@ -65,7 +65,7 @@ Result<Duration> time_of(const Tree& tree, std::string_view key) {
   if (!time) return wrong(tree, time.error().detail);
   // A bare number is nanoseconds, and everything would be older.
   if (*time < std::chrono::seconds(1))
-    return wrong(tree, fmt::format("{} is \"{}\"; write a time with its unit, for example 30d", key, tree.scalar));
+    return wrong(tree, fmt::format("{} is \"{}\"; use a duration with a unit, for example 30d", key, tree.scalar));
   return *time;
 }
 
@@ -76,7 +76,7 @@ Result<Keep> keep_of(const Tree& tree) {
                       [&](const Tree& value) -> Result<> {
                         const auto number = parse_integer(value.scalar);
                         if (!number || *number == 0 || *number > 1'000'000)
-                          return wrong(value, "newest is a number from 1 to 1000000");
+                          return wrong(value, "newest must be a number from 1 to 1000000");
                         keep.newest = static_cast<std::uint32_t>(*number);
                         return {};
                       }},
@@ -94,7 +94,7 @@ Result<Keep> keep_of(const Tree& tree) {
 
 Result<TagRule> tag_rule_of(const Tree& tree) {
   TagRule rule;
-  KR_CHECK(read_map(tree, "a rule for tags",
+  KR_CHECK(read_map(tree, "a tag rule",
                     {{"match",
                       [&](const Tree& value) -> Result<> {
                         KR_TRY(rule.match, tags_pattern(value));
@@ -104,8 +104,8 @@ Result<TagRule> tag_rule_of(const Tree& tree) {
                         KR_TRY(rule.keep, keep_of(value));
                         return {};
                       }}}));
-  if (rule.match.empty()) return wrong(tree, "a rule for tags has no `match`");
-  if (rule.keep == Keep{}) return wrong(tree, "a rule for tags has no `keep`, so all that it matches would go");
+  if (rule.match.empty()) return wrong(tree, "a tag rule has no `match`");
+  if (rule.keep == Keep{}) return wrong(tree, "a tag rule has no `keep`, so it would delete every matching tag");
   return rule;
 }
 
@@ -116,7 +116,7 @@ Result<std::optional<Duration>> untagged_of(const Tree& tree) {
                                           return {};
                                         }}}));
   if (keep != Keep{.pushed_within = keep.pushed_within} || keep.pushed_within == Duration::zero())
-    return wrong(tree, "untagged is {keep: {pushed_within: TIME}}");
+    return wrong(tree, "untagged must be {keep: {pushed_within: TIME}}");
   return keep.pushed_within;
 }
 
@@ -138,7 +138,7 @@ Result<RetentionRule> retention_rule_of(const Tree& tree) {
                         KR_TRY(rule.untagged, untagged_of(value));
                         return {};
                       }}}));
-  if (rule.repositories.empty()) return wrong(tree, "a rule has no `repositories`; all are [\"**\"]");
+  if (rule.repositories.empty()) return wrong(tree, "a rule has no `repositories`; use [\"**\"] to match all");
   if (rule.tags.empty() && !rule.untagged) return wrong(tree, "a rule has neither `tags` nor `untagged`");
   return rule;
 }
@@ -149,7 +149,7 @@ Result<ProtectRule> protect_rule_of(const Tree& tree) {
     KR_TRY(const auto words, read_list<std::string>(value, "from", [](const Tree& word) { return word.scalar; }));
     for (const std::string& word : words) {
       if (word != "overwrite" && word != "delete")
-        return wrong(value, fmt::format("from has \"{}\"; it is a list of overwrite, delete", word));
+        return wrong(value, fmt::format("from has the invalid value \"{}\"; use overwrite, delete or both", word));
       (word == "delete" ? rule.from_delete : rule.from_overwrite) = true;
     }
     return {};
@@ -162,9 +162,10 @@ Result<ProtectRule> protect_rule_of(const Tree& tree) {
                         return {};
                       }},
                      {"from", read_from}}));
-  if (rule.repositories.empty()) return wrong(tree, "a rule has no `repositories`; all are [\"**\"]");
-  if (rule.tags.empty()) return wrong(tree, "a rule has no `tags`; all are \".*\"");
-  if (!rule.from_overwrite && !rule.from_delete) return wrong(tree, "a rule has no `from`: [overwrite, delete]");
+  if (rule.repositories.empty()) return wrong(tree, "a rule has no `repositories`; use [\"**\"] to match all");
+  if (rule.tags.empty()) return wrong(tree, "a rule has no `tags`; use \".*\" to match all");
+  if (!rule.from_overwrite && !rule.from_delete)
+    return wrong(tree, "a rule has no `from`; list overwrite, delete or both");
   return rule;
 }
 

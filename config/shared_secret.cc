@@ -17,15 +17,15 @@ Result<std::string> shared_secret(
   std::string is_on = environment("ENABLE_AUTH").value_or("");
   std::ranges::transform(is_on, is_on.begin(), [](unsigned char c) { return std::tolower(c); });
   if (is_on.empty() || is_on == "false") return std::string();
-  if (is_on != "true") return fail(Code::kInvalidArgument, "ENABLE_AUTH is \"{}\": neither true nor false", is_on);
+  if (is_on != "true") return fail(Code::kInvalidArgument, "ENABLE_AUTH is \"{}\"; it must be true or false", is_on);
   std::string secret = environment("AUTH_SECRET").value_or("");
   if (secret == kOfExamples)
     return fail(Code::kInvalidArgument,
-                "AUTH_SECRET is the one of the documentation, which everybody knows: `openssl rand -hex 24` makes one");
+                "AUTH_SECRET is the publicly documented example; generate a secret with `openssl rand -hex 24`");
   if (secret.size() < kBytesMin)
     return fail(Code::kInvalidArgument,
-                "ENABLE_AUTH is true, and AUTH_SECRET has {} characters, which can be guessed: it needs {}. `openssl "
-                "rand -hex 24` makes one",
+                "AUTH_SECRET has {} characters, but ENABLE_AUTH requires at least {}; generate a secret with `openssl "
+                "rand -hex 24`",
                 secret.size(), kBytesMin);
   return secret;
 }

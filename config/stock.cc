@@ -93,13 +93,13 @@ const std::vector<ForeignKey>& foreign_keys() {
   static constexpr std::string_view kLog = "logging is set by log.level and log.format";
   static constexpr std::string_view kMetrics = "every process serves /metrics";
   static constexpr std::string_view kBuiltIn = "it is built in";
-  static constexpr std::string_view kReplicated = "it is kept in the replicated log";
-  static constexpr std::string_view kHashstate = "roles of one cluster find each other by the hashstate";
-  static constexpr std::string_view kHealth = "health is known from the replication between the nodes";
-  static constexpr std::string_view kSwarm = "the swarm itself decides when to dial, whom to ask and how long to wait";
-  static constexpr std::string_view kMemory = "memory for transfers is bounded for the whole process";
-  static constexpr std::string_view kOnlyGives = "a node's peer only gives";
-  static constexpr std::string_view kNodesBackends = "the nodes alone have backends";
+  static constexpr std::string_view kReplicated = "this state is stored in the replicated log";
+  static constexpr std::string_view kHashstate = "nodes find each other through hashstate";
+  static constexpr std::string_view kHealth = "node health is derived from Raft heartbeats";
+  static constexpr std::string_view kSwarm = "peer selection and timeouts are automatic";
+  static constexpr std::string_view kMemory = "transfer memory is bounded per process";
+  static constexpr std::string_view kOnlyGives = "nodes only upload to peers";
+  static constexpr std::string_view kNodesBackends = "only nodes use backends";
   static const std::vector<ForeignKey> table{
       {"zap", kLog},
       {"logging", kLog},
@@ -119,7 +119,7 @@ const std::vector<ForeignKey>& foreign_keys() {
       {"agentserver", "the port is agent.server_port"},
       {"trackerserver.listener", "the port is tracker.port"},
       {"server.listener", "the port is proxy.port"},
-      {"trackerserver.get_metainfo_limit", "it does nothing in stock either"},
+      {"trackerserver.get_metainfo_limit", "it has no effect in Uber Kraken either"},
       {"allowed_cidrs", "the registry binds agent.host and loopback"},
       {"localdb", kReplicated},
       {"tag_store", kReplicated},
@@ -128,27 +128,27 @@ const std::vector<ForeignKey>& foreign_keys() {
       {"store", "blobs are kept in blobs.path, tags in the replicated log"},
       {"castore", "blobs are kept in blobs.path"},
       {"diskstore", "blobs are kept in blobs.path, an agent's in store.path"},
-      {"store.capacity", "it is store.size"},
+      {"store.capacity", "use store.size"},
       {"store.read_part_size", kMemory},
       {"store.write_part_size", kMemory},
       // Of download_cleanup and cache_cleanup.
-      {"cleanup.disabled", "what is not used for the ttl goes"},
-      {"cleanup.tti", "the time since the last use is ttl"},
-      {"cleanup.aggressive_threshold", "store.reserve and store.size make room"},
-      {"cleanup.aggressive_ttl", "store.reserve and store.size make room"},
-      {"cleanup.aggressive_ttL", "store.reserve and store.size make room"},
-      {"cleanup.aggressive_lower_threshold", "store.reserve and store.size make room"},
+      {"cleanup.disabled", "unused blobs are always evicted after ttl"},
+      {"cleanup.tti", "use ttl, which counts from the last use"},
+      {"cleanup.aggressive_threshold", "use store.reserve and store.size to limit disk usage"},
+      {"cleanup.aggressive_ttl", "use store.reserve and store.size to limit disk usage"},
+      {"cleanup.aggressive_ttL", "use store.reserve and store.size to limit disk usage"},
+      {"cleanup.aggressive_lower_threshold", "use store.reserve and store.size to limit disk usage"},
       {"origin", kHashstate},
       {"cluster", kHashstate},
       {"build_index", kHashstate},
       {"hosts", kHashstate},
-      {"cluster.ttl", "names are looked up at each dial"},
+      {"cluster.ttl", "names are resolved on every connection"},
       {"healthcheck", kHealth},
-      {"hashring", "the ring is hashring at the top"},
+      {"hashring", "use the top-level hashring"},
       {"hashring.refresh_interval", kHealth},
       {"hashring.membership_wait_timeout", kHealth},
       {"hashring.membership_wait_interval", kHealth},
-      {"peer_id_factory", "a node's peer id is always made from its address, so that every tracker knows it"},
+      {"peer_id_factory", "a node's peer ID is always derived from its address"},
       {"scheduler.preemption_interval", kSwarm},
       {"scheduler.disable_preemption", kSwarm},
       {"scheduler.conn_tti", kSwarm},
@@ -157,23 +157,23 @@ const std::vector<ForeignKey>& foreign_keys() {
       {"scheduler.connstate.max_mutual_conn", kSwarm},
       {"scheduler.conn.sender_buffer_size", kMemory},
       {"scheduler.conn.receiver_buffer_size", kMemory},
-      {"scheduler.conn.bandwidth.token_size", "the rate alone decides"},
+      {"scheduler.conn.bandwidth.token_size", "only the rate is configurable"},
       {"scheduler.leecher_tti", kOnlyGives},
       {"scheduler.probe_timeout", kOnlyGives},
       {"scheduler.connstate.disable_blacklist", kOnlyGives},
       {"scheduler.connstate.blacklist_duration", kOnlyGives},
-      {"container_runtime.containerd", "its own tools know where it listens"},
-      {"container_runtime.docker.docker_scheme", "the socket's address has it"},
-      {"container_runtime.docker.docker_client_timeout", "a pull may take half an hour"},
+      {"container_runtime.containerd", "containerd's own tools locate its socket"},
+      {"container_runtime.docker.docker_scheme", "the scheme is part of docker_host"},
+      {"container_runtime.docker.docker_client_timeout", "the pull timeout is fixed at 30 minutes"},
       {"backends", kNodesBackends},
       {"backend_manager", kLog},
-      {"auth", "of the backends that it names logins for, s3, gcs and sql alone need one"},
+      {"auth", "only s3, gcs and sql backends read credentials from it"},
       {"writeback", kReplicated},
-      {"blobrefresh", "what a backend has is fetched whatever its size"},
-      {"remotes", "the nodes alone replicate to other clusters"},
+      {"blobrefresh", "blobs of any size are fetched from backends"},
+      {"remotes", "only nodes replicate to other clusters"},
       {"tag_replication", kReplicated},
-      {"peerstore.redis", "there is no Redis: peers are kept by the nodes"},
-      {"tls.ca", "tls.cas has the authorities"},
+      {"peerstore.redis", "nodes track peers without Redis"},
+      {"tls.ca", "use tls.cas"},
   };
   return table;
 }

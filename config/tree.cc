@@ -59,8 +59,8 @@ class Builder {
     if (node.Mark().pos < 0) return;
     const Quote quote = quote_at(text_, static_cast<std::size_t>(node.Mark().pos));
     if (quote.opens == quote.closes) return;
-    std::string doubt = quote.closes == 0 ? fmt::format("{}:{}: the quote that opens on line {} is never closed, and takes in all that follows", file_, quote.opens, quote.opens)
-                                          : fmt::format("{}:{}: the quote that opens on line {} closes on line {}; a value is on one line", file_, quote.opens, quote.opens, quote.closes);
+    std::string doubt = quote.closes == 0 ? fmt::format("{}:{}: the quote that opens on line {} is never closed; add the closing quote", file_, quote.opens, quote.opens)
+                                          : fmt::format("{}:{}: the quote that opens on line {} closes on line {}; keep each value on one line", file_, quote.opens, quote.opens, quote.closes);
     if (std::ranges::find(doubts_, doubt) == doubts_.end()) doubts_.push_back(std::move(doubt));
   }
 
@@ -87,7 +87,7 @@ class Builder {
         continue;
       }
       if (!item.first.IsScalar()) {
-        return fail(Code::kInvalidArgument, "{}:{}: a key must be a plain word", file_, item.first.Mark().line + 1);
+        return fail(Code::kInvalidArgument, "{}:{}: a key must be a plain string", file_, item.first.Mark().line + 1);
       }
       KR_TRY(std::string key, replaced(item.first.Scalar(), tree));
       KR_TRY(Tree child, build(item.second, depth + 1));
@@ -114,26 +114,26 @@ Result<Tree> read_chain(const std::filesystem::path& file, const Environment& en
   std::error_code ec;
   const std::filesystem::path real = std::filesystem::weakly_canonical(file, ec);
   if (std::find(chain.begin(), chain.end(), real) != chain.end()) {
-    return fail(Code::kInvalidArgument, "{} extends itself by way of {}; take one `extends` out", real.string(),
+    return fail(Code::kInvalidArgument, "{} extends itself through {}; remove one `extends`", real.string(),
                 chain.back().string());
   }
   chain.push_back(real);
   auto text = file::read_all(file, kFileBytesMax);
   if (!text) {
     if (text.error().code == Code::kNotFound) {
-      return fail(Code::kNotFound, "there is no configuration file {}; name one with --config", file.string());
+      return fail(Code::kNotFound, "configuration file {} not found; specify one with --config", file.string());
     }
     return std::unexpected(std::move(text).error());
   }
   KR_TRY(Tree tree, parse_tree(*text, file.string(), environment, doubts));
   if (tree.kind == Tree::Kind::kNull) tree.kind = Tree::Kind::kMap;
   if (tree.kind != Tree::Kind::kMap) {
-    return fail(Code::kInvalidArgument, "{}: a configuration is a map of keys, for example `node:`", tree.where());
+    return fail(Code::kInvalidArgument, "{}: the configuration must be a map of keys, for example `node:`", tree.where());
   }
   const auto extends = std::find_if(tree.map.begin(), tree.map.end(), [](const auto& kv) { return kv.first == "extends"; });
   if (extends == tree.map.end()) return tree;
   if (extends->second.kind != Tree::Kind::kScalar) {
-    return fail(Code::kInvalidArgument, "{}: `extends` names one file", extends->second.where());
+    return fail(Code::kInvalidArgument, "{}: `extends` must be a single file name", extends->second.where());
   }
   const std::filesystem::path base_file = file.parent_path() / extends->second.scalar;
   tree.map.erase(extends);
@@ -258,12 +258,12 @@ Result<Tree> parse_tree(const std::string& bytes, const std::string& name, const
   try {
     const YAML::Node node = YAML::Load(text);
     if (const int line = second_document(text); line != 0)
-      doubts.push_back(fmt::format("{}:{}: a second document begins on line {}, and only the first one counts; a process has a file of its own", name, line, line));
+      doubts.push_back(fmt::format("{}:{}: a second document begins on line {} and is ignored; use one file per process", name, line, line));
     return Builder(name, text, environment, doubts).build(node, 0);
   } catch (const YAML::Exception& e) {
     if (const int line = tabbed_line(text); line != 0 && line <= e.mark.line + 1)
-      return fail(Code::kInvalidArgument, "{}:{}: YAML cannot be indented by tabs, as line {} is; use spaces", name, line, line);
-    return fail(Code::kInvalidArgument, "{}:{}: this is not YAML: {}", name, e.mark.line + 1, e.msg);
+      return fail(Code::kInvalidArgument, "{}:{}: line {} is indented with tabs, which YAML does not allow; use spaces", name, line, line);
+    return fail(Code::kInvalidArgument, "{}:{}: invalid YAML: {}", name, e.mark.line + 1, e.msg);
   }
 }
 
@@ -328,7 +328,7 @@ Result<std::string> substitute(std::string_view text, const Environment& environ
       return fail(Code::kInvalidArgument, "${{{}}} is neither ${{NAME}} nor ${{NAME:-value}}; write $${{ for a literal ${{", inside);
     } else {
       return fail(Code::kInvalidArgument,
-                  "the environment has no {0}; set it, or give a default as in ${{{0}:-value}}", name);
+                  "environment variable {0} is not set; set it, or give a default as in ${{{0}:-value}}", name);
     }
     text.remove_prefix(close + 1);
   }

@@ -110,7 +110,7 @@ Result<std::uint64_t> parse_integer(std::string_view text) {
   std::uint64_t value = 0;
   const auto [end, ec] = std::from_chars(word.data(), word.data() + word.size(), value);
   if (ec != std::errc{} || end != word.data() + word.size()) {
-    return fail(Code::kInvalidArgument, "\"{}\" is not a whole number of zero or more", text);
+    return fail(Code::kInvalidArgument, "\"{}\" is not a non-negative integer", text);
   }
   return value;
 }
@@ -133,14 +133,14 @@ Result<Duration> parse_duration(std::string_view text) {
     const std::string_view name = rest.substr(0, static_cast<std::size_t>(end - rest.begin()));  // and spaces around it
     const Unit* unit = time_unit(name);
     if (unit == nullptr) {
-      return fail(Code::kInvalidArgument, "\"{}\" is not a time: the units are d, h, m, s, ms, us and ns, as in 1m30s", text);
+      return fail(Code::kInvalidArgument, "\"{}\" is not a duration: the units are d, h, m, s, ms, us and ns, as in 1m30s", text);
     }
     if (!add_scaled(sum, whole, fraction, unit->size)) {
       return fail(Code::kInvalidArgument, "\"{}\" is longer than 292 years", text);
     }
     rest.remove_prefix(name.size());
   }
-  if (empty || !rest.empty()) return fail(Code::kInvalidArgument, "\"{}\" is not a time such as 5s, 300ms or 1h30m", text);
+  if (empty || !rest.empty()) return fail(Code::kInvalidArgument, "\"{}\" is not a duration such as 5s, 300ms or 1h30m", text);
   return Duration(static_cast<std::int64_t>(sum));
 }
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The work of scripts/quickstart: start a cluster, push an image, pull it through three agents, compare, tell."""
+"""Start a local cluster, push an image, pull it through three agents and verify it. Run by scripts/quickstart."""
 import argparse
 import hashlib
 import json
@@ -71,7 +71,7 @@ class Cluster:
 
     def check_room(self):
         if shutil.disk_usage(os.path.dirname(self.folder)).free < DISK_BYTES_MIN:
-            raise Failure(f"less than {DISK_BYTES_MIN >> 30} GB are free where {self.folder} would be; free some and run this again")
+            raise Failure(f"less than {DISK_BYTES_MIN >> 30} GB of disk space is free for {self.folder}; free some space and retry")
 
     def choose_addresses(self):
         taken = []
@@ -83,8 +83,8 @@ class Cluster:
                 return
             taken.append(found)
         host, port, why = taken[0]
-        raise Failure(f"port {port} on {host} is taken ({why}), and one on {taken[1][0]} too; stop what holds it (ss -ltnp 'sport = :{port}'), "
-                      "or a cluster of an earlier run with ./scripts/quickstart --down")
+        raise Failure(f"port {port} on {host} is unavailable ({why}), as is a port on {taken[1][0]}; stop the process using it (ss -ltnp 'sport = :{port}'), "
+                      "or stop an earlier quickstart cluster with ./scripts/quickstart --down")
 
     def write_config(self):
         os.makedirs(self.folder, exist_ok=True)
@@ -120,10 +120,10 @@ class Cluster:
                     del waiting[name]
                 except OSError:
                     if not self.is_ours(pids[name]):
-                        raise Failure(f"{name} stopped at start; its last words: {self.tail(name)}") from None
+                        raise Failure(f"{name} exited during startup; last log lines: {self.tail(name)}") from None
             if waiting and time.monotonic() > end:
                 name = next(iter(waiting))
-                raise Failure(f"{name} is not ready after {READY_SECONDS} s; its last words: {self.tail(name)}")
+                raise Failure(f"{name} is not ready after {READY_SECONDS} s; last log lines: {self.tail(name)}")
             time.sleep(0.05)
 
     def tail(self, name):
@@ -218,7 +218,7 @@ def compare(folder, manifest, manifest_digest):
                 while block := file.read(1 << 20):
                     hasher.update(block)
             if "sha256:" + hasher.hexdigest() != digest:
-                raise Failure(f"agent {AGENTS[i]} handed out wrong bytes for {digest}")
+                raise Failure(f"agent {AGENTS[i]} served data that does not match {digest}")
     return len(wanted) + 1
 
 
@@ -247,14 +247,14 @@ def table(seconds):
 
 def up(cluster, check):
     if cluster.running():
-        raise Failure("a cluster of an earlier run is still there; stop it with ./scripts/quickstart --down")
+        raise Failure("a quickstart cluster is already running; stop it with ./scripts/quickstart --down")
     cluster.check_room()
     cluster.choose_addresses()
     shutil.rmtree(cluster.folder, ignore_errors=True)
     cluster.write_config()
-    say("1. An image out of Debian's packages: three layers, about 100 MB")
+    say("1. Building a test image from Debian packages: three layers, about 100 MB")
     layout = make_image(cluster.folder)
-    say(f"2. Three nodes ({NODES[0]} to .3) and three agents ({AGENTS[0]} to .13)")
+    say(f"2. Starting three nodes ({NODES[0]} to .3) and three agents ({AGENTS[0]} to .13)")
     cluster.start()
     start = time.monotonic()
     client = push(layout, cluster.folder)
@@ -262,13 +262,13 @@ def up(cluster, check):
     manifest, digest = manifest_of(NODES[2], 5000)
     seconds = pull_all(cluster.folder)
     blobs = compare(cluster.folder, manifest, digest)
-    say(f"4. Pulled through all three agents at once; {blobs} digests compared on each, all equal")
+    say(f"4. Pulled through all three agents at once; verified {blobs} digests on each")
     origins, peers = table(seconds)
     size = sum(layer["size"] for layer in manifest["layers"])
     if origins + peers < 2.9 * size / 1e6:
-        raise Failure(f"the agents fetched {origins + peers:.0f} MB where three copies are {3 * size / 1e6:.0f} MB: something was not counted or not fetched")
+        raise Failure(f"the agents fetched {origins + peers:.0f} MB according to their metrics; expected {3 * size / 1e6:.0f} MB for three copies")
     if peers == 0:
-        raise Failure("no byte came from a neighbour: the swarm did not form")
+        raise Failure("no data came from peers: the swarm did not form")
     if not check:
         say(f"""
 The cluster is running. To try next:
@@ -291,7 +291,7 @@ def main():
     if words.down:
         stopped = cluster.stop()
         shutil.rmtree(words.folder, ignore_errors=True)
-        say(f"Stopped {stopped} processes." if stopped else "Nothing of ours was running.")
+        say(f"Stopped {stopped} processes." if stopped else "No quickstart cluster is running.")
         return 0
     start = time.monotonic()
     held = False
@@ -305,7 +305,7 @@ def main():
         cluster.stop()
     if words.check and held:
         shutil.rmtree(words.folder, ignore_errors=True)
-        say(f"\nAll of it held, and everything is down again ({time.monotonic() - start:.1f} s).")
+        say(f"\nAll checks passed; the cluster is stopped ({time.monotonic() - start:.1f} s).")
     return 0 if held else 1
 
 

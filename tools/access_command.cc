@@ -37,7 +37,7 @@ int explain_access(const Words& words) {
   const auto loaded = config::load_node(options);
   if (!loaded) return report(loaded.error()), kExitConfig;
   if (!loaded->config.access.is_on()) {
-    fmt::print("yes: {} has no access.htpasswd and no access.rules, so everybody may do everything\n", words.file);
+    fmt::print("yes: authentication is disabled in {}, so all requests are allowed\n", words.file);
     return kExitOk;
   }
   const auto& configured = loaded->config.access.rules;
@@ -52,24 +52,24 @@ int explain_access(const Words& words) {
 }  // namespace
 
 void add_explain(CLI::App& app, Invocation& invocation) {
-  CLI::App* explain = add_command(app, "explain", "Why something is as it is");
+  CLI::App* explain = add_command(app, "explain", "Explain an access decision");
   explain->require_subcommand(1);
   auto words = std::make_shared<Words>();
   CLI::App* command =
-      add_command(*explain, "access", "Which rule lets somebody do something, or the nearest that does not");
-  command->add_option("--as", words->subject, "user:NAME, agent:LABEL or anyone")->required();
-  command->add_option("--repository", words->repository, "As in team-a/app")->required();
-  command->add_option("--verb", words->verb, "What he wants to do")
+      add_command(*explain, "access", "Show the rule that allows an action, or the closest rule if it is denied");
+  command->add_option("--as", words->subject, "Subject to check: user:NAME, agent:LABEL or anyone")->required();
+  command->add_option("--repository", words->repository, "Repository name, such as team/app")->required();
+  command->add_option("--verb", words->verb, "Permission to check")
       ->required()
       ->check(CLI::IsMember({"list", "pull", "push", "overwrite", "delete", "admin"}));
-  command->add_option("-c,--config", words->file, "The node's configuration, which has the rules")
+  command->add_option("-c,--config", words->file, "Read the rules from this node configuration file")
       ->capture_default_str();
-  add_host_option(
-      *command, words->host,
-      "A node that says what counts there, with what `kraken grant` wrote; host or host:port of its admin port");
+  add_host_option(*command, words->host,
+                  "Query this node (HOST[:ADMIN_PORT]), which includes rules from `kraken grant`");
   command->footer(
-      "Example:\n  kraken explain access --as user:alice --repository team-a/app --verb push\n\nExit code 1: he may "
-      "not.");
+      "Example:\n"
+      "  kraken explain access --as user:alice --repository team-a/app --verb push\n\n"
+      "Exits with 1 if the action is denied.");
   command->callback([&invocation, words] { invocation.run = [words] { return explain_access(*words); }; });
 }
 

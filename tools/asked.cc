@@ -41,7 +41,7 @@ std::optional<C> read(const Surroundings& here, const char* name,
   if (!std::filesystem::exists(options.file, ec)) return std::nullopt;
   auto loaded = load(options);
   if (loaded) return std::move(loaded->config);
-  notes.push_back(fmt::format("{} does not say whom to ask: {}", options.file.string(), loaded.error().detail));
+  notes.push_back(fmt::format("cannot read an address from {}: {}", options.file.string(), loaded.error().detail));
   return std::nullopt;
 }
 
@@ -111,7 +111,8 @@ void add_nodes_of(const config::AgentConfig& agent, Places& places) {
 }  // namespace
 
 CLI::Option* add_host_option(CLI::App& command, std::string& host, const std::string& meaning) {
-  return command.add_option("--host", host, meaning + ". Else KRAKEN_HOST, else what /etc/kraken says, else loopback");
+  return command.add_option(
+      "--host", host, meaning + ". Defaults to KRAKEN_HOST, then the configuration in /etc/kraken, then loopback");
 }
 
 Result<std::vector<Target>> places_to_ask(const std::string& host, Asked asked, const Surroundings& here,
@@ -169,7 +170,7 @@ Result<Target> find_asked(Caller& caller, const std::string& host, Asked asked) 
   }
   for (const std::string& note : notes)
     tried += "; " + note;  // matters only now: a user may not read what the service may
-  return fail(Code::kUnavailable, "nobody answers ({}); name a process that runs with --host", tried);
+  return fail(Code::kUnavailable, "cannot connect ({}); specify a running node or agent with --host", tried);
 }
 
 }  // namespace kraken::tools

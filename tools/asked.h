@@ -32,7 +32,7 @@ enum class Asked : std::uint8_t {
 
 /// `--host` on a subcommand; `host` stays empty where it is not given.
 CLI::Option* add_host_option(CLI::App& command, std::string& host,
-                             const std::string& meaning = "Any node; host or host:port of its admin port");
+                             const std::string& meaning = "Connect to this node (HOST[:ADMIN_PORT])");
 
 /// The process to ask. Of several that would do, the first that accepts connections; kUnavailable, with all that were
 /// tried, if none does. One that was named is not tried before it is asked. Blocks.

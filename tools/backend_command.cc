@@ -35,7 +35,7 @@ int check(const Words& words) {
     http::Client client(files);
     const backend::Backends backends = backend::Backends::make(loaded->config, client, files);
     if (backends.empty())
-      return report(Error{Code::kNotFound, words.file + " names no backend that can be used"}), kExitNotFound;
+      return report(Error{Code::kNotFound, words.file + " configures no usable backend"}), kExitNotFound;
     std::vector<std::vector<std::string>> rows{{"backend", "result"}};
     for (const auto& place : backends.places()) {
       auto trying = net::with_deadline(kEachMax, backend::try_out(*place), "the backend");
@@ -52,13 +52,13 @@ int check(const Words& words) {
 }  // namespace
 
 void add_backend(CLI::App& app, Invocation& invocation) {
-  CLI::App* backend = add_command(app, "backend", "Services beside the cluster that keep content too");
+  CLI::App* backend = add_command(app, "backend", "Check storage backends");
   backend->require_subcommand(1);
   auto words = std::make_shared<Words>();
   CLI::App* command =
-      add_command(*backend, "check", "Try each configured backend: reach, login, write, read back, delete");
-  command->add_option("-c,--config,file", words->file, "The node's YAML file")->capture_default_str();
-  command->add_option("--secrets", words->secrets, "A file laid on top, for passwords and tokens");
+      add_command(*backend, "check", "Test each configured backend: connect, authenticate, write, read and delete");
+  command->add_option("-c,--config,file", words->file, "Read this node configuration file")->capture_default_str();
+  command->add_option("--secrets", words->secrets, "Merge this file of passwords and tokens over the configuration");
   command->footer("Example:\n  kraken backend check --config /etc/kraken/node.yaml");
   command->callback([&invocation, words] { invocation.run = [words] { return check(*words); }; });
 }

@@ -22,7 +22,8 @@ Result<nlohmann::json> ask(Caller& caller, const Target& target, http::Method me
   KR_TRY(const Reply reply, caller.call(std::move(request)));
   if (reply.status != 200) return std::unexpected(error_of(reply, "repair"));
   auto status = nlohmann::json::parse(reply.body, nullptr, false);
-  if (!status.is_object()) return fail(Code::kProtocol, "what answers there is not a kraken node");
+  if (!status.is_object())
+    return fail(Code::kProtocol, "the server is not a kraken node; check the address and port in --host");
   return status;
 }
 
@@ -43,12 +44,11 @@ int repair_backends(const std::string& host, bool dry_run, Output output) {
     fmt::print("{}\n", status->dump(2));
   } else {
     const auto number = [&](const char* key) { return status->value(key, std::uint64_t{0}); };
-    fmt::print("{} blobs compared: {} are no longer there\n{} tags compared: {} are missing\n", number("blobs"),
+    fmt::print("{} blobs compared: {} are missing\n{} tags compared: {} are missing\n", number("blobs"),
                number("blobs_lost"), number("tags"), number("tags_missing"));
     const bool lacks = number("blobs_lost") + number("tags_missing") > 0;
     if (lacks)
-      fmt::print("{}\n",
-                 dry_run ? "Nothing was changed." : "They are being written: `kraken task ls` shows what waits.");
+      fmt::print("{}\n", dry_run ? "Nothing was changed." : "Write-back is queued; follow it with `kraken task ls`.");
   }
   const std::string error = status->value("error", "");
   return error.empty() ? kExitOk : report(Error{Code::kUnavailable, error}, "repair");

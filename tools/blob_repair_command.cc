@@ -33,16 +33,16 @@ using Words = BlobRepairWords;
 Result<> check_origin(Caller& caller, const Target& any, const Words& words) {
   if (words.origin.empty()) return {};
   auto text = caller.get(any.host, any.port, "/status", std::chrono::seconds(15));
-  if (!text) return std::unexpected(std::move(text).error().within(fmt::format("no node answers at {}:{} (--host)", any.host, any.port)));
+  if (!text) return std::unexpected(std::move(text).error().within(fmt::format("cannot reach a node at {}:{} (check --host)", any.host, any.port)));
   const json status = json::parse(*text, nullptr, false);
-  if (!status.is_object() || !status.contains("nodes")) return fail(Code::kProtocol, "what answers there is not a kraken node");
+  if (!status.is_object() || !status.contains("nodes")) return fail(Code::kProtocol, "the server is not a kraken node; check the address and port in --host");
   std::string labels;
   for (const json& node : status["nodes"]) {
     const std::string label = node.value("label", "");
     if (label == words.origin) return {};
     labels += (labels.empty() ? "" : ", ") + label;
   }
-  return fail(Code::kNotFound, "no origin {} in the ring; there are {}", words.origin, labels);
+  return fail(Code::kNotFound, "no origin {} in the ring; use one of {}", words.origin, labels);
 }
 
 void print_event(const json& event) {
@@ -88,7 +88,7 @@ int follow(Caller& caller, const Target& node, const Words& words, std::string c
     const MonotonicTime now = system_clock().monotonic();
     if (text) {
       const json at = json::parse(*text, nullptr, false);
-      if (!at.is_object() || !at.contains("shards")) return report(Error{Code::kProtocol, "what answers there is not a kraken node"});
+      if (!at.is_object() || !at.contains("shards")) return report(Error{Code::kProtocol, "the server is not a kraken node; check the address and port in --host"});
       cursor = at.value("cursor", cursor);
       const std::size_t good_before = made + deleted;
       for (const json& event : at["events"]) {
@@ -120,11 +120,11 @@ int follow(Caller& caller, const Target& node, const Words& words, std::string c
       }
       if (now - moved > std::chrono::seconds(words.patience_s)) {
         if (terminal) fmt::print(stderr, "\r\033[K");
-        return report(Error{Code::kUnavailable, fmt::format("nothing moved for {} s: {}. The nodes go on by themselves; run it again to follow them",
+        return report(Error{Code::kUnavailable, fmt::format("no progress for {} s: {}. Repair continues in the background; run the command again to follow it",
                                                             words.patience_s, at.value("why", ""))});
       }
     } else if (now - moved > std::chrono::seconds(words.patience_s)) {
-      return report(text.error(), fmt::format("{}:{} does not answer any more", node.host, node.port));
+      return report(text.error(), fmt::format("{}:{} stopped responding", node.host, node.port));
     }
     std::this_thread::sleep_for(kPoll);
   }
@@ -134,7 +134,7 @@ int dry_run(Caller& caller, const Target& node, const Words& words) {
   const auto text = caller.get(node.host, node.port, "/repair?plan=1&origin=" + http::query_escape(words.origin), std::chrono::minutes(2));
   if (!text) return report(text.error());
   const json plan = json::parse(*text, nullptr, false);
-  if (!plan.is_object() || !plan.contains("steps")) return report(Error{Code::kProtocol, "what answers there is not a kraken node"});
+  if (!plan.is_object() || !plan.contains("steps")) return report(Error{Code::kProtocol, "the server is not a kraken node; check the address and port in --host"});
   double bytes = 0;
   std::size_t copies = 0;
   for (const json& step : plan["steps"]) {
@@ -162,7 +162,7 @@ int online(const Words& words) {
   request.target = "/repair";
   request.timeout = std::chrono::seconds(30);
   const auto reply = caller.call(std::move(request));
-  if (!reply) return report(reply.error(), fmt::format("no node answers at {}:{}", node->host, node->port));
+  if (!reply) return report(reply.error(), fmt::format("cannot reach a node at {}:{}", node->host, node->port));
   const json begun = json::parse(reply->body, nullptr, false);
   if (reply->status != 200 || !begun.is_object()) return report(error_of(*reply, "repair"));
   for (const auto& silent : begun.value("unreachable", json::object()).items()) {
@@ -202,7 +202,7 @@ int offline(const Words& words, Output output) {
   }
   if (nodes.empty()) {
     auto label = config::own_label(loaded->config, config::host_identity());
-    if (!label) return report(label.error(), "say which folders: --data LABEL=METADATA,BLOBS"), kExitUsage;
+    if (!label) return report(label.error(), "specify the directories with --data LABEL=METADATA,BLOBS"), kExitUsage;
     nodes.push_back({.label = *label, .metadata = loaded->config.metadata.path, .blobs = loaded->config.blobs.path});
   }
   auto found = look_offline(nodes, *ring, loaded->config.hashring.max_replica);
@@ -230,15 +230,15 @@ int offline(const Words& words, Output output) {
 }  // namespace
 
 void add_blob_repair_options(CLI::App& repair, BlobRepairWords& words) {
-  repair.add_option("--origin", words.origin, "Blobs: only those that this label owns or holds; its node is asked");
+  repair.add_option("--origin", words.origin, "Repair only the blobs that the node with this label owns or holds");
   add_host_option(repair, words.host);
-  repair.add_option("--patience", words.patience_s, "Blobs: seconds without progress after which it gives up")->capture_default_str();
-  repair.add_flag("--apply", words.apply, "With --offline: copy between the given folders the blobs that an owner lacks");
+  repair.add_option("--patience", words.patience_s, "Stop waiting after this many seconds without progress")->capture_default_str();
+  repair.add_flag("--apply", words.apply, "With --offline, copy missing blobs between the given directories");
 }
 
 int repair_blobs(const BlobRepairWords& words, Output output) {
   if (!words.offline) return online(words);
-  if (words.config.empty()) return report(Error{Code::kInvalidArgument, "--offline needs --config, for the hashstate"}, "repair"), kExitUsage;
+  if (words.config.empty()) return report(Error{Code::kInvalidArgument, "--offline needs --config to read the hashstate"}, "repair"), kExitUsage;
   return offline(words, output);
 }
 

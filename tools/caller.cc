@@ -109,7 +109,7 @@ Result<Reply> Caller::fetch(http::ClientRequest request, std::function<Result<>(
 Error error_of(const Reply& reply, std::string_view what) {
   // http/admission.cc says so to whoever comes plainly: here, for want of an authority.
   if (reply.status == 400 && reply.body.find("this port speaks TLS") != std::string::npos)
-    return {Code::kDenied, fmt::format("{} speaks TLS, and no authority is known here: KRAKEN_CA names the file of its certificate", what)};
+    return {Code::kDenied, fmt::format("{} requires TLS, but no CA is configured; set KRAKEN_CA to the CA certificate file", what)};
   const auto json = nlohmann::json::parse(reply.body, nullptr, false);
   if (json.is_object() && json.contains("errors") && json["errors"].is_array() && !json["errors"].empty()) {
     const auto& first = json["errors"][0];

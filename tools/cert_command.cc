@@ -63,7 +63,7 @@ Result<> write_new(const std::vector<NewFile>& files, bool replace) {
   for (const NewFile& file : files) {
     std::error_code ec;
     if (!replace && std::filesystem::exists(file.where, ec))
-      return fail(Code::kAlreadyExists, "{} is there already; --replace writes it anew", file.where.string());
+      return fail(Code::kAlreadyExists, "{} already exists; pass --replace to overwrite it", file.where.string());
   }
   for (const NewFile& file : files) {
     KR_CHECK(file::make_folders(file.where.parent_path()));
@@ -117,11 +117,12 @@ void check_key(const net::PemFile& certificate, Shown& shown) {
   const path beside = path(certificate.path).replace_extension(".key");
   struct stat status{};
   if (::stat(beside.c_str(), &status) != 0) return;
-  if ((status.st_mode & 077) != 0) shown.wrong.push_back(fmt::format("others may read {}: chmod 600", beside.string()));
+  if ((status.st_mode & 077) != 0)
+    shown.wrong.push_back(fmt::format("{} is accessible to other users; run chmod 600 on it", beside.string()));
   const auto key = net::PemFile::read(beside);
   if (!key) return;  // another user's, as it should be
   const auto fits = net::is_key_of(*key, {}, certificate);
-  if (fits && !*fits) shown.wrong.push_back(fmt::format("{} is the key of another certificate", beside.string()));
+  if (fits && !*fits) shown.wrong.push_back(fmt::format("key {} does not match the certificate", beside.string()));
 }
 
 Result<Shown> look_at_file(const std::string& name, std::vector<net::PemFile> authorities) {
@@ -161,20 +162,21 @@ Result<Shown> look_at_server(const std::string& name, const std::vector<net::Pem
   if (std::string why = net::why_not_trusted(file, authorities, true, system_clock().wall()); !why.empty())
     shown.wrong.push_back(std::move(why));
   if (!net::names_host(file, target.host))
-    shown.wrong.push_back(fmt::format("it does not name {}, so clients that dial it refuse it", target.host));
+    shown.wrong.push_back(fmt::format(
+        "the certificate is not valid for {}, so clients will reject it; reissue it with that --host", target.host));
   return shown;
 }
 
 void print(const Shown& shown) {
   fmt::print("{}\n", shown.of);
   for (const net::CertificateFacts& one : shown.chain) {
-    fmt::print("  of         {}\n", one.identity.empty() ? one.subject : one.identity);
+    fmt::print("  subject    {}\n", one.identity.empty() ? one.subject : one.identity);
     if (!one.hosts.empty()) fmt::print("  names      {}\n", fmt::join(one.hosts, ", "));
-    fmt::print("  signed by  {}\n", one.issuer);
+    fmt::print("  issuer     {}\n", one.issuer);
     fmt::print("  valid      {} to {}\n", day_of(one.from), day_of(one.until));
     fmt::print("  SHA-256    {}\n", one.fingerprint);
   }
-  for (const std::string& wrong : shown.wrong) fmt::print("  WRONG      {}\n", wrong);
+  for (const std::string& wrong : shown.wrong) fmt::print("  PROBLEM    {}\n", wrong);
 }
 
 json to_json(const Shown& shown) {
@@ -223,44 +225,46 @@ int outcome(const Result<>& done, const char* what) {
 CLI::App* add_maker(CLI::App& cert, const std::shared_ptr<Words>& words, const char* name, const char* help,
                     std::uint32_t usual_days) {
   CLI::App* command = add_command(cert, name, help);
-  command->add_option("--dir", words->dir, "The folder of the authority: ca.crt and ca.key")->capture_default_str();
-  command->add_option("--passphrase-file", words->passphrase_file, "Has the passphrase of ca.key in its first line");
+  command->add_option("--dir", words->dir, "Use this directory for ca.crt and ca.key")->capture_default_str();
+  command->add_option("--passphrase-file", words->passphrase_file,
+                      "Read the passphrase of ca.key from the first line of this file");
   command->add_option_function<std::uint32_t>(
       "--days", [words](std::uint32_t count) { words->days = count; },
-      fmt::format("How long it is valid; {} without this", usual_days));
-  command->add_flag("--replace", words->replace, "Write files anew that are there already");
+      fmt::format("Set the validity period in days (default: {})", usual_days));
+  command->add_flag("--replace", words->replace, "Overwrite existing files");
   return command;
 }
 
 }  // namespace
 
 void add_cert(CLI::App& app, Invocation& invocation) {
-  CLI::App* cert = add_command(app, "cert", "Certificates for TLS: the cluster's own authority, and a look at any");
+  CLI::App* cert = add_command(app, "cert", "Manage TLS certificates and agent join tokens");
   cert->require_subcommand(1);
   auto words = std::make_shared<Words>();
 
-  CLI::App* ca = add_maker(*cert, words, "ca", "Make the cluster's authority, once", kAuthorityDays);
-  ca->add_option("--cluster", words->cluster, "A name for the cluster, which its certificates carry")
-      ->capture_default_str();
+  CLI::App* ca = add_maker(*cert, words, "ca", "Create the cluster's certificate authority (CA)", kAuthorityDays);
+  ca->add_option("--cluster", words->cluster, "Set the cluster name used in certificates")->capture_default_str();
   ca->callback([&invocation, words] {
     if (words->days == 0) words->days = kAuthorityDays;
     invocation.run = [words] { return outcome(make_ca(*words), "cert ca"); };
   });
 
-  CLI::App* issued = add_maker(*cert, words, "issue", "Sign a certificate of a node, an agent or a client", kDays);
+  CLI::App* issued = add_maker(*cert, words, "issue", "Issue a certificate for a node, agent or client", kDays);
   issued
       ->add_option("role", words->role,
-                   "node, agent or client; or agents-ca, by which nodes sign the certificates of agents that join")
+                   "Certificate type; agents-ca is the intermediate CA with which nodes enroll agents")
       ->required()
       ->check(CLI::IsMember({"node", "agent", "client", kAgentsAuthority}));
-  issued->add_option("--label", words->label, "The node's label, the agent's host, the client's name");
-  issued->add_option("--host", words->hosts, "A name or address by which others dial it; may be repeated")
+  issued->add_option("--label", words->label, "Set the identity: a node label, agent name or client name");
+  issued->add_option("--host", words->hosts, "Add a DNS name or IP address to the certificate (repeatable)")
       ->allow_extra_args(false);
-  issued->add_option("--out", words->out, "Where the files go; --dir/LABEL without this");
+  issued->add_option("--out", words->out, "Write the files to this directory (default: LABEL under --dir)");
   issued->footer(
-      "Example:\n  kraken cert ca --dir pki\n  kraken cert issue node --dir pki --label origin0 --host 10.0.0.1\n\n"
-      "The folder that it fills is what `tls.dir` names on that host; a client's is one for docker, podman and "
-      "skopeo.");
+      "Example:\n"
+      "  kraken cert ca --dir pki\n"
+      "  kraken cert issue node --dir pki --label origin0 --host 10.0.0.1\n\n"
+      "Copy the output directory to the host and set `tls.dir` to it.\n"
+      "A client's directory works as a certificate directory for Docker, Podman and skopeo.");
   issued->callback([&invocation, words] {
     const bool is_authority = words->role == kAgentsAuthority;
     // Whose certificates are renewed without anybody looking must not end before the cluster's own authority.
@@ -273,14 +277,15 @@ void add_cert(CLI::App& app, Invocation& invocation) {
 
   add_cert_token(*cert, invocation);
 
-  CLI::App* look = add_command(*cert, "show", "What a file or a server has, and what is wrong with it");
-  look->add_option("what", words->shown, "Files, or HOST:PORT")->required();
+  CLI::App* look = add_command(*cert, "show", "Show and verify the certificate in a file or on a server");
+  look->add_option("what", words->shown, "Certificate files or HOST:PORT addresses")->required();
   look->add_option("--ca", words->authority,
-                   "An authority to trust besides the system's; for a file the ca.crt beside it");
+                   "Trust this CA in addition to the system's (default for a file: ca.crt next to it)");
   add_output_option(*look, invocation);
   look->footer(
-      "Example:\n  kraken cert show /etc/kraken/tls/node.crt 10.0.0.1:15000 --ca /etc/kraken/tls/ca.crt\n\n"
-      "Exit code 1: something is wrong with one of them.");
+      "Example:\n"
+      "  kraken cert show /etc/kraken/tls/node.crt 10.0.0.1:15000 --ca /etc/kraken/tls/ca.crt\n\n"
+      "Exits with 1 if any certificate has a problem.");
   look->callback(
       [&invocation, words] { invocation.run = [&invocation, words] { return show(*words, invocation.output); }; });
 }

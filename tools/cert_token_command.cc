@@ -54,7 +54,10 @@ Result<json> ask(const Words& words, http::Method method, const std::string& pat
   request.body = std::move(body);
   request.timeout = seconds(30);
   KR_TRY(const Reply reply, caller.call(std::move(request)));
-  if (reply.status == 404) return fail(Code::kNotFound, "{}:{} knows nothing of it", target.host, target.port);
+  if (reply.status == 404)
+    return fail(Code::kNotFound,
+                "{}:{} returned 404; check that it is the registry port of a node with agent enrollment", target.host,
+                target.port);
   if (reply.status >= 300) return std::unexpected(error_of(reply, fmt::format("{}:{}", target.host, target.port)));
   return json::parse(reply.body.empty() ? "{}" : reply.body, nullptr, false);
 }
@@ -70,7 +73,9 @@ int make(const Words& words, Output output) {
                     {"replaces", words.replace}};
   const auto made = ask(words, http::Method::kPost, "/join/tokens", wanted.dump());
   if (!made) return report(made.error(), kWhat);
-  if (!made->is_object()) return report(Error{Code::kProtocol, "what answers there is not a kraken node"}, kWhat);
+  if (!made->is_object())
+    return report(Error{Code::kProtocol, "the server is not a kraken node; check the address and port in --host"},
+                  kWhat);
   token.authority = made->value("authority", "");
   if (output == Output::kJson)
     fmt::print("{}\n", json{{"id", token.id}, {"token", token.str()}}.dump(2));
@@ -83,27 +88,29 @@ int list(const Words& words, Output output) {
   const auto found = ask(words, http::Method::kGet, "/join/tokens");
   if (!found) return report(found.error(), kWhat);
   if (!found->is_object() || !found->contains("tokens"))
-    return report(Error{Code::kProtocol, "what answers there is not a kraken node"}, kWhat);
+    return report(Error{Code::kProtocol, "the server is not a kraken node; check the address and port in --host"},
+                  kWhat);
   if (output == Output::kJson) {
     fmt::print("{}\n", found->dump(2));
     return kExitOk;
   }
   const auto now = std::chrono::duration_cast<seconds>(system_clock().wall().time_since_epoch()).count();
-  std::vector<std::vector<std::string>> rows{{"id", "uses left", "ends in", "replaces", "problem"}};
+  std::vector<std::vector<std::string>> rows{{"id", "uses left", "expires in", "replaces", "problem"}};
   for (const json& token : found->at("tokens"))
     rows.push_back({token.value("id", ""), std::to_string(token.value("uses", 0U)),
                     human_duration(static_cast<double>(std::max<std::int64_t>(token.value("until", now) - now, 0))),
                     token.value("replaces", false) ? "yes" : "no", token.value("problem", "")});
-  fmt::print("{}", rows.size() > 1 ? format_table(rows) : "There is no token\n");
+  fmt::print("{}", rows.size() > 1 ? format_table(rows) : "No join tokens\n");
   return kExitOk;
 }
 
 int revoke(const Words& words) {
   const auto gone = ask(words, http::Method::kDelete, "/join/tokens/" + words.revoked);
   if (!gone && gone.error().code == Code::kNotFound)
-    return report(Error{Code::kNotFound, fmt::format("there is no token {}", words.revoked)}, kWhat);
+    return report(
+        Error{Code::kNotFound, fmt::format("join token {} not found; list tokens with --list", words.revoked)}, kWhat);
   if (!gone) return report(gone.error(), kWhat);
-  fmt::print("Nobody joins by {} any more; who has joined stays\n", words.revoked);
+  fmt::print("Revoked token {}; enrolled agents are not affected\n", words.revoked);
   return kExitOk;
 }
 
@@ -111,28 +118,27 @@ int revoke(const Words& words) {
 
 void add_cert_token(CLI::App& cert, Invocation& invocation) {
   auto words = std::make_shared<Words>();
-  CLI::App* command =
-      add_command(cert, "token", "Make a token by which agents join the cluster, list them, revoke one");
-  CLI::Option* agents = command->add_flag("--agents", words->agents, "Print a new token for agents");
-  command->add_option("--ttl", words->ttl, "How long agents may join by it: 30m, 24h")->capture_default_str();
-  command->add_option("--uses", words->uses, "How many agents may join by it")->capture_default_str();
+  CLI::App* command = add_command(cert, "token", "Create, list or revoke agent join tokens");
+  CLI::Option* agents = command->add_flag("--agents", words->agents, "Create a join token and print it");
+  command->add_option("--ttl", words->ttl, "Set the token's lifetime, such as 30m or 24h")->capture_default_str();
+  command->add_option("--uses", words->uses, "Limit the number of agents that can join with the token")
+      ->capture_default_str();
   command->add_flag("--replace", words->replace,
-                    "Who joins may take the name of an agent whose certificate still lives");
-  CLI::Option* list_all = command->add_flag("--list", words->list, "Show the tokens that there are")->excludes(agents);
-  CLI::Option* revoked =
-      command->add_option("--revoke", words->revoked, "The id of a token by which nobody is to join any more")
-          ->excludes(agents)
-          ->excludes(list_all);
+                    "Let a joining agent take the name of one whose certificate is still valid");
+  CLI::Option* list_all = command->add_flag("--list", words->list, "List join tokens")->excludes(agents);
+  CLI::Option* revoked = command->add_option("--revoke", words->revoked, "Revoke the token with this ID")
+                             ->excludes(agents)
+                             ->excludes(list_all);
   command->add_option("--node,--host", words->node,
-                      "Any node; host or host:port of its registry. Else KRAKEN_HOST, else what /etc/kraken says, else "
-                      "loopback");
+                      "Connect to this node (HOST[:REGISTRY_PORT]). Defaults to KRAKEN_HOST, then the configuration in "
+                      "/etc/kraken, then loopback");
   add_output_option(*command, invocation);
   command->footer(
-      "Example:\n  kraken cert token --agents --ttl 1h --uses 500\n  kraken agent --join 10.0.0.1:15000 --token "
-      "K1...\n\n"
-      "On a node, or with a certificate of `kraken cert issue client` (KRAKEN_CA, KRAKEN_CERT). The secret in the "
-      "token "
-      "is told nobody else: who loses it makes another.");
+      "Example:\n"
+      "  kraken cert token --agents --ttl 1h --uses 500\n"
+      "  kraken agent --join 10.0.0.1:15000 --token K1...\n\n"
+      "Run this on a node, or with a certificate from `kraken cert issue client` (KRAKEN_CA, KRAKEN_CERT).\n"
+      "The token is shown only once. If you lose it, create another.");
   command->callback([&invocation, words, agents, list_all, revoked] {
     if (agents->count() + list_all->count() + revoked->count() == 0) throw CLI::RequiredError("--agents");
     invocation.run = [&invocation, words] {

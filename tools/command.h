@@ -14,8 +14,6 @@ class App;
 
 namespace kraken::tools {
 
-inline constexpr const char* kVersion = "0.1.0";
-
 /// Documented in `kraken --help`; scripts branch on them, so they do not change.
 enum ExitCode : int {
   kExitOk = 0,

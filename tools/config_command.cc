@@ -40,7 +40,7 @@ int load(const Words& words, bool print) {
     is_empty = loaded->is_empty;
     text = config::print(loaded->config);
     const auto own = config::own_label(loaded->config, config::host_identity());
-    label = own ? fmt::format(", here the node {}", *own) : fmt::format("\nkraken: on this machine: {}", own.error().detail);
+    label = own ? fmt::format(" (this host is node {})", *own) : fmt::format("\nkraken: on this machine: {}", own.error().detail);
   }
   for (const std::string& warning : warnings) fmt::print(stderr, "kraken: warning: {}\n", warning);
   // A process starts with these, for the sake of files that were written long ago; whoever asks has the file at hand.
@@ -49,7 +49,7 @@ int load(const Words& words, bool print) {
   if (print) {
     fmt::print("{}", text);
   } else {
-    fmt::print("{}: {}good for `kraken {}`{}\n", words.file, is_empty ? "says nothing, so every default applies; " : "", agent ? "agent" : "node", label);
+    fmt::print("{}: {}valid for `kraken {}`{}\n", words.file, is_empty ? "empty, so all defaults apply; " : "", agent ? "agent" : "node", label);
   }
   return kExitOk;
 }
@@ -57,24 +57,24 @@ int load(const Words& words, bool print) {
 }  // namespace
 
 void add_config(CLI::App& app, Invocation& invocation) {
-  CLI::App* config = add_command(app, "config", "Check and explain configuration files");
+  CLI::App* config = add_command(app, "config", "Validate and print configuration files");
   config->require_subcommand(1);
   auto words = std::make_shared<Words>();
   const auto options = [&](CLI::App* command) {
-    command->add_option("-c,--config,file", words->file, "The YAML file")->required();
-    command->add_option("--secrets", words->secrets, "A file laid on top, for passwords and tokens");
-    command->add_option("--kind", words->kind, "Whose file it is")->check(CLI::IsMember({"auto", "node", "agent"}))->capture_default_str();
+    command->add_option("-c,--config,file", words->file, "Read this configuration file")->required();
+    command->add_option("--secrets", words->secrets, "Merge this file of passwords and tokens over the configuration");
+    command->add_option("--kind", words->kind, "Treat the file as a node or agent configuration")->check(CLI::IsMember({"auto", "node", "agent"}))->capture_default_str();
   };
-  CLI::App* check = add_command(*config, "check", "Load a file as `kraken node` or `kraken agent` would, and say what is wrong");
+  CLI::App* check = add_command(*config, "check", "Validate a node or agent configuration file");
   check->footer("Example:\n  kraken config check --config /etc/kraken/node.yaml");
   options(check);
   check->callback([&invocation, words] { invocation.run = [words] { return load(*words, false); }; });
-  CLI::App* print = add_command(*config, "print", "The whole configuration, defaults included, after extends and environment");
+  CLI::App* print = add_command(*config, "print", "Print the effective configuration, including defaults");
   print->footer("Example:\n  kraken config print --config node.yaml | less");
   options(print);
   print->callback([&invocation, words] { invocation.run = [words] { return load(*words, true); }; });
-  CLI::App* schema = add_command(*config, "schema", "JSON schema for editors");
-  schema->add_option("kind", words->kind, "node or agent")->check(CLI::IsMember({"node", "agent"}))->required();
+  CLI::App* schema = add_command(*config, "schema", "Print the JSON Schema of the configuration");
+  schema->add_option("kind", words->kind, "Configuration type")->check(CLI::IsMember({"node", "agent"}))->required();
   schema->footer("Example:\n  kraken config schema node > node.schema.json");
   schema->callback([&invocation, words] {
     invocation.run = [words] {
@@ -82,7 +82,7 @@ void add_config(CLI::App& app, Invocation& invocation) {
       return kExitOk;
     };
   });
-  CLI::App* reference = add_command(*config, "reference", "docs/reference/config.md");
+  CLI::App* reference = add_command(*config, "reference", "Print the configuration reference as Markdown");
   reference->callback([&invocation] {
     invocation.run = [] {
       fmt::print("{}", config::reference_page());
@@ -95,7 +95,7 @@ void add_output_option(CLI::App& command, Invocation& invocation) {
   command
       .add_option_function<std::string>(
           "-o,--output", [&invocation](const std::string& word) { invocation.output = word == "json" ? Output::kJson : Output::kTable; },
-          "table or json")
+          "Set the output format")
       ->check(CLI::IsMember({"table", "json"}));
 }
 

@@ -10,7 +10,7 @@ namespace kraken::tools {
 
 Result<bool> confirm(const std::string& question) {
   if (::isatty(STDIN_FILENO) == 0)
-    return fail(Code::kInvalidArgument, "nothing was deleted, as there is nobody to ask; --yes does it unasked");
+    return fail(Code::kInvalidArgument, "cannot prompt for confirmation; pass `--yes` to delete");
   fmt::print(stderr, "{} [y/N] ", question);
   std::string answer;
   std::getline(std::cin, answer);

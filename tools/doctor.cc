@@ -45,14 +45,13 @@ fs::path visible(fs::path path) {
 
 void check_folder(const std::string& key, const std::string& path, Findings& findings) {
   const fs::path there = visible(path);
-  if (::access(there.c_str(), W_OK | X_OK) == 0) return findings.good(key, path + " can be written");
+  if (::access(there.c_str(), W_OK | X_OK) == 0) return findings.good(key, path + " is writable");
   struct stat folder{};
   if (there == path && ::stat(there.c_str(), &folder) == 0 && folder.st_uid == ::geteuid())
-    return findings.bad(key, fmt::format("{0} cannot be written, though it is this user's: chmod u+rwx {0}", path));
-  findings.note(key,
-                fmt::format("{} is not this user's to write; that is as it should be if the service runs as another "
-                            "one. Else chown it, or name another folder",
-                            there.string()));
+    return findings.bad(key, fmt::format("{0} is owned by this user but not writable; run chmod u+rwx {0}", path));
+  findings.note(key, fmt::format("{} is not writable by this user, which is expected if the service runs as another "
+                                 "user. Otherwise chown it or choose another directory",
+                                 there.string()));
 }
 
 void check_room(const Room& room, Findings& findings) {
@@ -62,7 +61,7 @@ void check_room(const Room& room, Findings& findings) {
   const std::string free =
       fmt::format("{}: {} free of {}", room.path, text(space->available_bytes), text(space->total_bytes));
   if (space->available_bytes >= room.needed) return findings.good(room.key, free);
-  findings.bad(room.key, fmt::format("{}, and {} have to be: the disk is full. Free {} there, or lower {}", free,
+  findings.bad(room.key, fmt::format("{}, but {} must be free: the disk is full. Free {} or lower {}", free,
                                      text(room.needed), text(room.needed - space->available_bytes), room.reserve));
 }
 
@@ -71,8 +70,8 @@ void check_descriptors(Findings& findings) {
   if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
   if (limit.rlim_max >= kDescriptorsWanted)
     return findings.good("descriptors", fmt::format("up to {} open files", limit.rlim_max));
-  findings.note("descriptors", fmt::format("at most {} open files for what this user starts; raise it to {} (systemd: "
-                                           "LimitNOFILE) before there are thousands of clients",
+  findings.note("descriptors", fmt::format("this user is limited to {} open files; raise the limit to {} (systemd: "
+                                           "LimitNOFILE) to serve thousands of clients",
                                            limit.rlim_max, kDescriptorsWanted));
 }
 
@@ -80,15 +79,14 @@ void check_certificates(const config::Tls& tls, const std::string& role, Finding
   if (!tls.has_certificate()) return;
   const std::string key = tls.with_files_of(role).server.key.path;
   if (::access(key.c_str(), R_OK) != 0 && errno == EACCES)
-    return findings.note("tls",
-                         fmt::format("not looked at, since this user may not read {}: say `sudo kraken doctor`", key));
+    return findings.note("tls", fmt::format("not checked: this user cannot read {}; run `sudo kraken doctor`", key));
   log::configure(log::Level::kError, log::Format::kConsole, "doctor");
   config::Tls needed = tls;
   needed.server.disabled = false;  // or a certificate that cannot be used would do
   const auto certificates = net::Certificates::open(needed, role);
   if (!certificates) return findings.bad("tls", certificates.error().detail);
   const std::string problem = (*certificates)->problem();
-  problem.empty() ? findings.good("tls", "its certificate is valid") : findings.bad("tls", problem);
+  problem.empty() ? findings.good("tls", "the certificate is valid") : findings.bad("tls", problem);
 }
 
 void check_addresses(const Bind& bind, Findings& findings) {
@@ -102,15 +100,15 @@ void check_addresses(const Bind& bind, Findings& findings) {
   const std::string& host = bind.addresses.host;
   const auto other = std::ranges::find_if_not(bind.others, config::is_loopback);
   if (listen.empty()) {
-    findings.note(bind.key,
-                  fmt::format("{} has no address here yet, so the others cannot reach this host: is DNS there?", host));
+    findings.note(
+        bind.key,
+        fmt::format("{} does not resolve to a local address, so other hosts cannot connect; check DNS", host));
   } else if (std::ranges::all_of(listen, config::is_loopback) && other != bind.others.end()) {
     findings.bad(
         bind.key,
-        fmt::format(
-            "{}: the ports bind {} alone, which {} cannot reach, and the cluster has {}. Set {} to this "
-            "host's address in that network, and give it a certificate (tls.dir) or say tls.server.disabled: true",
-            host, names, bind.who, *other, bind.key));
+        fmt::format("{}: the ports bind only {}, which {} cannot reach, but the cluster includes {}. Set {} to this "
+                    "host's address on that network, and set either tls.dir or tls.server.disabled: true",
+                    host, names, bind.who, *other, bind.key));
   } else {
     findings.good(bind.key, fmt::format("{}: the ports bind {}", host, names));
   }

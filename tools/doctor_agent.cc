@@ -19,16 +19,16 @@ constexpr std::uint16_t kTrackerPort = 15003;
 bool ask(const config::AgentConfig& config, Caller& caller, Findings& findings) {
   const std::string& host = config::is_every_address(config.agent.host) ? "127.0.0.1" : config.agent.host;
   if (const auto there = caller.accepts({host, config.agent.server_port}, kAsk); !there) {
-    findings.note("agent", "it does not run, or does not answer: " + there.error().detail);
+    findings.note("agent", "not running or unreachable: " + there.error().detail);
     return false;
   }
   const auto said = caller.get(host, config.agent.server_port, "/readiness", kReadiness);
   if (!said) {
-    findings.bad("agent", "it runs: " + said.error().detail);
+    findings.bad("agent", "running: " + said.error().detail);
   } else if (const std::size_t line = said->find('\n'); line != std::string::npos) {
-    findings.note("agent", "it runs: " + said->substr(line + 1, said->find('\n', line + 1) - line - 1));
+    findings.note("agent", "running: " + said->substr(line + 1, said->find('\n', line + 1) - line - 1));
   } else {
-    findings.good("agent", "it runs and is ready");
+    findings.good("agent", "running and ready");
   }
   return true;
 }
@@ -44,17 +44,16 @@ void check_cluster(const config::AgentConfig& config, Caller& caller, Findings& 
   if (nodes.empty())
     return findings.bad(
         "cluster.hosts",
-        "the agent does not know its cluster: name one or more nodes, for example [10.0.0.1, 10.0.0.2]");
+        "no cluster is configured; set cluster.hosts to one or more nodes, for example [10.0.0.1, 10.0.0.2]");
   std::size_t answering = 0;
   for (const Target& node : nodes) {
     if (answering == kHostsAsked) break;
     const auto there = caller.accepts(node, kAsk);
     if (there) ++answering;
-    there ? findings.good("cluster.hosts", fmt::format("{} answers on {}", node.host, node.port))
+    there ? findings.good("cluster.hosts", fmt::format("{} is reachable on port {}", node.host, node.port))
           : findings.note("cluster.hosts", fmt::format("{}; start that node, or open the port", there.error().detail));
   }
-  if (answering == 0)
-    findings.bad("cluster.hosts", "no node of it answers: only what is in this agent's cache can be pulled");
+  if (answering == 0) findings.bad("cluster.hosts", "no node is reachable, so only cached images can be pulled");
 }
 
 }  // namespace
@@ -73,11 +72,9 @@ void examine(const config::AgentConfig& config, Findings& findings) {
   struct stat downloads{};
   if (::stat(visible(config.cache_dir()).c_str(), &cache) == 0 &&
       ::stat(visible(config.download_dir()).c_str(), &downloads) == 0 && cache.st_dev != downloads.st_dev)
-    findings.bad(
-        "store.download_dir",
-        fmt::format("{} is on another file system than {}; put both on one, since a download becomes a blob of "
-                    "the cache by a rename",
-                    config.download_dir(), config.cache_dir()));
+    findings.bad("store.download_dir", fmt::format("{} is on a different file system than {}; put both on the same "
+                                                   "one, because finished downloads are moved by rename",
+                                                   config.download_dir(), config.cache_dir()));
   check_descriptors(findings);
   check_certificates(config.tls, "agent", findings);
   const net::OwnAddressOptions addresses = agent::address_options(config);

@@ -78,13 +78,13 @@ Result<> examine_host(const std::string& host, Findings& findings) {
     if (::access(file, F_OK) != 0) continue;
     any = true;
     if (::access(file, R_OK) != 0) {
-      findings.note("configuration", fmt::format("not looked at, since this user may not read {}: say `sudo kraken doctor`", file));
+      findings.note("configuration", fmt::format("not checked: this user cannot read {}; run `sudo kraken doctor`", file));
       continue;
     }
     KR_CHECK(examine(file, host, findings));
   }
   if (any) return {};
-  return fail(Code::kNotFound, "there is neither {} nor {}; name a file with --config", kNodeFile, kAgentFile);
+  return fail(Code::kNotFound, "neither {} nor {} exists; specify a file with --config", kNodeFile, kAgentFile);
 }
 
 int run(const Words& words, Output output) {
@@ -112,15 +112,18 @@ int run(const Words& words, Output output) {
 
 void add_doctor(CLI::App& app, Invocation& invocation) {
   auto words = std::make_shared<Words>();
-  CLI::App* command = add_command(app, "doctor", "Look for what usually goes wrong: folders, disks, ports, other nodes");
+  CLI::App* command = add_command(app, "doctor", "Diagnose common problems with directories, disks, ports and connectivity");
   command->add_option("-c,--config", words->file,
-                      "A node's or an agent's file. Else those of this host: /etc/kraken/node.yaml and agent.yaml");
+                      "Check this configuration file (default: node.yaml and agent.yaml in /etc/kraken)");
   command->add_option("--host", words->host,
-                      "Where this host's node is asked; host or host:port of its admin port. Else what the file says");
+                      "Reach the local node at HOST[:ADMIN_PORT] instead of the configured address");
   add_output_option(*command, invocation);
   command->footer(
-      "Examples:\n  kraken doctor\n  kraken doctor --config agent.yaml\n\nChanges nothing, and needs no root: it says "
-      "what it could not look at. Exit code 1 if something is bad.");
+      "Examples:\n"
+      "  kraken doctor\n"
+      "  kraken doctor --config agent.yaml\n\n"
+      "Makes no changes and does not need root; skipped checks are reported.\n"
+      "Exits with 1 if a check fails.");
   command->callback([&invocation, words] { invocation.run = [&invocation, words] { return run(*words, invocation.output); }; });
 }
 

@@ -49,19 +49,19 @@ class Node {
         host_.empty() ? config::host_with_port(config_.node.host, config_.admin.port) : host_, config_.admin.port);
     if (!node) return findings_.bad("node", node.error().detail);
     const auto text = caller_.get(node->host, node->port, "/status?scope=node", kAsk);
-    if (!text) return findings_.note("node", "it does not run, or does not answer: " + text.error().detail);
+    if (!text) return findings_.note("node", "not running or unreachable: " + text.error().detail);
     const json status = json::parse(*text, nullptr, false);
     if (!status.is_object() || !status.contains("groups"))
-      return findings_.bad(
-          "node", fmt::format("what answers at {}:{} is no node; ss -ltnp shows what it is", node->host, node->port));
+      return findings_.bad("node", fmt::format("the server at {}:{} is not a kraken node; identify it with ss -ltnp",
+                                               node->host, node->port));
     running_ = true;
     disks_ = status.value("disk", json::object());
     const std::vector<admin::Problem> problems = admin::problems_of_node(status);
-    if (problems.empty()) findings_.good("node", "it runs and is ready");
+    if (problems.empty()) findings_.good("node", "running and ready");
     for (const admin::Problem& problem : problems) {
       const auto* const kind = std::ranges::find(admin::kProblemKinds, problem.code, &admin::ProblemKind::code);
-      kind->severity == "page" ? findings_.bad("node", "it runs: " + problem.text)
-                               : findings_.note("node", "it runs: " + problem.text);
+      kind->severity == "page" ? findings_.bad("node", "running: " + problem.text)
+                               : findings_.note("node", "running: " + problem.text);
     }
   }
 
@@ -92,10 +92,9 @@ class Node {
     if (::stat(visible(config_.blobs.path).c_str(), &blobs) != 0) return;
     if (::stat(visible(config_.uploads_path()).c_str(), &uploads) != 0) return;
     if (blobs.st_dev != uploads.st_dev)
-      findings_.bad("blobs.uploads_path",
-                    fmt::format("{} is on another file system than {}; put both on one, since an upload becomes a blob "
-                                "by a rename",
-                                config_.uploads_path(), config_.blobs.path));
+      findings_.bad("blobs.uploads_path", fmt::format("{} is on a different file system than {}; put both on the same "
+                                                      "one, because finished uploads are moved by rename",
+                                                      config_.uploads_path(), config_.blobs.path));
   }
 
   void check_store() {
@@ -103,16 +102,19 @@ class Node {
     const fs::path current = folder / "CURRENT";
     if (::access(current.c_str(), R_OK) != 0 || ::access(folder.c_str(), R_OK | X_OK) != 0) {
       if (errno == EACCES)
-        return findings_.note("store", fmt::format("not looked at, since this user may not read {}: say `sudo kraken "
-                                                   "doctor`, or run it as the user of the service",
-                                                   folder.string()));
-      return findings_.note("store", "there is none yet: the node will be a new one");
+        return findings_.note(
+            "store",
+            fmt::format(
+                "not checked: this user cannot read {}; run `sudo kraken doctor`, or run it as the service user",
+                folder.string()));
+      return findings_.note("store", "no metadata yet; the node will start empty");
     }
     auto checked = kv::check_rocksdb(folder);
     if (!checked && running_) checked = kv::check_rocksdb(folder);  // files come and go under a node that runs
-    if (checked) return findings_.good("store", "its logs and tables are whole");
+    if (checked) return findings_.good("store", "logs and tables are intact");
     if (running_ && checked.error().code != Code::kCorrupt)
-      return findings_.note("store", "not looked at, while the node changes it: " + checked.error().detail);
+      return findings_.note("store",
+                            "not checked, because the running node is modifying it: " + checked.error().detail);
     findings_.bad("store", checked.error().detail);
   }
 
@@ -133,16 +135,17 @@ class Node {
     for (const config::Member& member : *members) {
       if (member.label == own) {
         if (config::is_loopback(member.host) && !std::ranges::all_of(bind.others, config::is_loopback))
-          findings_.bad("hashstate", fmt::format("{} is {} in it, by which the other nodes find themselves: write this "
-                                                 "host's address in their network, the same in the files of all nodes",
+          findings_.bad("hashstate", fmt::format("{} has the loopback address {}, which other nodes cannot reach; use "
+                                                 "this host's network address in every node's hashstate",
                                                  own, member.host));
         continue;
       }
       const auto answer = caller_.get(member.host, config_.admin.port, "/livez", kAsk);
-      answer ? findings_.good("node " + member.label, member.host + " answers")
-             : findings_.note("node " + member.label,
-                              fmt::format("{} does not answer on {}: {}; start it, or open the port between the nodes",
-                                          member.host, config_.admin.port, answer.error().detail));
+      answer
+          ? findings_.good("node " + member.label, member.host + " is reachable")
+          : findings_.note("node " + member.label,
+                           fmt::format("{} is unreachable on port {}: {}; start it, or open the port between the nodes",
+                                       member.host, config_.admin.port, answer.error().detail));
     }
   }
 

@@ -63,16 +63,15 @@ int show_status(const Words& words, Output output) {
     return kExitOk;
   }
   const std::string off = status->value("off", "");
-  fmt::print("Collection: {}\n", off.empty() ? "on" : "off, " + off);
-  fmt::print("Named by no manifest: {}\n", line_of((*status)["waiting"], "is condemned"));
-  fmt::print("Condemned: {}\n", line_of((*status)["condemned"], "goes"));
-  fmt::print(
-      "What no manifest names is condemned after {}, and goes {} later, unless a push asks for it or names it.\n",
-      human_duration(status->value("hold_s", 0.0)), human_duration(status->value("grace_s", 0.0)));
+  fmt::print("Garbage collection: {}\n", off.empty() ? "on" : "off, " + off);
+  fmt::print("Unreferenced: {}\n", line_of((*status)["waiting"], "is marked"));
+  fmt::print("Marked for deletion: {}\n", line_of((*status)["condemned"], "is deleted"));
+  fmt::print("Unreferenced blobs are marked after {} and deleted {} later, unless a push checks or references them.\n",
+             human_duration(status->value("hold_s", 0.0)), human_duration(status->value("grace_s", 0.0)));
   const int shards = status->value("shards", 0);
   const int done = status->value("shards_looked_through", shards);
   if (off.empty() && done < shards)
-    fmt::print("From before version 2: {} of {} shards are looked through.\n", done, shards);
+    fmt::print("Blobs from before cluster version 2: {} of {} shards scanned.\n", done, shards);
   return kExitOk;
 }
 
@@ -87,26 +86,26 @@ std::string needs_of(const json& blob) {
   std::string text;
   for (const json& need : blob["needed_by"]) {
     const bool is_itself = need.value("manifest", "") == blob.value("digest", "");
-    text += fmt::format("  {} {}@{}", is_itself ? "it is" : "needed by", need.value("repository", ""),
+    text += fmt::format("  {} {}@{}", is_itself ? "is the manifest" : "referenced by", need.value("repository", ""),
                         need.value("manifest", ""));
     if (!need["tags"].empty()) text += ", tagged " + list_of(need["tags"]);
     if (!need["indexes"].empty()) text += ", listed by " + list_of(need["indexes"]);
-    if (need["tags"].empty() && need["indexes"].empty()) text += ", without a tag";
+    if (need["tags"].empty() && need["indexes"].empty()) text += ", untagged";
     text += '\n';
   }
-  return text + (blob.value("more", false) ? "  and by others\n" : "");
+  return text + (blob.value("more", false) ? "  and more\n" : "");
 }
 
 std::string fate_of(const json& blob) {
-  if (!blob["needed_by"].empty()) return "It stays as long as a manifest names it.";
+  if (!blob["needed_by"].empty()) return "The blob is kept while a manifest references it.";
   if (blob.value("kept", false))
-    return "No manifest names it. It is kept all the same, as it came without a repository: from a backend, or by the "
-           "API of the origins.";
+    return "The blob is unreferenced but kept, because it came from a backend or the origin API without a repository.";
   if (blob["goes_in_s"].is_null())
-    return "No manifest names it. It stays all the same: its shard is still to be looked through, or collection "
-           "is off, as `kraken gc status` says.";
+    return "The blob is unreferenced but kept, because its shard has not been scanned yet or garbage collection is "
+           "off; see `kraken gc status`.";
   const std::string left = human_duration(blob["goes_in_s"].get<double>());
-  return fmt::format("No manifest names it. It goes in {}, unless a push asks for it or names it.", left);
+  return fmt::format("The blob is unreferenced and will be deleted in {}, unless a push checks or references it.",
+                     left);
 }
 
 int explain(const Words& words, Output output) {
@@ -124,7 +123,7 @@ int explain(const Words& words, Output output) {
   if (!(*blob)["backends"].empty()) fmt::print("  in backend {}\n", list_of((*blob)["backends"]));
   if (!(*blob)["deleted_from"].empty()) fmt::print("  deleted from {}\n", list_of((*blob)["deleted_from"]));
   const double pushed = blob->value("pushed_until_s", 0.0);
-  if (pushed > 0) fmt::print("  held by its push for another {}\n", human_duration(pushed));
+  if (pushed > 0) fmt::print("  protected by a recent push for another {}\n", human_duration(pushed));
   fmt::print("{}{}\n", needs_of(*blob), fate_of(*blob));
   return kExitOk;
 }
@@ -148,9 +147,9 @@ int run(const Words& words, Output output) {
   if (!ran) return report(ran.error(), "gc run");
   if (output == Output::kJson) return kExitOk;
   fmt::print("{} {}\n", count_of(sum.value("blobs", std::uint64_t{0}), sum.value("bytes", std::uint64_t{0})),
-             words.dry_run ? "would go" : "gone");
+             words.dry_run ? "would be deleted" : "deleted");
   if (const auto condemned = sum.value("condemned", std::uint64_t{0}); condemned > 0)
-    fmt::print("{} more {} condemned, and will go when the grace is over\n", condemned,
+    fmt::print("{} more {} marked for deletion after the grace period\n", condemned,
                words.dry_run ? "would be" : "were");
   return kExitOk;
 }
@@ -162,7 +161,8 @@ CLI::App* add_verb(CLI::App& gc, Invocation& invocation, const std::shared_ptr<W
   CLI::App* command = add_command(gc, name, help);
   add_host_option(*command, words->host);
   add_output_option(*command, invocation);
-  command->add_flag_callback("--json", [&invocation] { invocation.output = Output::kJson; }, "The same as -o json");
+  command->add_flag_callback(
+      "--json", [&invocation] { invocation.output = Output::kJson; }, "Print JSON, like -o json");
   command->callback([&invocation, words, run] {
     invocation.run = [&invocation, words, run] { return run(*words, invocation.output); };
   });
@@ -172,20 +172,25 @@ CLI::App* add_verb(CLI::App& gc, Invocation& invocation, const std::shared_ptr<W
 }  // namespace
 
 void add_gc(CLI::App& app, Invocation& invocation) {
-  CLI::App* gc = add_command(app, "gc", "Garbage: what no manifest names any more, and when it goes");
+  CLI::App* gc = add_command(app, "gc", "Inspect and run garbage collection");
   gc->require_subcommand(1);
   auto words = std::make_shared<Words>();
-  add_verb(*gc, invocation, words, "status", "How much waits, and until when", show_status)
+  add_verb(*gc, invocation, words, "status", "Show unreferenced blobs and when they will be deleted", show_status)
       ->footer("Examples:\n  kraken gc status --host 10.0.0.1");
 
-  CLI::App* ran = add_verb(*gc, invocation, words, "run", "Collect now what is due; nodes do so by themselves", run);
-  ran->add_flag("--dry-run", words->dry_run, "Only list what would go");
+  CLI::App* ran =
+      add_verb(*gc, invocation, words, "run", "Run garbage collection now; nodes also run it automatically", run);
+  ran->add_flag("--dry-run", words->dry_run, "List what would be deleted without deleting it");
   ran->footer(
-      "Examples:\n  kraken gc run --dry-run\n\n"
-      "Nothing goes before its time: the hold and the grace of `kraken gc status` hold here too.");
+      "Examples:\n"
+      "  kraken gc run --dry-run\n\n"
+      "The `gc.hold` and `gc.grace` periods still apply.");
 
-  CLI::App* explained = add_verb(*gc, invocation, words, "explain", "Who holds a blob, and when it goes", explain);
-  explained->add_option("digest", words->digest, "Of a layer, a configuration or a manifest: sha256:... or sha512:...")
+  CLI::App* explained =
+      add_verb(*gc, invocation, words, "explain", "Show what references a blob and when it will be deleted", explain);
+  explained
+      ->add_option("digest", words->digest,
+                   "Digest of a layer, image configuration or manifest: sha256:... or sha512:...")
       ->required();
   explained->footer("Examples:\n  kraken gc explain sha256:4a3f...");
 }

@@ -23,7 +23,7 @@ int list(const Words& words, Output output) {
     fmt::print("{}\n", answer->at("rules").dump(2));
     return kExitOk;
   }
-  std::vector<std::vector<std::string>> rows{{"TO", "MAY", "REPOSITORIES"}};
+  std::vector<std::vector<std::string>> rows{{"SUBJECT", "PERMISSIONS", "REPOSITORIES"}};
   for (const auto& rule : answer->at("rules"))
     rows.push_back({rule.value("to", ""),
                     fmt::format("{}", fmt::join(rule.value("may", std::vector<std::string>()), ",")),
@@ -45,9 +45,11 @@ int change(const Words& words, http::Method method, std::string_view verb) {
 }
 
 CLI::App* add_words(CLI::App* command, const std::shared_ptr<Words>& words) {
-  command->add_option("to", words->to, "user:NAME, agent:LABEL, group:NAME, group:users, group:agents or anyone");
-  command->add_option("may", words->may, "Of list, pull, push, overwrite, delete and admin, with commas between");
-  command->add_option("repositories", words->repositories, "Patterns: '*' is one component of a name, '**' any number");
+  command->add_option("to", words->to,
+                      "Subject: user:NAME, agent:LABEL, group:NAME, group:users, group:agents or anyone");
+  command->add_option("may", words->may, "Comma-separated permissions: list, pull, push, overwrite, delete, admin");
+  command->add_option("repositories", words->repositories,
+                      "Repository patterns: `*` matches one path component, `**` any number");
   add_host_option(*command, words->host);
   return command;
 }
@@ -57,8 +59,7 @@ CLI::App* add_words(CLI::App* command, const std::shared_ptr<Words>& words) {
 void add_grant(CLI::App& app, Invocation& invocation) {
   auto words = std::make_shared<Words>();
   CLI::App* command = add_words(
-      add_command(app, "grant", "Let somebody do something with repositories; without words, list who may what"),
-      words);
+      add_command(app, "grant", "Grant permissions on repositories, or list grants if given no arguments"), words);
   add_output_option(*command, invocation);
   command->footer(
       "Examples:\n  kraken grant user:alice push,overwrite 'team-a/**'\n  kraken grant group:agents pull '**'\n  "
@@ -66,7 +67,7 @@ void add_grant(CLI::App& app, Invocation& invocation) {
       "grant");
   command->callback([&invocation, words] {
     if (!words->to.empty() && words->repositories.empty())
-      throw CLI::ValidationError("grant", "say to whom, what he may, and which repositories");
+      throw CLI::ValidationError("grant", "specify a subject, permissions and repositories");
     invocation.run = [&invocation, words] {
       return words->to.empty() ? list(*words, invocation.output) : change(*words, http::Method::kPut, "may");
     };
@@ -75,12 +76,12 @@ void add_grant(CLI::App& app, Invocation& invocation) {
 
 void add_revoke(CLI::App& app, Invocation& invocation) {
   auto words = std::make_shared<Words>();
-  CLI::App* command = add_words(add_command(app, "revoke", "Take back what `kraken grant` gave"), words);
+  CLI::App* command = add_words(add_command(app, "revoke", "Revoke permissions granted with `kraken grant`"), words);
   for (const char* name : {"to", "may", "repositories"}) command->get_option(name)->required();
   command->footer(
       "Examples:\n  kraken revoke user:alice overwrite 'team-a/**'\n  kraken revoke user:alice all 'team-a/**'");
   command->callback([&invocation, words] {
-    invocation.run = [words] { return change(*words, http::Method::kDelete, "may no more"); };
+    invocation.run = [words] { return change(*words, http::Method::kDelete, "may no longer"); };
   });
 }
 

@@ -73,11 +73,11 @@ Result<Digest> top_of(const fs::path& layout) {
   KR_TRY(const std::string text, file::read_all(file, kManifestBytesMax));
   const json index = json::parse(text, nullptr, false);
   if (!index.is_object() || !index.contains("manifests") || !index["manifests"].is_array() || index["manifests"].size() != 1) {
-    return fail(Code::kInvalidArgument, "{} must name exactly one image; split it with skopeo copy", file.string());
+    return fail(Code::kInvalidArgument, "{} must reference exactly one image; split it with skopeo copy", file.string());
   }
   const json& only = index["manifests"][0];
   if (!only.is_object() || !only.contains("digest") || !only["digest"].is_string()) {
-    return fail(Code::kInvalidArgument, "{} names an image without a digest", file.string());
+    return fail(Code::kInvalidArgument, "{} references an image without a digest", file.string());
   }
   return Digest::parse(only["digest"].get<std::string>());
 }
@@ -86,7 +86,7 @@ Result<Digest> top_of(const fs::path& layout) {
 Result<Manifest> parse_manifest(const std::string& body) {
   KR_TRY(Manifest manifest, Manifest::parse(body, ""));
   for (const Descriptor& part : manifest.references) {
-    if (part.sha512) return fail(Code::kUnsupported, "the image names {} by its SHA-512, which this command does not copy; use oras or regctl", part.sha512->str());
+    if (part.sha512) return fail(Code::kUnsupported, "the image references {} by SHA-512, which this command does not support; use oras or regctl", part.sha512->str());
   }
   return manifest;
 }
@@ -142,13 +142,13 @@ class Pusher {
 
   Result<> push_blob(const Descriptor& blob) {
     if (!seen_.insert(blob.digest).second) {
-      progress_.done(blob.digest.str(), blob.size, "there already");
+      progress_.done(blob.digest.str(), blob.size, "already exists");
       return {};
     }
-    progress_.step("", "the registry to take bytes");
+    progress_.step("", "the registry to accept data");
     KR_TRY(const Reply there, caller_.call(request(http::Method::kHead, base() + "/blobs/" + blob.digest.str())));
     if (there.status == 200) {
-      progress_.done(blob.digest.str(), blob.size, "there already");
+      progress_.done(blob.digest.str(), blob.size, "already exists");
       return {};
     }
     KR_TRY(const UniqueFd fd, file::open(blob_path(layout_, blob.digest), O_RDONLY));
@@ -160,7 +160,7 @@ class Pusher {
       KR_TRY(const http::Url url, http::parse_url(location));
       location = url.target;
     }
-    if (location.empty()) return fail(Code::kProtocol, "the registry's answer to the start of an upload has no Location");
+    if (location.empty()) return fail(Code::kProtocol, "the registry started an upload without a Location header");
     location += (location.find('?') == std::string::npos ? "?digest=" : "&digest=") + http::query_escape(blob.digest.str());
     http::ClientRequest put = request(http::Method::kPut, location);
     put.headers.set("Content-Type", "application/octet-stream");
@@ -180,7 +180,7 @@ class Pusher {
     KR_CO_TRY(const std::size_t bytes, file::read_at(fd, into, offset));
     offset += bytes;
     progress_.moved(bytes);
-    if (bytes == 0) progress_.step("", "the copies to be on disk");
+    if (bytes == 0) progress_.step("", "the replicas to be written");
     co_return bytes;
   }
 
@@ -254,7 +254,7 @@ class Puller {
     KR_TRY(const Manifest manifest, parse_manifest(reply.body));
     const Descriptor out{.digest = Digest::of(reply.body), .size = reply.body.size(), .media_type = manifest.media_type, .is_manifest = true};
     if (reference.starts_with("sha256:") && out.digest.str() != reference) {
-      return fail(Code::kDigestMismatch, "the registry answered {} for {}", out.digest.str(), reference);
+      return fail(Code::kDigestMismatch, "manifest digest mismatch: got {}, expected {}", out.digest.str(), reference);
     }
     for (const Descriptor& part : manifest.references) {
       if (!part.is_child()) progress_.add_total(part.size);
@@ -273,10 +273,10 @@ class Puller {
   Result<> pull_blob(const Descriptor& blob) {
     const fs::path path = blob_path(layout_, blob.digest);
     if (fs::exists(path)) {
-      progress_.done(blob.digest.str(), blob.size, "there already");
+      progress_.done(blob.digest.str(), blob.size, "already exists");
       return {};
     }
-    progress_.step(blob.digest.str(), "the next bytes");
+    progress_.step(blob.digest.str(), "data");
     const fs::path part = path.string() + ".part";
     KR_TRY(const UniqueFd fd, file::open(part, O_CREAT | O_TRUNC | O_WRONLY));
     Sha256 hasher;
@@ -291,7 +291,7 @@ class Puller {
     if (reply.status != 200) return std::unexpected(error_of(reply, "blob " + blob.digest.str()));
     if (hasher.finish() != blob.digest) {
       ::unlink(part.c_str());
-      return fail(Code::kDigestMismatch, "the {} bytes that came for {} are not it; nothing was kept", offset, blob.digest.str());
+      return fail(Code::kDigestMismatch, "digest mismatch: the {} bytes received do not match {} and were discarded", offset, blob.digest.str());
     }
     if (::rename(part.c_str(), path.c_str()) != 0) return fail_errno(errno, "rename to " + path.string());
     progress_.done(blob.digest.str(), offset, "pulled");
@@ -321,9 +321,9 @@ int told(const Result<Digest>& digest, const char* what) {
 void add_push(CLI::App& app, Invocation& invocation) {
   auto words = std::make_shared<Words>();
   CLI::App* command = add_command(app, "push", "Push an OCI image layout to a registry");
-  command->add_option("layout", words->from, "Folder with oci-layout, index.json and blobs/")->required();
-  command->add_option("image", words->to, "host[:15000]/repository:tag; /repository:tag where the host is to be found")->required();
-  add_host_option(*command, words->host, "The registry, where the image is named without one; host or host:port");
+  command->add_option("layout", words->from, "Directory with oci-layout, index.json and blobs/")->required();
+  command->add_option("image", words->to, "Destination: HOST[:15000]/REPOSITORY:TAG, or /REPOSITORY:TAG to use --host")->required();
+  add_host_option(*command, words->host, "Push to this registry (HOST[:PORT]) if the image has no host");
   command->footer("Example:\n  skopeo copy docker://debian:12 oci:debian\n  kraken push debian 127.0.0.1/library/debian:12\n  kraken push debian /library/debian:12\n\nPrints the manifest's digest.");
   command->callback([&invocation, words] {
     invocation.run = [words] {
@@ -337,11 +337,11 @@ void add_push(CLI::App& app, Invocation& invocation) {
 
 void add_pull(CLI::App& app, Invocation& invocation) {
   auto words = std::make_shared<Words>();
-  CLI::App* command = add_command(app, "pull", "Pull an image into an OCI image layout, every byte checked");
-  command->add_option("image", words->from, "host[:16000]/repository:tag, or ...@sha256:<hex>; /repository:tag where the host is to be found")->required();
-  command->add_option("layout", words->to, "Folder to make or add to")->required();
-  add_host_option(*command, words->host, "The agent or node, where the image is named without one; host or host:port");
-  command->footer("Example:\n  kraken pull localhost/library/debian:12 /tmp/debian\n  kraken pull /library/debian:12 /tmp/debian\n\nPrints the manifest's digest. A blob that is in the folder already is not fetched again.");
+  CLI::App* command = add_command(app, "pull", "Pull an image into an OCI image layout and verify its digests");
+  command->add_option("image", words->from, "Source: HOST[:16000]/REPOSITORY:TAG or @DIGEST; omit HOST to use --host")->required();
+  command->add_option("layout", words->to, "Layout directory to create or add to")->required();
+  add_host_option(*command, words->host, "Pull from this agent or node (HOST[:PORT]) if the image has no host");
+  command->footer("Example:\n  kraken pull localhost/library/debian:12 /tmp/debian\n  kraken pull /library/debian:12 /tmp/debian\n\nPrints the manifest's digest. Blobs already in the layout are skipped.");
   command->callback([&invocation, words] {
     invocation.run = [words] {
       auto image = parse_image(words->from, words->host, Asked::kPull);

@@ -84,7 +84,7 @@ class Source {
     std::filesystem::path folder = words_.data;
     if (!std::filesystem::exists(folder / "CURRENT")) folder /= "metadata";
     if (!std::filesystem::exists(folder / "CURRENT")) {
-      return fail(Code::kNotFound, "{} holds no metadata; name the folder of metadata.path", words_.data);
+      return fail(Code::kNotFound, "{} contains no metadata; pass the metadata.path directory", words_.data);
     }
     KR_TRY(store_, kv::open_rocksdb(folder, kv::RocksOptions{.read_only = true}));
     return store_.get();
@@ -101,7 +101,7 @@ int show(const Result<std::string>& text, Output output, const std::function<int
     return kExitOk;
   }
   const json answer = json::parse(*text, nullptr, false);
-  if (!answer.is_object()) return report(Error{Code::kProtocol, "what answers there is not a kraken node"});
+  if (!answer.is_object()) return report(Error{Code::kProtocol, "the server is not a kraken node; check the address and port in --host"});
   return table(answer);
 }
 
@@ -117,7 +117,7 @@ int families_table(const json& answer) {
 int rows_table(const json& answer) {
   for (const json& row : answer["rows"]) fmt::print("{}\n    {}\n", row["key"].get<std::string>(), row["value"].get<std::string>());
   if (answer.value("more", false) && !answer["rows"].empty()) {
-    fmt::print("... more; go on with --after {}\n", answer["rows"].back()["key_hex"].get<std::string>());
+    fmt::print("... more; continue with --after {}\n", answer["rows"].back()["key_hex"].get<std::string>());
   }
   return kExitOk;
 }
@@ -129,7 +129,7 @@ int one_row(const json& answer, const std::string& key) {
       return kExitOk;
     }
   }
-  return report(Error{Code::kNotFound, fmt::format("there is no {}; `kraken inspect scan` shows what there is", key)});
+  return report(Error{Code::kNotFound, fmt::format("{} not found; list rows with `kraken inspect scan`", key)});
 }
 
 int log_table(const json& answer) {
@@ -150,16 +150,19 @@ int vote_table(const json& vote) {
 
 void add_inspect(CLI::App& app, Invocation& invocation) {
   auto words = std::make_shared<Words>();
-  CLI::App* inspect = add_command(app, "inspect", "Look into a node's metadata: families, rows, a shard's log and vote");
+  CLI::App* inspect = add_command(app, "inspect", "Inspect a node's metadata and Raft state");
   inspect->require_subcommand(1);
   inspect->footer(
-      "Examples:\n  kraken inspect families --data /var/lib/kraken/metadata     a stopped node's, opened read-only\n"
-      "  kraken inspect scan tag --prefix library/ --host 127.0.0.1   a running node's\n"
-      "  kraken inspect get tag library/app:v1\n  kraken inspect log --shard 7 --limit 20\n  kraken inspect vote --shard 0");
+      "Examples:\n"
+      "  kraken inspect families --data /var/lib/kraken/metadata      # stopped node, read-only\n"
+      "  kraken inspect scan tag --prefix library/ --host 127.0.0.1   # running node\n"
+      "  kraken inspect get tag library/app:v1\n"
+      "  kraken inspect log --shard 7 --limit 20\n"
+      "  kraken inspect vote --shard 0");
   const auto add = [&](const char* name, const char* help, std::function<int()> run) {
     CLI::App* command = add_command(*inspect, name, help);
-    auto* data = command->add_option("--data", words->data, "A stopped node's metadata folder");
-    add_host_option(*command, words->host, "A running node; host or host:port of its admin port")->excludes(data);
+    auto* data = command->add_option("--data", words->data, "Read a stopped node's metadata directory");
+    add_host_option(*command, words->host, "Query this running node (HOST[:ADMIN_PORT])")->excludes(data);
     add_output_option(*command, invocation);
     command->callback([&invocation, run] { invocation.run = run; });
     return command;
@@ -168,32 +171,32 @@ void add_inspect(CLI::App& app, Invocation& invocation) {
     auto* option = command->add_option_function<std::uint16_t>("--shard", [words](std::uint16_t number) {
       words->shard = number;
       words->shard_given = true;
-    }, "Which shard; 0 is the system group");
+    }, "Select a shard; 0 is the system group");
     if (required) option->required();
   };
-  add("families", "Every column family with its number of rows", [&invocation, words] {
+  add("families", "List column families and their row counts", [&invocation, words] {
     return show(Source(*words).families(), invocation.output, families_table);
   });
-  CLI::App* scan = add("scan", "Rows of a family, decoded", [&invocation, words] {
+  CLI::App* scan = add("scan", "List the decoded rows of a column family", [&invocation, words] {
     return show(Source(*words).rows(words->prefix, words->limit), invocation.output, rows_table);
   });
-  scan->add_option("family", words->family, "tag, manifest, blob, metainfo, ref, task, peer, session, raft")->required();
-  scan->add_option("--prefix", words->prefix, "Only keys that begin so, behind family and shard");
-  scan->add_option("--after", words->after, "Go on behind this key, hexadecimal");
-  scan->add_option("--limit", words->limit, "Rows at most")->capture_default_str();
+  scan->add_option("family", words->family, "Column family: tag, manifest, blob, metainfo, ref, task, peer, session or raft")->required();
+  scan->add_option("--prefix", words->prefix, "Show only keys with this prefix, not counting family and shard");
+  scan->add_option("--after", words->after, "Continue after this hexadecimal key");
+  scan->add_option("--limit", words->limit, "Limit the number of rows")->capture_default_str();
   shard(scan, false);
-  CLI::App* get = add("get", "One row of a family", [&invocation, words] {
+  CLI::App* get = add("get", "Show one row of a column family", [&invocation, words] {
     return show(Source(*words).rows(words->key, 10), invocation.output, [words](const json& answer) { return one_row(answer, words->key); });
   });
-  get->add_option("family", words->family, "As for scan")->required();
-  get->add_option("key", words->key, "The decoded key, for example library/app:v1 or sha256:<hex>")->required();
-  CLI::App* log = add("log", "A shard's Raft log: index, term, kind and command of each entry", [&invocation, words] {
+  get->add_option("family", words->family, "Column family: tag, manifest, blob, metainfo, ref, task, peer, session or raft")->required();
+  get->add_option("key", words->key, "Decoded key, such as library/app:v1 or sha256:HEX")->required();
+  CLI::App* log = add("log", "Show a shard's Raft log entries", [&invocation, words] {
     return show(Source(*words).log(), invocation.output, log_table);
   });
-  log->add_option("--from", words->from, "First index; 0 is the oldest there is")->capture_default_str();
-  log->add_option("--limit", words->limit, "Entries at most")->capture_default_str();
+  log->add_option("--from", words->from, "Start at this index; 0 is the oldest entry")->capture_default_str();
+  log->add_option("--limit", words->limit, "Limit the number of entries")->capture_default_str();
   shard(log, true);
-  CLI::App* vote = add("vote", "A shard's term, vote and commit index as they lie on the disk", [&invocation, words] {
+  CLI::App* vote = add("vote", "Show a shard's persisted term, vote and commit index", [&invocation, words] {
     return show(Source(*words).vote(), invocation.output, vote_table);
   });
   shard(vote, true);

@@ -10,7 +10,8 @@ Result<nlohmann::ordered_json> call_for_object(Caller& caller, http::ClientReque
   KR_TRY(const Reply reply, caller.call(std::move(request)));
   if (reply.status != 200) return std::unexpected(error_of(reply, what));
   auto answer = nlohmann::ordered_json::parse(reply.body, nullptr, false);
-  if (!answer.is_object()) return fail(Code::kProtocol, "what answers there is not a kraken node");
+  if (!answer.is_object())
+    return fail(Code::kProtocol, "the server is not a kraken node; check the address and port in --host");
   return answer;
 }
 
@@ -25,7 +26,7 @@ Result<> post_for_lines(Caller& caller, const Target& target, std::string path, 
   request.timeout = std::chrono::minutes(5);
   request.idle_timeout = std::chrono::minutes(5);
   std::string text;
-  std::string error = "the node stopped in the middle";
+  std::string error = "the node's response ended early; run the command again";
   const auto reply = caller.fetch(std::move(request), [&](std::string_view bytes) -> Result<> {
     text += bytes;
     std::size_t from = 0;
@@ -33,7 +34,8 @@ Result<> post_for_lines(Caller& caller, const Target& target, std::string path, 
       const json said = json::parse(text.begin() + static_cast<std::ptrdiff_t>(from),
                                     text.begin() + static_cast<std::ptrdiff_t>(at), nullptr, false);
       from = at + 1;
-      if (!said.is_object()) return fail(Code::kProtocol, "what answers there is not a kraken node");
+      if (!said.is_object())
+        return fail(Code::kProtocol, "the server is not a kraken node; check the address and port in --host");
       error = said.value("error", said.contains(end) ? "" : error);
       if (!said.contains("error")) each(said);
     }

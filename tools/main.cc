@@ -13,19 +13,26 @@
 #include <CLI/CLI.hpp>
 
 #include "config/values.h"
+#include "src/base/build_info.h"
 #include "tools/command.h"
 
 namespace {
 
 constexpr const char* kFooter = R"(Start here:
-  kraken node  --config node.yaml      one node of the cluster
-  kraken agent --config agent.yaml     on every host that pulls
-  kraken status                        how the cluster is
+  kraken node  --config node.yaml      Run a cluster node
+  kraken agent --config agent.yaml     Run an agent on each host that pulls images
+  kraken status                        Show cluster health
 
-Exit codes: 0 done; 1 tried and failed; 2 the words make no sense; 3 the configuration is refused;
-4 nothing answers or no quorum, try again; 5 no such thing; 6 damaged data;
-70 the disk failed under a running node, which may be started again;
-141 nobody reads what it prints any more.)";
+Exit codes:
+  0    success
+  1    the operation failed
+  2    invalid arguments
+  3    invalid configuration
+  4    server unreachable or no quorum; retry later
+  5    not found
+  6    corrupt data
+  70   disk failure in a running node; the node can be restarted
+  141  standard output was closed (broken pipe))";
 
 /// A file that a descriptor below three is opened for would get what is printed.
 void open_standard_descriptors() {
@@ -49,7 +56,7 @@ int end_output(int code) {
 
 /// CLI11's sentence, or, where the first word is no subcommand, the one that was probably meant.
 std::string explain_usage(CLI::App& app, const CLI::ParseError& error, const std::string& first) {
-  if (first.empty()) return "say what to do: `kraken --help` lists the subcommands";
+  if (first.empty()) return "missing subcommand; see `kraken --help`";
   const auto commands = app.get_subcommands([](const CLI::App*) { return true; });
   std::string nearest;
   std::size_t best = first.size() / 2 + 1;
@@ -66,23 +73,26 @@ std::string explain_usage(CLI::App& app, const CLI::ParseError& error, const std
     }
   }
   if (first.starts_with("-")) return fmt::format("{}; see `kraken --help`", error.what());
-  if (nearest.empty()) return fmt::format("there is no subcommand {}; `kraken --help` lists them", first);
-  return fmt::format("there is no subcommand {}; did you mean `kraken {}`?", first, nearest);
+  if (nearest.empty()) return fmt::format("unknown subcommand {}; see `kraken --help`", first);
+  return fmt::format("unknown subcommand {}; did you mean `kraken {}`?", first, nearest);
 }
+
+/// Scripts read the second word as the version.
+std::string version_line() { return fmt::format("kraken {} (commit {})", kraken::build_version(), kraken::build_commit()); }
 
 int parse_and_run(int argc, char** argv) {
   using namespace kraken::tools;
-  CLI::App app("A docker registry that stays up, and agents that pull from their neighbours", "kraken");
+  CLI::App app("Run and manage a highly available peer-to-peer container registry", "kraken");
   app.footer(kFooter);
   app.require_subcommand(1);
-  app.set_version_flag("--version", std::string("kraken ") + kVersion);
-  app.set_help_all_flag("--help-all", "Help of every subcommand");
+  app.set_version_flag("--version", version_line());
+  app.set_help_all_flag("--help-all", "Print help for all subcommands");
   Invocation invocation;
   add_commands(app, invocation);
-  CLI::App* version = app.add_subcommand("version", "The version of this binary");
+  CLI::App* version = app.add_subcommand("version", "Print the version and commit of this binary");
   version->callback([&invocation] {
     invocation.run = [] {
-      fmt::print("kraken {}\n", kVersion);
+      fmt::print("{}\n", version_line());
       return int{kExitOk};
     };
   });

@@ -1,9 +1,9 @@
-// kraken manual and kraken completion: the manual page and bash's completion, made of the parser, so that they say what
-// this binary takes.
+// `kraken manual` and `kraken completion`: documentation and shell completion generated from the command-line parser.
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
 
+#include "src/base/build_info.h"
 #include "tools/command.h"
 
 namespace kraken::tools {
@@ -31,14 +31,15 @@ std::string roff(std::string_view text) {
   return out;
 }
 
-/// "json table" of an option that takes one of these, else nothing.
-std::string choices_of(const CLI::Option& option) {
+/// The values that an option accepts, joined by `separator`; empty if it accepts any.
+std::string choices_of(const CLI::Option& option, std::string_view separator) {
   const std::string type = option.get_type_name();
   const std::size_t open = type.find('{');
   const std::size_t close = type.find('}', open);
   if (open == std::string::npos || close == std::string::npos) return "";
-  std::string choices = type.substr(open + 1, close - open - 1);
-  std::ranges::replace(choices, ',', ' ');
+  std::string choices;
+  for (const char c : type.substr(open + 1, close - open - 1))
+    choices += c == ',' ? separator : std::string_view(&c, 1);
   return choices;
 }
 
@@ -53,7 +54,6 @@ std::vector<const CLI::Option*> options_of(const CLI::App& app) {
 
 void print_options(const CLI::App& app) {
   for (const CLI::Option* option : options_of(app)) {
-    const std::string choices = choices_of(*option);
     fmt::print(".TP\n.B {}{}\n{}{}\n", roff(option->get_name(false, true)),
                takes_value(*option) && option->nonpositional() ? " \\fIVALUE\\fR" : "", roff(option->get_description()),
                option->get_default_str().empty() ? "" : roff(fmt::format(" (default: {})", option->get_default_str())));
@@ -74,26 +74,72 @@ void print_command(const CLI::App& app, const std::string& name, const std::stri
 constexpr const char* kFiles = R"(.SH FILES
 .TP
 .I /etc/kraken/node.yaml
-What the service kraken\-node reads. /usr/share/doc/kraken/examples/node.yaml is one to start from.
+Configuration of the kraken\-node service. See /usr/share/doc/kraken/examples/node.yaml for an example.
 .TP
 .I /etc/kraken/agent.yaml
-The same for kraken\-agent.
+Configuration of the kraken\-agent service.
 .TP
 .I /var/lib/kraken
-Metadata and blobs of a node, the cache of an agent.
+Data directory: a node's metadata and blobs, and an agent's cache.
 .SH SEE ALSO
 .BR skopeo (1),
 .BR systemctl (1)
 )";
 
 int print_manual(const CLI::App& app) {
-  fmt::print(".TH KRAKEN 1 \"\" \"kraken {}\" \"Kraken\"\n.SH NAME\nkraken \\- {}\n", kVersion,
+  fmt::print(".TH KRAKEN 1 \"\" \"kraken {}\" \"Kraken\"\n.SH NAME\nkraken \\- {}\n", build_version(),
              roff(app.get_description()));
   fmt::print(".SH SYNOPSIS\n.B kraken\n.I COMMAND\n[\\fIOPTION\\fR]...\n.SH DESCRIPTION\n");
   print_verbatim(app.get_footer());
   fmt::print(".SH COMMANDS\n");
   for (const CLI::App* command : commands_of(app)) print_command(*command, command->get_name(), app.get_footer());
   fmt::print("{}", kFiles);
+  return kExitOk;
+}
+
+/// One table row: the option's names, then its description, choices and default.
+void print_markdown_option(const CLI::Option& option) {
+  std::vector<std::string> names;
+  for (const std::string& name : option.get_snames()) names.push_back("-" + name);
+  for (const std::string& name : option.get_lnames()) names.push_back("--" + name);
+  if (option.nonpositional() && takes_value(option)) names.back() += " VALUE";
+  if (option.get_positional()) names.push_back(option.get_name(true));
+
+  std::string text = option.get_description() + ".";
+  if (const std::string choices = choices_of(option, "`, `"); !choices.empty())
+    text += fmt::format(" One of `{}`.", choices);
+  if (!option.get_default_str().empty()) text += fmt::format(" Default: `{}`.", option.get_default_str());
+  if (!option.get_envname().empty()) text += fmt::format(" Environment: `{}`.", option.get_envname());
+  if (option.get_required()) text += " Required.";
+  fmt::print("| `{}` | {} |\n", fmt::join(names, "`, `"), text);
+}
+
+/// The section of `app`, followed by those of its subcommands. Inherited footers are omitted.
+void print_markdown_command(const CLI::App& app, const std::string& path) {
+  const std::string heading(1 + static_cast<std::size_t>(std::ranges::count(path, ' ')), '#');
+  fmt::print("\n{} {}\n\n{}.\n", heading, path, app.get_description());
+  const std::vector<const CLI::Option*> options = options_of(app);
+  if (!options.empty()) {
+    fmt::print("\n```text\n{}```\n", CLI::Formatter().make_usage(&app, path));
+    fmt::print("\n| Argument | Description |\n|---|---|\n");
+  }
+  for (const CLI::Option* option : options) print_markdown_option(*option);
+  if (!app.get_footer().empty() && app.get_footer() != app.get_parent()->get_footer())
+    fmt::print("\n```text\n{}\n```\n", app.get_footer());
+  for (const CLI::App* below : commands_of(app)) print_markdown_command(*below, path + " " + below->get_name());
+}
+
+/// docs/reference/cli.md. It omits the version and commit so that it changes only when the command line does.
+int print_markdown(const CLI::App& app) {
+  fmt::print(
+      "# CLI reference\n\n"
+      "<!-- Generated by `kraken manual --markdown`. Do not edit. -->\n\n"
+      "Every command accepts `--help`.\n\n"
+      "| Command | Description |\n|---|---|\n");
+  for (const CLI::App* command : commands_of(app))
+    fmt::print("| [`{0}`](#kraken-{0}) | {1} |\n", command->get_name(), command->get_description());
+  fmt::print("\n```text\n{}\n```\n", app.get_footer());
+  for (const CLI::App* command : commands_of(app)) print_markdown_command(*command, "kraken " + command->get_name());
   return kExitOk;
 }
 
@@ -114,7 +160,7 @@ void add_cases(const CLI::App& app, const std::string& path, Cases& cases) {
     std::vector<std::string> patterns;
     for (const std::string& name : option->get_lnames()) patterns.push_back(fmt::format("'{} --{}'", path, name));
     for (const std::string& name : option->get_snames()) patterns.push_back(fmt::format("'{} -{}'", path, name));
-    cases.values += fmt::format("    {}) words='{}' ;;\n", fmt::join(patterns, " | "), choices_of(*option));
+    cases.values += fmt::format("    {}) words='{}' ;;\n", fmt::join(patterns, " | "), choices_of(*option, " "));
   }
   cases.commands += fmt::format("      '{}') path=$next ;;\n", path);
   cases.words += fmt::format("        '{}') words='{}' ;;\n", path, fmt::join(follow, " "));
@@ -149,14 +195,17 @@ int print_completion(const CLI::App& app) {
 }  // namespace
 
 void add_manual(CLI::App& app, Invocation& invocation) {
-  const auto add = [&](const char* name, const char* help, const char* footer, int (*print)(const CLI::App&)) {
-    CLI::App* command = add_command(app, name, help);
-    command->footer(footer);
-    command->callback([&app, &invocation, print] { invocation.run = [&app, print] { return print(app); }; });
-  };
-  add("manual", "The manual page, for man", "Example:\n  kraken manual | man -l -", print_manual);
-  add("completion", "What makes bash complete kraken's words", "Example:\n  source <(kraken completion)",
-      print_completion);
+  CLI::App* manual = add_command(app, "manual", "Print the manual page");
+  auto markdown = std::make_shared<bool>(false);
+  manual->add_flag("--markdown", *markdown, "Print the CLI reference as Markdown instead of troff");
+  manual->footer("Example:\n  kraken manual | man -l -");
+  manual->callback([&app, &invocation, markdown] {
+    invocation.run = [&app, markdown] { return *markdown ? print_markdown(app) : print_manual(app); };
+  });
+
+  CLI::App* completion = add_command(app, "completion", "Print the bash completion script");
+  completion->footer("Example:\n  source <(kraken completion)");
+  completion->callback([&app, &invocation] { invocation.run = [&app] { return print_completion(app); }; });
 }
 
 }  // namespace kraken::tools

@@ -47,22 +47,22 @@ struct StockOption {
   const char* key;  // what it sets here; null: nothing
   const char* meaning;
 };
-constexpr const char* kPortsAreKeys = "Ignored: each role's port is a key of its own, such as proxy.port";
-constexpr const char* kNoLabel = "Ignored: metrics have no label for it";
-constexpr const char* kNoMutexes = "Ignored: it is about Go";
-constexpr StockOption kNodeOptions[] = {{"--peer-ip", "node.host", "As --host"},
-                                        {"--blobserver-hostname", "node.host", "As --host, and before --peer-ip"},
-                                        {"--peer-port", "origin.peer_port", "Instead of origin.peer_port"},
-                                        {"--blobserver-port", "origin.port", "Instead of origin.port"},
+constexpr const char* kPortsAreKeys = "Ignored; set each role's port in the configuration, such as proxy.port";
+constexpr const char* kNoLabel = "Ignored; metrics have no such label";
+constexpr const char* kNoMutexes = "Ignored; applies only to the Go runtime";
+constexpr StockOption kNodeOptions[] = {{"--peer-ip", "node.host", "Override node.host, like --host"},
+                                        {"--blobserver-hostname", "node.host", "Override node.host; takes precedence over --peer-ip"},
+                                        {"--peer-port", "origin.peer_port", "Override origin.peer_port"},
+                                        {"--blobserver-port", "origin.port", "Override origin.port"},
                                         {"--port", nullptr, kPortsAreKeys},
                                         {"--zone", nullptr, kNoLabel},
                                         {"--cluster", nullptr, kNoLabel},
                                         {"--mutex-profile-fraction", nullptr, kNoMutexes}};
-constexpr StockOption kAgentOptions[] = {{"--peer-ip", "agent.peer_host", "Instead of agent.peer_host"},
-                                         {"--peer-port", "agent.peer_port", "Instead of agent.peer_port"},
-                                         {"--agent-server-port", "agent.server_port", "Instead of agent.server_port"},
-                                         {"--agent-registry-port", "agent.registry_port", "Instead of agent.registry_port"},
-                                         {"--zone", "agent.zone", "Instead of agent.zone"},
+constexpr StockOption kAgentOptions[] = {{"--peer-ip", "agent.peer_host", "Override agent.peer_host"},
+                                         {"--peer-port", "agent.peer_port", "Override agent.peer_port"},
+                                         {"--agent-server-port", "agent.server_port", "Override agent.server_port"},
+                                         {"--agent-registry-port", "agent.registry_port", "Override agent.registry_port"},
+                                         {"--zone", "agent.zone", "Override agent.zone"},
                                          {"--cluster", nullptr, kNoLabel},
                                          {"--mutex-profile-fraction", nullptr, kNoMutexes}};
 
@@ -75,7 +75,7 @@ void add_stock_options(CLI::App& command, std::span<const StockOption> options, 
         words->stock.emplace_back(option.key, values.back());
       }
     };
-    command.add_option_function<std::vector<std::string>>(option.name, take, option.meaning)->group("As stock Kraken's commands have them")->allow_extra_args(false);
+    command.add_option_function<std::vector<std::string>>(option.name, take, option.meaning)->group("Uber Kraken compatibility")->allow_extra_args(false);
   }
 }
 
@@ -117,7 +117,7 @@ template <class C>
 void reload(C& running, const std::function<Result<config::Loaded<C>>()>& load, const std::function<void(const config::Reloaded&)>& apply) {
   auto loaded = load();
   if (!loaded) {
-    log::error("config.not_reloaded", "what=\"all goes on as it was\" error=\"{}\"", in_one_line(loaded.error().detail));
+    log::error("config.not_reloaded", "what=\"keeping the previous configuration\" error=\"{}\"", in_one_line(loaded.error().detail));
     return;
   }
   warn_of(*loaded, {});
@@ -171,7 +171,7 @@ class Narrator {
         tell = now + kPatience;
       } else if (now >= tell) {
         log::info("node.waiting", "label={} for=\"{}\"", node.label(), waits_for);
-        tell_service_manager("STATUS=waiting for " + waits_for);
+        tell_service_manager("STATUS=waiting: " + waits_for);
         tell = now + kRepeat;
       }
       ready = waits_for.empty();
@@ -198,10 +198,10 @@ int run_node(const Words& words) {
   config::NodeConfig running = loaded->config;
   const int refused = prefer_batches();
   log::configure(level_of(running.log), format_of(running.log), "node " + *label);
-  if (refused != 0) log::warn("node.scheduler", "errno={} The usual policy stays", refused);
+  if (refused != 0) log::warn("node.scheduler", "errno={} what=\"keeping the default scheduling policy\"", refused);
   warn_of(*loaded, words);
   raise_descriptor_limit();
-  auto opened = node::Node::open(std::move(loaded->config), kVersion);
+  auto opened = node::Node::open(std::move(loaded->config));
   if (!opened) return report(opened.error(), "node " + *label), exit_code_at_start(opened.error());
   const std::unique_ptr<node::Node> node = *std::move(opened);
   if (auto started = node->start(); !started) return report(started.error(), "node " + *label);
@@ -319,8 +319,8 @@ int run_agent(const Words& words) {
 CLI::App* add_daemon(CLI::App& app, Invocation& invocation, const char* name, const char* help, const std::shared_ptr<Words>& words,
                      int (*run)(const Words&)) {
   CLI::App* command = add_command(app, name, help);
-  command->add_option("-c,--config", words->file, "The YAML file; `kraken config print` shows every setting")->required();
-  command->add_option("--secrets", words->secrets, "A file laid on top, for passwords and tokens");
+  command->add_option("-c,--config", words->file, "Read this configuration file; `kraken config print` lists all settings")->required();
+  command->add_option("--secrets", words->secrets, "Merge this file of passwords and tokens over the configuration");
   command->callback([&invocation, words, run] { invocation.run = [words, run] { return run(*words); }; });
   return command;
 }
@@ -329,23 +329,25 @@ CLI::App* add_daemon(CLI::App& app, Invocation& invocation, const char* name, co
 
 void add_node(CLI::App& app, Invocation& invocation) {
   auto words = std::make_shared<Words>();
-  CLI::App* command = add_daemon(app, invocation, "node", "Run one node of the cluster", words, run_node);
-  command->add_option("--host", words->host, "Instead of node.host, so that one file serves several nodes");
-  command->add_option("--label", words->label, "Instead of node.label");
+  CLI::App* command = add_daemon(app, invocation, "node", "Run a cluster node", words, run_node);
+  command->add_option("--host", words->host, "Override node.host, so that one file serves several nodes");
+  command->add_option("--label", words->label, "Override node.label");
   add_stock_options(*command, kNodeOptions, words);
-  command->add_flag("--replace", words->replace, "This empty metadata folder takes the place of the label's old one, which is gone for good");
+  command->add_flag("--replace", words->replace, "Replace this label's permanently lost metadata, starting from an empty directory");
   command->footer(
-      "Examples:\n  kraken node --config /etc/kraken/node.yaml\n"
+      "Examples:\n"
+      "  kraken node --config /etc/kraken/node.yaml\n"
       "  kraken node --config config/examples/three-nodes-on-one-host/node.yaml --host 127.0.0.2\n\n"
-      "SIGTERM or SIGINT stops it in order; a second one at once. SIGHUP reads the configuration again. Exit code 3: the configuration is refused.");
+      "SIGTERM or SIGINT shuts down gracefully; a second signal exits immediately.\n"
+      "SIGHUP reloads the configuration. Exits with 3 if the configuration is invalid.");
 }
 
 void add_agent(CLI::App& app, Invocation& invocation) {
   auto words = std::make_shared<Words>();
-  CLI::App* command = add_daemon(app, invocation, "agent", "Run the agent of a host that pulls images", words, run_agent);
-  command->add_option("--host", words->host, "Instead of agent.host");
-  command->add_option("--join", words->join, "A node of the cluster from which this host gets its certificate, as HOST:15000; without it those of the configuration")->envname("KRAKEN_JOIN");
-  command->add_option("--token", words->token, "What `kraken cert token --agents` printed; needed until there is a certificate")->envname("KRAKEN_TOKEN");
+  CLI::App* command = add_daemon(app, invocation, "agent", "Run an agent, which serves image pulls on this host", words, run_agent);
+  command->add_option("--host", words->host, "Override agent.host");
+  command->add_option("--join", words->join, "Enroll through this node (HOST:15000) instead of the configured nodes")->envname("KRAKEN_JOIN");
+  command->add_option("--token", words->token, "Enroll with this token from `kraken cert token --agents`; needed until the agent has a certificate")->envname("KRAKEN_TOKEN");
   add_stock_options(*command, kAgentOptions, words);
   command->get_option("--config")->required(false);
   command->callback([&invocation, words] {
@@ -353,9 +355,12 @@ void add_agent(CLI::App& app, Invocation& invocation) {
     invocation.run = [words] { return run_agent(*words); };
   });
   command->footer(
-      "Examples:\n  kraken agent --config /etc/kraken/agent.yaml &\n  docker pull localhost:16000/library/app:v1\n"
+      "Examples:\n"
+      "  kraken agent --config /etc/kraken/agent.yaml &\n"
+      "  docker pull localhost:16000/library/app:v1\n"
       "  kraken agent --join 10.0.0.1:15000 --token K1...\n\n"
-      "SIGTERM or SIGINT stops it in order; a second one at once. SIGHUP reads the configuration again. Exit code 3: the configuration is refused.");
+      "SIGTERM or SIGINT shuts down gracefully; a second signal exits immediately.\n"
+      "SIGHUP reloads the configuration. Exits with 3 if the configuration is invalid.");
 }
 
 }  // namespace kraken::tools

@@ -47,7 +47,7 @@ Result<std::map<Digest, std::uint64_t>> files_of(const fs::path& blobs) {
     const std::uint64_t bytes = at->file_size(no_size);
     if (digest && !no_size && at->path() == path_of(blobs, *digest)) found.emplace(*digest, bytes);
   }
-  if (ec) return fail_errno(ec.value(), fmt::format("read folder {}", blobs.string()));
+  if (ec) return fail_errno(ec.value(), fmt::format("read directory {}", blobs.string()));
   return found;
 }
 
@@ -159,7 +159,7 @@ Result<std::uint16_t> shards_of(const std::vector<Opened>& nodes) {
     KR_TRY(const auto loaded, group::load_identity(*node.store));
     if (loaded.identity) return loaded.identity->shards;
   }
-  return fail(Code::kInvalidArgument, "no node's metadata was given, so nobody knows which blobs there are: --data LABEL=METADATA,BLOBS");
+  return fail(Code::kInvalidArgument, "at least one metadata directory is required to list the blobs; pass --data LABEL=METADATA,BLOBS");
 }
 
 Result<> copy_one(const fs::path& from, blob::Store& to, const OfflineFinding& finding) {
@@ -193,7 +193,7 @@ Result<StoppedNode> parse_stopped_node(std::string_view text) {
   const std::size_t equals = text.find('=');
   const std::size_t comma = text.find(',', equals == std::string_view::npos ? 0 : equals);
   if (equals == std::string_view::npos || comma == std::string_view::npos || equals == 0 || comma + 1 == text.size()) {
-    return fail(Code::kInvalidArgument, "--data is LABEL=METADATA,BLOBS (two folders of a stopped node), not {}", text);
+    return fail(Code::kInvalidArgument, "--data must be LABEL=METADATA,BLOBS (two directories of a stopped node), not {}", text);
   }
   return StoppedNode{.label = std::string(text.substr(0, equals)),
                      .metadata = std::string(text.substr(equals + 1, comma - equals - 1)),

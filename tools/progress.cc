@@ -56,7 +56,7 @@ Progress::Seen Progress::look(const std::string& blob) {
 }
 
 void Progress::done(const std::string& name, std::uint64_t bytes, std::string_view how) {
-  const bool was_there = how == "there already";
+  const bool was_there = how == "already exists";
   const Seen seen = was_there ? Seen{} : look(name);
   const std::scoped_lock lock(mutex_);
   if (was_there) moved_ += bytes;
@@ -101,7 +101,7 @@ void Progress::finish() {
   if (terminal_) fmt::print(stderr, "{}{}\n", kEraseLine, bar(0));
   const double seconds = std::max(1e-3, std::chrono::duration<double>(system_clock().monotonic() - start_).count());
   const auto bytes = static_cast<double>(moved_by_wire_);
-  fmt::print(stderr, "{} moved in {}, {}/s{}\n", human_bytes(bytes), human_duration(seconds), human_bytes(bytes / seconds),
+  fmt::print(stderr, "{} transferred in {}, {}/s{}\n", human_bytes(bytes), human_duration(seconds), human_bytes(bytes / seconds),
              peers_share(from_peers_.transform([&](double part) { return part / bytes; })));
 }
 

@@ -43,7 +43,7 @@ struct Words {
 };
 
 Result<std::filesystem::path> only_folder(const Words& words) {
-  if (words.data.size() != 1) return fail(Code::kInvalidArgument, "name one folder with --data");
+  if (words.data.size() != 1) return fail(Code::kInvalidArgument, "specify exactly one directory with --data");
   return kv::find_store(words.data.front());
 }
 
@@ -52,9 +52,9 @@ int set_aside(const Words& words) {
   if (!folder) return report(folder.error(), "repair");
   const auto moved = kv::set_aside(*folder);
   if (!moved) return report(moved.error(), "repair");
-  fmt::print("{} is now {}\n"
-             "Nothing was deleted. Start the node with --replace: its empty folder takes the place of this one, and the others fill it.\n"
-             "Remove the old folder once `kraken status` shows the node without lag.\n",
+  fmt::print("Moved {} to {}\n"
+             "Nothing was deleted. Start the node with --replace to restore its metadata from the other nodes.\n"
+             "Remove the old directory once `kraken status` shows the node without lag.\n",
              folder->string(), moved->string());
   return kExitOk;
 }
@@ -65,7 +65,7 @@ int start_again(const Words& words) {
   const auto exits = kv::read_failed_exits(*folder);
   if (!exits) return report(exits.error(), "repair");
   if (const auto done = kv::forget_failed_exits(*folder); !done) return report(done.error(), "repair");
-  for (const kv::FailedExit& exit : *exits) fmt::print("forgotten: {}\n", exit.why);
+  for (const kv::FailedExit& exit : *exits) fmt::print("cleared failure: {}\n", exit.why);
   fmt::print("Start the node again.\n");
   return kExitOk;
 }
@@ -114,7 +114,7 @@ Result<Recovery> prepare(const Words& words, const config::NodeConfig& config) {
   for (const config::Member& member : members) {
     if (std::ranges::find(recovery.plan.labels, member.label) != recovery.plan.labels.end()) continue;
     const bool answers = accepts(member.host, config.raft.port);
-    fmt::print("{:<20} {}:{} {}\n", member.label, member.host, config.raft.port, answers ? "answers" : "does not answer");
+    fmt::print("{:<20} {}:{} {}\n", member.label, member.host, config.raft.port, answers ? "reachable" : "unreachable");
     if (answers) running.insert(member.label);
   }
   KR_CHECK(group::check_majority_lost(recovery.plan, running));
@@ -122,7 +122,7 @@ Result<Recovery> prepare(const Words& words, const config::NodeConfig& config) {
 }
 
 int recover(const Words& words) {
-  if (words.data.empty()) return report(Error{Code::kInvalidArgument, "name the survivors' folders, each with --data"}, "repair");
+  if (words.data.empty()) return report(Error{Code::kInvalidArgument, "specify each surviving node's metadata directory with --data"}, "repair");
   config::LoadOptions options;
   options.file = words.file;
   const auto loaded = config::load_node(options);
@@ -131,16 +131,16 @@ int recover(const Words& words) {
   if (!recovery) return report(recovery.error(), "repair");
   fmt::print("{}", group::describe(recovery->plan));
   if (!recovery->plan.needed()) {
-    fmt::print("Nothing is lost: start these nodes.\n");
+    fmt::print("No recovery is needed; start these nodes.\n");
     return kExitOk;
   }
   if (!words.yes_lose_data) {
-    fmt::print("Nothing was written. If the missing nodes are gone for good, repeat this with --yes-lose-data.\n");
+    fmt::print("Nothing was written. If the missing nodes are permanently lost, repeat this with --yes-lose-data.\n");
     return kExitOk;
   }
   if (const auto done = group::carry_out(recovery->plan, recovery->survivors); !done) return report(done.error(), "repair");
   fmt::print("Recovered, as recovery epoch {}: start {}. A missing node that comes back is refused until\n"
-             "`kraken repair --set-aside` has moved its folder away.\n",
+             "`kraken repair --set-aside` has moved its metadata directory aside.\n",
              recovery->plan.epoch, fmt::join(recovery->plan.labels, ", "));
   return kExitOk;
 }
@@ -158,7 +158,7 @@ Result<std::string> post(Caller& caller, const std::string& host, std::uint16_t 
 }
 
 int replace(const Words& words) {
-  if (words.label.empty()) return report(Error{Code::kInvalidArgument, "name the node: kraken repair replace LABEL"}, "repair"), kExitUsage;
+  if (words.label.empty()) return report(Error{Code::kInvalidArgument, "missing node label; run `kraken repair replace LABEL`"}, "repair"), kExitUsage;
   Caller caller;
   const auto target = find_asked(caller, words.blobs.host);
   if (!target) return report(target.error());
@@ -171,9 +171,9 @@ int replace(const Words& words) {
 /// On every node, since any of them may lead group 0.
 int adopt(const Words& words) {
   if (!words.force) {
-    fmt::print("A new hashstate is adopted by itself; `kraken status` says what it waits for. With --force it is adopted although the ring before\n"
-               "is not settled, several nodes leave at once, or a shard has too few voters up: blobs and shards with too few copies may then be lost\n"
-               "with one more disk.\n");
+    fmt::print("A new hashstate is adopted automatically; `kraken status` shows what is blocking it.\n"
+               "--force adopts it even if the previous ring is still rebalancing, several nodes leave at once, or a shard has too few voters up.\n"
+               "One more disk failure can then lose under-replicated blobs and shards.\n");
     return kExitUsage;
   }
   Caller caller;
@@ -182,7 +182,7 @@ int adopt(const Words& words) {
   const auto text = caller.get(target->host, target->port, "/status");
   if (!text) return report(text.error(), "repair");
   const auto status = nlohmann::json::parse(*text, nullptr, false);
-  if (!status.is_object() || !status.contains("nodes")) return report(Error{Code::kProtocol, "what answers there is not a kraken node"});
+  if (!status.is_object() || !status.contains("nodes")) return report(Error{Code::kProtocol, "the server is not a kraken node; check the address and port in --host"});
   for (const auto& node : status["nodes"]) {
     if (!node.value("up", false)) continue;
     const auto done = post(caller, node.value("host", ""), target->port, "/ring/adopt?force=true");
@@ -197,7 +197,7 @@ int run(const Words& words, Output output) {
   if (words.what == "adopt") return adopt(words);
   const int jobs = (words.set_aside ? 1 : 0) + (words.start_again ? 1 : 0) + (words.offline ? 1 : 0);
   if (jobs > 1) {
-    fmt::print(stderr, "kraken: repair: say one of --set-aside, --start-again, --offline; see `kraken repair --help`\n");
+    fmt::print(stderr, "kraken: repair: pass only one of --set-aside, --start-again, --offline; see `kraken repair --help`\n");
     return kExitUsage;
   }
   if (words.what.empty() && (jobs == 0 || words.offline)) {
@@ -211,7 +211,7 @@ int run(const Words& words, Output output) {
   if (words.set_aside) return set_aside(words);
   if (words.start_again) return start_again(words);
   if (words.what == "recover" && !words.file.empty()) return recover(words);
-  fmt::print(stderr, "kraken: repair: `kraken repair --offline recover --config FILE --data FOLDER...`; see `kraken repair --help`\n");
+  fmt::print(stderr, "kraken: repair: usage: `kraken repair --offline recover --config FILE --data DIR...`; see `kraken repair --help`\n");
   return kExitUsage;
 }
 
@@ -219,28 +219,33 @@ int run(const Words& words, Output output) {
 
 void add_repair(CLI::App& app, Invocation& invocation) {
   auto words = std::make_shared<Words>();
-  CLI::App* repair = add_command(app, "repair", "Blobs to where the ring wants them, now; a damaged disk; most nodes gone for good");
-  repair->add_flag("--set-aside", words->set_aside, "Rename a stopped node's damaged metadata folder, so that it starts empty and the others fill it");
-  repair->add_flag("--start-again", words->start_again, "Let a node start again that its disk has ended three times in a row");
-  repair->add_flag("--offline", words->offline, "Work on stopped nodes' folders");
-  repair->add_option("what", words->what, "replace LABEL: take the new, empty folder in place of the label's, which is gone. adopt: a new ring, without waiting. "
-                                          "With --offline: recover, go on with the survivors of a quorum that is lost for good");
-  repair->add_option("label", words->label, "Of replace");
-  repair->add_flag("--force", words->force, "adopt: although something speaks against it");
-  repair->add_option("--data", words->data, "A stopped node's metadata folder (metadata.path); recover takes all that are left; for blobs LABEL=METADATA,BLOBS");
-  repair->add_option("-c,--config", words->file, "With --offline: the nodes' YAML file, for the hashstate; recover asks the missing ones whether they are really gone");
-  auto* yes = repair->add_flag("--yes-lose-data", words->yes_lose_data, "recover: write it; without this it only says what would be lost");
-  repair->add_flag("--dry-run", words->dry_run, "Only say it; recover's default")->excludes(yes);
-  repair->add_flag("--backend", words->backend, "Compare the backends with the cluster, and write there what they lack");
+  CLI::App* repair = add_command(app, "repair", "Rebalance blobs, or recover from disk failure or quorum loss");
+  repair->add_flag("--set-aside", words->set_aside, "Rename a stopped node's corrupt metadata directory so that the node can be restored from the others");
+  repair->add_flag("--start-again", words->start_again, "Allow a node to start after three consecutive exits caused by disk errors");
+  repair->add_flag("--offline", words->offline, "Operate on the directories of stopped nodes");
+  repair->add_option("what", words->what, "Action: `replace` a node that lost its disk, `adopt` a new ring now, or (with --offline) `recover` "
+                                          "from permanent quorum loss. Omit it to rebalance blobs");
+  repair->add_option("label", words->label, "Label of the node to replace");
+  repair->add_flag("--force", words->force, "With `adopt`, override the safety checks");
+  repair->add_option("--data", words->data, "Use this metadata directory of a stopped node; repeat it for each survivor with `recover`. For "
+                                            "blob repair, pass LABEL=METADATA,BLOBS");
+  repair->add_option("-c,--config", words->file, "With --offline, read the hashstate from this file; `recover` checks that the missing nodes are down");
+  auto* yes = repair->add_flag("--yes-lose-data", words->yes_lose_data, "With `recover`, apply the recovery and accept the reported data loss");
+  repair->add_flag("--dry-run", words->dry_run, "Show the plan without changing anything (the default for `recover`)")->excludes(yes);
+  repair->add_flag("--backend", words->backend, "Write missing blobs and tags to the storage backends");
   add_blob_repair_options(*repair, words->blobs);
   add_output_option(*repair, invocation);
   repair->footer(
-      "Examples:\n  kraken -origin origin0 -repair\n  kraken repair --host 10.0.0.1 --dry-run\n"
-      "  kraken repair --offline --config node.yaml --data origin0=/srv/a/metadata,/srv/a/blobs --data origin2=,/srv/c/blobs --apply\n  kraken repair --set-aside --data /var/lib/kraken/metadata\n"
+      "Examples:\n"
+      "  kraken -origin origin0 -repair\n"
+      "  kraken repair --host 10.0.0.1 --dry-run\n"
+      "  kraken repair --offline --config node.yaml --data origin0=/srv/a/metadata,/srv/a/blobs --data origin2=,/srv/c/blobs --apply\n"
+      "  kraken repair --set-aside --data /var/lib/kraken/metadata\n"
       "  kraken repair replace origin2 --host 10.0.0.1\n"
       "  kraken repair --start-again --data /var/lib/kraken/metadata\n"
       "  kraken repair --offline recover --config node.yaml --data /var/lib/kraken/metadata --data /mnt/of-node2/metadata\n\n"
-      "Of metadata nothing is ever deleted. docs/operations.md, \"Disk full\", \"Disk damaged\" and \"Quorum lost\", says when to use which.");
+      "Metadata directories are never deleted.\n"
+      "See docs/operations/disk-failure.md and docs/operations/quorum-loss.md.");
   repair->callback([&invocation, words] { invocation.run = [&invocation, words] { return run(*words, invocation.output); }; });
 }
 

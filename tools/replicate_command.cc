@@ -30,7 +30,8 @@ class Lines {
       const std::string line = text_.substr(0, end);
       text_.erase(0, end + 1);
       const json said = json::parse(line, nullptr, false);
-      if (!said.is_object()) return fail(Code::kProtocol, "what answers there is not a kraken node");
+      if (!said.is_object())
+        return fail(Code::kProtocol, "the server is not a kraken node; check the address and port in --host");
       show(line, said);
     }
     flush_output();
@@ -48,18 +49,18 @@ class Lines {
     } else if (is_through_) {
       const int different = said.value("different", 0);
       fmt::print("{} compared, {} differ{}\n", said.value("compared", 0), different,
-                 dry_run_ || different == 0 ? "" : "; they are on their way now, and `kraken status` shows how far");
+                 dry_run_ || different == 0 ? "" : "; replication is queued, follow it with `kraken status`");
     } else if (said.contains("value")) {
       const std::string there = said.value("there", "");
-      fmt::print("{}: {} here, {} there\n", said.value("value", ""), said.value("here", ""),
-                 there.empty() ? "nothing" : there);
+      fmt::print("{}: local {}, remote {}\n", said.value("value", ""), said.value("here", ""),
+                 there.empty() ? "missing" : there);
     }
   }
 
   const Output output_;
   const bool dry_run_;
   std::string text_;
-  std::string error_ = "the node stopped in the middle";
+  std::string error_ = "the node's response ended early; run the command again";
   bool is_through_ = false;
 };
 
@@ -89,14 +90,17 @@ int run(const Words& words, Output output) {
 
 void add_replicate(CLI::App& app, Invocation& invocation) {
   auto words = std::make_shared<Words>();
-  CLI::App* command = add_command(app, "replicate", "Compare with another cluster or registry, and send what it lacks");
-  command->add_option("--remote", words->remote, "Its name in the nodes' configuration, below `remotes`")->required();
-  command->add_flag("--dry-run", words->dry_run, "Only say what differs");
+  CLI::App* command = add_command(app, "replicate", "Replicate missing content to another cluster or registry");
+  command
+      ->add_option("--remote", words->remote, "Select the target by its name under `remotes` in the node configuration")
+      ->required();
+  command->add_flag("--dry-run", words->dry_run, "List the differences without replicating");
   add_host_option(*command, words->host);
   add_output_option(*command, invocation);
   command->footer(
-      "Example:\n  kraken replicate --remote tokyo --dry-run\n\n"
-      "Nodes do the same by themselves every six hours. docs/guides/replication.md has the configuration.");
+      "Example:\n"
+      "  kraken replicate --remote tokyo --dry-run\n\n"
+      "Nodes also do this automatically every six hours. See docs/guides/replication.md.");
   command->callback(
       [&invocation, words] { invocation.run = [&invocation, words] { return run(*words, invocation.output); }; });
 }

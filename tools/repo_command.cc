@@ -53,7 +53,7 @@ int remove(const Words& words, Output output) {
   if (!words.yes) {
     const auto content = ask_node(caller, *target, http::Method::kGet, words.name);
     if (!content) return report(content.error(), what);
-    const auto answer = confirm(fmt::format("{} has {} tags and {} manifests without one. Delete all?", words.name,
+    const auto answer = confirm(fmt::format("{} has {} tags and {} untagged manifests. Delete all?", words.name,
                                             content->value("tags", 0), content->value("untagged", 0)));
     if (!answer) return report(answer.error(), what);
     if (!*answer) return kExitOk;
@@ -64,16 +64,16 @@ int remove(const Words& words, Output output) {
     fmt::print("{}\n", removed->dump(2));
   } else {
     fmt::print(
-        "{}: {} manifests deleted, with {} tags. Their room is free after the collection's hold and grace "
-        "(kraken gc status).\n",
+        "{}: {} manifests deleted, with {} tags. Garbage collection frees the space later; see `kraken gc status`.\n",
         words.name, removed->value("manifests", 0), removed->value("tags", 0));
   }
   const int left = removed->value("left", 0);
   if (left == 0) return kExitOk;
-  return report(Error{Code::kDenied, fmt::format("{} manifests stay: they have protected tags, or an index lists them "
-                                                 "that has",
-                                                 left)},
-                what);
+  return report(
+      Error{Code::kDenied,
+            fmt::format("{} manifests were kept because they, or an index that references them, have protected tags",
+                        left)},
+      what);
 }
 
 int show_deleted(const Words& words, Output output) {
@@ -89,7 +89,7 @@ int show_deleted(const Words& words, Output output) {
   for (const json& one : (*deleted)["tags"])
     fmt::print("{}:{} ({}), deleted {} ago\n", words.name, one.value("tag", ""), one.value("manifest", ""),
                human_duration(one.value("deleted_s", 0.0)));
-  if ((*deleted)["tags"].empty()) fmt::print("No tag of {} was deleted lately.\n", words.name);
+  if ((*deleted)["tags"].empty()) fmt::print("{} has no recently deleted tags.\n", words.name);
   return kExitOk;
 }
 
@@ -105,7 +105,7 @@ int undelete(const Words& words, Output output) {
   }
   std::string tags;
   for (const json& tag : (*back)["tags"]) tags += (tags.empty() ? ", tagged " : ", ") + tag.get<std::string>();
-  fmt::print("{} is back: {}{}\n", words.name, back->value("manifest", ""), tags);
+  fmt::print("Restored {}: {}{}\n", words.name, back->value("manifest", ""), tags);
   return kExitOk;
 }
 
@@ -125,26 +125,30 @@ CLI::App* add_verb(CLI::App& repo, Invocation& invocation, const std::shared_ptr
 }  // namespace
 
 void add_repo(CLI::App& app, Invocation& invocation) {
-  CLI::App* repo = add_command(app, "repo", "Whole repositories, and what was deleted from them");
+  CLI::App* repo = add_command(app, "repo", "Delete repositories and restore deleted images");
   repo->require_subcommand(1);
   auto words = std::make_shared<Words>();
-  CLI::App* rm = add_verb(*repo, invocation, words, "rm", "Delete a repository: all its tags and manifests", remove);
-  rm->add_option("name", words->name, "For example team/app")->required();
-  rm->add_flag("--yes", words->yes, "Do not ask");
+  CLI::App* rm = add_verb(*repo, invocation, words, "rm", "Delete all tags and manifests of a repository", remove);
+  rm->add_option("name", words->name, "Repository name, such as team/app")->required();
+  rm->add_flag("--yes", words->yes, "Skip the confirmation prompt");
   rm->footer(
-      "Example:\n  kraken repo rm team/app\n\n"
-      "What is pushed meanwhile stays. A command that broke off can be given again, and goes on.");
+      "Example:\n"
+      "  kraken repo rm team/app\n\n"
+      "Images pushed during the deletion are kept. If interrupted, run the command again to resume.");
 
-  CLI::App* deleted = add_verb(*repo, invocation, words, "deleted", "Deleted tags that can be had back", show_deleted);
-  deleted->add_option("name", words->name, "For example team/app")->required();
+  CLI::App* deleted =
+      add_verb(*repo, invocation, words, "deleted", "List deleted tags that can be restored", show_deleted);
+  deleted->add_option("name", words->name, "Repository name, such as team/app")->required();
   deleted->footer("Example:\n  kraken repo deleted team/app");
 
-  CLI::App* back = add_verb(*repo, invocation, words, "undelete", "Have a deleted tag or manifest back", undelete);
-  back->add_option("name", words->name, "team/app:v1, or team/app@sha256:... with the tags that went with it")
+  CLI::App* back = add_verb(*repo, invocation, words, "undelete", "Restore a deleted tag or manifest", undelete);
+  back->add_option("name", words->name, "Tag (team/app:v1), or manifest (team/app@sha256:...) to restore with its tags")
       ->required();
   back->footer(
-      "Examples:\n  kraken repo undelete team/app:v1\n  kraken repo undelete team/app@sha256:4a3f...\n\n"
-      "That works for as long as its blobs are there: hold and grace of `kraken gc status` at least.");
+      "Examples:\n"
+      "  kraken repo undelete team/app:v1\n"
+      "  kraken repo undelete team/app@sha256:4a3f...\n\n"
+      "An image can be restored until its blobs are garbage-collected: at least `gc.hold` plus `gc.grace`.");
 }
 
 }  // namespace kraken::tools

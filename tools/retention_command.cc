@@ -74,21 +74,21 @@ int run(const Words& words, Output output) {
     if (!sum) return report(sum.error(), "retention run");
   }
   if (output == Output::kJson) return kExitOk;
-  fmt::print("{} {}\n", sum->str(), words.dry_run ? "would go" : "deleted");
-  if (sum->more) fmt::print("There are more: run it again.\n");
+  fmt::print("{} {}\n", sum->str(), words.dry_run ? "would be deleted" : "deleted");
+  if (sum->more) fmt::print("More remain; run the command again.\n");
   return kExitOk;
 }
 
 }  // namespace
 
 void add_retention(CLI::App& app, Invocation& invocation) {
-  CLI::App* retention =
-      add_command(app, "retention", "Old tags and manifests, which rules of the configuration delete");
+  CLI::App* retention = add_command(app, "retention", "Apply retention rules to old tags and manifests");
   retention->require_subcommand(1);
   auto words = std::make_shared<Words>();
-  CLI::App* command = add_command(*retention, "run", "Delete what the rules let go now; nodes do so every six hours");
-  command->add_flag("--dry-run", words->dry_run, "Only list it");
-  command->add_flag("--yes", words->yes, "Do not ask");
+  CLI::App* command =
+      add_command(*retention, "run", "Delete expired tags and manifests now; nodes also do this every six hours");
+  command->add_flag("--dry-run", words->dry_run, "List what would be deleted without deleting it");
+  command->add_flag("--yes", words->yes, "Skip the confirmation prompt");
   add_host_option(*command, words->host);
   add_output_option(*command, invocation);
   command->footer("Examples:\n  kraken retention run --dry-run\n  kraken retention run --yes");

@@ -27,8 +27,10 @@ int change_rights(const std::string& host, http::Method method, const std::strin
   fmt::print("{}\n", done);
   const auto behind = answer->value("behind", std::vector<std::string>());
   if (behind.empty()) return kExitOk;
-  return report(Error{Code::kUnavailable,
-                      fmt::format("not yet on {}: it will be once that node answers", fmt::join(behind, ", "))});
+  return report(Error{
+      Code::kUnavailable,
+      fmt::format("the change is saved but not yet applied on {}; it takes effect there once the node is reachable",
+                  fmt::join(behind, ", "))});
 }
 
 }  // namespace kraken::tools

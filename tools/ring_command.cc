@@ -52,8 +52,8 @@ Result<Explained> from_node(const std::string& host) {
   KR_TRY(const std::string text, caller.get(node.host, node.port, "/status?scope=node"));
   const json status = json::parse(text, nullptr, false);
   const json ring = status.is_object() ? status.value("ring", json::object()) : json::object();
-  if (!ring.contains("nodes")) return fail(Code::kProtocol, "what answers at {}:{} is not a kraken node", node.host, node.port);
-  if (!status.contains("hashring")) return fail(Code::kUnsupported, "the node at {}:{} is older than this and does not tell its hashring; name its file with --config", node.host, node.port);
+  if (!ring.contains("nodes")) return fail(Code::kProtocol, "the server at {}:{} is not a kraken node; check --host", node.host, node.port);
+  if (!status.contains("hashring")) return fail(Code::kUnsupported, "the node at {}:{} is too old to report its hashring settings; pass its configuration with --config", node.host, node.port);
   std::vector<ring::Member> nodes;
   for (const json& one : ring["nodes"]) {
     if (one.value("state", "") == "active") nodes.push_back({one.value("host", ""), one.value("label", ""), one.value("weight", 0.0)});
@@ -84,7 +84,7 @@ int explain(const Words& words, Output output) {
   std::vector<std::vector<std::string>> rows{{"RANK", "LABEL", "HOST", "WEIGHT", "OWNER"}};
   for (std::size_t i = 0; i < order.size(); ++i) {
     const ring::Member* member = ring->find(order[i]);
-    rows.push_back({fmt::format("{}", i + 1), order[i], member->host, fmt::format("{:.0f}", member->weight), i < owners.size() ? "yes" : "stands in if an owner is down"});
+    rows.push_back({fmt::format("{}", i + 1), order[i], member->host, fmt::format("{:.0f}", member->weight), i < owners.size() ? "yes" : "fallback"});
   }
   fmt::print("{}\nring key {}, {}, max_replica {}\n\n{}", digest->str(), digest->hex().substr(0, 4), known->hash, replicas,
              format_table(rows));
@@ -94,12 +94,12 @@ int explain(const Words& words, Output output) {
 }  // namespace
 
 void add_ring(CLI::App& app, Invocation& invocation) {
-  CLI::App* ring = add_command(app, "ring", "Where the ring puts what");
+  CLI::App* ring = add_command(app, "ring", "Inspect blob placement on the hash ring");
   ring->require_subcommand(1);
   auto words = std::make_shared<Words>();
-  CLI::App* command = add_command(*ring, "explain", "Which nodes own a digest, and who stands in for them");
-  command->add_option("digest", words->digest, "sha256:<hex>")->required();
-  auto* file = command->add_option("-c,--config", words->file, "A node's file, for its hashstate, instead of a running node");
+  CLI::App* command = add_command(*ring, "explain", "Show the owner and fallback nodes of a digest");
+  command->add_option("digest", words->digest, "Blob digest, as sha256:HEX")->required();
+  auto* file = command->add_option("-c,--config", words->file, "Read the hashstate from this file instead of a running node");
   add_host_option(*command, words->host)->excludes(file);
   command->footer("Examples:\n  kraken ring explain sha256:e3b0c442...\n  kraken ring explain sha256:e3b0c442... --config node.yaml");
   add_output_option(*command, invocation);

@@ -22,7 +22,7 @@ int show(Caller& caller, const Target& target, Output output) {
   if (!text) return report(text.error(), "rollout");
   const auto status = nlohmann::json::parse(*text, nullptr, false);
   if (!status.is_object() || !status.contains("nodes"))
-    return report(Error{Code::kProtocol, "what answers there is not a kraken node"});
+    return report(Error{Code::kProtocol, "the server is not a kraken node; check the address and port in --host"});
   if (output == Output::kJson) {
     fmt::print("{}\n", status.value("rollout", nlohmann::json::object()).dump(2));
   } else {
@@ -41,9 +41,8 @@ int finish(Caller& caller, const Target& target) {
   const auto reply = caller.call(std::move(request));
   if (!reply) return report(reply.error(), "rollout");
   if (reply->status == 404)
-    return report(
-        Error{Code::kConflict, "this node runs an older binary, which knows nothing newer; ask one that was upgraded"},
-        "rollout");
+    return report(Error{Code::kConflict, "this node runs an older binary; point --host at an upgraded node"},
+                  "rollout");
   if (reply->status != 200) return report(error_of(*reply, "rollout"));
   fmt::print("{}", reply->body);
   return kExitOk;
@@ -61,36 +60,38 @@ int run(const Words& words, Output output) {
 std::string rollout_text(const nlohmann::json& status) {
   const nlohmann::json rollout = status.value("rollout", nlohmann::json::object());
   if (rollout.empty())
-    return "Version: 1; the node that was asked runs an older binary, one that was upgraded knows more\n";
+    return "Cluster version: 1; this node runs an older binary, so query an upgraded node for details\n";
   const auto version = rollout.value("version", 1U), next = rollout.value("next", 1U);
-  if (version >= next) return fmt::format("Version: {}\n", version);
-  std::string text = fmt::format("Version: {}, with which each node can go back to its older binary\n", version);
+  if (version >= next) return fmt::format("Cluster version: {}\n", version);
+  std::string text = fmt::format("Cluster version: {}; nodes can still be rolled back\n", version);
   const nlohmann::json waits_for = rollout.value("waits_for", nlohmann::json::array());
   if (waits_for.empty())
-    return text +
-           fmt::format(
-               "  every node knows version {}: `kraken rollout finish` puts it into force, and ends the way back\n",
-               next);
+    return text + fmt::format(
+                      "  all nodes support version {}: activate it with `kraken rollout finish`, after which rollback "
+                      "is impossible\n",
+                      next);
   for (const nlohmann::json& why : waits_for)
-    text += fmt::format("  version {} waits: {}\n", next, why.get<std::string>());
+    text += fmt::format("  version {} is blocked: {}\n", next, why.get<std::string>());
   return text;
 }
 
 void add_rollout(CLI::App& app, Invocation& invocation) {
   auto words = std::make_shared<Words>();
-  CLI::App* command = add_command(app, "rollout", "Where an upgrade of the nodes stands, and its last step");
+  CLI::App* command = add_command(app, "rollout", "Show or finish a rolling upgrade");
   command
       ->add_option(
           "what", words->what,
-          "status: which version is in force, and who is behind. finish: put into force what every node knows by now")
+          "Action: `status` shows the cluster version and the nodes to upgrade; `finish` activates the new version")
       ->check(CLI::IsMember({"status", "finish"}))
       ->capture_default_str();
-  add_host_option(*command, words->host, "Any node that was upgraded; host or host:port of its admin port");
+  add_host_option(*command, words->host, "Connect to this upgraded node (HOST[:ADMIN_PORT])");
   add_output_option(*command, invocation);
   command->footer(
-      "Examples:\n  kraken rollout status --host 10.0.0.1\n  kraken rollout finish --host 10.0.0.1\n\n"
-      "Until `finish` every node can go back to the older binary; afterwards those that run it are refused. "
-      "docs/operations/upgrade.md has the steps.");
+      "Examples:\n"
+      "  kraken rollout status --host 10.0.0.1\n"
+      "  kraken rollout finish --host 10.0.0.1\n\n"
+      "Nodes can be rolled back until `finish`; after it, older binaries are rejected.\n"
+      "See docs/operations/upgrade.md.");
   command->callback(
       [&invocation, words] { invocation.run = [&invocation, words] { return run(*words, invocation.output); }; });
 }

@@ -28,7 +28,7 @@ void tell_service_manager(std::string_view state) {
   if (!fd || ::setsockopt(fd.get(), SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof patience) != 0 ||
       ::sendto(fd.get(), state.data(), state.size(), MSG_NOSIGNAL, reinterpret_cast<const sockaddr*>(&address), size) <
           0)
-    log::warn("service.notify", "errno={} systemd does not hear: {}", errno, state);
+    log::warn("service.notify", "errno={} cannot notify systemd: {}", errno, state);
 }
 
 }  // namespace kraken::tools

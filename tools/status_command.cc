@@ -54,8 +54,8 @@ void print_ring(const json& status) {
   if (ring.is_null() || ring.value("epoch", 0) == 0) return;
   const auto active = std::ranges::count_if(ring["nodes"], [](const json& node) { return node.value("state", "") == "active"; });
   fmt::print("Ring:   epoch {}, {} nodes, {}\n", ring.value("epoch", 0), active,
-             ring.value("settled", false) ? "settled" : fmt::format("{} of {} shards are where it says", ring.value("satisfied", 0), ring.value("shards", 0)));
-  if (!waits_for.empty()) fmt::print("  another ring waits: {}\n", waits_for);
+             ring.value("settled", false) ? "settled" : fmt::format("{} of {} shards rebalanced", ring.value("satisfied", 0), ring.value("shards", 0)));
+  if (!waits_for.empty()) fmt::print("  ring change pending: {}\n", waits_for);
   std::size_t moving = 0;
   for (const json& shard : status["shards"]) {
     if (!shard.contains("move")) continue;
@@ -65,7 +65,7 @@ void print_ring(const json& status) {
                move.value("from", "").empty() ? "" : ", from " + move.value("from", ""), move.value("percent", 0),
                move.value("behind", 0) > 0 ? fmt::format(", {} entries behind", move.value("behind", 0)) : "");
   }
-  if (moving > kShardsShown) fmt::print("  and {} shards more\n", moving - kShardsShown);
+  if (moving > kShardsShown) fmt::print("  and {} more shards\n", moving - kShardsShown);
 }
 
 std::string repair_text(const json& repair) {
@@ -73,12 +73,12 @@ std::string repair_text(const json& repair) {
   const auto satisfied = repair.value("shards_satisfied", 0u);
   std::string waits;
   for (const json& label : repair.value("waits_for", json::array())) waits += (waits.empty() ? "" : ", ") + label.get<std::string>();
-  if (led > 0 && satisfied == led) return fmt::format("every blob is where ring {} wants it", repair.value("epoch", 0));
-  std::string text = fmt::format("ring {}: {} of {} shards satisfied, {} copies ({}) to make, {} to delete", repair.value("epoch", 0), satisfied, led,
+  if (led > 0 && satisfied == led) return fmt::format("all blobs are balanced for ring {}", repair.value("epoch", 0));
+  std::string text = fmt::format("ring {}: {} of {} shards balanced, {} copies ({}) to make, {} to delete", repair.value("epoch", 0), satisfied, led,
                                  repair.value("copies_left", 0), human_bytes(repair.value("bytes_left", 0.0)), repair.value("let_go_left", 0));
   if (repair.value("bytes_per_second", 0.0) > 0) text += fmt::format(", {}/s", human_bytes(repair["bytes_per_second"].get<double>()));
   if (repair.contains("eta_s")) text += fmt::format(", about {} left", human_duration(repair["eta_s"].get<double>()));
-  if (!waits.empty()) text += "; no answer from " + waits;
+  if (!waits.empty()) text += "; no response from " + waits;
   return text;
 }
 
@@ -87,31 +87,38 @@ void print_remotes(const json& status) {
   for (const json& remote : status.value("remotes", json::array())) {
     const auto waiting = remote.value("waiting", std::size_t{0});
     fmt::print("Remote: {}: {}\n", remote.value("name", ""),
-               waiting == 0 ? "has everything"
-                            : fmt::format("{} values wait, the oldest for {}", waiting, human_duration(remote.value("lag_s", 0.0))));
+               waiting == 0 ? "up to date"
+                            : fmt::format("{} changes pending, the oldest for {}", waiting, human_duration(remote.value("lag_s", 0.0))));
     for (const json& late : remote.value("oldest", json::array()))
-      fmt::print("  {} {}: {}\n", human_duration(late.value("age_s", 0.0)), late.value("value", ""), late.value("error", "on its way"));
+      fmt::print("  {} {}: {}\n", human_duration(late.value("age_s", 0.0)), late.value("value", ""), late.value("error", "in progress"));
   }
 }
 
 std::string state_text(const json& node) {
-  if (node.value("leaves", false)) return "leaves";
+  if (node.value("leaves", false)) return "leaving";
   if (!node.value("ready", false)) return "waiting";
   return node.contains("takes_no_pushes") ? "no pushes" : "ready";
 }
 
+/// Nodes older than 0.3.0 do not report a commit.
+std::string version_text(const json& node) {
+  const std::string version = node.value("version", "-");
+  return node.contains("commit") ? fmt::format("{} ({})", version, node.value("commit", "")) : version;
+}
+
 void print_nodes(const json& nodes) {
-  std::vector<std::vector<std::string>> rows{{"NODE", "ADDRESS", "STATE", "UP FOR", "INCARNATION", "LEADS", "LAG", "METADATA USED", "BLOBS USED", "MEMORY", "AGENTS"}};
+  std::vector<std::vector<std::string>> rows{{"NODE", "ADDRESS", "STATE", "UPTIME", "INCARNATION", "LEADS", "LAG", "METADATA FILESYSTEM", "BLOB FILESYSTEM", "MEMORY", "AGENTS", "VERSION"}};
   for (const json& node : nodes) {
     if (!node.value("up", false)) {
-      rows.push_back({node.value("label", ""), node.value("host", ""), "down", "-", "-", "-", "-", "-", "-", "-", "-"});
+      rows.push_back({node.value("label", ""), node.value("host", ""), "down", "-", "-", "-", "-", "-", "-", "-", "-", "-"});
       continue;
     }
     const json& shards = node["groups"];
     rows.push_back({node.value("label", ""), node.value("host", ""), state_text(node), human_duration(node.value("uptime_s", 0.0)),
                     node.value("incarnation", "").substr(0, 8), fmt::format("{} of {}", shards.value("led", 0), shards.value("total", 0)),
                     fmt::format("{}", shards.value("lag_entries", 0)), disk_text(node, "metadata"), disk_text(node, "blobs"),
-                    human_bytes(node.value("resident_bytes", 0.0)), fmt::format("{}", node.value("agents_known", node.value("agents_seen", 0)))});
+                    human_bytes(node.value("resident_bytes", 0.0)), fmt::format("{}", node.value("agents_known", node.value("agents_seen", 0))),
+                    version_text(node)});
   }
   fmt::print("{}\n", format_table(rows));
 }
@@ -132,7 +139,7 @@ void print_agents(const json& status) {
     rows.push_back({agent.value("name", ""), agent.value("address", ""), agent.value("problem", "ready")});
   }
   fmt::print("{}", format_table(rows));
-  if (known > kAgentsShown) fmt::print("and {} agents more; -o json lists the first {}\n", known - kAgentsShown, admin::kAgentsListed);
+  if (known > kAgentsShown) fmt::print("and {} more agents; -o json lists the first {}\n", known - kAgentsShown, admin::kAgentsListed);
   fmt::print("\n");
 }
 
@@ -142,7 +149,7 @@ void print_table(const json& status) {
   const json& shards = status["summary"];
   std::string leaders;
   for (const auto& leader : shards["leaders"].items()) leaders += fmt::format("{}{} {}", leaders.empty() ? "" : ", ", leader.key(), leader.value().dump());
-  fmt::print("Shards: {}; leaders: {}\n", shards.value("total", 0), leaders.empty() ? "nobody" : leaders);
+  fmt::print("Shards: {}; leaders: {}\n", shards.value("total", 0), leaders.empty() ? "none" : leaders);
   print_ring(status);
   fmt::print("{}", rollout_text(nlohmann::json(status)));
   for (const json& node : status["nodes"]) {
@@ -157,7 +164,7 @@ void print_table(const json& status) {
   const json problems = status.contains("problems") ? status["problems"] : admin::problems_of(status);
   for (const json& problem : problems) {
     const std::string node = problem.value("node", "");
-    fmt::print("Wrong:  {}{}\n", node.empty() ? "" : node + ": ", problem.value("text", ""));
+    fmt::print("Problem: {}{}\n", node.empty() ? "" : node + ": ", problem.value("text", ""));
   }
   if (status.contains("next")) fmt::print("Next:   {}\n", status["next"].value("words", ""));
   fmt::print("{}\n", status.value("words", ""));
@@ -170,10 +177,10 @@ int show(const Words& words, Output output) {
   const auto text = caller.get(target->host, target->port, "/status", std::chrono::seconds(15));
   if (!text) {
     if (text.error().code == Code::kDenied) return report(text.error());
-    return report(text.error(), fmt::format("no node answers at {}:{}; is `kraken node` running there, and is that its node.host?", target->host, target->port));
+    return report(text.error(), fmt::format("cannot reach a node at {}:{} (check that `kraken node` is running and binds that address)", target->host, target->port));
   }
   const json status = json::parse(*text, nullptr, false);
-  if (!status.is_object() || !status.contains("nodes")) return report(Error{Code::kProtocol, "what answers there is not a kraken node"});
+  if (!status.is_object() || !status.contains("nodes")) return report(Error{Code::kProtocol, "the server is not a kraken node; check the address and port in --host"});
   if (output == Output::kJson) {
     fmt::print("{}", *text);
   } else {
@@ -187,10 +194,12 @@ int show(const Words& words, Output output) {
 
 void add_status(CLI::App& app, Invocation& invocation) {
   auto words = std::make_shared<Words>();
-  CLI::App* command = add_command(app, "status", "How the cluster is: nodes, leaders, lag, disks, agents");
+  CLI::App* command = add_command(app, "status", "Show cluster health: nodes, leaders, lag, disks and agents");
   add_host_option(*command, words->host);
   add_output_option(*command, invocation);
-  command->footer("Example:\n  kraken status\n  kraken status --host 10.0.0.1\n  kraken status -o json | jq '.nodes[].ready'\n\nExit code 4 if a shard has no leader or nobody answers.");
+  command->footer("Example:\n  kraken status\n  kraken status --host 10.0.0.1\n  kraken status -o json | jq '.nodes[].ready'\n\nThe "
+                  "FILESYSTEM columns show used and total space, including other programs' files.\nExits with 4 if a shard has no leader or "
+                  "no node is reachable.");
   command->callback([&invocation, words] { invocation.run = [&invocation, words] { return show(*words, invocation.output); }; });
 }
 

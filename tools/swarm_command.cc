@@ -37,8 +37,9 @@ class Screen {
 
   Result<> show(const json& look) try {
     const double time = look.at("seconds");
-    Rows rows{{"blob", "repository", "size", "here", "rate", "left", "from peers", "given", "neighbours", "waits for"}};
-    Rows neighbours{{"blob", "neighbour", "has", "gave", "got"}};
+    Rows rows{
+        {"blob", "repository", "size", "progress", "rate", "eta", "from peers", "uploaded", "peers", "waiting for"}};
+    Rows neighbours{{"blob", "peer", "progress", "received", "sent"}};
     std::map<std::string, double> here;
     for (const json& torrent : look.at("torrents")) {
       rows.push_back(row_of(torrent, time - time_));
@@ -51,11 +52,11 @@ class Screen {
     here_ = std::move(here);
     time_ = time;
     fmt::print("{}{}", redraws_ ? "\x1b[H\x1b[J" : "",
-               rows.size() > 1 ? format_table(rows) : "This agent neither fetches nor gives anything\n");
+               rows.size() > 1 ? format_table(rows) : "This agent has no active torrents\n");
     if (with_peers_ && neighbours.size() > 1) fmt::print("\n{}", format_table(neighbours));
     return {};
   } catch (const json::exception&) {
-    return fail(Code::kInvalidArgument, "it is not what an agent says of its torrents");
+    return fail(Code::kInvalidArgument, "invalid swarm data; expected the output of `kraken swarm record`");
   }
 
  private:
@@ -95,14 +96,15 @@ int watch(const Words& words, Output output) {
     const auto text = caller.get(target->host, target->port, "/x/swarm");
     if (!text) return report(text.error(), "swarm");
     json look = json::parse(*text, nullptr, false);
-    if (!look.is_object()) return report(Error{Code::kProtocol, "what answers there is not a kraken agent"});
+    if (!look.is_object())
+      return report(Error{Code::kProtocol, "the server is not a kraken agent; check the address and port in --host"});
     look["seconds"] = Seconds(system_clock().monotonic() - began).count();
     if (output == Output::kJson) {
       fmt::print("{}\n", look.dump());
     } else if (const auto shown = screen.show(look); !shown) {
       return report(shown.error(), target->host);
     }
-    if (std::fflush(stdout) != 0) return report(Error{Code::kIo, "the output takes no more"}, "swarm");
+    if (std::fflush(stdout) != 0) return report(Error{Code::kIo, "cannot write to standard output"}, "swarm");
     if (looks == words.count) return kExitOk;
     std::this_thread::sleep_for(Seconds(words.every));
   }
@@ -110,7 +112,7 @@ int watch(const Words& words, Output output) {
 
 int replay(const Words& words) {
   std::ifstream file(words.file);
-  if (!file) return report(Error{Code::kIo, "it cannot be read"}, words.file);
+  if (!file) return report(Error{Code::kIo, "cannot read the file"}, words.file);
   Screen screen(words.peers, true);
   const auto began = std::chrono::steady_clock::now();
   std::string line;
@@ -129,7 +131,7 @@ int replay(const Words& words) {
 }  // namespace
 
 void add_swarm(CLI::App& app, Invocation& invocation) {
-  CLI::App* swarm = add_command(app, "swarm", "What an agent fetches and gives, and what it waits for");
+  CLI::App* swarm = add_command(app, "swarm", "Show an agent's peer-to-peer transfers");
   swarm->require_subcommand(1);
   const auto words = std::make_shared<Words>();
   const auto add = [&](const std::string& name, const std::string& help, const std::string& example,
@@ -139,29 +141,28 @@ void add_swarm(CLI::App& app, Invocation& invocation) {
     command->callback([&invocation, run = std::move(run)] { invocation.run = run; });
     return command;
   };
-  CLI::App* list = add("ls", "Its torrents, once", "--peers", [&invocation, words] {
+  CLI::App* list = add("ls", "List the agent's torrents", "--peers", [&invocation, words] {
     words->count = 1;
     return watch(*words, invocation.output);
   });
-  CLI::App* live = add("watch", "The same again and again, with rates and the time left", "--every 0.5",
+  CLI::App* live = add("watch", "Watch transfers live, with rates and time remaining", "--every 0.5",
                        [&invocation, words] { return watch(*words, invocation.output); });
-  CLI::App* record = add("record", "Prints a line of JSON for each look", "--count 60 > pull.jsonl",
+  CLI::App* record = add("record", "Record transfers as one JSON line per sample", "--count 60 > pull.jsonl",
                          [words] { return watch(*words, Output::kJson); });
-  CLI::App* again =
-      add("replay", "Shows what was recorded", "pull.jsonl --speed 4", [words] { return replay(*words); });
+  CLI::App* again = add("replay", "Replay a recording", "pull.jsonl --speed 4", [words] { return replay(*words); });
   for (CLI::App* command : {list, live, record})
-    add_host_option(*command, words->host, "An agent; host or host:port of its API");
+    add_host_option(*command, words->host, "Connect to this agent (HOST[:API_PORT])");
   for (CLI::App* command : {list, live, again})
-    command->add_flag("--peers", words->peers, "With each neighbour: what it has, gave and got");
+    command->add_flag("--peers", words->peers, "Show each peer's progress and bytes transferred");
   for (CLI::App* command : {list, live}) add_output_option(*command, invocation);
   for (CLI::App* command : {live, record}) {
-    command->add_option("--every", words->every, "Seconds between two looks")
+    command->add_option("--every", words->every, "Set the interval between samples, in seconds")
         ->check(CLI::Range(0.05, 3600.0))
         ->capture_default_str();
-    command->add_option("--count", words->count, "Ends after so many looks");
+    command->add_option("--count", words->count, "Exit after this many samples");
   }
-  again->add_option("file", words->file, "Of kraken swarm record")->required()->check(CLI::ExistingFile);
-  again->add_option("--speed", words->speed, "So many times as fast")
+  again->add_option("file", words->file, "File written by `kraken swarm record`")->required()->check(CLI::ExistingFile);
+  again->add_option("--speed", words->speed, "Multiply the playback speed by this factor")
       ->check(CLI::Range(0.01, 1000.0))
       ->capture_default_str();
 }

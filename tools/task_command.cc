@@ -43,7 +43,7 @@ int list(const Words& words, Output output) {
   if (!text) return report(text.error(), "task ls");
   json found = json::parse(*text, nullptr, false);
   if (!found.is_object() || !found.contains("tasks"))
-    return report(Error{Code::kProtocol, "what answers there is not a kraken node"});
+    return report(Error{Code::kProtocol, "the server is not a kraken node; check the address and port in --host"});
   const auto status = caller.get(target->host, target->port, "/status", std::chrono::seconds(15));
   const auto failing = failing_backends(status ? json::parse(*status, nullptr, false) : json::object());
   for (json& task : found["tasks"]) {
@@ -54,7 +54,7 @@ int list(const Words& words, Output output) {
     fmt::print("{}\n", found.dump(2));
     return kExitOk;
   }
-  std::vector<std::vector<std::string>> rows{{"age", "kind", "of", "to", "waits because"}};
+  std::vector<std::vector<std::string>> rows{{"age", "kind", "object", "target", "reason"}};
   for (const json& task : found["tasks"])
     rows.push_back({human_duration(task.value("age_s", 0.0)), task.value("kind", ""), subject_of(task),
                     task.value("backend", task.value("target", "")), task.value("error", "")});
@@ -62,25 +62,26 @@ int list(const Words& words, Output output) {
   std::string counts;
   for (const auto& [kind, count] : found["kinds"].items())
     counts += fmt::format("{}{} {}", counts.empty() ? "" : ", ", count.get<std::uint64_t>(), kind);
-  fmt::print("{}{}\n", counts.empty() ? "Nothing waits" : counts, found.value("more", false) ? ", and more" : "");
+  fmt::print("{}{}\n", counts.empty() ? "No pending tasks" : counts, found.value("more", false) ? ", and more" : "");
   return kExitOk;
 }
 
 }  // namespace
 
 void add_task(CLI::App& app, Invocation& invocation) {
-  CLI::App* task = add_command(app, "task", "What the cluster has still to do");
+  CLI::App* task = add_command(app, "task", "Inspect background tasks");
   task->require_subcommand(1);
   auto words = std::make_shared<Words>();
-  CLI::App* command = add_command(*task, "ls", "The oldest tasks, and what they wait for");
-  add_host_option(*command, words->host, "Any node; host or host:port of its admin port");
-  command->add_option("-n,--limit", words->limit, "How many are shown")
+  CLI::App* command = add_command(*task, "ls", "List the oldest pending tasks and why they are waiting");
+  add_host_option(*command, words->host, "Connect to this node (HOST[:ADMIN_PORT])");
+  command->add_option("-n,--limit", words->limit, "Limit the number of tasks")
       ->check(CLI::Range(1, 1000))
       ->capture_default_str();
   add_output_option(*command, invocation);
   command->footer(
-      "Examples:\n  kraken task ls --host 10.0.0.1\n\n"
-      "Most are over in a moment. One that stays says why: a backend that is away, a node that is.");
+      "Examples:\n"
+      "  kraken task ls --host 10.0.0.1\n\n"
+      "Most tasks finish quickly. A delayed task shows its reason, such as an unreachable backend or node.");
   command->callback(
       [&invocation, words] { invocation.run = [&invocation, words] { return list(*words, invocation.output); }; });
 }

@@ -23,10 +23,10 @@ constexpr std::size_t kBufferBytes = 256 << 10;
 /// The file a path means; kInvalidArgument if it would lie outside.
 Result<fs::path> locate(const fs::path& root, std::string name) {
   std::replace(name.begin(), name.end(), ':', '/');
-  if (name.find('\0') != std::string::npos) return fail(Code::kInvalidArgument, "a path cannot hold NUL");
+  if (name.find('\0') != std::string::npos) return fail(Code::kInvalidArgument, "a path must not contain a NUL byte");
   fs::path out = root;
   for (const fs::path& part : fs::path(name).relative_path()) {
-    if (part == "..") return fail(Code::kInvalidArgument, "{} leaves the folder", name);
+    if (part == "..") return fail(Code::kInvalidArgument, "{} is outside the root directory", name);
     if (part != ".") out /= part;
   }
   return out;
@@ -39,7 +39,7 @@ struct Opened {
 
 Result<Opened> open_file(const fs::path& path) {
   std::error_code ec;
-  if (!fs::is_regular_file(path, ec)) return fail(Code::kNotFound, "{} is not there", path.string());
+  if (!fs::is_regular_file(path, ec)) return fail(Code::kNotFound, "{} not found", path.string());
   Opened opened;
   KR_TRY(opened.fd, file::open(path, O_RDONLY));
   KR_TRY(opened.bytes, file::size(opened.fd.get()));
@@ -79,7 +79,7 @@ class TestFs {
     KR_CO_TRY(const fs::path path, locate(root_, exchange.param(0)));
     KR_CO_CHECK(co_await pool_.run([&path]() -> Result<> {
       std::error_code ec;
-      if (!fs::is_regular_file(path, ec)) return fail(Code::kNotFound, "{} is not there", path.string());
+      if (!fs::is_regular_file(path, ec)) return fail(Code::kNotFound, "{} not found", path.string());
       if (::unlink(path.c_str()) != 0) return fail_errno(errno, "unlink " + path.string());
       return {};
     }));

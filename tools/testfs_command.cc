@@ -43,10 +43,10 @@ int serve(const Words& words) {
 
 void add_testfs(CLI::App& app, Invocation& invocation) {
   auto words = std::make_shared<Words>();
-  CLI::App* command = add_command(app, "testfs", "The development backend: files over HTTP, for trials and tests");
-  command->add_option("--host", words->host, "Address to bind; loopback only")->capture_default_str();
-  command->add_option("--port", words->port, "Port to bind; 0 takes any")->capture_default_str();
-  command->add_option("--root", words->folder, "Folder of the files")->capture_default_str();
+  CLI::App* command = add_command(app, "testfs", "Run an HTTP file server as a storage backend for development and tests");
+  command->add_option("--host", words->host, "Bind this loopback address")->capture_default_str();
+  command->add_option("--port", words->port, "Bind this port; 0 picks a free one")->capture_default_str();
+  command->add_option("--root", words->folder, "Store files in this directory")->capture_default_str();
   command->footer("Example:\n  kraken testfs --root /tmp/files &\n  curl -d hello http://127.0.0.1:14000/files/a/b");
   command->callback([&invocation, words] { invocation.run = [words] { return serve(*words); }; });
 }

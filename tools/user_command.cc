@@ -59,7 +59,7 @@ int add(const Words& words, Output /*output*/) {
 
 int remove(const Words& words, Output /*output*/) {
   return change_rights(words.host, http::Method::kDelete, path_to(words.name),
-                       words.name + " is removed, with his groups and rights");
+                       words.name + " was deleted, along with their group memberships and permissions");
 }
 
 int list(const Words& words, Output output) {
@@ -88,7 +88,9 @@ int change_group(const Words& words, http::Method method, std::string_view verb)
 }
 
 int enter(const Words& words, Output /*output*/) { return change_group(words, http::Method::kPut, "is in"); }
-int leave(const Words& words, Output /*output*/) { return change_group(words, http::Method::kDelete, "is no more in"); }
+int leave(const Words& words, Output /*output*/) {
+  return change_group(words, http::Method::kDelete, "is no longer in");
+}
 
 using Run = int (*)(const Words&, Output);
 
@@ -104,36 +106,36 @@ CLI::App* add_verb(CLI::App& above, Invocation& invocation, const std::string& v
 }  // namespace
 
 void add_user(CLI::App& app, Invocation& invocation) {
-  CLI::App* user = add_command(app, "user", "Those who log in");
+  CLI::App* user = add_command(app, "user", "Manage users");
   user->require_subcommand(1);
   auto words = std::make_shared<Words>();
   CLI::App* added = add_verb(*user, invocation, "add",
-                             "Let somebody log in, or change his password: the first line of the input", words, add);
+                             "Create a user or change their password, read from standard input", words, add);
   added->footer("Example:\n  kraken user add alice");
   CLI::App* removed =
-      add_verb(*user, invocation, "remove", "Let him log in no more, and take his rights away", words, remove);
+      add_verb(*user, invocation, "remove", "Delete a user and revoke their permissions", words, remove);
   for (CLI::App* command : {added, removed}) {
-    command->add_option("name", words->name, "The user's name")->required();
+    command->add_option("name", words->name, "User name")->required();
     add_host_option(*command, words->host);
   }
-  CLI::App* listed = add_verb(*user, invocation, "list", "Those whom `kraken user add` added", words, list);
+  CLI::App* listed = add_verb(*user, invocation, "list", "List the users created with `kraken user add`", words, list);
   add_host_option(*listed, words->host);
   add_output_option(*listed, invocation);
   CLI::App* hash = add_verb(*user, invocation, "hash",
-                            "Print a user's line for access.htpasswd, for the password in the first line of the input",
-                            words, make_line);
-  hash->add_option("name", words->name, "The user's name")->required();
+                            "Print an access.htpasswd line for a password read from standard input", words, make_line);
+  hash->add_option("name", words->name, "User name")->required();
   hash->footer("Example:\n  kraken user hash alice >> /etc/kraken/users");
 }
 
 void add_group(CLI::App& app, Invocation& invocation) {
-  CLI::App* group = add_command(app, "group", "Users and agents who have the same rights");
+  CLI::App* group = add_command(app, "group", "Manage groups of users and agents");
   group->require_subcommand(1);
   auto words = std::make_shared<Words>();
-  for (CLI::App* command : {add_verb(*group, invocation, "add", "Put somebody into a group", words, enter),
-                            add_verb(*group, invocation, "remove", "Take somebody out of a group", words, leave)}) {
-    command->add_option("name", words->name, "The group's name, as team-a; rights call it group:team-a")->required();
-    command->add_option("who", words->who, "user:NAME or agent:LABEL")->required();
+  for (CLI::App* command : {add_verb(*group, invocation, "add", "Add members to a group", words, enter),
+                            add_verb(*group, invocation, "remove", "Remove members from a group", words, leave)}) {
+    command->add_option("name", words->name, "Group name, such as team-a; rules refer to it as group:team-a")
+        ->required();
+    command->add_option("who", words->who, "Members: user:NAME or agent:LABEL")->required();
     add_host_option(*command, words->host);
     command->footer(fmt::format("Example:\n  kraken group {} team-a user:alice user:bob", command->get_name()));
   }

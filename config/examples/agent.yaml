@@ -1,7 +1,8 @@
-# An agent: docker on this host pulls from localhost:16000, and the neighbours from the address that this host has on the way to the cluster.
+# Agent configuration. The container runtime on this host pulls from localhost:16000.
+# Peers connect to the local address that routes to the cluster.
 agent:
-  host: ${KRAKEN_HOST:-127.0.0.1} # on a host with several networks: the address for the neighbours
-  tags: stale_without_quorum      # while no node answers, a tag is what it was; `strict` refuses it then
+  host: ${KRAKEN_HOST:-127.0.0.1} # on a host with several networks, the address that peers use
+  tags: stale_without_quorum      # serve the last known tag during an outage; `strict` returns 503
 
 cluster:
   hosts: [kraken-origin-master01-sjc1, kraken-origin-master02-sjc1, kraken-origin-master03-sjc1]
@@ -19,4 +20,4 @@ scheduler:
 
 tls:
   server:
-    disabled: true                # other peers reach this host
+    disabled: true                # accept peers without TLS, on trusted networks only; see docs/guides/tls.md

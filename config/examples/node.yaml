@@ -1,10 +1,10 @@
-# One node of a cluster of three. The same file on every host; each finds its own label by its host name.
+# Node configuration for a three-node cluster. Use the same file on every host: each node finds its label by host name.
 # `kraken config print --config node.yaml` shows every other setting with its default.
 node:
-  host: ${KRAKEN_HOST}            # this host's name or address, which the ports bind
-  tags: stale_without_quorum      # without a quorum a tag is what this node's replica has; `strict` refuses it then
+  host: ${KRAKEN_HOST}            # host name or address to bind
+  tags: stale_without_quorum      # without a quorum, serve tags from the local replica; `strict` returns 503
 
-hashstate:                        # host -> label and weight, the same everywhere
+hashstate:                        # cluster membership; must match on all nodes
   kraken-origin-master01-sjc1:
     label: origin0
     weight: 30000
@@ -16,14 +16,14 @@ hashstate:                        # host -> label and weight, the same everywher
     weight: 30000
 
 hashring:
-  max_replica: 2                  # copies of each blob
+  max_replica: 2                  # replicas of each blob
 
 metadata:
-  path: /var/lib/kraken/metadata  # a disk of its own makes tag writes faster
+  path: /var/lib/kraken/metadata  # a dedicated disk speeds up tag writes
 blobs:
   path: /var/lib/kraken/blobs
-  reserve: 20GB                   # refuse uploads below this much free disk
+  reserve: 20GB                   # reject uploads when free space drops below this
 
 tls:
   server:
-    disabled: true                # this network may see and change what passes; docs/security.md has TLS
+    disabled: true                # plain HTTP, for trusted networks only; see docs/guides/tls.md

@@ -23,9 +23,9 @@ double seconds(Duration time) { return std::chrono::duration<double>(time).count
 
 /// Empty: it goes on.
 std::string why_off(const CollectionDeps& deps) {
-  if (!deps.metadata->collects()) return "it begins with version 2: `kraken rollout finish`";
+  if (!deps.metadata->collects()) return "it requires cluster version 2; run `kraken rollout finish`";
   if (deps.metadata->references_lost())
-    return "this cluster has lost a quorum for good, and what refers to a blob may have been lost with it";
+    return "the cluster was recovered from quorum loss, so blob references may be missing";
   if (deps.is_disabled) return "gc.disabled is set";
   return {};
 }
@@ -113,7 +113,7 @@ net::Task<json> explain(const CollectionDeps& deps, DigestName name) {
   if (!deps.metadata->collects()) co_return fail(Code::kUnsupported, "{}\n", why_off(deps));
   KR_CO_TRY(const Digest digest, co_await metadata::content_of(*deps.metadata, std::move(name)));
   KR_CO_TRY(const auto needs, co_await deps.metadata->get_needs(digest));
-  if (!needs.row) co_return fail(Code::kNotFound, "the cluster has no blob {}\n", digest.str());
+  if (!needs.row) co_return fail(Code::kNotFound, "blob {} not found\n", digest.str());
   json out{{"digest", digest.str()}, {"state", metadata::state::name(needs.row->state)}, {"bytes", needs.row->size}};
   out["holders"] = json::array();
   for (const auto& holder : needs.row->holders) out["holders"].push_back(holder.label);
@@ -196,7 +196,7 @@ net::Task<void> run_page(http::Exchange& exchange, const CollectionDeps& deps, R
 net::Task<void> run_all(http::Exchange& exchange, const CollectionDeps& deps) {
   const std::string dry_run = exchange.request().query("dry_run").value_or("");
   if (dry_run != "true" && dry_run != "false")
-    co_return fail(Code::kInvalidArgument, "dry_run is true or false, not \"{:.20}\"", dry_run);
+    co_return fail(Code::kInvalidArgument, "dry_run must be true or false, not \"{:.20}\"", dry_run);
   if (const std::string off = why_off(deps); !off.empty()) co_return fail(Code::kUnsupported, "{}", off);
   KR_CO_CHECK(co_await exchange.start(200, {{"Content-Type", "application/x-ndjson"}}, std::nullopt));
   Run run{.is_dry = dry_run == "true"};

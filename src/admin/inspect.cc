@@ -33,7 +33,7 @@ Described describe_row(kv::Family family, std::string_view key, std::string_view
 Result<kv::Family> parse_family(std::string_view name) {
   const auto at = std::find(kv::kFamilyNames.begin(), kv::kFamilyNames.end(), name);
   if (at != kv::kFamilyNames.end()) return kv::family_at(static_cast<std::size_t>(at - kv::kFamilyNames.begin()));
-  return fail(Code::kInvalidArgument, "there is no family {}; they are {}", name, fmt::join(kv::kFamilyNames, ", "));
+  return fail(Code::kInvalidArgument, "unknown column family {}; use one of {}", name, fmt::join(kv::kFamilyNames, ", "));
 }
 
 Result<std::vector<FamilyCount>> count_families(const kv::View& view) {

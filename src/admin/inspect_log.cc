@@ -130,7 +130,7 @@ Result<Vote> inspect_vote(const kv::View& view, kv::ShardId shard) {
   Vote vote;
   KR_TRY(const auto hard_state, view.get(kv::Family::kRaft, group::hard_state_key(shard)));
   if (!hard_state) {
-    return fail(Code::kNotFound, "this node has no replica of shard {}; `kraken status -o json` shows who has", shard.value());
+    return fail(Code::kNotFound, "this node has no replica of shard {}; `kraken status -o json` lists its replicas", shard.value());
   }
   KR_TRY(const raft::HardState state, group::decode_hard_state(shard, *hard_state));
   vote.term = raw(state.term);

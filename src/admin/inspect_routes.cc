@@ -32,7 +32,7 @@ Result<Asked> parse(const http::RequestHead& head, bool shard_required) {
   }
   KR_TRY(const auto shard, number<std::uint16_t>(head, "shard"));
   if (shard) asked.query.shard = kv::ShardId(*shard);
-  if (shard_required && !shard) return fail(Code::kInvalidArgument, "say which shard: ?shard=0 is the system group\n");
+  if (shard_required && !shard) return fail(Code::kInvalidArgument, "missing shard parameter; for example ?shard=0 for the system group\n");
   asked.shard = asked.query.shard.value_or(kv::ShardId{});
   KR_TRY(const auto limit, number<std::uint32_t>(head, "limit"));
   asked.query.limit = limit.value_or(100);

@@ -7,6 +7,7 @@
 #include "src/admin/problems.h"
 #include "src/admin/remotes_status.h"
 #include "src/admin/status.h"
+#include "src/base/build_info.h"
 #include "src/base/file.h"
 #include "src/base/metrics.h"
 #include "src/base/vitals.h"
@@ -157,7 +158,8 @@ json describe(const StatusDeps& deps, const Condition& condition) {
            {"host", own == members.end() ? "" : own->host},
            {"weight", own == members.end() ? 0 : own->weight},
            {"up", true},
-           {"version", deps.version},
+           {"version", build_version()},
+           {"commit", build_commit()},
            {"incarnation", deps.incarnation},
            {"blob_store", deps.blob_store},
            {"uptime_s", seconds(system_clock().monotonic() - deps.started)}};
@@ -215,15 +217,15 @@ void measure(const StatusDeps& deps) {
   for (const vitals::Disk& disk : condition.disks) vitals::measure(disk);
   const json& groups = node["groups"];
   metrics::gauge("kraken_lag_entries",
-                 "Entries that this node knows to be committed and has yet to apply, of the shard that has most")
+                 "Committed Raft entries that this node has yet to apply, in the shard with the most")
       .set(groups["lag_entries"]);
-  metrics::gauge("kraken_shards_without_leader", "Shards of which this node knows no leader: they cannot be written")
+  metrics::gauge("kraken_shards_without_leader", "Shards that cannot be written because this node knows of no leader")
       .set(static_cast<double>(groups["without_leader"].size()));
-  metrics::gauge("kraken_ring_settled", "1 while every shard and blob is where the ring wants it")
+  metrics::gauge("kraken_ring_settled", "1 if all shards and blobs are placed according to the current ring")
       .set(node["ring"]["settled"] ? 1 : 0);
   const std::vector<Problem> problems = problems_of_node(node);
   for (const ProblemKind& kind : kProblemKinds)
-    metrics::gauge("kraken_problems", "What is wrong with this node, as `kraken status` says it in words",
+    metrics::gauge("kraken_problems", "Problems that `kraken status` reports for this node",
                    {{"code", std::string(kind.code)}, {"severity", std::string(kind.severity)}})
         .set(static_cast<double>(std::ranges::count(problems, kind.code, &Problem::code)));
 }

@@ -48,12 +48,12 @@ Held held_by(const json& nodes, const json& shards) {
     if (node.value("leaves", false)) continue;
     if (is_guest(node, nodes)) {
       if (was_lacking)
-        add(why, fmt::format("{} has an empty disk and waits for `kraken repair replace {}`", label, label));
+        add(why, fmt::format("{} has an empty disk and is waiting for `kraken repair replace {}`", label, label));
     } else if (!node.value("up", false)) {
-      add(why, label + " does not answer");
+      add(why, label + " is unreachable");
     } else if (ring.value("filling", false)) {
-      add(why, fmt::format("{} came with an empty disk and has {} of its {} shards", label, ring.value("here", 0),
-                           ring.value("belong", 0)));
+      add(why, fmt::format("{} started with an empty disk and has restored {} of its {} shards", label,
+                           ring.value("here", 0), ring.value("belong", 0)));
     } else if (!node.value("ready", false)) {
       add(why, fmt::format("{} is not ready ({})", label, node.value("not_ready", "")));
     } else if (was_lacking) {
@@ -63,7 +63,7 @@ Held held_by(const json& nodes, const json& shards) {
   // Nobody's that is there: the folder that a label had before, or a node that only its shards remember.
   if (why.empty() && lag.empty())
     for (const auto& [label, count] : lacking)
-      add(why, fmt::format("{} shards wait for a vote in place of {}", count, label));
+      add(why, fmt::format("{} shards need a voter to replace {}", count, label));
   if (without_leader > 0) add(why, fmt::format("{} shards have no leader", without_leader));
   const bool only_lag = why.empty();
   if (!lag.empty()) add(why, lag);
@@ -76,7 +76,7 @@ std::string refusing(const json& nodes) {
   for (const json& node : nodes)
     if (node.contains("takes_no_pushes") && !node.value("leaves", false) && !is_guest(node, nodes))
       add(labels, node.value("label", ""));
-  return labels.empty() ? "" : "no pushes are taken by " + labels;
+  return labels.empty() ? "" : "pushes are rejected by " + labels;
 }
 
 /// What a second disk could not make good if it went now.
@@ -84,18 +84,17 @@ std::string copies_wait(const json& nodes, const json& repair) {
   const std::uint64_t led = repair.value("shards_led", std::uint64_t{0});
   const std::uint64_t satisfied = repair.value("shards_satisfied", std::uint64_t{0});
   if (const auto lost = repair.value("without_copy", std::uint64_t{0}); lost > 0)
-    return fmt::format("{} blobs have no good copy", lost);
+    return fmt::format("{} blobs have no healthy replica", lost);
   if (const auto left = repair.value("copies_left", std::uint64_t{0}); left > 0)
-    return fmt::format("{} copies of blobs are to be made", left);
-  if (led == 0 || satisfied < led)
-    return fmt::format("the blobs of {} of {} shards are being looked through", led - satisfied, led);
+    return fmt::format("{} blob replicas remain to be copied", left);
+  if (led == 0 || satisfied < led) return fmt::format("repair is scanning {} of {} shards", led - satisfied, led);
   // Longer than it takes the others to see which disk of blobs it has.
   for (const json& node : nodes)
     if (node.value("uptime_s", kSeen) < kSeen) return node.value("label", "") + " has just started";
   const bool moving = std::ranges::any_of(nodes, [&](const json& node) {
     return node.contains("ring") && !node["ring"].value("settled", true) && !is_guest(node, nodes);
   });
-  return moving ? "the ring is not settled" : "";
+  return moving ? "the ring is still rebalancing" : "";
 }
 
 }  // namespace
@@ -108,20 +107,20 @@ json next_node(const json& nodes, const json& shards, const json& repair, std::s
   const auto in_ring = std::ranges::count_if(
       nodes, [&](const json& node) { return !node.value("leaves", false) && !is_guest(node, nodes); });
   if (const Held held = held_by(nodes, shards); !held.why.empty()) {
-    json next = answer(false, false, "restart or replace no other node yet", held.why);
+    json next = answer(false, false, "do not restart or replace another node yet", held.why);
     if (held.lag) next["lag"] = true;
     return next;
   }
   if (in_ring == 1)
-    return answer(true, false, "the only node may be restarted, and everything waits for it; its disk is the only one",
-                  {});
+    return answer(true, false,
+                  "the only node may be restarted, with downtime; its disk holds the only copy of the data", {});
   if (const std::string why = refusing(nodes); !why.empty())
-    return answer(false, false, "restart or replace no other node yet", why);
-  const std::string waits = in_ring == 2 ? ", and writes wait for it" : "";
+    return answer(false, false, "do not restart or replace another node yet", why);
+  const std::string waits = in_ring == 2 ? " (writes pause while it is down)" : "";
   if (max_replica == 1)
     return answer(true, false,
-                  fmt::format("the next node may be restarted{}, and its blobs wait for it; its disk has the only copy "
-                              "of them (hashring.max_replica)",
+                  fmt::format("the next node may be restarted{}, but it holds the only replica of its blobs, which are "
+                              "unavailable meanwhile (hashring.max_replica)",
                               waits),
                   {});
   if (const std::string why = copies_wait(nodes, repair); !why.empty())
@@ -134,13 +133,13 @@ namespace {
 /// "3 nodes, 3 voters a shard"
 std::string shape(std::size_t nodes) {
   if (nodes == 1) return "1 node";
-  if (nodes <= 3) return fmt::format("{0} nodes, {0} voters a shard", nodes);
-  return fmt::format("{} nodes, 3 voters a shard, {} for the ring", nodes, nodes >= 5 ? 5 : 3);
+  if (nodes <= 3) return fmt::format("{0} nodes, {0} voters per shard", nodes);
+  return fmt::format("{} nodes, 3 voters per shard, {} for the ring", nodes, nodes >= 5 ? 5 : 3);
 }
 
 std::string copies(std::size_t nodes, std::size_t max_replica) {
   const std::size_t disks = std::min(nodes, max_replica);
-  return disks == 1 ? "each blob is on one disk" : fmt::format("each blob is on {} disks", disks);
+  return disks == 1 ? "1 replica per blob" : fmt::format("{} replicas per blob", disks);
 }
 
 }  // namespace
@@ -149,18 +148,19 @@ std::string promise(std::size_t nodes, std::size_t max_replica) {
   const std::string begin = shape(nodes) + ": ";
   const std::string end = "; " + copies(nodes, max_replica);
   if (nodes == 1)
-    return begin + "what was acknowledged survives a crash, not the loss of its disk; add two nodes for that";
+    return begin +
+           "acknowledged writes survive a crash but not the loss of the disk; add two nodes for fault tolerance";
   if (max_replica == 1)
     return begin +
            (nodes == 2 ? "no write availability if either is down" : "tags can be written while any one node is down") +
-           end + ", so those of a node that is down cannot be pulled, and are lost with its disk";
+           end + ", so a node's blobs cannot be pulled while it is down, and are lost if its disk fails";
   if (nodes == 2)
     return begin +
-           "no write availability if either is down; what was acknowledged survives the loss of either disk; a third "
-           "node changes that" +
+           "no write availability if either is down; acknowledged writes survive the loss of either disk; add a third "
+           "node for high availability" +
            end;
-  return begin + "any one node may be down or lose its disk, and everything goes on with nothing acknowledged lost" +
-         (nodes == 3 ? "" : "; with two down, the shards that have both of them cannot be written") + end;
+  return begin + "any one node may be down or lose its disk without downtime or loss of acknowledged writes" +
+         (nodes == 3 ? "" : "; with two down, shards replicated on both cannot be written") + end;
 }
 
 std::string promise(std::size_t nodes, std::size_t max_replica, const json& next) {

@@ -21,14 +21,14 @@ constexpr std::string_view kPage = R"page(<!doctype html>
   .bar i { display: block; height: 100%; background: currentColor; opacity: .5; }
 </style>
 <h1>Kraken</h1>
-<p id="words">Asking the cluster ...</p>
+<p id="words">Loading cluster status...</p>
 <table>
-  <thead><tr><th>node</th><th>address</th><th>state</th><th>shards led</th><th>lag</th><th>blob disk</th><th>memory</th><th>agents</th><th>up for</th></tr></thead>
+  <thead><tr><th>node</th><th>address</th><th>state</th><th>shards led</th><th>lag</th><th>blob file system</th><th>memory</th><th>agents</th><th>uptime</th><th>version</th></tr></thead>
   <tbody id="nodes"></tbody>
 </table>
 <ul id="problems"></ul>
 <p id="next"></p>
-<p><a href="/swarm">The swarm: who has what, and who gives to whom</a></p>
+<p><a href="/swarm">Swarm: live peer-to-peer transfers</a></p>
 <script>
 const text = (tag, value, cls) => { const e = document.createElement(tag); e.textContent = value; if (cls) e.className = cls; return e; };
 const bytes = n => { const u = ["B", "KB", "MB", "GB", "TB", "PB"]; let i = 0; while (n >= 1024 && i < 5) { n /= 1024; i++; } return (i ? n.toFixed(1) : n) + " " + u[i]; };
@@ -44,10 +44,11 @@ function disk(d) {
 function row(n) {
   const tr = document.createElement("tr");
   tr.append(text("td", n.label), text("td", n.host));
-  if (!n.up) { const td = text("td", "down", "bad"); td.colSpan = 7; tr.append(td); return tr; }
-  tr.append(text("td", n.leaves ? n.ring.standing : !n.ready ? "waiting" : n.takes_no_pushes ? "takes no pushes" : "ready", n.ready && !n.takes_no_pushes ? "good" : "bad"), text("td", n.groups.led + " of " + n.groups.total),
+  if (!n.up) { const td = text("td", "down", "bad"); td.colSpan = 8; tr.append(td); return tr; }
+  tr.append(text("td", n.leaves ? n.ring.standing : !n.ready ? "waiting" : n.takes_no_pushes ? "rejecting pushes" : "ready", n.ready && !n.takes_no_pushes ? "good" : "bad"), text("td", n.groups.led + " of " + n.groups.total),
     text("td", n.groups.lag_entries), disk(n.disk && n.disk.blobs), text("td", bytes(n.resident_bytes)),
-    text("td", n.agents_known ?? n.agents_seen ?? ""), text("td", span(n.uptime_s)));
+    text("td", n.agents_known ?? n.agents_seen ?? ""), text("td", span(n.uptime_s)),
+    text("td", n.commit ? `${n.version} (${n.commit})` : n.version));
   return tr;
 }
 async function look() {
@@ -56,11 +57,11 @@ async function look() {
     document.getElementById("words").textContent = s.words;
     document.getElementById("nodes").replaceChildren(...s.nodes.map(row));
     const wrong = s.problems.map(p => text("li", (p.node ? p.node + ": " : "") + p.text, "bad"));
-    document.getElementById("problems").replaceChildren(...(wrong.length ? wrong : [text("li", "Nothing is wrong: all " + s.summary.total + " shards have a leader.")]));
+    document.getElementById("problems").replaceChildren(...(wrong.length ? wrong : [text("li", "No problems: all " + s.summary.total + " shards have a leader.")]));
     const next = document.getElementById("next");
     next.textContent = s.next.words;
     next.className = s.next.restart ? "" : "bad";
-  } catch (e) { document.getElementById("words").textContent = "This node does not answer: " + e; }
+  } catch (e) { document.getElementById("words").textContent = "Request to this node failed: " + e; }
 }
 look(); setInterval(look, 3000);
 </script>

@@ -25,28 +25,28 @@ void add_shards(std::vector<Problem>& all, const json& without_leader, std::stri
   std::string numbers;
   for (std::size_t i = 0; i < std::min(without_leader.size(), kShardsNamed); ++i)
     numbers += (i == 0 ? "" : ", ") + without_leader[i].dump();
-  if (without_leader.size() > kShardsNamed) numbers = fmt::format("{} of them", without_leader.size());
+  if (without_leader.size() > kShardsNamed) numbers = fmt::format("{} in total", without_leader.size());
   all.push_back({"no_leader", std::move(node),
                  fmt::format("shards without a leader ({}): their tags and blobs cannot be written now", numbers)});
 }
 
 void add_lost(std::vector<Problem>& all, const json& repair, std::string node) {
   if (const auto lost = repair.value("without_copy", std::uint64_t{0}); lost > 0)
-    all.push_back(
-        {"no_copy", std::move(node),
-         fmt::format("{} blobs have no good copy on any node that answers: start those that are down, or push "
-                     "them again",
-                     lost)});
+    all.push_back({"no_copy", std::move(node),
+                   fmt::format("{} blobs have no healthy replica on a reachable node; start the nodes that are down, "
+                               "or push the blobs again",
+                               lost)});
 }
 
 void add_links(std::vector<Problem>& all, const json& links) {
   for (const json& link : links) {
     const std::string way = link.value("way", "");
-    all.push_back({"link_cut",
-                   {},
-                   fmt::format("{} and {} do not reach each other: look at the network between them; {}",
-                               link["between"][0].get<std::string>(), link["between"][1].get<std::string>(),
-                               way.empty() ? "nobody reaches both" : "until then requests go by way of " + way)});
+    all.push_back(
+        {"link_cut",
+         {},
+         fmt::format("{} and {} cannot reach each other; check the network between them; {}",
+                     link["between"][0].get<std::string>(), link["between"][1].get<std::string>(),
+                     way.empty() ? "no other node can relay between them" : "requests are relayed through " + way)});
   }
 }
 
@@ -54,14 +54,13 @@ void add_links(std::vector<Problem>& all, const json& links) {
 void add_remote(std::vector<Problem>& all, const json& remote, const std::string& label) {
   const std::string name = remote.value("name", "");
   if (const std::string why = remote.value("why", ""); !why.empty()) {
-    all.push_back({"remote", label, fmt::format("what was pushed waits for the remote {}: {}", name, why)});
+    all.push_back({"remote", label, fmt::format("replication to remote {} is delayed: {}", name, why)});
     return;
   }
   for (const json& late : list(remote, "oldest")) {
     const std::string error = late.value("error", "");
     if (error.empty()) continue;
-    all.push_back(
-        {"remote", label, fmt::format("the remote {} does not have {}: {}", name, late.value("value", ""), error)});
+    all.push_back({"remote", label, fmt::format("remote {} is missing {}: {}", name, late.value("value", ""), error)});
     return;
   }
 }
@@ -76,9 +75,9 @@ std::vector<Problem> own_problems(const json& node) {
     all.push_back(
         {"fenced", label, fmt::format("shard {} is fenced: {}", shard.value("shard", 0), shard.value("why", ""))});
   for (const json& backend : list(node, "backends"))
-    all.push_back({"backend", label,
-                   fmt::format("what was pushed waits for the backend {}: {}", backend.value("name", ""),
-                               backend.value("why", ""))});
+    all.push_back(
+        {"backend", label,
+         fmt::format("write-back to backend {} is delayed: {}", backend.value("name", ""), backend.value("why", ""))});
   for (const json& why : list(node, "foreign_backends")) all.push_back({"backend", label, why.get<std::string>()});
   for (const json& remote : list(node, "remotes")) add_remote(all, remote, label);
   add_text(all, "certificate", node, "certificate");
@@ -107,7 +106,7 @@ json problems_of(const json& status) {
     if (node.value("up", false)) {
       std::ranges::move(own_problems(node), std::back_inserter(all));
     } else {
-      all.push_back({"down", node.value("label", ""), "does not answer: " + node.value("error", "")});
+      all.push_back({"down", node.value("label", ""), "unreachable: " + node.value("error", "")});
     }
   }
   add_shards(all, list(member(status, "summary"), "without_leader"), {});

@@ -31,9 +31,7 @@ inline constexpr std::array<ProblemKind, 13> kProblemKinds = {{{"down", "ticket"
 
 /// What it means that p2p.access is off while the cluster asks who comes.
 inline constexpr std::string_view kOpenPeers =
-    "private images go to whoever asks a peer for their pieces, since p2p.access is off: say `on` once all agents are "
-    "of "
-    "this version";
+    "any peer can download private images because p2p.access is off; set it to `on` once all agents are upgraded";
 
 struct Problem {
   std::string_view code;  // of kProblemKinds

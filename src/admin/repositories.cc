@@ -16,7 +16,8 @@ net::Task<void> reply(http::Exchange& exchange, const json& answer) {
 }
 
 Result<std::string> name_in(const metadata::Client& metadata, const http::Exchange& exchange) {
-  if (!metadata.collects()) return fail(Code::kUnsupported, "this begins with version 2: `kraken rollout finish`");
+  if (!metadata.collects())
+    return fail(Code::kUnsupported, "this operation requires cluster version 2; run `kraken rollout finish`");
   return exchange.request().query("name").value_or("");
 }
 

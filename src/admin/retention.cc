@@ -50,7 +50,7 @@ net::Task<void> run_shard(http::Exchange& exchange, const tasks::Retention& rete
 net::Task<void> run(http::Exchange& exchange, metadata::Client& metadata, const tasks::Retention& retention) {
   const std::string dry_run = exchange.request().query("dry_run").value_or("");
   if (dry_run != "true" && dry_run != "false")
-    co_return fail(Code::kInvalidArgument, "dry_run is true or false, not \"{:.20}\"", dry_run);
+    co_return fail(Code::kInvalidArgument, "dry_run must be true or false, not \"{:.20}\"", dry_run);
   if (const std::string off = retention.why_off(); !off.empty()) co_return fail(Code::kUnsupported, "{}", off);
   KR_CO_CHECK(co_await exchange.start(200, {{"Content-Type", "application/x-ndjson"}}, std::nullopt));
   Sum sum;

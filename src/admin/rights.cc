@@ -90,7 +90,8 @@ net::Task<void> delete_user(http::Exchange& exchange, Shared deps) {
   KR_CO_TRY(const std::string setting, Directory::user(name));
   KR_CO_TRY(const Directory::Settings settings, co_await settings_of(deps));
   if (std::ranges::none_of(settings, [&](const auto& one) { return one.first == setting; }))
-    co_return fail(Code::kNotFound, "the cluster has no user {}; those of access.htpasswd stand there", name);
+    co_return fail(Code::kNotFound, "user {} not found; to remove a user defined in access.htpasswd, edit that file",
+                   name);
   const std::string as_member = " user:" + name;
   const std::string in_rules = fmt::format("/user:{} ", name);
   KR_CO_CHECK(co_await remove(deps, [&](std::string_view one) {
@@ -139,7 +140,7 @@ net::Task<void> change_rule(Shared deps, std::string name, std::function<Result<
     KR_CO_TRY(const auto written, co_await put_setting(*deps->metadata, std::move(command)));
     if (written) co_return Result<>{};
   }
-  co_return fail(Code::kConflict, "others go on changing this rule: try again");
+  co_return fail(Code::kConflict, "the rule is being modified concurrently; try again");
 }
 
 void take_out(std::vector<std::string>& from, const std::vector<std::string>& what) {
@@ -168,7 +169,7 @@ net::Task<void> revoke(http::Exchange& exchange, Shared deps) {
   KR_CO_TRY(const std::string name, Directory::rule(rule));
   const auto change = [&](std::vector<std::string>& may) -> Result<> {
     if (may.empty())
-      return fail(Code::kNotFound, "the cluster has no rule for {} and {}; `kraken grant` lists them", rule.to.front(),
+      return fail(Code::kNotFound, "no rule found for {} on {}; `kraken grant` lists the rules", rule.to.front(),
                   rule.repositories.front());
     take_out(may, is_all ? std::vector(may) : rule.may);
     return {};
@@ -203,13 +204,16 @@ net::Task<void> list(http::Exchange& exchange, Shared deps) {
 
 net::Task<void> explain(http::Exchange& exchange, Shared deps) {
   const auto verb = access::verb_of(asked(exchange, "verb"));
-  if (!verb) co_return fail(Code::kInvalidArgument, "\"{:.20}\" is no right", asked(exchange, "verb"));
+  if (!verb)
+    co_return fail(Code::kInvalidArgument,
+                   "unknown permission \"{:.20}\"; use list, pull, push, overwrite, delete or admin",
+                   asked(exchange, "verb"));
   const auto found = deps->gate->explain(asked(exchange, "as"), *verb, asked(exchange, "repository"));
   co_return co_await say(exchange, {{"allowed", found.is_allowed}, {"lines", found.lines}});
 }
 
 net::Task<void> nobody_is_asked() {
-  co_return fail(Code::kUnsupported, "this cluster asks nobody who he is: `access` in the configuration changes that");
+  co_return fail(Code::kUnsupported, "authentication is disabled; set `access.enabled: true`");
 }
 
 }  // namespace

@@ -24,7 +24,7 @@ net::Task<void> release(http::Exchange& exchange, group::Node& groups, std::stri
   std::uint16_t shard = 0;
   const auto [end, ec] = std::from_chars(text.data(), text.data() + text.size(), shard);
   if (text.empty() || ec != std::errc{} || end != text.data() + text.size())
-    co_return fail(Code::kInvalidArgument, "say which shard: ?shard=3\n");
+    co_return fail(Code::kInvalidArgument, "missing or invalid shard parameter; for example ?shard=3\n");
   if (!groups.release(kv::ShardId{shard}))
     co_return fail(Code::kConflict, "shard {} is not fenced on {}\n", shard, self);
   co_return co_await say(exchange, fmt::format("{} serves shard {} again", self, shard));
@@ -32,25 +32,25 @@ net::Task<void> release(http::Exchange& exchange, group::Node& groups, std::stri
 
 net::Task<void> replace(http::Exchange& exchange, group::Node& groups) {
   const std::string label = exchange.request().query("label").value_or("");
-  if (label.empty()) co_return fail(Code::kInvalidArgument, "say which node: ?label=origin2\n");
+  if (label.empty()) co_return fail(Code::kInvalidArgument, "missing label parameter; for example ?label=origin2\n");
   if (auto done = co_await groups.replace(label); !done) co_return refusal(std::move(done));
   co_return co_await say(
-      exchange,
-      fmt::format("{} is replaced: the new folder is in the ring, and is being filled (kraken status)", label));
+      exchange, fmt::format("{} is replaced and is restoring its data; follow progress with `kraken status`", label));
 }
 
 net::Task<void> adopt(http::Exchange& exchange, group::Node& groups, std::string self) {
   if (exchange.request().query("force").value_or("") != "true")
-    co_return fail(Code::kInvalidArgument, "a ring is adopted by itself; say ?force=true to waive the waits\n");
+    co_return fail(Code::kInvalidArgument,
+                   "rings are adopted automatically; pass ?force=true to override the safety checks\n");
   groups.force_adoption();
-  co_return co_await say(exchange, fmt::format("{} waives the waits for 30 s", self));
+  co_return co_await say(exchange, fmt::format("{} skips the ring safety checks for 30 s", self));
 }
 
 net::Task<void> finish_rollout(http::Exchange& exchange, group::Node& groups) {
   auto version = co_await groups.finish_rollout();
   if (!version) co_return refusal(std::move(version));
   co_return co_await say(exchange,
-                         fmt::format("version {} is in force: older binaries are refused from now on", *version));
+                         fmt::format("cluster version {} is active; older binaries can no longer join", *version));
 }
 
 }  // namespace

@@ -23,7 +23,7 @@ constexpr std::size_t kAnswerBytesMax = 8 << 20;
 /// A node that is cut off from here is asked by way of another.
 net::Task<std::string> fetch(const StatusDeps& deps, std::string label) {
   const auto address = deps.addresses(label);
-  if (!address) co_return fail(Code::kUnavailable, "no address is known of it");
+  if (!address) co_return fail(Code::kUnavailable, "the node's address is unknown");
   http::ClientRequest request = request_for(label, *address, "/status?scope=node", std::chrono::seconds(1));
   KR_CO_TRY(http::ClientResponse response, co_await deps.client->send(std::move(request)));
   KR_CO_TRY(std::string body, co_await response.read_all(kAnswerBytesMax));
@@ -46,7 +46,7 @@ net::Task<json> ask(std::shared_ptr<const StatusDeps> deps, StatusMember member)
   } else {
     node = json::parse(*text, nullptr, false);
     if (!node.is_object() || !node.contains("shards") || !node["shards"].is_array())
-      node = absent(member, "its answer is not a status");
+      node = absent(member, "invalid status response");
   }
   if (member.leaves) node["leaves"] = true;
   co_return node;

@@ -88,7 +88,6 @@ struct StatusDeps {
   std::function<Condition()> condition;
   std::size_t max_replica = 3;
   std::string hash;                     // hashring.hash
-  std::string version;
   std::string incarnation;              // hexadecimal
   std::string blob_store;               // hexadecimal
   std::vector<std::pair<std::string, std::uint16_t>> roles;  // name and port

@@ -30,11 +30,11 @@ Result<json> host_of(const std::string& name, const std::string& answer) try {
   return json{
       {"name", name}, {"peer_id", said.at("peer_id")}, {"ip", said.at("ip")}, {"torrents", std::move(torrents)}};
 } catch (const json::exception&) {
-  return fail(Code::kProtocol, "it does not answer as an agent does");
+  return fail(Code::kProtocol, "the agent returned an invalid response");
 }
 
 net::Task<json> ask_agent(http::Client& client, AgentSeen agent) {
-  if (agent.port == 0) co_return fail(Code::kUnsupported, "it is of an older release");
+  if (agent.port == 0) co_return fail(Code::kUnsupported, "the agent is too old to report its transfers; upgrade it");
   http::ClientRequest request;
   request.host = agent.address;
   request.port = agent.port;

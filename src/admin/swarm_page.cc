@@ -30,16 +30,16 @@ constexpr std::string_view kPage = R"page(<!doctype html>
   <input id="at" type="range" min="0" max="0" aria-label="Time">
   <button id="save">Save</button><label>Replay <input id="file" type="file"></label>
 </nav>
-<p id="words">Asking the agents ...</p>
+<p id="words">Loading transfers...</p>
 <p id="wrong" role="alert"></p>
 <main>
   <figure>
-    <svg id="graph" viewBox="-100 -100 200 200" role="img" aria-label="Who gives to whom"></svg>
-    <figcaption>Agents fill as they get the blob; nodes are orange, in the middle.
-      A wedge points from who gives to who gets, as wide as its rate.</figcaption>
+    <svg id="graph" viewBox="-100 -100 200 200" role="img" aria-label="Transfers between peers"></svg>
+    <figcaption>Each agent's circle fills as it downloads the blob. Nodes are orange, in the center.
+      A wedge points from uploader to downloader; its width shows the transfer rate.</figcaption>
   </figure>
   <section><table>
-    <thead><tr><th>#<th>host<th>pieces<th>here<th>rate<th>from peers<th>waits for</thead>
+    <thead><tr><th>#<th>host<th>pieces<th>progress<th>rate<th>from peers<th>waiting for</thead>
     <tbody id="hosts"></tbody>
   </table></section>
 </main>
@@ -157,12 +157,12 @@ function show(at) {
   }
   drawGraph(members);
   drawTable(members);
-  const state = !members.length ? "no agent fetches or gives anything." :
-    `${sum(members, one => one.complete)} of ${members.length} have it; ` +
-    `together they get ${bytes(Math.max(0, sum(members, one => one.rate)))}/s.`;
+  const state = !members.length ? "no active transfers." :
+    `${sum(members, one => one.complete)} of ${members.length} complete; ` +
+    `total download rate ${bytes(Math.max(0, sum(members, one => one.rate)))}/s.`;
   const sample = look.agents > hostsOf(look).length ? ` ${hostsOf(look).length} of ${look.agents} agents are shown.` : "";
   $("words").textContent = `${isRecording ? "Recorded, at" : "At"} ${look.seconds.toFixed(1)} s: ${state}${sample}`;
-  $("wrong").textContent = look.unanswered?.length ? `No answer from ${look.unanswered.length}: ${look.unanswered[0]}` : "";
+  $("wrong").textContent = look.unanswered?.length ? `No response from ${look.unanswered.length} agent(s): ${look.unanswered[0]}` : "";
 }
 
 async function live() {
@@ -177,7 +177,7 @@ async function live() {
       if (mine != turn) return;
       looks = [...looks.slice(1 - KEPT), {...look, seconds: performance.now() / 1000}];
       show(looks.length - 1);
-    } catch (error) { $("wrong").textContent = "This node does not answer: " + error.message; }
+    } catch (error) { $("wrong").textContent = "Request to this node failed: " + error.message; }
   }
 }
 
@@ -196,10 +196,10 @@ async function replay(file) {
     const lines = new TextDecoder(raw[0] == 0xff ? "utf-16le" : "utf-8").decode(raw).split("\n");
     const read = lines.filter(line => line.trim()).map(line => JSON.parse(line));
     if (!read.length || !read.every(look => look.seconds >= 0 && hostsOf(look).every(host => host.torrents)))
-      throw new Error("each line has to have seconds and torrents");
+      throw new Error("each line must have the fields seconds and torrents");
     [looks, isRecording] = [read, true];
     await play(0);
-  } catch (error) { $("wrong").textContent = `${file.name} is no recording of a swarm: ${error.message}`; }
+  } catch (error) { $("wrong").textContent = `${file.name} is not a swarm recording: ${error.message}`; }
 }
 
 function save() {

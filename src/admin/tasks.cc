@@ -82,7 +82,7 @@ net::Task<void> list(http::Exchange& exchange, const TaskDeps& deps) {
   if (const auto asked = exchange.request().query("limit")) {
     const auto [end, ec] = std::from_chars(asked->data(), asked->data() + asked->size(), limit);
     if (ec != std::errc() || end != asked->data() + asked->size() || limit == 0)
-      co_return fail(Code::kInvalidArgument, "limit is a number from 1 to {}\n", kShownMax);
+      co_return fail(Code::kInvalidArgument, "limit must be a number from 1 to {}\n", kShownMax);
     limit = std::min(limit, kShownMax);
   }
   std::vector<net::Task<OfShard>> questions;

@@ -79,7 +79,7 @@ Result<std::string> read_all(const std::filesystem::path& path, std::uint64_t by
   KR_TRY(const UniqueFd fd, open(path, O_RDONLY));
   // Only a hint: what lies in /proc or /sys, and a pipe, say 0 and have more.
   KR_TRY(const std::uint64_t length, size(fd.get()));
-  if (length > bytes_max) return fail(Code::kTooLarge, "{}: {} bytes, more than {}", path.string(), length, bytes_max);
+  if (length > bytes_max) return fail(Code::kTooLarge, "{}: {} bytes exceeds the limit of {}", path.string(), length, bytes_max);
   const std::uint64_t room_max = bytes_max + 1;  // one byte more than allowed shows that there is too much
   std::string content(std::min(std::max<std::uint64_t>(length, kReadBytesMin) + 1, room_max), '\0');
   std::size_t used = 0;
@@ -89,7 +89,7 @@ Result<std::string> read_all(const std::filesystem::path& path, std::uint64_t by
     if (got < 0) return fail_errno(errno, fmt::format("read {}", path.string()));
     if (got == 0) break;
     used += static_cast<std::size_t>(got);
-    if (used > bytes_max) return fail(Code::kTooLarge, "{}: more than {} bytes", path.string(), bytes_max);
+    if (used > bytes_max) return fail(Code::kTooLarge, "{}: exceeds the limit of {} bytes", path.string(), bytes_max);
     if (used == content.size()) content.resize(std::min<std::uint64_t>(content.size() * 2, room_max));
   }
   content.resize(used);
@@ -111,7 +111,7 @@ Result<> replace(const std::filesystem::path& path, std::string_view content, un
 Result<> make_folders(const std::filesystem::path& folder) {
   std::error_code ec;
   std::filesystem::create_directories(folder, ec);
-  if (ec) return fail_errno(ec.value(), fmt::format("create folder {}", folder.string()));
+  if (ec) return fail_errno(ec.value(), fmt::format("create directory {}", folder.string()));
   return {};
 }
 

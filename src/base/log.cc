@@ -73,7 +73,7 @@ class Writer {
         const std::uint64_t dropped = std::exchange(dropped_, 0);
         lock.unlock();
         write(Level::kWarn, "log.dropped",
-              fmt::format("lines={} what=\"nobody read them in time, or they could not be written\"", dropped));
+              fmt::format("lines={} what=\"the log output was blocked or failed\"", dropped));
         lock.lock();
         continue;
       }
@@ -107,7 +107,7 @@ class Writer {
   static void lines_begin() { [[maybe_unused]] const ssize_t put = ::write(STDERR_FILENO, "\n", 1); }
 
   metrics::Counter& counter_ = metrics::counter(
-      "kr_log_dropped_lines_total", "Lines of the log that nobody read in time, or that could not be written");
+      "kr_log_dropped_lines_total", "Log lines dropped because the log output was blocked or failed");
   const pid_t process_ = ::getpid();
   std::mutex mutex_;  // guards waiting_ and dropped_
   std::condition_variable work_;

@@ -4,6 +4,7 @@
 
 #include <charconv>
 
+#include "src/base/build_info.h"
 #include "src/base/file.h"
 #include "src/base/metrics.h"
 
@@ -12,18 +13,18 @@ namespace kraken::vitals {
 void measure(const Disk& disk) {
   const metrics::Labels store{{"store", disk.store}};
   const auto space = file::disk_space(disk.path);
-  metrics::Gauge& free = metrics::gauge(
-      "kraken_disk_free_bytes", "Free bytes on the disk of a store, as far as this process may use them", store);
+  metrics::Gauge& free =
+      metrics::gauge("kraken_disk_free_bytes", "Bytes available to this process on the store's file system", store);
   if (space) free.set(static_cast<double>(space->available_bytes));
-  metrics::gauge("kraken_disk_reserve_bytes", "What has to stay free there", store)
+  metrics::gauge("kraken_disk_reserve_bytes", "Bytes that must stay free on the store's file system", store)
       .set(static_cast<double>(disk.reserve_bytes));
   metrics::gauge("kraken_disk_full",
-                 "1 while less than the reserve is free there, so that writes go elsewhere or are refused", store)
+                 "1 if the store's free space is below its reserve, so that writes are redirected or rejected", store)
       .set(disk.full ? 1 : 0);
 }
 
 void measure_ready(bool ready) {
-  metrics::gauge("kraken_ready", "1 while this process is ready, as its /readyz says it; an agent looks twice a minute")
+  metrics::gauge("kraken_ready", "1 if the process passes its readiness check; agents update this every 30 seconds")
       .set(ready ? 1 : 0);
 }
 
@@ -38,8 +39,11 @@ std::uint64_t resident_bytes() {
 }
 
 std::string scrape() {
-  metrics::gauge("kr_process_resident_bytes", "Memory that this process holds.")
+  metrics::gauge("kr_process_resident_bytes", "Resident memory of the process, in bytes")
       .set(static_cast<double>(resident_bytes()));
+  metrics::gauge("kraken_build_info", "Always 1; the labels give the version and commit of the running binary",
+                 {{"version", std::string(build_version())}, {"commit", std::string(build_commit())}})
+      .set(1);
   return metrics::scrape();
 }
 

@@ -22,7 +22,7 @@ std::vector<Node::Impl::FullDisk> Node::Impl::full_disks() const {
 std::string Node::Impl::not_ready() const {
   if (stopping_) return "the node is stopping";
   if (!listening_) return "the node is starting";
-  if (gate_ && gate_->shared_state().empty()) return "who may do what has not been read yet";
+  if (gate_ && gate_->shared_state().empty()) return "users and permissions are not loaded yet";
   std::string waits_for = groups_->not_ready();
   if (waits_for.empty()) {
     for (const FullDisk& disk : full_disks())
@@ -44,7 +44,8 @@ std::string Node::Impl::takes_no_pushes() const {
   for (const FullDisk& disk : full_disks())
     if (!disk.others_have_room)
       return fmt::format(
-          "pushes are refused: the disk of {} is full, below {}, and no other node has room. Free some space",
+          "pushes are refused: the disk of {} is full, below {}, and the other nodes have no space either. Free some "
+          "space",
           disk.path, disk.reserve);
   // Too few disks can be reached for a blob: after the loss of most nodes for instance, when what is left may serve
   // what it has.
@@ -61,8 +62,8 @@ std::string Node::Impl::takes_no_pushes() const {
   }
   if (reached >= quorum) return {};
   return fmt::format(
-      "pushes are refused: a blob has to be on {} disks, and nothing is heard of {}. Start them; for each that is gone "
-      "for good start a node with empty folders under its label, and say kraken repair replace LABEL",
+      "pushes are refused: each blob must be written to {} disks, but these nodes are unreachable: {}. Start them. To "
+      "replace a permanently lost node, start an empty one with its label and run `kraken repair replace LABEL`",
       quorum, silent);
 }
 

@@ -106,7 +106,7 @@ class Liveness {
 
 class Node::Impl {
  public:
-  Impl(config::NodeConfig configuration, std::string version_text);
+  explicit Impl(config::NodeConfig configuration);
   ~Impl();
 
   Result<void> open();
@@ -160,7 +160,6 @@ class Node::Impl {
   std::string own_host() const { return ring_.host_of(label_).value_or(config_.node.host); }
 
   const config::NodeConfig config_;
-  const std::string version_;
   const MonotonicTime started_;
   std::string label_;
   std::string incarnation_;

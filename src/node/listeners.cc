@@ -54,7 +54,7 @@ std::unique_ptr<http::Server> Node::Impl::server(http::Router router, const std:
     access::add_token_route(router, gate_);
     for (const auto& route : router.entries()) {
       const bool is_declared = route.need.who != http::Need::Who::kUndeclared;
-      if (!is_declared) log::error("node.undeclared_route", "server={} path={} what=\"its line does not say what it needs\"", name, route.pattern);
+      if (!is_declared) log::error("node.undeclared_route", "server={} path={} what=\"the route declares no required permission\"", name, route.pattern);
       KR_ASSERT(is_declared);
     }
   }
@@ -81,7 +81,6 @@ http::Router Node::Impl::admin_router() {
   status.condition = [this] { return condition(); };
   status.max_replica = config_.hashring.max_replica;
   status.hash = config_.hashring.hash;
-  status.version = version_;
   status.incarnation = incarnation_;
   status.blob_store = blob_store_->id().str();
   status.roles = {{"proxy", config_.proxy.port},   {"origin", config_.origin.port}, {"peer", config_.origin.peer_port},

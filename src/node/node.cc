@@ -74,8 +74,8 @@ Liveness::Seen Liveness::seen(const std::string& label) {
   return it == seen_.end() ? Seen::kDown : it->second;
 }
 
-Node::Impl::Impl(config::NodeConfig configuration, std::string version_text)
-    : config_(std::move(configuration)), version_(std::move(version_text)), started_(system_clock().monotonic()) {}
+Node::Impl::Impl(config::NodeConfig configuration)
+    : config_(std::move(configuration)), started_(system_clock().monotonic()) {}
 
 Node::Impl::~Impl() { stop(); }
 
@@ -120,8 +120,8 @@ Result<void> Node::Impl::check_identity() const {
   if (identity.ends_with("/node/" + label_) || (config_.tls.server.disabled && identity.empty())) return {};
   if (identity.empty() && (certificates_->server() == nullptr || net::is_loopback(config_.node.host))) return {};
   return fail(Code::kInvalidArgument,
-              "the certificate {} is {}, and the other nodes want one of the node {}: kraken cert issue node --label {} --host {}",
-              config_.tls.with_files_of("node").server.cert.path, identity.empty() ? "of no node" : "of " + identity, label_, label_,
+              "certificate {} {}, but this node is {}; run `kraken cert issue node --label {} --host {}`",
+              config_.tls.with_files_of("node").server.cert.path, identity.empty() ? "has no node identity" : "belongs to " + identity, label_, label_,
               config_.node.host);
 }
 
@@ -327,7 +327,8 @@ blobs::Orphans Node::Impl::orphans() const {
   const auto bound = file::read_all(path, 1024);
   if (bound && *bound == mine) return blobs::Orphans::kGo;
   if (bound && bound->substr(0, bound->find(' ')) == cluster) return blobs::Orphans::kReturn;
-  log::error("node.blobs_of_another_cluster", "path={} what=\"its blobs were placed by another cluster: files without a record stay; remove the file to let them go\"", path.string());
+  log::error("node.blobs_of_another_cluster", "path={} what=\"the blob store belongs to another cluster, so files without a record are kept; "
+                                              "remove this file to allow their deletion\"", path.string());
   return blobs::Orphans::kStay;
 }
 
@@ -534,9 +535,9 @@ void Node::Impl::set_peers(const config::NodeConfig& config) {
 void Node::Impl::reload(const config::NodeConfig& config) {
   if (gate_) {
     set_peers(config);
-    if (const auto taken = gate_->take(config.access); !taken) log::error("access.not_taken", "what=\"rights stay as they were\" error=\"{}\"", taken.error().detail);
+    if (const auto taken = gate_->take(config.access); !taken) log::error("access.not_taken", "what=\"keeping the previous permissions\" error=\"{}\"", taken.error().detail);
   } else if (config.access.is_on()) {
-    log::warn("access.next_start", "what=\"nobody is asked who he is before this node starts again\"");
+    log::warn("access.next_start", "what=\"authentication stays disabled until this node restarts\"");
   }
   p2p::SchedulerOptions options;
   set_limits(options, config.origin.scheduler);
@@ -578,8 +579,8 @@ void Node::Impl::stop() {
   }
 }
 
-Result<std::unique_ptr<Node>> Node::open(config::NodeConfig config, std::string version) {
-  auto impl = std::make_unique<Impl>(std::move(config), std::move(version));
+Result<std::unique_ptr<Node>> Node::open(config::NodeConfig config) {
+  auto impl = std::make_unique<Impl>(std::move(config));
   KR_CHECK(impl->open());
   return std::unique_ptr<Node>(new Node(std::move(impl)));
 }

@@ -20,7 +20,7 @@ class Node {
  public:
   /// Opens everything and joins the groups; listens on the Raft port alone. Each error is the sentence for the user:
   /// configuration, a folder that cannot be used, damage, a port that is taken.
-  static Result<std::unique_ptr<Node>> open(config::NodeConfig config, std::string version);
+  static Result<std::unique_ptr<Node>> open(config::NodeConfig config);
   ~Node();  // stop()
 
   /// Opens the other ports.

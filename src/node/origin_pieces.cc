@@ -19,8 +19,8 @@ class OriginTorrent final : public p2p::Torrent {
   std::shared_ptr<Midstates> midstates() const override { return midstates_; }
   void damaged(std::uint32_t) override { blobs_.damaged(blob_.digest); }
 
-  Result<> mark(std::uint32_t) override { return fail(Code::kUnsupported, "a node's blobs are complete"); }
-  Result<> finish() override { return fail(Code::kUnsupported, "a node's blobs are complete"); }
+  Result<> mark(std::uint32_t) override { return fail(Code::kUnsupported, "a node's blobs are read-only in the swarm"); }
+  Result<> finish() override { return fail(Code::kUnsupported, "a node's blobs are read-only in the swarm"); }
   void discard() override {}
 
  private:
@@ -51,7 +51,7 @@ net::Task<std::shared_ptr<p2p::Torrent>> OriginPieces::find(Digest digest, std::
 }
 
 net::Task<std::shared_ptr<p2p::Torrent>> OriginPieces::create(MetaInfo) {
-  co_return fail(Code::kUnsupported, "a node's blobs come by push and copy, not from the swarm");
+  co_return fail(Code::kUnsupported, "nodes do not download blobs from the swarm");
 }
 
 }  // namespace kraken::node

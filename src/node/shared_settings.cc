@@ -8,7 +8,7 @@ namespace kraken::node {
 
 net::Task<std::vector<access::SharedRows::Row>> SharedSettings::list(std::string prefix) {
   if (!metadata_.keeps_settings())
-    co_return fail(Code::kUnavailable, "this needs version 2 of the cluster: `kraken rollout finish`");
+    co_return fail(Code::kUnavailable, "this operation requires cluster version 2; run `kraken rollout finish`");
   KR_CO_TRY(auto found, co_await metadata::list_settings(metadata_, std::move(prefix), metadata::Read::kLinearizable));
   std::vector<Row> rows;
   rows.reserve(found.size());

@@ -1,4 +1,4 @@
-# Agents beside the three nodes:
+# Agents for the three local nodes, each on its own loopback address:
 #   KRAKEN_DATA=/tmp/kraken/agent1 kraken agent --config agent.yaml --host 127.0.0.11
 cluster:
   hosts: [127.0.0.1, 127.0.0.2, 127.0.0.3]

@@ -1,4 +1,4 @@
-# Three nodes on one machine, each on a loopback address of its own with the usual ports:
+# Three nodes on one machine, each on its own loopback address with the default ports:
 #   KRAKEN_DATA=/tmp/kraken/1 kraken node --config node.yaml --host 127.0.0.1
 #   KRAKEN_DATA=/tmp/kraken/2 kraken node --config node.yaml --host 127.0.0.2
 #   KRAKEN_DATA=/tmp/kraken/3 kraken node --config node.yaml --host 127.0.0.3

@@ -36,16 +36,16 @@ TEST(Issuers, GiveTheirKeysOnlyToWhoeverCanKnowThem) {
   for (const char* jwks : {"/etc/keys", "https://ci/keys", "http://127.0.0.1:80/keys", "http://localhost/keys"})
     EXPECT_EQ(from(jwks), "taken") << jwks;
   for (const char* jwks : {"http://ci/keys", "http://127.example.com/keys", "keys", "ftp://127.0.0.1/keys"})
-    EXPECT_THAT(from(jwks), HasSubstr("it is a file, or an address")) << jwks;
+    EXPECT_THAT(from(jwks), HasSubstr("use a file path or an https:// URL")) << jwks;
 }
 
 TEST(Issuers, SayWhereAndWhatIsWrong) {
-  EXPECT_THAT(why_not("{}"), HasSubstr("is a list"));
+  EXPECT_THAT(why_not("{}"), HasSubstr("must be a list"));
   EXPECT_THAT(why_not("[1]"), HasSubstr("node.yaml:1"));
   EXPECT_THAT(why_not("[{issuer: i, audience: a}]"), HasSubstr("needs issuer, audience, and jwks or certificates"));
   EXPECT_THAT(why_not("[{issuer: i, audience: a, jwks: /k, key: x}]"), HasSubstr("\"key\""));
   EXPECT_THAT(why_not("[{issuer: i, audience: a, jwks: /k, algorithms: [none]}]"), HasSubstr("\"none\""));
-  EXPECT_THAT(why_not("[{issuer: a b, audience: a, jwks: /k}]"), HasSubstr("blank"));
+  EXPECT_THAT(why_not("[{issuer: a b, audience: a, jwks: /k}]"), HasSubstr("whitespace"));
   EXPECT_THAT(why_not("[{issuer: i, audience: a, jwks: /k}, {issuer: i, audience: b, jwks: /k}]"), HasSubstr("twice"));
 }
 

@@ -99,7 +99,7 @@ TEST_F(Load, ExtendsPutsTheBaseUnderneathAndListsReplace) {
 TEST_F(Load, AFileThatExtendsItselfIsRefused) {
   write("b.yaml", "extends: node.yaml\n");
   EXPECT_THAT(node_error("extends: b.yaml\n"), HasSubstr("extends itself"));
-  EXPECT_THAT(node_error("extends: missing.yaml\n"), HasSubstr("there is no configuration file"));
+  EXPECT_THAT(node_error("extends: missing.yaml\n"), HasSubstr("missing.yaml not found"));
 }
 
 TEST_F(Load, TheEnvironmentIsSubstitutedInKeysAndValues) {
@@ -156,7 +156,7 @@ TEST_F(Load, AReloadRefusesAFileThatIsBeingWrittenAndWhatCannotBeReadAgain) {
   ASSERT_EQ(::mkfifo(load.file.c_str(), 0600), 0);
   const auto pipe = load_node(load);
   ASSERT_FALSE(pipe);
-  EXPECT_THAT(pipe.error().detail, HasSubstr("no file that can be read again"));
+  EXPECT_THAT(pipe.error().detail, HasSubstr("not a regular file"));
 }
 
 TEST_F(Load, AnUnknownKeyIsNamedWithFileLineAndTheNearestKnown) {
@@ -180,11 +180,11 @@ TEST_F(Load, BadValuesSayWhatWouldBeRight) {
   EXPECT_THAT(node_error("raft: {election_min: 2s}\n"), HasSubstr("election_max"));
   EXPECT_THAT(node_error("tracker: {peerhandoutpolicy: {priority: best}}\n"), HasSubstr("default, completeness"));
   EXPECT_THAT(node_error("raft: 5\n"), HasSubstr("is a section"));
-  EXPECT_THAT(node_error("node: {host: [a]}\n"), HasSubstr("takes one value"));
+  EXPECT_THAT(node_error("node: {host: [a]}\n"), HasSubstr("must be a single value"));
   EXPECT_THAT(node_error("metainfogen: {piece_lengths: {1MB: 4MB}}\n"), HasSubstr("no entry for 0"));
-  EXPECT_THAT(node_error("blobs: {path: /x}\nmetadata: {path: /x/}\n"), testing::AnyOf(HasSubstr("different folders")));
-  EXPECT_THAT(node_error("a: [\n"), HasSubstr("not YAML"));
-  EXPECT_THAT(node_error("node:\n  host:127.0.0.1\n"), HasSubstr("a space behind its colon"));
+  EXPECT_THAT(node_error("blobs: {path: /x}\nmetadata: {path: /x/}\n"), testing::AnyOf(HasSubstr("different directories")));
+  EXPECT_THAT(node_error("a: [\n"), HasSubstr("invalid YAML"));
+  EXPECT_THAT(node_error("node:\n  host:127.0.0.1\n"), HasSubstr("a space after the colon"));
   EXPECT_THAT(node_error("blobs: {path: \"${X-y}\"}\n"), HasSubstr("neither ${NAME} nor ${NAME:-value}"));
   EXPECT_THAT(node_error("raft: {shards: 8}\nraft: {shards: 16}\n"), HasSubstr("given twice"));
   EXPECT_THAT(node_error("just words\n"), HasSubstr("a map of keys"));
@@ -223,13 +223,13 @@ TEST_F(Load, TheOwnLabelIsFoundOrAskedFor) {
   EXPECT_EQ(*own_label(node("hashstate: {10.0.0.7: {label: a}, x: {label: b}}\nnode: {host: 127.0.0.9}\n"), identity), "a");
   const auto two = own_label(node("hashstate: {10.0.0.7: {label: a}, 127.0.0.1: {label: b}}\nnode: {host: 127.0.0.9}\n"), identity);
   ASSERT_FALSE(two);
-  EXPECT_THAT(two.error().detail, HasSubstr("could be any of a, b"));
+  EXPECT_THAT(two.error().detail, HasSubstr("several hashstate entries (a, b)"));
   const auto none = own_label(node("hashstate: {x: {label: a}}\n"), HostIdentity{.hostname = "y", .addresses = {}});
   ASSERT_FALSE(none);
-  EXPECT_THAT(none.error().detail, testing::AllOf(HasSubstr("no host of the hashstate is this machine"), HasSubstr("node.label")));
+  EXPECT_THAT(none.error().detail, testing::AllOf(HasSubstr("this machine is not in the hashstate"), HasSubstr("node.label")));
   const auto wrong = own_label(node(three + "node: {label: z}\n"), identity);
   ASSERT_FALSE(wrong);
-  EXPECT_THAT(wrong.error().detail, HasSubstr("no host of the hashstate has"));
+  EXPECT_THAT(wrong.error().detail, HasSubstr("which is not in the hashstate"));
 }
 
 TEST_F(Load, AHostIsFoundInTheHashstateHoweverItIsWritten) {
@@ -248,8 +248,8 @@ TEST_F(Load, AHostIsFoundInTheHashstateHoweverItIsWritten) {
 
 TEST_F(Load, AHostHasNoPort) {
   for (const std::string host : {"127.0.0.2:15002", "http://x", "[::1]:15002"}) {
-    EXPECT_THAT(doubt("hashstate: {\"" + host + "\": {label: a}}\n"), HasSubstr("a name or an address alone, without scheme and port")) << host;
-    EXPECT_THAT(node_error("node: {host: \"" + host + "\"}\n"), HasSubstr("a name or an address alone, without scheme and port")) << host;
+    EXPECT_THAT(doubt("hashstate: {\"" + host + "\": {label: a}}\n"), HasSubstr("a host name or IP address without scheme and port")) << host;
+    EXPECT_THAT(node_error("node: {host: \"" + host + "\"}\n"), HasSubstr("a host name or IP address without scheme and port")) << host;
   }
 }
 

@@ -66,7 +66,7 @@ notifications:
 TEST_F(NotificationsTest, AWrongOneKeepsTheNodeFromStarting) {
   const std::pair<std::string, std::string> cases[]{
       {"{name: a}", "needs a name and a url"},
-      {"{name: a, url: 'ftp://b'}", "begins with neither"},
+      {"{name: a, url: 'ftp://b'}", "must start with http://"},
       {"{name: a, url: 'http://b', pulls: often}", "pulls"},
       {"{name: a, url: 'http://b', pull: true}", "threshold, backoff, pulls, ignore"},
   };

@@ -66,11 +66,11 @@ TEST_F(RemotesTest, ThatCannotBeUsedAreSaidAndKeepNobodyFromStarting) {
   const std::pair<const char*, const char*> all[] = {
       {"remotes: {a: {match: [.*]}}", "has no `address`"},
       {"remotes: {a: {address: b}}", "has no `match`"},
-      {"remotes: {a: {address: b, match: ['(']}}", "no regular expression"},
-      {"remotes: {a: {address: b, match: [.*], type: dragon}}", "it is one of kraken, registry, stock"},
-      {"remotes: {a: {address: b, match: [.*], adress: c}}", "which a remote does not have"},
+      {"remotes: {a: {address: b, match: ['(']}}", "not a valid regular expression"},
+      {"remotes: {a: {address: b, match: [.*], type: dragon}}", "use one of kraken, registry, stock"},
+      {"remotes: {a: {address: b, match: [.*], adress: c}}", "unknown key \"adress\""},
       {"remotes: {a: {address: b, match: [.*], type: stock, deletes: true}}", "cannot have `deletes`"},
-      {"remotes: [a]", "is a map of names"},
+      {"remotes: [a]", "must be a map keyed by name"},
   };
   for (const auto& [yaml, said] : all) {
     const auto loaded = load(yaml);

@@ -58,23 +58,23 @@ protect:
 
 TEST_F(RetentionTest, AWrongRuleIsAnErrorThatNamesItsLine) {
   const std::pair<std::string, std::string> cases[]{
-      {"retention: {a: b}", "retention is a list"},
+      {"retention: {a: b}", "retention must be a list"},
       {"retention: [{tags: [{match: a, keep: {newest: 1}}]}]", "has no `repositories`"},
       {"retention: [{repositories: [a]}]", "neither `tags` nor `untagged`"},
-      {"retention: [{repositories: [A], untagged: {keep: {pushed_within: 1d}}}]", "fits no repository"},
-      {"retention: [{repositories: [a], tags: [{match: '(', keep: {newest: 1}}]}]", "no regular expression"},
-      {"retention: [{repositories: [a], tags: [{match: a}]}]", "all that it matches would go"},
-      {"retention: [{repositories: [a], tags: [{match: a, keep: {}}]}]", "all that it matches would go"},
+      {"retention: [{repositories: [A], untagged: {keep: {pushed_within: 1d}}}]", "invalid repository pattern"},
+      {"retention: [{repositories: [a], tags: [{match: '(', keep: {newest: 1}}]}]", "not a valid regular expression"},
+      {"retention: [{repositories: [a], tags: [{match: a}]}]", "would delete every matching tag"},
+      {"retention: [{repositories: [a], tags: [{match: a, keep: {}}]}]", "would delete every matching tag"},
       {"retention: [{repositories: [a], tags: [{match: a, keep: {newest: 0}}]}]", "a number from 1"},
       {"retention: [{repositories: [a], tags: [{match: a, keep: {oldest: 3d}}]}]",
        "known are newest, pulled_within, pushed_within"},
       {"retention: [{repositories: [a], tags: [{match: a, keep: {pulled_within: 14}}]}]", "pulled_within is \"14\""},
-      {"retention: [{repositories: [a], untagged: {keep: {pushed_within: 30}}}]", "write a time with its unit"},
-      {"retention: [{repositories: [a], untagged: {keep: {newest: 3}}}]", "untagged is {keep"},
+      {"retention: [{repositories: [a], untagged: {keep: {pushed_within: 30}}}]", "use a duration with a unit"},
+      {"retention: [{repositories: [a], untagged: {keep: {newest: 3}}}]", "untagged must be {keep"},
       {"retention: [{repositories: [a], untagged: {keep: {pushed_within: 3d, pulled_within: 3d}}}]",
-       "untagged is {keep"},
+       "untagged must be {keep"},
       {"protect: [{repositories: [a], tags: b}]", "has no `from`"},
-      {"protect: [{repositories: [a], tags: b, from: [pull]}]", "it is a list of overwrite, delete"},
+      {"protect: [{repositories: [a], tags: b, from: [pull]}]", "use overwrite, delete or both"},
       {"protect: [{repositories: [a], from: [delete]}]", "has no `tags`"},
   };
   for (const auto& [yaml, sentence] : cases) {

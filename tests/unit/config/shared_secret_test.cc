@@ -32,10 +32,10 @@ TEST(SharedSecret, OneThatCanBeGuessedIsRefusedWithTheReason) {
   const auto why = [](const Variables& variables) { return shared_secret(environment(variables)).error().detail; };
   EXPECT_THAT(why({{"ENABLE_AUTH", "true"}}), HasSubstr("AUTH_SECRET has 0 characters"));
   const std::string short_one = why({{"ENABLE_AUTH", "true"}, {"AUTH_SECRET", "fifteen-letters"}});
-  EXPECT_THAT(short_one, HasSubstr("has 15 characters, which can be guessed: it needs 16"));
+  EXPECT_THAT(short_one, HasSubstr("has 15 characters, but ENABLE_AUTH requires at least 16"));
   EXPECT_THAT(short_one, Not(HasSubstr("fifteen")));
-  EXPECT_THAT(why({{"ENABLE_AUTH", "true"}, {"AUTH_SECRET", "your-secret-key"}}), HasSubstr("everybody knows"));
-  EXPECT_THAT(why({{"ENABLE_AUTH", "ture"}, {"AUTH_SECRET", "0123456789abcdef"}}), HasSubstr("neither true nor false"));
+  EXPECT_THAT(why({{"ENABLE_AUTH", "true"}, {"AUTH_SECRET", "your-secret-key"}}), HasSubstr("publicly documented"));
+  EXPECT_THAT(why({{"ENABLE_AUTH", "ture"}, {"AUTH_SECRET", "0123456789abcdef"}}), HasSubstr("must be true or false"));
 }
 
 }  // namespace

@@ -79,7 +79,7 @@ backends: [{namespace: .*, backend: {testfs: {addr: "localhost:14000"}}},
   EXPECT_THAT(loaded.doubts, IsEmpty());
   ASSERT_EQ(loaded.config.backends.size(), 2U);
   EXPECT_EQ(std::get<TestFsBackend>(loaded.config.backends[0].settings).addr, "localhost:14000");
-  EXPECT_THAT(loaded.warnings, Contains(HasSubstr("stock.yaml:25: list_max_keys of s3 means nothing here")));
+  EXPECT_THAT(loaded.warnings, Contains(HasSubstr("stock.yaml:25: list_max_keys of the s3 backend is ignored")));
   EXPECT_THAT(loaded.config.tls.cas, ElementsAre("/ca"));
   EXPECT_EQ(loaded.config.tls.name, "kraken");
   EXPECT_EQ(loaded.config.tls.server.passphrase.path, "/p");
@@ -95,7 +95,7 @@ TEST_F(Stock, ABackendSaysWhatIsDeletedThere) {
   EXPECT_THAT(node(kEveryRole + entry + "all}]").doubts, IsEmpty());
   EXPECT_TRUE(node(kEveryRole + entry + "all}]").config.backends.front().purges);
   const auto loaded = node(kEveryRole + entry + "blobs}]");
-  EXPECT_THAT(loaded.doubts, Contains(HasSubstr("backends.delete is \"blobs\", which counts as `tags`")));
+  EXPECT_THAT(loaded.doubts, Contains(HasSubstr("backends.delete is \"blobs\", which is treated as `tags`")));
   EXPECT_FALSE(loaded.config.backends.front().purges);
   EXPECT_TRUE(loaded.config.backends.front().keeps_blobs());
 }
@@ -164,7 +164,7 @@ origin: {hosts: {static: ["one:15002"]}, healthcheck: {fails: 1}}
   EXPECT_EQ(loaded.config.tracker.trackerserver.announce_limit, 20U);
   EXPECT_EQ(loaded.config.tracker.peerhandoutpolicy.priority, "default");
   EXPECT_EQ(loaded.config.tracker.peerstore.local.ttl, 1h);
-  EXPECT_THAT(loaded.warnings, Contains(HasSubstr("there is no Redis")));
+  EXPECT_THAT(loaded.warnings, Contains(HasSubstr("without Redis")));
 }
 
 TEST_F(Stock, ABuildIndexsAndAProxysFile) {
@@ -234,7 +234,7 @@ TEST_F(Stock, AFolderStandsForTheFilesOfTls) {
   EXPECT_EQ(own.server.key.path, "/k");
   const auto keyless = load_node(options("tls: {server: {key: {path: /k}}}\n"));
   ASSERT_FALSE(keyless);
-  EXPECT_THAT(keyless.error().detail, HasSubstr("names a key without a certificate"));
+  EXPECT_THAT(keyless.error().detail, HasSubstr("is set without a certificate"));
 }
 
 }  // namespace

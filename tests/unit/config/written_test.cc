@@ -69,7 +69,7 @@ TEST_F(Written, ABareNumberIsNanosecondsAsInStockAndHardlyMeantSo) {
   EXPECT_EQ(loaded.config.http.drain, Duration(10));
   EXPECT_THAT(
       loaded.doubts,
-      ElementsAre(HasSubstr("node.yaml:1: http.drain is 10 nanoseconds, as every bare number; did you mean 10s?")));
+      ElementsAre(HasSubstr("node.yaml:1: http.drain is 10 nanoseconds because it has no unit; did you mean 10s?")));
   EXPECT_THAT(refused("blobs: {upload_ttl: 30}\n"), AllOf(HasSubstr("did you mean 30s?"), HasSubstr("at least 1s")));
   EXPECT_EQ(good("http: {drain: 10000000000}\n").http.drain, 10s);
 }
@@ -133,7 +133,7 @@ TEST_F(Written, AQuoteThatIsNotClosedOnItsLine) {
 
 TEST_F(Written, QuotesAndSpacesThatOnlyLookLikeThem) {
   EXPECT_THAT(load("blobs: {path: \xE2\x80\x9C/srv/blobs\xE2\x80\x9D}\n").doubts,
-              ElementsAre(HasSubstr("only looks like a quote or a space")));
+              ElementsAre(HasSubstr("typographic quote or space")));
   EXPECT_THAT(load("blobs: {path: '\"/srv/blobs\"'}\n").doubts, ElementsAre(HasSubstr("quotes included")));
 }
 
@@ -148,8 +148,7 @@ TEST_F(Written, OfSeveralDocumentsTheFirstCounts) {
 }
 
 TEST_F(Written, TabsIndentNothing) {
-  EXPECT_THAT(refused("node:\n\thost: 127.0.0.1\n"),
-              HasSubstr("node.yaml:2: YAML cannot be indented by tabs, as line 2 is"));
+  EXPECT_THAT(refused("node:\n\thost: 127.0.0.1\n"), HasSubstr("node.yaml:2: line 2 is indented with tabs"));
   EXPECT_THAT(refused(kThree + "\tsync: true\n"), HasSubstr("line 12"));
   EXPECT_EQ(good("node:\t\n  host:\t127.0.0.1\t# here\n\t# a comment\n").node.host, "127.0.0.1");
 }
@@ -161,17 +160,18 @@ TEST_F(Written, NoBreakSpacesOfAWebPageAreSpaces) {
             "127.0.0.1");
   const auto meant = load("blobs: {path: /srv/my\xC2\xA0 blobs}\n");
   EXPECT_EQ(meant.config.blobs.path, "/srv/my\xC2\xA0 blobs");
-  EXPECT_THAT(meant.doubts, ElementsAre(HasSubstr("only looks like a quote or a space")));
+  EXPECT_THAT(meant.doubts, ElementsAre(HasSubstr("typographic quote or space")));
 }
 
 TEST_F(Written, VariablesAndCommandsOfAShell) {
   EXPECT_THAT(refused("node: {host: $NOPE}\n"),
-              AllOf(HasSubstr("node.yaml:1: node.host is \"$NOPE\"; $NOPE is written ${NOPE}"),
+              AllOf(HasSubstr("node.yaml:1: node.host is \"$NOPE\"; to expand $NOPE, write ${NOPE}"),
                     testing::Not(HasSubstr("TLS"))));
-  EXPECT_THAT(load("blobs: {path: $HOME/blobs}\n").doubts, ElementsAre(HasSubstr("$HOME is written ${HOME}")));
+  EXPECT_THAT(load("blobs: {path: $HOME/blobs}\n").doubts, ElementsAre(HasSubstr("to expand $HOME, write ${HOME}")));
   EXPECT_THAT(load("hashstate: {$NODE_1: {label: a}, 127.0.0.1: {label: b}}\n").doubts,
               ElementsAre(HasSubstr("a key of hashstate is \"$NODE_1\"")));
-  EXPECT_THAT(load("metadata: {path: /srv/$(hostname)}\n").doubts, ElementsAre(HasSubstr("no command is run")));
+  EXPECT_THAT(load("metadata: {path: /srv/$(hostname)}\n").doubts,
+              ElementsAre(HasSubstr("command substitution is not supported")));
   EXPECT_EQ(good("cluster: {token: pa$$word$1$and, hosts: \"${SET}\"}\n").cluster.token, "pa$$word$1$and");
   EXPECT_THAT(good("cluster: {hosts: \"${SET}\"}\n").cluster.hosts, ElementsAre("a", "b", "c"));
 }
@@ -179,16 +179,17 @@ TEST_F(Written, VariablesAndCommandsOfAShell) {
 TEST_F(Written, ATildeIsAFoldersNameAndNobodyMeansThat) {
   const auto loaded = load("blobs: {path: ~/blobs}\n");
   EXPECT_EQ(loaded.config.blobs.path, "~/blobs") << "where the first release has put them";
-  EXPECT_THAT(loaded.doubts, ElementsAre(HasSubstr("only a shell takes it for the home folder")));
+  EXPECT_THAT(loaded.doubts, ElementsAre(HasSubstr("~ is not expanded")));
   EXPECT_EQ(good("blobs: {path: ~}\n").blobs.path, NodeConfig{}.blobs.path);
 }
 
 TEST_F(Written, AHostHasNoPortAndIsOneNode) {
-  EXPECT_THAT(load("hashstate: {127.0.0.1: {label: a}, \"127.0.0.2:15002\": {label: b}}\n").doubts,
-              ElementsAre(HasSubstr("the host of b in the hashstate is \"127.0.0.2:15002\"; it is a name or an address "
-                                    "alone, without scheme and port")));
+  EXPECT_THAT(
+      load("hashstate: {127.0.0.1: {label: a}, \"127.0.0.2:15002\": {label: b}}\n").doubts,
+      ElementsAre(HasSubstr("the host of b in the hashstate is \"127.0.0.2:15002\"; use a host name or IP address "
+                            "without scheme and port")));
   EXPECT_THAT(load("hashstate: {localhost: {label: a}, LOCALHOST: {label: b}}\nnode: {label: a}\n").doubts,
-              ElementsAre(HasSubstr("one host twice")));
+              ElementsAre(HasSubstr("the same host twice")));
 }
 
 TEST_F(Written, EveryEncodingAndLineEnd) {
@@ -210,7 +211,7 @@ TEST_F(Written, EveryEncodingAndLineEnd) {
 
   const auto latin = load("# f\xFCr alle\nblobs: {path: /b\xFC}\n");
   EXPECT_EQ(latin.config.blobs.path, "/b\xFC") << "the folder's name as the first release has made it";
-  EXPECT_THAT(latin.doubts, ElementsAre(HasSubstr("node.yaml:2: blobs.path is not in UTF-8")));
+  EXPECT_THAT(latin.doubts, ElementsAre(HasSubstr("node.yaml:2: blobs.path is not valid UTF-8")));
   EXPECT_EQ(good("# f\xFCr alle\nblobs: {path: /b}\n").blobs.path, "/b");
 }
 

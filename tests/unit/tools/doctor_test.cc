@@ -31,7 +31,8 @@ TEST(DoctorAddresses, LoopbackAloneIsBadOnceTheClusterIsElsewhere) {
   check_addresses(bind({"127.0.0.2", "10.0.0.2"}), findings);
   const Finding found = only(findings);
   EXPECT_EQ(Finding::Kind::kBad, found.kind) << found.text;
-  EXPECT_THAT(found.text, HasSubstr("which the other nodes cannot reach, and the cluster has 10.0.0.2. Set node.host"));
+  EXPECT_THAT(found.text,
+              HasSubstr("which the other nodes cannot reach, but the cluster includes 10.0.0.2. Set node.host"));
 }
 
 TEST(DoctorAddresses, AClusterOnLoopbackIsGoodThere) {
@@ -53,7 +54,7 @@ TEST(DoctorRoom, SaysHowMuchToFree) {
   Findings bad;
   check_room(room, bad);
   EXPECT_EQ(Finding::Kind::kBad, only(bad).kind);
-  EXPECT_THAT(only(bad).text, HasSubstr("the disk is full. Free 20.0 MB there, or lower metadata.reserve"));
+  EXPECT_THAT(only(bad).text, HasSubstr("the disk is full. Free 20.0 MB or lower metadata.reserve"));
 }
 
 TEST(DoctorFolder, TheNearestThatIsThereCounts) {

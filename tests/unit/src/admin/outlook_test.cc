@@ -47,18 +47,18 @@ TEST(Outlook, AnEmptyDiskHoldsEverybodyElse) {
   state.nodes[2]["ready"] = false;
   state.nodes[2]["ring"] = {{"epoch", 3}, {"belong", 128}, {"here", 12}, {"filling", true}, {"settled", false}};
   state.shards[1]["lacks"] = {"c"};
-  expect(state, false, false, "c came with an empty disk and has 12 of its 128 shards");
+  expect(state, false, false, "c started with an empty disk and has restored 12 of its 128 shards");
 }
 
 TEST(Outlook, ANodeThatIsDownOrLagsIsNamed) {
   State state;
   state.nodes[1] = {{"label", "b"}, {"up", false}};
   state.shards[0]["lacks"] = {"b"};
-  expect(state, false, false, "yet: b does not answer");
+  expect(state, false, false, "yet: b is unreachable");
   state.nodes[1] = node("b");
   expect(state, false, false, "b has not caught up");
   state.shards[0]["lacks"] = {"b (gone)"};
-  expect(state, false, false, "1 shards wait for a vote in place of b (gone)");
+  expect(state, false, false, "1 shards need a voter to replace b (gone)");
   state.shards[0]["lacks"] = json::array();
   state.shards[1]["leader"] = "";
   expect(state, false, false, "1 shards have no leader");
@@ -68,9 +68,9 @@ TEST(Outlook, ADiskWaitsForTheCopiesOfTheOneBefore) {
   State state;
   state.repair["copies_left"] = 7;
   state.repair["shards_satisfied"] = 120;
-  expect(state, true, false, "may be restarted, but not replaced yet: 7 copies of blobs are to be made");
+  expect(state, true, false, "may be restarted, but not replaced yet: 7 blob replicas remain to be copied");
   state.repair["copies_left"] = 0;
-  expect(state, true, false, "the blobs of 8 of 128 shards are being looked through");
+  expect(state, true, false, "repair is scanning 8 of 128 shards");
 }
 
 // With blobs on a disk that is another one, maybe.
@@ -87,7 +87,7 @@ TEST(Outlook, ANodeThatLeavesHoldsOnlyDisks) {
   State state;
   state.nodes.push_back(
       {{"label", "d"}, {"up", true}, {"ready", true}, {"leaves", true}, {"ring", {{"epoch", 3}, {"settled", false}}}});
-  expect(state, true, false, "the ring is not settled");
+  expect(state, true, false, "the ring is still rebalancing");
 }
 
 // The others may have to be restarted for it to be taken in; unless it is to take the place of one that they miss.
@@ -96,44 +96,45 @@ TEST(Outlook, ANodeThatWaitsToBeTakenInHoldsNobody) {
   state.nodes.push_back({{"label", "d"}, {"up", true}, {"ready", false}, {"ring", {{"epoch", 0}, {"settled", false}}}});
   expect(state, true, true, "the next node may be restarted or replaced");
   state.shards[0]["lacks"] = {"d"};
-  expect(state, false, false, "d has an empty disk and waits for `kraken repair replace d`");
+  expect(state, false, false, "d has an empty disk and is waiting for `kraken repair replace d`");
 }
 
 TEST(Outlook, FewNodesSayWhatARestartCosts) {
   State state;
   state.nodes = {node("a"), node("b")};
-  expect(state, true, true, "writes wait for it");
+  expect(state, true, true, "writes pause while it is down");
   state.nodes = json::array({node("a")});  // braces alone would copy the one node
-  expect(state, true, false, "its disk is the only one");
+  expect(state, true, false, "its disk holds the only copy");
 }
 
 TEST(Outlook, WhereNoPushIsTakenNothingIsPromised) {
   State state;
   state.nodes[1]["takes_no_pushes"] = "the disk of /x is full";
-  expect(state, false, false, "no pushes are taken by b");
-  EXPECT_THAT(state.words(), HasSubstr("no other node may go down now (no pushes are taken by b)"));
+  expect(state, false, false, "pushes are rejected by b");
+  EXPECT_THAT(state.words(), HasSubstr("no other node may go down now (pushes are rejected by b)"));
 }
 
 TEST(Outlook, TheOnlyCopyOfABlobIsNotToBeReplaced) {
   State state;
   state.max_replica = 1;
-  expect(state, true, false, "its disk has the only copy");
+  expect(state, true, false, "it holds the only replica");
 }
 
 TEST(Promise, SaysWhatAWholeClusterSurvives) {
-  EXPECT_THAT(promise(1, 3), HasSubstr("not the loss of its disk"));
+  EXPECT_THAT(promise(1, 3), HasSubstr("not the loss of the disk"));
   EXPECT_THAT(promise(2, 2), HasSubstr("no write availability if either is down"));
   EXPECT_THAT(promise(3, 2), HasSubstr("any one node may be down or lose its disk"));
-  EXPECT_THAT(promise(3, 2), HasSubstr("on 2 disks"));
-  EXPECT_THAT(promise(4, 3), HasSubstr("4 nodes, 3 voters a shard, 3 for the ring"));
-  EXPECT_THAT(promise(5, 3), HasSubstr("5 nodes, 3 voters a shard, 5 for the ring"));
-  EXPECT_THAT(promise(5, 3), HasSubstr("the shards that have both of them cannot be written"));
+  EXPECT_THAT(promise(3, 2), HasSubstr("2 replicas per blob"));
+  EXPECT_THAT(promise(4, 3), HasSubstr("4 nodes, 3 voters per shard, 3 for the ring"));
+  EXPECT_THAT(promise(5, 3), HasSubstr("5 nodes, 3 voters per shard, 5 for the ring"));
+  EXPECT_THAT(promise(5, 3), HasSubstr("shards replicated on both cannot be written"));
 }
 
 TEST(Promise, PromisesNoBlobThatIsOnOneDisk) {
   for (const std::size_t nodes : {2U, 3U, 5U}) {
-    EXPECT_THAT(promise(nodes, 1), HasSubstr("each blob is on one disk, so those of a node that is down cannot be"));
-    EXPECT_THAT(promise(nodes, 1), Not(HasSubstr("everything goes on")));
+    EXPECT_THAT(promise(nodes, 1),
+                HasSubstr("1 replica per blob, so a node's blobs cannot be pulled while it is down"));
+    EXPECT_THAT(promise(nodes, 1), Not(HasSubstr("without downtime")));
   }
 }
 
@@ -142,11 +143,11 @@ TEST(Promise, IsTrueNow) {
   EXPECT_EQ(promise(3, 2), state.words());
   state.repair["copies_left"] = 7;
   EXPECT_EQ(
-      "3 nodes, 3 voters a shard: any one node may be down, but no disk may be lost yet (7 copies of blobs are to "
-      "be made); each blob is on 2 disks",
+      "3 nodes, 3 voters per shard: any one node may be down, but no disk may be lost yet (7 blob replicas remain to "
+      "be copied); 2 replicas per blob",
       state.words());
   state.nodes[1] = {{"label", "b"}, {"up", false}};
-  EXPECT_EQ("3 nodes, 3 voters a shard: no other node may go down now (b does not answer); each blob is on 2 disks",
+  EXPECT_EQ("3 nodes, 3 voters per shard: no other node may go down now (b is unreachable); 2 replicas per blob",
             state.words());
   state.nodes = json::array({node("a")});
   EXPECT_EQ(promise(1, 2), state.words());

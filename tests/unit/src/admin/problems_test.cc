@@ -50,16 +50,16 @@ TEST(Problems, EachKindIsSaidOfTheNodeAndOnceOfTheCluster) {
        [](json& one) { one["takes_no_pushes"] = "pushes are refused: the disk of /x is full"; }, nullptr},
       {"fenced", "ticket", "shard 7 is fenced: odd",
        [](json& one) { one["fenced"] = json::array({{{"shard", 7}, {"why", "odd"}}}); }, nullptr},
-      {"backend", "ticket", "what was pushed waits for the backend s3:x: no login",
+      {"backend", "ticket", "write-back to backend s3:x is delayed: no login",
        [](json& one) { one["backends"] = json::array({{{"name", "s3:x"}, {"why", "no login"}}}); }, nullptr},
       {"refused", "ticket", "x: another cluster's", [](json& one) { one["peers"][0]["refused"] = "another cluster's"; },
        nullptr},
       {"no_leader", "page", "shards without a leader (4, 5)",
        [](json& one) { one["groups"]["without_leader"] = {4, 5}; },
        [](json& all) { all["summary"]["without_leader"] = {4, 5}; }},
-      {"no_copy", "page", "2 blobs have no good copy", [](json& one) { one["repair"]["without_copy"] = 2; },
+      {"no_copy", "page", "2 blobs have no healthy replica", [](json& one) { one["repair"]["without_copy"] = 2; },
        [](json& all) { all["repair"]["without_copy"] = 2; }},
-      {"link_cut", "ticket", "a and c do not reach each other",
+      {"link_cut", "ticket", "a and c cannot reach each other",
        [](json& one) { one["links"] = json::array({{{"between", {"a", "c"}}, {"way", "b"}}}); },
        [](json& all) { all["links"] = json::array({{{"between", {"a", "c"}}, {"way", "b"}}}); }},
   };
@@ -88,8 +88,7 @@ TEST(Problems, ANodeThatDoesNotAnswerIsDown) {
   status["nodes"][1] = {{"label", "b"}, {"up", false}, {"error", "refused"}};
   const json all = problems_of(status);
   ASSERT_EQ(1U, all.size()) << all;
-  EXPECT_EQ((json{{"code", "down"}, {"severity", "ticket"}, {"node", "b"}, {"text", "does not answer: refused"}}),
-            all[0]);
+  EXPECT_EQ((json{{"code", "down"}, {"severity", "ticket"}, {"node", "b"}, {"text", "unreachable: refused"}}), all[0]);
 }
 
 // It is on its way out, and what it waits for is nobody's business.

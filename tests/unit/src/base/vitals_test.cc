@@ -5,6 +5,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "src/base/build_info.h"
+
 namespace kraken::vitals {
 namespace {
 
@@ -20,6 +22,11 @@ TEST(Vitals, TellMemoryDisksAndWhetherItIsReady) {
   EXPECT_THAT(text, HasSubstr("kraken_disk_reserve_bytes{store=\"blobs\"} 4096\n"));
   EXPECT_THAT(text, HasSubstr("kraken_disk_full{store=\"blobs\"} 1\n"));
   EXPECT_THAT(text, testing::Not(HasSubstr("kraken_disk_free_bytes{store=\"blobs\"} 0\n")));
+}
+
+TEST(Vitals, BuildInfoHasVersionAndCommit) {
+  EXPECT_THAT(scrape(), HasSubstr("kraken_build_info{commit=\"" + std::string(build_commit()) + "\",version=\"" +
+                                  std::string(build_version()) + "\"} 1\n"));
 }
 
 // A metric that comes and goes is taken for a process that ended.
