@@ -106,8 +106,8 @@ def main() -> None:
         os.environ["LLVM_PROFILE_FILE"] = os.devnull  # for the load generators, in case they are instrumented too
         train(arguments.kraken, Clients(arguments.build), arguments.seconds, Path(directory))
         counters = list(Path(directory).glob("*.profraw"))
-        if not counters:
-            raise SystemExit(f"error: {arguments.kraken} wrote no profile; build it with the pgo preset")
+        if not counters or not all(file.stat().st_size for file in counters):
+            raise SystemExit(f"error: {arguments.kraken} wrote no profile, or an empty one; build it with the pgo preset")
         subprocess.run(["llvm-profdata-19", "merge", "--sparse", "-o", arguments.to, *counters], check=True)
     print(f"{arguments.to}: {arguments.to.stat().st_size / 1e6:.1f} MB. Next: run scripts/bench released, and commit the file.")
 

@@ -5,7 +5,6 @@ from collections.abc import Callable, Iterator
 from functools import partial
 
 from bench.clients import BLOB_BYTES, BLOB_REPOSITORY, REGISTRY_PORT, Result, blob_path
-from bench.clusters import settle
 from bench.context import Context
 from bench.figure import Figure
 from bench.peers.nginx import nginx
@@ -49,7 +48,6 @@ def manifest_cpu(context: Context) -> Iterator[Figure]:
 
     def reader(cluster: Cluster, user: str | None) -> Callable[[], Result]:
         node = cluster.start().nodes[0]
-        settle(cluster)
         manifest = push(node, basic(user) if user else {}, "team-a/app", "v1", random_bytes(1000, 1))[-1].headers["Docker-Content-Digest"]
         load = partial(context.clients.rate, cluster.nodes, REGISTRY_PORT, f"/v2/team-a/app/manifests/{manifest}", seconds=context.seconds)
         if user:

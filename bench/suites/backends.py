@@ -112,7 +112,8 @@ def tasks(context: Context) -> Iterator[Figure]:
     with Site(context.kraken) as waiting, Cluster(context.kraken, node_yaml=backend_yaml(NO_BACKEND)) as without:
         clusters, resident = [waiting.cluster, without], []
         for cluster in clusters:
-            digest = add_manifest(cluster.start(), ["bench/waiting"])
+            settle(cluster.start())
+            digest = add_manifest(cluster, ["bench/waiting"])
             context.clients.put_tags(cluster.nodes, existing, digest, keys=WAITING_TASKS, requests=WAITING_TASKS)
             resident.append(max(node.resident_bytes() for node in cluster.nodes) / 1e6)
 

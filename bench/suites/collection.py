@@ -5,7 +5,7 @@ import os
 import statistics
 import subprocess
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 
 from bench.clients import ADMIN_PORT, Result
 from bench.context import Context
@@ -69,11 +69,12 @@ def collected(cluster: Cluster) -> float:
     return sum(node.metric("kraken_gc_deleted_total") for node in cluster.nodes)
 
 
-def wait_until_collected(cluster: Cluster, blobs: float) -> None:
+def wait_slowly(condition: Callable[[], bool]) -> None:
+    """Like `wait_for`, whose frequent scrapes would load the nodes."""
     deadline = time.monotonic() + TIMEOUT_SECONDS
-    while collected(cluster) < blobs:
-        assert time.monotonic() < deadline, f"{blobs:.0f} blobs were not collected within {TIMEOUT_SECONDS} s"
-        time.sleep(0.5)  # wait_for would load the nodes with scrapes
+    while not condition():
+        assert time.monotonic() < deadline, f"garbage collection took more than {TIMEOUT_SECONDS} s"
+        time.sleep(0.5)
 
 
 def million(context: Context) -> Iterator[Figure]:
@@ -84,7 +85,7 @@ def million(context: Context) -> Iterator[Figure]:
             memory, start = MemoryGrowth(cluster), time.monotonic()
             subprocess.run(delete_command(cluster), stdout=subprocess.DEVNULL, timeout=TIMEOUT_SECONDS, check=True)
             deleted = time.monotonic()
-            wait_until_collected(cluster, manifests)
+            wait_slowly(lambda: collected(cluster) >= manifests)
             result = {"rate": manifests / (deleted - start), "seconds": time.monotonic() - start, "memory": memory.figure("collection/memory")}
             # The config blob that all images shared is collected one hold and grace later.
             files = sum(len(name) == 64 for node in cluster.nodes for _, _, names in os.walk(f"{node.folder}/blobs") for name in names)
@@ -112,7 +113,7 @@ def push_during_collection(cluster: Cluster, head_start: int) -> tuple[list[floa
     goal = collected(cluster) + head_start
     with subprocess.Popen(delete_command(cluster), stdout=subprocess.DEVNULL) as deletion:
         try:
-            wait_until_collected(cluster, goal)
+            wait_slowly(lambda: collected(cluster) >= goal or deletion.poll() is not None)
             before = collected(cluster)
             latencies = push_latencies(cluster)
             progress = collected(cluster) - before
