@@ -1,12 +1,14 @@
 """Fixtures for all Python tests. The options that they read are defined in tests/harness/plugin.py."""
 
 import os
+import subprocess
+import sys
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
-from tests.harness import Cluster, Production
+from tests.harness import ROOT, Cluster, Production
 from tests.harness.plugin import FAILED
 from tests.harness.tools import Tools
 
@@ -54,3 +56,9 @@ def cluster(request: pytest.FixtureRequest, kraken: str) -> Iterator[Production]
 def profile(request: pytest.FixtureRequest) -> type[Cluster]:
     """Runs the test once with each cluster class."""
     return request.param
+
+
+@pytest.fixture(scope="session")
+def moto() -> None:
+    """Installs the S3 mock, which can take minutes, before the test's own deadlines begin."""
+    subprocess.run([sys.executable, "-c", "import s3_server"], cwd=ROOT / "tests/unit/storage/backend", check=True)

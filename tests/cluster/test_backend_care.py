@@ -5,7 +5,9 @@ import os
 import subprocess
 import time
 
-from tests.harness import Cluster, digest_of, random_bytes, wait_for
+import pytest
+
+from tests.harness import Cluster, digest_of, random_bytes, wait_for, wait_until_leaders_rest
 from tests.harness.object_store import ObjectStore
 from tests.harness.pulls import check_pull
 from tests.harness.testfs import PORT, Site
@@ -68,9 +70,12 @@ def test_what_a_backend_lost_is_found_and_written_again(kraken):
     with site(kraken) as made:
         made.store.start()
         made.cluster.start()
+        wait_until_leaders_rest(made.cluster.nodes)  # a task that changes its leader takes a minute longer
         manifest, _ = made.cluster.nodes[0].push_image("library/app", "v1", [layer])
         made.cluster.nodes[0].push_image("library/app", "v2", [b"small"])
         wait_for(lambda: made.store.tag("library/app", "v1") and made.store.tag("library/app", "v2"), 60, "both tags are there")
+        # A task that is still running would write the tag again.
+        wait_for(lambda: "write_back_tag" not in kraken_json(made, "task", "ls")["kinds"], 200, "the write-back tasks have finished")
         os.unlink(stored(made, digest_of(layer)))
         os.unlink(os.path.join(made.store.root, "docker/registry/v2/repositories/library/app/_manifests/tags/v2/current/link"))
         found = kraken_json(made, "repair", "--backend", "--dry-run")
@@ -127,6 +132,7 @@ def test_repositories_are_listed_by_plain_names_too(kraken):
         store.close()
 
 
+@pytest.mark.slow
 def test_what_waits_says_why_and_who_must_have_the_backend_waits_too(kraken):
     with site(kraken, entry_more=", must_ready: true", node_yaml="build_index: {write_through: true}\n") as made:
         made.store.start()

@@ -6,6 +6,8 @@ import subprocess
 import threading
 import time
 
+import pytest
+
 from tests.harness import SLACK, UNREACHABLE, Cluster, random_bytes, request, wait_for
 from tests.harness.netns import Network, ip
 
@@ -163,6 +165,7 @@ def check_empty_disk(cluster):
     assert emptied.pull_blob("library/after", digest) == b"written with the next disk gone"
 
 
+@pytest.mark.slow
 def test_a_cut_link_and_an_empty_disk(kraken):
     with Network(3) as network, Cluster(kraken, nodes=3, node_yaml=OPEN) as cluster:
         on_hosts(cluster, network)
@@ -179,6 +182,7 @@ def test_four_nodes_pass_requests_on(kraken):
     with Network(4) as network, Cluster(kraken, nodes=4, node_yaml=OPEN) as cluster:
         on_hosts(cluster, network)
         cluster.start()
+        wait_for(lambda: leaders_are_preferred(cluster.nodes[0]), 60, "leaderships are spread")
         _, one, other, _ = cluster.nodes
         with Readiness(cluster.nodes):
             cut_and_use(cluster, "cut", [(one, other), (other, one)])

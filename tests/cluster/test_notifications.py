@@ -39,7 +39,7 @@ def test_each_push_and_delete_is_told_in_order(kraken: str) -> None:
         expected = [("push", "team/app", "v1", one), ("push", "team/app", "v1", two), ("push", "team/app", "v1", three)]
         expected += [("delete", "team/app", "v1", three), ("delete", "team/app", "", two)]
         wait_for(lambda: listener.told() == expected, 60, "all is told, in order")
-        listener.server.shutdown()
+        listener.close()
 
 
 def test_pulls_are_told_to_who_wants_them_and_wait_for_nobody(kraken: str) -> None:
@@ -64,5 +64,5 @@ def test_pulls_are_told_to_who_wants_them_and_wait_for_nobody(kraken: str) -> No
         assert listener.events[0]["source"]["addr"] == f"{second.host}:15000"
         wait_for(lambda: second.metric("kraken_notifications_total", endpoint="use", result="told") == 2, 30, "both are counted")
         assert second.metric("kraken_notifications_total", endpoint="hangs", result="told") == 0
-        listener.server.shutdown()
+        listener.close()
         hanging.close()

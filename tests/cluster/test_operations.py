@@ -10,6 +10,8 @@ import subprocess
 import threading
 import time
 
+import pytest
+
 from tests.harness import SLACK, UNREACHABLE, Cluster, digest_of, random_bytes, wait_for
 
 FAST = "raft:\n  adopt_after: 2s\n"
@@ -270,6 +272,7 @@ def test_offline_repair_of_stopped_nodes(kraken):
         check_placed(cluster, digests, cluster.nodes)
 
 
+@pytest.mark.slow
 def test_add_a_node(kraken):
     with Cluster(kraken, nodes=4, max_replica=2, node_yaml=FAST) as cluster:
         nodes = cluster.nodes
@@ -295,6 +298,7 @@ def test_add_a_node(kraken):
         check_placed(cluster, clients.pushed, nodes)
 
 
+@pytest.mark.slow
 def test_remove_a_node(kraken):
     with Cluster(kraken, nodes=4, max_replica=2, node_yaml=FAST) as cluster:
         nodes = cluster.nodes
@@ -319,6 +323,7 @@ def adopted_at(nodes, number):
     return min(times, default=None)
 
 
+@pytest.mark.slow
 def test_the_next_ring_waits_for_the_blobs_of_this_one(kraken):
     """Copies are slow; the file of a third ring is on all nodes long before the second has its blobs."""
     with Cluster(kraken, nodes=4, max_replica=2, node_yaml=FAST + "repair:\n  bytes_per_second: 1KB\n") as cluster:
@@ -348,6 +353,7 @@ def test_the_next_ring_waits_for_the_blobs_of_this_one(kraken):
         assert adopted_at(nodes, 2) < third
 
 
+@pytest.mark.slow
 def test_change_of_capacity(kraken):
     with Cluster(kraken, nodes=3, max_replica=2, node_yaml=FAST) as cluster:
         nodes = cluster.nodes
@@ -367,6 +373,7 @@ def test_change_of_capacity(kraken):
         assert all(hosts - before.of[digest] <= {nodes[2].host} for digest, hosts in after.of.items()), "a copy moved that need not have"
 
 
+@pytest.mark.slow
 def test_replace_a_failed_node(kraken):
     """Same label and weight, another host, empty folders."""
     with Cluster(kraken, nodes=4, max_replica=2, node_yaml=FAST) as cluster:

@@ -5,9 +5,18 @@ import shutil
 import threading
 import time
 
+import pytest
+
 from tests.harness import SLACK, UNREACHABLE, Node, random_bytes, request, wait_for
 
 FAST = "raft:\n  adopt_after: 1s\n"
+REPOSITORIES = [f"load/r{i}" for i in range(16)]
+
+
+def push_to_all(node, repositories, seed):
+    """Returns the manifest's digest. With access control, a tag can only point to a manifest in its own repository."""
+    (digest,) = {node.push_taggable(repository, random_bytes(2_000, seed)) for repository in repositories}
+    return digest
 
 
 class Load:
@@ -39,7 +48,7 @@ class Load:
         if again:
             with self.lock:
                 others = [node for node in self.nodes if node is not first and node.alive()]
-            answer = self._try(choose.choice(others), number, tag, digest)
+            answer = self._try(choose.choice(others or [first]), number, tag, digest)
         took = time.monotonic() - began
         with self.lock:
             self.requests += 1
@@ -55,7 +64,8 @@ class Load:
         choose = random.Random(number)
         i = 0
         while not self.stopping.is_set():
-            tag, digest = f"load/r{i % 16}:t{number}", self.digests[i % len(self.digests)]
+            lap, position = divmod(i, len(REPOSITORIES))  # each lap moves every tag, so that a lost write shows
+            tag, digest = f"{REPOSITORIES[position]}:t{number}", self.digests[lap % len(self.digests)]
             if self._once(number, tag, digest, choose) is None:
                 self.acknowledged.pop(tag, None)
             else:
@@ -114,10 +124,11 @@ def report(what, began, load, before):
           f"{load.failed - before[2]} failed, slowest so far {load.slowest:.2f} s", flush=True)
 
 
+@pytest.mark.slow
 def test_add_remove_and_replace_under_load(kraken, profile):
     with profile(kraken, nodes=3, node_yaml=FAST) as cluster:
         cluster.start()
-        digests = [cluster.nodes[0].push_taggable("r/x", random_bytes(2_000, i)) for i in range(4)]
+        digests = [push_to_all(cluster.nodes[0], REPOSITORIES, i) for i in range(4)]
         old = list(cluster.nodes)
         load = Load(old, digests)
         try:
@@ -168,12 +179,13 @@ def test_add_remove_and_replace_under_load(kraken, profile):
         assert load.slowest < 10 * SLACK, load.slowest
 
 
+@pytest.mark.slow
 def test_one_comes_and_one_goes_at_once_also_if_who_goes_leads_group_0(kraken, profile):
     """Who goes keeps the old file and refuses who comes; as the leader of group 0 it lets another one lead."""
     with profile(kraken, nodes=3, node_yaml=FAST) as cluster:
         cluster.start()
         old = list(cluster.nodes)
-        digests = [old[0].push_taggable("r/x", random_bytes(2_000, i)) for i in range(4)]
+        digests = [push_to_all(old[0], REPOSITORIES, i) for i in range(4)]
         labels = {f"origin{node.index}": node for node in old}
         wait_for(lambda: cluster.leaders().get(0) in labels, 30, "group 0 has a leader")
         leaving = labels[cluster.leaders()[0]]
@@ -210,8 +222,9 @@ def test_a_ring_that_waits_is_forced(kraken, profile):
     with profile(kraken, nodes=4, node_yaml="raft:\n  adopt_after: 600s\n") as cluster:
         cluster.start()
         staying, leaving, dead = cluster.nodes[:2], cluster.nodes[2], cluster.nodes[3]
-        digest = staying[0].push_taggable("r/x", random_bytes(2_000, 1))
-        tags = [f"r/x{i}:t" for i in range(24)]
+        repositories = [f"r/x{i}" for i in range(24)]
+        digest = push_to_all(staying[0], repositories, 1)
+        tags = [f"{repository}:t" for repository in repositories]
         for tag in tags:
             assert staying[0].put_tag(tag, digest).status == 200
         dead.kill()
@@ -243,7 +256,7 @@ def test_a_ring_that_waits_is_forced(kraken, profile):
 def test_a_node_that_moves_to_another_address_keeps_its_folder_and_its_shards(kraken, profile):
     with profile(kraken, nodes=3, node_yaml=FAST) as cluster:
         cluster.start()
-        digests = [cluster.nodes[0].push_taggable("r/x", random_bytes(2_000, i)) for i in range(4)]
+        digests = [push_to_all(cluster.nodes[0], REPOSITORIES, i) for i in range(4)]
         staying, moved = cluster.nodes[:2], cluster.nodes[2]
         first = {one["label"]: one for one in ring(staying[0])["nodes"]}["origin2"]
         voters = {shard["shard"]: sorted(shard["voters"]) for shard in staying[0].status()["shards"]}
@@ -275,7 +288,7 @@ def test_a_node_that_moves_to_another_address_keeps_its_folder_and_its_shards(kr
         assert load.failed == 0, load.errors[:10]
         # With it and one other there is a quorum.
         staying[0].kill()
-        assert moved.put_tag("r/x:last", digests[0], timeout=60).status == 200
+        assert moved.put_tag(f"{REPOSITORIES[0]}:last", digests[0], timeout=60).status == 200
 
 
 def test_a_lost_host_is_replaced_by_one_at_another_address(kraken, profile):

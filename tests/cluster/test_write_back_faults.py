@@ -149,6 +149,7 @@ def revoked_and_full(site):
         site.wait_stored(name, manifest, layers)
 
 
+@pytest.mark.slow
 def test_a_backend_that_cuts_truncates_and_refuses_has_all_in_the_end(kraken):
     with Site(kraken) as site:
         cut_and_truncated(site)
