@@ -33,16 +33,16 @@ using Words = BlobRepairWords;
 Result<> check_origin(Caller& caller, const Target& any, const Words& words) {
   if (words.origin.empty()) return {};
   auto text = caller.get(any.host, any.port, "/status", std::chrono::seconds(15));
-  if (!text) return std::unexpected(std::move(text).error().within(fmt::format("cannot reach a node at {}:{} (check --host)", any.host, any.port)));
+  if (!text) return std::unexpected(std::move(text).error().within(fmt::format("no node answers at {}:{} (--host)", any.host, any.port)));
   const json status = json::parse(*text, nullptr, false);
-  if (!status.is_object() || !status.contains("nodes")) return fail(Code::kProtocol, "the server is not a kraken node; check the address and port in --host");
+  if (!status.is_object() || !status.contains("nodes")) return fail(Code::kProtocol, "what answers there is not a kraken node");
   std::string labels;
   for (const json& node : status["nodes"]) {
     const std::string label = node.value("label", "");
     if (label == words.origin) return {};
     labels += (labels.empty() ? "" : ", ") + label;
   }
-  return fail(Code::kNotFound, "no origin {} in the ring; use one of {}", words.origin, labels);
+  return fail(Code::kNotFound, "no origin {} in the ring; there are {}", words.origin, labels);
 }
 
 void print_event(const json& event) {
@@ -88,7 +88,7 @@ int follow(Caller& caller, const Target& node, const Words& words, std::string c
     const MonotonicTime now = system_clock().monotonic();
     if (text) {
       const json at = json::parse(*text, nullptr, false);
-      if (!at.is_object() || !at.contains("shards")) return report(Error{Code::kProtocol, "the server is not a kraken node; check the address and port in --host"});
+      if (!at.is_object() || !at.contains("shards")) return report(Error{Code::kProtocol, "what answers there is not a kraken node"});
       cursor = at.value("cursor", cursor);
       const std::size_t good_before = made + deleted;
       for (const json& event : at["events"]) {
@@ -120,11 +120,11 @@ int follow(Caller& caller, const Target& node, const Words& words, std::string c
       }
       if (now - moved > std::chrono::seconds(words.patience_s)) {
         if (terminal) fmt::print(stderr, "\r\033[K");
-        return report(Error{Code::kUnavailable, fmt::format("no progress for {} s: {}. Repair continues in the background; run the command again to follow it",
+        return report(Error{Code::kUnavailable, fmt::format("nothing moved for {} s: {}. The nodes go on by themselves; run it again to follow them",
                                                             words.patience_s, at.value("why", ""))});
       }
     } else if (now - moved > std::chrono::seconds(words.patience_s)) {
-      return report(text.error(), fmt::format("{}:{} stopped responding", node.host, node.port));
+      return report(text.error(), fmt::format("{}:{} does not answer any more", node.host, node.port));
     }
     std::this_thread::sleep_for(kPoll);
   }
@@ -134,7 +134,7 @@ int dry_run(Caller& caller, const Target& node, const Words& words) {
   const auto text = caller.get(node.host, node.port, "/repair?plan=1&origin=" + http::query_escape(words.origin), std::chrono::minutes(2));
   if (!text) return report(text.error());
   const json plan = json::parse(*text, nullptr, false);
-  if (!plan.is_object() || !plan.contains("steps")) return report(Error{Code::kProtocol, "the server is not a kraken node; check the address and port in --host"});
+  if (!plan.is_object() || !plan.contains("steps")) return report(Error{Code::kProtocol, "what answers there is not a kraken node"});
   double bytes = 0;
   std::size_t copies = 0;
   for (const json& step : plan["steps"]) {
@@ -162,7 +162,7 @@ int online(const Words& words) {
   request.target = "/repair";
   request.timeout = std::chrono::seconds(30);
   const auto reply = caller.call(std::move(request));
-  if (!reply) return report(reply.error(), fmt::format("cannot reach a node at {}:{}", node->host, node->port));
+  if (!reply) return report(reply.error(), fmt::format("no node answers at {}:{}", node->host, node->port));
   const json begun = json::parse(reply->body, nullptr, false);
   if (reply->status != 200 || !begun.is_object()) return report(error_of(*reply, "repair"));
   for (const auto& silent : begun.value("unreachable", json::object()).items()) {

@@ -37,8 +37,8 @@ int change(const Words& words, http::Method method, std::string_view verb) {
   for (const std::string& repositories : words.repositories) {
     const std::string path = fmt::format("/rules?to={}&repositories={}&may={}", http::query_escape(words.to),
                                          http::query_escape(repositories), http::query_escape(may));
-    const int code =
-        change_rights(words.host, method, path, fmt::format("{} {} {} {}", words.to, verb, words.may, repositories));
+    const int code = change_rights(words.host, method, path,
+                                   fmt::format("{}: {} {} on {}", words.to, verb, words.may, repositories));
     if (code != kExitOk) return code;
   }
   return kExitOk;
@@ -69,7 +69,7 @@ void add_grant(CLI::App& app, Invocation& invocation) {
     if (!words->to.empty() && words->repositories.empty())
       throw CLI::ValidationError("grant", "specify a subject, permissions and repositories");
     invocation.run = [&invocation, words] {
-      return words->to.empty() ? list(*words, invocation.output) : change(*words, http::Method::kPut, "may");
+      return words->to.empty() ? list(*words, invocation.output) : change(*words, http::Method::kPut, "granted");
     };
   });
 }
@@ -80,9 +80,8 @@ void add_revoke(CLI::App& app, Invocation& invocation) {
   for (const char* name : {"to", "may", "repositories"}) command->get_option(name)->required();
   command->footer(
       "Examples:\n  kraken revoke user:alice overwrite 'team-a/**'\n  kraken revoke user:alice all 'team-a/**'");
-  command->callback([&invocation, words] {
-    invocation.run = [words] { return change(*words, http::Method::kDelete, "may no longer"); };
-  });
+  command->callback(
+      [&invocation, words] { invocation.run = [words] { return change(*words, http::Method::kDelete, "revoked"); }; });
 }
 
 }  // namespace kraken::tools

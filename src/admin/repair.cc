@@ -154,17 +154,17 @@ struct Merged {
   /// Why it is not done; empty: it is.
   std::string why(std::uint32_t shards) const {
     for (const auto& [label, number] : epochs) {
-      if (number != epoch()) return fmt::format("{} is still on ring {}, not ring {}", label, number, epoch());
+      if (number != epoch()) return fmt::format("{} works with ring {} and not yet with ring {}", label, number, epoch());
     }
     if (led.size() < shards) {
-      return fmt::format("{} of {} shards have no reachable leader{}", shards - led.size(), shards, silent.empty() ? "" : "; unreachable: " + silent);
+      return fmt::format("{} of {} shards have no leader that answers{}", shards - led.size(), shards, silent.empty() ? "" : "; silent: " + silent);
     }
     if (pending.empty()) return {};
-    if (without > 0 && copies == 0) return fmt::format("{} blobs have no healthy replica on a reachable node; push them again", without);
+    if (without > 0 && copies == 0) return fmt::format("{} blobs have no good copy anywhere that answers: push them again", without);
     std::string labels;
     for (const std::string& label : waits_for) labels += (labels.empty() ? "" : ", ") + label;
-    if (!labels.empty() && copies == 0) return "no response from " + labels;
-    return fmt::format("{} shards are being scanned; {} copies to make, {} to delete", pending.size(), copies, let_go);
+    if (!labels.empty() && copies == 0) return "no answer from " + labels;
+    return fmt::format("{} shards are being walked; {} copies to make, {} to delete", pending.size(), copies, let_go);
   }
 };
 

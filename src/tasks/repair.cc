@@ -233,7 +233,7 @@ void Repair::Impl::worked(Led& state) {
 
 void Repair::Impl::publish() {
   static metrics::Gauge& copies = gauge("kr_repair_copies_left", "Blob replicas that repair has yet to create, in the shards that this node leads");
-  static metrics::Gauge& bytes = gauge("kr_repair_bytes_left", "Blob bytes copied by repair");
+  static metrics::Gauge& bytes = gauge("kr_repair_bytes_left", "Blob bytes that repair has yet to copy");
   static metrics::Gauge& surplus = gauge("kr_repair_let_go_left", "Surplus blob replicas that repair has yet to delete, in the shards that this node leads");
   static metrics::Gauge& without = gauge("kr_repair_blobs_without_copy", "Blobs with no intact replica on any reachable node");
   static metrics::Gauge& rate = gauge("kr_repair_bytes_per_second", "Bytes per second copied by repair, averaged over the last 30 seconds");

@@ -241,7 +241,7 @@ def test_who_may_only_push_adds_tags_and_moves_none(kraken: str) -> None:
         assert [status("team-a/app", "v1", layer) for layer in layers[:2]] == [201, 201]
         assert [status("public/app", "v1", layer) for layer in (layers[0], layers[1], layers[0])] == [201, 403, 201]
         refused = push(cluster.nodes[1], basic("alice"), "public/app", "v1", layers[1])[-1]
-        assert b"public/app:v1 exists, and you may only add tags" in refused.body, refused
+        assert b"public/app:v1 already exists, and you do not have permission to overwrite tags" in refused.body, refused
         assert status("public/app", "v2", layers[1]) == 201
         # Of those who race for a new tag one wins, whichever nodes they ask.
         with ThreadPoolExecutor(3) as pool:
@@ -404,8 +404,8 @@ def test_it_does_not_start_where_nobody_can_be_known(kraken: str) -> None:
         users = os.path.join(cluster.folder, "users")
         for what, change, told in (
             ("no certificate", lambda text: re.sub(r"tls: .*\n", "", text), "access needs tls.dir"),
-            ("plain allowed", lambda text: re.sub(r"tls: {", "tls: {server: {disabled: true}, ", text), "access does not go with tls.server.disabled"),
-            ("an unknown right", lambda text: text.replace("may: [admin]", "may: [fly]"), '"fly" is no right'),
+            ("plain allowed", lambda text: re.sub(r"tls: {", "tls: {server: {disabled: true}, ", text), "access cannot be combined with tls.server.disabled"),
+            ("an unknown right", lambda text: text.replace("may: [admin]", "may: [fly]"), 'unknown permission "fly"'),
             ("an unknown group", lambda text: text.replace("group:agents", "group:team-a"), '"group:team-a" is nobody'),
             ("no file", lambda text: text.replace(users, "/nowhere"), "/nowhere"),
         ):

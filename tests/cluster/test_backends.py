@@ -84,6 +84,7 @@ def pushed_wiped_and_pulled(kraken, entries, secret=None):
             assert secret not in node.log_text() + printed + served, "a secret is told"
 
 
+@pytest.mark.usefixtures("moto")
 def test_s3_brings_back_what_was_pushed(kraken):
     script = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../unit/storage/backend/s3_server.py")
     with tempfile.TemporaryDirectory() as folder, subprocess.Popen([sys.executable, script, f"{folder}/ready"], stdin=subprocess.PIPE) as server:
@@ -98,6 +99,7 @@ def test_s3_brings_back_what_was_pushed(kraken):
 
 
 @pytest.mark.needs("skopeo")
+@pytest.mark.usefixtures("moto")
 def test_the_trial_of_the_page_as_it_is_typed(kraken):
     """With its S3 server, and on an address of the test's own."""
     here = os.path.dirname(os.path.abspath(__file__))

@@ -36,7 +36,7 @@ def test_a_deleted_image_goes_and_comes_back(kraken):
         for node in cluster.nodes:
             assert node.registry("HEAD", f"/v2/team/gone/blobs/{digest_of(own)}").status == 404
             assert node.pull_blob("team/kept", digest_of(shared)) == shared
-        assert "has no blob" in run(kraken, first, "explain", digest_of(own), code=5)
+        assert f"blob {digest_of(own)} not found" in run(kraken, first, "explain", digest_of(own), code=5)
         assert sum(node.metric("kraken_gc_deleted_total") for node in cluster.nodes) >= 2
         # The same again, at once.
         assert second.push_image("team/gone", "v1", [shared, own])[0] == gone
@@ -65,7 +65,7 @@ def test_the_command_says_what_waits(kraken):
         assert "3 blobs" in run(kraken, second, "status")
         explained = json.loads(run(kraken, second, "explain", digest_of(layer), "--json"))
         assert explained["needed_by"] == [] and 86400 < explained["goes_in_s"] <= 2 * 86400, explained
-        assert run(kraken, second, "run", "--dry-run") == run(kraken, second, "run").replace("gone", "would go") == "0 blobs, 0 B would go\n", "before its time nothing goes"
+        assert run(kraken, second, "run", "--dry-run") == run(kraken, second, "run").replace("deleted", "would be deleted") == "0 blobs, 0 B would be deleted\n", "before its time nothing goes"
         assert first.pull_blob("team/a", digest_of(layer)) == layer
         assert "64 hexadecimal digits" in run(kraken, first, "explain", "sha256:12", code=1)
 
@@ -83,7 +83,7 @@ def test_what_was_deleted_by_mistake_comes_back(kraken):
         assert first.registry("PUT", "/v2/team/a/manifests/latest", body=second.pull_manifest("team/a", "v1").body).status == 201
         assert first.registry("DELETE", "/v2/team/a/manifests/v1").status == 202
         assert f"team/a:v1 ({manifest}), deleted" in repo(second, "deleted", "team/a")
-        assert f"team/a:v1 is back: {manifest}, tagged v1" in repo(second, "undelete", "team/a:v1")
+        assert f"Restored team/a:v1: {manifest}, tagged v1" in repo(second, "undelete", "team/a:v1")
 
         delete_manifest(third, "team/a", manifest)
         assert first.registry("PUT", "/v2/team/a/manifests/latest", body=first.pull_manifest("team/a", "other").body).status == 201
@@ -91,9 +91,9 @@ def test_what_was_deleted_by_mistake_comes_back(kraken):
         for node in cluster.nodes:
             assert [digest_of(node.pull_manifest("team/a", tag).body) for tag in ("v1", "latest", manifest)] == [manifest, other, manifest]
             assert node.pull_blob("team/a", digest_of(layer)) == layer
-        assert "No tag of team/a was deleted lately" in repo(first, "deleted", "team/a")
+        assert "team/a has no recently deleted tags" in repo(first, "deleted", "team/a")
         assert "names " + other in repo(first, "undelete", "team/a:latest", code=1)
-        assert "nobody deleted the tag team/a:v9 lately" in repo(first, "undelete", "team/a:v9", code=5)
+        assert "tag team/a:v9 has no recent deletion to undo" in repo(first, "undelete", "team/a:v9", code=5)
 
 
 class Images:

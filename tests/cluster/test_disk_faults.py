@@ -117,7 +117,7 @@ def test_the_third_failed_sync_in_a_row_keeps_the_node_down_until_told(kraken, t
                 cluster.wait_ready()
         code, said = start_refused(node)
         print("  " + said.strip().replace("\n", "\n  "), flush=True)
-        assert code == 6 and "stays down" in said and "Input/output error" in said and "kraken repair --start-again --data" in said, (code, said)
+        assert code == 6 and "refusing to start: disk errors" in said and "Input/output error" in said and "kraken repair --start-again --data" in said, (code, said)
         assert repair(cluster, "--start-again", "--data", node.folder + "/metadata").returncode == 0
         node.start()
         cluster.wait_ready()
@@ -317,7 +317,7 @@ def test_a_full_disk_of_blobs_gives_uploads_to_a_node_with_room(kraken):
             node.start()
         wait_for(lambda: readiness(full).status == 200, 60, "where nobody has room, reads are better than nothing")
         refused = full.registry("POST", "/v2/library/x/blobs/uploads/", body=b"")
-        assert refused.status == 507 and b"no node has room" in refused.body, refused
+        assert refused.status == 507 and b"no node has space" in refused.body, refused
         assert full.pull_blob("library/x", layers[1]) == b"small"
 
 
@@ -578,7 +578,7 @@ def test_two_of_three_disks_lost_for_good(kraken):
         assert survivor.status()["nodes"][2]["takes_no_pushes"] == said.strip()
         begun = survivor.registry("POST", "/v2/library/x/blobs/uploads/", body=b"")
         refused = survivor.registry("PUT", begun.headers["Location"] + "?digest=" + digest_of(b"new"), body=b"new")
-        assert refused.status == 503 and b"gone for good start others in their place" in refused.body, refused
+        assert refused.status == 503 and b"replace them if they are permanently lost" in refused.body, refused
         # One of the lost comes back with what it had.
         os.rename(cluster.folder + "/comes-back", lost[0].folder + "/metadata")
         lost[0].start()
@@ -623,7 +623,7 @@ def test_three_of_five_disks_lost_for_good(kraken):
         for node in left:
             recover += ["--data", node.folder + "/metadata"]
         done = repair(cluster, *recover, "--yes-lose-data")
-        anew = re.search(r"(\d+) are lost and begin anew", done.stdout)
+        anew = re.search(r"(\d+) are lost and restart empty", done.stdout)
         assert done.returncode == 0 and int(anew.group(1)) > 0, done
         for node in left:
             node.start()

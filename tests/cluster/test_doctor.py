@@ -32,12 +32,12 @@ def test_a_healthy_node_and_agent_are_good_running_or_not(kraken: str) -> None:
         cluster.start()
         for process in cluster.nodes + cluster.agents:
             code, said = doctor(kraken, process.config)
-            assert code == 0 and f"{process.role}: it runs and is ready" in said["good"], said
+            assert code == 0 and f"{process.role}: running and ready" in said["good"], said
         for process in cluster.agents + cluster.nodes:
             assert process.stop() == 0
         assert doctor(kraken, cluster.nodes[0].config)[0] == 0
         code, said = doctor(kraken, cluster.agents[0].config)
-        assert code == 1 and [one for one in said["BAD"] if "no node of it answers" in one] == said["BAD"], said
+        assert code == 1 and [one for one in said["BAD"] if "no node is reachable" in one] == said["BAD"], said
 
 
 def test_a_damaged_table_is_named_and_what_to_do(kraken: str) -> None:
@@ -55,7 +55,7 @@ def test_a_damaged_table_is_named_and_what_to_do(kraken: str) -> None:
                 assert node.stop() == 0
                 table = max(glob.glob(f"{node.folder}/metadata/*.sst"), key=os.path.getsize)
             before = {path: os.path.getmtime(path) for path in glob.glob(f"{node.folder}/metadata/**", recursive=True)}
-            assert "store: its logs and tables are whole" in doctor(kraken, node.config)[1]["good"]
+            assert "store: logs and tables are intact" in doctor(kraken, node.config)[1]["good"]
             flip(table, os.path.getsize(table) // 3)
             code, said = doctor(kraken, node.config)
             assert code == 1 and any(os.path.basename(table) in one and "kraken repair --set-aside" in one for one in said["BAD"]), said
@@ -82,7 +82,7 @@ def test_a_loopback_bind_that_others_cannot_reach_is_found(kraken: str) -> None:
         cluster.write_config(node, f"  {node.host}:\n    label: origin0\n  {other.address}:\n    label: origin1\n")
         _, said = doctor(kraken, node.config, prefix=here.prefix)
         assert any(one.startswith("node.host: ") and other.address in one and "Set node.host to" in one for one in said["BAD"]), said
-        assert any(one.startswith("hashstate: origin0 is") and "write this host's address" in one for one in said["BAD"]), said
+        assert any(one.startswith("hashstate: origin0 has the loopback address") and "use this host's network address" in one for one in said["BAD"]), said
         edit(agent, f"hosts: [{node.host}]", f"hosts: [{other.address}]")
         _, said = doctor(kraken, agent.config, prefix=here.prefix)
         assert any(one.startswith("agent.host: ") and "other agents cannot reach" in one for one in said["BAD"]), said
@@ -101,6 +101,6 @@ def test_without_root_it_says_what_it_could_not_look_at(kraken: str) -> None:
                 file.write(text)
             os.chmod(config, 0o644)
             code, said = doctor(kraken, config, user=NOBODY)
-            assert code == 0 and f"{process.role}: it runs and is ready" in said["good"], said
+            assert code == 0 and f"{process.role}: running and ready" in said["good"], said
             if process.role == "node":
-                assert any(one.startswith("store: not looked at") and "sudo" in one for one in said["note"]), said
+                assert any(one.startswith("store: not checked") and "sudo" in one for one in said["note"]), said

@@ -132,7 +132,7 @@ def test_the_page_as_it_is_typed(kraken: str) -> None:
         cluster.wait_ready([agent])
         check_pull(cluster.nodes[1], agent, 1)
         shown = typist.type(show.replace("/var/lib/kraken/agent/tls", cluster.tls(agent)))
-        assert "kraken://kraken/agent/" in shown and "127.0.0.1" in shown and "signed by  agents of kraken" in shown, shown
+        assert "kraken://kraken/agent/" in shown and "127.0.0.1" in shown and "issuer     agents of kraken" in shown, shown
 
         # Later starts have neither --join nor --token.
         assert agent.stop() == 0
@@ -159,27 +159,27 @@ def test_tokens_are_listed_and_end(kraken: str) -> None:
             tokens = json.loads(cluster.typist.type("kraken cert token --list -o json"))["tokens"]
             return [(token["id"], token["uses"], token["problem"]) for token in tokens]
 
-        assert "There is no token" in cluster.typist.type("kraken cert token --list")
+        assert "No join tokens" in cluster.typist.type("kraken cert token --list")
         token = cluster.token("--ttl 10m --uses 1")
         number = token.split(".")[2]
         assert listed() == [(number, 1, "")]
         cluster.join(first, token)
         cluster.wait_ready([first])
-        assert listed() == [(number, 0, "the token is used up")]
+        assert listed() == [(number, 0, "the token has no uses left")]
         cluster.join(second, token)
-        assert second.wait_exit() == 3 and "the token is used up" in second.log_text(), second.log_text()
+        assert second.wait_exit() == 3 and "the token has no uses left" in second.log_text(), second.log_text()
 
         assert number in cluster.typist.type(f"kraken cert token --revoke {number}")
-        assert "there is no token" in cluster.typist.type(f"kraken cert token --revoke {number}", code=5)
+        assert f"join token {number} not found" in cluster.typist.type(f"kraken cert token --revoke {number}", code=5)
         cluster.join(second, token)
-        assert second.wait_exit() == 3 and "the cluster knows no such token" in second.log_text(), second.log_text()
+        assert second.wait_exit() == 3 and "unknown join token" in second.log_text(), second.log_text()
 
         # The name of another host, whose certificate lives.
         with open(first.config, encoding="utf-8") as file:
             settings = file.read()
         write(third.config, settings.replace(first.host, third.host).replace(first.folder, third.folder))
         cluster.join(third, cluster.token("--uses 5"))
-        assert third.wait_exit() == 3 and "another host is the agent app0" in third.log_text(), third.log_text()
+        assert third.wait_exit() == 3 and "another host is enrolled as agent app0" in third.log_text(), third.log_text()
         cluster.join(third, cluster.token("--replace"))
         cluster.wait_ready([third])
 
@@ -210,7 +210,7 @@ def test_a_certificate_is_renewed_and_one_that_ended_is_not_the_end(kraken: str)
 
         write(certificate, cluster.sign(key, identity[0], -8 * DAY, -1 * DAY))
         agent.start()
-        wait_for(lambda: "it has ended: `kraken agent --join HOST --token TOKEN`" in agent.log_text(), 60, "the log says what to do")
+        wait_for(lambda: "certificate has expired; enroll again with `kraken agent --join HOST --token TOKEN`" in agent.log_text(), 60, "the log says what to do")
         assert agent.stop() == 0
         cluster.join(agent, cluster.token())
         cluster.wait_ready([agent])
@@ -229,9 +229,9 @@ def test_the_shared_secret_is_enough(kraken: str) -> None:
         cluster.wait_ready([agent])
         check_pull(cluster.nodes[0], agent, 4)
         for secret, told in (
-            ("another-one-that-is-long", "the cluster has no shared secret, or another one"),
-            ("your-secret-key", "everybody knows"),
-            ("short", "has 5 characters, which can be guessed"),
+            ("another-one-that-is-long", "the shared secret (AUTH_SECRET) is wrong or is not set"),
+            ("your-secret-key", "publicly documented"),
+            ("short", "has 5 characters, but ENABLE_AUTH requires"),
         ):
             other.environment["AUTH_SECRET"] = secret
             other.start()
@@ -282,13 +282,13 @@ def test_a_secret_is_told_to_the_right_cluster_alone(kraken: str) -> None:
             token = cluster.token()
             agent.environment = {"KRAKEN_JOIN": f"{host}:{server.server_port}", "KRAKEN_TOKEN": token}
             agent.start()
-            assert agent.wait_exit() == 3 and "is not of the cluster that made the token, and was told nothing" in agent.log_text(), agent.log_text()
+            assert agent.wait_exit() == 3 and "is not in the cluster that issued the token, so the token was not sent" in agent.log_text(), agent.log_text()
             assert not Stranger.told
             # One that shows the right authority is not of it.
             with open(os.path.join(cluster.pki, "ca.crt"), encoding="utf-8") as file:
                 Stranger.authority = file.read()
             agent.start()
-            assert agent.wait_exit() == 3 and "is not good" in agent.log_text(), agent.log_text()
+            assert agent.wait_exit() == 3 and "cannot verify the certificate of" in agent.log_text(), agent.log_text()
             assert not Stranger.told
             # Who knows no shared secret is told none either.
             with open(os.path.join(elsewhere, "ca.crt"), encoding="utf-8") as file:

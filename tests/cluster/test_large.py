@@ -1,4 +1,4 @@
-"""Large blobs: no more memory for being large, no change of leader while they come. Long: with --full."""
+"""Large blobs: no more memory for being large, no change of leader while they come."""
 import hashlib
 import threading
 import time
@@ -48,10 +48,10 @@ def test_a_blob_needs_no_more_memory_for_being_large(kraken):
     assert max(differences) < 10, differences
 
 
-@pytest.mark.long
+@pytest.mark.parametrize("megabytes", [pytest.param(200, marks=pytest.mark.full), pytest.param(2000, marks=pytest.mark.long)])
 @pytest.mark.alone
 @pytest.mark.timeout(1800)
-def test_five_pushes_of_2_gb_at_once_change_no_leader(kraken):
+def test_five_pushes_at_once_change_no_leader(kraken, megabytes):
     with Cluster(kraken, nodes=3, max_replica=2) as cluster:
         cluster.start()
         wait_until_leaders_rest(cluster.nodes)
@@ -61,7 +61,7 @@ def test_five_pushes_of_2_gb_at_once_change_no_leader(kraken):
 
         def run(i):
             try:
-                push_large(cluster.nodes[i % 3], 2000, i)
+                push_large(cluster.nodes[i % 3], megabytes, i)
             except Exception as error:  # kept for the assertion below: a thread's own would be lost
                 failures.append(repr(error))
 
@@ -74,7 +74,7 @@ def test_five_pushes_of_2_gb_at_once_change_no_leader(kraken):
         assert not failures, failures
         changed = {shard: (before[shard], leader) for shard, leader in cluster.leaders().items() if before[shard] != leader}
         stalls = {f"origin{node.index}": node.log_text().count("raft.disk_stall stalled=true") for node in cluster.nodes}
-        print(f"  5 x 2 GB in {time.monotonic() - start:.0f} s, leaders changed: {len(changed)} of {len(before)}, stalls of the disk: {stalls}", flush=True)
+        print(f"  5 x {megabytes} MB in {time.monotonic() - start:.0f} s, leaders changed: {len(changed)} of {len(before)}, stalls of the disk: {stalls}", flush=True)
         # A machine whose disk does not answer for a second, whoever writes, is a reason to hand over, and none that the pushes gave.
         unasked = {shard: leaders for shard, leaders in changed.items() if not stalls[leaders[0]]}
         assert not unasked, unasked

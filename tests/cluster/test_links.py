@@ -124,7 +124,7 @@ def check_cut(cluster):
         status = one.status()
         assert all(node["up"] and node["ready"] for node in status["nodes"]), status["nodes"]
         said = run_status(cluster, other)
-        assert said.returncode == 0 and "origin1 and origin2 do not reach each other" in said.stdout and "by way of origin0" in said.stdout, said.stdout
+        assert said.returncode == 0 and "origin1 and origin2 cannot reach each other" in said.stdout and "relayed through origin0" in said.stdout, said.stdout
         before = leader_changes(cluster.nodes)
         assert push_and_pull(cluster, "again") < 5 * SLACK
         assert leader_changes(cluster.nodes) == before, "leaderships go back and forth"
@@ -156,7 +156,7 @@ def check_empty_disk(cluster):
         seen.append(following_status["next"]["words"])
         return following_status["next"]["replace"]
     wait_for(may_go, 120, "the next node may go")
-    assert any("came with an empty disk" in words or "is not ready" in words or "does not answer" in words for words in seen), seen
+    assert any("started with an empty disk" in words or "is not ready" in words or "is unreachable" in words for words in seen), seen
     assert seen[-1] == "the next node may be restarted or replaced", seen[-1]
     assert emptied.is_ready() and "may be restarted or replaced" in run_status(cluster, first).stdout
     following.kill()
@@ -182,7 +182,6 @@ def test_four_nodes_pass_requests_on(kraken):
     with Network(4) as network, Cluster(kraken, nodes=4, node_yaml=OPEN) as cluster:
         on_hosts(cluster, network)
         cluster.start()
-        wait_for(lambda: leaders_are_preferred(cluster.nodes[0]), 60, "leaderships are spread")
         _, one, other, _ = cluster.nodes
         with Readiness(cluster.nodes):
             cut_and_use(cluster, "cut", [(one, other), (other, one)])

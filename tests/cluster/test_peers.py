@@ -182,7 +182,7 @@ def test_switched_off_it_is_said_and_on_again_it_holds(kraken: str) -> None:
         for giver in (node, first):
             assert secret.first_bytes(giver, "") == secret.content[:100], giver.name
         (told,) = problems()
-        assert "private images go to whoever asks" in told and told in node.log_text(), told
+        assert "any peer can download private images" in told and told in node.log_text(), told
         node.kill()
         _, said = doctor(kraken, node.config)
         assert f"p2p.access: {told}" in said["note"], said
@@ -251,4 +251,4 @@ def test_a_fleet_comes_to_encrypt_its_pieces_host_by_host(kraken: str) -> None:
             assert blob.first_bytes(giver, good) == b"", f"{giver.name} gives a piece without TLS"
             assert blob.first_bytes(giver, good, tls=nameless) == b"", f"{giver.name} gives a piece to who has no certificate"
             assert blob.first_bytes(giver, "", tls=certified) == b"", "a certificate is no right to the blob"
-        wait_for(lambda: "comes without TLS" in node.log_text(), 30, "the log says why")
+        wait_for(lambda: "connected without TLS" in node.log_text(), 30, "the log says why")

@@ -127,7 +127,7 @@ def test_stocks_files_and_options_start_a_node_and_an_agent(kraken):
             cluster.wait_ready([process])
             for word in ("nginx is ignored", "--zone: Ignored" if process is node else "--cluster: Ignored"):
                 wait_for(lambda word=word, process=process: word in process.log_text(), 30, f"the log has {word}")
-        assert "an entry of backends names no backend" in node.log_text()
+        assert "backend entry has no backend type" in node.log_text()
         agent.registry_port = 17000
         digest = node.push_blob("library/x", b"x" * 100_000)
         assert agent.pull_blob("library/x", digest) == b"x" * 100_000

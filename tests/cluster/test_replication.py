@@ -183,7 +183,7 @@ def test_replicate_sends_what_was_pushed_before_there_was_a_remote(kraken):
         two.clusters[0].start()
         words = [kraken, "replicate", "--remote", "there", "--host", two.here.host]
         dry = subprocess.run([*words, "--dry-run"], capture_output=True, text=True, check=False)
-        assert dry.returncode == 0 and f"library/app:v1: {manifest} here, nothing there" in dry.stdout and "2 differ" in dry.stdout, dry
+        assert dry.returncode == 0 and f"library/app:v1: local {manifest}, remote missing" in dry.stdout and "2 differ" in dry.stdout, dry
         assert two.there.pull_manifest("library/app", "v1").status == 404
         assert subprocess.run(words, check=False).returncode == 0
         wait_for(lambda: has(two.there, "library/app", "v1", manifest), 20, "the tag is there")
@@ -192,7 +192,7 @@ def test_replicate_sends_what_was_pushed_before_there_was_a_remote(kraken):
         equal = subprocess.run([*words, "--dry-run"], capture_output=True, text=True, check=False)
         assert equal.returncode == 0 and " 0 differ" in equal.stdout, equal
         unknown = subprocess.run([*words[:3], "nobody", *words[4:]], capture_output=True, text=True, check=False)
-        assert unknown.returncode == 5 and "no remote nobody" in unknown.stderr, unknown
+        assert unknown.returncode == 5 and "remote nobody is not configured" in unknown.stderr, unknown
 
 
 def deleted_on_one_side(kraken, more):

@@ -72,9 +72,9 @@ def test_rules_and_repositories(kraken):
         assert first.get_tag("ci/app:pr-1").status == 200
         wait_for(lambda: len(lines_of(kraken, first, "--dry-run")[0]) == 3, 30, "all that is let go is old enough")
         would_go, sum_of_them = lines_of(kraken, first, "--dry-run")
-        assert len(would_go) == 3 and sum_of_them == "2 tags and 1 manifest would go", (would_go, sum_of_them)
+        assert len(would_go) == 3 and sum_of_them == "2 tags and 1 manifest would be deleted", (would_go, sum_of_them)
         wait_for(lambda: run(kraken, first, "retention", "run", "--dry-run").count(", pulled ") == 2, 120, "the pulls of both tags are written down")
-        assert "--yes does it unasked" in run(kraken, first, "retention", "run", code=1)
+        assert "pass `--yes` to delete" in run(kraken, first, "retention", "run", code=1)
         assert lines_of(kraken, second, "--dry-run")[0] == would_go, "nothing went yet"
         went, sum_of_them = lines_of(kraken, third, "--yes")
         assert went == would_go and sum_of_them == "2 tags and 1 manifest deleted", (went, sum_of_them)
@@ -82,10 +82,10 @@ def test_rules_and_repositories(kraken):
         assert tags_of(first, "other") == ["pr-0"]
         assert len(lines_of(kraken, first, "--yes")[0]) == 2, "the images of both tags"
 
-        assert "nobody to ask" in run(kraken, first, "repo", "rm", "other", code=1)
+        assert "cannot prompt for confirmation" in run(kraken, first, "repo", "rm", "other", code=1)
         assert "1 manifests deleted, with 1 tags" in run(kraken, second, "repo", "rm", "other", "--yes")
         assert third.registry("GET", "/v2/other/tags/list").status == 404
-        assert "no repository other" in run(kraken, first, "repo", "rm", "other", code=5)
+        assert "repository other not found" in run(kraken, first, "repo", "rm", "other", code=5)
         assert "protected tags" in run(kraken, first, "repo", "rm", "prod/app", "--yes", code=1)
         assert tags_of(second, "prod/app") == ["v1"]
         wait_for(lambda: not any(node.has_file(layer) for node in cluster.nodes), 60, "the disks have the room of the repository back")

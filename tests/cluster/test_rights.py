@@ -62,7 +62,7 @@ def test_the_page_as_it_is_typed(kraken: str) -> None:
         assert answers() == [401] * 3
         assert "group:team-a" not in typist.type("kraken user list")
         refused = typist.type(remove, code=5)
-        assert "no user alice" in refused, refused
+        assert "user alice not found" in refused, refused
 
 
 def test_a_node_that_was_away_goes_by_it_before_it_answers(kraken: str) -> None:

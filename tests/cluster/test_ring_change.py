@@ -240,7 +240,7 @@ def test_a_ring_that_waits_is_forced(kraken, profile):
         assert ring(staying[0])["epoch"] == 1, "not unless the operator insists"
         began = time.monotonic()
         forced = repair(cluster, "adopt", "--force", "--host", staying[0].host)
-        assert forced.returncode == 0 and forced.stdout.count("waives the waits") == 3, forced
+        assert forced.returncode == 0 and forced.stdout.count("skips the ring safety checks") == 3, forced
         wait_for(lambda: settled(staying, 2), 180, "the ring of two is settled")
         assert {one["label"] for one in ring(staying[0])["nodes"] if one["state"] == "active"} == {"origin0", "origin1"}, ring(staying[0])
         wait_for(lambda: "safe to stop" in ring(leaving).get("standing", ""), 60, "the node that leaves says that it may be stopped")
@@ -315,7 +315,7 @@ def test_an_admin_endpoint_says_why_it_refuses(kraken, profile):
         cluster.start()
         node = cluster.nodes[0]
         for target, status, words in (("/raft/release?shard=1", 409, "shard 1 is not fenced on origin0"),
-                                      ("/ring/replace?label=nobody", 404, "no node of the ring is called nobody")):
+                                      ("/ring/replace?label=nobody", 404, "node nobody is not in the ring")):
             answer = request("POST", node.host, 14002, target)
             assert answer.status == status and answer.body.decode() == words + "\n", (target, answer, answer.body)
         # As stock has it.
@@ -324,7 +324,7 @@ def test_an_admin_endpoint_says_why_it_refuses(kraken, profile):
 
 
 def test_clusters_of_one_two_four_and_five_nodes_say_what_they_promise(kraken, profile):
-    for count, said in ((1, "not the loss of its disk"), (2, "no write availability if either is down"), (4, "any one node may be down"), (5, "any one node may be down")):
+    for count, said in ((1, "not the loss of the disk"), (2, "no write availability if either is down"), (4, "any one node may be down"), (5, "any one node may be down")):
         with profile(kraken, nodes=count) as cluster:
             cluster.start()
             # A replica that is one entry behind at the moment counts as not ready.

@@ -165,7 +165,7 @@ def test_wrong_and_unknown_digests_are_refused_and_store_nothing(kraken):
         for answer in wrong:
             assert answer.status == 400 and answer.json()["errors"][0]["code"] == "DIGEST_INVALID", wrong
         unknown = node.registry("POST", uploads + "?digest-algorithm=sha384", body=b"")
-        assert unknown.status == 400 and "want sha256 or sha512" in unknown.body.decode(), unknown
+        assert unknown.status == 400 and "expected sha256 or sha512" in unknown.body.decode(), unknown
         assert statuses([node], "blobs", content) == statuses([node], "blobs", other) == statuses([node], "manifests", image) == {404}
 
 

@@ -77,7 +77,7 @@ def test_a_full_disk_is_told_in_the_same_words_everywhere(kraken: str) -> None:
                 restart(node)
             for node in cluster.nodes:
                 wait_for(lambda node=node: b"OK\npushes are refused" in request("GET", node.host, 14002, "/readyz").body, 60, f"{node.name} takes no pushes, and says so")
-                check_agreement(cluster, node, "no_pushes", f"below {section}.reserve, and no other node has room")
+                check_agreement(cluster, node, "no_pushes", f"below {section}.reserve, and the other nodes have no space")
             if section == "metadata":
                 assert full.put_tag("r/x:none", digest, timeout=20).status == 507
             else:
@@ -98,13 +98,13 @@ def test_only_what_is_true_is_promised(kraken: str) -> None:
         wait_for(lambda: promise in words(cluster, first), 60, "a whole cluster promises that")
         wait_for(lambda: all(node.metric("kraken_ring_settled") == 1 for node in cluster.nodes), 60, "it is settled")
         third.kill()
-        wait_for(lambda: "no other node may go down now (origin2 does not answer" in words(cluster, first), 60, "with one down none may follow")
+        wait_for(lambda: "no other node may go down now (origin2 is unreachable" in words(cluster, first), 60, "with one down none may follow")
         assert "any one node" not in words(cluster, second)
-        assert "Wrong:  origin2: does not answer" in words(cluster, first)
+        assert "Problem: origin2: unreachable" in words(cluster, first)
         second.kill()
         wait_for(lambda: first.metric("kraken_shards_without_leader") == 129 and first.metric("kraken_ready") == 0, 60, "there is no quorum")
         assert first.metric("kraken_problems", code="no_leader", severity="page") == 1
-        assert "shards without a leader (129 of them)" in words(cluster, first)
+        assert "shards without a leader (129 in total)" in words(cluster, first)
         for node in (second, third):
             node.start()
         cluster.wait_ready()

@@ -134,7 +134,7 @@ def test_a_pull_outlives_half_of_the_swarm_and_can_be_watched(kraken: str) -> No
                 file.write(text)
         digest = cluster.start().nodes[0].push_blob("r/x", random_bytes(64 * MIB, 2))
         first = cluster.agents[0]
-        assert "neither fetches nor gives" in swarm("ls", "--host", first.host)
+        assert "has no active torrents" in swarm("ls", "--host", first.host)
         results: dict[str, Any] = {}
         threads = [pull_in_thread(agent, digest, results, agent.name) for agent in cluster.agents]
         wait_for(lambda: torrent(first)["bytes_from_peers"], 60, "agents give to each other")
@@ -159,7 +159,7 @@ def test_a_pull_outlives_half_of_the_swarm_and_can_be_watched(kraken: str) -> No
         shown = swarm("replay", path, "--speed", "100", "--peers")
         print(shown[shown.rindex("repository") :])
         assert digest[:19] in shown and "MB/s" in shown and "(node)" in shown, shown
-        assert "line 1: it is not what an agent says" in swarm("replay", first.config, code=1)
+        assert "line 1: invalid swarm data" in swarm("replay", first.config, code=1)
 
 
 def test_kraken_pull_says_what_it_waits_for_and_what_came_from_peers(kraken: str) -> None:

@@ -153,11 +153,11 @@ def test_a_new_certificate_is_taken_without_a_cut_connection(kraken: str) -> Non
         received = answer.read(1_000_000)
 
         # The first of two files is copied: a key of another certificate changes nothing.
-        assert "is there already" in typist.type(issue, code=1)
+        assert "already exists" in typist.type(issue, code=1)
         typist.type(issue + " --out new")
         shutil.copy(os.path.join(typist.folder, "new", "node.key"), folder)
         node.process.send_signal(signal.SIGHUP)
-        wait_for(lambda: any("is not the key of" in text for text in problems()), 20, "status names the key")
+        wait_for(lambda: any("does not match certificate" in text for text in problems()), 20, "status names the key")
         assert shown() == before
         shutil.copy(os.path.join(typist.folder, "new", "node.crt"), folder)
         node.process.send_signal(signal.SIGHUP)
@@ -231,4 +231,4 @@ def test_released_nodes_to_tls_alone_without_a_failed_request(kraken: str) -> No
         cluster.configure(stranger, f"{{dir: {folders['node1']}}}")
         stranger.start()
         assert stranger.wait_exit() != 0
-        assert "want one of the node origin2" in stranger.log_text()
+        assert "but this node is origin2" in stranger.log_text()

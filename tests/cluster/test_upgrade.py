@@ -142,16 +142,16 @@ def test_released_folders_open_and_nodes_go_forth_and_back(kraken):
         replace(cluster, nodes[:2], new)
         code, said = rollout(new, nodes[0], "finish")
         assert code == 1 and "origin2 runs an older binary (version 1)" in said, (code, said)
-        assert "version 2 waits: origin2 runs an older binary" in rollout(new, nodes[0], "status")[1]
+        assert "version 2 is blocked: origin2 runs an older binary" in rollout(new, nodes[0], "status")[1]
         replace(cluster, nodes[2:], new)
         gap = writers.stop()
         print(f"  {writers.acknowledged()[0]} blobs written meanwhile; the longest pause of a client was {gap:.1f} s", flush=True)
         writers.check(nodes)
         check_promises(nodes, kept)
 
-        wait_for(lambda: "`kraken rollout finish` puts it into force" in rollout(new, nodes[1], "status")[1], 30, "every node is known to be new")
+        wait_for(lambda: "activate it with `kraken rollout finish`" in rollout(new, nodes[1], "status")[1], 30, "every node is known to be new")
         code, said = rollout(new, nodes[1], "finish")
-        assert code == 0 and "version 2 is in force" in said, (code, said)
+        assert code == 0 and "version 2 is active" in said, (code, said)
         for node in nodes:
             wait_for(lambda node=node: node.status()["rollout"]["version"] == 2, 30, f"{node.name} knows that version 2 is in force")
         assert rollout(new, nodes[0], "finish")[0] == 0, "to say it twice is no error"

@@ -166,7 +166,7 @@ def test_the_debian_package_is_installed_upgraded_and_purged(work: str) -> None:
     root.run("kraken", "pull", "127.0.0.1:15000/test/image:v1", "/tmp/again")
 
     said = root.run("apt-get", "purge", "-y", "kraken")
-    assert "/var/lib/kraken stays" in said, said
+    assert "kept /var/lib/kraken" in said, said
     assert processes_in(root) == [] and not os.path.exists(root.path("etc/kraken"))
     blobs = [name for _, _, names in os.walk(root.path("var/lib/kraken/blobs")) for name in names]
     pulled = os.listdir(root.path("tmp/again/blobs/sha256"))

@@ -9,7 +9,6 @@ namespace {
 
 using testing::HasSubstr;
 using testing::Not;
-using Tls = MysqlServer::Tls;
 
 TEST(ConnectionString, StocksFormIsRead) {
   const MysqlServer server = parse_mysql_server("user:pass@tcp(db.example:3307)/kraken?parseTime=True").value();
@@ -18,7 +17,7 @@ TEST(ConnectionString, StocksFormIsRead) {
   EXPECT_EQ(server.host, "db.example");
   EXPECT_EQ(server.port, 3307);
   EXPECT_EQ(server.database, "kraken");
-  EXPECT_EQ(server.tls, Tls::kIfOffered);
+  EXPECT_EQ(server.tls, MysqlServer::Tls::kIfOffered);
 }
 
 TEST(ConnectionString, WhatIsLeftOutIsAsInGosDriver) {
@@ -38,14 +37,14 @@ TEST(ConnectionString, APasswordMayHaveAnyCharacter) {
     ASSERT_TRUE(server) << password;
     EXPECT_EQ(server->password, password);
     EXPECT_EQ(server->host, "db");
-    EXPECT_EQ(server->tls, Tls::kVerified);
+    EXPECT_EQ(server->tls, MysqlServer::Tls::kVerified);
   }
 }
 
 TEST(ConnectionString, ParametersThatMeanSomethingHereAreTaken) {
   const auto server =
       parse_mysql_server("/x?tls=skip-verify&timeout=5s&readTimeout=1m&loc&&allowCleartextPasswords=true").value();
-  EXPECT_EQ(server.tls, Tls::kUnverified);
+  EXPECT_EQ(server.tls, MysqlServer::Tls::kUnverified);
   EXPECT_EQ(server.timeout, std::chrono::seconds(5));
   EXPECT_EQ(server.read_timeout, std::chrono::minutes(1));
   EXPECT_TRUE(server.clear_password);

@@ -327,7 +327,7 @@ auth: {gcs: {u: {gcs: {access_blob: hidden}}}}
 )");
   ASSERT_THAT(entries[0].wrong, IsEmpty());
   EXPECT_THAT(entries[0].ignored,
-              ElementsAre(HasSubstr("location of gcs means nothing here"), HasSubstr("buffer_guard of gcs means")));
+              ElementsAre(HasSubstr("location of the gcs backend is ignored"), HasSubstr("buffer_guard of the gcs backend is ignored")));
   EXPECT_EQ(entries[0].name, "gcs:images/root");
   const auto& settings = std::get<config::GcsBackend>(entries[0].settings);
   EXPECT_EQ(settings.access_blob.text, "hidden");
@@ -344,12 +344,12 @@ TEST(GcsSettings, SayWhatIsMissingOrNotInThisVersion) {
   };
   EXPECT_EQ(wrong("bucket: b, access_file: key.json, credentials: key"), "");
   EXPECT_EQ(wrong("bucket: b, endpoint: 'http://127.0.0.1:4443'"), "");
-  EXPECT_THAT(wrong("access_file: key.json"), HasSubstr("without `bucket`"));
-  EXPECT_THAT(wrong("bucket: b, access_file: f, access_blob: x"), HasSubstr("take one"));
+  EXPECT_THAT(wrong("access_file: key.json"), HasSubstr("requires `bucket`"));
+  EXPECT_THAT(wrong("bucket: b, access_file: f, access_blob: x"), HasSubstr("remove one"));
   EXPECT_EQ(wrong("bucket: b, credentials: instance"), "");
-  EXPECT_THAT(wrong("bucket: b, access_file: f, credentials: instance"), HasSubstr("take one"));
-  EXPECT_THAT(wrong("bucket: b, credentials: x"), HasSubstr("it is one of key, instance, web_identity"));
-  EXPECT_THAT(wrong("bucket: b, access_file: f, key_style: s3"), HasSubstr("it is docker or kraken"));
+  EXPECT_THAT(wrong("bucket: b, access_file: f, credentials: instance"), HasSubstr("remove one"));
+  EXPECT_THAT(wrong("bucket: b, credentials: x"), HasSubstr("use one of key, instance, web_identity"));
+  EXPECT_THAT(wrong("bucket: b, access_file: f, key_style: s3"), HasSubstr("use docker or kraken"));
 }
 
 }  // namespace

@@ -66,7 +66,7 @@ TEST(S3Settings, AreStocksAndNoSecretIsPrinted) {
                                                               "node.yaml", {}, doubts)
                                                .value());
   ASSERT_THAT(entries[0].wrong, ::testing::IsEmpty());
-  EXPECT_THAT(entries[0].ignored, ::testing::ElementsAre(HasSubstr("buffer_guard of s3 means nothing here")));
+  EXPECT_THAT(entries[0].ignored, ::testing::ElementsAre(HasSubstr("buffer_guard of the s3 backend is ignored")));
   EXPECT_EQ(entries[0].name, "s3:aws/images/root");
   const auto& settings = std::get<config::S3Backend>(entries[0].settings);
   EXPECT_EQ(settings.upload_part_size, 16U << 20);

@@ -36,7 +36,7 @@ def packages() -> str:
     with open(folder / "lock", "w", encoding="utf-8") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not (folder / "complete").exists():
-            subprocess.run([sys.executable, "-m", "pip", "install", "--quiet", "--target", str(folder), MOTO], check=True, stdout=sys.stderr)
+            subprocess.run([sys.executable, "-m", "pip", "install", "--quiet", "--no-compile", "--target", str(folder), MOTO], check=True, stdout=sys.stderr)
             (folder / "complete").touch()
     return str(folder)
 

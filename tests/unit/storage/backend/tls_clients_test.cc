@@ -146,14 +146,14 @@ TEST_F(CertificatesTest, WhatCannotBeMeantIsSaid) {
     return fmt::format("{}", fmt::join(read.wrong, "\n"));
   };
   EXPECT_THAT(wrong("{ca: a}"), IsEmpty());
-  EXPECT_THAT(wrong("{cert: a}"), HasSubstr("take one"));
-  EXPECT_THAT(wrong("{key: a}"), HasSubstr("a key and no `cert`"));
+  EXPECT_THAT(wrong("{cert: a}"), HasSubstr("remove one"));
+  EXPECT_THAT(wrong("{key: a}"), HasSubstr("tls.key without tls.cert"));
   EXPECT_THAT(wrong("{certificate: a}"),
-              HasSubstr("the tls \"certificate\"; it takes the files `ca`, `cert` and `key`"));
-  EXPECT_THAT(wrong("a"), HasSubstr("has a tls without"));
+              HasSubstr("tls key \"certificate\"; tls takes the file paths `ca`, `cert` and `key`"));
+  EXPECT_THAT(wrong("a"), HasSubstr("has an invalid `tls`"));
   const config::Backend testfs = entry("{namespace: .*, backend: {testfs: {addr: 'a:1'}}, tls: {ca: a}}");
   EXPECT_THAT(testfs.wrong, IsEmpty());
-  EXPECT_THAT(testfs.ignored, ::testing::ElementsAre(HasSubstr("tls means nothing to a testfs")));
+  EXPECT_THAT(testfs.ignored, ::testing::ElementsAre(HasSubstr("the testfs backend does not use TLS")));
 }
 
 }  // namespace
