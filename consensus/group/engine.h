@@ -162,6 +162,7 @@ class Engine {
     bool serving = false;
     bool stopped = false;      // diverged: see Output::conflict
     MonotonicTime next_return{};  // no leadership goes back to the preferred voter before: the last try came to nothing
+    MonotonicTime next_transfer{};  // earliest retry of a transfer that a cut link or a ring change requires
     // State digests.
     DigestVotes votes;
     std::map<raft::ReplicaId, Told> told;  // by others, of indexes that are not applied here yet

@@ -197,9 +197,9 @@ void Engine::look_at_adoption() {
   if (!adoption_waits_for_.empty() && adoption_waits_for_ != adoption_sentence_)
     log::info("raft.adoption", "epoch={} waits_for=\"{}\"", system_->epoch, adoption_waits_for_);
   adoption_sentence_ = adoption_waits_for_;
-  if (!decided.hand_over_to.empty() && now_ >= system->next_return) {
+  if (!decided.hand_over_to.empty() && now_ >= system->next_transfer) {
     log::info("raft.adoption", "epoch={} leads_instead={}", system_->epoch, decided.hand_over_to);
-    system->next_return = now_ + kHandOverPause;
+    system->next_transfer = now_ + kHandOverPause;
     transfer(kSystemShard, decided.hand_over_to);
     return;
   }

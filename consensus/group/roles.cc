@@ -56,7 +56,7 @@ void Engine::housekeeping() {
 void Engine::rebalance() {
   int moves = 16;
   for (const auto& group : groups_) {
-    if (!group || !group->serving || sick_ || now_ < group->next_return) continue;
+    if (!group || !group->serving || sick_ || now_ < std::max(group->next_return, group->next_transfer)) continue;
     // Who leads group 0 while another ring is wished for may have been asked to for its sake (Adoption::hand_over_to).
     if (group->shard == kSystemShard && (adopting_ || !adoption_waits_for_.empty())) continue;
     // Only one that votes can lead; while replicas move, nobody is preferred.
@@ -156,7 +156,7 @@ void Engine::lead_from_where_all_are_reached() {
   if (links_.cuts().empty() || !system_ || targets_.empty()) return;
   std::map<std::string, std::size_t> handed;
   for (const auto& group : groups_) {
-    if (!group || !group->serving || sick_ || draining_ || now_ < group->next_return || group->core.conf().joint()) continue;
+    if (!group || !group->serving || sick_ || draining_ || now_ < group->next_transfer || group->core.conf().joint()) continue;
     const std::vector<std::string> others = company(*group);
     std::size_t least = links_.cut_off(options_.label, others, kCutFor);
     if (least == 0) continue;
@@ -177,7 +177,7 @@ void Engine::lead_from_where_all_are_reached() {
     }
     if (!best) continue;
     ++handed[label_of(*best)];
-    group->next_return = now_ + kMakeRoomPause;
+    group->next_transfer = now_ + kMakeRoomPause;
     hand_over(*group, *best);
   }
   for (const auto& [label, shards] : handed) log::info("raft.make_room", "to={} shards={} Transferring leadership to a node that can reach nodes this one cannot", label, shards);
