@@ -343,7 +343,7 @@ Result<> check(const NodeConfig& config) {
   }
   for (const std::string& pattern : config.registry.sparse_indexes)
     if (auto parsed = RepositoryPattern::parse(pattern); !parsed)
-      return fail(Code::kInvalidArgument, "registry.sparse_indexes has {}; expected repository patterns, for example \"mirror/**\"", parsed.error().detail);
+      return fail(Code::kInvalidArgument, "registry.sparse_indexes: {}; an example is \"mirror/**\"", parsed.error().detail);
   KR_CHECK(members(config));
   return {};
 }

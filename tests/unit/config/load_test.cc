@@ -193,7 +193,7 @@ TEST_F(Load, BadValuesSayWhatWouldBeRight) {
 TEST_F(Load, SparseIndexesAreNamesOfRepositories) {
   EXPECT_EQ(node("registry: {sparse_indexes: [\"mirror/**\", library/app]}\n").registry.sparse_indexes,
             (std::vector<std::string>{"mirror/**", "library/app"}));
-  EXPECT_THAT(node_error("registry: {sparse_indexes: [\"^mirror/.+\"]}\n"), HasSubstr("registry.sparse_indexes has \"^mirror/.+\""));
+  EXPECT_THAT(node_error("registry: {sparse_indexes: [\"^mirror/.+\"]}\n"), HasSubstr("registry.sparse_indexes: invalid repository pattern \"^mirror/.+\""));
 }
 
 TEST_F(Load, AHashstateMustMakeSense) {

@@ -67,7 +67,7 @@ TEST_F(RetentionTest, AWrongRuleIsAnErrorThatNamesItsLine) {
       {"retention: [{repositories: [a], tags: [{match: a, keep: {}}]}]", "would delete every matching tag"},
       {"retention: [{repositories: [a], tags: [{match: a, keep: {newest: 0}}]}]", "a number from 1"},
       {"retention: [{repositories: [a], tags: [{match: a, keep: {oldest: 3d}}]}]",
-       "known are newest, pulled_within, pushed_within"},
+       "valid keys are newest, pulled_within, pushed_within"},
       {"retention: [{repositories: [a], tags: [{match: a, keep: {pulled_within: 14}}]}]", "pulled_within is \"14\""},
       {"retention: [{repositories: [a], untagged: {keep: {pushed_within: 30}}}]", "use a duration with a unit"},
       {"retention: [{repositories: [a], untagged: {keep: {newest: 3}}}]", "untagged must be {keep"},
