@@ -26,6 +26,7 @@ LAST_WORD = re.compile(r"(\w+)\s*$")
 NO_NAME = re.compile(r"(TEST\w*|TYPED_TEST\w*|INSTANTIATE\w*|template|extern|static_assert|using namespace|namespace(?!\s+\w+\s*=))\b")
 INCLUDE = re.compile(r'^#include ([<"](.+?)[>"])', re.MULTILINE)
 PROSE = re.compile(r"""'\\?.'|"(?:\\.|[^"\\\n])*"|//.*""")  # literals and comments
+FURTHER_CONSTANT = re.compile(r", (k[A-Z]\w*)(?: = |{)")
 LOCAL_CONSTANT = re.compile(r"^ +(?:static )?constexpr .*?(\w+)(?: =|[{[])", re.MULTILINE)
 QUALIFIED = re.compile(r"(?:\.|->|::)(\w+)")
 TEST_SUITE = re.compile(r"^\w*TEST\w*\((\w+)", re.MULTILINE)
@@ -125,7 +126,7 @@ def parse(path: Path) -> Source:
             head = re.split(r"[({=;\[]", line, maxsplit=1)[0]
             name = LAST_WORD.search(head)
             if name and not MEMBER.search(head):
-                (source.private if anonymous or line.startswith("static ") else source.public).add(name[1])
+                (source.private if anonymous or line.startswith("static ") else source.public).update([name[1], *FURTHER_CONSTANT.findall(line)])
     return source
 
 

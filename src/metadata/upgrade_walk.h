@@ -1,6 +1,6 @@
 #pragma once
-// The walk through a shard for what version 1 left behind, a step at a time (docs/design/blob-lifecycle.md, "Collection"). No entry
-// of version 1 left a task that collects.
+// The walk through a shard for what version 1 left behind, a step at a time (docs/design/blob-lifecycle.md,
+// "Collection"). No entry of version 1 left a task that collects.
 //
 //   1. What the shard's indexes name becomes a manifest of its repository (complete_index.h).
 //   2. Once every shard has done that, the shard's blobs that nothing refers to get their tasks.

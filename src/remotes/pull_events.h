@@ -1,6 +1,6 @@
 #pragma once
-// Tells those endpoints of pulls that want it (docs/guides/webhooks.md), from memory: no pull waits for an endpoint, and
-// what does not fit while one fails is dropped.
+// Tells those endpoints of pulls that want it (docs/guides/webhooks.md), from memory: no pull waits for an endpoint,
+// and what does not fit while one fails is dropped.
 //
 // Threads: `add` any; start and stop any but a loop. Lifetime: stop() before the references go.
 

@@ -92,7 +92,7 @@ def test_what_was_deleted_by_mistake_comes_back(kraken):
             assert [digest_of(node.pull_manifest("team/a", tag).body) for tag in ("v1", "latest", manifest)] == [manifest, other, manifest]
             assert node.pull_blob("team/a", digest_of(layer)) == layer
         assert "team/a has no recently deleted tags" in repo(first, "deleted", "team/a")
-        assert "names " + other in repo(first, "undelete", "team/a:latest", code=1)
+        assert "references " + other in repo(first, "undelete", "team/a:latest", code=1)
         assert "tag team/a:v9 has no recent deletion to undo" in repo(first, "undelete", "team/a:v9", code=5)
 
 

@@ -31,7 +31,7 @@ def test_each_file_keeps_its_private_names(grouped, tmp_path):
     # Without the renaming, the second file would silently call the first one's overload.
     [group] = grouped(
         file("constexpr int kMax = 1;", "constexpr int size(int) { return kMax; }", public="static_assert(size(0) == 1);"),
-        file("constexpr int kMax{2};", "constexpr int size(long) { return kMax; }", public="static_assert(size(0) == 2);"),
+        file("constexpr int kMin{0}, kMax{2};", "constexpr int size(long) { return kMax; }", public="static_assert(size(0) == 2);"),
         file("struct kMax {};"),
         file("using kMax = int;", public="int size(int) { return 3; }"),
     )

@@ -1,7 +1,7 @@
-// What nothing needs any more goes (docs/design/blob-lifecycle.md, "Collection"). Nobody searches for it: the entry after which a
-// blob may be needed by nothing adds a task, whose key stands beside the blob's row, so that a blob has one at most.
-// What was pushed before version 2 has no such row, and no task but for its delete by name, until the shard's walk has
-// come to blobs.
+// What nothing needs any more goes (docs/design/blob-lifecycle.md, "Collection"). Nobody searches for it: the entry
+// after which a blob may be needed by nothing adds a task, whose key stands beside the blob's row, so that a blob has
+// one at most. What was pushed before version 2 has no such row, and no task but for its delete by name, until the
+// shard's walk has come to blobs.
 
 #include <algorithm>
 

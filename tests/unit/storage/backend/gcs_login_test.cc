@@ -326,8 +326,8 @@ backends:
 auth: {gcs: {u: {gcs: {access_blob: hidden}}}}
 )");
   ASSERT_THAT(entries[0].wrong, IsEmpty());
-  EXPECT_THAT(entries[0].ignored,
-              ElementsAre(HasSubstr("location of the gcs backend is ignored"), HasSubstr("buffer_guard of the gcs backend is ignored")));
+  EXPECT_THAT(entries[0].ignored, ElementsAre(HasSubstr("location of the gcs backend is ignored"),
+                                              HasSubstr("buffer_guard of the gcs backend is ignored")));
   EXPECT_EQ(entries[0].name, "gcs:images/root");
   const auto& settings = std::get<config::GcsBackend>(entries[0].settings);
   EXPECT_EQ(settings.access_blob.text, "hidden");

@@ -1,5 +1,5 @@
-// A repository deletes a blob: what its readers and others see, and when the blob goes (docs/design/blob-lifecycle.md, "Deleting a
-// blob").
+// A repository deletes a blob: what its readers and others see, and when the blob goes (docs/design/blob-lifecycle.md,
+// "Deleting a blob").
 
 #include <gtest/gtest.h>
 
