@@ -333,7 +333,7 @@ void add_process(Table<C>& table) {
   KR_OPTION(threads.loops, number(0, 256, "Number of event loop threads; 0 starts one per core.", "the host is shared"));
   KR_OPTION(threads.files, number(1, 64, "Threads for file reads, writes and hashing.", "the host has many disks, or disks with deep queues"));
   KR_OPTION(threads.files_queue, number(1, 1'000'000, "Maximum queued file operations. Further requests get 503."));
-  KR_OPTION(http.connections_max, number(1, 1'000'000, "Maximum connections per port. Further connections get 503."));
+  KR_OPTION(http.connections_max, number(1, 1'000'000, "Maximum connections per port. A further connection replaces an idle one, or gets 503 if all are in use."));
   KR_OPTION(http.header_bytes, bytes(1 * kKiB, 1 * kMiB, "Maximum size of the request line and headers. Larger requests get 431."));
   KR_OPTION(http.header_timeout, time(kMillisecond, kHour, "Timeout for receiving request headers."));
   KR_OPTION(http.idle_timeout, time(kMillisecond, 24 * kHour, "Time after which an idle connection is closed."));

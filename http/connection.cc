@@ -125,12 +125,12 @@ Connection::Connection(Core& core, Set& set, net::Socket socket, bool refused)
   if (!ec) remote_address_ = text_of(remote.address());
   const auto local = wire_.socket.local_endpoint(ec);
   if (!ec) local_port_ = local.port();
-  set_.insert(this);
+  set_.push_back(*this);
   core_.probe.connection_opened();
 }
 
 Connection::~Connection() {
-  set_.erase(this);
+  set_.erase(set_.iterator_to(*this));
   (refused_ ? core_.refusals : core_.connections).fetch_sub(1);
   core_.probe.connection_closed();
 }
@@ -203,6 +203,7 @@ Result<> Connection::parse_buffered(std::size_t& header_bytes) {
 }
 
 net::Task<void> Connection::read_head() {
+  set_.splice(set_.end(), set_, set_.iterator_to(*this));
   head_ = RequestHead{};
   head_status_ = 0;
   parser_.emplace(head_.headers, core_.limits.header_bytes);

@@ -2,12 +2,13 @@
 // One connection of a Server: reads requests, runs their handlers, is their Exchange. Private to http/.
 // Threads: its loop only, but for Core's atomics.
 
+#include <boost/intrusive/list.hpp>
+
 #include <array>
 #include <atomic>
 #include <memory>
 #include <optional>
 #include <string>
-#include <unordered_set>
 
 #include "http/server.h"
 #include "http/wire.h"
@@ -57,10 +58,10 @@ struct Core {
   std::atomic<std::size_t> refusals{0};  // connections beyond the limit that are being told so
 };
 
-class Connection final : public Exchange {
+class Connection final : public Exchange, public boost::intrusive::list_base_hook<> {
  public:
-  /// The connections of one loop; a connection enters and leaves itself.
-  using Set = std::unordered_set<Connection*>;
+  /// The connections of one loop, least recently used first; a connection enters and leaves itself.
+  using Set = boost::intrusive::list<Connection>;
 
   /// `refused`: there are too many already, and its first request is answered so.
   Connection(Core& core, Set& set, net::Socket socket, bool refused);
@@ -70,7 +71,9 @@ class Connection final : public Exchange {
 
   /// Until the connection is over.
   net::Task<void> serve();
-  /// The server is stopping: ends now if it is between requests, else after this one.
+  /// It has served a request, and waits for the next.
+  bool is_between_requests() const { return idle_ && !fresh_ && !close_; }
+  /// Ends now if it is between requests, else after this one.
   void close_if_idle();
 
   const RequestHead& request() const override { return head_; }

@@ -13,6 +13,7 @@
 #include "http/errors.h"
 #include "src/base/assert.h"
 #include "src/base/log.h"
+#include "src/net/deadline.h"
 #include "src/net/listen.h"
 #include "src/net/loop.h"
 #include "src/net/scope.h"
@@ -60,6 +61,14 @@ struct Server::Impl {
     accepting.spawn("http.accept", accept(*acceptors.back()));
   }
 
+  /// Makes room for a new connection. False: all of this loop's connections are in use.
+  static net::Task<bool> close_longest_idle(Place& place) {
+    const auto idle = std::ranges::find_if(place.connections, &Connection::is_between_requests);
+    if (idle == place.connections.end()) co_return false;
+    idle->close_if_idle();
+    co_return true;
+  }
+
   net::Task<void> accept(net::Acceptor& acceptor) {
     const auto is_full = [this] { return core.connections.load() >= core.limits.connections_max; };
     for (;;) {
@@ -76,9 +85,15 @@ struct Server::Impl {
         KR_CO_CHECK(co_await net::sleep_for(kAcceptPause));
         continue;
       }
-      const bool refused = is_full();
+      bool refused = is_full();
+      for (std::size_t tried = 0; refused && tried < places.size(); ++tried) {
+        Place& other = *places[evictions++ % places.size()];
+        const auto closed = co_await net::on(other.scope.executor(), close_longest_idle(other));
+        refused = !closed.value_or(false);
+      }
       if (refused) core.probe.connection_refused();
       hand_to(*place, *std::move(socket), refused);
+      if (core.stopping.load()) co_return Result<>{};  // the cancellation may have gone to close_longest_idle
     }
   }
 
@@ -107,7 +122,7 @@ struct Server::Impl {
     }
     for (auto& place : places)
       boost::asio::post(place->scope.executor(), [p = place.get()] {
-        for (auto* connection : p->connections) connection->close_if_idle();
+        for (auto& connection : p->connections) connection.close_if_idle();
       });
     for (auto& place : places)
       place->scope.stop_and_wait(std::max(Duration::zero(), deadline - system_clock().monotonic()));
@@ -117,6 +132,7 @@ struct Server::Impl {
   Core core;
   std::vector<std::unique_ptr<net::Acceptor>> acceptors;
   std::vector<std::unique_ptr<Place>> places;
+  std::size_t evictions = 0;  // attempts; the loops take turns
   bool stopped = false;
   net::Scope accepting;
 };

@@ -42,7 +42,7 @@ struct Limits {
   // So much of an answer may lie unread in the buffers of both kernels before we learn that the client reads: they tell of room in steps.
   std::uint64_t unread_bytes = 2u << 20;
   std::size_t drain_bytes = 256 * 1024;  // of a body that nobody read, to keep the connection; beyond: it closes
-  std::size_t connections_max = 4096;    // of all loops; beyond: a new one gets 503 and is closed
+  std::size_t connections_max = 4096;    // of all loops; beyond: a new one replaces an idle one, or else gets 503
   std::size_t refusals_max = 256;        // that get their 503 at a time; further ones wait in the kernel's queue
 };
 

@@ -201,7 +201,7 @@ TEST_F(LimitsTest, BeyondTheConnectionLimitANewOneGets503) {
   RawClient first(port());
   RawClient second(port());
   for (auto* client : {&first, &second}) {
-    ASSERT_TRUE(client->send("GET /a HTTP/1.1\r\nHost: x\r\n\r\n"));
+    ASSERT_TRUE(client->send("GET /a HTTP/1.1\r\nHost: x\r\n\r\nGET /a"));  // the next request has begun, so it is not idle
     EXPECT_EQ(200, client->read_reply().status);
   }
   RawClient third(port());
@@ -218,6 +218,18 @@ TEST_F(LimitsTest, BeyondTheConnectionLimitANewOneGets503) {
   bool was_reset = true;
   EXPECT_EQ("", fourth.read_to_end(&was_reset));
   EXPECT_FALSE(was_reset);
+}
+
+TEST_F(LimitsTest, AtTheConnectionLimitANewOneReplacesTheLongestIdle) {
+  serve(Limits{.connections_max = 16});
+  const auto get = [](RawClient& client) { return client.send("GET /a HTTP/1.1\r\nHost: x\r\n\r\n") ? client.read_reply().status : 0; };
+  RawClient active(port());
+  std::vector<std::unique_ptr<RawClient>> idle;
+  for (int i = 0; i < 50; ++i) {
+    ASSERT_EQ(200, get(active)) << i;
+    ASSERT_EQ(200, get(*idle.emplace_back(std::make_unique<RawClient>(port())))) << i;
+  }
+  EXPECT_NE(200, get(*idle.front()));
 }
 
 TEST_F(LimitsTest, ConnectionsThatNobodyCanRefuseNowWaitForTheirTurn) {
