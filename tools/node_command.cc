@@ -254,7 +254,8 @@ Result<config::Loaded<config::AgentConfig>> load_agent(config::LoadOptions& opti
 /// Null: its certificate is none of the cluster's making.
 Result<std::unique_ptr<agent::Joining>> joining_of(const config::AgentConfig& config, const Words& words, std::string shared_secret, net::FilePool& pool) {
   if (config.tls.dir.empty() || !config.tls.server.cert.path.empty()) return nullptr;
-  agent::Joining::Options options{.nodes = agent::nodes_to_join(config, words.join), .folder = config.tls.dir, .label = config.agent.label, .token = std::nullopt, .shared_secret = std::move(shared_secret)};
+  const auto nodes = [config, named = words.join] { return agent::nodes_to_join(config, named); };
+  agent::Joining::Options options{.nodes = nodes, .folder = config.tls.dir, .label = config.agent.label, .token = std::nullopt, .shared_secret = std::move(shared_secret)};
   if (options.label.empty()) options.label = config::host_identity().hostname;
   if (!words.token.empty()) {
     KR_TRY(options.token, JoinToken::parse(words.token));

@@ -15,6 +15,7 @@
 #include "src/agent/blobs.h"
 #include "src/agent/cluster.h"
 #include "src/agent/condition.h"
+#include "src/agent/known_nodes.h"
 #include "src/agent/neighbours.h"
 #include "src/agent/peer_access.h"
 #include "src/agent/preload.h"
@@ -68,7 +69,8 @@ constexpr const char* kReferrersName = "_referrers";
 constexpr const char* kAliasesName = "_sha512";
 constexpr const char* kPeerAccessName = "_access";
 
-Result<std::unique_ptr<Hosts>> hosts_of(const config::AgentConfig::Hosts& own, const config::Cluster& cluster, std::uint16_t port, const Hosts::FailuresPtr& failures) {
+Result<std::unique_ptr<Hosts>> hosts_of(const config::AgentConfig::Hosts& own, const config::Cluster& cluster, std::uint16_t port, const Hosts::FailuresPtr& failures,
+                                        const std::shared_ptr<KnownNodes>& known) {
   std::vector<net::HostPort> fixed;
   for (const std::string& text : own.hosts) {
     KR_TRY(auto host, net::parse_host_port(text));
@@ -80,7 +82,7 @@ Result<std::unique_ptr<Hosts>> hosts_of(const config::AgentConfig::Hosts& own, c
       auto host = net::parse_host_port(text);
       fixed.push_back({host ? host->host : text, port});
     }
-    if (!fixed.empty()) return std::make_unique<Hosts>(std::move(fixed), failures);
+    if (!fixed.empty()) return std::make_unique<Hosts>(std::move(fixed), failures, known);
   }
   if (!cluster.dns.empty()) return std::make_unique<Hosts>(cluster.dns, port, net::resolver(), 30s, failures);
   return std::make_unique<Hosts>(std::vector<net::HostPort>{});
@@ -88,10 +90,11 @@ Result<std::unique_ptr<Hosts>> hosts_of(const config::AgentConfig::Hosts& own, c
 
 Result<ClusterHosts> cluster_hosts(const config::AgentConfig& config) {
   ClusterHosts hosts;
+  hosts.known = std::make_shared<KnownNodes>(config);
   const auto failures = std::make_shared<Failures>();
-  KR_TRY(hosts.trackers, hosts_of(config.tracker, config.cluster, kTrackerPort, failures));
-  KR_TRY(hosts.build_indexes, hosts_of(config.build_index, config.cluster, kBuildIndexPort, failures));
-  KR_TRY(hosts.origins, hosts_of({}, config.cluster, kOriginPort, failures));
+  KR_TRY(hosts.trackers, hosts_of(config.tracker, config.cluster, kTrackerPort, failures, hosts.known));
+  KR_TRY(hosts.build_indexes, hosts_of(config.build_index, config.cluster, kBuildIndexPort, failures, hosts.known));
+  KR_TRY(hosts.origins, hosts_of({}, config.cluster, kOriginPort, failures, hosts.known));
   if (hosts.trackers->empty() || hosts.build_indexes->empty())
     return fail(Code::kInvalidArgument, "no cluster is configured for the agent; set cluster.hosts to one or more nodes, for example [10.0.0.1, 10.0.0.2]");
   return hosts;
@@ -148,6 +151,7 @@ class Running final : public Agent {
         pool_(pool),
         storage_(std::move(storage)),
         client_(pool, within_cluster(certificates_)),
+        known_nodes_(hosts.known),
         cluster_(client_, std::move(hosts)),
         tag_memory_(std::filesystem::path(config_.cache_dir()) / kTagsName),
         tags_(cluster_, tag_memory_, pool, loops.at(0).executor(), config_.agent.tags == registry::kTagsWithoutQuorum),
@@ -275,6 +279,10 @@ class Running final : public Agent {
         auto learn = [this, &told] { return peer_access_.learn(*told); };
         if (const auto learned = co_await pool_.run(learn); !learned) log::warn("agent.peer_access_unknown", "error=\"{}\"", learned.error().to_string());
       }
+      if (told && known_nodes_) {
+        auto learn = [this, &told] { return known_nodes_->learn(*told); };
+        if (const auto learned = co_await pool_.run(learn); !learned) log::warn("agent.nodes_not_stored", "error=\"{}\"", learned.error().to_string());
+      }
       const bool well = (told || told.error().code == Code::kNotFound) && seen.not_ready.empty();
       const Duration pause = well ? kPresence : again;
       again = well ? Duration(1s) : std::min<Duration>(again * 2, kPresence);
@@ -338,6 +346,7 @@ class Running final : public Agent {
   net::FilePool& pool_;
   std::unique_ptr<Storage> storage_;
   http::Client client_;
+  std::shared_ptr<KnownNodes> known_nodes_;
   Cluster cluster_;
   TagMemory tag_memory_;
   TagLookup tags_;

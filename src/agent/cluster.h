@@ -24,6 +24,7 @@ struct ClusterHosts {
   std::unique_ptr<Hosts> trackers;
   std::unique_ptr<Hosts> build_indexes;
   std::unique_ptr<Hosts> origins;  // empty where only stock's lists are given: nothing comes straight from a holder
+  std::shared_ptr<KnownNodes> known = nullptr;  // what the three fall back on; null: nothing is learned
 };
 
 class Cluster final : public p2p::Announcer {
@@ -70,8 +71,7 @@ class Cluster final : public p2p::Announcer {
   net::Task<void> answers();
   /// The whole of a small blob from a node that holds it, checked against its digest. kTooLarge beyond.
   net::Task<std::string> blob(std::string ns, Digest digest, std::uint64_t bytes_max);
-  /// [offset, offset + bytes) of a blob from a node that holds it, unchecked. Another `attempt` begins with another node.
-  net::Task<std::string> part(std::string ns, Digest digest, std::uint64_t offset, std::uint64_t bytes, std::size_t attempt);
+  net::Task<std::string> part(std::string ns, Digest digest, std::uint64_t offset, std::uint64_t bytes, std::size_t attempt) override;
   /// The whole of a blob that the cluster is still getting, as it comes: an answer with its length. kPending: it has to be whole first.
   net::Task<http::ClientResponse> coming(std::string ns, Digest digest);
   /// The same of a blob that a client is pushing to some node. kNotFound: none says so soon. With HEAD, kPending is the other answer.

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "src/agent/known_nodes.h"
+
 namespace kraken::agent {
 
 using namespace std::chrono_literals;
@@ -60,6 +62,7 @@ net::Task<std::vector<net::HostPort>> Hosts::in_order(std::size_t key) {
   if (hosts_.empty()) co_return fail(Code::kUnavailable, "no cluster host is configured; set cluster.hosts");
   std::vector<net::HostPort> order = hosts_;
   std::ranges::rotate(order, order.begin() + static_cast<std::ptrdiff_t>(key % order.size()));
+  if (known_) known_->append_to(order, order.front().port, key);
   // Last of all who failed in this very role: a host may have several ports of it.
   const auto rank_of = [this, at = now()](const net::HostPort& host) {
     return failures_->has(text_of(host), at) ? 2 : failures_->has(host.host, at) ? 1 : 0;

@@ -14,6 +14,8 @@
 
 namespace kraken::agent {
 
+class KnownNodes;
+
 /// Who failed lately. For twice as long each time in a row, a minute at most.
 class Failures {
  public:
@@ -33,8 +35,10 @@ class Failures {
 class Hosts {
  public:
   using FailuresPtr = std::shared_ptr<Failures>;
-  explicit Hosts(std::vector<net::HostPort> fixed, FailuresPtr failures = std::make_shared<Failures>())
-      : hosts_(std::move(fixed)), failures_(std::move(failures)) {}
+  /// `known`, unless null, are tried after `fixed`, on the same port.
+  explicit Hosts(std::vector<net::HostPort> fixed, FailuresPtr failures = std::make_shared<Failures>(),
+                 std::shared_ptr<const KnownNodes> known = nullptr)
+      : hosts_(std::move(fixed)), failures_(std::move(failures)), known_(std::move(known)) {}
   /// The addresses of `name`, with this port. It is looked up again and again beside the requests: only the first ones
   /// wait for DNS, and the last known hosts stay for as long as it gives no others. `names` outlives it.
   Hosts(std::string name, std::uint16_t port, net::Resolver& names = net::resolver(),
@@ -58,6 +62,7 @@ class Hosts {
   std::mutex mutex_;
   std::vector<net::HostPort> hosts_;
   const FailuresPtr failures_;
+  const std::shared_ptr<const KnownNodes> known_;
 };
 
 }  // namespace kraken::agent

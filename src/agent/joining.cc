@@ -8,6 +8,7 @@
 #include "config/host.h"
 #include "http/client.h"
 #include "http/errors.h"
+#include "src/agent/known_nodes.h"
 #include "src/base/file.h"
 #include "src/base/log.h"
 #include "src/base/rng.h"
@@ -183,7 +184,9 @@ net::Task<void> Joining::take(const json& answer, std::vector<net::PemFile> trus
 
 net::Task<void> Joining::ask_all(bool renews) {
   Error last{Code::kInvalidArgument, "no node is configured; pass --join HOST or set cluster.hosts"};
-  for (const net::HostPort& node : options_.nodes) {
+  const auto list = [this]() -> Result<std::vector<net::HostPort>> { return options_.nodes(); };
+  KR_CO_TRY(const auto nodes, co_await pool_.run(list));
+  for (const net::HostPort& node : nodes) {
     auto done = co_await net::with_deadline(kTryMax, renews ? renew_at(node) : join_at(node), "join");
     if (done) co_return Result<>{};
     last = std::move(done).error();
@@ -274,6 +277,7 @@ std::vector<net::HostPort> nodes_to_join(const config::AgentConfig& config, cons
     add(named, true);
     std::ranges::rotate(nodes, nodes.end() - 1);
   }
+  KnownNodes(config).append_to(nodes, kPort, random_seed());
   return nodes;
 }
 

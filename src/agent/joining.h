@@ -23,9 +23,9 @@ namespace kraken::agent {
 class Joining {
  public:
   struct Options {
-    std::vector<net::HostPort> nodes;  // any of them will do
-    std::string folder;                // tls.dir: agent.key, agent.crt, ca.crt
-    std::string label;                 // the name that the cluster is to know this host by
+    std::function<std::vector<net::HostPort>()> nodes;  // any of them will do; may block
+    std::string folder;                                 // tls.dir: agent.key, agent.crt, ca.crt
+    std::string label;                                  // the name that the cluster is to know this host by
     std::optional<JoinToken> token;
     std::string shared_secret;  // "": none
   };

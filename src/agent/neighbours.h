@@ -16,6 +16,10 @@ class Neighbours final : public p2p::Announcer {
   net::Task<MetaInfo> metainfo(std::string ns, Digest digest) override {
     return cluster_.metainfo(std::move(ns), digest);
   }
+  net::Task<std::string> part(std::string ns, Digest digest, std::uint64_t offset, std::uint64_t bytes,
+                              std::size_t attempt) override {
+    return cluster_.part(std::move(ns), digest, offset, bytes, attempt);
+  }
 
  private:
   p2p::Announcer& cluster_;

@@ -197,9 +197,13 @@ void Node::Impl::make_servers() {
   http::add_health(index_routes, ready);
   http::Router tracker_routes;
   tracker::add_routes(tracker_routes, tracker);
-  std::function<std::string()> peers;
-  if (gate_) peers = [this] { return checks_peers_ ? "on" : "off"; };
-  tracker::add_agents_route(tracker_routes, agents_, std::move(peers));
+  tracker::add_agents_route(tracker_routes, agents_, [this] {
+    tracker::ClusterInfo info;
+    const auto ring = ring_.get();
+    for (const auto& member : ring->members()) info.nodes.push_back(ring_.host_of(member.label).value_or(member.host));
+    if (gate_) info.peer_access = checks_peers_ ? "on" : "off";
+    return info;
+  });
   http::add_health(tracker_routes, ready);
   http::Router proxy_routes;
   proxy::add_routes(proxy_routes, proxy);

@@ -1,5 +1,5 @@
 #pragma once
-// Announcer: what a scheduler asks of the trackers. Origins have none.
+// Announcer: what a scheduler asks of the cluster. Origins have none.
 
 #include <string>
 #include <vector>
@@ -31,6 +31,8 @@ class Announcer {
   virtual net::Task<AnnounceReply> announce(InfoHash infohash, Digest digest, PeerInfo self, Claim claim) = 0;
   /// kNotFound where the cluster has no such blob; waits while the tracker says that it is still being fetched.
   virtual net::Task<MetaInfo> metainfo(std::string ns, Digest digest) = 0;
+  /// [offset, offset + bytes) of a blob from a node that holds it, unchecked. Another `attempt` begins with another node.
+  virtual net::Task<std::string> part(std::string ns, Digest digest, std::uint64_t offset, std::uint64_t bytes, std::size_t attempt) = 0;
 };
 
 }  // namespace kraken::p2p

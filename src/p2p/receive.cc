@@ -158,17 +158,44 @@ void Scheduler::Impl::judge(const LinkPtr& link, const PiecePayload& payload, co
     session->swarm.piece_bad(now(), link->id, piece);  // which closes it
     return breach(peer, {Breach::kBadPiece, fmt::format("checksum mismatch in piece {}", piece)});
   }
-  (peer.origin ? totals.bytes_from_origins : totals.bytes_from_peers) += payload.length;
-  (peer.origin ? counters.from_origins : counters.from_peers).add(static_cast<double>(payload.length));
-  (peer.origin ? session->bytes_from_origins : session->bytes_from_peers) += payload.length;
+  count_received(*session, peer.origin, payload.length);
   link->bytes_from += payload.length;
   if (!peer.origin) session->contributors.insert(peer.peer_id);
   session->torrent->checks().arrived(piece, receipt.sums);
   session->midstates->decode(session->metainfo().piece_offset(piece), payload.length, payload.midstates);
   session->swarm.piece_good(now(), link->id, piece);
-  session->progress_at = session->used_at = now();
-  advance_prefix(*session);
-  session->changed.notify();
+  note_progress(*session);
+}
+
+net::Task<void> Scheduler::Impl::store_piece(SessionPtr session, std::uint32_t piece, std::string_view content) {
+  const auto receipt = std::make_shared<Receipt>();
+  for (std::uint64_t offset = session->metainfo().piece_offset(piece); !content.empty();) {
+    if (receipt->pending == kJobsMax) KR_CO_CHECK(co_await until_landed(receipt, kJobsFew));
+    KR_CO_TRY(auto buffer, co_await buffers.acquire());
+    const std::size_t bytes = content.copy(buffer.span().data(), BufferPool::kBufferBytes);
+    content.remove_prefix(bytes);
+    const auto chunk = std::make_shared<Chunk>(Chunk{std::move(buffer), bytes, offset, content.empty(), piece, session->torrent, receipt});
+    while (!session->failed && !post_chunk(*session->writer, chunk)) KR_CO_CHECK(co_await net::sleep_for(2ms));
+    offset += bytes;
+  }
+  KR_CO_CHECK(co_await until_landed(receipt, 0));
+  if (!receipt->written) fail_session(session, receipt->written.error().within("writing a piece"));
+  if (session->failed) co_return std::unexpected(*session->failed);
+  session->torrent->checks().arrived(piece, receipt->sums);
+  session->moved_at.store(now(), std::memory_order_relaxed);
+  co_return Result<>{};
+}
+
+void Scheduler::Impl::count_received(Session& session, bool from_origin, std::uint64_t bytes) {
+  (from_origin ? totals.bytes_from_origins : totals.bytes_from_peers) += bytes;
+  (from_origin ? counters.from_origins : counters.from_peers).add(static_cast<double>(bytes));
+  (from_origin ? session.bytes_from_origins : session.bytes_from_peers) += bytes;
+}
+
+void Scheduler::Impl::note_progress(Session& session) {
+  session.progress_at = session.used_at = now();
+  advance_prefix(session);
+  session.changed.notify();
 }
 
 }  // namespace kraken::p2p

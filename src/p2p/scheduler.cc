@@ -20,6 +20,7 @@ constexpr Duration kGivingFor = 2s;  // a peer that takes piece after piece asks
 Metrics::Metrics()
     : from_origins(metrics::counter("kr_p2p_received_bytes_total", "Piece bytes received and verified, by source", {{"from", "origin"}})),
       from_peers(metrics::counter("kr_p2p_received_bytes_total", "Piece bytes received and verified, by source", {{"from", "peer"}})),
+      fallback(metrics::counter("kraken_p2p_fallback_bytes_total", "Piece bytes fetched from nodes over HTTP because a peer-to-peer download stalled")),
       given(metrics::counter("kr_p2p_given_bytes_total", "Piece bytes sent to peers")),
       pieces_given(metrics::counter("kr_p2p_given_pieces_total", "Pieces sent to peers")),
       bad_pieces(metrics::counter("kr_p2p_bad_pieces_total", "Received pieces that failed their checksum; their senders are banned")),

@@ -26,6 +26,7 @@ struct Metrics {
   Metrics();
   metrics::Counter& from_origins;
   metrics::Counter& from_peers;
+  metrics::Counter& fallback;
   metrics::Counter& given;
   metrics::Counter& pieces_given;
   metrics::Counter& bad_pieces;
@@ -103,6 +104,15 @@ struct Scheduler::Impl {
   /// Until the piece that was read last has its verdict.
   static net::Task<void> until_judged(LinkPtr link);
   net::Task<void> read_chunk(LinkPtr link, std::span<char> into);
+  /// Writes a whole piece whose checksum matched. A write error fails the session.
+  net::Task<void> store_piece(SessionPtr session, std::uint32_t piece, std::string_view content);
+  void count_received(Session& session, bool from_origin, std::uint64_t bytes);
+  /// The swarm has a new piece: wakes the readers and the hasher.
+  void note_progress(Session& session);
+
+  // --- fallback.cc
+  net::Task<void> fall_back(SessionPtr session, std::uint32_t piece);
+  net::Task<void> fetch_piece(SessionPtr session, std::uint32_t piece);
 
   net::Loop& loop;
   net::FilePool& pool;
@@ -125,6 +135,8 @@ struct Scheduler::Impl {
   std::map<Digest, std::set<PeerId>> suspects;  // who gave to a blob that came out wrong
   std::map<swarm::ConnectionId, LinkPtr> links;
   std::uint32_t handshakes = 0;                 // under way, inbound
+  std::uint32_t fetches = 0;                    // of the HTTP fallback, under way
+  net::Event fetch_done;
   std::uint32_t next_connection = 1;
   MonotonicTime denial_told{};                  // when the log last named a peer without a right
   net::Acceptor acceptor;

@@ -86,6 +86,7 @@ struct Session {
   std::uint64_t bytes_from_origins = 0;
   std::uint64_t bytes_from_peers = 0;
   std::uint64_t bytes_given = 0;
+  std::size_t failed_fetches = 0;              // of the HTTP fallback
   std::string announce_error;                  // of the last announce; "": it was answered
   TokenBucket egress;                          // of this torrent alone
   TokenBucket ingress;

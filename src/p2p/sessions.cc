@@ -166,6 +166,8 @@ void Scheduler::Impl::settle(const SessionPtr& session) {
         close(link);
       } else if (const auto* announcement = std::get_if<swarm::Announce>(&action)) {
         if (announcer != nullptr) scope.spawn("p2p.announce", announce(session, announcement->complete));
+      } else if (const auto* fetch = std::get_if<swarm::FetchPiece>(&action)) {
+        scope.spawn("p2p.fallback", fall_back(session, fetch->piece));
       }
     }
   }

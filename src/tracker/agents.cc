@@ -23,11 +23,12 @@ std::uint16_t port_of(const nlohmann::json& from) {
   return found != from.end() && found->is_number_unsigned() && *found <= UINT16_MAX ? found->get<std::uint16_t>() : 0;
 }
 
-net::Task<void> take(http::Exchange& exchange, Agents& agents, std::string access) {
+net::Task<void> take(http::Exchange& exchange, Agents& agents, ClusterInfo info) {
   KR_CO_TRY(const std::string body, co_await exchange.read_all(kBodyBytes));
   KR_CO_CHECK(agents.hear(body));
-  std::string told = access.empty() ? "{}\n" : fmt::format("{{\"p2p\":{{\"access\":\"{}\"}}}}\n", access);
-  co_return co_await exchange.reply(200, {{"Content-Type", "application/json"}}, std::move(told));
+  nlohmann::json response{{"nodes", info.nodes}};
+  if (!info.peer_access.empty()) response["p2p"]["access"] = info.peer_access;
+  co_return co_await exchange.reply(200, {{"Content-Type", "application/json"}}, response.dump() + "\n");
 }
 
 }  // namespace
@@ -71,11 +72,9 @@ std::vector<Agents::Agent> Agents::list() const {
   return out;
 }
 
-void add_agents_route(http::Router& router, Agents& agents, std::function<std::string()> access) {
+void add_agents_route(http::Router& router, Agents& agents, std::function<ClusterInfo()> info) {
   router.add(http::Method::kPost, "/agents", http::Need::a_name(),
-             [&agents, access = std::move(access)](http::Exchange& exchange) {
-               return take(exchange, agents, access ? access() : std::string());
-             });
+             [&agents, info = std::move(info)](http::Exchange& exchange) { return take(exchange, agents, info()); });
 }
 
 }  // namespace kraken::tracker

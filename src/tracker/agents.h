@@ -4,8 +4,8 @@
 //
 //   POST /agents   {"name", "address", "port"?, "problem"?}   here I am with my API, and what I wait for
 //                  {"name", "address", "leaves": true}   I stop
-//   200 {"p2p": {"access": "on" | "off"}?}, by which an agent knows whether its peers have to show a right to what they
-//   fetch, or 400 with a sentence. Nodes of earlier releases answer 404, and then nobody is listed.
+//   200 {"nodes": [HOST, ...], "p2p": {"access": "on" | "off"}?}: see ClusterInfo. Or 400 with an error message.
+//   Nodes of earlier releases answer 404, or leave out "nodes".
 //
 // In memory, of the node that was told: one that restarts hears of its agents within half a minute. Threads: any.
 
@@ -60,7 +60,13 @@ class Agents {
   std::map<std::pair<std::string, std::string>, Told> agents_;  // by name and address
 };
 
-/// `access` is p2p.access, asked each time; empty: nobody is asked who he is.
-void add_agents_route(http::Router& router, Agents& agents, std::function<std::string()> access = {});
+/// What an agent learns from the response.
+struct ClusterInfo {
+  std::vector<std::string> nodes;  // the ring's hosts
+  std::string peer_access;         // p2p.access; empty if authentication is disabled
+};
+
+/// `info` is called for each request, on any loop.
+void add_agents_route(http::Router& router, Agents& agents, std::function<ClusterInfo()> info);
 
 }  // namespace kraken::tracker

@@ -14,7 +14,9 @@ constexpr Duration kHolderTurn = std::chrono::seconds(2);
 
 /// One at a time, the same for everybody at first, so that few copies leave the holders.
 void choose_holders(std::vector<PeerInfo>& holders, const Handout& handout) {
-  if (handout.complete_known >= kSwarmEstablished && handout.peers_known >= kPeersFew) {
+  // The recorded seeders may all be gone, so an agent that is still asking after one turn gets a holder in any case.
+  if (handout.complete_known >= kSwarmEstablished && handout.peers_known >= kPeersFew &&
+      handout.asker_age < kHolderTurn) {
     holders.clear();
   } else if (holders.size() > 1) {
     const auto turn = static_cast<std::size_t>(std::max<std::int64_t>(handout.asker_age / kHolderTurn, 0)) +

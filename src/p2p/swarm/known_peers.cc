@@ -64,14 +64,32 @@ std::vector<PeerInfo> KnownPeers::choose(MonotonicTime now, const Options& optio
   prefer_own_zone(candidates, options);
   if (candidates.size() > count) candidates.resize(count);
   std::vector<PeerInfo> chosen;
-  for (Known* known : candidates) {
-    known->dialing = true;
-    known->dialed_leecher = !known->info.complete && !known->info.origin;
-    ++dialing_;
-    if (known->dialed_leecher) ++dialing_leechers_;
-    chosen.push_back(known->info);
-  }
+  for (Known* known : candidates) chosen.push_back(begin_dial(*known));
   return chosen;
+}
+
+std::optional<PeerInfo> KnownPeers::choose_node() {
+  Known* best = nullptr;
+  for (auto& [id, known] : known_) {
+    if (!known.info.origin || banned(id)) continue;
+    if (known.dialing || known.connected) return std::nullopt;
+    if (best == nullptr || known.paused_at < best->paused_at) best = &known;
+  }
+  if (best == nullptr) return std::nullopt;
+  return begin_dial(*best);
+}
+
+std::size_t KnownPeers::downloaders() const {
+  const auto downloads = [](const auto& entry) { return !entry.second.info.origin && !entry.second.info.complete; };
+  return static_cast<std::size_t>(std::ranges::count_if(known_, downloads));
+}
+
+PeerInfo KnownPeers::begin_dial(Known& known) {
+  known.dialing = true;
+  known.dialed_leecher = !known.info.complete && !known.info.origin;
+  ++dialing_;
+  if (known.dialed_leecher) ++dialing_leechers_;
+  return known.info;
 }
 
 /// Of other zones only as many are left as this host is to have, and those come first: without them a zone would get

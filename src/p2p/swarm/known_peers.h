@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <vector>
 
@@ -35,6 +36,10 @@ class KnownPeers {
   /// Up to `count` that may be dialled now, by chance; they count as being dialled from now on. `lonely`: nobody useful
   /// is connected, so those that failed are tried again sooner, and complete ones first.
   std::vector<PeerInfo> choose(MonotonicTime now, const Options& options, std::size_t count, bool lonely, Rng& rng);
+  /// The node that failed longest ago, whatever its pause; none while one is connected or being dialled.
+  std::optional<PeerInfo> choose_node();
+  /// Agents that were last reported as incomplete.
+  std::size_t downloaders() const;
   std::size_t dialing() const { return dialing_; }
   /// Of these, agents that were not complete when the tracker named them.
   std::size_t dialing_leechers() const { return dialing_leechers_; }
@@ -61,6 +66,7 @@ class KnownPeers {
     MonotonicTime not_before{};
   };
   void prefer_own_zone(std::vector<Known*>& candidates, const Options& options) const;
+  PeerInfo begin_dial(Known& known);
   void dial_ended(Known& known);
   static void pause(MonotonicTime now, const Options& options, Known& known, Duration duration);
 

@@ -36,6 +36,7 @@ Swarm::Swarm(Options options, PeerId self, Bitfield have, bool is_verified, bool
       self_(self),
       rng_(seed),
       peers_(self),
+      stall_(~seed),
       holder_(verified_ ? 0 : have_.size(), kNobody),
       receiver_(verified_ ? 0 : have_.size(), kNobody),
       interval_(options.announce_interval),
@@ -96,6 +97,7 @@ void Swarm::take(std::vector<Action>& into) {
 
 void Swarm::start(MonotonicTime now) {
   started_ = true;
+  stall_.reset(now);
   if (!dials_ || verified_) return;
   announcing_ = true;
   actions_.emplace_back(Announce{.complete = false});
@@ -146,7 +148,9 @@ bool Swarm::connected(MonotonicTime now, ConnectionId id, const PeerInfo& peer, 
     close(now, connections_.id(at), CloseReason::kDuplicate, Duration::zero());
     break;
   }
-  if (connections_.size() >= options_.connections_max) return false;
+  // Peers that deliver nothing must not take the place of the node that a stalled download has dialled.
+  const bool is_rescue = outgoing && peer.origin && stall_.is_stalled(now);
+  if (connections_.size() >= options_.connections_max + (is_rescue ? 1 : 0)) return false;
 
   Connection connection;
   connection.peer_id = peer.peer_id;
@@ -294,6 +298,7 @@ void Swarm::payload_progress(MonotonicTime now, ConnectionId id) {
   Connection* connection = connections_.find(id);
   if (connection == nullptr) return;
   connection->heard = connection->paid = now;
+  stall_.bytes_arrived(now);
   connection->suspect = false;
 }
 
@@ -319,6 +324,11 @@ void Swarm::piece_good(MonotonicTime now, ConnectionId id, std::uint32_t piece) 
   }
   connection->paid = connection->last_piece = now;
   connection->forget_request(piece);
+  stall_.reset(now);
+  add_piece(now, id, piece);
+}
+
+void Swarm::add_piece(MonotonicTime now, ConnectionId from, std::uint32_t piece) {
   receiver_[piece] = kNobody;
   holder_[piece] = kNobody;
   choice_.set_open(piece, false);
@@ -328,7 +338,7 @@ void Swarm::piece_good(MonotonicTime now, ConnectionId id, std::uint32_t piece) 
   for (std::size_t at = 0; at < connections_.size(); ++at) {
     Connection& neighbour = connections_[at];
     if (neighbour.bitfield.test(piece) && neighbour.useful_pieces > 0) --neighbour.useful_pieces;
-    if (connections_.id(at) != id) actions_.emplace_back(SendHave{connections_.id(at), piece});
+    if (connections_.id(at) != from) actions_.emplace_back(SendHave{connections_.id(at), piece});
   }
   ask_all(now);
 }
@@ -458,6 +468,7 @@ void Swarm::tick(MonotonicTime now) {
   for (const std::uint32_t piece : choice_.awaited(now, options_.hurry_after, have_)) hurry(now, piece);
   ask_all(now);
   dial(now);
+  watch_stall(now);
   if (dials_ && !announcing_ && announce_at_ <= now) {
     announcing_ = true;
     actions_.emplace_back(Announce{.complete = false});

@@ -23,6 +23,7 @@
 #include "src/p2p/swarm/options.h"
 #include "src/p2p/swarm/piece_choice.h"
 #include "src/p2p/swarm/silence.h"
+#include "src/p2p/swarm/stall.h"
 
 namespace kraken::p2p::swarm {
 
@@ -61,7 +62,11 @@ struct Close {
 struct Announce {
   bool complete;
 };
-using Action = std::variant<Dial, SendRequest, SendCancel, SendHave, SendComplete, Close, Announce>;
+/// Get the piece from a node over HTTP; then call `claim_fetched` if it arrived intact, and `fetch_ended` in any case.
+struct FetchPiece {
+  std::uint32_t piece;
+};
+using Action = std::variant<Dial, SendRequest, SendCancel, SendHave, SendComplete, Close, Announce, FetchPiece>;
 
 enum class DialFailure : std::uint8_t {
   kRefused,   // closed without an answer to the handshake: full, as stock says it
@@ -128,6 +133,10 @@ class Swarm {
   void piece_bad(MonotonicTime now, ConnectionId id, std::uint32_t piece);
   /// It was to be discarded, or this host could not store it (disk).
   void payload_dropped(MonotonicTime now, ConnectionId id, std::uint32_t piece);
+  /// Takes a fetched piece away from the connections, so that the caller may write it. False: it is here already.
+  bool claim_fetched(std::uint32_t piece);
+  /// `succeeded`: the piece is on disk.
+  void fetch_ended(MonotonicTime now, std::uint32_t piece, bool succeeded);
   /// Every piece is here and the SHA-256 of the whole matched.
   void verified(MonotonicTime now);
 
@@ -172,8 +181,10 @@ class Swarm {
 
  private:
   static constexpr std::uint32_t kNobody = UINT32_MAX;
+  static constexpr std::uint32_t kFallback = UINT32_MAX - 1;  // stands for a connection while a fetched piece is written
 
   void learn(Connection& connection, std::uint32_t piece);
+  void add_piece(MonotonicTime now, ConnectionId from, std::uint32_t piece);
   void ask_all(MonotonicTime now);
   bool ask(MonotonicTime now, ConnectionId id, Connection& connection);
   void request(MonotonicTime now, ConnectionId id, Connection& connection, std::uint32_t piece);
@@ -183,6 +194,7 @@ class Swarm {
   void release(ConnectionId id, std::uint32_t piece);
   void drop(MonotonicTime now, ConnectionId id, Duration pause);
   void dial(MonotonicTime now);
+  void watch_stall(MonotonicTime now);
   void watch_silence(MonotonicTime now);
   bool watch_trickle(MonotonicTime now, ConnectionId id, Connection& connection);
   bool take_away(ConnectionId id, Connection& connection);
@@ -204,6 +216,7 @@ class Swarm {
   Rng rng_;
   KnownPeers peers_;
   Silence silence_;
+  Stall stall_;
   std::vector<std::uint32_t> holder_;    // piece -> connection that it is asked of
   std::vector<std::uint32_t> receiver_;  // piece -> connection whose bytes are being written
   std::vector<std::size_t> order_;       // of ask_all, kept for its room

@@ -34,6 +34,7 @@ void Swarm::withdraw(ConnectionId id, Connection& connection, std::uint32_t piec
 
 /// A reader waits for this piece: it is asked for out of turn, and of another where its giver is late.
 void Swarm::hurry(MonotonicTime now, std::uint32_t piece) {
+  if (holder_[piece] == kFallback) return;
   const ConnectionId holder(holder_[piece]);
   Connection* late = connections_.find(holder);
   const auto moves = std::ranges::count(moved_, piece);

@@ -1,11 +1,11 @@
 # The swarm as it ships over simulated links; scripts/bench swarm-sim runs it too.
 kraken_library(kraken_swarm_sim
-  SOURCES fleet.cc record.cc report.cc shape.cc transfer.cc
+  SOURCES fleet.cc outage.cc record.cc report.cc shape.cc transfer.cc
   DEPS kraken_src_p2p_swarm kraken_src_tracker_handout nlohmann_json::nlohmann_json)
 kraken_optimize(kraken_swarm_sim)
 kraken_executable(swarm_sim SOURCES main.cc DEPS kraken_swarm_sim CLI11::CLI11)
 
-kraken_unit_test(unit_tests_sim_swarm SOURCES fleet_test.cc DEPS kraken_swarm_sim)
+kraken_unit_test(unit_tests_sim_swarm SOURCES fleet_test.cc outage_test.cc DEPS kraken_swarm_sim)
 # A smaller fleet, to the bars of the whole one. With sanitizers the unit test runs the same code over fewer hosts.
 if(NOT KRAKEN_SANITIZE)
   add_test(NAME sim_swarm_fleet COMMAND swarm_sim fleet --hosts 100)

@@ -66,10 +66,11 @@ Fleet::Fleet(Shape shape, std::uint64_t seed)
                        .first_pieces = static_cast<std::uint32_t>(std::ceil(pieces * shape_.first_share)),
                        .holders = {}});
   }
-  const std::uint32_t all = shape_.origins + shape_.hosts;
+  const std::uint32_t all = shape_.origins + shape_.hosts + shape_.departed_seeders;
   hosts_.reserve(all);
   members_.reserve(all * layers_.size());
   for (std::uint32_t number = 0; number < all; ++number) add_host(number);
+  if (shape_.restart_at) queue_.at(kBegin + *shape_.restart_at, Kind::kRestart, 0);
 }
 
 void Fleet::add_host(std::uint32_t number) {
@@ -91,6 +92,12 @@ void Fleet::add_host(std::uint32_t number) {
   }
   if (origin) {
     host.joined = true;
+    return;
+  }
+  if (number >= shape_.origins + shape_.hosts) {
+    host.gone = true;
+    host.silent = number % 2 == 0;
+    for (const Layer& layer : layers_) index_.announce(layer.infohash, {}, {host.id, "host", 1, false, true}, 0);
     return;
   }
   host.missing = static_cast<std::uint32_t>(layers_.size());
@@ -185,6 +192,11 @@ void Fleet::happen(const Queue::Event& event) {
       return arrived(a, b);
     case Kind::kChecked:
       return checked(a, b);
+    case Kind::kRestart:
+      return restart_nodes();
+    case Kind::kFetched:
+    case Kind::kFetchFailed:
+      return fetch_ended(a, b, kind == Kind::kFetched && nodes_are_up());
   }
 }
 
@@ -291,6 +303,8 @@ void Fleet::carry_out(std::uint32_t number, const swarm::Action& action) {
     queue_.after(kHandshakeTakes, Kind::kDial, number, to);
   } else if (const auto* announce = std::get_if<swarm::Announce>(&action)) {
     queue_.after(kTrackerTakes, Kind::kAnnounce, number, announce->complete ? 1 : 0);
+  } else if (const auto* wanted = std::get_if<swarm::FetchPiece>(&action)) {
+    fetch(number, wanted->piece);
   }
 }
 
@@ -298,6 +312,7 @@ void Fleet::carry_out(std::uint32_t number, const swarm::Action& action) {
 
 void Fleet::announce(std::uint32_t number, bool complete) {
   Member& member = members_[number];
+  if (!nodes_are_up()) return member.swarm.announce_failed(queue_.now());
   const Layer& layer = layers_[number % layers_.size()];
   const PeerInfo self{hosts_[member.host].id, "host", 1, false, complete};
   auto handout = index_.announce(layer.infohash, {}, self, complete ? 0 : kHandedOut);
@@ -314,7 +329,8 @@ void Fleet::dial(std::uint32_t from, std::uint32_t to) {
   const Host& here = hosts_[opener.host];
   const Host& there = hosts_[acceptor.host];
   if (here.gone) return;
-  if (there.gone) return queue_.after(there.silent ? kDialTimeout : 0s, Kind::kDialLost, from, to);
+  const bool is_closed = there.origin && !(nodes_are_up() && shape_.nodes_accept_peers);
+  if (there.gone || is_closed) return queue_.after(there.silent ? kDialTimeout : 0s, Kind::kDialLost, from, to);
   const auto end = static_cast<std::uint32_t>(ends_.size());
   ends_.push_back({.member = to, .host = acceptor.host});
   ends_.push_back({.member = from, .host = opener.host});

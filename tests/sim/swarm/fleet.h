@@ -47,6 +47,7 @@ struct Measured {
   std::uint64_t discarded = 0;  // pieces that came twice
   std::uint64_t taken_away = 0;
   std::uint64_t connections = 0;  // ever made
+  std::uint64_t fetches = 0;      // HTTP requests for pieces
   std::uint64_t events = 0;
 };
 
@@ -60,24 +61,27 @@ class Fleet {
 
  private:
   enum class Kind : std::uint32_t {
-    kJoin,      // host
-    kTick,      // member
-    kGive,      // host: an upload may be blocked
-    kChange,    // host: it slows down or vanishes
-    kTrickle,   // host: some bytes of what it gives slowly have come
-    kAnnounce,  // member, whether complete: at the tracker
-    kHandout,   // member: the tracker's answer is there
-    kDial,      // member, member: the handshake
-    kDialLost,  // member, member: nobody answered
-    kHangUp,    // end: the other side closed
-    kRequest,   // end, piece
-    kCancel,    // end, piece
-    kComplete,  // end
-    kNews,      // note: pieces announced
-    kSent,      // end: the uplink is free again
-    kCrossed,   // end, parcel: it has passed the link between zones
-    kArrived,   // end, parcel
-    kChecked,   // end, parcel: a piece's sum was looked at
+    kJoin,         // host
+    kTick,         // member
+    kGive,         // host: an upload may be blocked
+    kChange,       // host: it slows down or vanishes
+    kTrickle,      // host: some bytes of what it gives slowly have come
+    kAnnounce,     // member, whether complete: at the tracker
+    kHandout,      // member: the tracker's answer is there
+    kDial,         // member, member: the handshake
+    kDialLost,     // member, member: nobody answered
+    kHangUp,       // end: the other side closed
+    kRequest,      // end, piece
+    kCancel,       // end, piece
+    kComplete,     // end
+    kNews,         // note: pieces announced
+    kSent,         // end: the uplink is free again
+    kCrossed,      // end, parcel: it has passed the link between zones
+    kArrived,      // end, parcel
+    kChecked,      // end, parcel: a piece's sum was looked at
+    kRestart,      // of all nodes
+    kFetched,      // member, piece
+    kFetchFailed,  // member, piece
   };
   using Queue = EventQueue<Kind>;
 
@@ -181,6 +185,12 @@ class Fleet {
   void trickle(std::uint32_t host);
   void checked(std::uint32_t end, std::uint32_t parcel);
 
+  // outage.cc
+  void restart_nodes();
+  bool nodes_are_up() const { return queue_.now() >= nodes_up_at_; }
+  void fetch(std::uint32_t member, std::uint32_t piece);
+  void fetch_ended(std::uint32_t member, std::uint32_t piece, bool succeeded);
+
   // record.cc
   void write_look(Duration since_begin);
 
@@ -194,7 +204,7 @@ class Fleet {
   Clock clock_;
   tracker::PeerIndex index_;
   std::vector<Layer> layers_;
-  std::vector<Host> hosts_;      // origins first
+  std::vector<Host> hosts_;      // origins first, departed seeders last
   std::vector<Member> members_;  // host * layers + layer
   std::vector<End> ends_;
   std::vector<Note> notes_;
@@ -206,6 +216,7 @@ class Fleet {
   std::uint64_t quantum_bytes_;
   std::uint32_t quanta_a_piece_;
   std::uint32_t unfinished_ = 0;  // hosts
+  MonotonicTime nodes_up_at_{};
   Measured result_;
   std::ostream* recording_ = nullptr;
   Duration look_every_{};

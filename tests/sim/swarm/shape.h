@@ -42,6 +42,11 @@ struct Shape {
   double slow_to = 0.01;
   double vanish = 0;  // share of the hosts that are gone at some time before the floor, half of them without a word
 
+  std::uint32_t departed_seeders = 0;  // that the tracker still lists; dials to half of them time out
+  std::optional<Duration> restart_at;  // of all nodes and their trackers
+  Duration restart_takes{};
+  bool nodes_accept_peers = true;  // false: only their HTTP ports are reachable
+
   std::uint32_t zones = 1;   // hosts by turns; origins are all in the first
   bool knows_zones = true;   // each host has agent.zone
   double between_zones = 0;  // of what the hosts of one zone can send, each way

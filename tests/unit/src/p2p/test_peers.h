@@ -116,6 +116,9 @@ class FileStore final : public PieceStore {
 /// Hands out everybody who was added or has announced, and a capability where a test says which.
 class MemoryTracker final : public Announcer {
  public:
+  net::Task<std::string> part(std::string, Digest, std::uint64_t, std::uint64_t, std::size_t) override {
+    co_return fail(Code::kUnavailable, "these tests have no HTTP fallback");
+  }
   void add(const InfoHash& infohash, PeerInfo peer) {
     std::scoped_lock lock(mutex_);
     peers_[infohash][peer.peer_id] = std::move(peer);

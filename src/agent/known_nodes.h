@@ -1,0 +1,37 @@
+#pragma once
+// KnownNodes: the ring's hosts, as a node last reported them in its response to this agent's heartbeat. They are tried
+// after the configured hosts, so that an agent that was given one node does not depend on it. The list is kept on disk,
+// and is dropped if the configured hosts change: they may belong to another cluster. Threads: any.
+
+#include <cstdint>
+#include <filesystem>
+#include <mutex>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "config/config.h"
+#include "src/net/dial.h"
+
+namespace kraken::agent {
+
+class KnownNodes {
+ public:
+  /// Reads the stored list; an unreadable one counts as empty. Blocks.
+  explicit KnownNodes(const config::AgentConfig& config);
+
+  /// Takes the list from a heartbeat response; one without a list changes nothing. Blocks, and fails if the list cannot
+  /// be stored. One caller at a time.
+  Result<> learn(std::string_view response);
+  /// Appends the nodes that `hosts` lacks, starting with the one that `key` selects.
+  void append_to(std::vector<net::HostPort>& hosts, std::uint16_t port, std::size_t key) const;
+
+ private:
+  const std::filesystem::path file_;
+  const std::vector<std::string> configured_;
+  std::vector<std::string> stored_;
+  mutable std::mutex mutex_;  // guards nodes_
+  std::vector<std::string> nodes_;
+};
+
+}  // namespace kraken::agent

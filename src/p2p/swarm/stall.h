@@ -1,0 +1,49 @@
+#pragma once
+// Stall: decides when a download that makes no progress turns to the nodes. It first dials one; if that does not help,
+// it fetches pieces over HTTP, one at a time, until peers deliver again. Delays are random and grow, so that a fleet
+// does not arrive all at once. Pure. Threads: one owner.
+
+#include <cstddef>
+
+#include "src/base/clock.h"
+#include "src/base/rng.h"
+
+namespace kraken::p2p::swarm {
+
+class Stall {
+ public:
+  explicit Stall(std::uint64_t seed) : rng_(seed), rank_(rng_.unit()) {}
+
+  /// The download began, or a peer delivered a whole piece.
+  void reset(MonotonicTime now);
+  /// A peer sent part of a piece.
+  void bytes_arrived(MonotonicTime now) { last_bytes_ = now; }
+
+  bool is_stalled(MonotonicTime now) const;
+  bool should_dial(MonotonicTime now) const { return is_stalled(now) && now >= dial_.at; }
+  void dialed(MonotonicTime now) { dial_.postpone(now, rng_); }
+
+  /// `downloaders`: other hosts known to want the blob. The more there are, the wider their first fetches are spread:
+  /// one that fetches supplies the rest.
+  bool should_fetch(MonotonicTime now, std::size_t downloaders) const;
+  void fetch_began() { is_fetching_ = true; }
+  void fetch_ended(MonotonicTime now, bool succeeded);
+
+ private:
+  struct Backoff {
+    MonotonicTime at{};
+    Duration pause{};
+    void postpone(MonotonicTime now, Rng& rng);
+  };
+  Duration stalled_for(MonotonicTime now) const;
+
+  Rng rng_;
+  double rank_;  // this host's place in the spread, from 0 to 1
+  MonotonicTime last_bytes_{};
+  MonotonicTime last_piece_{};
+  Backoff dial_;
+  Backoff fetch_;
+  bool is_fetching_ = false;
+};
+
+}  // namespace kraken::p2p::swarm
