@@ -406,7 +406,7 @@ def test_it_does_not_start_where_nobody_can_be_known(kraken: str) -> None:
             ("no certificate", lambda text: re.sub(r"tls: .*\n", "", text), "access needs tls.dir"),
             ("plain allowed", lambda text: re.sub(r"tls: {", "tls: {server: {disabled: true}, ", text), "access cannot be combined with tls.server.disabled"),
             ("an unknown right", lambda text: text.replace("may: [admin]", "may: [fly]"), 'unknown permission "fly"'),
-            ("an unknown group", lambda text: text.replace("group:agents", "group:team-a"), '"group:team-a" is nobody'),
+            ("an unknown group", lambda text: text.replace("group:agents", "group:team-a"), '"group:team-a" cannot match any user'),
             ("no file", lambda text: text.replace(users, "/nowhere"), "/nowhere"),
         ):
             with open(node.config, "w", encoding="utf-8") as file:
