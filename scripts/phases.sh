@@ -14,7 +14,7 @@ phase() {
   say "==> $PHASE"
   # Not `command || ...`, which would turn off `set -e` inside a function.
   set +e
-  { time (set -e && "${@:2}" 2>&3 3>&-); } 3>&2 2>>"$phase_dir/times"
+  { time { (set -e && "${@:2}") 2>&3 3>&-; }; } 3>&2 2>>"$phase_dir/times"
   [ $? -eq 0 ] || echo "$PHASE" >>"$phase_dir/failed"
   set -e
 }

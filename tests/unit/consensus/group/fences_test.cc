@@ -283,6 +283,7 @@ TEST(DiskDeathTest, ASyncThatDoesNotComeBackEndsTheProcess) {
 
 // ---- nodes that are paused
 
+#ifndef KRAKEN_SANITIZED  // a bar on time
 TEST(Pause, WhatAPausedLeaderWasAskedIsAskedOfTheNextAtOnce) {
   ClusterOptions options{.shards = 8};
   options.timings.beat = 30ms;
@@ -314,6 +315,7 @@ TEST(Pause, WhatAPausedLeaderWasAskedIsAskedOfTheNextAtOnce) {
   }
   EXPECT_LT(best, 1400ms) << "after 1.5 s it would have been asked in any case";
 }
+#endif
 
 // ---- nodes that are stopped
 

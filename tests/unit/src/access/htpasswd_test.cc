@@ -30,7 +30,7 @@ TEST(Htpasswd, RefusesAllButBcryptWithTheLineAndWithoutTheHash) {
               AllOf(HasSubstr("users:2"), HasSubstr("htpasswd -B"), Not(HasSubstr("secret"))));
   EXPECT_THAT(refusal_of("alice:$apr1$secret$"), HasSubstr("no bcrypt hash"));
   EXPECT_THAT(refusal_of("alice:*0"), HasSubstr("no bcrypt hash"));
-  EXPECT_THAT(refusal_of("alice:" + cost_15), AllOf(HasSubstr("cost 15"), Not(HasSubstr("abcdefgh"))));
+  EXPECT_THAT(refusal_of("alice:" + cost_15), AllOf(HasSubstr("cost of 15"), Not(HasSubstr("abcdefgh"))));
   EXPECT_THAT(refusal_of("alice"), HasSubstr("users:1 is not in the format USER:HASH"));
   EXPECT_THAT(refusal_of(std::string("alice :") + kHash), HasSubstr("whitespace"));
   EXPECT_THAT(refusal_of(std::string(":") + kHash), HasSubstr("must have a name"));

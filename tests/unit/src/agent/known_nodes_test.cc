@@ -8,9 +8,9 @@
 namespace kraken::agent {
 namespace {
 
-using testing::ElementsAre;
+using ::testing::ElementsAre;
 
-class KnownNodesTest : public testing::Test {
+class KnownNodesTest : public ::testing::Test {
  protected:
   KnownNodesTest() {
     config_.store.path = folder_.path();
