@@ -239,7 +239,7 @@ TEST_F(HdfsTest, ANameNodeWithTlsSendsToNobodyWithout) {
   const auto opened = run(hdfs->open("a", 0));
   ASSERT_FALSE(opened);
   EXPECT_EQ(opened.error().code, Code::kDenied);
-  EXPECT_THAT(opened.error().detail, HasSubstr("by http;"));
+  EXPECT_THAT(opened.error().detail, HasSubstr("over http,"));
 }
 
 TEST_F(HdfsTest, WhoeverIsNoWebHdfsIsNotAskedForWhatIsMissing) {
