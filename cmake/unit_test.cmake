@@ -10,7 +10,7 @@ set(KRAKEN_TSAN_ENVIRONMENT "TSAN_OPTIONS=suppressions=${CMAKE_SOURCE_DIR}/tests
 add_custom_target(kraken_tests_asan)
 add_custom_target(kraken_tests_tsan)
 
-option(KRAKEN_UNIT_TESTS "Build all unit tests unasked, not only those that measure" ON)
+option(KRAKEN_UNIT_TESTS "Build all unit tests, fuzz replays and benchmark programs unasked, not only the tests that measure" ON)
 
 # THREADS: the test crosses threads, so it runs under the thread sanitizer too. MEASURES: it weighs memory or time, which sanitizers change.
 # SEEDS: it tries thousands of courses, which would take minutes with sanitizers: the release alone runs it. Of all others scripts/test --full

@@ -63,7 +63,7 @@ class Load:
     def _run(self, number):
         choose = random.Random(number)
         i = 0
-        while not self.stopping.is_set():
+        while not self.stopping.wait(0.02):
             lap, position = divmod(i, len(REPOSITORIES))  # each lap moves every tag, so that a lost write shows
             tag, digest = f"{REPOSITORIES[position]}:t{number}", self.digests[lap % len(self.digests)]
             if self._once(number, tag, digest, choose) is None:

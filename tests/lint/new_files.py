@@ -2,7 +2,8 @@
 
 usage: python3 -m tests.lint.new_files BUILD [--fix]
 
-first_release.txt lists the older files. Clean clang-tidy results are cached in ~/.cache/kraken-lint or $KRAKEN_LINT_CACHE, keyed by the
+first_release.txt lists the older files. clang-tidy skips a file if neither it nor its project headers have changed since the commit in
+tidy_clean.txt; advance that after a clean run. Other clean clang-tidy results are cached in ~/.cache/kraken-lint or $KRAKEN_LINT_CACHE, keyed by the
 file, its project headers and its command. --fix formats the files in place. ruff and mypy are installed from PyPI into BUILD/lint."""
 
 import concurrent.futures
@@ -46,6 +47,17 @@ def new_files(root: Path) -> list[str]:
     if code != 0:
         sys.exit(f"git cannot list the files of {root}: {present}")
     return sorted(name for name in set(present.splitlines()) - set(old) if (root / name).is_file())
+
+
+def changed_since_clean(root: Path, paths: list[Path]) -> list[Path]:
+    """All of them if the clone does not have that commit."""
+    commit = (root / "tests/lint/tidy_clean.txt").read_text(encoding="utf-8").strip()
+    code, changed = run("git", "-C", root, "diff", "--name-only", "--no-renames", commit, "--")
+    if code != 0:
+        return paths
+    known = run("git", "-C", root, "ls-tree", "-r", "--name-only", commit)[1]
+    unchanged = {root / name for name in set(known.splitlines()) - set(changed.splitlines())}
+    return [path for path in paths if not unchanged.issuperset([path, root / ".clang-tidy", *unity.headers_of(path)])]
 
 
 def is_python(path: Path) -> bool:
@@ -120,8 +132,8 @@ def main() -> None:
     known = commands(root, build)
     compiled = [path for path in sources if path.suffix == ".cc" and str(path) in known]
     problems += [f"{path}: no target compiles it, so clang-tidy cannot read it" for path in sources if path.suffix == ".cc" and path not in compiled]
-    keys = {path: cache / key_of(path, root, known[str(path)]) for path in compiled}
-    groups = compiled_alike([path for path in compiled if not keys[path].exists()], known)
+    keys = {path: cache / key_of(path, root, known[str(path)]) for path in changed_since_clean(root, compiled)}
+    groups = compiled_alike([path for path in keys if not keys[path].exists()], known)
     cache.mkdir(parents=True, exist_ok=True)
     os.environ["GLIBC_TUNABLES"] = "glibc.malloc.hugetlb=1"  # huge pages, as scripts/lib.sh gives the compiler
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
@@ -141,7 +153,7 @@ def main() -> None:
         code, said = run(sys.executable, "-m", "mypy", "--scripts-are-modules", "--ignore-missing-imports", *typed, cwd=root)
         problems += [said] if code != 0 else []
     print("\n".join(problems))
-    print(f"{len(sources)} C++ files, {len(compiled)} of them compiled, and {len(scripts)} scripts are new; {len(problems)} problems")
+    print(f"{len(sources)} C++ files, {len(compiled)} of them compiled ({len(keys)} changed), and {len(scripts)} scripts are new; {len(problems)} problems")
     sys.exit(1 if problems else 0)
 
 
