@@ -37,6 +37,8 @@ def make_parser() -> argparse.ArgumentParser:
     add("--old-tags", type=positive, metavar="N", default=100_000, help="tags in collection, with ten manifests each (%(default)s)")
     add("--faults", type=positive, metavar="N", default=10, help="faults in consensus/leader_* (%(default)s)")
     add("--metadata-mb", type=positive, metavar="N", default=1000, help="metadata in consensus/replace (%(default)s)")
+    add("--mbit", type=float, metavar="RATE", help="link rate in fleet, instead of each scenario's own")
+    add("--no-peers", action="store_true", help="in fleet, skip the released binary and docker-registry, which take far longer")
     return parser
 
 

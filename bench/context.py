@@ -30,6 +30,8 @@ class Options:
     old_tags: int
     faults: int
     metadata_mb: int
+    mbit: float | None
+    no_peers: bool
 
 
 class Context(contextlib.ExitStack):

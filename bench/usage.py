@@ -30,6 +30,13 @@ def cpu_seconds(servers: Sequence[Server]) -> float:
     return sum(int(row[11]) + int(row[12]) for row in rows) / os.sysconf("SC_CLK_TCK")
 
 
+def thread_cpu_seconds(server: Server) -> dict[str, float]:
+    """By thread name."""
+    tasks = proc_file(server, "task").iterdir()
+    rows = {(task / "comm").read_text(encoding="utf-8").strip(): (task / "stat").read_text(encoding="utf-8").rsplit(")", 1)[1].split() for task in tasks}
+    return {name: (int(row[11]) + int(row[12])) / os.sysconf("SC_CLK_TCK") for name, row in rows.items()}
+
+
 def cpu_during(servers: Sequence[Server], work: Callable[[], object]) -> float:
     before = cpu_seconds(servers)
     work()

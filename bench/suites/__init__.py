@@ -1,7 +1,7 @@
 """Every benchmark, by the name that scripts/bench accepts."""
 
 from bench.context import Benchmark
-from bench.suites import access, backends, capped, collection, consensus, core, failover, recovery, released, swarm, tracker, uploads
+from bench.suites import access, backends, capped, collection, consensus, core, failover, fleet, recovery, released, scale, swarm, tracker, uploads
 
 BENCHMARKS: dict[str, Benchmark] = {
     "push": core.push,
@@ -45,6 +45,8 @@ BENCHMARKS: dict[str, Benchmark] = {
     "swarm/own_disks": uploads.own_disks,
     "swarm/tag_during_push": uploads.tag_during_push,
     "swarm/announces": tracker.large_swarm,
-    "swarm/first_kilobytes": swarm.first_kilobytes,
     "swarm/capped": capped.capped,
+    **{f"fleet/{scenario.name}": scenario for scenario in fleet.SCENARIOS},
+    "scale/agents": scale.agents,
+    "scale/threads": scale.threads,
 }

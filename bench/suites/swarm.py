@@ -1,9 +1,8 @@
 """The cost of moving blobs through real agents."""
 
-import resource
 from collections.abc import Iterator
 
-from bench.clients import BLOB_BYTES, BLOB_REPOSITORY, ORIGIN_PORT, Result, escape, first_byte_ms
+from bench.clients import BLOB_BYTES, Result, first_byte_ms
 from bench.clusters import evict
 from bench.context import Context
 from bench.figure import Figure, versus_release
@@ -67,21 +66,6 @@ def torrents(context: Context) -> Iterator[Figure]:
     with Cluster(context.kraken, nodes=1, agents=1) as cluster:
         node, agent = cluster.start().nodes[0], cluster.agents[0]
         for number in range(TORRENTS):
-            agent.pull_blob("bench/many", node.push_blob("bench/many", random_bytes(1_100_000, number)))  # just above agent.direct_max
+            agent.pull_blob("bench/many", node.push_blob("bench/many", random_bytes(1_100_000, number)))
         assert agent.metric("kr_p2p_torrents") == TORRENTS
         yield Figure(f"swarm/{TORRENTS}_torrents", "MB", [agent.resident_bytes() / 1e6], target=64, at_most=True)
-
-
-def first_kilobytes(context: Context) -> Iterator[Figure]:
-    """One node's share of the simulator's `large` scenario: 2,000 hosts request the first kilobyte of a new blob at once."""
-    hard_limit = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
-    resource.setrlimit(resource.RLIMIT_NOFILE, (hard_limit, hard_limit))
-
-    def measure(cluster: Cluster) -> float:
-        digest = context.clients.push(cluster.nodes[0], 64 << 20, seed=context.next_seed(cluster))["digest"]
-        target = f"/namespace/{escape(BLOB_REPOSITORY)}/blobs/{digest}?stale=true"
-        result = context.clients.rate(cluster.nodes[:1], ORIGIN_PORT, target, clients=2000, requests=2000, header="Range: bytes=0-1023")
-        return float(result["seconds"]) * 1e3
-
-    with context.cluster_pair(node_yaml="metainfogen: {piece_lengths: {0: 32MB}}\n") as clusters:
-        yield versus_release("swarm/first_kilobytes", "ms", interleave(measure, clusters, context.runs), at_most=True, summary=max)

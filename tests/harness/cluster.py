@@ -3,6 +3,7 @@
 import contextlib
 import os
 import shutil
+import ssl
 import subprocess
 import sys
 import tempfile
@@ -96,6 +97,14 @@ class Cluster:
                 stdout=subprocess.DEVNULL,
             )
         return {process.name: os.path.join(pki, process.name) for process in self.nodes + self.agents}
+
+    def issue_client(self, user: str) -> ssl.SSLContext:
+        """Issues a client certificate from the cluster's CA. Pass the result to a request as `tls`."""
+        pki = os.path.join(self.folder, "pki")
+        subprocess.run([self.kraken, "cert", "issue", "client", "--dir", pki, "--label", user], check=True, stdout=subprocess.DEVNULL)
+        context = ssl.create_default_context(cafile=f"{pki}/ca.crt")
+        context.load_cert_chain(f"{pki}/{user}/client.cert", f"{pki}/{user}/client.key")
+        return context
 
     def wait_ready(self, processes: Sequence[Process] | None = None, seconds: float = 60) -> None:
         for process in processes or [*self.nodes, *self.agents]:

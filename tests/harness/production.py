@@ -87,13 +87,6 @@ class Production(Cluster):
         assert result.returncode == 0, result
         return result.stdout
 
-    def issue_client(self, user: str) -> ssl.SSLContext:
-        """Issues a client certificate. Pass the result to a request as `tls`."""
-        self._run_checked("cert", "issue", "client", "--dir", self.pki, "--label", user)
-        context = ssl.create_default_context(cafile=self.ca)
-        context.load_cert_chain(f"{self.pki}/{user}/client.cert", f"{self.pki}/{user}/client.key")
-        return context
-
     def _certify_node(self, node: Process) -> str:
         """Returns the node's `tls.dir`. A node that is new or has changed its address gets a new certificate."""
         directory = f"{self.pki}/{node.name}-{node.host}"

@@ -1,0 +1,1 @@
+"""Many agents: real ones on rate-limited links, and emulated ones by the thousand."""

@@ -1,0 +1,136 @@
+"""Real agents with default settings pull one image at once. Nodes have the same links as hosts."""
+
+import json
+import time
+from collections.abc import Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+from pathlib import Path
+
+from bench.clients import REGISTRY_PORT
+from bench.clusters import PLAIN_HTTP, start_in
+from bench.context import Context
+from bench.figure import Figure
+from bench.fleet import image
+from bench.fleet.links import Links, inside
+from bench.peers.process import serving
+from tests.harness import Agent, Cluster, wait_for
+from tests.harness.client import SECURE
+
+NODES = 3
+TCP_PAYLOAD = 1448 / 1514
+UNITS = {"last": "x lower bound", "copies": "from nodes", "ingress": "x image", "requests": "per host", "busy": "% of the CPU"}
+
+
+@dataclass(frozen=True)
+class Scenario:
+    name: str
+    hosts: int
+    mbit: float  # low enough for two cores
+    layers: Sequence[int]
+    targets: dict[str, float]
+    round_trip_ms: float = 0
+    is_secure: bool = False
+
+    def __call__(self, context: Context) -> Iterator[Figure]:
+        ours = measure(context, self, context.kraken)
+        for key, unit in UNITS.items():
+            yield Figure(f"fleet/{self.name}_{key}", unit, [run[key] for run in ours], target={"busy": 80, **self.targets}.get(key), at_most=True)
+        if context.options.no_peers:
+            return
+        for peer, binary in (("released", context.binaries()[1]), ("docker-registry", None)):
+            theirs = measure(context, self, binary)
+            for key in ("last", "copies"):
+                yield Figure(f"fleet/{self.name}_{key}_{peer}", UNITS[key], [run[key] for run in ours], [run[key] for run in theirs], peer=peer)
+
+
+SCENARIOS = (
+    Scenario("16", 16, 36, image.LAYERS, {"last": 1.15, "copies": 3.5, "ingress": 1.05, "requests": 20}),
+    Scenario("64", 64, 7, image.LAYERS, {"last": 1.3, "copies": 4, "ingress": 1.05}),
+    Scenario("secure", 8, 36, image.LAYERS, {"last": 1.25}, round_trip_ms=20, is_secure=True),
+    Scenario("3500kb", 100, 4, [3_500_000], {"last": 3, "copies": 8}),
+    Scenario("900kb", 100, 4, [900_000], {"last": 6, "copies": 15}),
+)
+
+
+def start_secured(cluster: Cluster, links: Links) -> None:
+    """With TLS, permissions and encrypted pieces."""
+    processes = [*cluster.nodes, *cluster.agents]
+    for process, place in zip(processes, links.places, strict=True):
+        process.host, process.prefix = place.address, place.prefix
+    directories = cluster.certify()
+    rules = [{"repositories": ["**"], "to": [who], "may": may} for who, may in (("user:ci", ["push", "admin"]), ("group:agents", ["pull"]))]
+    for process in processes:
+        cluster.agent_yaml = f"tls: {{dir: {directories[process.name]}}}\np2p: {{encryption: 'on'}}\n"
+        cluster.node_yaml = f"{cluster.agent_yaml}access: {json.dumps({'rules': rules})}\n"
+        cluster.write_config(process)
+    client = cluster.issue_client("ci")
+    for process in processes:
+        SECURE[process.host] = client
+        cluster.cleanup.callback(SECURE.pop, process.host)
+    cluster.start()
+
+
+def start_registries(cluster: Cluster, links: Links) -> None:
+    """In place of the nodes, over one directory."""
+    config = Path(cluster.folder, "registry.yml")
+    settings = {"version": "0.1", "storage": {"filesystem": {"rootdirectory": cluster.folder}}, "http": {"addr": f":{REGISTRY_PORT}"}}
+    config.write_text(json.dumps(settings), encoding="utf-8")
+    for node, place in zip(cluster.nodes, links.nodes, strict=True):
+        node.host = place.address
+        with inside(place.name):
+            cluster.cleanup.enter_context(serving(["docker-registry", "serve", str(config)], place.address, REGISTRY_PORT))
+
+
+def counters(cluster: Cluster, links: Links) -> dict[str, float]:
+    requests = sum(node.metric("kr_http_requests_total") - node.metric("kr_http_requests_total", server="admin") for node in cluster.nodes if node.process)
+    return {"requests": requests, **links.traffic()}
+
+
+def idle_and_all_ticks() -> tuple[int, int]:
+    ticks = [int(word) for word in Path("/proc/stat").read_text(encoding="ascii").split()[1:9]]
+    return ticks[3] + ticks[4], sum(ticks)
+
+
+def race(cluster: Cluster, links: Links, scenario: Scenario, mbit: float, tag: str) -> dict[str, float]:
+    def pull(index: int) -> float:
+        server = ("127.0.0.1", Agent.registry_port) if cluster.agents else (cluster.nodes[index % NODES].host, REGISTRY_PORT)
+        with inside(links.hosts[index].name):
+            return image.pull(*server, tag)
+
+    before = counters(cluster, links)
+    ticks_before, start = idle_and_all_ticks(), time.monotonic()
+    with ThreadPoolExecutor(scenario.hosts) as pool:
+        seconds = max(pool.map(pull, range(scenario.hosts))) - start
+    idle, ticks = (now - then for now, then in zip(idle_and_all_ticks(), ticks_before, strict=True))
+    time.sleep(0.5)  # the agents' final reports count too
+    used = {key: value - before[key] for key, value in counters(cluster, links).items()}
+    size = sum(scenario.layers)
+    return {
+        "last": seconds / (size * 8 / (mbit * 1e6 * TCP_PAYLOAD)),
+        "copies": used["from_nodes"] / size,
+        "ingress": used["into_hosts"] / size / scenario.hosts,
+        "requests": used["requests"] / scenario.hosts,
+        "busy": 100 * (1 - idle / ticks),
+    }
+
+
+def measure(context: Context, scenario: Scenario, binary: str | None) -> list[dict[str, float]]:
+    """Without a binary, docker-registry serves the hosts directly, over plain HTTP."""
+    tags, mbit = [f"v{run}" for run in range(context.runs)], context.options.mbit or scenario.mbit
+    with (
+        Links(NODES, scenario.hosts) as links,
+        Cluster(binary or context.kraken, agents=scenario.hosts if binary else 0, node_yaml=PLAIN_HTTP, agent_yaml=PLAIN_HTTP) as cluster,
+    ):
+        links.connect()
+        if binary is None:
+            start_registries(cluster, links)
+        elif scenario.is_secure:
+            start_secured(cluster, links)
+        else:
+            start_in(cluster, links.places)
+        digests = [digest for tag in tags for digest in image.push(cluster.nodes[0], tag, scenario.layers)]
+        if binary:
+            wait_for(lambda: all(node.has_file(digest) for node in cluster.nodes for digest in digests), 120, "every node has the image")
+        links.limit(mbit, scenario.round_trip_ms)
+        return [race(cluster, links, scenario, mbit, tag) for tag in tags]

@@ -1,0 +1,83 @@
+"""Large fleets and large hosts."""
+
+import time
+from collections import Counter
+from collections.abc import Iterator
+from concurrent.futures import ProcessPoolExecutor
+
+from bench.clients import BLOB_BYTES, TRACKER_PORT, escape
+from bench.clusters import settle
+from bench.context import Context
+from bench.figure import Figure
+from bench.fleet import emulated, image
+from bench.usage import thread_cpu_seconds
+from tests.harness import Cluster, infohash_of, request
+
+AGENTS = 15_000
+PROCESSES = 3  # each has its own limit on open files
+# Seconds from the start. Pulls begin during PULL, and have until the restart to end.
+IDLE, PULL, RESTART, RECOVERY = range(30, 60), range(60, 120), range(130, 140), range(140, 175)
+
+
+def make_plan(cluster: Cluster) -> emulated.Plan:
+    node = cluster.nodes[0]
+    sizes = dict(zip(image.push(node, "v1", image.LAYERS), image.LAYERS, strict=True))
+
+    def seed(digest: str) -> emulated.Seed:
+        metainfo = request("GET", node.host, TRACKER_PORT, f"/namespace/{escape(image.REPOSITORY)}/blobs/{digest}/metainfo").json()
+        return {"digest": digest, "info_hash": infohash_of(metainfo)}
+
+    swarm = [seed(digest) for digest, size in sizes.items() if size > 64 << 10]
+    direct = [digest for digest, size in sizes.items() if 16 << 10 < size <= 64 << 10]
+    return emulated.Plan([node.host for node in cluster.nodes], time.monotonic(), PULL, RECOVERY.stop, list(sizes), swarm, direct)
+
+
+def agents(context: Context) -> Iterator[Figure]:
+    """15,000 emulated agents idle, pull an image within a minute, and see all three nodes restart."""
+    with Cluster(context.kraken) as cluster, ProcessPoolExecutor(PROCESSES) as pool:
+        settle(cluster.start())
+        plan = make_plan(cluster)
+        players = [pool.submit(emulated.play, range(first, AGENTS, PROCESSES), plan) for first in range(PROCESSES)]
+
+        def wait_until(second: int) -> None:
+            time.sleep(max(plan.start + second - time.monotonic(), 0))
+
+        def proposals_at(second: int) -> float:
+            wait_until(second)
+            return sum(node.metric("kr_raft_proposals_total") for node in cluster.nodes)
+
+        idle_proposals = -proposals_at(IDLE.start) + proposals_at(IDLE.stop - 1)
+        wait_until(RESTART.start)
+        peaks = [node.resident_bytes(peak=True) for node in cluster.nodes]
+        for node in cluster.nodes:
+            node.kill()
+        wait_until(RESTART.stop)
+        cluster.start()
+        recovered = range(int(time.monotonic() - plan.start) + 2, RECOVERY.stop)
+        tally: emulated.Tally = sum((player.result() for player in players), Counter())
+        peaks += [node.resident_bytes(peak=True) for node in cluster.nodes]
+
+    def per_second(kind: str, *phases: range) -> list[int]:
+        return [tally[kind, second] for phase in phases for second in phase]
+
+    healthy = (range(RESTART.start), recovered)
+    yield Figure("scale/pulls", "completed", [sum(per_second("pulls", healthy[0]))], target=AGENTS)
+    yield Figure("scale/failures", "requests", [sum(per_second("failures", *healthy))], target=0, at_most=True)
+    yield Figure("scale/failovers", "requests", [sum(per_second("failovers", *healthy))])
+    yield Figure("scale/idle_requests", "1/s", per_second("requests", IDLE), target=1000, at_most=True)
+    yield Figure("scale/idle_raft_proposals", "in all", [idle_proposals], target=0, at_most=True)
+    yield Figure("scale/pull_requests", "1/s", per_second("requests", PULL))
+    yield Figure("scale/recovery_requests", "1/s", per_second("requests", RECOVERY), summary=max)
+    yield Figure("scale/recovery_announces", "1/s", per_second("announces", RECOVERY), target=1000, at_most=True, summary=max)
+    yield Figure("scale/node_memory", "MB", [peak / 1e6 for peak in peaks], target=1000, at_most=True, summary=max)
+
+
+def threads(context: Context) -> Iterator[Figure]:
+    """CPU time per thread while an agent takes one blob from a node and three seeders."""
+    with Cluster(context.kraken, nodes=1, agents=4, agent_yaml="threads: {loops: 4}\n") as cluster:
+        digest = context.clients.push(cluster.start().nodes[0], 2 * BLOB_BYTES)["digest"]
+        context.clients.pull(cluster.agents[1:], digest)
+        context.clients.pull(cluster.agents[:1], digest)
+        for name, seconds in sorted(thread_cpu_seconds(cluster.agents[0]).items()):
+            if name.startswith(("loop/", "files/")):
+                yield Figure(f"scale/threads_{name}", "CPU s", [seconds])
