@@ -4,11 +4,13 @@
 // `kraken config print`, docs/reference/config.md and the JSON schema are made.
 // Sizes are bytes, rates bits per second, times Duration. Threads: plain values, constant after loading.
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <string>
 #include <vector>
 
+#include "src/base/cores.h"
 #include "config/access.h"
 #include "config/backends.h"
 #include "config/notifications.h"
@@ -52,8 +54,11 @@ struct Log {
 /// Threads of a process. Zero loops: one per core.
 struct Threads {
   std::uint32_t loops = 0;
-  std::uint32_t files = 4;
+  std::uint32_t files = 0;
   std::uint32_t files_queue = 1024;
+
+  std::size_t loop_count() const { return loops != 0 ? loops : allowed_cores(); }
+  std::size_t file_count() const { return files != 0 ? files : std::clamp<std::size_t>(allowed_cores(), 4, 32); }
 };
 
 struct Http {
@@ -109,7 +114,7 @@ struct NodeConfig {
   } hashring;
   struct Metainfogen {
     // Blob size from which on -> piece length. Small blobs gain nothing from short pieces, and keep the infohash that stock gives them.
-    std::map<std::uint64_t, std::uint64_t> piece_lengths{{0, 4 * kMiB}, {16 * kMiB, kMiB}, {4 * kGiB, 4 * kMiB}, {20 * kGiB, 32 * kMiB}};
+    std::map<std::uint64_t, std::uint64_t> piece_lengths{{0, 32 * kKiB}, {4 * kMiB, 64 * kKiB}, {8 * kMiB, 128 * kKiB}, {16 * kMiB, 256 * kKiB}, {64 * kMiB, 512 * kKiB}, {128 * kMiB, kMiB}, {4 * kGiB, 4 * kMiB}, {20 * kGiB, 32 * kMiB}};
   } metainfogen;
   struct Raft {
     std::uint16_t port = 14001;
@@ -237,7 +242,7 @@ struct AgentConfig {
     std::uint16_t server_port = 16002;
     std::string tags = "strict";
     std::string access = "host";
-    std::uint64_t direct_max = 1 * kMiB;  // blobs up to this size come straight from a holder
+    std::uint64_t direct_max = 64 * kKiB;  // blobs up to this size come straight from a holder
   } agent;
   struct P2p {
     Duration grace = 24h;

@@ -17,7 +17,7 @@ namespace {
 constexpr std::uint64_t kMillisecond = 1'000'000;
 constexpr std::uint64_t kSecond = 1000 * kMillisecond;
 constexpr std::uint64_t kHour = 3600 * kSecond;
-constexpr std::uint64_t kPieceUnit = 256 * kKiB;  // PieceSummer::kUnitBytes of src/core: sums are combined from these
+constexpr std::uint64_t kPieceUnit = 32 * kKiB;  // PieceSummer::kUnitBytes of src/core: sums are combined from these
 constexpr std::uint64_t kPieceLengthMax = 64 * kMiB;
 constexpr std::uint64_t kAny = std::numeric_limits<std::uint64_t>::max();
 constexpr std::uint64_t kLongest = static_cast<std::uint64_t>(std::numeric_limits<std::int64_t>::max());
@@ -105,7 +105,7 @@ Result<> set_piece_lengths(std::map<std::uint64_t, std::uint64_t>& out, const Tr
     KR_TRY(const std::string text, scalar_of(value));
     KR_TRY(const std::uint64_t length, parse_bytes(text));
     if (length == 0 || length % kPieceUnit != 0 || length > kPieceLengthMax) {
-      return fail(Code::kInvalidArgument, "has the piece length {}; it must be a multiple of 256KB, at most 64MB", text);
+      return fail(Code::kInvalidArgument, "has the piece length {}; it must be a multiple of 32KB, at most 64MB", text);
     }
     out[from] = length;
   }
@@ -330,8 +330,8 @@ void add_process(Table<C>& table) {
   KR_OPTION(tls.client.passphrase.path, path("File with the passphrase of an encrypted client key."));
   KR_OPTION(log.level, reloads(choice({"debug", "info", "warn", "error"}, "Minimum severity to log.", "troubleshooting; `debug` logs every request")));
   KR_OPTION(log.format, reloads(choice({"console", "json"}, "Log line format.")));
-  KR_OPTION(threads.loops, number(0, 256, "Number of event loop threads; 0 starts one per core.", "the host is shared"));
-  KR_OPTION(threads.files, number(1, 64, "Threads for file reads, writes and hashing.", "the host has many disks, or disks with deep queues"));
+  KR_OPTION(threads.loops, number(0, 256, "Number of event loop threads; 0 starts one per core that the affinity mask and the cgroup allow.", "the host is shared"));
+  KR_OPTION(threads.files, number(0, 64, "Threads for file reads, writes and hashing; 0 starts one per allowed core, from 4 to 32.", "the host has many disks, or disks with deep queues"));
   KR_OPTION(threads.files_queue, number(1, 1'000'000, "Maximum queued file operations. Further requests get 503."));
   KR_OPTION(http.connections_max, number(1, 1'000'000, "Maximum connections per port. A further connection replaces an idle one, or gets 503 if all are in use."));
   KR_OPTION(http.header_bytes, bytes(1 * kKiB, 1 * kMiB, "Maximum size of the request line and headers. Larger requests get 431."));
@@ -354,7 +354,7 @@ std::vector<Option<NodeConfig>> make_node_options() {
   KR_OPTION(cluster.token, {Kind::kSecret, "Value shared by all nodes of a cluster, which keeps two clusters from merging by accident.", "two clusters can reach each other"});
   KR_OPTION(hashring.max_replica, number(1, 16, "Number of replicas of each blob, capped at the number of nodes.", "disk space is scarce; 2 uses a third less than 3 and survives the loss of one disk"));
   KR_OPTION(hashring.hash, choice({"murmur3", "sha256", "md5"}, "Hash function for weighted rendezvous hashing. Must match on all nodes and never change."));
-  KR_OPTION(metainfogen.piece_lengths, {Kind::kPieceLengths, "Piece length by minimum blob size. Must match on all nodes, or swarms split. Before cluster version 2 the default is `{0: 4MB}`. Existing blobs keep their piece length.", "Uber Kraken agents in the swarm use a different table"});
+  KR_OPTION(metainfogen.piece_lengths, {Kind::kPieceLengths, "Piece length by minimum blob size. Must match on all nodes, or swarms split. Until an upgrade is finished, the default is that of the previous release. Existing blobs keep their piece length.", "Uber Kraken agents in the swarm use a different table"});
   KR_OPTION(raft.port, port("Port for Raft messages and snapshots between nodes."));
   KR_OPTION(raft.shards, number(1, 4096, "Number of Raft groups that hold the metadata. Must be a power of two; fixed when the cluster is created.", "the cluster will have more than 12 nodes; use 512"));
   KR_OPTION(raft.beat, time(kMillisecond, 10 * kSecond, "Raft heartbeat interval."));

@@ -282,8 +282,8 @@ int run_agent(const Words& words) {
   log::configure(level_of(config.log), format_of(config.log), "agent " + config.agent.host);
   warn_of(*loaded, words);
   raise_descriptor_limit();
-  net::Loops loops(config.threads.loops != 0 ? config.threads.loops : std::max(1u, std::thread::hardware_concurrency()));
-  net::FilePool pool(config.threads.files, config.threads.files_queue);
+  net::Loops loops(config.threads.loop_count());
+  net::FilePool pool(config.threads.file_count(), config.threads.files_queue);
   auto joining = joining_of(config, words, *secret, pool);
   if (!joining) return report(joining.error(), "--token"), kExitUsage;
   if (*joining != nullptr && joins) {

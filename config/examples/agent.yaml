@@ -11,13 +11,6 @@ store:
   path: /var/lib/kraken/agent
   reserve: 5GB
 
-scheduler:
-  conn:
-    bandwidth:
-      enable: true
-      egress_bits_per_sec: 2Gbit
-      ingress_bits_per_sec: 4Gbit
-
 tls:
   server:
     disabled: true                # accept peers without TLS, on trusted networks only; see docs/guides/tls.md

@@ -1,8 +1,6 @@
 #include "src/agent/agent.h"
 
 #include <algorithm>
-#include <map>
-#include <set>
 
 #include <nlohmann/json.hpp>
 
@@ -57,10 +55,6 @@ constexpr std::uint16_t kTrackerPort = 15003;
 constexpr std::uint16_t kBuildIndexPort = 15004;
 constexpr std::uint16_t kOriginPort = 15002;
 
-constexpr Duration kAnnounceTick = 5s;
-constexpr Duration kAnnounceEvery = 30min;   // of a complete blob
-constexpr Duration kAnnounceSoon = 10s;      // all of them, once trackers answer again
-constexpr Duration kHeartbeat = 30s;         // at least one announce, to notice that trackers were away
 constexpr Duration kPresence = 30s;          // how often the cluster is told that this agent runs: src/tracker/agents.h forgets it after three
 constexpr Duration kPreloadMax = 30min;
 
@@ -118,8 +112,9 @@ PeerId peer_id(const config::AgentConfig& config, const net::ToldAddress& told) 
 }
 
 p2p::SchedulerOptions peer_options(const config::AgentConfig& config, net::OwnAddress& own, const p2p::Admission& admission,
-                                   std::shared_ptr<const net::Certificates> certificates) {
+                                   std::shared_ptr<const net::Certificates> certificates, net::Loops& loops) {
   auto options = scheduler_options(config.scheduler);
+  options.loops = &loops;
   const net::ToldAddress told = own.told();
   options.host = told.text;
   options.listen = &own.listen();
@@ -158,9 +153,10 @@ class Running final : public Agent {
         referrers_(cluster_, pool, std::filesystem::path(config_.cache_dir()) / kReferrersName),
         aliases_(cluster_, pool, std::filesystem::path(config_.cache_dir()) / kAliasesName),
         peer_access_(std::filesystem::path(config_.cache_dir()) / kPeerAccessName, config_.p2p.grace),
-        neighbours_(cluster_, peer_access_),
+        seeding_(cluster_, *storage_, config_.agent.direct_max),
+        neighbours_(cluster_, peer_access_, seeding_),
         admission_(certificates_, [this] { return peer_access_.rule(cluster_.heard(), system_clock().monotonic()); }),
-        options_(peer_options(config_, *own_, admission_, certificates_)),
+        options_(peer_options(config_, *own_, admission_, certificates_, loops)),
         scheduler_(loops.at(loops.size() - 1), pool, options_, *storage_, &neighbours_),
         named_blobs_(cluster_, config_.agent.access == "repository", config_.p2p.grace),
         blobs_(*storage_, scheduler_, cluster_, tags_, named_blobs_, config_.agent.direct_max, loops.at(0).executor()),
@@ -185,7 +181,7 @@ class Running final : public Agent {
     add_routes(api_routes, api);
     api_ = std::make_unique<http::Server>(loops_, pool_, std::move(api_routes), limits_of(config_.http), write_error, "agent_api", http::Security{.certificates = certificates_});
     KR_CHECK(api_->listen(own_->listen(), config_.agent.server_port));
-    scope_.spawn("agent.announce", announce_loop());
+    scope_.spawn("agent.announce", seeding_.run([this] { return PeerInfo{options_.peer_id, options_.host, scheduler_.port(), false, true}; }));
     scope_.spawn("agent.own_address", own_->watch(own_->told(), [this](net::ToldAddress told) { return move(std::move(told)); }));
     scope_.spawn("agent.clean", clean_loop());
     scope_.spawn("agent.certificates", certificates_->watch(pool_));
@@ -228,7 +224,7 @@ class Running final : public Agent {
     options_.host = told.text;
     if (config_.peer_id_factory != "random") options_.peer_id = peer_id(config_, told);
     log::info("agent.moved", "told={} peer_id={}", told.text.empty() ? "unknown" : told.text, options_.peer_id.hex());
-    has_moved_ = true;
+    seeding_.refresh_soon();
     co_return co_await scheduler_.move(options_.host, options_.peer_id);
   }
 
@@ -268,8 +264,10 @@ class Running final : public Agent {
   net::Task<void> presence_loop() {
     Rng rng(random_seed());
     Duration again = 1s;  // while the cluster is not there yet
+    bool was_reachable = false;
+    bool is_cluster_ready = false;  // by the last response, which saves two requests
     for (;;) {
-      KR_CO_TRY(const Condition::Seen seen, co_await condition_.look());
+      KR_CO_TRY(const Condition::Seen seen, co_await condition_.look(is_cluster_ready));
       const std::string address = options_.host.empty() ? config_.agent.host : options_.host;
       if (const std::string before = std::exchange(listed_as_, address); !before.empty() && before != address)
         KR_CO_CHECK(co_await cluster_.tell_all(presence(before, {}, true)));
@@ -283,59 +281,18 @@ class Running final : public Agent {
         auto learn = [this, &told] { return known_nodes_->learn(*told); };
         if (const auto learned = co_await pool_.run(learn); !learned) log::warn("agent.nodes_not_stored", "error=\"{}\"", learned.error().to_string());
       }
-      const bool well = (told || told.error().code == Code::kNotFound) && seen.not_ready.empty();
+      auto response = nlohmann::json::parse(told.value_or(""), nullptr, false);
+      if (!response.is_object()) response = nlohmann::json::object();
+      if (response["agents"].is_number_unsigned()) seeding_.set_fleet_size(response["agents"].get<std::size_t>());
+      const bool is_outdated = is_cluster_ready && response["ready"] != true;  // what was just reported
+      is_cluster_ready = response["ready"] == true && seen.not_ready.empty();
+      const bool is_reachable = told || told.error().code != Code::kUnavailable;
+      if (!std::exchange(was_reachable, is_reachable) && is_reachable) seeding_.refresh_soon();
+      const bool well = (told || told.error().code == Code::kNotFound) && seen.not_ready.empty() && !is_outdated;
       const Duration pause = well ? kPresence : again;
       again = well ? Duration(1s) : std::min<Duration>(again * 2, kPresence);
       // Not all of them at the same moment, also after they were started together.
       KR_CO_CHECK(co_await net::sleep_for(pause * 3 / 4 + Duration(static_cast<Duration::rep>(rng.unit() * static_cast<double>((pause / 4).count())))));
-    }
-  }
-
-  /// Complete blobs are announced again every half hour, and soon after trackers were away: they may have forgotten.
-  net::Task<void> announce_loop() {
-    Rng rng(random_seed());
-    const auto now = [] { return system_clock().monotonic(); };
-    const auto within = [&](Duration duration) { return Duration(static_cast<Duration::rep>(rng.unit() * static_cast<double>(duration.count()))); };
-    std::map<Digest, MonotonicTime> due;
-    bool first = true;
-    bool lost = false;
-    std::uint64_t lost_before = cluster_.announces_lost();
-    MonotonicTime spoke_at = now();
-    for (;;) {
-      const auto whole = storage_->complete();
-      const std::set<Digest> here(whole.begin(), whole.end());
-      std::erase_if(due, [&](const auto& entry) { return !here.contains(entry.first); });
-      for (const Digest& digest : here) {
-        if (cluster_.knows_origins() && storage_->cached_bytes(digest).value_or(0) <= config_.agent.direct_max) continue;
-        // What came just now was announced by the scheduler; what was here at the start was not.
-        due.try_emplace(digest, now() + (first ? within(kHeartbeat) : kAnnounceEvery * 3 / 4 + within(kAnnounceEvery / 2)));
-      }
-      first = false;
-      if (std::exchange(has_moved_, false)) {
-        for (auto& [digest, at] : due) at = std::min(at, now() + within(kAnnounceSoon));
-      }
-      if (!due.empty() && now() - spoke_at > kHeartbeat) std::ranges::min_element(due, {}, [](const auto& entry) { return entry.second; })->second = now();
-      for (auto& [digest, at] : due) {
-        if (at > now()) continue;
-        at = now() + kAnnounceEvery * 3 / 4 + within(kAnnounceEvery / 2);
-        spoke_at = now();
-        auto infohash = co_await storage_->infohash(digest);
-        if (!infohash) continue;
-        const PeerInfo self{options_.peer_id, options_.host, scheduler_.port(), false, true};
-        auto told = co_await neighbours_.announce(*infohash, digest, self, {});
-        if (told && lost) {
-          lost = false;
-          lost_before = cluster_.announces_lost();
-          for (auto& [other, when] : due) when = std::min(when, now() + within(kAnnounceSoon));
-          log::info("agent.announcing_again", "blobs={}", due.size());
-        }
-        if (!told) {
-          at = now() + kAnnounceTick + within(kAnnounceTick);
-          break;
-        }
-      }
-      lost = lost || cluster_.announces_lost() != lost_before;
-      KR_CO_CHECK(co_await net::sleep_for(kAnnounceTick));
     }
   }
 
@@ -353,10 +310,10 @@ class Running final : public Agent {
   Referrers referrers_;
   Aliases aliases_;
   PeerAccess peer_access_;
+  Seeding seeding_;
   Neighbours neighbours_;
   const p2p::Admission admission_;
   p2p::SchedulerOptions options_;  // host and peer_id change on the loop of scope_
-  bool has_moved_ = false;         // there too: what is complete here is to be announced anew
   p2p::Scheduler scheduler_;
   NamedBlobs named_blobs_;
   Blobs blobs_;

@@ -75,24 +75,27 @@ net::Task<std::optional<OpenBlob>> Blobs::open_here(Digest digest) {
 }
 
 net::Task<OpenBlob> Blobs::open_blob(std::string ns, Digest digest) {
+  KR_CO_TRY(auto metainfo, co_await images_.take(ns, digest));
   KR_CO_TRY(auto here, co_await open_here(digest));
   if (here) co_return *std::move(here);
   if (!storage_.has_part(digest)) KR_CO_CHECK(co_await tags_.check_cluster());
   if (goes_direct() && !storage_.has_part(digest)) {
-    KR_CO_TRY(auto metainfo, co_await cluster_.metainfo_now(ns, digest));
+    if (!metainfo) {
+      KR_CO_TRY(metainfo, co_await cluster_.metainfo_now(ns, digest));
+    }
     if (!metainfo) {
       auto coming = co_await open_coming(ns, digest);
       if (coming || coming.error().code != Code::kPending) co_return coming;
       KR_CO_TRY(metainfo, co_await cluster_.metainfo(ns, digest));
     }
     if (metainfo->length <= direct_max_ && metainfo->digest == digest) {
-      auto known = std::make_shared<const MetaInfo>(*std::move(metainfo));
+      auto known = std::make_shared<const MetaInfo>(*metainfo);
       auto fetched = co_await small_.fetch(ns, digest, direct_max_, known);
       if (fetched) co_return OpenBlob{.small = *std::move(fetched)};
       log::debug("agent.direct_failed", "digest={} error={}", digest.str(), fetched.error().to_string());
     }
   }
-  auto download = co_await scheduler_.download(ns, digest);
+  auto download = co_await scheduler_.download(ns, digest, std::move(metainfo));
   if (!download && download.error().code == Code::kDiskFull && cluster_.knows_origins()) co_return co_await pass_through(ns, digest);
   if (!download) co_return std::unexpected(std::move(download).error());
   co_return OpenBlob{.download = *std::move(download)};
@@ -230,7 +233,7 @@ net::Task<registry::ManifestContent> Blobs::content_of(Repository repository, Ta
   // By digest anything may be asked for here; what is no manifest is unknown as one.
   auto manifest = Manifest::parse(*body, "");
   if (!manifest) co_return fail(Code::kNotFound, "{} is not a manifest: {}", digest.str(), manifest.error().detail);
-  if (is_new && !found.stale && goes_direct()) small_.fetch_ahead(repository.str(), *manifest, direct_max_);
+  if (is_new && !found.stale && goes_direct()) images_.begin(repository.str(), *manifest, direct_max_);
   if (tagged && !found.stale) names_.confirm(repository, digest);
   names_.add_children(repository, digest, *manifest);
   std::string type = std::move(manifest->media_type);

@@ -8,6 +8,7 @@
 
 #include "src/agent/blob_stream.h"
 #include "src/agent/cluster.h"
+#include "src/agent/image_lookup.h"
 #include "src/agent/manifest_names.h"
 #include "src/agent/named_blobs.h"
 #include "src/agent/pass_through.h"
@@ -89,6 +90,7 @@ class Blobs final : public registry::BlobReader, public registry::Manifests, pub
   metrics::Counter& passed_total_ =
       metrics::counter("kr_agent_passed_through_total", "Blobs that the agent streamed to a client without caching them, for lack of disk space");
   SmallBlobs small_{storage_, cluster_, scope_};
+  ImageLookup images_{storage_, cluster_, small_, scope_};
   ManifestNames names_{cluster_, tags_};
   net::Scope scope_;
 };

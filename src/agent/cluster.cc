@@ -41,7 +41,7 @@ net::Task<Cluster::Answer> Cluster::ask_one(net::HostPort host, Ask ask, Duratio
   request.dial_timeout = std::min<Duration>(limit, 1s);
   request.timeout = limit;
   request.idle_timeout = limit;
-  KR_CO_TRY(auto response, co_await client_.send(std::move(request)));
+  KR_CO_TRY(auto response, co_await net::with_deadline(limit, client_.send(std::move(request)), text_of(host)));
   Answer answer{response.status, response.headers, {}};
   KR_CO_TRY(answer.body, co_await response.read_all(ask.bytes_max));
   co_return answer;
@@ -56,7 +56,7 @@ net::Task<Cluster::Answer> Cluster::ask(Hosts& hosts, Ask ask) {
     for (const net::HostPort& host : order) {
       const Duration limit = std::min(ask.each * (1 << 2 * round), end - now());
       if (limit <= Duration::zero()) break;
-      auto answer = co_await net::with_deadline(limit, ask_one(host, ask, limit), text_of(host));
+      auto answer = co_await net::with_deadline(end - now(), ask_one(host, ask, limit), text_of(host));
       if (!answer && answer.error().code == Code::kCancelled) co_return std::unexpected(answer.error());
       if (!answer && answer.error().code == Code::kTooLarge) co_return std::unexpected(answer.error());
       if (!answer) {
@@ -104,10 +104,7 @@ net::Task<p2p::AnnounceReply> Cluster::announce(InfoHash infohash, Digest digest
                .each = 1s,
                .all = 10s};
   auto answer = co_await ask(*hosts_.trackers, std::move(question));
-  if (!answer) {
-    if (answer.error().code == Code::kUnavailable) ++announces_lost_;
-    co_return std::unexpected(answer.error());
-  }
+  KR_CO_CHECK(answer);
   if (answer->status != 200) co_return std::unexpected(http::error_from(answer->status, answer->body, "announce"));
   const nlohmann::json reply = nlohmann::json::parse(answer->body, nullptr, false);
   if (!reply.is_object()) co_return fail(Code::kProtocol, "announce: the response is not a JSON object");
@@ -150,7 +147,7 @@ net::Task<MetaInfo> Cluster::metainfo(std::string ns, Digest digest) {
 }
 
 net::Task<void> Cluster::tracker_ready() {
-  Ask question{.target = "/readiness", .each = 2s, .all = 5s};
+  Ask question{.target = "/readiness", .key = own_key_, .each = 2s, .all = 5s};
   KR_CO_TRY(const auto answer, co_await ask(*hosts_.trackers, std::move(question)));
   if (answer.status != 200) co_return std::unexpected(http::error_from(answer.status, answer.body, "tracker"));
   co_return Result<>{};
@@ -329,7 +326,7 @@ net::Task<void> Cluster::answers() {
 }
 
 net::Task<void> Cluster::build_index_ready() {
-  Ask question{.target = "/readiness", .each = 2s, .all = 5s};
+  Ask question{.target = "/readiness", .key = own_key_, .each = 2s, .all = 5s};
   KR_CO_TRY(const auto answer, co_await ask(*hosts_.build_indexes, std::move(question)));
   if (answer.status != 200) co_return std::unexpected(http::error_from(answer.status, answer.body, "build index"));
   co_return Result<>{};
@@ -349,7 +346,7 @@ std::string held_blob_path(const std::string& ns, const Digest& digest) {
 net::Task<std::string> Cluster::blob(std::string ns, Digest digest, std::uint64_t bytes_max) {
   if (hosts_.origins->empty()) co_return fail(Code::kUnavailable, "no origin is configured; set cluster.hosts");
   Ask question{.target = held_blob_path(ns, digest),
-               .key = digest.prefix(),
+               .key = own_key_,
                .bytes_max = static_cast<std::size_t>(bytes_max),
                .each = kSoon,
                .all = 10s,

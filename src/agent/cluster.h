@@ -4,7 +4,7 @@
 //
 // Times: a linearizable tag read has 2 s a host and 6 s in all (design §6), one that does without a quorum 0.9 s in all; an
 // announce 1 s a host, so that a tracker's node that is killed delays no pull by more than that; metainfo and small blobs half a second
-// a host, and in each further round four times as long.
+// a host, and in each further round four times as long. A response that has begun gets that time anew with every byte.
 
 #include <atomic>
 #include <memory>
@@ -14,6 +14,7 @@
 
 #include "http/client.h"
 #include "src/agent/hosts.h"
+#include "src/base/rng.h"
 #include "src/core/names.h"
 #include "src/p2p/announcer.h"
 #include "src/registry/registry.h"
@@ -36,6 +37,20 @@ class Cluster final : public p2p::Announcer {
   net::Task<MetaInfo> metainfo(std::string ns, Digest digest) override;
   /// nullopt: it is at that.
   net::Task<std::optional<MetaInfo>> metainfo_now(std::string ns, Digest digest);
+
+  struct LookedUp {
+    MetaInfo metainfo;
+    std::optional<std::string> content;  // checked against the digest
+  };
+  /// Those of the blobs that the nodes have at hand. Fails with trackers of earlier releases.
+  net::Task<std::vector<LookedUp>> look_up(std::string ns, std::vector<Digest> digests, std::uint64_t content_max);
+  struct Seed {
+    Digest digest;
+    InfoHash infohash;
+    std::string repository = {};  // "": not known
+  };
+  /// Announces complete blobs, in one request per tracker if it supports that. `is_refresh`: it need not store them durably.
+  net::Task<void> announce_seeds(PeerInfo self, std::vector<Seed> seeds, bool is_refresh);
 
   struct Tag {
     std::optional<Digest> digest;              // none: no such tag
@@ -87,8 +102,6 @@ class Cluster final : public p2p::Announcer {
   net::Task<std::string> tell(std::string presence, std::size_t key);
   /// To all of them, within a second: it may have been another one before.
   net::Task<void> tell_all(std::string presence);
-  /// Grows with each announce that failed on every tracker; whoever sees it stop growing announces anew.
-  std::uint64_t announces_lost() const { return announces_lost_.load(); }
 
  private:
   struct Answer {
@@ -111,13 +124,14 @@ class Cluster final : public p2p::Announcer {
   };
   /// The first answer below 500 (and not 404 with a Warning, which says that a backend did not answer).
   net::Task<Answer> ask(Hosts& hosts, Ask ask);
+  net::Task<void> announce_batch(PeerInfo self, std::span<const Seed> seeds, bool is_refresh);
   net::Task<Tag> ask_tag(QualifiedTag tag, Ask question);
   net::Task<Answer> ask_one(net::HostPort host, Ask ask, Duration limit);
 
   http::Client& client_;
   ClusterHosts hosts_;
   std::atomic<MonotonicTime::rep> heard_{MonotonicTime::min().count()};
-  std::atomic<std::uint64_t> announces_lost_{0};
+  const std::size_t own_key_ = random_seed();  // spreads a fleet over the nodes
 };
 
 }  // namespace kraken::agent

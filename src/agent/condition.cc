@@ -28,17 +28,19 @@ vitals::Disk Condition::disk() const {
           .full = space && space->available_bytes < reserve_bytes_};
 }
 
-net::Task<Condition::Seen> Condition::look() {
+net::Task<Condition::Seen> Condition::look(bool is_cluster_ready) {
   Seen seen;
   const auto note = [&seen](const Result<>& result) {
     if (!result) seen.not_ready += (seen.not_ready.empty() ? "" : "\n") + result.error().detail;
   };
   const auto alive = co_await scheduler_.probe(probe_timeout_);
   note(alive);
-  const auto build_index = co_await cluster_.build_index_ready();
-  note(build_index);
-  const auto tracker = co_await cluster_.tracker_ready();
-  note(tracker);
+  if (!is_cluster_ready) {
+    const auto build_index = co_await cluster_.build_index_ready();
+    note(build_index);
+    const auto tracker = co_await cluster_.tracker_ready();
+    note(tracker);
+  }
   const vitals::Disk cache = disk();
   if (cache.full)
     seen.lacks = fmt::format(

@@ -35,8 +35,8 @@ class Condition {
     std::string lacks;      // of one that is ready: what it cannot do all the same; empty: nothing
     const std::string& problem() const { return not_ready.empty() ? lacks : not_ready; }
   };
-  /// Asks the cluster, which takes 13 s at most. Sets the gauges.
-  net::Task<Seen> look();
+  /// Asks the cluster unless it is known to be ready, which takes 13 s at most. Sets the gauges.
+  net::Task<Seen> look(bool is_cluster_ready = false);
   /// The gauges of what takes no time to find out.
   void measure() const { vitals::measure(disk()); }
 

@@ -1,7 +1,7 @@
 #pragma once
 // FirstBytes: what a client gets while the first piece that it needs is on its way. SteadyReader has nothing to keep
-// back yet, and a runtime gives up on an answer that has not begun. So after half a second a node is asked for the
-// first kilobyte, and the client gets a byte of it every half second.
+// back yet, and a runtime gives up on an answer that has not begun. So after ten seconds a node is asked for the
+// first few bytes, and the client gets one every ten seconds.
 //
 // These bytes have no sum of their own. They never end an answer, and are compared with the piece when it is there.
 // A download without a peer is not bridged: its client can still be told why by a status.
@@ -24,7 +24,7 @@ class FirstBytes {
     // As many and as often as SteadyReader gives, which takes over.
     std::uint64_t bytes_max = SteadyReader::Options{}.reserve_bytes;
     Duration pause_max = SteadyReader::Options{}.pause_max;
-    Duration answer_within = std::chrono::milliseconds(400);  // of a node; the piece may be there meanwhile
+    Duration answer_within = std::chrono::seconds(2);  // of a node; the piece may be there meanwhile
     std::size_t attempts_max = 3;
     Duration patience = std::chrono::seconds(20);  // without a byte of any piece; a fleet needs some to get going
   };

@@ -8,6 +8,11 @@ net::Task<p2p::AnnounceReply> Neighbours::announce(InfoHash infohash, Digest dig
   if (self.ip.empty())
     co_return fail(Code::kUnavailable, "this host has no route to the cluster yet, so it has no address to announce");
   if (!access_.has_rights()) claim = {};
+  if (self.complete) {
+    seeding_.completed({digest, infohash, std::move(claim.repository)});
+    co_return p2p::AnnounceReply{};
+  }
+  seeding_.downloading(digest);
   const bool is_reachable = !net::is_loopback(self.ip);
   KR_CO_TRY(p2p::AnnounceReply reply, co_await cluster_.announce(infohash, digest, std::move(self), std::move(claim)));
   // Agents of an older version tell 127.0.0.1 where their configuration does not name their address: it would be this

@@ -3,15 +3,18 @@
 // directions, and a repository's name only where the cluster asks who comes. Threads: any loop.
 
 #include "src/agent/peer_access.h"
+#include "src/agent/seeding.h"
 #include "src/p2p/announcer.h"
 
 namespace kraken::agent {
 
 class Neighbours final : public p2p::Announcer {
  public:
-  Neighbours(p2p::Announcer& cluster, const PeerAccess& access) : cluster_(cluster), access_(access) {}
+  Neighbours(p2p::Announcer& cluster, const PeerAccess& access, Seeding& seeding)
+      : cluster_(cluster), access_(access), seeding_(seeding) {}
 
-  /// kUnavailable while `self` has no address: this host has no way to the cluster yet.
+  /// kUnavailable while `self` has no address: this host has no way to the cluster yet. A complete blob is left to
+  /// Seeding.
   net::Task<p2p::AnnounceReply> announce(InfoHash infohash, Digest digest, PeerInfo self, p2p::Claim claim) override;
   net::Task<MetaInfo> metainfo(std::string ns, Digest digest) override {
     return cluster_.metainfo(std::move(ns), digest);
@@ -24,6 +27,7 @@ class Neighbours final : public p2p::Announcer {
  private:
   p2p::Announcer& cluster_;
   const PeerAccess& access_;
+  Seeding& seeding_;
 };
 
 }  // namespace kraken::agent

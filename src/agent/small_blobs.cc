@@ -1,7 +1,6 @@
 #include "src/agent/small_blobs.h"
 
 #include "src/base/log.h"
-#include "src/net/deadline.h"
 
 namespace kraken::agent {
 
@@ -12,9 +11,6 @@ namespace {
 // What no client waits for is bounded by these two: 4 MB.
 constexpr std::uint64_t kSmallestBytes = 64 << 10;
 constexpr std::size_t kFlightsFew = 64;
-// A runtime may have a layer already, and then the nodes are asked in vain, by every host of a fleet.
-constexpr std::size_t kAheadMax = 4;
-constexpr Duration kMetainfoMax = 5s;
 constexpr Duration kGlance = 100ms;  // whoever finds nothing in that time goes on to wait in `fetch`
 constexpr Duration kFlightMax = 30s;
 // What no client waits for begins after this: the same pull's next requests come at once, and want the same threads.
@@ -106,37 +102,13 @@ net::Task<SmallBlobs::Bytes> SmallBlobs::fetch(std::string ns, Digest digest, st
   co_return bytes;
 }
 
-net::Task<void> SmallBlobs::fly_ahead(FlightPtr flight, std::string ns, Descriptor blob) {
-  const auto bytes = co_await land(flight, ns, blob.digest, kSmallestBytes);
-  if (!bytes) co_return Result<>{};  // a client that wants it is told why
-  KR_CO_CHECK(co_await net::sleep_for(kClientsFirst));
-  auto found = co_await net::with_deadline(kMetainfoMax, cluster_.metainfo(std::move(ns), blob.digest));
-  Sums metainfo;
-  if (found && found->digest == blob.digest) metainfo = std::make_shared<const MetaInfo>(*std::move(found));
-  co_return co_await keep(std::move(flight), blob.digest, *bytes, std::move(metainfo));
-}
-
-void SmallBlobs::fetch_ahead(const std::string& ns, const Manifest& manifest, std::uint64_t bytes_max) {
-  if (manifest.is_index) return;  // a host wants one of its images
-  std::size_t begun = 0;
-  for (const Descriptor& blob : manifest.references) {
-    if (begun == kAheadMax || !has_few()) return;
-    if (blob.sha512 || blob.size > std::min(bytes_max, kSmallestBytes)) continue;
-    if (storage_.cached_bytes(blob.digest) || storage_.has_part(blob.digest)) continue;
-    auto [flight, is_mine] = join(blob.digest);
-    if (!is_mine) continue;
-    scope_.spawn("agent.fetch_ahead", fly_ahead(std::move(flight), ns, blob));
-    ++begun;
-  }
-}
-
-void SmallBlobs::take(const Digest& digest, std::string content) {
+void SmallBlobs::take(const Digest& digest, std::string content, Sums metainfo) {
   if (!has_few() || storage_.cached_bytes(digest) || storage_.has_part(digest)) return;
   auto [flight, is_mine] = join(digest);
   if (!is_mine) return;
   const auto bytes = std::make_shared<const std::string>(std::move(content));
   settle(*flight, digest, bytes);
-  scope_.spawn("agent.keep_small", keep_later(std::move(flight), digest, bytes, nullptr));
+  scope_.spawn("agent.keep_small", keep_later(std::move(flight), digest, bytes, std::move(metainfo)));
 }
 
 net::Task<SmallBlobs::Bytes> SmallBlobs::find(Digest digest) {

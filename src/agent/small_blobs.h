@@ -1,7 +1,7 @@
 #pragma once
 // SmallBlobs: blobs that come straight from a holder, by one request however many clients want them. The time for such
-// a blob is all round trips and file names, so the smallest are fetched as soon as a manifest names them, and go to the
-// client before they go to the disk. Threads: any loop.
+// a blob is all round trips and file names, so the smallest go to the client before they go to the disk. Threads: any
+// loop.
 
 #include <map>
 #include <memory>
@@ -11,7 +11,6 @@
 
 #include "src/agent/cluster.h"
 #include "src/agent/storage.h"
-#include "src/core/manifest.h"
 #include "src/net/event.h"
 #include "src/net/scope.h"
 
@@ -29,10 +28,8 @@ class SmallBlobs {
   /// Checked against its digest, and kept in the cache where there is room. With `metainfo`, which may be null,
   /// neighbours can have it from here. kTooLarge beyond `bytes_max`.
   net::Task<Bytes> fetch(std::string ns, Digest digest, std::uint64_t bytes_max, Sums metainfo);
-  /// Begins to fetch a few of an image's blobs that have `bytes_max` at most.
-  void fetch_ahead(const std::string& ns, const Manifest& manifest, std::uint64_t bytes_max);
   /// One that came with another answer, and was checked against its digest: as if it had just been fetched.
-  void take(const Digest& digest, std::string content);
+  void take(const Digest& digest, std::string content, Sums metainfo = nullptr);
   /// One that is about to come or is being written, or null. Asked before the cache, so that one which has just been
   /// written is found there.
   net::Task<Bytes> find(Digest digest);
@@ -57,7 +54,6 @@ class SmallBlobs {
   net::Task<void> wait(FlightPtr flight, bool until_ended, Duration timeout);
   net::Task<void> keep(FlightPtr flight, Digest digest, Bytes bytes, Sums metainfo);
   net::Task<void> keep_later(FlightPtr flight, Digest digest, Bytes bytes, Sums metainfo);
-  net::Task<void> fly_ahead(FlightPtr flight, std::string ns, Descriptor blob);
   bool has_few();
 
   Storage& storage_;

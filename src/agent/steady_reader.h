@@ -1,8 +1,8 @@
 #pragma once
 // SteadyReader: how much of a download goes to one client next. Bytes may go out only by whole pieces, in order, and
 // where pieces are long or links slow the next one can take longer than a runtime or a proxy lets a pull stand still.
-// So the last kilobyte before a missing piece is kept back, and while the download moves the client gets a byte of it
-// every half second. A download that stands still is not hidden: then all that is there goes out.
+// So a few bytes before a missing piece are kept back, and while the download moves the client gets one of them
+// every ten seconds. A download that stands still is not hidden: then all that is there goes out.
 // Threads: one owner, on any loop.
 
 #include <cstdint>
@@ -15,8 +15,8 @@ namespace kraken::agent {
 class SteadyReader {
  public:
   struct Options {
-    std::uint64_t reserve_bytes = 1024;
-    Duration pause_max = std::chrono::milliseconds(500);
+    std::uint64_t reserve_bytes = 32;
+    Duration pause_max = std::chrono::seconds(10);
     Duration still_after = std::chrono::seconds(5);  // since Download::moved_at
   };
 

@@ -59,7 +59,7 @@ class PieceLengths {
 
 class PieceSummer {
  public:
-  static constexpr std::uint64_t kUnitBytes = 256 * 1024;
+  static constexpr std::uint64_t kUnitBytes = 32 * 1024;
   PieceSummer() = default;
   void update(std::string_view bytes);
   std::uint64_t bytes() const { return bytes_; }

@@ -101,6 +101,23 @@ void BlobHasher::update(std::string_view bytes) {
   }
 }
 
+std::unique_ptr<BlobHasher> BlobHasher::fork(std::uint64_t offset) const {
+  const auto lanes = midstates_->of(offset / Midstates::kSpanBytes);
+  if (!lanes || offset % Midstates::kSpanBytes != 0) return nullptr;
+  auto made = std::make_unique<BlobHasher>(midstates_);
+  made->bytes_ = made->forked_at_ = offset;
+  made->forked_from_ = lanes->front();
+  made->context_->go_on_from(lanes->front(), offset);
+  return made;
+}
+
+bool BlobHasher::join(const BlobHasher& fork) {
+  if (fork.forked_at_ != bytes_ || fork.forked_from_ != context_->state()) return false;
+  *context_ = *fork.context_;
+  bytes_ = fork.bytes_;
+  return true;
+}
+
 std::size_t BlobHasher::hash_span(std::string_view bytes) {
   if (bytes_ % Midstates::kSpanBytes != 0 || bytes.size() < Midstates::kSpanBytes) return 0;
   const std::optional<Sha256Lanes> begins = midstates_->of(bytes_ / Midstates::kSpanBytes);

@@ -55,6 +55,11 @@ class BlobHasher {
   BlobHasher& operator=(const BlobHasher&) = delete;
 
   void update(std::string_view bytes);
+  /// A hasher for the bytes from `offset` on, which another thread may use. Null unless a span with known midstates
+  /// begins there.
+  std::unique_ptr<BlobHasher> fork(std::uint64_t offset) const;
+  /// Continues from where a fork has arrived. False, without a change, unless it began exactly where this one stands.
+  bool join(const BlobHasher& fork);
   /// Once.
   Digest finish();
   std::uint64_t bytes() const { return bytes_; }
@@ -69,6 +74,8 @@ class BlobHasher {
   const std::shared_ptr<Midstates> midstates_;
   const std::unique_ptr<Context> context_;
   std::uint64_t bytes_ = 0;
+  std::uint64_t forked_at_ = 0;
+  Sha256State forked_from_{};
 };
 
 }  // namespace kraken

@@ -199,6 +199,7 @@ void Node::Impl::make_servers() {
   tracker::add_routes(tracker_routes, tracker);
   tracker::add_agents_route(tracker_routes, agents_, [this] {
     tracker::ClusterInfo info;
+    info.is_ready = not_ready().empty();
     const auto ring = ring_.get();
     for (const auto& member : ring->members()) info.nodes.push_back(ring_.host_of(member.label).value_or(member.host));
     if (gate_) info.peer_access = checks_peers_ ? "on" : "off";

@@ -25,11 +25,6 @@ namespace {
 
 constexpr const char* kOwnerFile = "cluster_id";  // in blobs.path
 
-std::size_t loop_count(const config::Threads& threads) {
-  if (threads.loops != 0) return threads.loops;
-  return std::max(1u, std::thread::hardware_concurrency());
-}
-
 /// What may change while the node runs.
 void set_limits(p2p::SchedulerOptions& options, const config::Scheduler& scheduler) {
   options.handshake_timeout = scheduler.conn.handshake_timeout;
@@ -88,8 +83,8 @@ Result<void> Node::Impl::open() {
   for (const config::Member& member : members_)
     if (member.label == label_) ring_.found(label_, member.host);
   KR_TRY(shards_, metadata::Shards::make(config_.raft.shards));
-  loops_ = std::make_unique<net::Loops>(loop_count(config_.threads));
-  pool_ = std::make_unique<net::FilePool>(config_.threads.files, config_.threads.files_queue);
+  loops_ = std::make_unique<net::Loops>(config_.threads.loop_count());
+  pool_ = std::make_unique<net::FilePool>(config_.threads.file_count(), config_.threads.files_queue);
   KR_TRY(certificates_, net::Certificates::open(config_.tls, "node"));
   KR_CHECK(check_identity());
   if (config_.access.is_on()) {
@@ -430,6 +425,7 @@ void Node::Impl::make_roles() {
   options.port = config_.origin.peer_port;
   options.peer_id = peer_id_of_address(own_host(), config_.origin.peer_port);
   options.origin = true;
+  options.loops = loops_.get();
   options.encryption = {.certificates = certificates_, .is_on = config_.p2p.encryption == "on"};
   set_limits(options, config_.origin.scheduler);
   if (gate_) {

@@ -6,20 +6,12 @@
 namespace kraken::p2p {
 namespace {
 
-constexpr std::uint32_t kFetchesMax = 4;  // per process; each holds one piece in memory
 constexpr Duration kFetchSlotTimeout = std::chrono::minutes(1);
 
 }  // namespace
 
 net::Task<void> Scheduler::Impl::fall_back(SessionPtr session, std::uint32_t piece) {
-  Result<> fetched;
-  while (fetched && fetches == kFetchesMax) fetched = co_await fetch_done.wait(fetch_done.version(), kFetchSlotTimeout);
-  if (fetched) {
-    ++fetches;
-    fetched = co_await fetch_piece(session, piece);
-    --fetches;
-    fetch_done.notify();
-  }
+  const auto fetched = co_await fetch_piece(session, piece);
   if (session->failed) co_return Result<>{};
   if (!fetched) {
     ++session->failed_fetches;
@@ -33,6 +25,8 @@ net::Task<void> Scheduler::Impl::fall_back(SessionPtr session, std::uint32_t pie
 }
 
 net::Task<void> Scheduler::Impl::fetch_piece(SessionPtr session, std::uint32_t piece) {
+  KR_CO_TRY(const auto permit, co_await fetches.acquire(kFetchSlotTimeout));
+  if (session->failed) co_return Result<>{};
   const MetaInfo& metainfo = session->metainfo();
   const std::uint64_t bytes = metainfo.piece_bytes(piece);
   for (TokenBucket* bucket : {&session->ingress, &ingress}) KR_CO_CHECK(co_await pause(delay(*bucket, bytes)));

@@ -1,5 +1,4 @@
 #include <algorithm>
-#include <cstring>
 
 #include "src/base/assert.h"
 #include "src/base/file.h"
@@ -15,56 +14,25 @@ using namespace std::chrono_literals;
 
 namespace {
 
-constexpr std::size_t kInboxBytes = 4096;
-constexpr std::uint64_t kQuantumBytes = 256 * 1024;  // where the rate is limited; never a whole piece
 constexpr std::uint32_t kHandshakesMax = 256;
-constexpr Duration kStall = 60s;                  // a peer that takes nothing of what it asked for
-constexpr std::uint64_t kSendBytes = 1 << 20;     // between two looks at the upload's progress
+constexpr std::uint64_t kWorthALoopBytes = 512 * 1024;  // shorter pieces cost less to copy than to hand to another loop
+constexpr std::size_t kDeferredMax = 32;          // frames
 constexpr Duration kTellEvery = 1s;               // of peers without a right: there may be a fleet of them
 constexpr std::string_view kPartText = "reading / writing chunk of piece not supported";
 
 /// With the address at the other end of the socket.
-PeerInfo as_it_comes(const net::Socket& socket, PeerInfo peer) {
-  boost::system::error_code ec;
-  peer.ip = socket.remote_endpoint(ec).address().to_string();
+PeerInfo as_it_comes(const Wire& wire, PeerInfo peer) {
+  peer.ip = wire.remote_address();
   return peer;
 }
 
 }  // namespace
 
-// --- Inbox
+net::Loop& Scheduler::Impl::loop_for_handshake() { return options.loops != nullptr && options.encryption.is_on ? options.loops->next() : loop; }
 
-net::Task<void> Inbox::fill(net::Stream& stream, std::size_t bytes) {
-  if (bytes_.size() < std::max(bytes, kInboxBytes)) bytes_.resize(std::max(bytes, kInboxBytes));
-  if (begin_ > 0 && (begin_ == end_ || begin_ + bytes > bytes_.size())) {
-    std::memmove(bytes_.data(), bytes_.data() + begin_, end_ - begin_);
-    end_ -= begin_;
-    begin_ = 0;
-  }
-  while (end_ - begin_ < bytes) {
-    const std::span<char> room(bytes_.data() + end_, bytes_.size() - end_);
-    KR_CO_TRY(const auto n, co_await net::read_some(stream, room));
-    end_ += n;
-  }
-  co_return Result<>{};
-}
-
-net::Task<Decoded<std::string_view>> Inbox::frame(net::Stream& stream) {
-  KR_CO_CHECK(co_await fill(stream, kFrameHeadBytes));
-  const auto length = decode_frame_head({bytes_.data() + begin_, kFrameHeadBytes});
-  if (!length) co_return Decoded<std::string_view>(std::unexpected(length.error()));
-  begin_ += kFrameHeadBytes;
-  KR_CO_CHECK(co_await fill(stream, *length));
-  const std::string_view body(bytes_.data() + begin_, *length);
-  begin_ += *length;
-  co_return Decoded<std::string_view>(body);
-}
-
-std::size_t Inbox::drain(std::span<char> into) {
-  const std::size_t bytes = std::min(into.size(), end_ - begin_);
-  std::memcpy(into.data(), bytes_.data() + begin_, bytes);
-  begin_ += bytes;
-  return bytes;
+net::Loop& Scheduler::Impl::loop_for(const Session& session) {
+  const bool is_spread = options.loops != nullptr && !links.empty() && session.metainfo().piece_length >= kWorthALoopBytes;
+  return is_spread ? options.loops->at(next_loop++ % options.loops->size()) : loop;
 }
 
 // --- handshakes
@@ -119,18 +87,17 @@ net::Task<void> Scheduler::Impl::accept_loop() {
 net::Task<void> Scheduler::Impl::inbound(net::Socket socket) {
   ++handshakes;
   // Every refusal is a silent close, as stock's: there is no message for it.
-  auto shaken = co_await net::with_deadline(options.handshake_timeout, shake_inbound(std::move(socket)), "handshake");
+  auto shaken = co_await net::with_deadline(options.handshake_timeout, shake_inbound(std::make_shared<Wire>(std::move(socket))), "handshake");
   --handshakes;
   if (!shaken) log::debug("p2p.inbound_failed", "error={}", shaken.error().to_string());
   co_return Result<>{};
 }
 
-net::Task<void> Scheduler::Impl::shake_inbound(net::Stream stream) {
-  PeerInfo peer = as_it_comes(stream.socket(), {});
-  KR_CO_CHECK(note_denial(peer, co_await options.encryption.accepted(stream)));
-  Inbox inbox;
-  KR_CO_TRY(const auto frame, co_await inbox.frame(stream));
-  auto message = frame ? decode(*frame) : Decoded<Message>(std::unexpected(frame.error()));
+net::Task<void> Scheduler::Impl::shake_inbound(std::shared_ptr<Wire> wire) {
+  PeerInfo peer = as_it_comes(*wire, {});
+  KR_CO_CHECK(wire->move_to(loop_for_handshake()));
+  KR_CO_CHECK(note_denial(peer, co_await wire->run(options.encryption.accepted(wire->stream()))));
+  KR_CO_TRY(auto message, co_await wire->read_message());
   if (message && !std::holds_alternative<Handshake>(*message))
     message = std::unexpected(Violation{Breach::kBadHandshake, "the first message is not a handshake"});
   if (!message) {
@@ -151,10 +118,10 @@ net::Task<void> Scheduler::Impl::shake_inbound(net::Stream stream) {
     breach(peer, bitfield.error());
     co_return Result<>{};
   }
-  auto link = std::make_shared<Link>(swarm::ConnectionId(next_connection++), std::move(stream), session);
+  KR_CO_CHECK(wire->move_to(loop_for(*session)));
+  auto link = std::make_shared<Link>(swarm::ConnectionId(next_connection++), wire, session);
   link->peer = peer;
-  link->inbox = std::move(inbox);
-  if (!session->swarm.connected(now(), link->id, peer, false, *std::move(bitfield))) {
+  if (!session->swarm.connected(now(), link->id, peer, false, *std::move(bitfield), wire->round_trip())) {
     counters.refused.add();
     settle(session);
     co_return Result<>{};
@@ -179,12 +146,12 @@ net::Task<void> Scheduler::Impl::outbound(SessionPtr session, PeerInfo peer) {
 
 net::Task<void> Scheduler::Impl::shake_outbound(SessionPtr session, PeerInfo peer, swarm::DialFailure& failure) {
   KR_CO_TRY(auto socket, co_await net::dial(peer.ip, peer.port, options.handshake_timeout));
-  net::Stream stream(std::move(socket));
-  KR_CO_CHECK(note_denial(peer, co_await options.encryption.dialled(stream, peer)));
-  const std::string hello = encode(handshake_of(*session, true));
-  KR_CO_CHECK(co_await net::write_all(stream, hello));
-  Inbox inbox;
-  auto frame = co_await inbox.frame(stream);
+  const auto wire = std::make_shared<Wire>(std::move(socket));
+  KR_CO_CHECK(wire->move_to(loop_for_handshake()));
+  KR_CO_CHECK(note_denial(peer, co_await wire->run(options.encryption.dialled(wire->stream(), peer))));
+  const Bitfield shown = session->swarm.have();
+  KR_CO_CHECK(co_await wire->write(encode(handshake_of(*session, true))));
+  const auto frame = co_await wire->read_message();
   if (!frame) {
     if (frame.error().code == Code::kClosed) failure = swarm::DialFailure::kRefused;
     co_return std::unexpected(frame.error());
@@ -194,8 +161,7 @@ net::Task<void> Scheduler::Impl::shake_outbound(SessionPtr session, PeerInfo pee
     breach(peer, violation);
     return fail(Code::kProtocol, "{}: {}", name_of(violation.breach), violation.detail);
   };
-  if (!*frame) co_return refuse(frame->error());
-  auto message = decode(**frame);
+  const Decoded<Message>& message = *frame;
   if (!message) co_return refuse(message.error());
   const auto* handshake = std::get_if<Handshake>(&*message);
   if (handshake == nullptr) co_return refuse({Breach::kBadHandshake, "the first message is not a handshake"});
@@ -206,17 +172,21 @@ net::Task<void> Scheduler::Impl::shake_outbound(SessionPtr session, PeerInfo pee
   // Who has all of it takes nothing, and shows nothing.
   const bool has_all = bitfield->all();
   const bool is_asked = options.admission != nullptr && options.admission->is_on();
-  const bool may_take = !is_asked || (!has_all && admits(handshake->digest, as_it_comes(stream.socket(), peer), handshake->capability));
+  const bool may_take = !is_asked || (!has_all && admits(handshake->digest, as_it_comes(*wire, peer), handshake->capability));
   if (!may_take && !has_all) {
     failure = swarm::DialFailure::kRefused;
     co_return fail(Code::kDenied, "the peer is not authorized to download the blob");
   }
   if (session->failed) co_return Result<>{};
-  auto link = std::make_shared<Link>(swarm::ConnectionId(next_connection++), std::move(stream), session);
+  KR_CO_CHECK(wire->move_to(loop_for(*session)));
+  auto link = std::make_shared<Link>(swarm::ConnectionId(next_connection++), wire, session);
   link->peer = peer;
   link->may_take = may_take;
-  link->inbox = std::move(inbox);
-  if (session->swarm.connected(now(), link->id, peer, true, *std::move(bitfield))) {
+  if (session->swarm.connected(now(), link->id, peer, true, *std::move(bitfield), wire->round_trip())) {
+    // What arrived during the handshake.
+    for (std::uint32_t piece = 0; piece < shown.size(); ++piece)
+      if (session->swarm.have().test(piece) && !shown.test(piece)) queue(*link, AnnouncePiece{piece});
+    if (session->swarm.is_verified()) queue(*link, Complete{});
     adopt(std::move(link));
   } else {
     settle(session);
@@ -239,8 +209,8 @@ void Scheduler::Impl::adopt(LinkPtr link) {
 void Scheduler::Impl::close(const LinkPtr& link) {
   if (link->closed) return;
   link->closed = true;
-  boost::system::error_code ec;
-  link->stream.socket().close(ec);
+  std::erase(uploading, link);
+  link->wire->close();
   link->wake.notify();
   link->landed.notify();
   link->out.clear();
@@ -255,10 +225,10 @@ void Scheduler::Impl::close(const LinkPtr& link) {
 
 // --- messages
 
-void Scheduler::Impl::queue(Link& link, const Message& message) {
+void Scheduler::Impl::queue(Link& link, const Message& message, bool can_wait) {
   if (link.closed) return;
   link.out.push_back(encode(message));
-  link.wake.notify();
+  if (!can_wait || link.out.size() >= kDeferredMax) link.wake.notify();
 }
 
 std::optional<Violation> Scheduler::Impl::handle(const LinkPtr& link, const Message& message) {
@@ -270,7 +240,7 @@ std::optional<Violation> Scheduler::Impl::handle(const LinkPtr& link, const Mess
       queue(*link, PieceError{request->piece, std::string(kPartText)});
     } else if (!swarm.have().test(request->piece)) {
       queue(*link, PieceError{request->piece, "piece not available"});
-    } else if (!giver.requested(now(), link->id, request->piece, swarm.share_of(link->id))) {
+    } else if (!giver.requested(now(), link->id, request->piece, swarm.share_of(link->id), request->length, std::hash<SessionPtr>{}(link->session))) {
       return Violation{Breach::kTooManyRequests, "too many pending requests"};
     }
   } else if (const auto* announced = std::get_if<AnnouncePiece>(&message)) {
@@ -285,15 +255,16 @@ std::optional<Violation> Scheduler::Impl::handle(const LinkPtr& link, const Mess
     swarm.peer_complete(now(), link->id);
   }
   giver.awaited(link->id, swarm.first_missing_of(link->id));
+  if (std::holds_alternative<PieceRequest>(message)) give();
   return std::nullopt;
 }
 
 net::Task<void> Scheduler::Impl::read_loop(LinkPtr link) {
   const SessionPtr session = link->session;
   while (!link->closed) {
-    auto frame = co_await link->inbox.frame(link->stream);
-    if (!frame) break;
-    auto message = *frame ? decode(**frame) : Decoded<Message>(std::unexpected((*frame).error()));
+    auto frame = co_await link->wire->read_message();
+    if (!frame || link->closed) break;
+    const Decoded<Message>& message = *frame;
     std::optional<Violation> violation;
     if (!message) {
       violation = message.error();
@@ -320,16 +291,13 @@ net::Task<void> Scheduler::Impl::read_loop(LinkPtr link) {
 
 net::Task<void> Scheduler::Impl::write_loop(LinkPtr link) {
   const SessionPtr session = link->session;
-  net::Watchdog watchdog(link->stream.socket());
   while (!link->closed) {
     const auto seen = link->wake.version();
     if (!link->out.empty()) {
       std::string batch;
       for (const std::string& frame : link->out) batch += frame;
       link->out.clear();
-      watchdog.arm(kStall);
-      auto written = co_await net::write_all(link->stream, batch, &watchdog);
-      watchdog.disarm();
+      const auto written = co_await link->wire->write(std::move(batch));
       if (!written) break;
     } else if (link->upload) {
       auto sent = co_await send_piece(link, *link->upload);
@@ -343,61 +311,6 @@ net::Task<void> Scheduler::Impl::write_loop(LinkPtr link) {
     }
   }
   close(link);
-  settle(session);
-  co_return Result<>{};
-}
-
-net::Task<void> Scheduler::Impl::send_piece(LinkPtr link, std::uint32_t piece) {
-  const SessionPtr session = link->session;
-  const std::shared_ptr<Torrent> torrent = session->torrent;
-  const std::uint64_t bytes = session->metainfo().piece_bytes(piece);
-  std::uint64_t offset = session->metainfo().piece_offset(piece);
-  if (!torrent->checks().ready(torrent->fd(), offset, bytes)) {
-    auto job = [torrent, offset, bytes] { return torrent->checks().make_ready(torrent->fd(), offset, bytes); };
-    auto checked = co_await pool.run(job);
-    while (!checked && checked.error().code == Code::kOverloaded) {
-      KR_CO_CHECK(co_await net::sleep_for(2ms));
-      checked = co_await pool.run(job);
-    }
-    if (!checked) {
-      log::error("p2p.damaged", "digest={} piece={} error={}", session->metainfo().digest.str(), piece, checked.error().to_string());
-      if (checked.error().code == Code::kCorrupt) torrent->damaged(piece);
-      queue(*link, PieceError{piece, "piece is corrupt"});
-      link->upload.reset();
-      giver.finished(link->id);
-      give();
-      co_return Result<>{};
-    }
-  }
-  net::Watchdog watchdog(link->stream.socket());
-  watchdog.expect(kSendBytes, kStall);
-  const std::string head = encode(PiecePayload{piece, static_cast<std::uint32_t>(bytes), session->midstates->encode(offset, bytes)});
-  KR_CO_CHECK(co_await net::write_all(link->stream, net::Pieces{.first = head, .more = true}, &watchdog));
-  for (std::uint64_t left = bytes; left > 0;) {
-    std::uint64_t step = std::min(left, kSendBytes);
-    if (egress.limited() || session->egress.limited()) {
-      step = std::min(step, kQuantumBytes);
-      KR_CO_CHECK(co_await pause(delay(session->egress, step)));
-      const Duration wait = delay(egress, step);
-      giver.progress(now() + wait, link->id);  // it keeps its slot: another upload would only share the same limit
-      KR_CO_CHECK(co_await pause(wait));
-    }
-    KR_CO_CHECK(co_await net::send_file(link->stream, pool, torrent->fd(), offset, step, &watchdog));
-    offset += step;
-    left -= step;
-    giver.progress(now(), link->id);
-  }
-  link->upload.reset();
-  link->active_at = session->used_at = session->given_at = now();
-  totals.bytes_given += bytes;
-  session->bytes_given += bytes;
-  link->bytes_to += bytes;
-  ++totals.pieces_given;
-  counters.given.add(static_cast<double>(bytes));
-  counters.pieces_given.add();
-  giver.finished(link->id);
-  session->swarm.gave(now(), link->id, piece);
-  giver.awaited(link->id, session->swarm.first_missing_of(link->id));
   settle(session);
   co_return Result<>{};
 }

@@ -79,9 +79,8 @@ net::Task<void> until_landed(std::shared_ptr<Receipt> receipt, std::uint32_t pen
 }  // namespace
 
 net::Task<void> Scheduler::Impl::read_chunk(LinkPtr link, std::span<char> into) {
-  into = into.subspan(link->inbox.drain(into));
   while (!into.empty()) {
-    KR_CO_TRY(const auto n, co_await net::read_some(link->stream, into));
+    KR_CO_TRY(const auto n, co_await link->wire->read_payload(into));
     into = into.subspan(n);
     const MonotonicTime time = now();
     link->session->swarm.payload_progress(time, link->id);

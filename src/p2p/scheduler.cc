@@ -123,8 +123,8 @@ class Handle final : public Download {
 
 }  // namespace
 
-net::Task<std::shared_ptr<Download>> Scheduler::Impl::download_here(std::string ns, Digest digest) {
-  KR_CO_TRY(auto session, co_await session_for(std::move(ns), digest, true));
+net::Task<std::shared_ptr<Download>> Scheduler::Impl::download_here(std::string ns, Digest digest, std::optional<MetaInfo> known) {
+  KR_CO_TRY(auto session, co_await session_for(std::move(ns), digest, true, std::move(known)));
   session->used_at = now();
   co_return std::static_pointer_cast<Download>(std::make_shared<Handle>(*this, std::move(session)));
 }
@@ -164,7 +164,6 @@ net::Task<void> Scheduler::Impl::tick_loop() {
     }
     all.clear();  // else a torrent that is removed meanwhile keeps its file open, and this loop has to free its pages
     give();
-    next = std::min(next, giver.next_tick(now()));
     if (now() - trimmed > 5s) {
       buffers.trim();
       trimmed = now();
@@ -191,6 +190,7 @@ Result<void> Scheduler::start() {
   impl_->options.port = impl_->acceptor.port();
   impl_->started = true;
   impl_->scope.spawn("p2p.accept", impl_->accept_loop());
+  impl_->scope.spawn("p2p.give", impl_->give_loop());
   impl_->scope.spawn("p2p.tick", impl_->tick_loop());
   return {};
 }
@@ -217,8 +217,8 @@ void Scheduler::stop() {
   impl_->scope.stop_and_wait(0ms);
 }
 
-net::Task<std::shared_ptr<Download>> Scheduler::download(std::string ns, Digest digest) {
-  return net::on(impl_->loop.executor(), impl_->download_here(std::move(ns), digest));
+net::Task<std::shared_ptr<Download>> Scheduler::download(std::string ns, Digest digest, std::optional<MetaInfo> known) {
+  return net::on(impl_->loop.executor(), impl_->download_here(std::move(ns), digest, std::move(known)));
 }
 
 namespace {
@@ -286,6 +286,7 @@ net::Task<void> reconfigure_here(Scheduler::Impl* impl, SchedulerOptions options
   options.peer_id = impl->options.peer_id;
   options.origin = impl->options.origin;
   options.buffers_max = impl->options.buffers_max;
+  options.loops = impl->options.loops;
   options.admission = impl->options.admission;
   options.encryption = impl->options.encryption;
   impl->options = options;

@@ -2,7 +2,7 @@
 // Scheduler: the peer of this process. Listens, dials, shakes hands, receives pieces into files and gives pieces out by
 // sendfile, for all torrents, as swarm::Swarm and swarm::Giver decide. An origin's has no announcer: it only serves.
 //
-// Threads: everything of it runs on one loop; checking, hashing and file writing run on the pool. The public functions
+// Threads: its state belongs to one loop; connections use all of `loops`; checking, hashing and file writing run on the pool. The public functions
 // may be called from any loop. Memory: received bytes pass through at most `buffers_max` buffers of 256 KiB; no piece
 // is ever held whole.
 
@@ -26,6 +26,7 @@ namespace kraken::net {
 class FilePool;
 class ListenAddresses;
 class Loop;
+class Loops;
 }  // namespace kraken::net
 
 namespace kraken::p2p {
@@ -48,6 +49,7 @@ struct SchedulerOptions {
   std::uint32_t connections_max = 1024;            // of all torrents; beyond, inbound ones are closed silently
   std::uint32_t buffers_max = 48;
   const Admission* admission = nullptr;            // who may have pieces; null: whoever asks. Outlives the scheduler
+  net::Loops* loops = nullptr;                     // null: only the scheduler's own. Outlives the scheduler
   Encryption encryption;
 };
 
@@ -128,8 +130,8 @@ class Scheduler {
   /// Closes everything and waits. Not on a loop; repeating it is harmless.
   void stop();
 
-  /// Joins or starts the download of a blob. kNotFound where the cluster has none.
-  net::Task<std::shared_ptr<Download>> download(std::string ns, Digest digest);
+  /// Joins or starts the download of a blob. kNotFound where the cluster has none. `known` saves asking the tracker.
+  net::Task<std::shared_ptr<Download>> download(std::string ns, Digest digest, std::optional<MetaInfo> known = {});
   /// Stops the torrent, closes its connections; downloads of it fail with kCancelled. The file is the caller's business.
   net::Task<void> remove(Digest digest);
   /// Blobs that somebody reads here, or that a peer was given a piece of within the last seconds.

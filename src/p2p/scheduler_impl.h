@@ -1,6 +1,6 @@
 #pragma once
 // Scheduler::Impl, in parts: scheduler.cc (the public functions, time), sessions.cc (torrents, what Swarm decided),
-// links.cc (accept, dial, handshake, sending), receive.cc (pieces from socket to file), verify.cc (the SHA-256).
+// links.cc (accept, dial, handshake, messages), upload.cc, receive.cc (pieces from socket to file), verify.cc (the SHA-256).
 
 #include <array>
 #include <atomic>
@@ -53,16 +53,15 @@ struct Scheduler::Impl {
   MonotonicTime now() const { return system_clock().monotonic(); }
   net::Task<void> tick_loop();
   void tick_session(const SessionPtr& session);
-  net::Task<std::shared_ptr<Download>> download_here(std::string ns, Digest digest);
+  net::Task<std::shared_ptr<Download>> download_here(std::string ns, Digest digest, std::optional<MetaInfo> known);
 
   // --- sessions.cc
   /// The session of a digest if there is one, else made of what the store has or, for a download, the tracker knows.
-  net::Task<SessionPtr> session_for(std::string ns, Digest digest, bool download);
-  net::Task<SessionPtr> open_session(std::string ns, Digest digest, bool download);
+  net::Task<SessionPtr> session_for(std::string ns, Digest digest, bool download, std::optional<MetaInfo> known = {});
+  net::Task<SessionPtr> open_session(std::string ns, Digest digest, bool download, std::optional<MetaInfo> known = {});
   SessionPtr make_session(std::shared_ptr<Torrent> torrent, std::string ns);
-  /// Carries out what the swarm decided, and starts what Giver may start.
+  /// Carries out what the swarm decided.
   void settle(const SessionPtr& session);
-  void give();
   void fail_session(const SessionPtr& session, Error error);
   void forget(const SessionPtr& session);
   net::Task<void> announce(SessionPtr session, bool complete);
@@ -77,22 +76,31 @@ struct Scheduler::Impl {
   // --- links.cc
   net::Task<void> accept_loop();
   net::Task<void> inbound(net::Socket socket);
-  net::Task<void> shake_inbound(net::Stream stream);
+  net::Task<void> shake_inbound(std::shared_ptr<Wire> wire);
+  net::Loop& loop_for_handshake();
+  net::Loop& loop_for(const Session& session);
   net::Task<void> outbound(SessionPtr session, PeerInfo peer);
   net::Task<void> shake_outbound(SessionPtr session, PeerInfo peer, swarm::DialFailure& failure);
   Handshake handshake_of(const Session& session, bool with_namespace) const;
   void adopt(LinkPtr link);
   net::Task<void> read_loop(LinkPtr link);
   net::Task<void> write_loop(LinkPtr link);
-  net::Task<void> send_piece(LinkPtr link, std::uint32_t piece);
   std::optional<Violation> handle(const LinkPtr& link, const Message& message);
-  void queue(Link& link, const Message& message);
+  /// `can_wait`: it goes out with the next message.
+  void queue(Link& link, const Message& message, bool can_wait = false);
   void close(const LinkPtr& link);
   void breach(const PeerInfo& peer, const Violation& violation);
   /// Whether the peer may have pieces of the blob; counted where not.
   bool admits(const Digest& digest, const PeerInfo& peer, const std::string& capability);
   /// Passes the result on; a kDenied is counted, and now and then logged.
   Result<> note_denial(const PeerInfo& peer, Result<> result);
+
+  // --- upload.cc
+  void give();
+  net::Task<void> give_loop();
+  std::uint64_t uplink_backlog();
+  net::Task<void> send_piece(LinkPtr link, std::uint32_t piece);
+  net::Task<void> send_payload(LinkPtr link, std::uint32_t piece);
 
   // --- verify.cc
   net::Task<void> hash_loop(SessionPtr session);
@@ -135,14 +143,16 @@ struct Scheduler::Impl {
   std::map<Digest, std::set<PeerId>> suspects;  // who gave to a blob that came out wrong
   std::map<swarm::ConnectionId, LinkPtr> links;
   std::uint32_t handshakes = 0;                 // under way, inbound
-  std::uint32_t fetches = 0;                    // of the HTTP fallback, under way
-  net::Event fetch_done;
+  net::Semaphore fetches{4, 4096};              // of the HTTP fallback; each holds one piece in memory
+  std::vector<LinkPtr> uploading;               // until the kernel has sent their pieces
+  std::size_t next_loop = 0;
   std::uint32_t next_connection = 1;
   MonotonicTime denial_told{};                  // when the log last named a peer without a right
   net::Acceptor acceptor;
   std::atomic<std::uint16_t> bound_port{0};
   net::Event busy;                              // wakes tick_loop
-  bool watching_giver = false;                  // tick_loop knows that requests wait
+  MonotonicTime give_at = MonotonicTime::max();  // when give_loop runs next
+  net::Event give_sooner;
   bool started = false;
   bool stopped = false;
   net::Scope scope;                             // last: everything it runs uses the rest

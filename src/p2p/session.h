@@ -16,41 +16,27 @@
 #include "src/core/digest.h"
 #include "src/net/event.h"
 #include "src/net/strand.h"
-#include "src/net/stream.h"
 #include "src/p2p/piece_store.h"
 #include "src/p2p/protocol.h"
 #include "src/p2p/swarm/swarm.h"
+#include "src/p2p/wire.h"
 
 namespace kraken::p2p {
 
 struct Session;
 
-/// Frames out of a stream: what was read beyond a frame is kept for the next one, or for the payload.
-class Inbox {
- public:
-  /// The next frame's bytes, valid until the next call. A violation and an I/O error are told apart.
-  net::Task<Decoded<std::string_view>> frame(net::Stream& stream);
-  /// Bytes of a payload that came with the frame before it: moved out, at most into.size().
-  std::size_t drain(std::span<char> into);
-
- private:
-  net::Task<void> fill(net::Stream& stream, std::size_t bytes);
-  std::string bytes_;
-  std::size_t begin_ = 0;
-  std::size_t end_ = 0;
-};
-
 struct Link {
-  Link(swarm::ConnectionId link_id, net::Stream link_stream, std::shared_ptr<Session> of)
-      : id(link_id), stream(std::move(link_stream)), session(std::move(of)) {}
+  Link(swarm::ConnectionId link_id, std::shared_ptr<Wire> link_wire, std::shared_ptr<Session> of)
+      : id(link_id), wire(std::move(link_wire)), session(std::move(of)) {}
 
   swarm::ConnectionId id;
-  net::Stream stream;
+  std::shared_ptr<Wire> wire;
   std::shared_ptr<Session> session;
   PeerInfo peer;
-  Inbox inbox;
   std::deque<std::string> out;                // frames waiting to be sent
   std::optional<std::uint32_t> upload;        // the piece Giver chose to send next
+  std::uint64_t upload_left = 0;              // its bytes that have not been written
+  bool has_upload_begun = false;
   net::Event wake;                            // out or upload or closed changed
   std::optional<std::uint32_t> landing;       // the piece that has been read, and whose verdict waits for the writer
   net::Event landed;

@@ -18,7 +18,7 @@ constexpr std::size_t kQueuedFramesMax = 10000;     // as stock; a peer that rea
 
 }  // namespace
 
-net::Task<SessionPtr> Scheduler::Impl::session_for(std::string ns, Digest digest, bool download) {
+net::Task<SessionPtr> Scheduler::Impl::session_for(std::string ns, Digest digest, bool download, std::optional<MetaInfo> known) {
   for (;;) {
     if (stopped) co_return fail(Code::kCancelled, "stopping");
     if (const auto found = sessions.find(digest); found != sessions.end()) {
@@ -53,7 +53,7 @@ net::Task<SessionPtr> Scheduler::Impl::session_for(std::string ns, Digest digest
     const auto mine = std::make_shared<Opening>();
     mine->download = download;
     opening[digest] = mine;
-    auto opened = co_await open_session(ns, digest, download);
+    auto opened = co_await open_session(ns, digest, download, known);
     opening.erase(digest);
     if (opened) {
       sessions[digest] = *opened;
@@ -67,12 +67,15 @@ net::Task<SessionPtr> Scheduler::Impl::session_for(std::string ns, Digest digest
   }
 }
 
-net::Task<SessionPtr> Scheduler::Impl::open_session(std::string ns, Digest digest, bool download) {
+net::Task<SessionPtr> Scheduler::Impl::open_session(std::string ns, Digest digest, bool download, std::optional<MetaInfo> known) {
   auto torrent = co_await store.find(digest, ns);
   if (!torrent) {
     if (!download || torrent.error().code != Code::kNotFound) co_return std::unexpected(torrent.error());
     if (announcer == nullptr) co_return fail(Code::kUnsupported, "this host only seeds blobs and cannot download them");
-    KR_CO_TRY(auto metainfo, co_await announcer->metainfo(ns, digest));
+    if (!known) {
+      KR_CO_TRY(known, co_await announcer->metainfo(ns, digest));
+    }
+    MetaInfo& metainfo = *known;
     if (metainfo.digest != digest)
       co_return fail(Code::kProtocol, "requested metainfo for {}, but the tracker returned metainfo for {}", digest.str(), metainfo.digest.str());
     KR_CO_CHECK(metainfo.check());
@@ -155,7 +158,9 @@ void Scheduler::Impl::settle(const SessionPtr& session) {
       } else if (const auto* cancel = std::get_if<swarm::SendCancel>(&action)) {
         send(cancel->connection, CancelPiece{cancel->piece});
       } else if (const auto* have = std::get_if<swarm::SendHave>(&action)) {
-        send(have->connection, AnnouncePiece{have->piece});
+        // A peer that has the piece needs the news only to rank this host's next request.
+        const bool can_wait = !session->swarm.peer_lacks(have->connection, have->piece);
+        if (const LinkPtr link = link_of(have->connection)) queue(*link, AnnouncePiece{have->piece}, can_wait);
       } else if (const auto* complete = std::get_if<swarm::SendComplete>(&action)) {
         send(complete->connection, Complete{});
       } else if (const auto* closing = std::get_if<swarm::Close>(&action)) {
@@ -175,26 +180,6 @@ void Scheduler::Impl::settle(const SessionPtr& session) {
   for (const auto& [id, link] : session->links)
     if (link->out.size() > kQueuedFramesMax) stuck.push_back(link);
   for (const LinkPtr& link : stuck) close(link);
-  give();
-}
-
-void Scheduler::Impl::give() {
-  for (const swarm::Upload& upload : giver.take(now())) {
-    const auto found = links.find(upload.connection);
-    if (found == links.end()) {
-      giver.finished(upload.connection);
-      continue;
-    }
-    found->second->upload = upload.piece;
-    found->second->wake.notify();
-  }
-  // Whoever waits is looked at again when an upload under way may have become blocked.
-  if (giver.waiting() > 0 && giver.under_way() > 0 && !watching_giver) {
-    watching_giver = true;
-    busy.notify();
-  } else if (giver.waiting() == 0) {
-    watching_giver = false;
-  }
 }
 
 void Scheduler::Impl::fail_session(const SessionPtr& session, Error error) {
@@ -233,7 +218,6 @@ net::Task<void> Scheduler::Impl::announce(SessionPtr session, bool complete) {
     session->swarm.announce_failed(now());
   }
   settle(session);
-  busy.notify();
   co_return Result<>{};
 }
 

@@ -5,6 +5,7 @@
 
 #include "src/base/file.h"
 #include "src/base/log.h"
+#include "src/net/parallel.h"
 #include "src/p2p/scheduler_impl.h"
 
 namespace kraken::p2p {
@@ -15,7 +16,7 @@ namespace {
 
 constexpr std::uint64_t kWorthAJobBytes = 4 << 20;  // but for the end of a blob
 constexpr std::uint64_t kStepBytes = 8 << 20;       // then a job that waits for a thread gets this one
-constexpr std::uint64_t kJobBytesMax = 128 << 20;   // then a download that has failed is noticed
+constexpr std::uint64_t kJobBytesMax = 32 << 20;    // then a failed download or a backlog is noticed
 constexpr std::size_t kSuspectsMax = 64;            // blobs
 
 /// Reads [offset, offset + length) back into the hasher. What has left the page cache is compared as it comes back:
@@ -44,17 +45,38 @@ Result<> find_damage(Torrent& torrent) {
   return {};
 }
 
-/// On the pool: from `hashed` on, also what arrives meanwhile. Hashing is the slowest part of a download, and must not
-/// stand still until the loop has time to ask for more. How far it came.
-Result<std::uint64_t> hash_on(BlobHasher& hasher, Session& session, std::uint64_t hashed, const net::FilePool& pool) {
-  const std::uint64_t limit = hashed + kJobBytesMax;
-  while (const std::uint64_t bytes = std::min(std::min(session.prefix_bytes.load(), limit) - hashed, kStepBytes)) {
-    KR_CHECK(hash_range(hasher, *session.torrent, hashed, bytes));
-    hashed += bytes;
+/// On the pool: up to `end`, also what arrives meanwhile. Hashing is the slowest part of a download, and must not stand
+/// still until the loop has time to ask for more.
+Result<> hash_on(BlobHasher& hasher, Session& session, std::uint64_t end, const net::FilePool& pool) {
+  while (const std::uint64_t bytes =
+             std::min(std::min(session.prefix_bytes.load(), end) - hasher.bytes(), kStepBytes)) {
+    KR_CHECK(hash_range(hasher, *session.torrent, hasher.bytes(), bytes));
     session.moved_at.store(system_clock().monotonic(), std::memory_order_relaxed);
     if (pool.queued() > 0) break;
   }
-  return hashed;
+  return {};
+}
+
+/// Hashes some of what has arrived. If that is several steps ahead, up to `threads` steps run at once.
+net::Task<void> hash_some(BlobHasher& hasher, Session& session, net::FilePool& pool, std::size_t threads) {
+  std::vector<std::unique_ptr<BlobHasher>> forks;
+  std::uint64_t at = hasher.bytes() - hasher.bytes() % Midstates::kSpanBytes + kStepBytes;
+  for (; forks.size() + 1 < threads && at + kStepBytes <= session.prefix_bytes; at += kStepBytes) {
+    auto fork = hasher.fork(at);
+    if (!fork) break;
+    forks.push_back(std::move(fork));
+  }
+  std::vector<net::Task<void>> jobs;
+  const auto add_job = [&](BlobHasher* part, std::uint64_t end) {
+    jobs.push_back(pool.run([part, end, &session, &pool] { return hash_on(*part, session, end, pool); }));
+  };
+  add_job(&hasher, forks.empty() ? hasher.bytes() + kJobBytesMax : forks.front()->bytes());
+  for (const auto& fork : forks) add_job(fork.get(), fork->bytes() + kStepBytes);
+  const auto results = co_await net::parallel(std::move(jobs), threads);
+  for (const auto& result : results) KR_CO_CHECK(result);
+  for (const auto& fork : forks)
+    if (!hasher.join(*fork)) break;
+  co_return Result<>{};
 }
 
 }  // namespace
@@ -63,19 +85,17 @@ net::Task<void> Scheduler::Impl::hash_loop(SessionPtr session) {
   const MetaInfo& metainfo = session->metainfo();
   const std::shared_ptr<Torrent> torrent = session->torrent;
   BlobHasher hasher(session->midstates);
-  for (std::uint64_t hashed = 0; hashed < metainfo.length;) {
+  while (hasher.bytes() < metainfo.length) {
     const auto seen = session->changed.version();
     if (session->failed) co_return Result<>{};
-    if (session->prefix_bytes < std::min(hashed + kWorthAJobBytes, metainfo.length)) {
+    if (session->prefix_bytes < std::min(hasher.bytes() + kWorthAJobBytes, metainfo.length)) {
       const auto waited = co_await session->changed.wait(seen, 1h);
       if (!waited && waited.error().code == Code::kCancelled) co_return Result<>{};
       continue;
     }
-    auto job = [&] { return hash_on(hasher, *session, hashed, pool); };
-    const auto done = co_await pool.run(job);
-    if (done) {
-      hashed = *done;
-    } else if (done.error().code == Code::kOverloaded) {
+    const auto done = co_await hash_some(hasher, *session, pool, options.loops == nullptr ? 1 : options.loops->size());
+    if (done) continue;
+    if (done.error().code == Code::kOverloaded) {
       KR_CO_CHECK(co_await net::sleep_for(2ms));
     } else {
       fail_session(session, done.error());

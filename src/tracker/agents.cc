@@ -26,7 +26,7 @@ std::uint16_t port_of(const nlohmann::json& from) {
 net::Task<void> take(http::Exchange& exchange, Agents& agents, ClusterInfo info) {
   KR_CO_TRY(const std::string body, co_await exchange.read_all(kBodyBytes));
   KR_CO_CHECK(agents.hear(body));
-  nlohmann::json response{{"nodes", info.nodes}};
+  nlohmann::json response{{"nodes", info.nodes}, {"ready", info.is_ready}, {"agents", agents.size()}};
   if (!info.peer_access.empty()) response["p2p"]["access"] = info.peer_access;
   co_return co_await exchange.reply(200, {{"Content-Type", "application/json"}}, response.dump() + "\n");
 }
@@ -70,6 +70,11 @@ std::vector<Agents::Agent> Agents::list() const {
                      .heard = now - told.at,
                      .port = told.port});
   return out;
+}
+
+std::size_t Agents::size() const {
+  const std::scoped_lock lock(mutex_);
+  return agents_.size();
 }
 
 void add_agents_route(http::Router& router, Agents& agents, std::function<ClusterInfo()> info) {

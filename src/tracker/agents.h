@@ -4,8 +4,8 @@
 //
 //   POST /agents   {"name", "address", "port"?, "problem"?}   here I am with my API, and what I wait for
 //                  {"name", "address", "leaves": true}   I stop
-//   200 {"nodes": [HOST, ...], "p2p": {"access": "on" | "off"}?}: see ClusterInfo. Or 400 with an error message.
-//   Nodes of earlier releases answer 404, or leave out "nodes".
+//   200 {"nodes": [HOST, ...], "ready", "agents", "p2p": {"access": "on" | "off"}?}: see ClusterInfo; "agents" is
+//   how many report to this node. Or 400 with an error message. Earlier releases answer 404, or send only "p2p".
 //
 // In memory, of the node that was told: one that restarts hears of its agents within half a minute. Threads: any.
 
@@ -48,6 +48,8 @@ class Agents {
   Result<> hear(std::string_view json);
   /// By name and address.
   std::vector<Agent> list() const;
+  /// Includes agents that stopped without saying so.
+  std::size_t size() const;
 
  private:
   struct Told {
@@ -64,6 +66,7 @@ class Agents {
 struct ClusterInfo {
   std::vector<std::string> nodes;  // the ring's hosts
   std::string peer_access;         // p2p.access; empty if authentication is disabled
+  bool is_ready = false;           // as /readiness would answer
 };
 
 /// `info` is called for each request, on any loop.

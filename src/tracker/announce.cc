@@ -110,6 +110,39 @@ Result<DigestAnnounce> parse_digest_announce(std::string_view body) {
   return announce;
 }
 
+Result<Seeds> parse_seeds(std::string_view body) {
+  KR_TRY(auto object, parse_object(body));
+  KR_TRY(auto peer, parse_peer(object));
+  peer.complete = true;
+  if (!object["blobs"].is_array()) return fail(Code::kInvalidArgument, "announce: \"blobs\" must be an array");
+  Seeds seeds{.blobs = {}, .is_refresh = object["refresh"] == true};
+  for (const json& blob : object["blobs"]) {
+    Announce& seed = seeds.blobs.emplace_back();
+    seed.peer = peer;
+    KR_TRY(const auto digest, text_of(blob, "digest"));
+    KR_TRY(seed.digest, Digest::parse(digest.value_or("")));
+    KR_TRY(const auto infohash, text_of(blob, "info_hash"));
+    KR_TRY(seed.infohash, InfoHash::parse(infohash.value_or("")));
+    KR_TRY(const auto ns, text_of(blob, "namespace"));
+    if (ns) {
+      KR_TRY(seed.ns, Namespace::parse(*ns));
+    }
+  }
+  return seeds;
+}
+
+Result<Lookup> parse_lookup(std::string_view body) {
+  auto object = json::parse(body, nullptr, false);
+  if (!object.is_object() || !object["digests"].is_array()) return fail(Code::kInvalidArgument, "lookup: the body must be a JSON object with an array \"digests\"");
+  Lookup lookup;
+  for (const json& text : object["digests"]) {
+    KR_TRY(const auto digest, Digest::parse(text.is_string() ? text.get<std::string>() : ""));
+    lookup.digests.push_back(digest);
+  }
+  if (const json& bytes = object["content_max"]; bytes.is_number_unsigned()) lookup.content_max = bytes.get<std::uint64_t>();
+  return lookup;
+}
+
 std::string announce_json(const std::vector<PeerInfo>* peers, Duration interval, const std::string* metainfo, std::string_view capability) {
   fmt::memory_buffer out;
   const auto literal = [&out](std::string_view text) { out.append(text.data(), text.data() + text.size()); };

@@ -37,6 +37,20 @@ struct DigestAnnounce {
 };
 Result<DigestAnnounce> parse_digest_announce(std::string_view body);
 
+/// {"peer":{..},"blobs":[{"digest":"sha256:..","info_hash":"<hex>","namespace"?:".."}],"refresh"?:true}
+struct Seeds {
+  std::vector<Announce> blobs;  // complete, and with their infohashes
+  bool is_refresh = false;
+};
+Result<Seeds> parse_seeds(std::string_view body);
+
+/// {"digests":["sha256:.."],"content_max"?:<bytes>}
+struct Lookup {
+  std::vector<Digest> digests;
+  std::uint64_t content_max = 0;
+};
+Result<Lookup> parse_lookup(std::string_view body);
+
 /// {"peers":[..]|null,"interval":<ns>} and a newline; with `metainfo`, its JSON as one more member, and so a capability
 /// that is not empty. nullptr: null.
 std::string announce_json(const std::vector<PeerInfo>* peers, Duration interval, const std::string* metainfo,

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "src/base/file.h"
 #include "src/blobs/refresh.h"
 #include "src/net/deadline.h"
 
@@ -63,6 +64,26 @@ net::Task<std::shared_ptr<const CachedMetaInfo>> ClusterMetaInfo::metainfo(Names
   const auto is_evicted = co_await blobs_.is_only_elsewhere(digest);
   if (is_evicted && *is_evicted) KR_CO_CHECK(co_await blobs_.refresh(ns.str(), digest, blobs::kRefreshMin));
   co_return known;
+}
+
+net::Task<MetaInfoSource::Blob> ClusterMetaInfo::at_hand(Namespace ns, Digest digest, std::uint64_t content_max) {
+  KR_CO_TRY(auto repository, Repository::parse(ns.str()));
+  KR_CO_TRY(const auto known, co_await blobs_.find_stale(digest, std::move(repository)));
+  KR_CO_TRY(const bool is_evicted, co_await blobs_.is_only_elsewhere(digest));
+  if (is_evicted) co_return fail(Code::kNotFound, "no node holds {}", digest.str());
+  Blob blob;
+  KR_CO_TRY(blob.metainfo, co_await known_metainfo(std::move(ns), digest));
+  if (known.bytes > content_max) co_return blob;
+  KR_CO_TRY(const auto source, co_await blobs_.open_known(known, 0, std::nullopt));
+  for (std::span<char> rest(blob.content.emplace(known.bytes, '\0')); !rest.empty();) {
+    KR_CO_TRY(auto slice, co_await source->next(rest));
+    if (slice.fd >= 0) {  // in the page cache
+      KR_CO_TRY(slice.bytes, file::read_at(slice.fd, rest.first(slice.bytes), slice.offset));
+    }
+    if (slice.bytes == 0) co_return fail(Code::kCorrupt, "blob {} is truncated", digest.str());
+    rest = rest.subspan(slice.bytes);
+  }
+  co_return blob;
 }
 
 net::Task<std::shared_ptr<const CachedMetaInfo>> ClusterMetaInfo::known_metainfo(Namespace ns, Digest digest) {

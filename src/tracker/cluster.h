@@ -57,6 +57,7 @@ class ClusterMetaInfo final : public MetaInfoSource {
  public:
   explicit ClusterMetaInfo(blobs::Service& blobs, std::size_t bytes_max = 8u << 20);
   net::Task<std::shared_ptr<const CachedMetaInfo>> metainfo(Namespace ns, Digest digest) override;
+  net::Task<Blob> at_hand(Namespace ns, Digest digest, std::uint64_t content_max) override;
 
  private:
   using Kept = std::shared_ptr<const CachedMetaInfo>;

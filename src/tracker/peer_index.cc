@@ -119,36 +119,40 @@ void PeerIndex::erase(Swarm& swarm, std::size_t at) {
 
 /// Stripes give way by turns, whoever needs the room: a fleet's swarm lies in one of them, and is far more than an equal share.
 void PeerIndex::make_room(MonotonicTime now) {
-  for (std::size_t tried = 0; tried < kStripes && peers() >= options_.peers_max; ++tried)
-    thin_out(stripes_[next_thinned_.fetch_add(1, std::memory_order_relaxed) % kStripes], now);
+  for (const bool seeders : {true, false})
+    for (std::size_t tried = 0; tried < kStripes && peers() >= options_.peers_max; ++tried)
+      thin_out(stripes_[next_thinned_.fetch_add(1, std::memory_order_relaxed) % kStripes], seeders, now);
 }
 
-void PeerIndex::thin_out(Stripe& stripe, MonotonicTime now) {
+void PeerIndex::make_room_for_seeder(Stripe& stripe, const InfoHash& infohash, const PeerId& peer) {
+  const auto found = stripe.swarms.find(infohash);
+  if (found == stripe.swarms.end() || found->second.complete < options_.sample_max) return;
+  Swarm& swarm = found->second;
+  const std::size_t size = swarm.entries.size();
+  if (const std::size_t own = swarm.find(peer); own < size && swarm.entries[own].complete) return;
+  std::size_t at = stripe.rng.below(size);
+  while (!swarm.entries[at].complete) at = stripe.rng.below(size);
+  erase(swarm, at);
+  --stripe.peers;
+}
+
+void PeerIndex::thin_out(Stripe& stripe, bool seeders, MonotonicTime now) {
   const std::lock_guard lock(stripe.mutex);
-  // An eighth at once, so that the scan costs each newcomer a constant.
-  const std::size_t goal = std::max<std::size_t>(stripe.peers / 8, 1);
-  std::vector<MonotonicTime> leeches;
-  std::vector<MonotonicTime> seeds;
-  for (const auto& [infohash, swarm] : stripe.swarms) {
+  const auto heard = [now](const Entry& entry) { return entry.expires <= now ? MonotonicTime{} : entry.last_announce; };
+  std::vector<MonotonicTime> times;
+  for (const auto& [infohash, swarm] : stripe.swarms)
     for (const auto& entry : swarm.entries)
-      (entry.complete ? seeds : leeches).push_back(entry.expires <= now ? MonotonicTime{} : entry.last_announce);
-  }
-  const auto cut = [](std::vector<MonotonicTime>& times, std::size_t count) {
-    if (count == 0) return MonotonicTime::min();
-    if (count >= times.size()) return MonotonicTime::max();
-    std::ranges::nth_element(times, times.begin() + static_cast<std::ptrdiff_t>(count - 1));
-    return times[count - 1];
-  };
-  const std::size_t of_leeches = std::min(goal, leeches.size());
-  const auto leech_cut = cut(leeches, of_leeches);
-  const auto seed_cut = cut(seeds, goal - of_leeches);
-  std::size_t left = goal;
+      if (entry.complete == seeders) times.push_back(heard(entry));
+  if (times.empty()) return;
+  // An eighth at once, so that the scan costs each newcomer a constant.
+  std::size_t left = std::clamp<std::size_t>(stripe.peers / 8, 1, times.size());
+  std::ranges::nth_element(times, times.begin() + static_cast<std::ptrdiff_t>(left - 1));
+  const MonotonicTime cut = times[left - 1];
   for (auto at = stripe.swarms.begin(); at != stripe.swarms.end();) {
     auto& swarm = at->second;
     for (std::size_t i = swarm.entries.size(); i-- > 0 && left > 0;) {
       const auto& entry = swarm.entries[i];
-      const auto time = entry.expires <= now ? MonotonicTime{} : entry.last_announce;
-      if (time > (entry.complete ? seed_cut : leech_cut)) continue;
+      if (entry.complete != seeders || heard(entry) > cut) continue;
       erase(swarm, i);
       --stripe.peers;
       --left;
@@ -170,12 +174,8 @@ bool PeerIndex::enqueue(const Digest& digest, PeerRecord record) {
   return true;
 }
 
-Handout PeerIndex::announce(const InfoHash& infohash, const Digest& digest, const PeerInfo& peer, std::size_t count) {
-  const auto now = clock_.monotonic();
-  make_room(now);
-  Handout handout;
-  auto& stripe = stripe_of(infohash);
-  const std::lock_guard lock(stripe.mutex);
+PeerIndex::Entry& PeerIndex::update(Stripe& stripe, const InfoHash& infohash, const PeerInfo& peer, MonotonicTime now) {
+  if (peer.complete) make_room_for_seeder(stripe, infohash, peer.peer_id);
   auto& entry = enter(stripe, infohash, peer.peer_id);
   auto& swarm = stripe.swarms.find(infohash)->second;
   if (entry.complete != peer.complete || entry.port != peer.port || entry.ip != peer.ip) {
@@ -187,14 +187,34 @@ Handout PeerIndex::announce(const InfoHash& infohash, const Digest& digest, cons
     entry.logged = false;
     entry.queued_at = {};
   }
-  const auto ttl = ttl_of(peer.complete);
   if (entry.first_announce == MonotonicTime{}) entry.first_announce = now;
   entry.last_announce = now;
-  entry.expires = std::max(entry.expires, now + ttl);
+  entry.expires = std::max(entry.expires, now + ttl_of(peer.complete));
+  return entry;
+}
 
+void PeerIndex::refresh(const InfoHash& infohash, const PeerInfo& peer) {
+  const auto now = clock_.monotonic();
+  make_room(now);
+  auto& stripe = stripe_of(infohash);
+  const std::lock_guard lock(stripe.mutex);
+  update(stripe, infohash, peer, now);
+}
+
+Handout PeerIndex::announce(const InfoHash& infohash, const Digest& digest, const PeerInfo& peer, std::size_t count) {
+  const auto now = clock_.monotonic();
+  make_room(now);
+  Handout handout;
+  auto& stripe = stripe_of(infohash);
+  const std::lock_guard lock(stripe.mutex);
+  auto& entry = update(stripe, infohash, peer, now);
+  const auto& swarm = stripe.swarms.find(infohash)->second;
+  const auto ttl = ttl_of(peer.complete);
+
+  const bool is_sampled = (peer.complete ? swarm.complete : swarm.entries.size() - swarm.complete) < options_.sample_max;
   const bool logged = entry.logged && entry.logged_until - now > ttl / 2;
   const bool queued = entry.queued_at != MonotonicTime{} && now - entry.queued_at < options_.commit_wait;
-  if (!logged && !queued && enqueue(digest, PeerRecord{infohash, peer.peer_id, peer.ip, peer.port, peer.complete, ttl}))
+  if (is_sampled && !logged && !queued && enqueue(digest, PeerRecord{infohash, peer.peer_id, peer.ip, peer.port, peer.complete, ttl}))
     entry.queued_at = now;
 
   handout.asker_age = now - entry.first_announce;
@@ -263,6 +283,7 @@ void PeerIndex::committed(const PeerRecord& record) {
     if (found->second.entries.empty()) stripe.swarms.erase(found);
     return;
   }
+  if (record.complete) make_room_for_seeder(stripe, record.infohash, record.peer_id);
   auto& entry = enter(stripe, record.infohash, record.peer_id);
   const bool same = entry.complete == record.complete && entry.port == record.port && entry.ip == record.ip;
   if (!same) {

@@ -5,7 +5,8 @@
 //
 // Expiry is by the local clock: a committed record's remaining time is given when it is fed. A seeder counts
 // `seed_ttl`, a leecher `leech_ttl` from its last announce.
-// Bounds    peers_max in memory: when full, an eighth of a stripe is dropped, the leechers longest silent first, then seeders;
+// Bounds    sample_max seeders per torrent: a further one replaces one at random, and only the first sample_max peers are logged;
+//           peers_max in memory: when full, the longest silent eighth of a stripe's seeders is dropped, leechers only if no seeder is left;
 //           pending_max records wait for the log: when full, leechers are not queued, then nothing is.
 // Cost      an announce and its handout are O(k) for k peers handed out.
 // Threads   any: the index is shared by all loops and the apply thread; it is striped by infohash, each stripe behind a
@@ -30,6 +31,7 @@ struct PeerIndexOptions {
   Duration leech_ttl = std::chrono::minutes(2);
   /// A batch that was handed out and not fed back after this long is queued again by the next announce.
   Duration commit_wait = std::chrono::seconds(10);
+  std::size_t sample_max = 200;
   std::size_t peers_max = 400'000;
   std::size_t pending_max = 100'000;
   std::size_t groups = 1;
@@ -67,6 +69,8 @@ class PeerIndex {
   /// from the HolderDirectory. The record is queued for the log unless an identical one is there with more than half
   /// its time.
   Handout announce(const InfoHash& infohash, const Digest& digest, const PeerInfo& peer, std::size_t count);
+  /// Enters or renews a peer in memory only, so that an idle fleet writes nothing to the log.
+  void refresh(const InfoHash& infohash, const PeerInfo& peer);
 
   /// Queued records of one group, together no more than about `bytes_max` in the log; a peer of a torrent is queued
   /// once however often it announced. Groups are numbered by Options::group_of: the metadata's shards.
@@ -96,9 +100,11 @@ class PeerIndex {
   struct Queue;
   Stripe& stripe_of(const InfoHash& infohash) const;
   Entry& enter(Stripe& stripe, const InfoHash& infohash, const PeerId& peer);
+  Entry& update(Stripe& stripe, const InfoHash& infohash, const PeerInfo& peer, MonotonicTime now);
+  void make_room_for_seeder(Stripe& stripe, const InfoHash& infohash, const PeerId& peer);
   void erase(Swarm& swarm, std::size_t at);
   void make_room(MonotonicTime now);
-  void thin_out(Stripe& stripe, MonotonicTime now);
+  void thin_out(Stripe& stripe, bool seeders, MonotonicTime now);
   bool enqueue(const Digest& digest, PeerRecord record);
   Duration ttl_of(bool complete) const { return complete ? options_.seed_ttl : options_.leech_ttl; }
 

@@ -7,6 +7,7 @@
 #include "http/guard.h"
 #include "http/router.h"
 #include "src/tracker/announce.h"
+#include "src/tracker/batches.h"
 #include "src/tracker/grants.h"
 
 namespace kraken::tracker {
@@ -131,6 +132,7 @@ net::Task<> Handlers::metainfo(http::Exchange& exchange) {
 }  // namespace
 
 void add_routes(http::Router& router, Deps deps) {
+  add_batch_routes(router, deps);
   const auto handlers = std::make_shared<Handlers>(std::move(deps));
   const auto add = [&](http::Method method, const std::string& pattern, http::Need need,
                        net::Task<> (Handlers::*endpoint)(http::Exchange&)) {

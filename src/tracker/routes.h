@@ -58,6 +58,13 @@ class MetaInfoSource {
   virtual ~MetaInfoSource() = default;
   /// kNotFound, kPending (being fetched from a backend: 202), kUnavailable.
   virtual net::Task<std::shared_ptr<const CachedMetaInfo>> metainfo(Namespace ns, Digest digest) = 0;
+
+  struct Blob {
+    std::shared_ptr<const CachedMetaInfo> metainfo;
+    std::optional<std::string> content;  // of a blob up to `content_max` bytes
+  };
+  /// A blob that the repository has and a node holds. Never fetches from a backend: nobody may pull this blob.
+  virtual net::Task<Blob> at_hand(Namespace ns, Digest digest, std::uint64_t content_max) = 0;
 };
 
 struct Deps {

@@ -30,7 +30,7 @@ namespace kraken::blob {
 
 class PieceChecks {
  public:
-  static constexpr std::uint64_t kUnitBytes = PieceSummer::kUnitBytes;
+  static constexpr std::uint64_t kUnitBytes = 256 * 1024;
 
   /// Nothing was compared yet.
   explicit PieceChecks(const MetaInfo& metainfo);

@@ -13,6 +13,7 @@
 #include "src/core/bitfield.h"
 #include "src/core/peer.h"
 #include "src/p2p/swarm/options.h"
+#include "src/p2p/swarm/recent_sum.h"
 
 namespace kraken::p2p::swarm {
 
@@ -28,6 +29,7 @@ struct alignas(64) Connection {
   std::uint32_t useful_pieces = 0;  // it has and this host lacks
   std::uint32_t first_missing = 0;  // in its bitfield
   std::uint32_t asked = 0;          // outstanding.size()
+  std::uint8_t in_transit = 0;      // requests beyond its share, to cover the round trip
   bool origin = false;
   bool outgoing = false;
   bool done = false;     // it said that it has everything; a full bitfield may still be under way to it
@@ -42,12 +44,24 @@ struct alignas(64) Connection {
   std::optional<MonotonicTime> payload_since;  // bytes of a piece are coming, wanted or not
   std::optional<std::uint32_t> receiving;
   std::vector<std::uint32_t> owed;  // taken away from it, and not answered since
+  std::uint32_t timeouts = 0;       // since it last began a piece
   std::uint32_t spared = 0;         // requests that went to an agent instead, since its last piece
   bool misses_cancels = false;      // it has sent what was taken away from it, as stock always does
   MonotonicTime suspect_since{};
   MonotonicTime rests_until{};
+  Duration round_trip{};  // without queueing
+  RecentSum delivered;    // pieces per round trip
   PeerId peer_id;
 
+  /// The window is twice what arrives in a round trip, so it grows until the link limits the rate.
+  void count_delivery(MonotonicTime now) {
+    constexpr double kInTransitMax = 10;     // a peer accepts 16 requests in all
+    const Duration loaded = 3 * round_trip;  // with the queues of busy links
+    in_transit = static_cast<std::uint8_t>(std::min(2 * delivered.at(now, loaded), kInTransitMax));
+    delivered.add(now, loaded, 1);
+  }
+  /// Requests that wait at the peer, roughly.
+  std::uint32_t queued() const { return asked - std::min<std::uint32_t>(asked, in_transit); }
   void add_request(MonotonicTime now, std::uint32_t piece) {
     outstanding.push_back({piece, now});
     ++asked;

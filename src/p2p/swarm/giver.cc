@@ -4,7 +4,7 @@
 
 namespace kraken::p2p::swarm {
 
-bool Giver::requested(MonotonicTime now, ConnectionId connection, std::uint32_t piece, double share) {
+bool Giver::requested(MonotonicTime now, ConnectionId connection, std::uint32_t piece, double share, std::uint64_t bytes, std::size_t torrent) {
   std::uint32_t count = 0;
   auto oldest = waiting_.end();
   for (auto one = waiting_.begin(); one != waiting_.end(); ++one) {
@@ -19,7 +19,7 @@ bool Giver::requested(MonotonicTime now, ConnectionId connection, std::uint32_t 
     if (now - oldest->asked < options_.expired_after) return false;
     waiting_.erase(oldest);
   }
-  waiting_.push_back({connection, piece, static_cast<float>(share), false, now});
+  waiting_.push_back({connection, piece, static_cast<std::uint32_t>(bytes), static_cast<float>(share), false, now, torrent});
   return true;
 }
 
@@ -51,24 +51,45 @@ void Giver::finished(ConnectionId connection) {
   std::erase_if(sending_, [&](const Sending& one) { return one.connection == connection; });
 }
 
+std::uint64_t Giver::lead_of(std::size_t torrent) const {
+  const auto found = leads_.find(torrent);
+  return found == leads_.end() ? 0 : found->second;
+}
+
+void Giver::charge(const Waiting& request) {
+  const std::uint64_t caught_up = lead_of(request.torrent);
+  for (auto one = leads_.begin(); one != leads_.end();) {
+    one->second -= std::min(one->second, caught_up);
+    one = one->second == 0 ? leads_.erase(one) : std::next(one);
+  }
+  if (waiting_.size() == 1) leads_.clear();  // nobody competes
+  leads_[request.torrent] = request.bytes;
+}
+
 std::vector<Giver::Waiting>::iterator Giver::next(MonotonicTime now) {
   auto best = waiting_.end();
-  float least = 2;
+  std::pair<std::uint64_t, float> least{UINT64_MAX, 0};
   for (auto one = waiting_.begin(); one != waiting_.end(); ++one) {
-    const float share = one->awaited && now - one->asked >= options_.awaited_after ? -1 : one->share;
-    if (share >= least || std::ranges::find(sending_, one->connection, &Sending::connection) != sending_.end()) continue;
+    const std::pair rank{lead_of(one->torrent), one->awaited && now - one->asked >= options_.awaited_after ? -1 : one->share};
+    if (rank >= least || std::ranges::find(sending_, one->connection, &Sending::connection) != sending_.end()) continue;
     best = one;
-    least = share;
+    least = rank;
   }
   return best;
 }
 
-std::vector<Upload> Giver::take(MonotonicTime now) {
+std::vector<Upload> Giver::take(MonotonicTime now, std::uint64_t backlog) {
+  uplink_.observe(now, backlog);
+  is_backlogged_ = false;
   std::vector<Upload> started;
   auto moving = std::ranges::count_if(sending_, [&](const Sending& one) { return now - one.progress < options_.blocked_after; });
   for (; moving < options_.slots && sending_.size() < options_.uploads_max; ++moving) {
     const auto best = next(now);
     if (best == waiting_.end()) break;
+    is_backlogged_ = best->bytes < options_.paced_below && uplink_.is_full(now);
+    if (is_backlogged_) break;
+    uplink_.upload_started(now, best->bytes);
+    charge(*best);
     started.push_back({best->connection, best->piece});
     sending_.push_back({best->connection, now});
     waiting_.erase(best);
@@ -79,6 +100,7 @@ std::vector<Upload> Giver::take(MonotonicTime now) {
 MonotonicTime Giver::next_tick(MonotonicTime now) const {
   MonotonicTime next = MonotonicTime::max();
   if (waiting_.empty()) return next;
+  if (is_backlogged_) return uplink_.next_check(now);
   // Those that are blocked already gave their slots away when take() last ran.
   for (const Sending& one : sending_)
     if (one.progress + options_.blocked_after > now) next = std::min(next, one.progress + options_.blocked_after);

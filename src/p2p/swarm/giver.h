@@ -1,14 +1,16 @@
 #pragma once
-// Giver: in which order this host's peers get what they asked for, over all torrents. The piece being sent is finished;
-// then comes one that a neighbour's client waits for, then the request of the neighbour with the smallest share of
-// its blob, ties by age (swarm.md §4.7). A few uploads run at once; one whose socket takes nothing for a moment
-// does not count. Pure. Threads: one owner.
+// Giver: in which order this host's peers get what they asked for. Torrents share the link equally, by bytes. Within one, the piece that
+// a neighbour's client waits for comes first, then the request of the neighbour with the smallest share of the blob, ties by age. A few
+// uploads run at once; one whose socket takes nothing for a moment does not count. No short piece starts while the uplink is full (uplink.h).
+// Pure. Threads: one owner.
 
+#include <boost/container/flat_map.hpp>
 #include <cstdint>
 #include <vector>
 
 #include "src/base/clock.h"
 #include "src/p2p/swarm/options.h"
+#include "src/p2p/swarm/uplink.h"
 
 namespace kraken::p2p::swarm {
 
@@ -17,6 +19,8 @@ struct GiverOptions {
   std::uint32_t uploads_max = 64;      // under way at all
   std::uint32_t waiting_each_max = 16; // requests of one connection; a peer that sends more at once breaks the rules
   Duration expired_after = std::chrono::seconds(4);  // stock gives a request up after this, or more, and asks for others
+  /// Blobs with longer pieces have so many that early forwarding gains little, and it matters more that a slow host shows as one.
+  std::uint32_t paced_below = 1 << 20;
   Duration blocked_after = std::chrono::milliseconds(20);
   /// Not at once: every request of a peer that fetches in order is awaited, and a few such would take all slots.
   Duration awaited_after = std::chrono::milliseconds(100);
@@ -32,8 +36,8 @@ class Giver {
   explicit Giver(GiverOptions options = {}) : options_(options) {}
 
   /// False: too many wait for this connection that its peer can still be counting on; of those it has given up the oldest
-  /// makes room. A request that waits already is not queued twice.
-  bool requested(MonotonicTime now, ConnectionId connection, std::uint32_t piece, double share);
+  /// makes room. A request that waits already is not queued twice. `torrent` is any number that tells torrents apart.
+  bool requested(MonotonicTime now, ConnectionId connection, std::uint32_t piece, double share, std::uint64_t bytes = 0, std::size_t torrent = 0);
   void cancelled(ConnectionId connection, std::uint32_t piece);
   void share_changed(ConnectionId connection, double share);
   /// This is the first piece that the peer lacks. Nothing happens unless it has asked for it.
@@ -42,10 +46,11 @@ class Giver {
   void progress(MonotonicTime now, ConnectionId connection);
   void finished(ConnectionId connection);
 
-  /// What to start now; each connection sends one piece at a time.
-  std::vector<Upload> take(MonotonicTime now);
-  /// When an upload that still makes progress may have become blocked, so that `take` might start another; max() if
-  /// nothing waits for that.
+  /// What to start now; each connection sends one piece at a time. `backlog`: bytes of earlier uploads that wait for
+  /// this host's uplink, not for their receivers.
+  std::vector<Upload> take(MonotonicTime now, std::uint64_t backlog = 0);
+  /// When `take` might start another upload because the backlog has drained or an upload is blocked; max() if nothing
+  /// waits for that.
   MonotonicTime next_tick(MonotonicTime now) const;
   /// As Swarm::prefetch.
   void prefetch() const {
@@ -58,9 +63,11 @@ class Giver {
   struct Waiting {
     ConnectionId connection;
     std::uint32_t piece;
+    std::uint32_t bytes;
     float share;
     bool awaited;
     MonotonicTime asked;  // last
+    std::size_t torrent;
   };
   struct Sending {
     ConnectionId connection;
@@ -68,9 +75,14 @@ class Giver {
   };
   /// end() if all that waits is for connections that are busy.
   std::vector<Waiting>::iterator next(MonotonicTime now);
+  std::uint64_t lead_of(std::size_t torrent) const;
+  void charge(const Waiting& request);
 
   std::vector<Waiting> waiting_;  // by age
   std::vector<Sending> sending_;
+  boost::container::flat_map<std::size_t, std::uint64_t> leads_;  // bytes by which a torrent is ahead of the one served last
+  Uplink uplink_;
+  bool is_backlogged_ = false;
   GiverOptions options_;
 };
 

@@ -45,7 +45,9 @@ bool KnownPeers::learn(MonotonicTime now, const std::vector<PeerInfo>& peers) {
     Known& known = entry->second;
     // A peer that restarted elsewhere keeps nothing of its old address's failures.
     if (!added && (known.info.ip != peer.ip || known.info.port != peer.port)) known.not_before = {};
+    const bool is_complete = peer.complete || (known.connected && known.info.complete);
     known.info = peer;
+    known.info.complete = is_complete;
     news |= added;
   }
   return news;
@@ -60,7 +62,9 @@ std::vector<PeerInfo> KnownPeers::choose(MonotonicTime now, const Options& optio
       candidates.push_back(&known);
   }
   for (std::size_t i = candidates.size(); i > 1; --i) std::swap(candidates[i - 1], candidates[rng.below(i)]);
-  if (lonely) std::ranges::partition(candidates, [](const Known* known) { return known->info.complete; });
+  // Not a node: a whole fleet starts lonely, and would queue there for the same pieces.
+  if (lonely)
+    std::ranges::partition(candidates, [](const Known* known) { return known->info.complete && !known->info.origin; });
   prefer_own_zone(candidates, options);
   if (candidates.size() > count) candidates.resize(count);
   std::vector<PeerInfo> chosen;
@@ -77,6 +81,11 @@ std::optional<PeerInfo> KnownPeers::choose_node() {
   }
   if (best == nullptr) return std::nullopt;
   return begin_dial(*best);
+}
+
+bool KnownPeers::knows_node() const {
+  return std::ranges::any_of(known_,
+                             [](const auto& entry) { return entry.second.info.origin && entry.second.failures == 0; });
 }
 
 std::size_t KnownPeers::downloaders() const {

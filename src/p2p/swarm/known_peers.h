@@ -34,10 +34,11 @@ class KnownPeers {
   /// What the tracker said. Whether anybody of it is new.
   bool learn(MonotonicTime now, const std::vector<PeerInfo>& peers);
   /// Up to `count` that may be dialled now, by chance; they count as being dialled from now on. `lonely`: nobody useful
-  /// is connected, so those that failed are tried again sooner, and complete ones first.
+  /// is connected, so those that failed are tried again sooner, and complete agents first.
   std::vector<PeerInfo> choose(MonotonicTime now, const Options& options, std::size_t count, bool lonely, Rng& rng);
   /// The node that failed longest ago, whatever its pause; none while one is connected or being dialled.
   std::optional<PeerInfo> choose_node();
+  bool knows_node() const;
   /// Agents that were last reported as incomplete.
   std::size_t downloaders() const;
   std::size_t dialing() const { return dialing_; }
@@ -50,6 +51,8 @@ class KnownPeers {
   /// It answered, whether it is kept or not.
   void dial_answered(const PeerId& peer);
   void connected(const PeerInfo& peer, bool outgoing);
+  /// It has every piece, which the tracker learns only later.
+  void completed(const PeerId& peer) { known_[peer].info.complete = true; }
   /// A connection that was not closed by this host has ended: how long to leave its peer alone, longer each time.
   Duration ended(const Options& options, const PeerId& peer);
   /// The connection to it is no more; zero: it may be dialled at once.

@@ -1,6 +1,7 @@
 #pragma once
 // What of the swarm's policy can be set, and the number that names a connection. Threads: plain values.
 
+#include <algorithm>
 #include <cstdint>
 
 #include "src/base/clock.h"
@@ -28,20 +29,25 @@ struct Options {
   std::uint32_t candidates_max = 256;  // pieces looked at for one choice
   /// A piece is overdue when this host has this share of the blob more than lies before it.
   double slack = 0.125;
-  /// Where other leechers are connected, the piece that a local reader has waited for so long (and four times the usual
+  /// Where other leechers are connected, the piece that a local reader has waited for so long (and twice the usual
   /// service time) is asked for before all others. Without them a reader gets strict order.
   Duration urgent_after = 100ms;
-  Duration hurry_after = 200ms;      // then it is asked for however long pieces take, also of a neighbour that is busy
+  Duration hurry_after = 200ms;      // after this (and four service times) it is also requested from a busy neighbour
+  Duration reader_wait_max = 4s;     // caps both waits, however long pieces take
   Duration refused_pause = 1s;       // a peer that closed before its handshake
   Duration failed_pause = 30s;       // one that could not be reached, or broke the rules
   Duration lonely_pause = 2s;        // instead of failed_pause while nobody useful is connected
   Duration silence_min = 500ms;      // a giver owing a piece may be silent this long, or silence_factor times
   std::uint32_t silence_factor = 8;  // the usual service time, whichever is longer
+  std::uint32_t samples_min = 8;     // until so many pieces have come, silence_min counts four times
   Duration silence_max = 16s;
-  Duration announce_short = 250ms;  // between announces while short of connections, +-25 %
-  Duration announce_interval = 3s;  // until the tracker says another
-  Duration silent_pause = 5s;       // one that was closed for its silence
-  bool pauses = true;               // stock's disable_blacklist turns pauses off; bans stay
+  Duration silent_pause = 5s;  // one that was closed for its silence
+  bool pauses = true;          // stock's disable_blacklist turns pauses off; bans stay
+
+  /// `scaled` is a multiple of the service time, and zero before the first piece.
+  Duration reader_wait(Duration least, Duration scaled) const {
+    return scaled == Duration::zero() ? silence_min : std::clamp(scaled, least, reader_wait_max);
+  }
 };
 
 }  // namespace kraken::p2p::swarm

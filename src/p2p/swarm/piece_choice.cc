@@ -129,9 +129,7 @@ std::optional<std::uint32_t> PieceChoice::choose(MonotonicTime now, const Option
     const std::uint32_t head = reader.advance(now, have);
     // With other leechers about, only what the reader has waited for comes out of turn: hosts that all read in order
     // would all ask for the same pieces, and the swarm would have nothing to exchange.
-    if (!strict &&
-        now - reader.head_since < std::max(options.urgent_after, std::min(usual_service * 4, options.hurry_after)))
-      continue;
+    if (!strict && now - reader.head_since < options.reader_wait(options.urgent_after, usual_service * 2)) continue;
     if (!strict && giver.origin && leaves_to_another(now, options, usual_service, head)) continue;
     const std::uint32_t end = (strict && ranges_.empty()) || head == count ? count : head + 1;
     if (const auto piece = lowest(theirs, head, end)) return piece;

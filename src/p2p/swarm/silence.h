@@ -19,6 +19,8 @@ class Silence {
 
   /// A piece came `service` after it was asked for, or after the one before.
   void served(Duration service);
+  /// Raises an early estimate. Otherwise only requests that beat the limit would count, and a low limit would stay low.
+  void timed_out(const Options& options);
   Duration usual_service() const { return usual_service_; }
   Duration limit(const Options& options) const;
   /// When the giver was last known to do what it owes.
@@ -36,6 +38,8 @@ class Silence {
   static void payload_ended(MonotonicTime now, const Options& options, Connection& connection);
 
  private:
+  Duration least(const Options& options) const;
+
   Duration usual_service_{};
   int samples_ = 0;  // counted until they no longer matter
 };

@@ -9,6 +9,7 @@ using namespace std::chrono_literals;
 namespace {
 
 constexpr Duration kDialAfter = 2s;
+constexpr Duration kDialUnconnectedAfter = 300ms;
 constexpr Duration kFetchAfter = 5s;
 constexpr Duration kSpreadPerDownloader = 500ms;
 constexpr Duration kSpreadMax = 40s;
@@ -34,13 +35,19 @@ Duration Stall::stalled_for(MonotonicTime now) const { return now - std::min(las
 
 bool Stall::is_stalled(MonotonicTime now) const { return stalled_for(now) >= scaled(kDialAfter, 1 + rank_ / 2); }
 
-bool Stall::should_fetch(MonotonicTime now, std::size_t downloaders) const {
+bool Stall::should_dial(MonotonicTime now, bool is_unconnected) const {
+  return now >= dial_.at && (is_unconnected ? stalled_for(now) >= kDialUnconnectedAfter : is_stalled(now));
+}
+
+bool Stall::should_fetch(MonotonicTime now, std::size_t downloaders, bool is_starved) const {
+  if (is_fetching_ || now < fetch_.at) return false;
   const Duration spread = std::min(kSpreadPerDownloader * static_cast<Duration::rep>(downloaders + 1), kSpreadMax);
-  return !is_fetching_ && now >= fetch_.at && stalled_for(now) >= kFetchAfter + scaled(spread, rank_);
+  return (is_supplier_ && is_starved) || stalled_for(now) >= kFetchAfter + scaled(spread, rank_);
 }
 
 void Stall::fetch_ended(MonotonicTime now, bool succeeded) {
   is_fetching_ = false;
+  is_supplier_ = succeeded;
   if (succeeded) {
     fetch_ = {};
   } else {

@@ -1,7 +1,7 @@
 #pragma once
 // Stall: decides when a download that makes no progress turns to the nodes. It first dials one; if that does not help,
-// it fetches pieces over HTTP, one at a time, until peers deliver again. Delays are random and grow, so that a fleet
-// does not arrive all at once. Pure. Threads: one owner.
+// it fetches pieces over HTTP, one at a time, until a seeder delivers again. Delays are random and grow, so that a
+// fleet does not arrive all at once. Pure. Threads: one owner.
 
 #include <cstddef>
 
@@ -20,12 +20,14 @@ class Stall {
   void bytes_arrived(MonotonicTime now) { last_bytes_ = now; }
 
   bool is_stalled(MonotonicTime now) const;
-  bool should_dial(MonotonicTime now) const { return is_stalled(now) && now >= dial_.at; }
+  /// `is_unconnected`: no peer has answered, so there is less to wait for.
+  bool should_dial(MonotonicTime now, bool is_unconnected) const;
   void dialed(MonotonicTime now) { dial_.postpone(now, rng_); }
 
   /// `downloaders`: other hosts known to want the blob. The more there are, the wider their first fetches are spread:
-  /// one that fetches supplies the rest.
-  bool should_fetch(MonotonicTime now, std::size_t downloaders) const;
+  /// one that fetches supplies the rest, and goes on whenever its peers have nothing new (`is_starved`).
+  bool should_fetch(MonotonicTime now, std::size_t downloaders, bool is_starved) const;
+  void seeder_delivered() { is_supplier_ = false; }
   void fetch_began() { is_fetching_ = true; }
   void fetch_ended(MonotonicTime now, bool succeeded);
 
@@ -44,6 +46,7 @@ class Stall {
   Backoff dial_;
   Backoff fetch_;
   bool is_fetching_ = false;
+  bool is_supplier_ = false;
 };
 
 }  // namespace kraken::p2p::swarm

@@ -39,8 +39,6 @@ Swarm::Swarm(Options options, PeerId self, Bitfield have, bool is_verified, bool
       stall_(~seed),
       holder_(verified_ ? 0 : have_.size(), kNobody),
       receiver_(verified_ ? 0 : have_.size(), kNobody),
-      interval_(options.announce_interval),
-      announce_pause_(options.announce_short),
       next_tick_(MonotonicTime::max()) {
   KR_ASSERT(!verified_ || have_.all());
 }
@@ -82,8 +80,12 @@ std::vector<std::pair<PeerId, Bitfield>> Swarm::neighbours() const {
   return all;
 }
 
-Duration Swarm::jittered(Duration duration) {
-  return Duration(static_cast<Duration::rep>(static_cast<double>(duration.count()) * (0.75 + rng_.unit() / 2)));
+AnnounceTimer::State Swarm::announce_state(MonotonicTime now) const {
+  using enum AnnounceTimer::State;
+  const bool has_few = connections_.size() * 2 < options_.dial_until;
+  if (has_few && useful() == 0 && !(peers_.dialing() > 0 && peers_.knows_node())) return kIsolated;
+  if (stall_.is_stalled(now)) return kStalled;
+  return has_few ? kFewPeers : kHealthy;
 }
 
 std::vector<Action> Swarm::take() { return std::exchange(actions_, {}); }
@@ -99,26 +101,18 @@ void Swarm::start(MonotonicTime now) {
   started_ = true;
   stall_.reset(now);
   if (!dials_ || verified_) return;
-  announcing_ = true;
+  announces_.began();
   actions_.emplace_back(Announce{.complete = false});
   next_tick_ = now + kTick;
 }
 
 void Swarm::handout(MonotonicTime now, const std::vector<PeerInfo>& peers, Duration interval) {
-  announcing_ = false;
-  if (interval > Duration::zero() && interval <= 60s) interval_ = interval;
-  const bool news = peers_.learn(now, peers);
+  announces_.ended(now, peers_.learn(now, peers), interval, rng_.unit());
   choice_.set_turn(peers_.turn(options_));
   dial(now);
-  announce_pause_ = news ? options_.announce_short : std::min(announce_pause_ * 2, interval_);
-  const bool short_of = connections_.size() + peers_.dialing() < options_.dial_until;
-  announce_at_ = now + jittered(short_of ? announce_pause_ : interval_);
 }
 
-void Swarm::announce_failed(MonotonicTime now) {
-  announcing_ = false;
-  announce_at_ = now + jittered(1s);
-}
+void Swarm::announce_failed(MonotonicTime now) { announces_.ended(now, false, {}, rng_.unit()); }
 
 void Swarm::dial(MonotonicTime now) {
   if (!dials_ || have_.all()) return;
@@ -133,7 +127,7 @@ void Swarm::dial_failed(MonotonicTime now, const PeerId& peer, DialFailure failu
   if (peers_.dial_failed(now, options_, peer, pause)) dial(now);
 }
 
-bool Swarm::connected(MonotonicTime now, ConnectionId id, const PeerInfo& peer, bool outgoing, Bitfield bitfield) {
+bool Swarm::connected(MonotonicTime now, ConnectionId id, const PeerInfo& peer, bool outgoing, Bitfield bitfield, Duration round_trip) {
   KR_ASSERT(bitfield.size() == have_.size());
   if (outgoing) peers_.dial_answered(peer.peer_id);
   if (peer.peer_id == self_ || peers_.banned(peer.peer_id)) return false;
@@ -157,6 +151,7 @@ bool Swarm::connected(MonotonicTime now, ConnectionId id, const PeerInfo& peer, 
   connection.origin = peer.origin;
   has_met_origin_ |= peer.origin;
   connection.outgoing = outgoing;
+  connection.round_trip = round_trip;
   connection.bitfield = std::move(bitfield);
   connection.heard = connection.paid = now;
   connection.done = connection.bitfield.all();
@@ -165,6 +160,7 @@ bool Swarm::connected(MonotonicTime now, ConnectionId id, const PeerInfo& peer, 
     connection.useful_pieces += static_cast<std::uint32_t>(std::popcount(connection.bitfield.word(word) & ~have_.word(word)));
   if (!connection.done) choice_.leecher_came(connection.bitfield);
   peers_.connected(peer, outgoing);
+  if (connection.done) peers_.completed(peer.peer_id);
   choice_.set_turn(peers_.turn(options_));
   connections_.add(id, std::move(connection));
   ask_all(now);
@@ -210,7 +206,7 @@ void Swarm::peer_has(MonotonicTime now, ConnectionId id, std::uint32_t piece) {
   learn(*connection, piece);
   if (has_met_origin_) spare_origin(now, id, *connection, piece);
   // Only this neighbour can be asked for more than before.
-  if (connection->asked < limit_each_ && choice_.is_open(piece)) ask_all(now);
+  if (connection->queued() < limit_each_ && choice_.is_open(piece)) ask_all(now);
 }
 
 void Swarm::gave(MonotonicTime now, ConnectionId id, std::uint32_t piece) {
@@ -228,6 +224,8 @@ void Swarm::peer_complete(MonotonicTime now, ConnectionId id) {
   if (!connection->done) {
     choice_.leecher_left(connection->bitfield);
     connection->done = true;
+    peers_.completed(connection->peer_id);
+    choice_.set_turn(peers_.turn(options_));
     connection->bitfield.set_all();
     connection->useful_pieces = have_.size() - have_.count();
   }
@@ -267,6 +265,7 @@ std::optional<Payload> Swarm::payload_begins(MonotonicTime now, ConnectionId id,
   connection->heard = now;
   connection->paid = now;
   connection->suspect = false;
+  connection->timeouts = 0;
   connection->payload_since = now;
   if (owed) std::erase(connection->owed, piece);
   if (!owed) connection->spared = 0;
@@ -323,8 +322,10 @@ void Swarm::piece_good(MonotonicTime now, ConnectionId id, std::uint32_t piece) 
     break;
   }
   connection->paid = connection->last_piece = now;
+  connection->count_delivery(now);
   connection->forget_request(piece);
   stall_.reset(now);
+  if (connection->done) stall_.seeder_delivered();
   add_piece(now, id, piece);
 }
 
@@ -405,7 +406,7 @@ void Swarm::ask_all(MonotonicTime now) {
     const Connection& connection = connections_[at];
     if (connection.useful()) ++useful_ones;
     if (connection.origin) {
-      at_origins += connection.asked;
+      at_origins += connection.queued();
     } else if (connection.trusted()) {
       ++agents;
       if (connection.useful_pieces > 0) ++giving;
@@ -424,16 +425,17 @@ void Swarm::ask_all(MonotonicTime now) {
     const Connection& connection = connections_[at];
     // A slow giver is better than none.
     const bool last_resort = useful_ones == 0 && connection.useful_pieces > 0 && !connection.suspect;
-    if ((connection.useful() || last_resort) && connection.asked < limit_each_) order_.push_back(at);
+    if ((connection.useful() || last_resort) && connection.queued() < limit_each_) order_.push_back(at);
   }
   if (order_.empty()) return;
   std::ranges::rotate(order_, order_.begin() + static_cast<std::ptrdiff_t>(rng_.below(order_.size())));
   for (std::uint32_t depth = 1; depth <= limit_each_ && choice_.open_count() > 0; ++depth) {
     for (const std::size_t at : order_) {
       Connection& connection = connections_[at];
-      const bool enough = connection.origin && at_origins >= origins_limit;
-      if (connection.asked >= depth || enough) continue;
-      if (ask(now, connections_.id(at), connection) && connection.origin) ++at_origins;
+      while (connection.queued() < depth && !(connection.origin && at_origins >= origins_limit)) {
+        if (!ask(now, connections_.id(at), connection)) break;
+        if (connection.origin && connection.queued() > 0) ++at_origins;
+      }
     }
   }
 }
@@ -465,12 +467,13 @@ void Swarm::tick(MonotonicTime now) {
   next_tick_ = now + kTick;
   if (have_.all()) return;
   watch_silence(now);
-  for (const std::uint32_t piece : choice_.awaited(now, options_.hurry_after, have_)) hurry(now, piece);
+  const Duration patience = options_.reader_wait(options_.hurry_after, 4 * silence_.usual_service());
+  for (const std::uint32_t piece : choice_.awaited(now, patience, have_)) hurry(now, piece);
   ask_all(now);
   dial(now);
   watch_stall(now);
-  if (dials_ && !announcing_ && announce_at_ <= now) {
-    announcing_ = true;
+  if (dials_ && announces_.is_due(now, announce_state(now))) {
+    announces_.began();
     actions_.emplace_back(Announce{.complete = false});
   }
 }

@@ -18,6 +18,7 @@
 #include "src/base/rng.h"
 #include "src/core/bitfield.h"
 #include "src/core/peer.h"
+#include "src/p2p/swarm/announce_timer.h"
 #include "src/p2p/swarm/connection.h"
 #include "src/p2p/swarm/known_peers.h"
 #include "src/p2p/swarm/options.h"
@@ -103,7 +104,7 @@ class Swarm {
 
   /// A connection whose handshake has arrived: kept under `id`, or refused (the caller closes it silently). A refusal
   /// has reasons of capacity or identity alone. REQUIRES: bitfield.size() is the torrent's, id is new.
-  bool connected(MonotonicTime now, ConnectionId id, const PeerInfo& peer, bool outgoing, Bitfield bitfield);
+  bool connected(MonotonicTime now, ConnectionId id, const PeerInfo& peer, bool outgoing, Bitfield bitfield, Duration round_trip = {});
   void dial_failed(MonotonicTime now, const PeerId& peer, DialFailure failure);
   /// The connection is gone, for whatever reason. Its requests go to others.
   void disconnected(MonotonicTime now, ConnectionId id);
@@ -200,7 +201,7 @@ class Swarm {
   bool take_away(ConnectionId id, Connection& connection);
   bool other_has(ConnectionId id, std::uint32_t piece) const;
   void close(MonotonicTime now, ConnectionId id, CloseReason reason, Duration pause);
-  Duration jittered(Duration duration);
+  AnnounceTimer::State announce_state(MonotonicTime now) const;
 
   // First what an announced piece looks at, which most messages are.
   ByConnection<Connection> connections_;
@@ -221,11 +222,8 @@ class Swarm {
   std::vector<std::uint32_t> receiver_;  // piece -> connection whose bytes are being written
   std::vector<std::size_t> order_;       // of ask_all, kept for its room
   std::vector<std::uint32_t> moved_;     // missing pieces, once for each time that hurry broke them off
-  Duration interval_;
-  Duration announce_pause_;
-  bool announcing_ = false;
+  AnnounceTimer announces_;
   bool started_ = false;
-  MonotonicTime announce_at_{};
   MonotonicTime next_tick_{};
   Stats stats_;
 };

@@ -5,14 +5,14 @@
 namespace kraken::p2p::swarm {
 
 void Swarm::watch_stall(MonotonicTime now) {
-  if (!dials_ || have_.all() || !stall_.is_stalled(now)) return;
-  if (stall_.should_dial(now)) {
+  if (!dials_ || have_.all()) return;
+  if (stall_.should_dial(now, connections_.empty())) {
     if (auto node = peers_.choose_node()) {
       stall_.dialed(now);
       actions_.emplace_back(Dial{*std::move(node)});
     }
   }
-  if (stall_.should_fetch(now, peers_.downloaders())) {
+  if (stall_.should_fetch(now, peers_.downloaders(), useful() == 0)) {
     stall_.fetch_began();
     const auto awaited = choice_.awaited(now, Duration::zero(), have_);
     actions_.emplace_back(FetchPiece{awaited.empty() ? have_.first_missing(0) : awaited.front()});

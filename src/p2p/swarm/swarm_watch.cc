@@ -119,6 +119,8 @@ void Swarm::watch_silence(MonotonicTime now) {
     } else if (verdict == Silence::Verdict::kSilent) {
       const MonotonicTime heard = std::max(Silence::since(connection), connection.heard);
       if (take_away(id, connection)) {
+        ++connection.timeouts;
+        silence_.timed_out(options_);
         connection.suspect = true;
         connection.suspect_since = now;
       } else if (now - heard >= options_.silence_max) {

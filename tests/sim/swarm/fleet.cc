@@ -6,6 +6,8 @@
 #include <span>
 #include <utility>
 
+#include "config/config.h"
+#include "src/core/metainfo.h"
 #include "src/p2p/swarm/zone.h"
 #include "src/tracker/handout.h"
 
@@ -16,9 +18,10 @@ namespace swarm = p2p::swarm;
 
 namespace {
 
-constexpr MonotonicTime kBegin = 1000s;  // zero means "never" to some
-constexpr Duration kTrackerTakes = 1ms;
-constexpr Duration kHandshakeTakes = 1250us;  // connecting, two messages, and what both hosts do about them
+constexpr MonotonicTime kBegin = 1000s;      // zero means "never" to some
+constexpr Duration kTrackerTakes = 750us;    // each way, besides the latency
+constexpr Duration kHandshakeTakes = 250us;  // besides two round trips
+constexpr Duration kCompletionDelay = 2s;    // agents report completed layers in batches
 constexpr Duration kDialTimeout = 5s;
 constexpr std::size_t kHandedOut = 50;
 constexpr Duration kAnnounceInterval = 3s;
@@ -55,13 +58,20 @@ Fleet::Fleet(Shape shape, std::uint64_t seed)
       index_(index_options(rng_.next()), clock_),
       zone_link_free_(std::size_t{shape_.zones} * shape_.zones),
       zone_link_speed_(shape_.between_zones * shape_.bytes_per_second / 1e9 * shape_.hosts / shape_.zones) {
-  quanta_a_piece_ = static_cast<std::uint32_t>(std::clamp<std::uint64_t>(shape_.piece_bytes >> 19, 1, 4));
-  quantum_bytes_ = shape_.piece_bytes / quanta_a_piece_;
+  const auto lengths = PieceLengths::make(config::NodeConfig().metainfogen.piece_lengths).value();
   for (const std::uint64_t bytes : shape_.layers) {
     InfoHash::Raw raw{};
     raw[0] = static_cast<std::uint8_t>(layers_.size());
-    const auto pieces = static_cast<std::uint32_t>((bytes + shape_.piece_bytes - 1) / shape_.piece_bytes);
+    const bool is_direct = bytes <= config::AgentConfig().agent.direct_max;
+    const std::uint64_t piece_bytes = is_direct                ? bytes
+                                      : shape_.piece_bytes > 0 ? shape_.piece_bytes
+                                                               : lengths.of(bytes);
+    const auto pieces = static_cast<std::uint32_t>((bytes + piece_bytes - 1) / piece_bytes);
     layers_.push_back({.infohash = InfoHash(raw),
+                       .bytes = bytes,
+                       .piece_bytes = piece_bytes,
+                       .quanta = static_cast<std::uint32_t>(std::clamp<std::uint64_t>(piece_bytes >> 19, 1, 4)),
+                       .is_direct = is_direct,
                        .pieces = pieces,
                        .first_pieces = static_cast<std::uint32_t>(std::ceil(pieces * shape_.first_share)),
                        .holders = {}});
@@ -135,9 +145,9 @@ Measured Fleet::run(Duration limit) {
     if (queue_.now() >= look_at_) write_look(queue_.now() - kBegin);
   }
   if (recording_ != nullptr) write_look(queue_.now() - kBegin);
-  std::uint64_t quanta = 0;
-  for (std::uint32_t i = 0; i < shape_.origins; ++i) quanta += hosts_[i].quanta_given;
-  result_.copies = static_cast<double>(quanta * quantum_bytes_) / static_cast<double>(shape_.bytes());
+  std::uint64_t given = 0;
+  for (std::uint32_t i = 0; i < shape_.origins; ++i) given += hosts_[i].bytes_given;
+  result_.copies = static_cast<double>(given) / static_cast<double>(shape_.bytes());
   for (const Member& member : members_) {
     result_.discarded += member.swarm.stats().discarded_pieces;
     result_.taken_away += member.swarm.stats().taken_away;
@@ -151,6 +161,8 @@ void Fleet::happen(const Queue::Event& event) {
   switch (kind) {
     case Kind::kJoin:
       return join(a);
+    case Kind::kNextLayer:
+      return pull_next_layer(a);
     case Kind::kTick:
       return tick(a);
     case Kind::kGive:
@@ -186,6 +198,9 @@ void Fleet::happen(const Queue::Event& event) {
       return hear(a);
     case Kind::kSent:
       return sent(a);
+    case Kind::kBegun:
+      if (is_alive(a)) progress(a, b);
+      return;
     case Kind::kCrossed:
       return reach(a, b);
     case Kind::kArrived:
@@ -204,15 +219,20 @@ void Fleet::happen(const Queue::Event& event) {
 
 void Fleet::join(std::uint32_t number) {
   hosts_[number].joined = true;
-  for (std::uint32_t layer = 0; layer < layers_.size(); ++layer) {
-    const auto member = static_cast<std::uint32_t>(number * layers_.size() + layer);
-    members_[member].read_at = queue_.now();
-    if (members_[member].reads) members_[member].swarm.reader_at(queue_.now(), kReader, 0);
-    if (const std::uint32_t end = layers_[layer].first_pieces; end > 0)
-      members_[member].swarm.reader_wants(kReader, 0, end);
-    members_[member].swarm.start(queue_.now());
-    settle(member);
-  }
+  for (std::uint32_t i = 0; i < shape_.parallel; ++i) pull_next_layer(number);
+}
+
+void Fleet::pull_next_layer(std::uint32_t host) {
+  if (hosts_[host].gone || hosts_[host].next_layer == layers_.size()) return;
+  const auto number = static_cast<std::uint32_t>(host * layers_.size() + hosts_[host].next_layer++);
+  Member& member = members_[number];
+  const Layer& layer = layer_of(number);
+  member.read_at = queue_.now();
+  if (layer.is_direct) return fetch(number, 0);
+  if (member.reads) member.swarm.reader_at(queue_.now(), kReader, 0);
+  if (layer.first_pieces > 0) member.swarm.reader_wants(kReader, 0, layer.first_pieces);
+  member.swarm.start(queue_.now());
+  settle(number);
 }
 
 void Fleet::change(std::uint32_t number) {
@@ -259,7 +279,7 @@ void Fleet::settle(std::uint32_t number) {
 void Fleet::complete(std::uint32_t number) {
   Member& member = members_[number];
   member.swarm.verified(queue_.now());
-  if (--hosts_[member.host].missing > 0) return;
+  if (--hosts_[member.host].missing > 0) return queue_.after(shape_.latency, Kind::kNextLayer, member.host);
   Outcome& outcome = result_.hosts[member.host - shape_.origins];
   outcome.completed = queue_.now() - kBegin - outcome.joined;
   --unfinished_;
@@ -270,13 +290,12 @@ void Fleet::read_on(Member& member) {
   const std::uint32_t before = std::exchange(member.prefix, member.swarm.have().first_missing(member.prefix));
   if (member.prefix == before) return;
   member.swarm.reader_at(queue_.now(), kReader, member.prefix);
-  const std::uint32_t first =
-      layers_[static_cast<std::size_t>(&member - members_.data()) % layers_.size()].first_pieces;
+  const Layer& layer = layer_of(static_cast<std::uint32_t>(&member - members_.data()));
+  const std::uint32_t first = layer.first_pieces;
   Outcome& outcome = result_.hosts[member.host - shape_.origins];
   const Duration waited = queue_.now() - std::exchange(member.read_at, queue_.now());
   outcome.waited = std::max(outcome.waited, waited);
-  if (before == 0) outcome.waited_first = std::max(outcome.waited_first, waited);
-  const std::chrono::duration<double> hashing(static_cast<double>((member.prefix - before) * shape_.piece_bytes) /
+  const std::chrono::duration<double> hashing(static_cast<double>((member.prefix - before) * layer.piece_bytes) /
                                               shape_.hashed_per_second);
   member.hashed_at = std::max(member.hashed_at, queue_.now()) + std::chrono::duration_cast<Duration>(hashing);
   outcome.hashed = std::max(outcome.hashed, member.hashed_at - kBegin - outcome.joined);
@@ -300,9 +319,10 @@ void Fleet::carry_out(std::uint32_t number, const swarm::Action& action) {
   } else if (const auto* dial = std::get_if<swarm::Dial>(&action)) {
     const std::size_t layer = number % layers_.size();
     const auto to = static_cast<std::uint32_t>(number_of(dial->peer.peer_id) * layers_.size() + layer);
-    queue_.after(kHandshakeTakes, Kind::kDial, number, to);
+    queue_.after(kHandshakeTakes + 4 * shape_.latency, Kind::kDial, number, to);
   } else if (const auto* announce = std::get_if<swarm::Announce>(&action)) {
-    queue_.after(kTrackerTakes, Kind::kAnnounce, number, announce->complete ? 1 : 0);
+    queue_.after(announce->complete ? kCompletionDelay : kTrackerTakes + shape_.latency, Kind::kAnnounce, number,
+                 announce->complete ? 1 : 0);
   } else if (const auto* wanted = std::get_if<swarm::FetchPiece>(&action)) {
     fetch(number, wanted->piece);
   }
@@ -318,7 +338,7 @@ void Fleet::announce(std::uint32_t number, bool complete) {
   auto handout = index_.announce(layer.infohash, {}, self, complete ? 0 : kHandedOut);
   if (complete) return;
   member.handed_out = tracker::peers_for_ours(std::move(handout), layer.holders);
-  queue_.after(kTrackerTakes, Kind::kHandout, number);
+  queue_.after(kTrackerTakes + shape_.latency, Kind::kHandout, number);
 }
 
 // --- connections
@@ -335,13 +355,15 @@ void Fleet::dial(std::uint32_t from, std::uint32_t to) {
   ends_.push_back({.member = to, .host = acceptor.host});
   ends_.push_back({.member = from, .host = opener.host});
   const PeerInfo opener_info{here.id, "host", 0, false, false};
-  if (!acceptor.swarm.connected(queue_.now(), ConnectionId(end), opener_info, false, opener.swarm.have())) {
+  if (!acceptor.swarm.connected(queue_.now(), ConnectionId(end), opener_info, false, opener.swarm.have(),
+                                2 * shape_.latency)) {
     ends_.resize(end);
     opener.swarm.dial_failed(queue_.now(), there.id, swarm::DialFailure::kRefused);
     return settle(from);
   }
   const PeerInfo acceptor_info{there.id, "host", 1, there.origin, acceptor.swarm.is_verified()};
-  if (!opener.swarm.connected(queue_.now(), ConnectionId(end + 1), acceptor_info, true, acceptor.swarm.have()))
+  if (!opener.swarm.connected(queue_.now(), ConnectionId(end + 1), acceptor_info, true, acceptor.swarm.have(),
+                              2 * shape_.latency))
     hang_up(end + 1);
   settle(to);
   settle(from);

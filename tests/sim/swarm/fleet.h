@@ -34,7 +34,6 @@ struct Outcome {
   std::optional<Duration> completed;  // since it joined: all layers
   Duration started{};                 // since it joined: what it asked for first
   Duration waited{};                  // the longest of its clients for their next piece
-  Duration waited_first{};            // for the first one
   Duration stood_still{};             // the longest that a layer got no byte, once it had a first piece
   Duration hashed{};                  // since it joined: the last byte, with Shape::hashed_per_second
   MonotonicTime changed_at{};         // when it became slow or vanished; zero: never
@@ -62,6 +61,7 @@ class Fleet {
  private:
   enum class Kind : std::uint32_t {
     kJoin,         // host
+    kNextLayer,    // host
     kTick,         // member
     kGive,         // host: an upload may be blocked
     kChange,       // host: it slows down or vanishes
@@ -76,6 +76,7 @@ class Fleet {
     kComplete,     // end
     kNews,         // note: pieces announced
     kSent,         // end: the uplink is free again
+    kBegun,        // end, piece: the first bytes of a slow quantum
     kCrossed,      // end, parcel: it has passed the link between zones
     kArrived,      // end, parcel
     kChecked,      // end, parcel: a piece's sum was looked at
@@ -117,15 +118,16 @@ class Fleet {
     bool gone = false;
     bool silent = false;  // when it goes, nobody hears of it
     std::uint32_t zone = 0;
-    std::uint32_t missing = 0;  // layers
-    double up = 0;              // bytes per nanosecond
-    bool sending = false;
-    std::uint32_t turn = 0;              // of its uploads
-    std::vector<std::uint32_t> uploads;  // ends
+    std::uint32_t missing = 0;             // layers
+    std::uint32_t next_layer = 0;          // that its client will pull
+    double up = 0;                         // bytes per nanosecond
+    std::optional<std::uint32_t> sending;  // the end whose quantum is on the uplink
+    std::uint32_t turn = 0;                // of its uploads
+    std::vector<std::uint32_t> uploads;    // ends
     MonotonicTime uplink_free{};
     MonotonicTime downlink_free{};
     MonotonicTime gives_at = MonotonicTime::max();
-    std::uint64_t quanta_given = 0;
+    std::uint64_t bytes_given = 0;
   };
   /// A piece that was announced to several neighbours at once.
   struct Note {
@@ -144,9 +146,16 @@ class Fleet {
   };
   struct Layer {
     InfoHash infohash;
+    std::uint64_t bytes = 0;
+    std::uint64_t piece_bytes = 0;
+    std::uint32_t quanta = 0;  // of a piece
+    bool is_direct = false;    // comes from a node over HTTP
     std::uint32_t pieces = 0;
     std::uint32_t first_pieces = 0;  // that are asked for as a range
     std::vector<PeerInfo> holders;
+
+    std::uint64_t bytes_of(std::uint32_t piece) const { return std::min(piece_bytes, bytes - piece * piece_bytes); }
+    std::uint64_t quantum_of(std::uint32_t piece) const { return bytes_of(piece) / quanta; }
   };
   struct Parcel {  // a quantum on its way, as one number: the piece, and whether it is its first or its last
     std::uint32_t piece;
@@ -161,6 +170,7 @@ class Fleet {
   void plan(std::uint32_t number);
   void happen(const Queue::Event& event);
   void join(std::uint32_t host);
+  void pull_next_layer(std::uint32_t host);
   void change(std::uint32_t host);
   void tick(std::uint32_t member);
   void settle(std::uint32_t member);
@@ -176,6 +186,7 @@ class Fleet {
 
   // transfer.cc: bytes
   void request(std::uint32_t end, std::uint32_t piece);
+  std::uint64_t backlog(const Host& host) const;
   void give(std::uint32_t host);
   void send(std::uint32_t host);
   void sent(std::uint32_t end);
@@ -195,6 +206,7 @@ class Fleet {
   void write_look(Duration since_begin);
 
   Member& member_of(std::uint32_t end) { return members_[ends_[end].member]; }
+  const Layer& layer_of(std::uint32_t member) const { return layers_[member % layers_.size()]; }
   Host& host_of(std::uint32_t end) { return hosts_[ends_[end].host]; }
   bool is_alive(std::uint32_t end) { return ends_[end].open && !ends_[end].gone; }
 
@@ -212,9 +224,7 @@ class Fleet {
   std::uint32_t open_note_ = UINT32_MAX;       // more may be told by it
   std::vector<MonotonicTime> zone_link_free_;  // from zone * zones + to zone
   std::vector<p2p::swarm::Action> actions_;
-  double zone_link_speed_;  // bytes per nanosecond
-  std::uint64_t quantum_bytes_;
-  std::uint32_t quanta_a_piece_;
+  double zone_link_speed_;        // bytes per nanosecond
   std::uint32_t unfinished_ = 0;  // hosts
   MonotonicTime nodes_up_at_{};
   Measured result_;

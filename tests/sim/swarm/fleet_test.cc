@@ -66,19 +66,26 @@ TEST(SwarmSim, NoClientWaitsASecondThoughGiversSlowDownAndVanish) {
   EXPECT_GT(std::ranges::max(measured.hosts, {}, &Outcome::stood_still).stood_still, 0s);
 }
 
-TEST(SwarmSim, SingleBytesBridgeAWaitButForADownloadThatStandsStill) {
-  Outcome host;
-  host.waited = 200ms;
-  EXPECT_EQ(wait_for_a_byte(host), 200ms);
-  host.waited = 8s;
-  EXPECT_EQ(wait_for_a_byte(host), 500ms);
-  host.waited_first = 3s;
-  EXPECT_EQ(wait_for_a_byte(host), 900ms);
-  host.stood_still = 6s;
-  EXPECT_EQ(wait_for_a_byte(host), 8s);
-  host.stood_still = 0s;
-  host.waited = host.waited_first = 30s;
-  EXPECT_EQ(wait_for_a_byte(host), 30s);
+TEST(SwarmSim, AnOrdinaryImageReachesAFleetOnSlowLinksNearTheFloor) {
+  Shape shape = *find_shape("image");
+  shape.hosts = 32;
+  for (std::uint64_t& bytes : shape.layers) bytes /= 10;
+  shape.bytes_per_second = 1.2e6;  // requests wait for seconds, which is no sign of a failed peer
+  shape.bars = {.last = 1.15};
+  shape.copies_max = 3.5;
+  const Report made = report(shape, Fleet(shape, 1).run(120s));
+  EXPECT_TRUE(made.met) << made.text;
+}
+
+TEST(SwarmSim, TheRequestWindowGrowsWithTheRoundTrip) {
+  Shape shape = small(1);
+  shape.origins = 1;
+  shape.layers = {512 << 20};
+  shape.piece_bytes = 512 << 10;
+  shape.latency = 5ms;  // five requests at a time would take 1.3 times the floor
+  shape.bars = {.last = 1.05};
+  const Report made = report(shape, Fleet(shape, 1).run(60s));
+  EXPECT_TRUE(made.met) << made.text;
 }
 
 TEST(SwarmSim, HostsThatKnowTheirZonesSendLittleBetweenThem) {

@@ -78,6 +78,8 @@ int run(int argc, char** argv) {
   std::uint32_t burst_ms = 0;
   app.add_option("--burst", burst_ms, "Milliseconds that a link was idle and makes up for")
       ->check(CLI::Range(0U, 10'000U));
+  std::uint32_t round_trip_us = 500;
+  app.add_option("--round-trip", round_trip_us, "Microseconds between any two hosts and back")->capture_default_str();
   const auto* blind = app.add_flag("--blind")->description("Hosts do not know their zones");
   try {
     app.parse(argc, argv);
@@ -103,6 +105,7 @@ int run(int argc, char** argv) {
   if (slack->count() > 0) shape->swarm.slack = changes.swarm.slack;
   if (far->count() > 0) shape->swarm.far_links = changes.swarm.far_links;
   if (blind->count() > 0) shape->knows_zones = false;
+  shape->latency = std::chrono::microseconds(round_trip_us) / 2;
   shape->burst = std::chrono::milliseconds(burst_ms);
   std::ofstream recording;
   if (!wanted.recording.empty()) recording.open(wanted.recording);

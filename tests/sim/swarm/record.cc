@@ -32,14 +32,14 @@ void Fleet::write_look(Duration since_begin) {
     const End& end = ends_[number];
     if (end.member >= got.size()) continue;
     const std::uint32_t other = member_of(number ^ 1).host;
-    if (hosts_[other].origin) got[end.member].from_origins += end.good * shape_.piece_bytes;
+    if (hosts_[other].origin) got[end.member].from_origins += end.good * layer_of(end.member).piece_bytes;
     if (!end.open || other >= shown_end) continue;
     got[end.member].neighbours.push_back({{"peer_id", name(other)},
                                           {"ip", name(other)},
                                           {"origin", hosts_[other].origin},
                                           {"share", member_of(number).swarm.share_of(ConnectionId(number))},
-                                          {"bytes_from", end.good * shape_.piece_bytes},
-                                          {"bytes_to", ends_[number ^ 1].good * shape_.piece_bytes}});
+                                          {"bytes_from", end.good * layer_of(end.member).piece_bytes},
+                                          {"bytes_to", ends_[number ^ 1].good * layer_of(end.member).piece_bytes}});
   }
   json hosts = json::array();
   for (std::uint32_t host = shape_.origins; host < shown_end; ++host) {
@@ -47,10 +47,10 @@ void Fleet::write_look(Duration since_begin) {
     for (std::size_t layer = 0; layer < layers_.size() && hosts_[host].joined && !hosts_[host].gone; ++layer) {
       const std::size_t member = host * layers_.size() + layer;
       const Bitfield& have = members_[member].swarm.have();
-      const std::uint64_t here = have.count() * shape_.piece_bytes;
+      const std::uint64_t here = have.count() * layers_[layer].piece_bytes;
       torrents.push_back({{"digest", fmt::format("layer {}", layer + 1)},
                           {"repository", "simulated " + shape_.name},
-                          {"bytes", have.size() * shape_.piece_bytes},
+                          {"bytes", have.size() * layers_[layer].piece_bytes},
                           {"bytes_here", here},
                           {"bytes_from_origins", got[member].from_origins},
                           {"bytes_from_peers", here - got[member].from_origins},

@@ -6,9 +6,6 @@
 #include <cmath>
 #include <vector>
 
-#include "src/agent/first_bytes.h"
-#include "src/agent/steady_reader.h"
-
 namespace kraken::swarm_sim {
 
 namespace {
@@ -86,26 +83,12 @@ class Table {
 
 }  // namespace
 
-Duration wait_for_a_byte(const Outcome& host) {
-  const agent::SteadyReader::Options reader;
-  const bool reserve_lasts = host.stood_still < reader.still_after &&
-                             host.waited < reader.pause_max * static_cast<Duration::rep>(reader.reserve_bytes);
-  if (!reserve_lasts) return host.waited;
-  // The request for the first bytes is not simulated: a node is taken to answer at the last moment that counts.
-  const agent::FirstBytes::Options first;
-  const Duration for_first = host.waited_first < first.patience
-                                 ? std::min(host.waited_first, first.pause_max + first.answer_within)
-                                 : host.waited_first;
-  return std::max(for_first, std::min(host.waited, reader.pause_max));
-}
-
 Report report(const Shape& shape, const Measured& measured) {
   std::vector<double> there;
   std::vector<double> late;
   std::vector<double> started;
   double hashed = 0;
   double waited = 0;
-  double waited_for_byte = 0;
   double stood_still = 0;
   std::vector<std::vector<double>> zones(shape.zones);
   std::size_t unfinished = 0;
@@ -119,7 +102,6 @@ Report report(const Shape& shape, const Measured& measured) {
     if (shape.first_share > 0) started.push_back(seconds(host.started));
     hashed = std::max(hashed, seconds(host.hashed));
     waited = std::max(waited, seconds(host.waited));
-    waited_for_byte = std::max(waited_for_byte, seconds(wait_for_a_byte(host)));
     stood_still = std::max(stood_still, seconds(host.stood_still));
     zones[host.zone].push_back(seconds(*host.completed));
   }
@@ -135,7 +117,6 @@ Report report(const Shape& shape, const Measured& measured) {
   if (hashed > 0) {
     table.add_time("hashed, last", hashed);
     table.add_figure("wait for a piece", waited, shape.piece_wait_max);
-    table.add_figure("wait for a byte", waited_for_byte, shape.byte_wait_max);
     table.add_figure("download stood still", stood_still, shape.still_max);
   }
   table.add_figure("copies from nodes", measured.copies, shape.copies_max);

@@ -13,9 +13,6 @@ struct Report {
   bool met = true;  // every bar, and everybody who stayed has everything
 };
 
-/// The longest that its clients got nothing, with the single bytes of an agent's FirstBytes and SteadyReader.
-Duration wait_for_a_byte(const Outcome& host);
-
 Report report(const Shape& shape, const Measured& measured);
 
 }  // namespace kraken::swarm_sim

@@ -22,8 +22,19 @@ std::vector<Shape> make_shapes() {
   fleet.what = "Kraken's published test: two layers to 2,600 hosts at once";
   fleet.layers = {3 * kGB / 2, 3 * kGB / 2};
   fleet.bars = {.p50 = 1.03, .p99 = 1.05, .p999 = 1.08, .last = 1.15};
-  fleet.piece_wait_max = fleet.byte_wait_max = fleet.still_max = 1;
+  fleet.piece_wait_max = fleet.still_max = 1;
   all.push_back(fleet);
+
+  Shape image;
+  image.name = "image";
+  image.what = "an image of 15 layers and 756 MB to 2,600 hosts at 1 Gbit/s";
+  image.origins = 3;
+  image.layers = {290'000'000, 35'000'000, 120'000'000, 2'500,  14'000'000, 1'000,     20'000, 220'000'000,
+                  6'000'000,   320'000,    60'000'000,  12'000, 1'800'000,  9'000'000, 4'000};
+  image.piece_bytes = 0;
+  image.bytes_per_second = 125e6;
+  image.bars = {.p99 = 1.15};
+  all.push_back(image);
 
   Shape failing = fleet;
   failing.name = "slow-givers";
@@ -31,7 +42,7 @@ std::vector<Shape> make_shapes() {
   failing.slow = 0.2;
   failing.vanish = 0.05;
   failing.bars = {.p999 = 1.15};
-  failing.piece_wait_max = 0;  // a giver has to be found slow first; the client gets single bytes meanwhile
+  failing.piece_wait_max = 0;  // a giver has to be found slow first
   all.push_back(failing);
 
   Shape lazy = fleet;
@@ -50,7 +61,6 @@ std::vector<Shape> make_shapes() {
   large.layers = {100 * kGB};
   large.piece_bytes = 32 * kMiB;
   large.bars = {.last = 1 / 0.92};
-  large.byte_wait_max = 1;
   all.push_back(large);
 
   Shape churn;
@@ -64,7 +74,7 @@ std::vector<Shape> make_shapes() {
   churn.bars = {.p99 = 1.3};
   churn.late_bars = {.p99 = 1.2};
   churn.copies_max = 8;
-  churn.piece_wait_max = churn.byte_wait_max = churn.still_max = 1;
+  churn.piece_wait_max = churn.still_max = 1;
   all.push_back(churn);
 
   Shape zones = fleet;

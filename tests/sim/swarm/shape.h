@@ -26,10 +26,11 @@ struct Shape {
   std::string what;
   std::uint32_t hosts = 2600;
   std::uint32_t origins = 5;
-  std::vector<std::uint64_t> layers;  // bytes; all are fetched at once
-  std::uint64_t piece_bytes = 1 << 20;
-  double bytes_per_second = 300e6;   // of each host, in and out each
-  double hashed_per_second = 1.5e9;  // bytes of each layer, in order
+  std::vector<std::uint64_t> layers;    // bytes
+  std::uint32_t parallel = 3;           // layers that a client pulls at a time, in order
+  std::uint64_t piece_bytes = 1 << 20;  // 0: the nodes' default for each layer
+  double bytes_per_second = 300e6;      // of each host, in and out each
+  double hashed_per_second = 1.5e9;     // bytes of each layer, in order
   Duration latency = std::chrono::microseconds(250);
   Duration burst{};  // of a link's time that was not used may be made up for, as under a limit of the agent's own
   Duration joins_within = std::chrono::milliseconds(100);
@@ -56,7 +57,6 @@ struct Shape {
   Bars first_bars;            // until a host has `first_share`
   double copies_max = 0;      // from the origins; 0: any
   double piece_wait_max = 0;  // seconds, of a client for its next piece; 0: any
-  double byte_wait_max = 0;   // for its next byte
   double still_max = 0;       // of a download for a byte of any piece
 
   p2p::swarm::Options swarm;

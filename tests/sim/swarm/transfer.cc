@@ -14,6 +14,7 @@ namespace {
 
 constexpr std::uint8_t kUnderWayMax = 4;
 constexpr Duration kTrickles = 100ms;
+constexpr Duration kSlowQuantum = 10ms;
 constexpr double kCheckedPerNanosecond = 4;  // bytes
 constexpr std::uint32_t kFirst = 1U << 31;
 constexpr std::uint32_t kLast = 1U << 30;
@@ -35,18 +36,31 @@ Fleet::Parcel Fleet::unpack(std::uint32_t packed) {
 void Fleet::request(std::uint32_t end, std::uint32_t piece) {
   if (!is_alive(end)) return;
   Host& host = host_of(end);
-  host.giver.requested(queue_.now(), ConnectionId(end), piece, member_of(end).swarm.share_of(ConnectionId(end)));
+  host.giver.requested(queue_.now(), ConnectionId(end), piece, member_of(end).swarm.share_of(ConnectionId(end)),
+                       layer_of(ends_[end].member).bytes_of(piece), ends_[end].member);
   host.giver.awaited(ConnectionId(end), member_of(end).swarm.first_missing_of(ConnectionId(end)));
   give(ends_[end].host);
+}
+
+/// Under a limit of the agent's own, nothing queues at the uplink.
+std::uint64_t Fleet::backlog(const Host& host) const {
+  if (shape_.burst > Duration::zero() || !host.sending || host.giver.waiting() == 0) return 0;
+  auto bytes = static_cast<std::uint64_t>(static_cast<double>((host.uplink_free - queue_.now()).count()) * host.up);
+  for (const std::uint32_t number : host.uploads) {
+    const End& end = ends_[number];
+    if (end.under_way < kUnderWayMax)
+      bytes += (end.left - (number == host.sending ? 1 : 0)) * layer_of(end.member).quantum_of(end.piece);
+  }
+  return bytes;
 }
 
 void Fleet::give(std::uint32_t number) {
   Host& host = hosts_[number];
   if (host.gone) return;
-  for (const swarm::Upload& upload : host.giver.take(queue_.now())) {
+  for (const swarm::Upload& upload : host.giver.take(queue_.now(), backlog(host))) {
     End& end = ends_[upload.connection.value()];
     end.piece = upload.piece;
-    end.left = quanta_a_piece_;
+    end.left = layer_of(end.member).quanta;
     host.uploads.push_back(upload.connection.value());
   }
   const MonotonicTime next = host.giver.next_tick(queue_.now());
@@ -71,14 +85,15 @@ void Fleet::send(std::uint32_t number) {
     }
     if (ends_[end].under_way >= kUnderWayMax) continue;
     host.turn = at + 1;
-    host.sending = true;
+    host.sending = end;
+    const std::uint64_t quantum = layer_of(ends_[end].member).quantum_of(ends_[end].piece);
     // Who waits for the host's own cap is not blocked.
     for (const std::uint32_t other : host.uploads)
       if (ends_[other].under_way < kUnderWayMax)
-        host.giver.progress(queue_.now() + time_for(quantum_bytes_, shape_.bytes_per_second / 1e9),
-                            ConnectionId(other));
-    ++ends_[end].under_way;
-    host.uplink_free = std::max(host.uplink_free, queue_.now() - shape_.burst) + time_for(quantum_bytes_, host.up);
+        host.giver.progress(queue_.now() + time_for(quantum, shape_.bytes_per_second / 1e9), ConnectionId(other));
+    if (ends_[end].under_way++ == 0 && shape_.burst == Duration::zero() && time_for(quantum, host.up) > kSlowQuantum)
+      queue_.after(shape_.latency, Kind::kBegun, end ^ 1, ends_[end].piece);
+    host.uplink_free = std::max(host.uplink_free, queue_.now() - shape_.burst) + time_for(quantum, host.up);
     queue_.at(std::max(host.uplink_free, queue_.now()), Kind::kSent, end);
     return;
   }
@@ -88,19 +103,21 @@ void Fleet::sent(std::uint32_t number) {
   End& end = ends_[number];
   const std::uint32_t member = end.member;
   Host& host = host_of(number);
-  host.sending = false;
+  host.sending.reset();
   if (host.gone) return;
-  ++host.quanta_given;
+  const std::uint64_t quantum = layer_of(member).quantum_of(end.piece);
+  host.bytes_given += quantum;
   if (!end.open) return send(end.host);
-  const std::uint32_t parcel = pack({.piece = end.piece, .first = end.left == quanta_a_piece_, .last = end.left == 1});
+  const std::uint32_t parcel =
+      pack({.piece = end.piece, .first = end.left == layer_of(end.member).quanta, .last = end.left == 1});
   const std::uint32_t from = host.zone;
   const std::uint32_t to = host_of(number ^ 1).zone;
   if (from == to) {
     reach(number ^ 1, parcel);
   } else {
-    result_.crossed += static_cast<double>(quantum_bytes_) / static_cast<double>(shape_.bytes());
+    result_.crossed += static_cast<double>(quantum) / static_cast<double>(shape_.bytes());
     MonotonicTime& free = zone_link_free_[from * shape_.zones + to];
-    free = std::max(free, queue_.now()) + time_for(quantum_bytes_, zone_link_speed_);
+    free = std::max(free, queue_.now()) + time_for(quantum, zone_link_speed_);
     queue_.at(free, Kind::kCrossed, number ^ 1, parcel);
   }
   host.giver.progress(queue_.now(), ConnectionId(number));
@@ -115,7 +132,8 @@ void Fleet::sent(std::uint32_t number) {
 /// A quantum's first byte is at the receiver's downlink.
 void Fleet::reach(std::uint32_t end, std::uint32_t parcel) {
   Host& host = host_of(end);
-  const Duration takes = time_for(quantum_bytes_, shape_.bytes_per_second / 1e9);
+  const Duration takes =
+      time_for(layer_of(ends_[end].member).quantum_of(unpack(parcel).piece), shape_.bytes_per_second / 1e9);
   // It has come at the sender's speed while it was sent; only what others fill of the downlink delays it.
   const MonotonicTime soonest = queue_.now() + shape_.latency;
   host.downlink_free = std::max(host.downlink_free + takes, soonest - std::max(shape_.burst - takes, Duration::zero()));
@@ -135,7 +153,8 @@ void Fleet::arrived(std::uint32_t number, std::uint32_t packed) {
   end.begun = false;
   member_of(number).swarm.payload_ends(queue_.now(), ConnectionId(number));
   const auto taken = pack({.piece = parcel.piece, .first = end.taking, .last = false});
-  queue_.after(time_for(shape_.piece_bytes, kCheckedPerNanosecond), Kind::kChecked, number, taken);
+  queue_.after(time_for(layer_of(end.member).bytes_of(parcel.piece), kCheckedPerNanosecond), Kind::kChecked, number,
+               taken);
 }
 
 /// Some bytes of a piece have come.

@@ -351,7 +351,7 @@ TEST(Agent, FirstBytesOfANodeThatDifferFromTheirPieceHaveNoProperEnd) {
     cluster.blobs[digest][0] ^= 1;
   }
   TestAgent agent(cluster.hosts());
-  const std::string slow = R"({"Conn":{"Bandwidth":{"Enable":true,"IngressBitsPerSec":2000000}}})";  // four seconds
+  const std::string slow = R"({"Conn":{"Bandwidth":{"Enable":true,"IngressBitsPerSec":450000}}})";  // fourteen seconds
   ASSERT_EQ(agent.api(kPatch, "/x/config/scheduler", slow).status, 200);
   const auto got = agent.registry(kGet, "/v2/library/app/blobs/" + digest.str());
   EXPECT_EQ(got.status, 0) << "the answer was cut off: " << got.body.size();

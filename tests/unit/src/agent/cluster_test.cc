@@ -123,13 +123,13 @@ TEST(Cluster, ABlobLargerThanWantedIsTooLarge) {
   EXPECT_EQ(blob.error().code, Code::kTooLarge);
 }
 
-TEST(Cluster, AnnouncesThatReachNobodyAreCounted) {
+TEST(Cluster, AnnouncesThatReachNobodyFail) {
   FakeCluster fake;
   Client client(fake.hosts());
   fake.server->stop(0ms);
   const PeerInfo self{random_peer_id(), "127.0.0.1", 1, false, true};
   EXPECT_FALSE(run(client.loops, client.cluster.announce(InfoHash(), Digest::of("x"), self, {})));
-  EXPECT_EQ(client.cluster.announces_lost(), 1U);
+  EXPECT_FALSE(run(client.loops, client.cluster.announce_seeds(self, {{Digest::of("x"), InfoHash()}}, false)));
 }
 
 }  // namespace

@@ -40,6 +40,22 @@ double counted(const char* verdict) {
   return metrics::counter("kr_sha256_spans_total", "", {{"midstates", verdict}}).value();
 }
 
+TEST(Midstates, AForkCountsOnlyIfItBeganFromTheRightState) {
+  const std::string content = noise(2 * kSpan + 77);
+  for (const bool is_right : {true, false}) {
+    BlobHasher hasher(noted_of(is_right ? content : noise(2 * kSpan)));
+    EXPECT_EQ(hasher.fork(kSpan + 64), nullptr);
+    const auto fork = hasher.fork(kSpan);
+    ASSERT_NE(fork, nullptr);
+    fork->update(content.substr(kSpan));
+    EXPECT_FALSE(hasher.join(*fork)) << "the first span is missing";
+    hasher.update(content.substr(0, kSpan));
+    ASSERT_EQ(hasher.join(*fork), is_right);
+    hasher.update(content.substr(hasher.bytes()));
+    EXPECT_EQ(hasher.finish(), Digest::of(content));
+  }
+}
+
 TEST(Midstates, TheDigestIsTheSameWhoeverNotesOrUsesThem) {
   for (const std::size_t size : {std::size_t{0}, std::size_t{55}, kSpan - 1, kSpan, kSpan + 1, 3 * kSpan + 40'000}) {
     const std::string content = noise(size);

@@ -84,6 +84,35 @@ TEST(Scheduler, ThreeAgentsExchangePiecesAndOriginsSendLessThanACopyEach) {
   handles.clear();
 }
 
+TEST(Scheduler, LongPiecesAreExchangedOnSeveralLoopsAndAPeerMayStopMeanwhile) {
+  MemoryTracker tracker;
+  Peer origin(nullptr);
+  const Blob blob(24 * 512 * 1024, 512 * 1024);
+  offer(tracker, origin, blob);
+  std::vector<std::unique_ptr<Peer>> agents;
+  std::vector<std::shared_ptr<Download>> handles;
+  for (int i = 0; i < 4; ++i) agents.push_back(std::make_unique<Peer>(&tracker));
+  for (const auto& agent : agents) handles.push_back(agent->download(blob.metainfo.digest).value());
+  ASSERT_TRUE(eventually([&] { return agents[3]->stats().bytes_from_peers + agents[3]->stats().bytes_from_origins > 0; }));
+  agents[3]->stop();
+  for (std::size_t i = 0; i < 3; ++i) {
+    ASSERT_TRUE(agents[i]->wait(handles[i]));
+    EXPECT_TRUE(agents[i]->store.read(blob.metainfo.digest) == blob.content);
+  }
+}
+
+TEST(Scheduler, ABacklogIsHashedByManyThreadsEvenIfOneOfThemGetsAWrongMidstate) {
+  MemoryTracker tracker;
+  Peer agent(&tracker);
+  const std::string content(41 << 20, 'x');
+  const MetaInfo metainfo = make_metainfo(content, 1 << 20);
+  const auto torrent = agent.store.put_part(metainfo, content, Bitfield(41, true), false);
+  BlobHasher(torrent->midstates()).update(content);
+  torrent->midstates()->set((16 << 20) / Midstates::kSpanBytes, *torrent->midstates()->of(1));
+  const auto done = agent.wait(agent.download(metainfo.digest).value(), 5min);
+  EXPECT_TRUE(done) << done.error().to_string();
+}
+
 TEST(Scheduler, AReaderGetsBytesInOrderWhileTheyArriveAndTheLastPieceAfterTheWholeWasVerified) {
   MemoryTracker tracker;
   Peer origin(nullptr);

@@ -48,6 +48,7 @@ class FileTorrent final : public Torrent {
   int fd() const override { return fd_.get(); }
   Bitfield have() const override { return have_; }
   blob::PieceChecks& checks() const override { return checks_; }
+  std::shared_ptr<Midstates> midstates() const override { return midstates_; }
   void damaged(std::uint32_t) override { ++damage; }
   bool finished() const override { return finished_; }
   Result<> mark(std::uint32_t) override {
@@ -68,6 +69,7 @@ class FileTorrent final : public Torrent {
   MetaInfo metainfo_;
   InfoHash infohash_;
   mutable blob::PieceChecks checks_;
+  const std::shared_ptr<Midstates> midstates_ = std::make_shared<Midstates>();
   UniqueFd fd_;
   Bitfield have_;
   std::atomic<bool> finished_;
@@ -155,6 +157,7 @@ struct Peer {
   explicit Peer(MemoryTracker* tracker, SchedulerOptions options = {}) {
     options.peer_id = random_peer_id();
     options.origin = tracker == nullptr;
+    options.loops = &loops;
     id = options.peer_id;
     scheduler = std::make_unique<Scheduler>(loop, pool, options, store, tracker);
     if (!scheduler->start()) std::abort();
@@ -170,7 +173,8 @@ struct Peer {
   }
   SchedulerStats stats() { return net::block_on(loop.executor(), scheduler->stats()).value_or(SchedulerStats{}); }
 
-  net::Loop loop{"p2p"};
+  net::Loops loops{3, "p2p"};
+  net::Loop& loop = loops.at(0);
   net::FilePool pool{2, 256};
   FileStore store;
   PeerId id;

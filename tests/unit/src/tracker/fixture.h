@@ -48,6 +48,10 @@ class FakeMetaInfo final : public MetaInfoSource {
     if (found == known.end()) co_return fail(Code::kNotFound, "no blob {}", digest.str());
     co_return found->second;
   }
+  net::Task<Blob> at_hand(Namespace ns, Digest digest, std::uint64_t) override {
+    KR_CO_TRY(auto found, co_await metainfo(std::move(ns), digest));
+    co_return Blob{std::move(found), std::nullopt};
+  }
   Digest add(const std::string& blob) {
     auto cached = std::make_shared<CachedMetaInfo>();
     cached->metainfo = make_metainfo(blob, 4u << 20);

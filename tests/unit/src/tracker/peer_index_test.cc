@@ -143,7 +143,7 @@ TEST_F(Index, AFailedBatchIsQueuedAgainByTheNextAnnounce) {
 }
 
 TEST_F(Index, ABatchIsBounded) {
-  for (int i = 0; i < 2000; ++i) announce(i);
+  for (int i = 0; i < 2000; ++i) announce(i, false, 0, i % 20);
   std::size_t records = 0;
   std::size_t batches = 0;
   while (index_->has_pending()) {
@@ -187,7 +187,7 @@ TEST_F(Index, KnowsEveryHostOfAFleet) {
   EXPECT_EQ(index_->peers(), 20'000U);
 }
 
-TEST_F(Index, MemoryIsBoundedAndLeechersLongestSilentGoFirst) {
+TEST_F(Index, MemoryIsBoundedAndSeedersGoBeforeTheLongestSilentLeechers) {
   PeerIndexOptions options;
   options.peers_max = 80;
   use(options);
@@ -198,11 +198,29 @@ TEST_F(Index, MemoryIsBoundedAndLeechersLongestSilentGoFirst) {
   }
   EXPECT_LE(index_->peers(), options.peers_max);
   const auto handout = announce(4999, false, 5000);
-  EXPECT_EQ(handout.complete_known, 20U);
+  EXPECT_EQ(handout.complete_known, 0U);
   std::set<PeerId> ids;
   for (const auto& peer : handout.peers) ids.insert(peer.peer_id);
   EXPECT_TRUE(ids.contains(peer_of(4998).peer_id));
   EXPECT_FALSE(ids.contains(peer_of(20).peer_id));
+}
+
+TEST_F(Index, AFleetsSeedersAreSampledAndFewOfThemLogged) {
+  for (const bool complete : {false, true})
+    for (int i = 0; i < 3000; ++i) announce(i, complete, 0);
+  EXPECT_EQ(index_->peers(), 200U);
+  EXPECT_LE(index_->take_batch(0, 1u << 20).size(), 400U);
+  const auto sample = announce(9999, false, 200).peers;
+  EXPECT_EQ(std::ranges::count(sample, peer_of(2999, true)), 1) << "the latest seeder is the likeliest to be alive";
+}
+
+TEST_F(Index, ARefreshKeepsASeederAndIsNeverLogged) {
+  for (int hour = 0; hour < 12; ++hour) {
+    index_->refresh(torrent(0), peer_of(1, true));
+    clock_.now += hours(1);
+  }
+  EXPECT_FALSE(index_->has_pending());
+  EXPECT_EQ(announce(2).peers, std::vector{peer_of(1, true)});
 }
 
 TEST_F(Index, AFleetFindsRoomInAFullIndex) {
@@ -211,7 +229,7 @@ TEST_F(Index, AFleetFindsRoomInAFullIndex) {
   use(options);
   for (int i = 0; i < 6400; ++i) announce(i, true, 0, 1 + i % 64);
   for (int i = 0; i < 600; ++i) announce(i, false, 0, 100);
-  EXPECT_GE(announce(0, false, 0, 100).peers_known, 500U);
+  EXPECT_EQ(announce(0, false, 0, 100).peers_known, 599U);
   EXPECT_LE(index_->peers(), options.peers_max);
 }
 

@@ -85,6 +85,32 @@ TEST(Giver, AnUploadWhoseSocketTakesNothingGivesItsSlotToAnother) {
   EXPECT_EQ(started(giver, 1s + 40ms), "2:2 ");
 }
 
+TEST(Giver, TorrentsShareTheLinkByBytesHoweverCompleteTheirPeersAre) {
+  Giver giver(slots(1));
+  for (std::uint32_t piece = 0; piece < 4; ++piece) {
+    giver.requested(1s, id(1), piece, 0.1, 3000, 1);
+    giver.requested(1s, id(2), piece, 0.9, 1000, 2);
+  }
+  std::string order;
+  for (int i = 0; i < 5; ++i) {
+    order += started(giver, 1s);
+    giver.finished(id(1));
+    giver.finished(id(2));
+  }
+  EXPECT_EQ(order, "1:0 2:0 2:1 2:2 1:1 ");
+}
+
+TEST(Giver, StartsNothingWhileTheUplinkHasABacklogAndEverMoreWhileItRunsDry) {
+  Giver giver(slots(64));
+  for (std::uint32_t number = 1; number <= 64; ++number) giver.requested(1s, id(number), 0, 0, 200'000);
+  EXPECT_EQ(giver.take(1s, 0).size(), 1U);
+  EXPECT_EQ(giver.take(1050ms, 100'000).size(), 0U);
+  MonotonicTime now = giver.next_tick(1050ms);
+  EXPECT_EQ(now, 1070ms);
+  for (int check = 0; check < 9 && giver.waiting() > 0; ++check, now = giver.next_tick(now)) giver.take(now, 0);
+  EXPECT_EQ(giver.waiting(), 0U);
+}
+
 TEST(Giver, CancelledAndDisconnectedRequestsAreNotServed) {
   Giver giver(slots(1));
   giver.requested(1s, id(1), 1, 0.1);

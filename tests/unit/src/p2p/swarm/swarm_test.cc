@@ -65,6 +65,7 @@ constexpr PeerId::Raw kSelf{100};
 struct Fixture {
   explicit Fixture(std::string_view have, Options options = {}, bool dials = true, std::uint64_t seed = 1)
       : swarm(options, PeerId(kSelf), pieces(have), pieces(have).all(), dials, seed) {
+    swarm.options().samples_min = 0;  // as in a download that is under way
     swarm.start(now);
     told(swarm);
   }
@@ -384,7 +385,7 @@ TEST(Swarm, WhatAReaderWaitsForGoesToAQuickGiverAndNotToASlowOneThatHasJustFinis
   f.now += 10ms;
   f.good(2, 1);
   told(f.swarm);
-  f.swarm.tick(f.now += 200ms);
+  f.swarm.tick(f.now += 400ms);  // over four service times in all
   EXPECT_EQ(told(f.swarm), (Told{"1-0", "3?0"}));
 }
 
@@ -410,7 +411,7 @@ TEST(Swarm, WhatAReaderWaitsForIsAskedOfAnOriginOutOfTurnOnlyAfterHalfASecond) {
 
 TEST(Swarm, AGiverThatStaysSilentIsClosed) {
   Fixture f("...");
-  f.connect(1, "###");
+  f.connect(1, "##.");
   f.connect(2, "###");
   told(f.swarm);
   bool closed = false;
@@ -421,6 +422,43 @@ TEST(Swarm, AGiverThatStaysSilentIsClosed) {
     closed = count_of(told(f.swarm), "1 close silent") == 1;
   }
   EXPECT_TRUE(closed);
+}
+
+TEST(Swarm, BeforeItsFirstPiecesAHostWaitsTwoSecondsForAGiver) {
+  Fixture f("...");
+  f.swarm.options() = {};
+  f.connect(1, "###");
+  f.connect(2, "###");
+  f.swarm.tick(f.now += 1900ms);
+  EXPECT_EQ(count_of(told(f.swarm), "1-"), 0U);
+  f.swarm.tick(f.now += 100ms);
+  EXPECT_EQ(count_of(told(f.swarm), "1-"), 3U);
+}
+
+TEST(Swarm, ASilentSeederIsClosedAfterItsThirdTimeout) {
+  Fixture f(std::string(300, '.'), {.outstanding = 1});
+  f.connect(1, std::string(300, '#'));
+  f.connect(2, std::string(300, '#'));
+  for (int i = 0; i < 1000 && f.swarm.connections() == 2; ++i) {
+    f.swarm.payload_progress(f.now += 100ms, id(2));
+    f.swarm.tick(f.now);
+  }
+  const Told all = told(f.swarm);
+  EXPECT_EQ(count_of(all, "1-"), 3U);
+  EXPECT_EQ(count_of(all, "1 close silent"), 1U);
+}
+
+TEST(Swarm, ADownloadThatMakesProgressAnnouncesAboutOnceAMinute) {
+  Fixture f(std::string(64, '.'));
+  f.swarm.handout(f.now, {}, 3s);
+  for (std::uint8_t number = 1; number <= 8; ++number) f.connect(number, std::string(64, '#'));
+  int seconds = 0;
+  for (; seconds < 200 && count_of(told(f.swarm), "announce") == 0; ++seconds) {
+    f.now += 1s;
+    for (std::uint32_t number = 1; number <= 8; ++number) f.swarm.payload_progress(f.now, id(number));
+    f.swarm.tick(f.now);
+  }
+  EXPECT_NEAR(seconds, 60, 15);
 }
 
 TEST(Swarm, TheOnlyGiverKeepsItsRequestsForSixteenSeconds) {

@@ -1,0 +1,49 @@
+#include "src/base/cores.h"
+
+#include <sched.h>
+
+#include <algorithm>
+#include <fstream>
+#include <sstream>
+#include <thread>
+
+namespace kraken {
+namespace {
+
+/// Version 2 writes "max" for no limit, and version 1 writes -1.
+std::optional<std::size_t> quota_in(const std::filesystem::path& group) {
+  std::int64_t quota = 0;
+  std::int64_t period = 0;
+  std::ifstream(group / "cpu.max") >> quota >> period;
+  std::ifstream(group / "cpu.cfs_quota_us") >> quota;
+  std::ifstream(group / "cpu.cfs_period_us") >> period;
+  if (quota <= 0 || period <= 0) return std::nullopt;
+  return static_cast<std::size_t>((quota + period - 1) / period);
+}
+
+}  // namespace
+
+std::optional<std::size_t> cgroup_cores(const std::string& membership, const std::filesystem::path& mount) {
+  std::optional<std::size_t> lowest;
+  std::istringstream lines(membership);
+  std::string id, controllers, path;
+  while (std::getline(lines, id, ':') && std::getline(lines, controllers, ':') && std::getline(lines, path)) {
+    if (!controllers.empty() && !("," + controllers + ",").contains(",cpu,")) continue;
+    for (auto group = std::filesystem::path(path).relative_path();; group = group.parent_path()) {
+      if (const auto quota = quota_in(mount / controllers / group)) lowest = std::min(*quota, lowest.value_or(*quota));
+      if (group.empty()) break;
+    }
+  }
+  return lowest;
+}
+
+std::size_t allowed_cores() {
+  std::size_t cores = std::max(1U, std::thread::hardware_concurrency());
+  if (cpu_set_t mask; ::sched_getaffinity(0, sizeof mask, &mask) == 0)
+    cores = static_cast<std::size_t>(CPU_COUNT(&mask));
+  std::string membership;
+  std::getline(std::ifstream("/proc/self/cgroup"), membership, '\0');
+  return std::min(cores, cgroup_cores(membership, "/sys/fs/cgroup").value_or(cores));
+}
+
+}  // namespace kraken

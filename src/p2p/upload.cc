@@ -1,0 +1,129 @@
+// Sends pieces to peers, when Giver allows it.
+
+#include <algorithm>
+
+#include "src/base/log.h"
+#include "src/p2p/scheduler_impl.h"
+
+namespace kraken::p2p {
+
+using namespace std::chrono_literals;
+
+namespace {
+
+constexpr std::uint64_t kSendBytes = 1 << 20;        // between two reports of an upload's progress
+constexpr std::uint64_t kQuantumBytes = 256 * 1024;  // the same under a rate limit
+constexpr std::uint64_t kMessageBytes = 2048;        // less than this at the device is not part of a piece
+
+/// Checks a piece that has to be read from the disk.
+net::Task<void> load_piece(net::FilePool& pool, Torrent& torrent, std::uint64_t offset, std::uint64_t bytes) {
+  if (torrent.checks().ready(torrent.fd(), offset, bytes)) co_return Result<>{};
+  auto job = [&] { return torrent.checks().make_ready(torrent.fd(), offset, bytes); };
+  for (;;) {
+    const auto checked = co_await pool.run(job);
+    if (checked || checked.error().code != Code::kOverloaded) co_return checked;
+    KR_CO_CHECK(co_await net::sleep_for(2ms));
+  }
+}
+
+}  // namespace
+
+/// A connection with nothing at the device waits for its receiver, so another upload would not slow it down.
+std::uint64_t Scheduler::Impl::uplink_backlog() {
+  std::uint64_t backlog = 0;
+  std::erase_if(uploading, [&](const LinkPtr& link) {
+    const auto [at_device, in_socket] = link->wire->send_queue();
+    if (at_device >= kMessageBytes) backlog += at_device + in_socket;
+    if (at_device >= kMessageBytes || !link->has_upload_begun) backlog += link->upload_left;
+    return !link->upload && at_device + in_socket < kMessageBytes;
+  });
+  return backlog;
+}
+
+void Scheduler::Impl::give() {
+  if (giver.waiting() == 0) return;
+  for (const swarm::Upload& upload : giver.take(now(), uplink_backlog())) {
+    const LinkPtr& link = links.at(upload.connection);
+    link->upload = upload.piece;
+    link->upload_left = link->session->metainfo().piece_bytes(upload.piece);
+    link->has_upload_begun = false;
+    if (std::ranges::find(uploading, link) == uploading.end()) uploading.push_back(link);
+    link->wake.notify();
+  }
+  if (const MonotonicTime next = giver.next_tick(now()); next < give_at) {
+    give_at = next;
+    give_sooner.notify();
+  }
+}
+
+net::Task<void> Scheduler::Impl::give_loop() {
+  while (!stopped) {
+    if (give_at <= now()) {
+      give_at = MonotonicTime::max();
+      give();
+    }
+    const auto waited =
+        co_await give_sooner.wait(give_sooner.version(), std::clamp<Duration>(give_at - now(), 100us, 1h));
+    if (!waited && waited.error().code == Code::kCancelled) break;
+  }
+  co_return Result<>{};
+}
+
+net::Task<void> Scheduler::Impl::send_piece(LinkPtr link, std::uint32_t piece) {
+  const SessionPtr session = link->session;
+  const std::uint64_t bytes = session->metainfo().piece_bytes(piece);
+  link->has_upload_begun = true;
+  const auto loaded = co_await load_piece(pool, *session->torrent, session->metainfo().piece_offset(piece), bytes);
+  if (loaded) {
+    KR_CO_CHECK(co_await send_payload(link, piece));
+    link->active_at = session->used_at = session->given_at = now();
+    totals.bytes_given += bytes;
+    session->bytes_given += bytes;
+    link->bytes_to += bytes;
+    ++totals.pieces_given;
+    counters.given.add(static_cast<double>(bytes));
+    counters.pieces_given.add();
+    session->swarm.gave(now(), link->id, piece);
+    giver.awaited(link->id, session->swarm.first_missing_of(link->id));
+  } else if (loaded.error().code == Code::kCancelled) {
+    co_return loaded;
+  } else {
+    log::error("p2p.damaged", "digest={} piece={} error={}", session->metainfo().digest.str(), piece,
+               loaded.error().to_string());
+    if (loaded.error().code == Code::kCorrupt) session->torrent->damaged(piece);
+    queue(*link, PieceError{piece, "piece is corrupt"});
+  }
+  link->upload.reset();
+  link->upload_left = 0;
+  giver.finished(link->id);
+  give();
+  settle(session);
+  co_return Result<>{};
+}
+
+net::Task<void> Scheduler::Impl::send_payload(LinkPtr link, std::uint32_t piece) {
+  Session& session = *link->session;
+  std::uint64_t offset = session.metainfo().piece_offset(piece);
+  std::uint64_t& left = link->upload_left;
+  std::string head =
+      encode(PiecePayload{piece, static_cast<std::uint32_t>(left), session.midstates->encode(offset, left)});
+  while (left > 0) {
+    std::uint64_t step = std::min(left, kSendBytes);
+    if (egress.limited() || session.egress.limited()) {
+      step = std::min(step, kQuantumBytes);
+      // The head goes ahead, or the peer might request the piece elsewhere during the pause.
+      if (!head.empty()) KR_CO_CHECK(co_await link->wire->write(std::exchange(head, {})));
+      KR_CO_CHECK(co_await pause(delay(session.egress, step)));
+      const Duration wait = delay(egress, step);
+      giver.progress(now() + wait, link->id);  // it keeps its slot: another upload would only share the same limit
+      KR_CO_CHECK(co_await pause(wait));
+    }
+    KR_CO_CHECK(co_await link->wire->send_file(std::exchange(head, {}), pool, session.torrent->fd(), offset, step));
+    offset += step;
+    left -= step;
+    giver.progress(now(), link->id);
+  }
+  co_return Result<>{};
+}
+
+}  // namespace kraken::p2p

@@ -1,0 +1,137 @@
+#include "src/p2p/wire.h"
+
+#include <linux/sock_diag.h>
+#include <linux/sockios.h>
+#include <netinet/tcp.h>
+#include <sys/ioctl.h>
+
+#include <algorithm>
+#include <array>
+#include <cstring>
+
+namespace kraken::p2p {
+namespace {
+
+constexpr std::size_t kInboxBytes = 4096;
+constexpr std::size_t kWakeBytesMax = 32 * 1024;
+constexpr Duration kProgressEvery = std::chrono::milliseconds(20);
+// A peer that reads more slowly than this is disconnected.
+constexpr std::uint64_t kWriteBytesMin = 1 << 20;
+constexpr Duration kWriteTimeout = std::chrono::seconds(60);
+
+}  // namespace
+
+Wire::Wire(net::Socket socket) : stream_(std::move(socket)), fd_(stream_.socket().native_handle()) {
+  boost::system::error_code ignored;  // the first read reports it
+  remote_address_ = stream_.socket().remote_endpoint(ignored).address().to_string();
+}
+
+Result<> Wire::move_to(net::Loop& loop) {
+  net::Loop* const other = loop.is_current() ? nullptr : &loop;
+  if (other != other_loop_) KR_CHECK(stream_.move_to(loop.executor()));
+  other_loop_ = other;
+  return {};
+}
+
+void Wire::close() {
+  auto close_socket = [self = shared_from_this()] {
+    boost::system::error_code ignored;
+    self->stream_.socket().close(ignored);
+  };
+  if (other_loop_ == nullptr) return close_socket();
+  other_loop_->post(std::move(close_socket));
+}
+
+/// Saves a wake-up for every packet. Not with TLS, which may have buffered some of those bytes already.
+void Wire::wake_at(std::size_t bytes) {
+  if (stream_.has_tls() || std::exchange(wake_bytes_, bytes) == bytes) return;
+  boost::system::error_code ignored;  // the read reports it
+  stream_.socket().set_option(net::Socket::receive_low_watermark(static_cast<int>(bytes)), ignored);
+}
+
+net::Task<void> Wire::fill(std::size_t bytes) {
+  inbox_.resize(std::max({inbox_.size(), bytes, kInboxBytes}));
+  std::memmove(inbox_.data(), inbox_.data() + begin_, end_ - begin_);
+  end_ -= std::exchange(begin_, 0);
+  wake_at(1);
+  while (end_ < bytes) {
+    KR_CO_TRY(const auto count, co_await net::read_some(stream_, std::span(inbox_).subspan(end_)));
+    end_ += count;
+  }
+  co_return Result<>{};
+}
+
+net::Task<Decoded<Message>> Wire::read_message() {
+  if (end_ - begin_ < kFrameHeadBytes) KR_CO_CHECK(co_await run(fill(kFrameHeadBytes)));
+  const auto length = decode_frame_head({inbox_.data() + begin_, kFrameHeadBytes});
+  if (!length) co_return Decoded<Message>(std::unexpected(length.error()));
+  begin_ += kFrameHeadBytes;
+  if (end_ - begin_ < *length) KR_CO_CHECK(co_await run(fill(*length)));
+  const std::string_view frame(inbox_.data() + begin_, *length);
+  begin_ += *length;
+  co_return decode(frame);
+}
+
+net::Task<std::size_t> Wire::read_payload(std::span<char> into) {
+  if (begin_ == end_) co_return co_await run(read_for_a_moment(into));
+  const std::size_t count = inbox_.copy(into.data(), std::min(into.size(), end_ - begin_), begin_);
+  begin_ += count;
+  co_return count;
+}
+
+/// Returns early so that the caller sees a slow peer's progress.
+net::Task<std::size_t> Wire::read_for_a_moment(std::span<char> into) {
+  const MonotonicTime until = system_clock().monotonic() + kProgressEvery;
+  std::size_t filled = 0;
+  do {
+    wake_at(std::min(into.size() - filled, kWakeBytesMax));
+    KR_CO_TRY(const auto count, co_await net::read_some(stream_, into.subspan(filled)));
+    filled += count;
+  } while (filled < into.size() && system_clock().monotonic() < until);
+  co_return filled;
+}
+
+net::Task<void> Wire::write(std::string bytes) { return run(write_here(std::move(bytes))); }
+
+net::Task<void> Wire::write_here(std::string bytes) {
+  net::Watchdog watchdog(stream_.socket());
+  watchdog.expect(kWriteBytesMin, kWriteTimeout);
+  co_return co_await net::write_all(stream_, bytes, &watchdog);
+}
+
+net::Task<void> Wire::send_file(std::string head, net::FilePool& pool, int fd, std::uint64_t offset,
+                                std::uint64_t bytes) {
+  return run(send_file_here(std::move(head), pool, fd, offset, bytes));
+}
+
+net::Task<void> Wire::send_file_here(std::string head, net::FilePool& pool, int fd, std::uint64_t offset,
+                                     std::uint64_t bytes) {
+  net::Watchdog watchdog(stream_.socket());
+  watchdog.expect(kWriteBytesMin, kWriteTimeout);
+  if (!head.empty()) KR_CO_CHECK(co_await net::write_all(stream_, net::Pieces{.first = head, .more = true}, &watchdog));
+  co_return co_await net::send_file(stream_, pool, fd, offset, bytes, &watchdog);
+}
+
+Duration Wire::round_trip() const {
+  // The C library's tcp_info ends before the fields that Linux 4.6 added.
+  struct {
+    tcp_info old;
+    std::uint64_t pacing_rate, max_pacing_rate, bytes_acked, bytes_received;
+    std::uint32_t segs_out, segs_in, notsent_bytes, min_rtt;
+  } info{};
+  static_assert(sizeof(tcp_info) == 104, "use tcp_info::tcpi_min_rtt");
+  socklen_t size = sizeof info;
+  if (::getsockopt(fd_, IPPROTO_TCP, TCP_INFO, &info, &size) != 0 || info.min_rtt == UINT32_MAX) return {};
+  return std::chrono::microseconds(info.min_rtt);
+}
+
+Wire::SendQueue Wire::send_queue() const {
+  std::array<std::uint32_t, SK_MEMINFO_VARS> memory{};
+  socklen_t size = sizeof memory;
+  int unsent = 0;
+  if (::getsockopt(fd_, SOL_SOCKET, SO_MEMINFO, memory.data(), &size) != 0 || ::ioctl(fd_, SIOCOUTQNSD, &unsent) != 0)
+    return {};
+  return {.at_device = memory[SK_MEMINFO_WMEM_ALLOC], .in_socket = static_cast<std::uint64_t>(unsent)};
+}
+
+}  // namespace kraken::p2p

@@ -1,0 +1,11 @@
+#pragma once
+// Requests that cover many blobs at once; docs/design/peer-protocol.md has their JSON. Threads: any loop.
+
+#include "src/tracker/routes.h"
+
+namespace kraken::tracker {
+
+/// POST /namespace/<ns>/lookup and POST /seeds.
+void add_batch_routes(http::Router& router, Deps deps);
+
+}  // namespace kraken::tracker
