@@ -1,6 +1,7 @@
 #pragma once
 // The section `access`: who logs in, and who may do what (docs/guides/authorization.md). Threads: plain values.
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -28,6 +29,15 @@ struct Issuer {
   std::string user = "sub";             // the claim that names the user
   std::string groups;                   // the claim that lists his groups; "": he has none
   std::string realm;                    // where clients are sent for a token; "": to this node
+  std::string discovery = {};           // URL of the OpenID configuration, which gives the URL of the keys
+  std::string ca = {};                  // file: the only CAs trusted when keys are fetched
+  std::string token_file = {};          // bearer token sent when keys are fetched
+  using Lists = std::map<std::string, std::vector<std::string>>;
+  Lists claims = {};     // each claim must match one of its patterns
+  Lists group_map = {};  // the issuer's group -> local groups; if set, other groups are ignored
+
+  /// Whether members of the public can get an accepted token: a well-known shared issuer, and no required claims.
+  bool admits_strangers() const;
   friend bool operator==(const Issuer&, const Issuer&) = default;
 };
 

@@ -62,6 +62,8 @@ struct Http {
   Duration header_timeout = 10s;
   Duration idle_timeout = 60s;
   Duration drain = 10s;
+  std::uint64_t buffered_bytes = 64 * kMiB;
+  std::vector<std::string> trusted_proxies;
 };
 
 /// Stock's settings of a peer. Those that the table of options leaves out are only taken, and ignored, from stock's
@@ -237,6 +239,7 @@ struct AgentConfig {
     std::uint16_t server_port = 16002;
     std::string tags = "strict";
     std::string access = "host";
+    std::vector<std::string> trusted_networks;
     std::uint64_t direct_max = 1 * kMiB;  // blobs up to this size come straight from a holder
   } agent;
   struct P2p {

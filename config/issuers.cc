@@ -16,20 +16,38 @@ struct Member {
   std::string_view name;
   std::string Issuer::* at;
 };
-constexpr std::array<Member, 7> kMembers{{{"issuer", &Issuer::issuer},
-                                          {"audience", &Issuer::audience},
-                                          {"jwks", &Issuer::jwks},
-                                          {"certificates", &Issuer::certificates},
-                                          {"user", &Issuer::user},
-                                          {"groups", &Issuer::groups},
-                                          {"realm", &Issuer::realm}}};
+constexpr std::array<Member, 10> kMembers{{{"issuer", &Issuer::issuer},
+                                           {"audience", &Issuer::audience},
+                                           {"jwks", &Issuer::jwks},
+                                           {"certificates", &Issuer::certificates},
+                                           {"user", &Issuer::user},
+                                           {"groups", &Issuer::groups},
+                                           {"realm", &Issuer::realm},
+                                           {"discovery", &Issuer::discovery},
+                                           {"ca", &Issuer::ca},
+                                           {"token_file", &Issuer::token_file}}};
 
-/// Whoever could change the keys on their way here could log in as anybody.
-bool is_safe_place(std::string_view jwks) {
-  constexpr std::string_view kPlain = "http://";
-  if (!jwks.starts_with(kPlain)) return jwks.starts_with('/') || jwks.starts_with("https://");
-  jwks.remove_prefix(kPlain.size());
-  return is_loopback(jwks.substr(0, jwks.find_first_of(":/")));
+/// These sign tokens for all their customers under one `iss`, and the customer chooses the audience.
+constexpr std::array<std::string_view, 8> kSharedIssuers{"token.actions.githubusercontent.com",
+                                                         "gitlab.com",
+                                                         "accounts.google.com",
+                                                         "agent.buildkite.com",
+                                                         "app.terraform.io",
+                                                         "oidc.codefresh.io",
+                                                         "api.pulumi.com/oidc",
+                                                         "oauth2.sigstore.dev/auth"};
+
+Result<Issuer::Lists> lists_of(const std::string& key, const Tree& tree) {
+  Issuer::Lists lists;
+  for (const auto& [name, value] : tree.map) {
+    for (const Tree& item : value.list.empty() ? std::vector{value} : value.list) {
+      if (item.kind != Tree::Kind::kScalar || item.scalar.find_first_not_of('*') == std::string::npos)
+        return fail(Code::kInvalidArgument, "has an invalid {}.{}; use a string or a list of strings, other than \"*\"",
+                    key, name);
+      lists[name].push_back(item.scalar);
+    }
+  }
+  return lists;
 }
 
 Result<Issuer> issuer_of(const Tree& entry) {
@@ -42,11 +60,16 @@ Result<Issuer> issuer_of(const Tree& entry) {
       out.*member->at = value.scalar;
       continue;
     }
+    if ((key == "claims" || key == "group_map") && value.kind == Tree::Kind::kMap) {
+      KR_TRY((key == "claims" ? out.claims : out.group_map), lists_of(key, value));
+      continue;
+    }
     if (key != "algorithms" || value.kind != Tree::Kind::kList)
-      return fail(Code::kInvalidArgument,
-                  "has the unknown or malformed key \"{}\"; valid keys are issuer, audience, jwks, certificates, "
-                  "algorithms (a list), user, groups and realm",
-                  key);
+      return fail(
+          Code::kInvalidArgument,
+          "has the unknown or malformed key \"{}\"; valid keys are issuer, audience, jwks, certificates, "
+          "algorithms (a list), user, groups, realm, discovery, ca, token_file, claims (a map) and group_map (a map)",
+          key);
     for (const Tree& one : value.list) {
       if (std::ranges::find(kAlgorithms, one.scalar) == kAlgorithms.end())
         return fail(Code::kInvalidArgument, "has the unsupported algorithm \"{}\"; supported algorithms are {}",
@@ -55,11 +78,19 @@ Result<Issuer> issuer_of(const Tree& entry) {
     }
   }
   if (out.algorithms.empty()) out.algorithms.assign(kAlgorithms.begin(), kAlgorithms.end());
-  if (out.issuer.empty() || out.audience.empty() || (out.jwks.empty() && out.certificates.empty()))
-    return fail(Code::kInvalidArgument, "needs issuer, audience, and jwks or certificates");
+  const bool has_keys = !out.jwks.empty() || !out.certificates.empty() || !out.discovery.empty();
+  if (out.issuer.empty() || out.audience.empty() || (!has_keys && !is_secure_url(out.issuer)))
+    return fail(Code::kInvalidArgument,
+                "needs issuer, audience, and jwks or certificates unless the issuer is an https:// URL");
+  if (!has_keys)
+    out.discovery = out.issuer + (out.issuer.ends_with('/') ? "" : "/") + ".well-known/openid-configuration";
+  if (!out.discovery.empty() && !is_secure_url(out.discovery))
+    return fail(Code::kInvalidArgument, "has the invalid discovery \"{}\"; use an https:// URL", out.discovery);
+  if (!out.group_map.empty() && out.groups.empty())
+    return fail(Code::kInvalidArgument, "has group_map without a `groups` claim");
   if (out.issuer.find_first_of(" \t") != std::string::npos)
     return fail(Code::kInvalidArgument, "has whitespace in `issuer`");
-  if (!out.jwks.empty() && !is_safe_place(out.jwks))
+  if (!out.jwks.empty() && !out.jwks.starts_with('/') && !is_secure_url(out.jwks))
     return fail(Code::kInvalidArgument, "has the invalid jwks \"{}\"; use a file path or an https:// URL", out.jwks);
   return out;
 }
@@ -90,9 +121,42 @@ Tree tree_of(const std::vector<Issuer>& issuers) {
     for (const Member& member : kMembers)
       if (!(issuer.*member.at).empty()) entry.at_path(member.name) = Tree::text(issuer.*member.at);
     entry.at_path("algorithms") = Tree::texts(issuer.algorithms);
+    for (const auto& [key, lists] : {std::pair("claims", &issuer.claims), std::pair("group_map", &issuer.group_map)}) {
+      for (const auto& [name, values] : *lists) {
+        entry.at_path(key).kind = Tree::Kind::kMap;
+        entry.at_path(key).map.emplace_back(name, Tree::texts(values));
+      }
+    }
     tree.list.push_back(std::move(entry));
   }
   return tree;
+}
+
+bool is_secure_url(std::string_view url) {
+  constexpr std::string_view kPlain = "http://";
+  if (!url.starts_with(kPlain)) return url.starts_with("https://");
+  url.remove_prefix(kPlain.size());
+  return is_loopback(url.substr(0, url.find_first_of(":/")));
+}
+
+bool Issuer::admits_strangers() const {
+  constexpr std::string_view kScheme = "https://";
+  std::string_view name = issuer;
+  if (name.starts_with(kScheme)) name.remove_prefix(kScheme.size());
+  if (name.ends_with('/')) name.remove_suffix(1);
+  return claims.empty() && std::ranges::find(kSharedIssuers, name) != kSharedIssuers.end();
+}
+
+std::vector<std::string> issuer_warnings(const std::vector<Issuer>& issuers) {
+  std::vector<std::string> warnings;
+  for (const Issuer& issuer : issuers) {
+    if (!issuer.claims.empty()) continue;
+    warnings.push_back(
+        fmt::format("access.issuers: {} has no required claims, so {}; set `claims` to restrict it", issuer.issuer,
+                    issuer.admits_strangers() ? "its subjects, who may be any of its customers, are not in group:users"
+                                              : "everyone who can get one of its tokens is in group:users"));
+  }
+  return warnings;
 }
 
 }  // namespace kraken::config

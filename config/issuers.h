@@ -11,4 +11,10 @@ namespace kraken::config {
 Result<std::vector<Issuer>> issuers_of(const Tree& tree);
 Tree tree_of(const std::vector<Issuer>& issuers);
 
+/// One message for each issuer without required claims.
+std::vector<std::string> issuer_warnings(const std::vector<Issuer>& issuers);
+
+/// Whether nobody can alter a response from this URL in transit: HTTPS, or HTTP on loopback.
+bool is_secure_url(std::string_view url);
+
 }  // namespace kraken::config

@@ -9,6 +9,7 @@
 #include <type_traits>
 
 #include "config/doubts.h"
+#include "config/host_list.h"
 #include "config/options.h"
 #include "config/stock.h"
 #include "config/values.h"
@@ -211,6 +212,13 @@ Result<> check_encryption(const std::string& encryption, const Tls& tls) {
   return fail(Code::kInvalidArgument, "p2p.encryption needs tls.dir, because peers authenticate with certificates; see docs/guides/tls.md");
 }
 
+Result<> check_networks(std::string_view key, const std::vector<std::string>& networks) {
+  for (const std::string& network : networks)
+    if (!is_address(network.substr(0, network.find('/'))) || !HostList::parse({network}))
+      return fail(Code::kInvalidArgument, "{} has the invalid entry \"{}\"; use an IP address or a network such as 10.0.0.0/8", key, network);
+  return {};
+}
+
 Result<> check_tls(const Tls& tls) {
   if (tls.server.cert.path.empty() && !tls.server.key.path.empty())
     return fail(Code::kInvalidArgument, "tls.server.key is set without a certificate; set tls.server.cert");
@@ -309,6 +317,7 @@ Result<> check(const NodeConfig& config) {
   KR_CHECK(check_bind("node.host", config.node.host, config.tls));
   KR_CHECK(check_encryption(config.p2p.encryption, config.tls));
   KR_CHECK(check_access(config.access, config.tls));
+  KR_CHECK(check_networks("http.trusted_proxies", config.http.trusted_proxies));
   KR_CHECK(check_hashstate(config.hashstate));
   KR_CHECK(check_ports({{"proxy.port", config.proxy.port},
                         {"proxy.balanced_port", config.proxy.balanced_port},
@@ -351,6 +360,8 @@ Result<> check(const NodeConfig& config) {
 Result<> check(const AgentConfig& config) {
   KR_CHECK(check_bind("agent.host", config.agent.host, config.tls));
   KR_CHECK(check_encryption(config.p2p.encryption, config.tls));
+  KR_CHECK(check_networks("http.trusted_proxies", config.http.trusted_proxies));
+  KR_CHECK(check_networks("agent.trusted_networks", config.agent.trusted_networks));
   KR_CHECK(check_host("agent.peer_host", config.agent.peer_host));
   if (is_every_address(config.agent.peer_host)) {
     return fail(Code::kInvalidArgument, "agent.peer_host is {}, which peers cannot connect to; set a specific address or remove the key", config.agent.peer_host);

@@ -321,7 +321,7 @@ void add_process(Table<C>& table) {
   KR_OPTION(tls.name, text("Name required in the certificate of every server this process connects to. If empty, the dialed host name or, with `tls.dir`, the name shared by all nodes."));
   KR_OPTION(tls.cas, files("PEM files of the certificate authorities (CAs) trusted for client and server certificates."));
   KR_OPTION(tls.server.disabled, boolean("Accept plain HTTP from other hosts, even if a certificate is configured.", "the network is trusted not to read or modify traffic"));
-  KR_OPTION(tls.server.cert.path, path("PEM file with the server certificate and its chain. Enables TLS on every HTTP port."));
+  KR_OPTION(tls.server.cert.path, path("PEM file with the server certificate and its chain. Enables TLS on every HTTP port. On a node that also has `tls.dir`, it is presented to clients only."));
   KR_OPTION(tls.server.key.path, path("PEM file with the server certificate's private key."));
   KR_OPTION(tls.server.passphrase.path, path("File with the passphrase of an encrypted server key."));
   KR_OPTION(tls.client.disabled, boolean("Connect to the cluster without TLS, even if certificates are configured."));
@@ -337,6 +337,8 @@ void add_process(Table<C>& table) {
   KR_OPTION(http.header_bytes, bytes(1 * kKiB, 1 * kMiB, "Maximum size of the request line and headers. Larger requests get 431."));
   KR_OPTION(http.header_timeout, time(kMillisecond, kHour, "Timeout for receiving request headers."));
   KR_OPTION(http.idle_timeout, time(kMillisecond, 24 * kHour, "Time after which an idle connection is closed."));
+  KR_OPTION(http.buffered_bytes, bytes(8 * kMiB, 64 * kGiB, "Total size of the request bodies, such as manifests, held in memory at one time. Further requests get 429. Blobs are streamed, and bodies up to 16 KB do not count."));
+  KR_OPTION(http.trusted_proxies, list("Addresses or CIDR networks of reverse proxies. On their requests, `X-Forwarded-For` gives the client address for login throttling, the audit log and `agent.trusted_networks`."));
   KR_OPTION(http.drain, time(0, kHour, "Time that in-flight requests get to finish at shutdown."));
 }
 
@@ -409,10 +411,10 @@ std::vector<Option<NodeConfig>> make_node_options() {
                                                        "to: [user:alice], may: [pull, push]}`. Rules are additive. With no rules, "
                                                        "authenticated users may pull, push and overwrite, agents may pull, and anonymous "
                                                        "requests are denied. Must match on all nodes."}));
-  KR_OPTION(access.issuers, reloads({Kind::kIssuers, "Trusted JWT issuers, as `{issuer, audience, jwks, groups}`; see [authentication](../guides/authentication.md). Must match on all nodes."}));
+  KR_OPTION(access.issuers, reloads({Kind::kIssuers, "Trusted JWT issuers, as `{issuer, audience, claims}`; see [authentication](../guides/authentication.md). Must match on all nodes."}));
   KR_OPTION(access.audit.file, reloads(path("Audit log file. Every write, denied request and failed login is logged as a JSON line before the "
                                             "response is sent. If empty, there is no audit log.")));
-  KR_OPTION(access.audit.required, reloads(boolean("Reject writes with 503 while the audit log cannot be written.")));
+  KR_OPTION(access.audit.required, reloads(boolean("Also log each write before it is carried out, and reject it with 503 if that fails.")));
   KR_OPTION(access.realm, text("URL where clients fetch bearer tokens. If empty, `/token` on the requested host.", "a proxy in front of the nodes terminates TLS; for example `https://registry.example.com/token`"));
   KR_OPTION(p2p.encryption, choice({"on", "off"}, "Require mutual [TLS](../guides/tls.md) for peer-to-peer transfers. Enable it on all agents before the nodes.", "the network is not trusted"));
   KR_OPTION(p2p.access, reloads(choice({"on", "off"}, "With authentication enabled, serve pieces only to peers that present a capability for the blob; see [authorization](../guides/authorization.md). With `off`, any peer can download private images. Agents apply a change within 30 seconds. Must match on all nodes.", "the swarm includes Uber Kraken agents, or older agents without capabilities")));
@@ -455,7 +457,8 @@ std::vector<Option<AgentConfig>> make_agent_options() {
   KR_OPTION(agent.tags, choice({"strict", "stale_without_quorum"}, "How tag pulls behave when the cluster cannot serve a linearizable read. "
                                                                    "`strict` returns 503. `stale_without_quorum` responds within a second "
                                                                    "from a node's replica or the agent's cache, with the age in a Warning header.", "availability matters more than the newest tag"));
-  KR_OPTION(agent.access, choice({"host", "repository"}, "Access control for cached blobs. `host` serves any cached blob under any repository name to any client that reaches the port. `repository` serves a blob only under a repository from which this agent may pull it, rechecked hourly.", "a proxy in front of the agent authorizes pulls by repository name"));
+  KR_OPTION(agent.access, choice({"host", "repository", "user"}, "[Access control](../guides/authorization.md#agents) for clients on loopback and in `agent.trusted_networks`. With `host`, they pull with the agent's permissions. `repository` also never serves a blob under a repository name that no node has confirmed. With `user`, they need credentials like all other clients.", "tenants share the host"));
+  KR_OPTION(agent.trusted_networks, list("Addresses or CIDR networks whose clients are treated like those on loopback: they need neither TLS nor credentials.", "the agent runs in a container with published ports"));
   KR_OPTION(agent.direct_max, bytes(0, 1 * kGiB, "Maximum size of a blob that is fetched directly from a node over HTTP, bypassing the swarm."));
   KR_OPTION(p2p.encryption, choice({"on", "off"}, "Require mutual [TLS](../guides/tls.md) for peer-to-peer transfers. Enable it on all agents before the nodes.", "the network is not trusted"));
   KR_OPTION(p2p.grace, time(0, 365 * 24 * kHour, "How long this agent accepts an expired peer capability while no node is reachable. Capabilities expire one hour after they are issued."));

@@ -8,6 +8,8 @@ namespace kraken::config {
 
 /// Every node's certificate has this name beside its addresses, so that one whose address changes is still known.
 inline constexpr const char* kNodesName = "kraken";
+/// The name in every enrolled agent's certificate, for clients that reach agents at translated addresses.
+inline constexpr const char* kAgentsName = "kraken-agent";
 
 /// Stock's settings, and `dir`, which stands for them all.
 struct Tls {

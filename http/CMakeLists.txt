@@ -1,3 +1,3 @@
 kraken_library(kraken_http
-  SOURCES admission.cc beast_impl.cc client.cc connection.cc errors.cc headers.cc health.cc range.cc router.cc server.cc url.cc wire.cc
+  SOURCES admission.cc beast_impl.cc client.cc connection.cc errors.cc forwarded.cc headers.cc health.cc range.cc router.cc server.cc url.cc wire.cc
   DEPS kraken_src_net kraken_src_base)

@@ -4,6 +4,7 @@
 #include <array>
 
 #include "config/host.h"
+#include "http/forwarded.h"
 #include "src/net/certificates.h"
 
 namespace kraken::http {
@@ -19,15 +20,10 @@ bool is_about_health(std::string_view path) {
   return std::ranges::find(kPaths, path) != kPaths.end();
 }
 
-/// A proxy on this machine would make everybody 127.0.0.1.
-bool was_passed_on(const Headers& headers) {
-  return headers.has("X-Forwarded-For") || headers.has("X-Real-IP") || headers.has("Forwarded");
-}
-
 bool needs_certificate(const RequestHead& head, Writers writers) {
   if (writers == Writers::kAnybody || head.method == Method::kGet || head.method == Method::kHead) return false;
   if (writers == Writers::kCertifiedBesidesRegistry && head.path.starts_with(kRegistry)) return false;
-  return head.remote_address != "127.0.0.1" || was_passed_on(head.headers);
+  return head.remote_address != "127.0.0.1" || is_proxied(head.headers);
 }
 
 }  // namespace
@@ -35,7 +31,8 @@ bool needs_certificate(const RequestHead& head, Writers writers) {
 Result<> admit(const RequestHead& head, const Way& way, const Security& security) {
   if (security.certificates == nullptr) return {};
   if (!way.is_secure) {
-    if (security.certificates->takes_plain() || config::is_loopback(head.remote_address) || is_about_health(head.path))
+    if (security.certificates->takes_plain() || config::is_loopback(head.remote_address) ||
+        is_about_health(head.path) || security.plain_from.has({}, head.remote_address))
       return {};
     return fail(Code::kInvalidArgument, "this port speaks TLS: use https://{}", head.headers.first("Host"));
   }

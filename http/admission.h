@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 
+#include "config/host_list.h"
 #include "http/headers.h"
 #include "src/base/error.h"
 
@@ -28,13 +29,15 @@ struct Security {
   std::shared_ptr<const net::Certificates> certificates = nullptr;  // null: plain alone
   Writers writers = Writers::kAnybody;
   std::shared_ptr<Guard> guard = nullptr;  // null: nobody is asked who he is
+  config::HostList plain_from = {};        // may use plain HTTP, like loopback
 };
 
 /// How a connection came.
 struct Way {
-  bool is_secure = false;     // over TLS
-  bool is_certified = false;  // from one who showed a certificate that is good
-  std::string identity = {};  // what that one says, "kraken://<cluster>/<role>/<label>"; read where there is a guard
+  bool is_secure = false;         // over TLS
+  bool is_certified = false;      // from one who showed a certificate that is good
+  std::string identity = {};      // what that one says, "kraken://<cluster>/<role>/<label>"
+  bool by_trusted_proxy = false;  // which reported RequestHead::remote_address
 };
 
 /// kInvalidArgument: it came plain where TLS is wanted; kDenied: a certificate is missing. The detail is for the

@@ -264,7 +264,7 @@ net::Task<Lease> ClientImpl::checkout(const ClientRequest& request, bool fresh_o
   auto& pool = pool_of(executor);
   sweep(pool);
   // Whoever trusts others gets no connection that these checked.
-  const auto within = request.tls == nullptr && limits.certificates ? limits.certificates->client() : nullptr;
+  const auto within = request.tls == nullptr && limits.certificates ? limits.certificates->client(request.servers) : nullptr;
   const auto tls = request.tls != nullptr ? request.tls : within;
   auto& host = pool.hosts[fmt::format("{}:{} {}", request.host, request.port, fmt::ptr(tls.get()))];
   while (!host.idle.empty()) {

@@ -18,12 +18,12 @@
 
 #include "http/headers.h"
 #include "src/net/task.h"
+#include "src/net/tls.h"
 
 namespace kraken::net {
 class Certificates;
 class FilePool;
 class Pace;
-class TlsClient;
 }  // namespace kraken::net
 
 namespace kraken::http {
@@ -65,6 +65,7 @@ struct ClientRequest {
   Duration dial_timeout = std::chrono::seconds(2);
   Duration timeout = std::chrono::seconds(60);       // from the end of the request's body to the answer's head
   Duration idle_timeout = std::chrono::seconds(30);  // without a byte, of either body
+  net::Servers servers = net::Servers::kNamed;       // with ClientLimits::certificates
 };
 
 /// Movable; on the loop that sent. Dropping it before the body's end closes the connection; after it, the connection

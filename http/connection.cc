@@ -10,6 +10,7 @@
 
 #include "config/host.h"
 #include "http/errors.h"
+#include "http/forwarded.h"
 #include "http/guard.h"
 #include "src/base/log.h"
 #include "src/net/certificates.h"
@@ -173,11 +174,7 @@ net::Task<void> Connection::find_out_language() {
     core_.probe.handshake_failed();
     log::debug("http.no_tls", "from={} error=\"{}\"", remote_address_, secured.error().to_string());
   }
-  way_ = {.is_secure = true, .is_certified = wire_.stream.is_certified()};
-  if (way_.is_certified && core_.security.guard != nullptr) {
-    const auto facts = net::read_certificates({.path = "the peer's certificate", .text = wire_.stream.shown()});
-    if (facts) way_.identity = facts->front().identity;
-  }
+  way_.is_secure = true;
   co_return secured;
 }
 
@@ -204,6 +201,7 @@ Result<> Connection::parse_buffered(std::size_t& header_bytes) {
 
 net::Task<void> Connection::read_head() {
   set_.splice(set_.end(), set_, set_.iterator_to(*this));
+  wire_.stream.require_peer(false);
   head_ = RequestHead{};
   head_status_ = 0;
   parser_.emplace(head_.headers, core_.limits.header_bytes);
@@ -261,6 +259,18 @@ void Connection::take_trace_id() {
   head_.trace_id = given.empty() ? new_trace_id() : std::string(given);
 }
 
+/// A client whose certificate lapsed between requests is answered once more, as one without a certificate. If it lapses
+/// during a request, the connection fails.
+void Connection::take_certificate() {
+  head_.certificate = wire_.stream.peer();
+  const bool is_certified = head_.certificate != nullptr;
+  wire_.stream.require_peer(is_certified);
+  if (is_certified == way_.is_certified) return;
+  way_.is_certified = is_certified;
+  way_.identity = is_certified ? head_.certificate->chain.front().identity : std::string();
+  close_ = close_ || !is_certified;
+}
+
 /// Fills the rest of the head and refuses what two parsers could read differently.
 Result<> Connection::check_head() {
   head_.method_name = parser_->method();
@@ -271,6 +281,7 @@ Result<> Connection::check_head() {
   head_.local_port = local_port_;
   take_target();
   take_trace_id();
+  take_certificate();
 
   head_status_ = 400;
   const bool is_1_1 = parser_->version() >= 11;
@@ -317,6 +328,7 @@ net::Task<void> Connection::serve() {
     }
     const auto began = steady_now();
     auto handled = co_await handle();
+    buffered_.release();
     const auto took = steady_now() - began;
     core_.probe.request_done(head_.method, answer_.status, took);
     log::debug("http.request", "method={} path={} status={} us={} trace={}", head_.method_name, head_.path,
@@ -359,6 +371,9 @@ net::Task<void> Connection::handle() {
     auto answer = core_.error_writer(head_, admitted.error());
     co_return co_await reply(status_of(admitted.error().code), std::move(answer.headers), std::move(answer.body));
   }
+  auto client = forwarded_client(head_.headers, remote_address_, core_.limits.trusted_proxies);
+  way_.by_trusted_proxy = client.has_value();
+  if (client) head_.remote_address = *std::move(client);
   auto match = core_.router.find(head_.method, head_.path);
   if (match.handler != nullptr) head_.params = std::move(match.params);
   if (core_.security.guard != nullptr) {
@@ -366,7 +381,6 @@ net::Task<void> Connection::handle() {
     const Need need = match.handler != nullptr ? match.need : Need::a_login();
     auto verdict = co_await core_.security.guard->judge(head_, way_, need);
     if (!verdict) co_return co_await answer_error(verdict.error());
-    record_ = std::move(verdict->record);
     if (auto& refusal = verdict->refusal) co_return co_await reply(refusal->status, std::move(refusal->headers), std::move(refusal->body));
   }
   if (match.handler != nullptr) {
@@ -503,14 +517,19 @@ net::Task<std::size_t> Connection::read(std::span<char> into) {
 }
 
 net::Task<std::string> Connection::read_all(std::size_t bytes_max) {
-  constexpr std::size_t kStep = 64 * 1024;
   std::string out;
   if (head_.content_length.value_or(0) > bytes_max)
     co_return fail(Code::kTooLarge, "the request body is too large: {} bytes (limit {})", *head_.content_length, bytes_max);
+  if (body_.done) co_return out;
+  // Without a length, one byte more than is allowed, so that a body of exactly bytes_max is seen to end.
+  const std::size_t size_max = head_.content_length.value_or(bytes_max + 1);
   for (std::size_t used = 0;;) {
-    // One byte more than is allowed, so that a body of exactly bytes_max is seen to end.
-    const auto known = head_.content_length ? static_cast<std::size_t>(*head_.content_length) : kStep + used;
-    out.resize(std::min(std::max(known, used + 1), bytes_max + 1));
+    if (used == out.size()) {  // memory follows what has arrived, not what was announced
+      const std::size_t size = std::min(std::max(2 * used, BodyBudget::kFreeBytes), size_max);
+      if (!buffered_.grow_to(size))
+        co_return fail(Code::kOverloaded, "too many large request bodies are in memory; retry later or raise http.buffered_bytes");
+      out.resize(size);
+    }
     KR_CO_TRY(const auto n, co_await read(std::span<char>(out).subspan(used)));
     used += n;
     if (used > bytes_max) co_return fail(Code::kTooLarge, "the request body is larger than {} bytes", bytes_max);
@@ -563,7 +582,7 @@ void Connection::begin_answer(int status, const Headers& headers, Framing framin
 
 net::Task<void> Connection::reply(int status, Headers headers, std::string body) {
   if (answer_.started) co_return fail(Code::kInternal, "the response has already started");
-  if (!record_.empty()) KR_CO_CHECK(co_await core_.security.guard->write_down(std::exchange(record_, {}), status));
+  if (const auto audit = std::exchange(head_.audit, nullptr)) KR_CO_CHECK(co_await audit->finish(status, headers));
   begin_answer(status, headers, Framing::kLength, body.size());
   net::Pieces pieces;
   if (!answer_.no_body) {
@@ -586,7 +605,7 @@ net::Task<void> Connection::reply_file(int status, Headers headers, int fd, std:
 
 net::Task<void> Connection::start(int status, Headers headers, std::optional<std::uint64_t> content_length) {
   if (answer_.started) co_return fail(Code::kInternal, "the response has already started");
-  if (!record_.empty()) KR_CO_CHECK(co_await core_.security.guard->write_down(std::exchange(record_, {}), status));
+  if (const auto audit = std::exchange(head_.audit, nullptr)) KR_CO_CHECK(co_await audit->finish(status, headers));
   begin_answer(status, headers, content_length ? Framing::kLength : Framing::kChunked, content_length.value_or(0));
   const bool more = !answer_.no_body && content_length.value_or(1) > 0;
   const net::Pieces pieces{.first = wire_.out, .more = more};

@@ -105,6 +105,7 @@ class Connection final : public Exchange, public boost::intrusive::list_base_hoo
   Result<> check_head();
   void take_target();
   void take_trace_id();
+  void take_certificate();
   net::Task<void> handle();
   net::Task<Result<>> run_handler(const Handler& handler);
   net::Task<void> answer_outcome(Result<> outcome);
@@ -129,7 +130,7 @@ class Connection final : public Exchange, public boost::intrusive::list_base_hoo
   std::string remote_address_;
   std::uint16_t local_port_ = 0;
   Way way_;
-  std::string record_;               // of the request, for its guard to write down
+  BodyBudget::Lease buffered_{*core_.limits.bodies};
   std::optional<Error> body_error_;  // what reading the body failed with
   int head_status_ = 0;              // what a request that cannot be read is answered with
   bool idle_ = false;

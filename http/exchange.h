@@ -32,7 +32,7 @@ class Exchange {
   /// `Expect: 100-continue` is answered at the first read. kClosed if the client goes in mid-body, kInvalidArgument if
   /// its chunks are malformed.
   virtual net::Task<std::size_t> read(std::span<char> into) = 0;
-  /// The whole body; kTooLarge beyond `bytes_max`, also when Content-Length alone says so.
+  /// The whole body; kTooLarge beyond `bytes_max`, also when Content-Length alone says so. kOverloaded beyond Limits::bodies.
   virtual net::Task<std::string> read_all(std::size_t bytes_max) = 0;
 
   /// The whole answer. Content-Length is set here; HEAD and 204/304 send no body.

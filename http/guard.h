@@ -13,19 +13,31 @@
 
 namespace kraken::http {
 
+/// A request's entry in the audit log. Threads: one at a time.
+class AuditEntry {
+ public:
+  virtual ~AuditEntry() = default;
+  /// Adds what only the handler knows.
+  virtual void note(const std::string& field, std::string_view value) = 0;
+  /// Precedes the request's first change, which must not happen if this fails. The guard calls it, except on routes
+  /// that authenticate callers themselves.
+  virtual net::Task<void> begin() = 0;
+  /// Precedes the response.
+  virtual net::Task<void> finish(int status, const Headers& headers) = 0;
+};
+
 class Guard {
  public:
   virtual ~Guard() = default;
   struct Verdict {
     std::optional<Answer> refusal = std::nullopt;  // nullopt: the request may go on
-    std::string record = {};                       // for `write_down`; "": nothing
   };
   /// Who asks stays with `head`, for `may` and for the node that the request may be forwarded to.
   virtual net::Task<Verdict> judge(RequestHead& head, const Way& way, Need need) = 0;
-  /// Once the answer's status is known, and before the answer goes out. An error: it must not go out.
-  virtual net::Task<void> write_down(std::string record, int status) = 0;
   /// For a handler to which the path does not say all that is asked for. REQUIRES: judge() let `head` go on.
-  virtual bool may(const RequestHead& head, Verb verb, std::string_view repository) const = 0;
+  virtual bool may(const RequestHead& head, Verb verb, std::string_view repository) const {
+    return !head.permits || head.permits(verb, repository);
+  }
 };
 
 }  // namespace kraken::http

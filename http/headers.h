@@ -3,13 +3,23 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "http/need.h"
+
+namespace kraken::net {
+struct PeerCertificate;
+}
+
 namespace kraken::http {
+
+class AuditEntry;
 
 enum class Method : std::uint8_t { kGet, kHead, kPost, kPut, kPatch, kDelete, kOther };
 
@@ -57,10 +67,14 @@ struct RequestHead {
   Headers headers;
   std::optional<std::uint64_t> content_length;  // nullopt: no body, or chunked
   bool chunked = false;
-  std::string remote_address;  // without port
+  std::string remote_address;  // without port; behind http.trusted_proxies, the client's
   std::uint16_t local_port = 0;
   std::string trace_id;             // 32 hexadecimal digits: the client's traceparent, or a new one
   std::vector<std::string> params;  // decoded captures of the route, in its order
+  std::shared_ptr<const net::PeerCertificate> certificate = nullptr;  // the client's, if it is valid now
+  // Set by the guard (guard.h):
+  std::function<bool(Verb, std::string_view repository)> permits = nullptr;  // null: the caller is not restricted
+  std::shared_ptr<AuditEntry> audit = nullptr;                               // null: the request is not logged
 
   bool has_body() const { return chunked || content_length.value_or(0) > 0; }
   /// The first value of `key` in the query, decoded ('+' is a space); "" for a key without '='.

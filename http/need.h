@@ -4,20 +4,26 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string_view>
 
 namespace kraken::http {
 
 /// What somebody may do with a repository. The later ones bring the earlier as access/rules.h has it.
 enum class Verb : std::uint8_t { kList, kPull, kPush, kOverwrite, kDelete, kAdmin };
 
+/// In place of a repository name: asks for a permission on all repositories.
+inline constexpr std::string_view kEveryRepository = "";
+
 struct Need {
   enum class Who : std::uint8_t {
     kUndeclared,  // of servers that have no guard; with one the process does not start
     kAnybody,
-    kLogin,  // whoever said who he is, or fetched a token that names nobody
-    kNamed,  // whoever said who he is
-    kRight,  // `verb` on the repository that the path's capture `capture` names
-    kNode,   // of this cluster, or an administrator
+    kLogin,    // whoever said who he is, or fetched a token that names nobody
+    kNamed,    // whoever said who he is
+    kRight,    // `verb` on the repository that the path's capture `capture` names
+    kNode,     // of this cluster, or an administrator
+    kAgent,    // an agent, or as kNode
+    kMonitor,  // as kNamed, but not with a token that is limited to repositories
   };
   Who who = Who::kUndeclared;
   Verb verb = Verb::kAdmin;
@@ -27,6 +33,8 @@ struct Need {
   static constexpr Need nothing() { return {.who = Who::kAnybody}; }
   static constexpr Need a_login() { return {.who = Who::kLogin}; }
   static constexpr Need a_name() { return {.who = Who::kNamed}; }
+  static constexpr Need a_monitor() { return {.who = Who::kMonitor}; }
+  static constexpr Need an_agent() { return {.who = Who::kAgent}; }
   static constexpr Need a_node() { return {.who = Who::kNode}; }
   static constexpr Need right(Verb verb, std::size_t capture = 0) {
     return {.who = Who::kRight, .verb = verb, .capture = capture};

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "config/config.h"
 #include "http/connection.h"
 #include "http/errors.h"
 #include "src/base/assert.h"
@@ -27,6 +28,15 @@ constexpr Duration kRoomPause = std::chrono::milliseconds(10);
 
 }  // namespace
 
+Limits limits_of(const config::Http& config) {
+  return {.header_bytes = config.header_bytes,
+          .header_timeout = config.header_timeout,
+          .idle_timeout = config.idle_timeout,
+          .connections_max = config.connections_max,
+          .bodies = std::make_shared<BodyBudget>(config.buffered_bytes),
+          .trusted_proxies = config::HostList::parse(config.trusted_proxies).value()};
+}
+
 struct Server::Impl {
   Impl(net::Loops& l, net::FilePool& pool, Router router, Limits limits, ErrorWriter error_writer,
        const std::string& name, Security security)
@@ -34,6 +44,11 @@ struct Server::Impl {
         core(pool, std::move(router), limits, error_writer ? std::move(error_writer) : ErrorWriter(plain_error), name,
              std::move(security)),
         accepting(l.at(0).executor()) {
+    for (const auto& route : core.router.entries()) {
+      const bool is_declared = core.security.guard == nullptr || route.need.who != Need::Who::kUndeclared;
+      if (!is_declared) log::error("node.undeclared_route", "server={} path={} what=\"the route declares no required permission\"", name, route.pattern);
+      KR_ASSERT(is_declared);
+    }
     for (std::size_t i = 0; i < loops.size(); ++i) places.push_back(std::make_unique<Place>(loops.at(i).executor()));
   }
 

@@ -14,11 +14,16 @@
 #include <string_view>
 
 #include "http/admission.h"
+#include "http/body_budget.h"
 #include "http/exchange.h"
 #include "http/headers.h"
 #include "http/router.h"
 #include "src/base/clock.h"
 #include "src/base/error.h"
+
+namespace kraken::config {
+struct Http;
+}
 
 namespace kraken::net {
 class FilePool;
@@ -44,7 +49,12 @@ struct Limits {
   std::size_t drain_bytes = 256 * 1024;  // of a body that nobody read, to keep the connection; beyond: it closes
   std::size_t connections_max = 4096;    // of all loops; beyond: a new one replaces an idle one, or else gets 503
   std::size_t refusals_max = 256;        // that get their 503 at a time; further ones wait in the kernel's queue
+  std::shared_ptr<BodyBudget> bodies = std::make_shared<BodyBudget>(64u << 20);  // shared by copies; beyond: 429
+  config::HostList trusted_proxies = {};
 };
+
+/// REQUIRES: the configuration was checked.
+Limits limits_of(const config::Http& config);
 
 class Server {
  public:

@@ -1,5 +1,6 @@
 #include "http/wire.h"
 
+#include <algorithm>
 #include <charconv>
 
 namespace kraken::http {
@@ -7,11 +8,9 @@ namespace kraken::http {
 void append_header(std::string& out, std::string_view name, std::string_view value) {
   out += name;
   out += ": ";
-  if (value.find_first_of(std::string_view("\r\n\0", 3)) == std::string_view::npos) {
-    out += value;
-  } else {
-    for (const char c : value) out += c == '\r' || c == '\n' || c == '\0' ? ' ' : c;
-  }
+  out += value;
+  const auto is_control = [](unsigned char c) { return (c < ' ' && c != '\t') || c == 0x7f; };
+  std::replace_if(out.end() - std::ssize(value), out.end(), is_control, ' ');
   out += "\r\n";
 }
 

@@ -7,13 +7,14 @@
 #include "http/url.h"
 #include "src/access/explain.h"
 #include "tools/command.h"
+#include "tools/host_config.h"
 #include "tools/rights.h"
 
 namespace kraken::tools {
 namespace {
 
 struct Words {
-  std::string file = "/etc/kraken/node.yaml";
+  std::string file;
   std::string subject;
   std::string repository;
   std::string verb;
@@ -21,19 +22,27 @@ struct Words {
 };
 
 /// By all that counts there: its configuration, and the cluster's own users and rights.
-int explain_by_node(const Words& words) {
-  const auto answer = ask_rights(words.host, http::Method::kGet,
-                                 fmt::format("/explain?as={}&repository={}&verb={}", http::query_escape(words.subject),
-                                             http::query_escape(words.repository), words.verb));
+Result<nlohmann::ordered_json> ask_node(const Words& words) {
+  return ask_rights(words.host, http::Method::kGet,
+                    fmt::format("/explain?as={}&repository={}&verb={}", http::query_escape(words.subject),
+                                http::query_escape(words.repository), words.verb));
+}
+
+int print_explanation(const Result<nlohmann::ordered_json>& answer) {
   if (!answer) return report(answer.error(), "explain access");
   for (const auto& line : answer->at("lines")) fmt::print("{}\n", line.get<std::string>());
   return answer->value("allowed", false) ? kExitOk : kExitFailed;
 }
 
-int explain_access(const Words& words) {
-  if (!words.host.empty()) return explain_by_node(words);
-  config::LoadOptions options;
-  options.file = words.file;
+int explain_access(Words words) {
+  if (!words.host.empty()) return print_explanation(ask_node(words));
+  if (words.file.empty()) {
+    const auto answer = ask_node(words);
+    if (answer) return print_explanation(answer);
+    words.file = kNodeFile;
+    fmt::print(stderr, "kraken: warning: using only the rules in {}: {}\n", words.file, answer.error().detail);
+  }
+  config::LoadOptions options = service_options(words.file);
   const auto loaded = config::load_node(options);
   if (!loaded) return report(loaded.error()), kExitConfig;
   if (!loaded->config.access.is_on()) {
@@ -41,7 +50,8 @@ int explain_access(const Words& words) {
     return kExitOk;
   }
   const auto& configured = loaded->config.access.rules;
-  const auto rules = access::Rules::make(configured.empty() ? access::rules_without_any() : configured);
+  const auto rules = access::Rules::make(configured.empty() ? access::rules_without_any() : configured, {},
+                                         loaded->config.access.issuers);
   if (!rules) return report(rules.error()), kExitConfig;
   const access::Explanation found =
       access::explain(*rules, words.subject, *access::verb_of(words.verb), words.repository);
@@ -62,8 +72,8 @@ void add_explain(CLI::App& app, Invocation& invocation) {
   command->add_option("--verb", words->verb, "Permission to check")
       ->required()
       ->check(CLI::IsMember({"list", "pull", "push", "overwrite", "delete", "admin"}));
-  command->add_option("-c,--config", words->file, "Read the rules from this node configuration file")
-      ->capture_default_str();
+  command->add_option("-c,--config", words->file,
+                      "Read the rules from this node configuration file instead of a running node");
   add_host_option(*command, words->host,
                   "Query this node (HOST[:ADMIN_PORT]), which includes rules from `kraken grant`");
   command->footer(

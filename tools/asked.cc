@@ -5,6 +5,8 @@
 #include <cstdlib>
 
 #include "tools/command.h"
+#include "tools/credentials.h"
+#include "tools/host_config.h"
 
 namespace kraken::tools {
 namespace {
@@ -35,6 +37,7 @@ std::optional<C> read(const Surroundings& here, const char* name,
   // The process may have its KRAKEN_HOST from its unit; it listens on loopback as well.
   options.environment = [&here](const std::string& variable) {
     auto value = here.environment(variable);
+    if (!value && here.service_environment) value = here.service_environment(variable);
     return value || variable != kVariable ? value : std::optional<std::string>(kLoopback);
   };
   std::error_code ec;
@@ -111,8 +114,10 @@ void add_nodes_of(const config::AgentConfig& agent, Places& places) {
 }  // namespace
 
 CLI::Option* add_host_option(CLI::App& command, std::string& host, const std::string& meaning) {
-  return command.add_option(
-      "--host", host, meaning + ". Defaults to KRAKEN_HOST, then the configuration in /etc/kraken, then loopback");
+  return command.add_option("--host", host,
+                            meaning +
+                                ". Defaults to KRAKEN_HOST, then the configuration in /etc/kraken, then the host of "
+                                "`kraken login`, then loopback");
 }
 
 Result<std::vector<Target>> places_to_ask(const std::string& host, Asked asked, const Surroundings& here,
@@ -123,7 +128,7 @@ Result<std::vector<Target>> places_to_ask(const std::string& host, Asked asked, 
     return named.take();
   }
   const auto node = read(here, "node.yaml", config::load_node, notes);
-  const auto agent = read(here, "agent.yaml", config::load_agent, notes);
+  const auto agent = read(here, "agent.yaml", load_enrolled_agent, notes);
   const std::string variable = here.environment(kVariable).value_or("");
   if (!variable.empty() && !config::is_every_address(variable)) {
     const bool is_agents = !node && agent && config::likeness(variable, agent->agent.host) == config::Likeness::kSame &&
@@ -146,7 +151,7 @@ Result<std::vector<Target>> places_to_ask(const std::string& host, Asked asked, 
   } else if (agent) {
     add_nodes_of(*agent, places);
   } else {
-    places.add_node(kLoopback);
+    places.add_node(here.logged_in.empty() ? kLoopback : here.logged_in);
   }
   return places.take();
 }
@@ -157,8 +162,11 @@ int refused(const Error& error) {
 }
 
 Result<Target> find_asked(Caller& caller, const std::string& host, Asked asked) {
-  const Surroundings here{
-      .folder = "/etc/kraken", .environment = process_environment, .identity = config::host_identity()};
+  const Surroundings here{.folder = "/etc/kraken",
+                          .environment = process_environment,
+                          .identity = config::host_identity(),
+                          .service_environment = service_variable,
+                          .logged_in = saved_login().value_or(Login{}).host};
   std::vector<std::string> notes;
   KR_TRY(const std::vector<Target> places, places_to_ask(host, asked, here, notes));
   if (places.size() == 1 && notes.empty()) return places.front();

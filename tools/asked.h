@@ -46,6 +46,9 @@ struct Surroundings {
   std::filesystem::path folder = "/etc/kraken";
   std::function<std::optional<std::string>(const std::string&)> environment;
   config::HostIdentity identity;
+  /// Fills in the files; never names the process to ask.
+  std::function<std::optional<std::string>(const std::string&)> service_environment = nullptr;
+  std::string logged_in = {};  // the host of `kraken login`
 };
 /// In the order to try; never empty. `notes` gets a sentence about each configuration that could not be read.
 Result<std::vector<Target>> places_to_ask(const std::string& host, Asked asked, const Surroundings& here,

@@ -8,6 +8,7 @@
 #include "storage/backend/backends.h"
 #include "storage/backend/trial.h"
 #include "tools/command.h"
+#include "tools/host_config.h"
 
 namespace kraken::tools {
 namespace {
@@ -20,8 +21,7 @@ struct Words {
 constexpr Duration kEachMax = std::chrono::seconds(30);
 
 int check(const Words& words) {
-  config::LoadOptions options;
-  options.file = words.file;
+  config::LoadOptions options = service_options(words.file);
   if (!words.secrets.empty()) options.secrets = words.secrets;
   const auto loaded = config::load_node(options);
   if (!loaded) return report(loaded.error()), kExitConfig;

@@ -16,6 +16,7 @@
 #include "tools/asked.h"
 #include "tools/blob_repair.h"
 #include "tools/caller.h"
+#include "tools/host_config.h"
 #include "tools/offline_repair.h"
 
 namespace kraken::tools {
@@ -188,8 +189,7 @@ void print_findings(const OfflineReport& found, Output output) {
 }
 
 int offline(const Words& words, Output output) {
-  config::LoadOptions options;
-  options.file = words.config;
+  config::LoadOptions options = service_options(words.config);
   auto loaded = config::load_node(options);
   if (!loaded) return report(loaded.error()), kExitConfig;
   const auto ring = node::ring_of(loaded->config);

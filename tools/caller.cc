@@ -8,7 +8,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "config/load.h"
+#include "config/host.h"
 #include "http/errors.h"
 #include "src/net/certificates.h"
 #include "src/net/dial.h"
@@ -41,46 +41,30 @@ net::Task<Reply> streamed(http::Client& client, http::ClientRequest request, con
   }
 }
 
-/// That of this host's node or agent, with the paths of its folder.
-config::Tls tls_of_this_host() {
-  config::LoadOptions options;
-  options.file = "/etc/kraken/node.yaml";
-  if (const auto node = config::load_node(options)) return node->config.tls.with_files_of("node");
-  options.file = "/etc/kraken/agent.yaml";
-  if (const auto agent = config::load_agent(options)) return agent->config.tls.with_files_of("agent");
-  return {};
-}
-
-bool can_read(const std::string& path) { return ::access(path.c_str(), R_OK) == 0; }
-
-/// Says who asks, where the cluster wants to know: the folder that `kraken cert issue client` filled and KRAKEN_CERT names, or else this
-/// host's own certificate, for whoever may read its key.
-config::Tls::End shown_to_cluster(const config::Tls& of_this_host) {
-  config::Tls::End shown = of_this_host.client;
-  if (const char* const folder = std::getenv("KRAKEN_CERT"); folder != nullptr)
-    shown = {.cert = {std::string(folder) + "/client.cert"}, .key = {std::string(folder) + "/client.key"}, .passphrase = {}};
-  return can_read(shown.key.path) ? shown : config::Tls::End();
-}
-
-/// TLS for the cluster's ports where an authority is known: KRAKEN_CA names its file, or else this host's own configuration does. Who
-/// does not speak it is asked plainly.
-http::ClientLimits within_cluster() {
-  const char* const given = std::getenv("KRAKEN_CA");
-  const config::Tls known = given == nullptr ? tls_of_this_host() : config::Tls();
-  config::Tls trusted;
-  trusted.cas = given == nullptr ? known.cas : std::vector<std::string>{given};
-  trusted.name = given == nullptr ? known.name : config::kNodesName;
-  trusted.server.disabled = true;
-  trusted.client = shown_to_cluster(known);
-  http::ClientLimits limits;
-  if (trusted.cas.empty() || !std::ranges::all_of(trusted.cas, can_read)) return limits;
-  if (auto opened = net::Certificates::open(trusted, {})) limits.certificates = *std::move(opened);
-  return limits;
-}
-
 }  // namespace
 
-Caller::Caller() : loop_("tool"), pool_(1, 64), client_(pool_, within_cluster()) {}
+Caller::Caller(net::Servers servers)
+    : servers_(servers),
+      login_(std::getenv("KRAKEN_CERT") == nullptr ? saved_login() : std::nullopt),
+      loop_("tool"),
+      pool_(1, 64),
+      client_(pool_, {.certificates = cli_certificates()}) {}
+
+Result<Reply> Caller::send(http::ClientRequest request, const std::function<net::Task<Reply>(http::ClientRequest)>& how) {
+  request.servers = servers_;
+  if (login_ && !request.tls && config::likeness(login_->host, request.host) == config::Likeness::kSame) {
+    if (!login_tls_) {
+      KR_TRY(login_tls_, tls_for(*login_));
+    }
+    http::ClientRequest authorized = request;
+    authorized.tls = login_tls_;
+    authorized.headers.set("Authorization", login_->authorization);
+    auto reply = net::block_on(loop_.executor(), how(std::move(authorized)));
+    // kDenied: not a node, so nothing was sent. It may be an agent on the same host.
+    if (reply || reply.error().code != Code::kDenied || servers_ == net::Servers::kNamed) return reply;
+  }
+  return net::block_on(loop_.executor(), how(std::move(request)));
+}
 
 Result<> Caller::accepts(const Target& target, Duration timeout) {
   KR_CHECK(net::block_on(loop_.executor(), net::dial(target.host, target.port, timeout)));
@@ -88,7 +72,7 @@ Result<> Caller::accepts(const Target& target, Duration timeout) {
 }
 
 Result<Reply> Caller::call(http::ClientRequest request) {
-  return net::block_on(loop_.executor(), whole(client_, std::move(request)));
+  return send(std::move(request), [this](http::ClientRequest ready) { return whole(client_, std::move(ready)); });
 }
 
 Result<std::string> Caller::get(const std::string& host, std::uint16_t port, const std::string& target, Duration timeout) {
@@ -103,21 +87,24 @@ Result<std::string> Caller::get(const std::string& host, std::uint16_t port, con
 }
 
 Result<Reply> Caller::fetch(http::ClientRequest request, std::function<Result<>(std::string_view)> each) {
-  return net::block_on(loop_.executor(), streamed(client_, std::move(request), each));
+  return send(std::move(request), [&](http::ClientRequest ready) { return streamed(client_, std::move(ready), each); });
 }
 
 Error error_of(const Reply& reply, std::string_view what) {
   // http/admission.cc says so to whoever comes plainly: here, for want of an authority.
   if (reply.status == 400 && reply.body.find("this port speaks TLS") != std::string::npos)
     return {Code::kDenied, fmt::format("{} requires TLS, but no CA is configured; set KRAKEN_CA to the CA certificate file", what)};
+  const std::string_view remedy = reply.status == 401 ? "; run `kraken login`, or set KRAKEN_CERT" : "";
   const auto json = nlohmann::json::parse(reply.body, nullptr, false);
   if (json.is_object() && json.contains("errors") && json["errors"].is_array() && !json["errors"].empty()) {
     const auto& first = json["errors"][0];
     if (first.is_object() && first.contains("message") && first["message"].is_string()) {
-      return {http::code_of(reply.status), fmt::format("{}: {} ({})", what, first["message"].get<std::string>(), reply.status)};
+      return {http::code_of(reply.status), fmt::format("{}: {} ({}){}", what, first["message"].get<std::string>(), reply.status, remedy)};
     }
   }
-  return http::error_from(reply.status, reply.body, what);
+  Error error = http::error_from(reply.status, reply.body, what);
+  error.detail += remedy;
+  return error;
 }
 
 Result<Target> parse_target(std::string_view text, std::uint16_t default_port) {

@@ -9,6 +9,7 @@
 #include "http/client.h"
 #include "src/net/file_pool.h"
 #include "src/net/loop.h"
+#include "tools/credentials.h"
 
 namespace kraken::tools {
 
@@ -25,7 +26,9 @@ struct Reply {
 
 class Caller {
  public:
-  Caller();
+  /// Presents the saved login to its host, unless KRAKEN_CERT is set, and a certificate to all others (credentials.h).
+  explicit Caller(net::Servers servers);
+  Caller() : Caller(net::Servers::kNamed) {}
   /// Whether something listens there.
   Result<> accepts(const Target& target, Duration timeout);
   /// Any status is a success. A body of more than 64 MB is kTooLarge.
@@ -36,6 +39,11 @@ class Caller {
   Result<Reply> fetch(http::ClientRequest request, std::function<Result<>(std::string_view)> each);
 
  private:
+  Result<Reply> send(http::ClientRequest request, const std::function<net::Task<Reply>(http::ClientRequest)>& how);
+
+  const net::Servers servers_;
+  std::optional<Login> login_;
+  std::shared_ptr<const net::TlsClient> login_tls_;
   net::Loop loop_;
   net::FilePool pool_;
   http::Client client_;

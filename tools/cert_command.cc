@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "src/base/file.h"
+#include "src/base/printable.h"
 #include "src/net/deadline.h"
 #include "src/net/dial.h"
 #include "src/net/issue.h"
@@ -170,9 +171,9 @@ Result<Shown> look_at_server(const std::string& name, const std::vector<net::Pem
 void print(const Shown& shown) {
   fmt::print("{}\n", shown.of);
   for (const net::CertificateFacts& one : shown.chain) {
-    fmt::print("  subject    {}\n", one.identity.empty() ? one.subject : one.identity);
-    if (!one.hosts.empty()) fmt::print("  names      {}\n", fmt::join(one.hosts, ", "));
-    fmt::print("  issuer     {}\n", one.issuer);
+    fmt::print("  subject    {}\n", printable(one.identity.empty() ? one.subject : one.identity));
+    if (!one.hosts.empty()) fmt::print("  names      {}\n", printable(fmt::to_string(fmt::join(one.hosts, ", "))));
+    fmt::print("  issuer     {}\n", printable(one.issuer));
     fmt::print("  valid      {} to {}\n", day_of(one.from), day_of(one.until));
     fmt::print("  SHA-256    {}\n", one.fingerprint);
   }
@@ -276,6 +277,7 @@ void add_cert(CLI::App& app, Invocation& invocation) {
   });
 
   add_cert_token(*cert, invocation);
+  add_cert_revoke(*cert, invocation);
 
   CLI::App* look = add_command(*cert, "show", "Show and verify the certificate in a file or on a server");
   look->add_option("what", words->shown, "Certificate files or HOST:PORT addresses")->required();

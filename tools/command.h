@@ -68,6 +68,8 @@ void add_repo(CLI::App& app, Invocation& invocation);
 void add_replicate(CLI::App& app, Invocation& invocation);
 void add_doctor(CLI::App& app, Invocation& invocation);
 void add_cert(CLI::App& app, Invocation& invocation);
+void add_cert_revoke(CLI::App& cert, Invocation& invocation);
+void add_login(CLI::App& app, Invocation& invocation);
 void add_user(CLI::App& app, Invocation& invocation);
 void add_group(CLI::App& app, Invocation& invocation);
 void add_grant(CLI::App& app, Invocation& invocation);

@@ -24,6 +24,7 @@ void add_commands(CLI::App& app, Invocation& invocation) {
   add_replicate(app, invocation);
   add_doctor(app, invocation);
   add_cert(app, invocation);
+  add_login(app, invocation);
   add_user(app, invocation);
   add_group(app, invocation);
   add_grant(app, invocation);

@@ -3,9 +3,12 @@
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
 
+#include "config/issuers.h"
 #include "config/load.h"
+#include "src/access/gate.h"
 #include "tools/command.h"
 #include "tools/file_kind.h"
+#include "tools/host_config.h"
 
 namespace kraken::tools {
 namespace {
@@ -16,9 +19,12 @@ struct Words {
   std::string kind = "auto";
 };
 
-int load(const Words& words, bool print) {
-  config::LoadOptions options;
-  options.file = words.file;
+int load(Words words, bool print) {
+  std::error_code ec;
+  if (words.file.empty() && words.kind != "agent" && std::filesystem::exists(kNodeFile, ec)) words.file = kNodeFile;
+  if (words.file.empty() && words.kind != "node" && std::filesystem::exists(kAgentFile, ec)) words.file = kAgentFile;
+  if (words.file.empty()) return report(Error{Code::kInvalidArgument, "--config is required, because /etc/kraken has no configuration"}), kExitUsage;
+  config::LoadOptions options = service_options(words.file);
   if (!words.secrets.empty()) options.secrets = words.secrets;
   const bool agent = words.kind == "agent" || (words.kind == "auto" && is_agents_file(options));
   std::vector<std::string> warnings;
@@ -27,7 +33,7 @@ int load(const Words& words, bool print) {
   std::string text;
   std::string label;
   if (agent) {
-    auto loaded = config::load_agent(options);
+    auto loaded = load_enrolled_agent(options);
     if (!loaded) return report(loaded.error()), kExitConfig;
     warnings = loaded->warnings;
     doubts = loaded->doubts;
@@ -37,6 +43,11 @@ int load(const Words& words, bool print) {
     if (!loaded) return report(loaded.error()), kExitConfig;
     warnings = loaded->warnings;
     doubts = loaded->doubts;
+    if (const config::Access& settings = loaded->config.access; settings.is_on()) {
+      std::ranges::copy(config::issuer_warnings(settings.issuers), std::back_inserter(warnings));
+      if (const auto files = access::check_files(settings); !files) doubts.push_back(files.error().detail);
+      if (const auto audit = access::check_audit_file(settings.audit.file); !audit) doubts.push_back("access.audit.file: " + audit.error().detail);
+    }
     is_empty = loaded->is_empty;
     text = config::print(loaded->config);
     const auto own = config::own_label(loaded->config, config::host_identity());
@@ -61,7 +72,7 @@ void add_config(CLI::App& app, Invocation& invocation) {
   config->require_subcommand(1);
   auto words = std::make_shared<Words>();
   const auto options = [&](CLI::App* command) {
-    command->add_option("-c,--config,file", words->file, "Read this configuration file")->required();
+    command->add_option("-c,--config,file", words->file, "Read this configuration file (default: node.yaml or agent.yaml in /etc/kraken)");
     command->add_option("--secrets", words->secrets, "Merge this file of passwords and tokens over the configuration");
     command->add_option("--kind", words->kind, "Treat the file as a node or agent configuration")->check(CLI::IsMember({"auto", "node", "agent"}))->capture_default_str();
   };

@@ -59,7 +59,7 @@ void check_cluster(const config::AgentConfig& config, Caller& caller, Findings& 
 }  // namespace
 
 void examine(const config::AgentConfig& config, Findings& findings) {
-  Caller caller;
+  Caller caller(net::Servers::kNamedOrAgents);
   const bool running = ask(config, caller, findings);
   check_folder("store.path", config.cache_dir(), findings);
   check_room({.key = "store.path",

@@ -8,11 +8,12 @@
 #include <nlohmann/json.hpp>
 
 #include "config/load.h"
-#include "src/base/file.h"
+#include "src/base/printable.h"
 #include "tools/asked.h"
 #include "tools/command.h"
 #include "tools/doctor.h"
 #include "tools/file_kind.h"
+#include "tools/host_config.h"
 
 namespace kraken::tools {
 namespace {
@@ -20,34 +21,10 @@ namespace {
 using doctor::Finding;
 using doctor::Findings;
 
-constexpr const char* kNodeFile = "/etc/kraken/node.yaml";
-constexpr const char* kAgentFile = "/etc/kraken/agent.yaml";
-constexpr const char* kServiceVariables = "/etc/default/kraken";  // EnvironmentFile of both units
-constexpr std::size_t kVariablesBytes = 64 * 1024;
-
 struct Words {
   std::string file;
   std::string host;
 };
-
-/// What a configuration means by ${NAME}: as whoever types this has it, else as the service does.
-std::optional<std::string> variable(const std::string& name) {
-  if (const char* value = std::getenv(name.c_str())) return value;
-  const auto lines = file::read_all(kServiceVariables, kVariablesBytes);
-  if (!lines) return std::nullopt;
-  std::optional<std::string> found;  // the last one counts
-  for (std::size_t at = 0; at < lines->size();) {
-    const std::size_t end = std::min(lines->find('\n', at), lines->size());
-    const std::string line = lines->substr(at, end - at);
-    at = end + 1;
-    if (!line.starts_with(name + "=")) continue;
-    std::string value = line.substr(name.size() + 1);
-    if (value.size() > 1 && (value.front() == '"' || value.front() == '\'') && value.back() == value.front())
-      value = value.substr(1, value.size() - 2);
-    found = std::move(value);
-  }
-  return found;
-}
 
 template <class C>
 void add_doubts(const config::Loaded<C>& loaded, Findings& findings) {
@@ -56,11 +33,9 @@ void add_doubts(const config::Loaded<C>& loaded, Findings& findings) {
 }
 
 Result<> examine(const std::string& file, const std::string& host, Findings& findings) {
-  config::LoadOptions options;
-  options.file = file;
-  options.environment = variable;
+  config::LoadOptions options = service_options(file);
   if (is_agents_file(options)) {
-    KR_TRY(const auto loaded, config::load_agent(options));
+    KR_TRY(const auto loaded, load_enrolled_agent(options));
     doctor::examine(loaded.config, findings);
     add_doubts(loaded, findings);
   } else {
@@ -101,7 +76,7 @@ int run(const Words& words, Output output) {
     if (output == Output::kJson) {
       rows.push_back({{"kind", word}, {"what", finding.what}, {"text", finding.text}});
     } else {
-      fmt::print("{:<5} {:<18} {}\n", word, finding.what, finding.text);
+      fmt::print("{:<5} {:<18} {}\n", word, finding.what, printable(finding.text));
     }
   }
   if (output == Output::kJson) fmt::print("{}\n", rows.dump(2));

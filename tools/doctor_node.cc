@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "config/load.h"
+#include "src/access/gate.h"
 #include "src/admin/problems.h"
 #include "src/node/placement.h"
 #include "storage/kv/rocksdb/open.h"
@@ -37,6 +38,10 @@ class Node {
     check_store();
     check_descriptors(findings_);
     check_certificates(config_.tls, "node", findings_);
+    if (!running_ && config_.access.is_on() && ::geteuid() == 0)  // other users cannot tell
+      for (const auto& checked :
+           {access::check_files(config_.access), access::check_audit_file(config_.access.audit.file)})
+        if (!checked) findings_.bad("access", checked.error().detail);
     if (!running_ && config_.access.is_on() && config_.p2p.access == "off")
       findings_.note("p2p.access", std::string(admin::kOpenPeers));
     check_cluster(own.value_or(""));

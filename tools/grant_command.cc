@@ -34,14 +34,15 @@ int list(const Words& words, Output output) {
 
 int change(const Words& words, http::Method method, std::string_view verb) {
   const std::string may = words.may == "all" ? "" : words.may;
+  int first_failure = kExitOk;  // a failure must not leave the other patterns untouched
   for (const std::string& repositories : words.repositories) {
     const std::string path = fmt::format("/rules?to={}&repositories={}&may={}", http::query_escape(words.to),
                                          http::query_escape(repositories), http::query_escape(may));
     const int code = change_rights(words.host, method, path,
                                    fmt::format("{}: {} {} on {}", words.to, verb, words.may, repositories));
-    if (code != kExitOk) return code;
+    if (first_failure == kExitOk) first_failure = code;
   }
-  return kExitOk;
+  return first_failure;
 }
 
 CLI::App* add_words(CLI::App* command, const std::shared_ptr<Words>& words) {

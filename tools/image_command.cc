@@ -301,7 +301,7 @@ class Puller {
   ImageName image_;
   fs::path layout_;
   Progress progress_;
-  Caller caller_;
+  Caller caller_{net::Servers::kNamedOrAgents};
 };
 
 struct Words {

@@ -15,6 +15,7 @@
 
 #include "config/load.h"
 #include "config/shared_secret.h"
+#include "src/access/gate.h"
 #include "src/agent/agent.h"
 #include "src/agent/joining.h"
 #include "src/base/log.h"
@@ -23,6 +24,7 @@
 #include "src/net/scope.h"
 #include "src/node/node.h"
 #include "tools/command.h"
+#include "tools/host_config.h"
 #include "tools/service_manager.h"
 #include "tools/signals.h"
 
@@ -195,6 +197,7 @@ int run_node(const Words& words) {
   auto label = config::own_label(loaded->config, config::host_identity());
   if (!label) return report(label.error()), kExitConfig;
   if (const auto secret = config::shared_secret(); !secret) return report(secret.error()), kExitConfig;
+  if (const auto files = access::check_files(loaded->config.access); !files) return report(files.error()), kExitConfig;
   config::NodeConfig running = loaded->config;
   const int refused = prefer_batches();
   log::configure(level_of(running.log), format_of(running.log), "node " + *label);
@@ -241,11 +244,8 @@ config::LoadOptions agent_options(const Words& words) {
   return options;
 }
 
-/// Where one that joins keeps its certificate if its file names no place for it.
-constexpr const char* kJoinedFolder = "/var/lib/kraken/agent/tls";
-
 Result<config::Loaded<config::AgentConfig>> load_agent(config::LoadOptions& options, bool joins) {
-  auto loaded = config::load_agent(options);
+  auto loaded = load_enrolled_agent(options);
   if (!joins || (loaded && loaded->config.tls.has_certificate())) return loaded;
   options.overrides.emplace_back("tls.dir", kJoinedFolder);
   return config::load_agent(options);
@@ -257,6 +257,9 @@ Result<std::unique_ptr<agent::Joining>> joining_of(const config::AgentConfig& co
   const auto nodes = [config, named = words.join] { return agent::nodes_to_join(config, named); };
   agent::Joining::Options options{.nodes = nodes, .folder = config.tls.dir, .label = config.agent.label, .token = std::nullopt, .shared_secret = std::move(shared_secret)};
   if (options.label.empty()) options.label = config::host_identity().hostname;
+  options.addresses = {config.agent.host, config.agent.peer_host};
+  if (!config::is_address(config.agent.host) || config::is_every_address(config.agent.host))
+    std::ranges::copy(config::host_identity().addresses, std::back_inserter(options.addresses));
   if (!words.token.empty()) {
     KR_TRY(options.token, JoinToken::parse(words.token));
   }
@@ -306,7 +309,7 @@ int run_agent(const Words& words) {
     if (reloaded.has_changed("scheduler.")) agent->reload(config);
   };
   const char* signal = wait_for_stop([&] {
-    reload<config::AgentConfig>(config, [&options] { return config::load_agent(options); }, apply);
+    reload<config::AgentConfig>(config, [&options] { return load_enrolled_agent(options); }, apply);
     agent->read_certificates();
   });
   log::info("agent.stopping", "signal={}", signal);

@@ -23,6 +23,7 @@
 #include "tools/asked.h"
 #include "tools/blob_repair.h"
 #include "tools/caller.h"
+#include "tools/host_config.h"
 
 namespace kraken::tools {
 namespace {
@@ -123,8 +124,7 @@ Result<Recovery> prepare(const Words& words, const config::NodeConfig& config) {
 
 int recover(const Words& words) {
   if (words.data.empty()) return report(Error{Code::kInvalidArgument, "specify each surviving node's metadata directory with --data"}, "repair");
-  config::LoadOptions options;
-  options.file = words.file;
+  config::LoadOptions options = service_options(words.file);
   const auto loaded = config::load_node(options);
   if (!loaded) return report(loaded.error()), kExitConfig;
   const auto recovery = prepare(words, loaded->config);

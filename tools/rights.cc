@@ -24,13 +24,16 @@ int change_rights(const std::string& host, http::Method method, const std::strin
                   std::string body) {
   const auto answer = ask_rights(host, method, path, std::move(body));
   if (!answer) return report(answer.error());
-  fmt::print("{}\n", done);
+  if (const auto remains = answer->value("remains", std::vector<std::string>()); !remains.empty())
+    return report(Error{Code::kConflict, fmt::format("the change is saved, but {}", fmt::join(remains, "\n"))});
   const auto behind = answer->value("behind", std::vector<std::string>());
-  if (behind.empty()) return kExitOk;
-  return report(Error{
-      Code::kUnavailable,
-      fmt::format("the change is saved but not yet applied on {}; it takes effect there once the node is reachable",
-                  fmt::join(behind, ", "))});
+  if (behind.empty()) {
+    fmt::print("{}\n", done);
+    return kExitOk;
+  }
+  return report(Error{Code::kUnavailable, fmt::format("the change is saved but not yet applied on {}; it takes effect "
+                                                      "there once the node is reachable and up to date",
+                                                      fmt::join(behind, ", "))});
 }
 
 }  // namespace kraken::tools

@@ -14,7 +14,7 @@ namespace kraken::tools {
 Result<nlohmann::ordered_json> ask_rights(const std::string& host, http::Method method, const std::string& path,
                                           std::string body = "");
 
-/// Changes something. Prints `done`, and on standard error which nodes do not go by it yet; the exit code.
+/// Changes something. Prints `done` only if it is true on all nodes. Returns the exit code.
 int change_rights(const std::string& host, http::Method method, const std::string& path, const std::string& done,
                   std::string body = "");
 

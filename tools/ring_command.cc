@@ -9,6 +9,7 @@
 #include "src/ring/ring.h"
 #include "tools/asked.h"
 #include "tools/command.h"
+#include "tools/host_config.h"
 
 namespace kraken::tools {
 namespace {
@@ -34,8 +35,7 @@ ring::Hash hash_of(const std::string& name) {
 
 /// The hashstate of a file, which may not be adopted yet.
 Result<Explained> from_file(const std::string& file) {
-  config::LoadOptions options;
-  options.file = file;
+  config::LoadOptions options = service_options(file);
   KR_TRY(const auto loaded, config::load_node(options));
   KR_TRY(const auto members, config::members(loaded.config));
   std::vector<ring::Member> nodes;

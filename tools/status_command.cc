@@ -8,6 +8,7 @@
 
 #include "src/admin/problems.h"
 #include "src/admin/status.h"
+#include "src/base/printable.h"
 #include "tools/asked.h"
 #include "tools/caller.h"
 #include "tools/command.h"
@@ -90,7 +91,7 @@ void print_remotes(const json& status) {
                waiting == 0 ? "up to date"
                             : fmt::format("{} changes pending, the oldest for {}", waiting, human_duration(remote.value("lag_s", 0.0))));
     for (const json& late : remote.value("oldest", json::array()))
-      fmt::print("  {} {}: {}\n", human_duration(late.value("age_s", 0.0)), late.value("value", ""), late.value("error", "in progress"));
+      fmt::print("  {} {}: {}\n", human_duration(late.value("age_s", 0.0)), late.value("value", ""), printable(late.value("error", "in progress")));
   }
 }
 
@@ -164,7 +165,7 @@ void print_table(const json& status) {
   const json problems = status.contains("problems") ? status["problems"] : admin::problems_of(status);
   for (const json& problem : problems) {
     const std::string node = problem.value("node", "");
-    fmt::print("Problem: {}{}\n", node.empty() ? "" : node + ": ", problem.value("text", ""));
+    fmt::print("Problem: {}{}\n", node.empty() ? "" : node + ": ", printable(problem.value("text", "")));
   }
   if (status.contains("next")) fmt::print("Next:   {}\n", status["next"].value("words", ""));
   fmt::print("{}\n", status.value("words", ""));

@@ -87,7 +87,7 @@ class Screen {
 };
 
 int watch(const Words& words, Output output) {
-  Caller caller;
+  Caller caller(net::Servers::kNamedOrAgents);
   const auto target = find_asked(caller, words.host, Asked::kOwnAgent);
   if (!target) return refused(target.error());
   Screen screen(words.peers, words.count != 1);
@@ -100,7 +100,7 @@ int watch(const Words& words, Output output) {
       return report(Error{Code::kProtocol, "the server is not a kraken agent; check the address and port in --host"});
     look["seconds"] = Seconds(system_clock().monotonic() - began).count();
     if (output == Output::kJson) {
-      fmt::print("{}\n", look.dump());
+      fmt::print("{}\n", look.dump(-1, ' ', true));
     } else if (const auto shown = screen.show(look); !shown) {
       return report(shown.error(), target->host);
     }

@@ -1,14 +1,11 @@
 // kraken user: those who log in. kraken group: who belongs together.
 
-#include <termios.h>
-#include <unistd.h>
-
 #include <CLI/CLI.hpp>
-#include <iostream>
 
 #include "http/url.h"
 #include "src/access/htpasswd.h"
 #include "tools/command.h"
+#include "tools/credentials.h"
 #include "tools/rights.h"
 
 namespace kraken::tools {
@@ -19,26 +16,6 @@ struct Words {
   std::string name;
   std::vector<std::string> who;
 };
-
-/// The first line of standard input; at a terminal it is asked for, and not shown.
-std::string read_password() {
-  termios before{};
-  const bool is_terminal = ::tcgetattr(STDIN_FILENO, &before) == 0;
-  if (is_terminal) {
-    fmt::print(stderr, "Password: ");
-    termios silent = before;
-    silent.c_lflag &= ~static_cast<tcflag_t>(ECHO);
-    ::tcsetattr(STDIN_FILENO, TCSAFLUSH, &silent);
-  }
-  std::string line;
-  std::getline(std::cin, line);
-  if (is_terminal) {
-    ::tcsetattr(STDIN_FILENO, TCSAFLUSH, &before);
-    fmt::print(stderr, "\n");
-  }
-  if (line.ends_with('\r')) line.pop_back();
-  return line;
-}
 
 int make_line(const Words& words, Output /*output*/) {
   const auto line = access::line_of(words.name, read_password());
@@ -112,8 +89,8 @@ void add_user(CLI::App& app, Invocation& invocation) {
   CLI::App* added = add_verb(*user, invocation, "add",
                              "Create a user or change their password, read from standard input", words, add);
   added->footer("Example:\n  kraken user add alice");
-  CLI::App* removed =
-      add_verb(*user, invocation, "remove", "Delete a user and revoke their permissions", words, remove);
+  CLI::App* removed = add_verb(*user, invocation, "remove",
+                               "Delete a user and revoke their permissions and certificates", words, remove);
   for (CLI::App* command : {added, removed}) {
     command->add_option("name", words->name, "User name")->required();
     add_host_option(*command, words->host);

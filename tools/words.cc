@@ -1,9 +1,11 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstdio>
+#include <sstream>
 #include <system_error>
 
 #include "src/base/log.h"
+#include "src/base/printable.h"
 #include "tools/command.h"
 
 namespace kraken::tools {
@@ -25,10 +27,9 @@ int exit_code_of(const Error& error) {
 int exit_code_at_start(const Error& error) { return error.code == Code::kUnsupported ? int{kExitDamaged} : exit_code_of(error); }
 
 int report(const Error& error, std::string_view what) {
-  std::string text = what.empty() ? error.detail : fmt::format("{}: {}", what, error.detail);
-  for (std::size_t at = text.find('\n'); at != std::string::npos; at = text.find('\n', at + 1)) text.insert(at + 1, "kraken: ");
+  std::istringstream lines(what.empty() ? error.detail : fmt::format("{}: {}", what, error.detail));
   log::flush();  // the reason comes last
-  fmt::print(stderr, "kraken: {}\n", text);
+  for (std::string line; std::getline(lines, line);) fmt::print(stderr, "kraken: {}\n", printable(line));
   return exit_code_of(error);
 }
 
@@ -64,12 +65,12 @@ std::string format_table(const std::vector<std::vector<std::string>>& rows) {
   std::vector<std::size_t> widths;
   for (const auto& row : rows) {
     widths.resize(std::max(widths.size(), row.size()));
-    for (std::size_t i = 0; i < row.size(); ++i) widths[i] = std::max(widths[i], row[i].size());
+    for (std::size_t i = 0; i < row.size(); ++i) widths[i] = std::max(widths[i], printable(row[i]).size());
   }
   std::string out;
   for (const auto& row : rows) {
     std::string line;
-    for (std::size_t i = 0; i < row.size(); ++i) line += fmt::format("{:<{}}  ", row[i], widths[i]);
+    for (std::size_t i = 0; i < row.size(); ++i) line += fmt::format("{:<{}}  ", printable(row[i]), widths[i]);
     line.erase(line.find_last_not_of(' ') + 1);
     out += line + "\n";
   }

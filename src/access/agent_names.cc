@@ -3,6 +3,9 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "config/values.h"
+#include "src/access/directory.h"
+
 namespace kraken::access {
 namespace {
 
@@ -10,9 +13,6 @@ using nlohmann::json;
 using std::chrono::seconds;
 
 constexpr std::string_view kPrefix = "agent/";
-
-/// The slash at its end, which no host's name has, keeps "app1" from finding "app10".
-std::string row_of(const std::string& name) { return fmt::format("{}{}/", kPrefix, name); }
 
 std::string text_of(const AgentNames::Holder& holder) {
   return json{{"key", holder.key},
@@ -32,6 +32,9 @@ std::optional<AgentNames::Holder> holder_in(const SharedRows::Row& row) {
 
 }  // namespace
 
+/// The slash at its end, which no host's name has, keeps "app1" from finding "app10".
+std::string AgentNames::row_of(const std::string& name) { return fmt::format("{}{}/", kPrefix, name); }
+
 net::Task<AgentNames::Seen> AgentNames::look(std::string name, WallTime now) {
   KR_CO_TRY(const auto rows, co_await rows_.list(row_of(name)));
   if (rows.empty()) co_return Seen{};
@@ -48,7 +51,19 @@ net::Task<void> AgentNames::take(std::string name, Holder holder, std::uint64_t 
   co_return Result<>{};
 }
 
+net::Task<void> AgentNames::revoke(Holder holder) {
+  const std::string until = std::to_string(std::chrono::system_clock::to_time_t(holder.until));
+  KR_CO_CHECK(co_await rows_.put(std::string(Directory::kRevokedKeys) + holder.key, until, 0));
+  co_return Result<>{};
+}
+
 net::Task<void> AgentNames::forget(WallTime now) {
+  const auto expired = static_cast<std::uint64_t>(std::chrono::system_clock::to_time_t(now));
+  KR_CO_TRY(const auto revoked, co_await rows_.list(std::string(Directory::kRevokedKeys)));
+  for (const SharedRows::Row& row : revoked)
+    if (config::parse_integer(row.value).value_or(UINT64_MAX) < expired)
+      KR_CO_CHECK(co_await rows_.put(row.name, std::nullopt, row.revision));
+
   KR_CO_TRY(const auto rows, co_await rows_.list(std::string(kPrefix)));
   for (const SharedRows::Row& row : rows) {
     const auto holder = holder_in(row);

@@ -13,6 +13,9 @@ class AgentNames {
   /// `rows` outlives it.
   explicit AgentNames(SharedRows& rows) : rows_(rows) {}
 
+  /// The name of the row that reserves `name`.
+  static std::string row_of(const std::string& name);
+
   struct Holder {
     std::string key;  // SHA-256 of its public key, hexadecimal
     WallTime until;   // the end of its certificate
@@ -24,7 +27,9 @@ class AgentNames {
   net::Task<Seen> look(std::string name, WallTime now);
   /// kConflict: another host came first since `look`.
   net::Task<void> take(std::string name, Holder holder, std::uint64_t revision);
-  /// Removes those whose certificates have ended.
+  /// Revokes the certificate of a holder that is being replaced.
+  net::Task<void> revoke(Holder holder);
+  /// Removes the names and key revocations whose certificates have expired.
   net::Task<void> forget(WallTime now);
 
  private:

@@ -1,28 +1,47 @@
 #pragma once
-// The audit log: a JSON line for each write, refusal and wrong password, in the file before its answer goes out. The
-// file is opened for each line, so that logrotate can take it away at any time. Threads: any.
+// The audit log: a JSON line for each write, denial and failed login, written before the response. If the log is
+// required, a write also gets an "intent" line, which is synced before anything changes. The file is opened for each
+// line, so it can be rotated at any time. Threads: any.
 
+#include <memory>
+#include <mutex>
 #include <string>
-#include <string_view>
 
 #include "config/access.h"
+#include "http/guard.h"
+#include "src/access/authenticator.h"
 #include "src/net/file_pool.h"
-#include "src/net/task.h"
 
 namespace kraken::access {
 
+/// Why the log cannot be written, judging by permissions and free space. Creates nothing. Blocks.
+Result<> check_audit_file(const std::string& path);
+
 class Audit {
  public:
-  /// `pool` outlives it.
-  explicit Audit(net::FilePool& pool) : pool_(pool) {}
+  /// `node` is this node's identity. `pool` outlives the log, and the log its entries.
+  Audit(std::string node, net::FilePool& pool) : node_(std::move(node)), pool_(pool) {}
 
-  /// Whether a line can be written; kUnavailable where it has to be and cannot.
-  net::Task<void> check(config::Access::Audit to);
-  /// kUnavailable, as above; where it need not be written the log says that it was not.
-  net::Task<void> write(config::Access::Audit to, std::string line);
+  std::shared_ptr<http::AuditEntry> entry(config::Access::Audit settings, const http::RequestHead& head,
+                                          const http::Need& need, const Caller& caller, const Source& source);
+
+  /// Updates `problem` without writing a line. Blocks.
+  void probe(const std::string& path);
+  /// The error of the latest write or probe, or "".
+  std::string problem() const;
 
  private:
+  class Entry;
+
+  Result<> append(const std::string& path, std::string line, bool syncs);
+  void report(const Result<>& outcome);
+
+  const std::string node_;
   net::FilePool& pool_;
+  std::mutex writing_;
+  bool is_torn_ = false;  // the last line was cut short; guarded by writing_
+  mutable std::mutex mutex_;
+  std::string problem_;
 };
 
 }  // namespace kraken::access

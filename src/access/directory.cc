@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cctype>
 
+#include "config/values.h"
 #include "src/base/log.h"
 #include "src/core/digest.h"
 
@@ -58,12 +59,21 @@ Result<std::string> Directory::member(const std::string& group, const std::strin
 
 Result<std::string> Directory::rule(const config::AccessRule& one) {
   KR_CHECK(config::check(one));
-  return fmt::format("{}{} {}", kRules, one.to.front(), one.repositories.front());
+  return fmt::format("{}{} {}", kRules, escape_name(one.to.front()), one.repositories.front());
 }
 
 Result<> Directory::take(std::string_view name, const std::string& value) {
   if (name == kOnlyRules) {
     has_only_rules_ = true;
+    return {};
+  }
+  if (name.starts_with(kRevokedKeys)) {
+    revocations_.keys.emplace(name.substr(kRevokedKeys.size()));
+    return {};
+  }
+  if (name.starts_with(kRevokedNames)) {
+    KR_TRY(const std::uint64_t time, config::parse_integer(value));
+    revocations_.names.emplace(name.substr(kRevokedNames.size()), static_cast<std::int64_t>(time));
     return {};
   }
   if (name.starts_with(kUsers)) return users_.add(name.substr(kUsers.size()), value);

@@ -11,6 +11,7 @@
 #include "config/access.h"
 #include "src/access/htpasswd.h"
 #include "src/access/rules.h"
+#include "src/net/trust.h"
 
 namespace kraken::access {
 
@@ -20,6 +21,10 @@ class Directory {
   static constexpr std::string_view kPrefix = "access/";
   /// There once somebody was granted something: from then on rules alone count, also when there are none any more.
   static constexpr std::string_view kOnlyRules = "access/only-rules";
+  /// Followed by a key's fingerprint. The value is the Unix time after which the row may be deleted, or "" for never.
+  static constexpr std::string_view kRevokedKeys = "access/revoked-key/";
+  /// Followed by "<role>/<label>". The value is the Unix time of the revocation.
+  static constexpr std::string_view kRevokedNames = "access/revoked-name/";
   using Settings = std::vector<std::pair<std::string, std::string>>;  // name and value
 
   /// Nothing is known yet: nobody has a right by default.
@@ -37,6 +42,7 @@ class Directory {
   const Htpasswd& users() const { return users_; }
   const Groups& groups() const { return groups_; }
   const std::vector<config::AccessRule>& rules() const { return rules_; }
+  const net::Revocations& revocations() const { return revocations_; }
   bool has_only_rules() const { return has_only_rules_; }
   /// The same on two nodes that know the same.
   const std::string& state() const { return state_; }
@@ -46,6 +52,7 @@ class Directory {
 
   Htpasswd users_;
   Groups groups_;
+  net::Revocations revocations_;
   std::vector<config::AccessRule> rules_;
   bool has_only_rules_ = true;
   std::string state_;

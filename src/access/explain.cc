@@ -7,18 +7,17 @@ using config::AccessRule;
 using http::Verb;
 
 /// What of the question the rule does not fit.
-std::vector<std::string> missing(const AccessRule& rule, const Groups& groups, const std::string& subject, Verb verb,
+std::vector<std::string> missing(const AccessRule& rule, const Rules& rules, const std::string& subject, Verb verb,
                                  const std::string& repository) {
   // A rule with two of its three parts replaced by what fits all.
-  const auto fits = [&groups](const AccessRule& part, const std::string& who, Verb what, const std::string& where) {
-    const auto alone = Rules::make({part}, groups);
+  const auto fits = [](const AccessRule& part, const std::string& who, Verb what, const std::string& where) {
+    const auto alone = Rules::make({part});
     return alone && alone->allow(who, what, where);
   };
   std::vector<std::string> out;
   if (!fits({rule.repositories, {"anyone"}, {"pull"}}, subject, Verb::kPull, repository))
     out.push_back(repository + " does not match its repositories");
-  if (!fits({{"**"}, rule.to, {"pull"}}, subject, Verb::kPull, repository))
-    out.push_back("it does not apply to " + subject);
+  if (!rules.applies(rule, subject)) out.push_back("it does not apply to " + subject);
   if (!fits({{"**"}, {"anyone"}, rule.may}, subject, verb, repository))
     out.push_back(fmt::format("it does not allow {}", name_of(verb)));
   return out;
@@ -38,7 +37,7 @@ Explanation explain(const Rules& rules, const std::string& subject, Verb verb, c
   const AccessRule* nearest = nullptr;
   std::vector<std::string> lacks;
   for (const AccessRule& rule : rules.all()) {
-    auto found = missing(rule, rules.groups(), subject, verb, repository);
+    auto found = missing(rule, rules, subject, verb, repository);
     if (nearest != nullptr && found.size() >= lacks.size()) continue;
     nearest = &rule;
     lacks = std::move(found);

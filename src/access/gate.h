@@ -1,9 +1,6 @@
 #pragma once
-// The prelude of every request where there is a section `access`: who asks, and whether he may, before anything is
-// looked up. So an answer tells nothing of what there is.
-//
-// Who asks is known by the password or token in Authorization, else by the certificate that his connection showed, else
-// he is "anyone". A node's request for somebody else was decided by that node, and says for whom it is. Threads: any.
+// A node's http::Guard. It authenticates, authorizes and audits each request before its handler runs, so a denial
+// reveals nothing about what exists. Threads: any.
 
 #include <memory>
 #include <mutex>
@@ -13,90 +10,86 @@
 #include "config/access.h"
 #include "http/guard.h"
 #include "src/access/audit.h"
+#include "src/access/decision.h"
 #include "src/access/directory.h"
 #include "src/access/explain.h"
-#include "src/access/guesses.h"
-#include "src/access/issuers.h"
-#include "src/access/passwords.h"
-#include "src/access/rules.h"
-#include "src/access/tokens.h"
 
 namespace kraken::access {
 
+/// The caller's subject, for handlers and for the node that a request is forwarded to. Believed only from nodes.
+inline constexpr const char* kSubjectHeader = "Kraken-Subject";
+
+/// kInvalidArgument if the users file or an issuer's CA file cannot be used. Blocks.
+Result<> check_files(const config::Access& access);
+
 class Gate final : public http::Guard {
  public:
-  /// Blocks. kInvalidArgument: what is wrong with `access`, or the certificate is of no node. `pool` outlives it.
+  /// kInvalidArgument if `access` is invalid, or the certificate is not a node's. `pool` outlives it. Blocks.
   static Result<std::shared_ptr<Gate>> open(const config::Access& access,
                                             std::shared_ptr<const net::Certificates> certificates, net::FilePool& pool);
 
-  net::Task<Verdict> judge(http::RequestHead& head, const http::Way& way, http::Need need) override;
-  net::Task<void> write_down(std::string record, int status) override;
-  bool may(const http::RequestHead& head, http::Verb verb, std::string_view repository) const override;
-
-  /// From now on, for requests that begin. An error changes nothing. Blocks.
-  Result<> take(const config::Access& access);
-  /// What the cluster itself says of users and rights, besides the configuration. From now on, for requests that begin.
-  void share(Directory directory);
-  /// Of that, the state (Directory::state); "": nothing is known yet.
-  std::string shared_state() const;
-  /// In its configuration.
-  bool has_rules_of_its_own() const;
-  Explanation explain(const std::string& subject, http::Verb verb, const std::string& repository) const;
-  /// Looks at the file of users again, and logs what is wrong with it: then the ones before stay. Blocks.
-  void refresh();
-  /// Does so every ten seconds, until it is cancelled.
-  net::Task<void> watch(net::FilePool& pool);
+  /// kUnavailable until `share` was called, except for nodes and public routes.
+  net::Task<Verdict> judge(http::RequestHead& head, const http::Way& way, http::Need need) override {
+    return judge(head, way, need, {head.remote_address});
+  }
+  net::Task<Verdict> judge(http::RequestHead& head, const http::Way& way, http::Need need, Source source);
+  /// The repository patterns that the caller may list. REQUIRES: `judge` admitted the request.
+  net::Task<std::vector<std::string>> listable(const http::RequestHead& head, const http::Way& way, Source source);
 
   struct Login {
     Token token;
     std::optional<http::Answer> refusal;
   };
-  /// A token for whom the request's Authorization, or `login` ("user:password"), names; for anyone where there is none.
-  /// It is good for what he may do of `asked`.
-  net::Task<Login> log_in(const http::RequestHead& head, std::string login, std::vector<Scope> asked);
-  const Tokens& tokens() const { return tokens_; }
+  /// A token for the permitted part of `asked`. Its subject comes from Basic authentication, or else from `login`
+  /// ("user:password"), and is anonymous without either. `agent` is as in Source.
+  net::Task<Login> log_in(const http::RequestHead& head, std::string login, std::vector<Scope> asked,
+                          std::string agent = {});
+  const Tokens& tokens() const { return authenticator_.tokens(); }
+
+  /// Applies the configuration. An error changes nothing. Blocks.
+  Result<> take(const config::Access& access);
+  /// Applies the users, permissions and revocations that are stored in the cluster.
+  void share(Directory directory);
+  /// Reads the users file again, keeping the previous users if it is invalid, and probes the audit log. Blocks.
+  void refresh();
+  /// Refreshes every ten seconds until cancelled.
+  net::Task<void> watch(net::FilePool& pool);
+
+  /// Directory::state of what was shared; "" before that.
+  std::string shared_state() const { return policy()->shared_state; }
+  bool has_rules_of_its_own() const { return !policy()->config.rules.empty(); }
+  bool is_in_users_file(const std::string& user) const;
+  Explanation explain(const std::string& subject, http::Verb verb, const std::string& repository) const;
+  /// For `kraken status`; "" if there is none.
+  std::string users_problem() const;
+  std::string audit_problem() const;
 
  private:
-  struct Caller {
-    std::string subject;
-    std::optional<Token> token = std::nullopt;  // where he showed one: he may do no more than it says
-    std::string wrong = {};                     // with his password or token; then he is nobody
-    std::string tried = {};                     // to log in so, and was wrong
-    std::chrono::seconds wait{};                // before he may try a password again
+  /// Replaced as a whole, so that a request sees one consistent version.
+  struct Policy {
+    config::Access config;
+    Rules rules;
+    std::string shared_state;
   };
+
   Gate(std::shared_ptr<const net::Certificates> certificates, net::FilePool& pool);
-  /// What counts from now on, of the file, the configuration and the cluster. REQUIRES: changing_ is held.
-  Result<> put_together(const std::vector<config::AccessRule>& configured);
-  bool is_node(const http::Way& way) const;
-  std::string subject_of(const http::Way& way) const;
-  std::shared_ptr<const Rules> rules() const;
-  net::Task<Caller> caller_of_login(std::string login, std::string address);
-  net::Task<Caller> caller_of_issuer(std::string token, bool goes_on);
-  Caller caller_of_token(Result<Token> token) const;
-  net::Task<Caller> identify(const http::RequestHead& head, const http::Way& way, bool goes_on);
-  net::Task<std::optional<http::Answer>> refusal(http::RequestHead& head, const http::Way& way, const http::Need& need,
-                                                 Caller& caller);
-  config::Access::Audit audited() const;
-  std::string record_of(const http::RequestHead& head, const http::Need& need, const Caller& caller) const;
-  static http::Answer ask_to_wait(const http::RequestHead& head, const Caller& caller);
-  http::Answer ask_for_login(const http::RequestHead& head, const http::Way& way, const std::string& scope,
-                             std::string_view error, const std::string& message) const;
-  std::optional<http::Answer> decide(const http::RequestHead& head, const http::Way& way, const http::Need& need,
-                                     const Caller& caller) const;
+  std::shared_ptr<const Policy> policy() const;
+  /// REQUIRES for both: changing_ is held.
+  Result<Policy> make_policy(const config::Access& access) const;
+  void publish(Policy policy);
+  Realm realm(const Policy& policy);
 
   const std::shared_ptr<const net::Certificates> certificates_;
-  const Tokens tokens_;
-  Passwords passwords_;
-  Issuers issuers_;
-  Guesses guesses_;
+  Authenticator authenticator_;
   Audit audit_;
-  mutable std::mutex changing_;  // held while what follows is changed, and before mutex_
-  Htpasswd file_;                // by changing_, as the next
+
+  mutable std::mutex changing_;  // guards the next three; taken before mutex_
+  Htpasswd file_;
+  std::string file_error_;
   Directory directory_;
+
   mutable std::mutex mutex_;
-  config::Access access_;
-  std::shared_ptr<const Rules> rules_;
-  std::string error_;  // of the file of users, when it was last read
+  std::shared_ptr<const Policy> policy_;
 };
 
 }  // namespace kraken::access

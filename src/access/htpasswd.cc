@@ -53,7 +53,9 @@ Result<Htpasswd> Htpasswd::parse(std::string_view text, const std::string& file)
   for (std::size_t number = 1; !text.empty(); ++number) {
     std::string_view line = text.substr(0, text.find('\n'));
     text.remove_prefix(std::min(line.size() + 1, text.size()));
-    if (line.ends_with('\r')) line.remove_suffix(1);
+    constexpr std::string_view kBlanks = " \t\r";
+    line = line.substr(0, line.find_last_not_of(kBlanks) + 1);
+    line.remove_prefix(std::min(line.find_first_not_of(kBlanks), line.size()));
     if (line.empty() || line.starts_with('#')) continue;
     const auto colon = line.find(':');
     if (colon == std::string_view::npos)

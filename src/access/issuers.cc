@@ -3,7 +3,10 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "config/issuers.h"
 #include "http/url.h"
+#include "src/access/claims.h"
+#include "src/access/subject.h"
 #include "src/base/file.h"
 #include "src/base/log.h"
 #include "src/core/base64.h"
@@ -20,10 +23,8 @@ using std::chrono::seconds;
 constexpr std::size_t kTokenBytesMax = 12 * 1024;  // a request's head has room for 16 KB
 constexpr std::size_t kSetBytesMax = 1 << 20;
 constexpr std::size_t kKnownMax = 10'000;
-constexpr std::size_t kNameMax = 255;
-constexpr std::size_t kGroupsMax = 64;
-constexpr seconds kSkew{60};            // of the issuer's clock
-constexpr std::chrono::hours kKeep{1};  // behind its end: some go on with what they began
+constexpr seconds kSkew{60};         // of the issuer's clock
+constexpr seconds kVerifyEvery{60};  // an x5c certificate may expire before its token
 constexpr Duration kFetchEvery = std::chrono::hours(1);
 constexpr Duration kFetchAtMost = std::chrono::minutes(1);
 constexpr Duration kFetchMax = seconds(5);
@@ -55,49 +56,28 @@ std::optional<Parts> parts_of(std::string_view token) {
   return parts;
 }
 
-/// Of a claim that has seconds since 1970; nullopt: there is none, or no time that could be meant.
-std::optional<WallTime> time_at(const json& claims, const char* name) {
-  constexpr double kLatest = 1e11;  // beyond, a clock's number would not hold it
-  const auto found = claims.find(name);
-  if (found == claims.end() || !found->is_number()) return std::nullopt;
-  const auto number = found->get<double>();
-  if (!(number >= 0 && number < kLatest)) return std::nullopt;
-  return WallTime(seconds(static_cast<std::int64_t>(number)));
-}
-
 bool is_for(const json& claims, const std::string& audience) {
   const auto found = claims.find("aud");
   if (found == claims.end()) return false;
   return found->is_array() ? std::ranges::find(*found, json(audience)) != found->end() : *found == json(audience);
 }
 
-/// As a word of a subject, which goes through headers and logs.
-bool is_word(std::string_view name) {
-  return !name.empty() && name.size() <= kNameMax &&
-         std::ranges::all_of(name, [](char c) { return c > ' ' && c < 0x7f; });
+/// Equal on all nodes that admit the same subjects, wherever each gets the keys.
+std::string fingerprint_of(const config::Issuer& issuer) {
+  const json settings =
+      json::array({issuer.issuer, issuer.audience, issuer.user, issuer.groups, issuer.claims, issuer.group_map});
+  return Digest::of(settings.dump(-1, ' ', true, json::error_handler_t::replace)).hex().substr(0, 16);
 }
 
-/// "users" and "agents" are ours: nobody is one of them because somebody else says so.
-std::string groups_in(const json& claims, const std::string& claim) {
-  std::string out;
-  const auto found = claim.empty() ? claims.end() : claims.find(claim);
-  if (found == claims.end()) return out;
-  const json listed = found->is_string() ? json::array({*found}) : *found;
-  std::size_t taken = 0;
-  for (const json& one : listed) {
-    if (!one.is_string() || taken == kGroupsMax) continue;
-    const auto& name = one.get_ref<const std::string&>();
-    if (!is_word(name) || name == "users" || name == "agents") continue;
-    out += " group:" + name;
-    ++taken;
-  }
-  return out;
+const std::string& key_source(const config::Issuer& issuer) {
+  return issuer.jwks.empty() ? issuer.discovery : issuer.jwks;
 }
 
 }  // namespace
 
 struct Issuers::Issuer {
   config::Issuer said;
+  std::string fingerprint;
   net::PemFile certificates;
   // Under the mutex of Issuers:
   std::vector<IssuerKey> keys;
@@ -111,13 +91,16 @@ Issuers::Issuers(net::FilePool& pool, std::vector<net::PemFile> authorities)
 
 Issuers::~Issuers() = default;
 
-std::string Issuers::key_of(const std::string& text) { return std::string(Digest::of(text).raw()); }
+std::string Issuers::key_of(const std::string& text) const {
+  return fmt::format("{}{}", Digest::of(text).raw(), generation_.load());
+}
 
 Result<> Issuers::take(const std::vector<config::Issuer>& issuers) {
   std::vector<std::shared_ptr<Issuer>> taken;
   for (const config::Issuer& said : issuers) {
     auto issuer = std::make_shared<Issuer>();
     issuer->said = said;
+    issuer->fingerprint = fingerprint_of(said);
     if (!said.certificates.empty()) {
       KR_TRY(issuer->certificates, net::PemFile::read(said.certificates));
     }
@@ -125,11 +108,12 @@ Result<> Issuers::take(const std::vector<config::Issuer>& issuers) {
   }
   const std::scoped_lock lock(mutex_);
   for (const auto& issuer : taken) {
-    const auto old =
-        std::ranges::find_if(issuers_, [&](const auto& one) { return one->said.jwks == issuer->said.jwks; });
+    const auto old = std::ranges::find_if(
+        issuers_, [&](const auto& one) { return key_source(one->said) == key_source(issuer->said); });
     if (old != issuers_.end()) issuer->keys = (*old)->keys;
   }
   issuers_ = std::move(taken);
+  ++generation_;
   return {};
 }
 
@@ -144,6 +128,15 @@ bool Issuers::is_theirs(std::string_view text) const {
   return parts && find(text_at(parts->claims, "iss")) != nullptr;
 }
 
+bool Issuers::vouches_for(const Token& token) const {
+  const std::scoped_lock lock(mutex_);
+  return std::ranges::any_of(issuers_, [&](const auto& one) {
+    // Nodes of earlier releases do not record the fingerprint.
+    return token.issuer.empty() ? token.subject.starts_with(subject_prefix(one->said))
+                                : token.issuer == one->fingerprint;
+  });
+}
+
 Issuers::Desk Issuers::desk() const {
   const std::scoped_lock lock(mutex_);
   const auto found = std::ranges::find_if(issuers_, [](const auto& one) { return !one->said.realm.empty(); });
@@ -155,7 +148,8 @@ net::Task<Token> Issuers::read(std::string text, WallTime now, seconds grace) {
     if (now > token.until + kSkew + grace) return denied("the token has expired");
     return token;
   };
-  if (auto known = this->known(text, now)) co_return in_time(*std::move(known));
+  std::string key = key_of(text);
+  if (auto known = known_.find(key, now)) co_return in_time(*std::move(known));
   const auto parts = parts_of(text);
   const auto issuer = parts ? find(text_at(parts->claims, "iss")) : nullptr;
   if (!issuer) co_return denied("the token is not from a trusted issuer");
@@ -165,7 +159,7 @@ net::Task<Token> Issuers::read(std::string text, WallTime now, seconds grace) {
     token = check(*issuer, text, now);
   }
   if (!token) co_return denied(std::move(token).error().detail);
-  known_.add(key_of(text), *token, token->until + kKeep, now);
+  known_.add(std::move(key), *token, now + kVerifyEvery, now);
   co_return in_time(*std::move(token));
 }
 
@@ -208,14 +202,15 @@ Result<Token> Issuers::check(const Issuer& issuer, std::string_view text, WallTi
       return denied("the token's signature does not match any of the issuer's keys");
   }
 
-  const std::string user = text_at(claims, said.user);
-  if (!is_word(user)) return denied(fmt::format("token claim \"{}\" is missing or is not a valid username", said.user));
-  Token token{.subject = fmt::format("user:{}/{}{}", said.issuer, user, groups_in(claims, said.groups)),
-              .mark = {},
-              .scopes = scopes_in(claims),
-              .until = *until};
-  token.is_limited = claims.contains("access");
-  return token;
+  KR_TRY(std::string subject, subject_of_claims(said, claims));
+  const bool is_limited = claims.contains("access");
+  return Token{.subject = std::move(subject),
+               .mark = {},
+               .scopes = scopes_in(claims),
+               .until = *until,
+               .is_limited = is_limited,
+               .lists_catalog = !is_limited || has_catalog_scope(claims),
+               .issuer = issuer.fingerprint};
 }
 
 net::Task<void> Issuers::fetch_soon(std::shared_ptr<Issuer> issuer) {
@@ -226,7 +221,7 @@ net::Task<void> Issuers::fetch_soon(std::shared_ptr<Issuer> issuer) {
     const MonotonicTime now = system_clock().monotonic();
     is_fetching = issuer->is_fetching;
     const bool is_early = issuer->tried && now < *issuer->tried + kFetchAtMost;
-    if (issuer->said.jwks.empty() || (is_early && !is_fetching)) co_return Result<>();
+    if (key_source(issuer->said).empty() || (is_early && !is_fetching)) co_return Result<>();
     issuer->is_fetching = true;
     if (!is_fetching) issuer->tried = now;
   }
@@ -249,9 +244,8 @@ net::Task<void> Issuers::fetch(std::shared_ptr<Issuer> issuer) {
       issuer.fetched.notify();
     }
   } const end{mutex_, *issuer};
-  const std::string& from = issuer->said.jwks;
-  const auto text = from.starts_with('/') ? co_await pool_.run([from] { return file::read_all(from, kSetBytesMax); })
-                                          : co_await net::with_deadline(kFetchMax, download(from));
+  const std::string& from = key_source(issuer->said);
+  const auto text = co_await net::with_deadline(kFetchMax, load_key_set(issuer->said));
   if (!text && text.error().code == Code::kCancelled) co_return std::unexpected(text.error());
   auto keys = text ? read_jwks(*text) : std::unexpected(text.error());
   if (!keys) {
@@ -259,23 +253,49 @@ net::Task<void> Issuers::fetch(std::shared_ptr<Issuer> issuer) {
               issuer->said.issuer, from, keys.error().detail);
     co_return Result<>();
   }
-  log::info("access.keys", "issuer={} keys={}", issuer->said.issuer, keys->size());
   const std::scoped_lock lock(mutex_);
+  if (std::ranges::equal(*keys, issuer->keys, {}, &IssuerKey::names, &IssuerKey::names)) co_return Result<>();
+  log::info("access.keys", "issuer={} keys={}", issuer->said.issuer, keys->size());
   issuer->keys = *std::move(keys);
+  ++generation_;
   co_return Result<>();
 }
 
-net::Task<std::string> Issuers::download(std::string address) {
+net::Task<std::string> Issuers::load_key_set(config::Issuer issuer) {
+  if (issuer.jwks.starts_with('/'))
+    co_return co_await pool_.run([&] { return file::read_all(issuer.jwks, kSetBytesMax); });
+  if (!issuer.jwks.empty()) co_return co_await download(issuer, issuer.jwks);
+
+  KR_CO_TRY(const std::string text, co_await download(issuer, issuer.discovery));
+  const json discovered = json::parse(text, nullptr, false);
+  if (!discovered.is_object() || text_at(discovered, "issuer") != issuer.issuer)
+    co_return fail(Code::kProtocol, "the response is not the OpenID configuration of {}", issuer.issuer);
+  const std::string url = text_at(discovered, "jwks_uri");
+  if (!config::is_secure_url(url) || (issuer.discovery.starts_with("https:") && !url.starts_with("https:")))
+    co_return fail(Code::kProtocol, "jwks_uri \"{:.200}\" is not an https:// URL", url);
+  co_return co_await download(issuer, url);
+}
+
+net::Task<std::string> Issuers::download(config::Issuer issuer, std::string address) {
   KR_CO_TRY(const http::Url url, http::parse_url(address));
   http::ClientRequest request;
   request.host = url.host;
   request.port = url.port;
   request.target = url.target;
-  if (url.scheme == "https") {
+  // Read for each download, because Kubernetes rotates both files.
+  const auto read_credentials = [&]() -> Result<> {
+    if (!issuer.token_file.empty()) {
+      KR_TRY(const std::string token, file::read_all(issuer.token_file, kTokenBytesMax));
+      request.headers.set("Authorization", "Bearer " + token.substr(0, token.find_first_of("\r\n")));
+    }
+    if (url.scheme != "https") return {};
+    KR_TRY(const net::PemFile ca, net::PemFile::read(issuer.ca));
     net::TlsFiles trusted;
-    trusted.authorities = authorities_;
-    KR_CO_TRY(request.tls, net::TlsClient::make(trusted, true, ""));
-  }
+    trusted.authorities = issuer.ca.empty() ? authorities_ : std::vector{ca};
+    KR_TRY(request.tls, net::TlsClient::make(trusted, issuer.ca.empty(), ""));
+    return {};
+  };
+  KR_CO_CHECK(co_await pool_.run(read_credentials));
   KR_CO_TRY(auto response, co_await client_.send(std::move(request)));
   if (response.status != 200) co_return fail(Code::kUnavailable, "the server returned HTTP {}", response.status);
   co_return co_await response.read_all(kSetBytesMax);
@@ -286,6 +306,8 @@ net::Task<void> Issuers::renew() {
   {
     const std::scoped_lock lock(mutex_);
     const MonotonicTime now = system_clock().monotonic();
+    for (const auto& issuer : issuers_)
+      if (issuer->said.jwks.starts_with('/')) issuer->tried.reset();
     std::ranges::copy_if(issuers_, std::back_inserter(all),
                          [now](const auto& one) { return !one->tried || now > *one->tried + kFetchEvery; });
   }

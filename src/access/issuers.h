@@ -5,6 +5,7 @@
 // nothing that a token brings along is a key, unless `certificates` vouches for it. Keys are fetched hourly, and once a
 // minute at most for a token whose key is not known; where that fails the old ones stay. Threads: any.
 
+#include <atomic>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -43,17 +44,20 @@ class Issuers {
   net::Task<Token> read(std::string text, WallTime now, std::chrono::seconds grace);
   /// The same of one that was read a moment ago.
   std::optional<Token> known(const std::string& text, WallTime now) const { return known_.find(key_of(text), now); }
-  /// Fetches keys that are an hour old.
+  /// For a node's token that was exchanged for an issuer's: whether that issuer still has the same settings.
+  bool vouches_for(const Token& token) const;
+  /// Reads key files again, and downloads keys that are an hour old.
   net::Task<void> renew();
 
  private:
   struct Issuer;
-  static std::string key_of(const std::string& text);
+  std::string key_of(const std::string& text) const;
   std::shared_ptr<Issuer> find(std::string_view name) const;
   /// Once a minute at most; who comes meanwhile waits for the one under way.
   net::Task<void> fetch_soon(std::shared_ptr<Issuer> issuer);
   net::Task<void> fetch(std::shared_ptr<Issuer> issuer);
-  net::Task<std::string> download(std::string address);
+  net::Task<std::string> load_key_set(config::Issuer issuer);
+  net::Task<std::string> download(config::Issuer issuer, std::string address);
   Result<Token> check(const Issuer& issuer, std::string_view text, WallTime now) const;
 
   net::FilePool& pool_;
@@ -61,6 +65,7 @@ class Issuers {
   http::Client client_;
   mutable std::mutex mutex_;
   std::vector<std::shared_ptr<Issuer>> issuers_;
+  std::atomic<std::uint64_t> generation_{0};  // of the issuers and their keys; part of the keys of known_
   Remembered<Token> known_;
 };
 

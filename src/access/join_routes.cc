@@ -4,6 +4,7 @@
 
 #include "src/core/base64.h"
 #include "src/core/json_text.h"
+#include "src/net/identity.h"
 
 namespace kraken::access {
 namespace {
@@ -37,7 +38,9 @@ net::Task<void> answer(Exchange& exchange, int status, json body) {
 
 net::Task<void> tell_authority(Exchange& exchange, Joining& joining) {
   KR_CO_TRY(const std::string authority, joining.authority());
-  co_return co_await answer(exchange, 200, {{"authority", authority}});
+  KR_CO_TRY(const std::string issuer, co_await joining.issuer());
+  co_return co_await answer(exchange, 200,
+                            {{"authority", authority}, {"authorities", joining.authorities()}, {"issuer", issuer}});
 }
 
 net::Task<void> join(Exchange& exchange, Joining& joining) {
@@ -48,7 +51,12 @@ net::Task<void> join(Exchange& exchange, Joining& joining) {
                        .secret = text_at(body, "secret"),
                        .proof = text_at(body, "proof"),
                        .certificate = text_at(body, "certificate"),
-                       .signature = from_base64(text_at(body, "signature")).value_or("")};
+                       .signature = from_base64(text_at(body, "signature")).value_or(""),
+                       .audit = exchange.request().audit};
+  if (const auto addresses = body.find("addresses"); addresses != body.end())
+    for (const json& address : *addresses)
+      if (address.is_string()) asked.addresses.push_back(address.get<std::string>());
+  if (asked.audit && !asked.label.empty()) asked.audit->note("agent", asked.label);
   KR_CO_TRY(const auto joined, co_await joining.join(std::move(asked), exchange.request().remote_address));
   co_return co_await answer(
       exchange, 200,
@@ -81,6 +89,7 @@ net::Task<void> add(Exchange& exchange, Joining& joining) {
         kUsesMax, kSecondsMax);
   KR_CO_TRY(const std::string authority, joining.fingerprint());
   const auto replaces = body.find("replaces");
+  if (const auto& audit = exchange.request().audit) audit->note("join_token", form.id);
   KR_CO_CHECK(co_await joining.tokens().add({.id = form.id,
                                              .hash = form.secret,
                                              .uses = static_cast<std::uint32_t>(uses),
@@ -94,18 +103,39 @@ net::Task<void> revoke(Exchange& exchange, Joining& joining) {
   co_return co_await exchange.reply(204);
 }
 
+/// Without access control, the administrators are the holders of node and client certificates. Loopback proves nothing,
+/// because a reverse proxy or an agent may run on this host.
+bool has_operator_certificate(const http::RequestHead& head) {
+  const auto identity =
+      head.certificate ? net::Identity::parse(head.certificate->chain.front().identity) : std::nullopt;
+  return identity && (identity->role == "node" || identity->role == "client");
+}
+
+net::Task<void> deny_tokens(const Joining& joining) {
+  KR_CO_CHECK(joining.authority());  // the more useful error on a node without TLS
+  co_return fail(Code::kDenied,
+                 "join tokens require a node or client certificate; run the command as root on a node, or set "
+                 "KRAKEN_CA and KRAKEN_CERT");
+}
+
 }  // namespace
 
-void add_join_routes(http::Router& router, Joining& joining) {
+void add_join_routes(http::Router& router, Joining& joining, bool has_guard) {
   const auto with = [&joining](auto* handler) {
     return [&joining, handler](Exchange& exchange) { return handler(exchange, joining); };
+  };
+  const auto for_admins = [&joining, has_guard](auto* handler) {
+    return [&joining, has_guard, handler](Exchange& exchange) {
+      return has_guard || has_operator_certificate(exchange.request()) ? handler(exchange, joining)
+                                                                       : deny_tokens(joining);
+    };
   };
   // Both decide by what is in the request: who joins has nothing else to show yet.
   router.add(Method::kGet, "/join", Need::nothing(), with(tell_authority));
   router.add(Method::kPost, "/join", Need::nothing(), with(join));
-  router.add(Method::kGet, "/join/tokens", Need::a_node(), with(list));
-  router.add(Method::kPost, "/join/tokens", Need::a_node(), with(add));
-  router.add(Method::kDelete, "/join/tokens/<id>", Need::a_node(), with(revoke));
+  router.add(Method::kGet, "/join/tokens", Need::a_node(), for_admins(list));
+  router.add(Method::kPost, "/join/tokens", Need::a_node(), for_admins(add));
+  router.add(Method::kDelete, "/join/tokens/<id>", Need::a_node(), for_admins(revoke));
 }
 
 }  // namespace kraken::access

@@ -9,6 +9,6 @@ namespace kraken::access {
 
 /// GET /join: by which authority this cluster is known. POST /join: a certificate for who may have one.
 /// GET, POST /join/tokens, DELETE /join/tokens/<id>: the tokens. `joining` outlives the router.
-void add_join_routes(http::Router& router, Joining& joining);
+void add_join_routes(http::Router& router, Joining& joining, bool has_guard);
 
 }  // namespace kraken::access

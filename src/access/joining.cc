@@ -4,6 +4,8 @@
 #include <filesystem>
 #include <utility>
 
+#include "config/host.h"
+#include "config/host_list.h"
 #include "src/base/log.h"
 #include "src/base/rng.h"
 #include "src/net/deadline.h"
@@ -22,6 +24,8 @@ constexpr Duration kLifetime = hours(24 * 7);
 constexpr Duration kForgetEvery = hours(1);
 constexpr Duration kTurnMax = std::chrono::seconds(20);
 constexpr std::size_t kWaitingMax = 1000;
+constexpr std::size_t kObservedMax = 20'000;
+constexpr std::size_t kAddressesMax = 8;
 constexpr std::string_view kSharedSecret = "the shared secret";
 
 std::unique_ptr<const SharedSecret> secret_of(const std::string& text) {
@@ -39,13 +43,15 @@ std::string without_zone(std::string address) {
 Joining::Joining(const Options& options, std::shared_ptr<const net::Certificates> certificates, SharedRows& rows,
                  net::FilePool& pool, net::Executor loop)
     : folder_(options.folder),
+      node_addresses_(options.node_addresses),
       shared_(secret_of(options.shared_secret)),
       certificates_(std::move(certificates)),
       pool_(pool),
       loop_(std::move(loop)),
       tokens_(rows),
       names_(rows),
-      turns_(1, kWaitingMax) {}
+      turns_(1, kWaitingMax),
+      reserved_(kObservedMax) {}
 
 Result<std::string> Joining::authority() const {
   const net::TlsFiles own = certificates_->files();
@@ -77,6 +83,20 @@ Result<net::TlsFiles> Joining::agents_authority() const {
   return files;
 }
 
+std::string Joining::authorities() const {
+  const net::TlsFiles own = certificates_->files();
+  std::string all;
+  for (const net::PemFile& authority : own.authorities) all += authority.text;
+  return all;
+}
+
+net::Task<std::string> Joining::issuer() const {
+  return pool_.run([this]() -> Result<std::string> {
+    const auto facts = net::read_certificates(agents_authority().value_or(net::TlsFiles{}).certificate);
+    return facts ? facts->front().fingerprint : "";
+  });
+}
+
 // ---- who may join ----
 
 /// An agent goes on by the certificate that it has.
@@ -84,6 +104,9 @@ Result<Joining::Right> Joining::right_of_certificate(const Asked& asked) const {
   const net::PemFile chain{.path = "the agent's certificate", .text = asked.certificate};
   KR_TRY(const std::string identity, net::signer_of(asked.request, asked.signature, chain,
                                                     certificates_->files().authorities, system_clock().wall()));
+  KR_TRY(const auto facts, net::read_certificates(chain));
+  if (certificates_->trust().is_revoked(facts))
+    return fail(Code::kDenied, "the certificate of {} was revoked", identity);
   const auto own = net::Identity::parse(certificates_->identity());
   if (!own || !own->has_mate(identity, "agent"))
     return fail(Code::kDenied, "{} is not an agent of this cluster", identity);
@@ -123,6 +146,26 @@ net::Task<Joining::Right> Joining::right_of(const Asked& asked, std::string addr
 
 // ---- what he gets ----
 
+/// Never a node's address, even if the agent shares a host with it: clients such as Docker check nothing but the
+/// address.
+std::vector<std::string> Joining::addresses_for(const Asked& asked, const std::string& source) const {
+  std::vector<std::string> taken = node_addresses_ ? node_addresses_() : std::vector<std::string>();
+  if (const auto own = net::read_certificates(certificates_->files().certificate))
+    std::ranges::copy(own->front().hosts, std::back_inserter(taken));
+  std::erase_if(taken, [](const std::string& host) { return !config::is_address(host); });
+  const auto nodes = config::HostList::parse(taken);
+
+  std::vector<std::string> addresses;
+  const auto add = [&](const std::string& text) {
+    const std::string address = config::plain_host(text);
+    if (!config::is_address(address) || config::is_every_address(address) || !nodes || nodes->has({}, address)) return;
+    if (addresses.size() < kAddressesMax && std::ranges::count(addresses, address) == 0) addresses.push_back(address);
+  };
+  add(source);
+  std::ranges::for_each(asked.addresses, add);
+  return addresses;
+}
+
 /// Takes the name, and a use of the token. The use goes first: one may be lost, but none is taken twice.
 net::Task<void> Joining::settle(const Right& right, const std::string& key, WallTime until) {
   const WallTime now = system_clock().wall();
@@ -134,6 +177,7 @@ net::Task<void> Joining::settle(const Right& right, const std::string& key, Wall
                    "or create the token with --replace",
                    right.label);
   if (!right.token.empty() && !is_repeated) KR_CO_CHECK(co_await tokens_.use(right.token, now));
+  if (!right.token.empty() && !is_repeated && seen.holder) KR_CO_CHECK(co_await names_.revoke(*seen.holder));
   co_return co_await names_.take(right.label, {.key = key, .until = until}, seen.revision);
 }
 
@@ -145,22 +189,65 @@ net::Task<Joining::Joined> Joining::in_turn(Asked asked, std::string address) {
   const auto sign = [&]() -> Result<std::string> {
     KR_TRY(const net::TlsFiles authority, agents_authority());
     return net::issue_agent(authority,
-                            {.request = asked.request, .label = right.label, .address = address, .lifetime = kLifetime},
+                            {.request = asked.request,
+                             .label = right.label,
+                             .addresses = addresses_for(asked, address),
+                             .lifetime = kLifetime},
                             system_clock().wall());
   };
   // What cannot be signed costs no use.
   KR_CO_TRY(const std::string certificate, co_await pool_.run(sign));
   KR_CO_TRY(const auto facts, net::read_certificates({.path = "a new certificate", .text = certificate}));
+  if (certificates_->trust().is_revoked(facts))
+    co_return fail(Code::kDenied,
+                   "the agent's key or the agent CA was revoked; empty the agent's tls.dir and enroll again");
+  if (asked.audit) {
+    asked.audit->note("who", "agent:" + right.label);
+    asked.audit->note("by", right.by);
+    asked.audit->note("key", key);
+    KR_CO_CHECK(co_await asked.audit->begin());
+  }
   KR_CO_CHECK(co_await settle(right, key, facts.front().until));
   log::info("agents.joined", "agent={} address={} by=\"{}\"", right.label, address, right.by);
-  Joined joined{.certificate = certificate, .authorities = {}, .proof = right.proof};
-  for (const net::PemFile& authority : certificates_->files().authorities) joined.authorities += authority.text;
-  co_return joined;
+  co_return Joined{.certificate = certificate, .authorities = authorities(), .proof = right.proof};
 }
 
 net::Task<Joining::Joined> Joining::join(Asked asked, std::string address) {
   KR_CO_CHECK(authority());
   co_return co_await net::on(loop_, in_turn(std::move(asked), without_zone(std::move(address))));
+}
+
+void Joining::observe(const net::PeerCertificate& certificate) {
+  const net::CertificateFacts& facts = certificate.chain.front();
+  const auto identity = net::Identity::parse(facts.identity);
+  if (!identity || identity->role != "agent" || reserved_.find(facts.key, system_clock().wall())) return;
+  {
+    const std::scoped_lock lock(mutex_);
+    if (observed_.size() < kObservedMax) observed_[identity->label] = {.key = facts.key, .until = facts.until};
+  }
+  has_observed_.notify();
+}
+
+net::Task<void> Joining::reserve(std::string name, AgentNames::Holder holder) {
+  const WallTime now = system_clock().wall();
+  KR_CO_TRY(const AgentNames::Seen seen, co_await names_.look(name, now));
+  if (!seen.holder) KR_CO_CHECK(co_await names_.take(std::move(name), holder, seen.revision));
+  reserved_.add(holder.key, true, seen.holder.value_or(holder).until, now);
+  co_return Result<>{};
+}
+
+net::Task<void> Joining::reserve_names() {
+  for (;;) {
+    const std::uint64_t seen = has_observed_.version();
+    auto next = [this] {
+      const std::scoped_lock lock(mutex_);
+      return observed_.empty() ? decltype(observed_)::node_type() : observed_.extract(observed_.begin());
+    }();
+    // After a failure, the agent's next heartbeat brings its name back.
+    auto step = next ? reserve(next.key(), next.mapped()) : has_observed_.wait(seen, kForgetEvery);
+    const auto done = co_await std::move(step);
+    if (!done && done.error().code == Code::kCancelled) co_return done;
+  }
 }
 
 net::Task<void> Joining::watch() {

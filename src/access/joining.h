@@ -3,12 +3,17 @@
 // says to be and the address that he comes from, and is signed by the authority for agents that lies in this node's
 // tls.dir. Threads: any loop.
 
+#include <functional>
+#include <map>
 #include <memory>
+#include <mutex>
 #include <string>
 
+#include "http/guard.h"
 #include "src/access/agent_names.h"
 #include "src/access/guesses.h"
 #include "src/access/join_tokens.h"
+#include "src/base/remembered.h"
 #include "src/core/join_token.h"
 #include "src/net/certificates.h"
 #include "src/net/event.h"
@@ -24,6 +29,8 @@ class Joining {
   struct Options {
     std::string folder;         // tls.dir
     std::string shared_secret;  // "": agents join by tokens alone
+    /// The addresses of all nodes, which no agent's certificate may contain.
+    std::function<std::vector<std::string>()> node_addresses = nullptr;
   };
   /// All of them outlive it. `loop`: where agents wait for their turn.
   Joining(const Options& options, std::shared_ptr<const net::Certificates> certificates, SharedRows& rows,
@@ -36,13 +43,15 @@ class Joining {
   Result<std::string> fingerprint() const;
 
   struct Asked {
-    std::string request;      // net::ask_for_certificate
-    std::string label;        // the host's name
-    std::string token;        // the id of one
-    std::string secret;       // of the token
-    std::string proof;        // or instead: of the secret that all share
-    std::string certificate;  // or instead: that the agent has had, in PEM with its chain
-    std::string signature;    // by its key, of the request
+    std::string request;                      // net::ask_for_certificate
+    std::string label;                        // the host's name
+    std::string token;                        // the id of one
+    std::string secret;                       // of the token
+    std::string proof;                        // or instead: of the secret that all share
+    std::string certificate;                  // or instead: that the agent has had, in PEM with its chain
+    std::string signature;                    // by its key, of the request
+    std::vector<std::string> addresses = {};  // at which the agent serves, besides the one it connects from
+    std::shared_ptr<http::AuditEntry> audit = nullptr;
   };
   struct Joined {
     std::string certificate;  // with its chain
@@ -52,6 +61,15 @@ class Joining {
   /// Repeating it with the same key is harmless, and costs a token nothing. kDenied, kInvalidArgument: it would be in
   /// vain. kUnsupported: another node may do it. kOverloaded, kUnavailable: later.
   net::Task<Joined> join(Asked asked, std::string address);
+
+  /// The trusted CAs in PEM, and the fingerprint of the agent CA ("" without one). Agents renew when either changes.
+  std::string authorities() const;
+  net::Task<std::string> issuer() const;
+
+  /// Notes the certificate of a running agent. One that was issued by hand has not reserved its name by enrolling.
+  void observe(const net::PeerCertificate& certificate);
+  /// Reserves the observed names until cancelled.
+  net::Task<void> reserve_names();
 
   JoinTokens& tokens() { return tokens_; }
   /// Forgets what has ended, every hour until it is cancelled.
@@ -71,8 +89,11 @@ class Joining {
   Result<Right> right_of_certificate(const Asked& asked) const;
   net::Task<void> settle(const Right& right, const std::string& key, WallTime until);
   Result<net::TlsFiles> agents_authority() const;
+  std::vector<std::string> addresses_for(const Asked& asked, const std::string& source) const;
+  net::Task<void> reserve(std::string name, AgentNames::Holder holder);
 
   const std::string folder_;
+  const std::function<std::vector<std::string>()> node_addresses_;
   const std::unique_ptr<const SharedSecret> shared_;  // null: there is none
   const std::shared_ptr<const net::Certificates> certificates_;
   net::FilePool& pool_;
@@ -81,6 +102,11 @@ class Joining {
   AgentNames names_;
   Guesses guesses_;
   net::Semaphore turns_;  // on loop_
+
+  Remembered<bool> reserved_;  // by key
+  std::mutex mutex_;
+  std::map<std::string, AgentNames::Holder> observed_;  // guarded by mutex_
+  net::Event has_observed_;
 };
 
 }  // namespace kraken::access

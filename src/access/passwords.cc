@@ -11,11 +11,11 @@ namespace kraken::access {
 namespace {
 
 constexpr std::size_t kThreads = 2;
-constexpr std::size_t kWaitingMax = 64;
+constexpr std::size_t kWaitingMax = 1024;  // each address has at most one in the queue
 constexpr std::size_t kRememberedMax = 10'000;
 constexpr std::size_t kMarkLetters = 16;
 constexpr std::chrono::minutes kRemember{5};
-constexpr Duration kPatience = std::chrono::minutes(2);  // the whole queue at the highest cost
+constexpr Duration kPatience = std::chrono::minutes(2);
 
 std::string random_secret() {
   std::array<std::byte, 32> bytes{};

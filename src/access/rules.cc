@@ -2,6 +2,9 @@
 
 #include <algorithm>
 #include <array>
+#include <set>
+
+#include "src/core/repository_pattern.h"
 
 namespace kraken::access {
 namespace {
@@ -14,6 +17,8 @@ constexpr std::array<std::pair<Verb, std::string_view>, 6> kVerbs{{{Verb::kList,
                                                                    {Verb::kOverwrite, "overwrite"},
                                                                    {Verb::kDelete, "delete"},
                                                                    {Verb::kAdmin, "admin"}}};
+
+constexpr std::size_t kMatchedBytesMax = 256;  // a longer name is invalid, and its handler rejects it
 
 constexpr unsigned bit(Verb verb) { return 1U << static_cast<unsigned>(verb); }
 
@@ -51,10 +56,11 @@ std::optional<Verb> verb_of(std::string_view name) {
   return found == kVerbs.end() ? std::nullopt : std::optional(found->first);
 }
 
-Result<Rules> Rules::make(std::vector<config::AccessRule> rules, Groups groups) {
+Result<Rules> Rules::make(std::vector<config::AccessRule> rules, Groups groups, std::vector<config::Issuer> issuers) {
   Rules out;
   out.rules_ = std::move(rules);
   out.groups_ = std::move(groups);
+  for (const config::Issuer& issuer : issuers) out.issuers_.emplace(subject_prefix(issuer), issuer);
   for (std::size_t i = 0; i < out.rules_.size(); ++i) {
     const config::AccessRule& rule = out.rules_[i];
     unsigned verbs = 0;
@@ -63,46 +69,89 @@ Result<Rules> Rules::make(std::vector<config::AccessRule> rules, Groups groups) 
       if (!verb) return fail(Code::kInvalidArgument, "unknown permission \"{}\"", name);
       verbs |= with_implied(*verb);
     }
-    for (const std::string& text : rule.repositories) {
-      KR_TRY(const RepositoryPattern pattern, RepositoryPattern::parse(text));
-      for (const std::string& to : rule.to)
-        out.grants_[to].push_back({.pattern = pattern, .is_everywhere = text == "**", .verbs = verbs, .rule = i});
+    for (const std::string& pattern : rule.repositories) KR_CHECK(RepositoryPattern::parse(pattern));
+    for (const std::string& to : rule.to) {
+      const std::string name = escape_name(to);
+      const bool is_pattern = name.contains('*') && out.issuer_of(name) != nullptr;
+      Grantee& grantee = is_pattern ? out.by_pattern_[out.user_patterns_.add_glob(name)] : out.by_name_[name];
+      grantee.name = name;
+      for (const std::string& pattern : rule.repositories) {
+        const PatternSet::Id id = grantee.repositories.add(pattern);
+        grantee.grants[id].push_back({.verbs = verbs, .rule = i});
+        if (pattern == "**") grantee.everywhere = id;
+      }
     }
   }
   return out;
 }
 
-bool Rules::any_grant(std::string_view subject, const std::function<bool(const Grant&)>& use) const {
-  std::vector<std::string_view> names{group_of(subject), subject == kAnyone ? "" : kAnyone};
-  for (std::string_view rest = subject; !rest.empty();) {
-    names.push_back(rest.substr(0, rest.find(' ')));
-    rest.remove_prefix(std::min(names.back().size() + 1, rest.size()));
-    if (const auto found = groups_.find(names.back()); found != groups_.end())
-      names.insert(names.end(), found->second.begin(), found->second.end());
+const config::Issuer* Rules::issuer_of(std::string_view subject) const {
+  const auto found = std::ranges::find_if(issuers_, [&](const auto& one) { return subject.starts_with(one.first); });
+  return found == issuers_.end() ? nullptr : &found->second;
+}
+
+std::vector<const Rules::Grantee*> Rules::grantees_of(std::string_view subject) const {
+  std::vector<const Grantee*> out;
+  const auto add = [&](std::string_view name) {
+    if (const auto found = by_name_.find(name); found != by_name_.end()) out.push_back(&found->second);
+  };
+  const config::Issuer* const issuer = issuer_of(subject);
+  if (issuer == nullptr || !issuer->admits_strangers()) add(group_of(subject));
+  if (subject != kAnyone) add(kAnyone);
+  if (issuer != nullptr)
+    for (const PatternSet::Id id : user_patterns_.matches(subject.substr(0, subject.find(' '))))
+      out.push_back(&by_pattern_.at(id));
+  while (!subject.empty()) {
+    const std::string_view name = subject.substr(0, subject.find(' '));
+    subject.remove_prefix(std::min(name.size() + 1, subject.size()));
+    add(name);
+    if (const auto found = groups_.find(name); found != groups_.end()) std::ranges::for_each(found->second, add);
   }
-  return std::ranges::any_of(names, [&](std::string_view name) {
-    const auto found = grants_.find(name);
-    return found != grants_.end() && std::ranges::any_of(found->second, use);
-  });
+  return out;
 }
 
 const config::AccessRule* Rules::find(std::string_view subject, Verb verb, std::string_view repository) const {
-  const config::AccessRule* rule = nullptr;
-  any_grant(subject, [&](const Grant& grant) {
-    if ((grant.verbs & bit(verb)) == 0 || !grant.pattern.matches(repository)) return false;
-    rule = &rules_[grant.rule];
-    return true;
-  });
-  return rule;
+  for (const Grantee* grantee : grantees_of(subject)) {
+    const auto rule_at = [&](PatternSet::Id pattern) -> const config::AccessRule* {
+      for (const Grant& grant : grantee->grants.at(pattern))
+        if ((grant.verbs & bit(verb)) != 0) return &rules_[grant.rule];
+      return nullptr;
+    };
+    if (const auto* rule = grantee->everywhere ? rule_at(*grantee->everywhere) : nullptr) return rule;
+    if (repository == http::kEveryRepository) continue;
+    for (const PatternSet::Id pattern : grantee->repositories.matches(repository.substr(0, kMatchedBytesMax)))
+      if (const auto* rule = rule_at(pattern)) return rule;
+  }
+  return nullptr;
 }
 
-bool Rules::allow_somewhere(std::string_view subject, Verb verb) const {
-  return any_grant(subject, [verb](const Grant& grant) { return (grant.verbs & bit(verb)) != 0; });
+std::vector<std::string> Rules::patterns(std::string_view subject, Verb verb) const {
+  std::set<std::size_t> rules;
+  for (const Grantee* grantee : grantees_of(subject))
+    for (const auto& [pattern, grants] : grantee->grants)
+      for (const Grant& grant : grants)
+        if ((grant.verbs & bit(verb)) != 0) rules.insert(grant.rule);
+  std::vector<std::string> out;
+  for (const std::size_t rule : rules) std::ranges::copy(rules_[rule].repositories, std::back_inserter(out));
+  return out;
 }
+
+bool Rules::allow_somewhere(std::string_view subject, Verb verb) const { return !patterns(subject, verb).empty(); }
 
 bool Rules::allow_everywhere(std::string_view subject, Verb verb) const {
-  return any_grant(subject,
-                   [verb](const Grant& grant) { return grant.is_everywhere && (grant.verbs & bit(verb)) != 0; });
+  return allow(subject, verb, http::kEveryRepository);
+}
+
+bool Rules::is_stranger(std::string_view subject) const {
+  const config::Issuer* const issuer = issuer_of(subject);
+  return issuer != nullptr && issuer->admits_strangers() &&
+         std::ranges::all_of(grantees_of(subject), [](const Grantee* one) { return one->name == kAnyone; });
+}
+
+bool Rules::applies(const config::AccessRule& rule, std::string_view subject) const {
+  return std::ranges::any_of(grantees_of(subject), [&](const Grantee* one) {
+    return std::ranges::find(rule.to, one->name, escape_name) != rule.to.end();
+  });
 }
 
 }  // namespace kraken::access

@@ -11,13 +11,10 @@
 
 #include "config/access.h"
 #include "http/need.h"
-#include "src/core/repository_pattern.h"
+#include "src/access/pattern_set.h"
+#include "src/access/subject.h"
 
 namespace kraken::access {
-
-/// How rules name somebody: "user:alice", "agent:app1"; behind it, with blanks between, the groups that an issuer says
-/// he is in: "group:team-a". Whoever did not say who he is has this one.
-inline constexpr std::string_view kAnyone = "anyone";
 
 /// "pull".
 std::string_view name_of(http::Verb verb);
@@ -31,9 +28,10 @@ std::vector<config::AccessRule> rules_without_any();
 class Rules {
  public:
   /// None: nobody has a right.
-  static Result<Rules> make(std::vector<config::AccessRule> rules, Groups groups = {});
+  static Result<Rules> make(std::vector<config::AccessRule> rules, Groups groups = {},
+                            std::vector<config::Issuer> issuers = {});
 
-  /// The first rule that lets `subject` do that; null: none does.
+  /// A rule that lets `subject` do that, or null. `repository` may be http::kEveryRepository.
   const config::AccessRule* find(std::string_view subject, http::Verb verb, std::string_view repository) const;
   bool allow(std::string_view subject, http::Verb verb, std::string_view repository) const {
     return find(subject, verb, repository) != nullptr;
@@ -42,22 +40,37 @@ class Rules {
   bool allow_somewhere(std::string_view subject, http::Verb verb) const;
   /// Whether it may do so with all there is, named or not: "**".
   bool allow_everywhere(std::string_view subject, http::Verb verb) const;
+  /// The repository patterns on which it has that permission.
+  std::vector<std::string> patterns(std::string_view subject, http::Verb verb) const;
+  /// Whether it is a customer of a shared issuer whom no rule names.
+  bool is_stranger(std::string_view subject) const;
+  /// Whether the rule's `to` covers it.
+  bool applies(const config::AccessRule& rule, std::string_view subject) const;
   const std::vector<config::AccessRule>& all() const { return rules_; }
-  const Groups& groups() const { return groups_; }
 
  private:
   struct Grant {
-    RepositoryPattern pattern;
-    bool is_everywhere;
     unsigned verbs;    // a bit for each
-    std::size_t rule;  // of rules_
+    std::size_t rule;  // index in rules_
   };
-  /// Calls `use` with what each of the subject's names was given, until it says true.
-  bool any_grant(std::string_view subject, const std::function<bool(const Grant&)>& use) const;
+  /// What one entry of `to` was granted.
+  struct Grantee {
+    std::string name;
+    PatternSet repositories;
+    std::map<PatternSet::Id, std::vector<Grant>> grants;
+    std::optional<PatternSet::Id> everywhere;  // the ID of "**"
+  };
+
+  const config::Issuer* issuer_of(std::string_view subject) const;
+  std::vector<const Grantee*> grantees_of(std::string_view subject) const;
 
   std::vector<config::AccessRule> rules_;
-  std::map<std::string, std::vector<Grant>, std::less<>> grants_;  // by a word of `to`
+  std::map<std::string, Grantee, std::less<>> by_name_;
+  PatternSet user_patterns_;
+  std::map<PatternSet::Id, Grantee> by_pattern_;
   Groups groups_;
+  std::map<std::string, config::Issuer, std::greater<>>
+      issuers_;  // by subject prefix; of nested ones, the longer first
 };
 
 }  // namespace kraken::access

@@ -1,5 +1,6 @@
 #include "src/access/token_route.h"
 
+#include <algorithm>
 #include <ctime>
 #include <nlohmann/json.hpp>
 
@@ -10,8 +11,6 @@ namespace kraken::access {
 namespace {
 
 using http::Exchange;
-
-constexpr std::size_t kFormBytesMax = 16 * 1024;
 
 /// "2026-12-23T01:34:36Z".
 std::string text_of(WallTime time) {
@@ -46,29 +45,35 @@ Result<Asked> asked_in(std::string_view form, bool is_form) {
 }
 
 net::Task<> answer_token(Exchange& exchange, Gate& gate) {
-  const bool is_form = exchange.request().method == http::Method::kPost;
-  std::string form = exchange.request().query_string;
-  if (is_form) {
-    KR_CO_TRY(form, co_await exchange.read_all(kFormBytesMax));
-  }
-  auto asked = asked_in(form, is_form);
-  if (!asked) co_return co_await registry::send(exchange, registry::refuse(400, "UNSUPPORTED", asked.error().detail));
+  KR_CO_TRY(std::string form, co_await exchange.read_all(kTokenFormBytesMax));
+  auto answer = co_await issue_token(gate, exchange.request(), std::move(form));
+  co_return co_await registry::send(exchange, answer ? *std::move(answer) : registry::answer_of(answer.error(), {}));
+}
+
+}  // namespace
+
+net::Task<http::Answer> issue_token(Gate& gate, const http::RequestHead& head, std::string form, std::string agent) {
+  const bool is_form = head.method == http::Method::kPost;
+  auto asked = asked_in(is_form ? form : head.query_string, is_form);
+  if (!asked) co_return registry::refuse(400, "UNSUPPORTED", asked.error().detail);
   auto scopes = parse_scopes(asked->scopes);
-  if (!scopes) co_return co_await registry::send(exchange, registry::refuse(400, "UNSUPPORTED", scopes.error().detail));
-  auto login = co_await gate.log_in(exchange.request(), std::move(asked->login), *std::move(scopes));
-  if (!login) co_return co_await registry::send(exchange, registry::answer_of(login.error(), {}));
-  if (login->refusal) co_return co_await registry::send(exchange, *std::move(login->refusal));
+  if (!scopes) co_return registry::refuse(400, "UNSUPPORTED", scopes.error().detail);
+  const bool wants_catalog = scopes->empty() || std::ranges::any_of(asked->scopes, [](const std::string& scope) {
+                               return scope.contains("registry:catalog:");
+                             });
+
+  KR_CO_TRY(auto login, co_await gate.log_in(head, std::move(asked->login), *std::move(scopes), std::move(agent)));
+  if (login.refusal) co_return *std::move(login.refusal);
+  login.token.lists_catalog = login.token.lists_catalog && wants_catalog;
   const WallTime now = system_clock().wall();
-  KR_CO_TRY(const std::string text, gate.tokens().sign(login->token, now));
+  KR_CO_TRY(const std::string text, gate.tokens().sign(login.token, now));
   const nlohmann::ordered_json body{{"token", text},
                                     {"access_token", text},
                                     {"expires_in", std::chrono::seconds(kTokenLasts).count()},
                                     {"issued_at", text_of(now)}};
   http::Headers headers{{"Content-Type", "application/json"}, {"Cache-Control", "no-store"}};
-  co_return co_await exchange.reply(200, std::move(headers), body.dump() + "\n");
+  co_return http::Answer{200, std::move(headers), body.dump() + "\n"};
 }
-
-}  // namespace
 
 void add_token_route(http::Router& router, std::shared_ptr<Gate> gate) {
   for (const auto method : {http::Method::kGet, http::Method::kPost})

@@ -40,7 +40,7 @@ std::vector<Scope> scopes_in(const json& claims) {
   const auto access = claims.find("access");
   if (access == claims.end() || !access->is_array()) return out;
   for (const json& entry : *access) {
-    if (!entry.is_object()) continue;
+    if (!entry.is_object() || text_at(entry, "type") == "registry" || text_at(entry, "name").empty()) continue;
     Scope scope{.repository = text_at(entry, "name"), .actions = {}};
     if (const auto actions = entry.find("actions"); actions != entry.end() && actions->is_array())
       for (const json& action : *actions)
@@ -48,6 +48,23 @@ std::vector<Scope> scopes_in(const json& claims) {
     out.push_back(std::move(scope));
   }
   return out;
+}
+
+bool has_catalog_scope(const json& claims) {
+  const auto access = claims.find("access");
+  return access != claims.end() && std::any_of(access->begin(), access->end(), [](const json& entry) {
+           return entry.is_object() && text_at(entry, "type") == "registry" && text_at(entry, "name") == "catalog";
+         });
+}
+
+std::optional<WallTime> time_at(const json& claims, const char* name) {
+  constexpr double kLatest = 9e9;   // the year 2255
+  constexpr double kAbsurd = 1e12;  // probably milliseconds
+  const auto found = claims.find(name);
+  if (found == claims.end() || !found->is_number()) return std::nullopt;
+  const auto number = found->get<double>();
+  if (!(number >= 0 && number < kAbsurd)) return std::nullopt;
+  return WallTime(seconds(static_cast<std::int64_t>(std::min(number, kLatest))));
 }
 
 std::string_view action_for(Verb verb) {
@@ -110,13 +127,15 @@ Result<std::string> Tokens::sign(const Token& token, WallTime now) const {
   json access = json::array();
   for (const Scope& scope : token.scopes)
     access.push_back({{"type", "repository"}, {"name", scope.repository}, {"actions", scope.actions}});
-  const json claims{{"iss", certificates_->identity()},
-                    {"aud", service()},
-                    {"sub", token.subject},
-                    {"mark", token.mark},
-                    {"iat", number_of(now)},
-                    {"exp", number_of(token.until)},
-                    {"access", std::move(access)}};
+  json claims{{"iss", certificates_->identity()},
+              {"aud", service()},
+              {"sub", token.subject},
+              {"mark", token.mark},
+              {"iat", number_of(now)},
+              {"exp", number_of(token.until)},
+              {"access", std::move(access)}};
+  if (!token.lists_catalog) claims["catalog"] = false;
+  if (!token.issuer.empty()) claims["via"] = token.issuer;
   const net::TlsFiles own = certificates_->files();
   KR_TRY(const std::string certificate, net::certificate_of(own));
   const json header{{"alg", kAlgorithm}, {"typ", "JWT"}, {"x5c", {base64(certificate)}}};
@@ -127,7 +146,7 @@ Result<std::string> Tokens::sign(const Token& token, WallTime now) const {
 
 /// The key comes with the token, and is good for nothing but its certificate: one that our authority has signed for a
 /// node of this cluster. Nothing else of the header is looked at, and there is one algorithm.
-Result<Token> Tokens::verify(const std::string& text, WallTime now) const {
+Result<Tokens::Verified> Tokens::verify(const std::string& text, WallTime now) const {
   const auto first = text.find('.');
   const auto last = text.rfind('.');
   if (text.size() > kTokenBytesMax || first == last) return fail(Code::kDenied, "malformed token");
@@ -146,29 +165,37 @@ Result<Token> Tokens::verify(const std::string& text, WallTime now) const {
   if (!own || !own->has_mate(signer, own->role) || text_at(claims, "iss") != signer ||
       text_at(claims, "aud") != own->cluster)
     return fail(Code::kDenied, "the token was not issued by this cluster");
-  const auto begin = claims.find("iat");
-  const auto end = claims.find("exp");
-  if (begin == claims.end() || end == claims.end() || !begin->is_number_integer() || !end->is_number_integer() ||
-      begin->get<std::int64_t>() > number_of(now + kSkew))
+  KR_TRY(const WallTime signer_expires, certificates_->trust().check_signer(*certificate));
+  const auto begin = time_at(claims, "iat");
+  const auto end = time_at(claims, "exp");
+  if (!begin || !end || *begin > now + kSkew)
     return fail(Code::kDenied, "the token's validity period is missing or has not started");
-  return Token{.subject = text_at(claims, "sub"),
-               .mark = text_at(claims, "mark"),
-               .scopes = scopes_in(claims),
-               .until = WallTime(seconds(end->get<std::int64_t>()))};
+  return Verified{.token = {.subject = text_at(claims, "sub"),
+                            .mark = text_at(claims, "mark"),
+                            .scopes = scopes_in(claims),
+                            .until = *end,
+                            .lists_catalog = claims.value("catalog", json(true)) == true,
+                            .issuer = text_at(claims, "via")},
+                  .signer_expires = signer_expires};
+}
+
+std::string Tokens::cache_key(std::string_view text) const {
+  return fmt::format("{}{}", Digest::of(text).raw(), certificates_->trust().generation());
 }
 
 std::optional<Token> Tokens::known(std::string_view text, WallTime now, seconds grace) const {
-  auto token = known_.find(std::string(Digest::of(text).raw()), now);
+  auto token = known_.find(cache_key(text), now);
   if (token && now > token->until + kSkew + grace) token.reset();
   return token;
 }
 
 Result<Token> Tokens::read(const std::string& text, WallTime now, seconds grace) const {
-  std::string key(Digest::of(text).raw());
+  std::string key = cache_key(text);
   auto token = known_.find(key, now);
   if (!token) {
-    KR_TRY(token, verify(text, now));
-    known_.add(std::move(key), *token, token->until + kKeep, now);
+    KR_TRY(const Verified verified, verify(text, now));
+    token = verified.token;
+    known_.add(std::move(key), *token, std::min<WallTime>(token->until + kKeep, verified.signer_expires), now);
   }
   if (now > token->until + kSkew + grace) return fail(Code::kDenied, "the token has expired");
   return *std::move(token);

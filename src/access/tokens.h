@@ -30,6 +30,10 @@ struct Scope {
 Result<std::vector<Scope>> parse_scopes(const std::vector<std::string>& values);
 /// Those of a token's claim `access`, as docker's registries know it.
 std::vector<Scope> scopes_in(const nlohmann::json& claims);
+/// Whether that claim has the scope "registry:catalog".
+bool has_catalog_scope(const nlohmann::json& claims);
+/// A claim in Unix seconds, clamped to what the clock can hold. None if it is missing or not a time.
+std::optional<WallTime> time_at(const nlohmann::json& claims, const char* name);
 /// The action that a token needs for it.
 std::string_view action_for(http::Verb verb);
 
@@ -38,7 +42,9 @@ struct Token {
   std::string mark;     // Passwords::mark_of
   std::vector<Scope> scopes;
   WallTime until;
-  bool is_limited = true;  // to its scopes
+  bool is_limited = true;     // to its scopes
+  bool lists_catalog = true;  // may list repositories beyond its scopes
+  std::string issuer = {};    // the fingerprint of the issuer's settings, if an issuer vouched for the subject
 
   bool covers(http::Verb verb, std::string_view repository) const;
 };
@@ -59,7 +65,12 @@ class Tokens {
   std::optional<Token> known(std::string_view text, WallTime now, std::chrono::seconds grace) const;
 
  private:
-  Result<Token> verify(const std::string& text, WallTime now) const;
+  struct Verified {
+    Token token;
+    WallTime signer_expires;
+  };
+  std::string cache_key(std::string_view text) const;
+  Result<Verified> verify(const std::string& text, WallTime now) const;
   const std::shared_ptr<const net::Certificates> certificates_;
   mutable Remembered<Token> known_;
 };

@@ -170,6 +170,8 @@ json describe(const StatusDeps& deps, const Condition& condition) {
   if (!condition.remotes.empty()) out["remotes"] = remote_rows(condition.remotes);
   if (!condition.conflicts.empty()) out["conflicts"] = condition.conflicts;
   if (!condition.certificate.empty()) out["certificate"] = condition.certificate;
+  if (!condition.users_file.empty()) out["users_file"] = condition.users_file;
+  if (!condition.audit_log.empty()) out["audit_log"] = condition.audit_log;
   if (!condition.open_peers.empty()) out["open_peers"] = condition.open_peers;
   if (!condition.foreign_backends.empty()) out["foreign_backends"] = condition.foreign_backends;
   json roles = json::object();

@@ -81,6 +81,8 @@ std::vector<Problem> own_problems(const json& node) {
   for (const json& why : list(node, "foreign_backends")) all.push_back({"backend", label, why.get<std::string>()});
   for (const json& remote : list(node, "remotes")) add_remote(all, remote, label);
   add_text(all, "certificate", node, "certificate");
+  add_text(all, "users_file", node, "users_file");
+  add_text(all, "audit_log", node, "audit_log");
   add_text(all, "open_peers", node, "open_peers");
   for (const json& conflict : list(node, "conflicts")) all.push_back({"conflict", label, conflict.get<std::string>()});
   for (const json& peer : list(node, "peers"))

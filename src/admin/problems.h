@@ -15,7 +15,7 @@ struct ProblemKind {
   std::string_view
       severity;  // page: somebody is refused now, or data is at risk; ticket: it can wait until the morning
 };
-inline constexpr std::array<ProblemKind, 13> kProblemKinds = {{{"down", "ticket"},
+inline constexpr std::array<ProblemKind, 15> kProblemKinds = {{{"down", "ticket"},
                                                                {"not_ready", "ticket"},
                                                                {"no_pushes", "page"},
                                                                {"no_leader", "page"},
@@ -27,6 +27,8 @@ inline constexpr std::array<ProblemKind, 13> kProblemKinds = {{{"down", "ticket"
                                                                {"remote", "ticket"},
                                                                {"conflict", "ticket"},
                                                                {"certificate", "ticket"},
+                                                               {"users_file", "ticket"},
+                                                               {"audit_log", "page"},
                                                                {"open_peers", "ticket"}}};
 
 /// What it means that p2p.access is off while the cluster asks who comes.

@@ -42,7 +42,7 @@ void add_process_routes(http::Router& router, Health health) {
     router.add(http::Method::kGet, path, http::Need::nothing(), ready);
     router.add(http::Method::kHead, path, http::Need::nothing(), ready);
   }
-  router.add(http::Method::kGet, "/metrics", http::Need::a_name(), [measure = health.measure](http::Exchange& exchange) { return metrics_page(exchange, measure); });
+  router.add(http::Method::kGet, "/metrics", http::Need::a_monitor(), [measure = health.measure](http::Exchange& exchange) { return metrics_page(exchange, measure); });
 }
 
 }  // namespace kraken::admin

@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
+#include "src/access/agent_names.h"
 #include "src/admin/ask_node.h"
 #include "src/metadata/settings.h"
 
@@ -31,7 +32,8 @@ net::Task<Directory::Settings> settings_of(Shared deps) {
 }
 
 /// The nodes that do not go by what the cluster has now. Others may go on changing it.
-net::Task<json> behind(Shared deps) {
+/// Nodes of earlier releases store revocations without enforcing them.
+net::Task<json> behind(Shared deps, bool revokes_certificate = false) {
   const auto labels = deps->nodes();
   std::set<std::string> waits(labels.begin(), labels.end());
   const MonotonicTime end = system_clock().monotonic() + kPatience;
@@ -43,7 +45,7 @@ net::Task<json> behind(Shared deps) {
       if (label != deps->self) {
         const auto answer =
             co_await ask_node(*deps->client, deps->addresses, label, http::Method::kGet, "/rights?scope=node");
-        if (answer) known = answer->value("state", "");
+        if (answer && (!revokes_certificate || answer->contains("revocations"))) known = answer->value("state", "");
       }
       if (known == state) waits.erase(label);
     }
@@ -70,12 +72,57 @@ std::string asked(const http::Exchange& exchange, std::string_view key) {
   return exchange.request().query(key).value_or("");
 }
 
+// ---- certificates
+
+/// `name` is "<role>/<label>".
+net::Task<void> revoke_name(Shared deps, std::string name) {
+  const auto second = std::chrono::floor<std::chrono::seconds>(system_clock().wall());
+  KR_CO_CHECK(co_await put(deps, std::string(Directory::kRevokedNames) + name,
+                           std::to_string(second.time_since_epoch().count())));
+  // Certificates have whole seconds. One issued after the response must fall into the next.
+  constexpr std::chrono::seconds kTick{1};
+  co_return co_await net::sleep_for(
+      std::clamp<Duration>(second + kTick - system_clock().wall(), Duration::zero(), kTick));
+}
+
+net::Task<void> revoke_certificate(http::Exchange& exchange, Shared deps) {
+  const std::string key = asked(exchange, "key");
+  const std::string name = asked(exchange, "name");
+  const std::string role = name.substr(0, name.find('/'));
+  const std::string label = name.substr(std::min(role.size() + 1, name.size()));
+  if (!key.empty()) {
+    KR_CO_TRY(const Digest fingerprint, Digest::from_hex(key));
+    KR_CO_CHECK(co_await put(deps, std::string(Directory::kRevokedKeys) + fingerprint.hex(), ""));
+  } else if (!label.empty() && (role == "client" || role == "agent" || role == "node")) {
+    if (role == "node" && label == deps->self)
+      co_return fail(Code::kConflict, "a node cannot revoke itself; use another node with --host");
+    KR_CO_CHECK(co_await revoke_name(deps, name));
+    // Frees the name, and makes enrolling again cost a token.
+    if (role == "agent") KR_CO_CHECK(co_await put(deps, access::AgentNames::row_of(label), std::nullopt));
+  } else {
+    co_return fail(Code::kInvalidArgument,
+                   "specify a key, or a name of the form client/NAME, agent/NAME or node/LABEL");
+  }
+  KR_CO_TRY(json answer, co_await behind(deps, true));
+  if (role == "node") std::erase(answer["behind"].get_ref<json::array_t&>(), json(label));
+  co_return co_await say(exchange, answer);
+}
+
+net::Task<void> list_revocations(http::Exchange& exchange, Shared deps) {
+  KR_CO_TRY(const Directory::Settings settings, co_await settings_of(deps));
+  const net::Revocations revoked = Directory::of(settings).revocations();
+  co_return co_await say(exchange, {{"keys", revoked.keys}, {"names", revoked.names}});
+}
+
 // ---- users and groups
 
 net::Task<void> put_user(http::Exchange& exchange, Shared deps) {
   const std::string name = asked(exchange, "name");
   KR_CO_TRY(const std::string setting, Directory::user(name));
   KR_CO_TRY(const std::string hash, co_await exchange.read_all(kHashBytesMax));
+  if (deps->gate->is_in_users_file(name))
+    co_return fail(Code::kConflict,
+                   "user {} is defined in access.htpasswd, which takes precedence; change the password there", name);
   access::Htpasswd alone;
   if (const auto good = alone.add(name, hash); !good)
     co_return fail(Code::kInvalidArgument, "{} {}", name, good.error().detail);
@@ -90,14 +137,20 @@ net::Task<void> delete_user(http::Exchange& exchange, Shared deps) {
   KR_CO_TRY(const std::string setting, Directory::user(name));
   KR_CO_TRY(const Directory::Settings settings, co_await settings_of(deps));
   if (std::ranges::none_of(settings, [&](const auto& one) { return one.first == setting; }))
-    co_return fail(Code::kNotFound, "user {} not found; to remove a user defined in access.htpasswd, edit that file",
+    co_return fail(Code::kNotFound,
+                   "user {} not found; to remove a user defined in access.htpasswd, edit that file, and for "
+                   "certificates use `kraken cert revoke`",
                    name);
+  // First, so that the command can be repeated if it fails halfway.
+  KR_CO_CHECK(co_await revoke_name(deps, "client/" + name));
   const std::string as_member = " user:" + name;
   const std::string in_rules = fmt::format("/user:{} ", name);
   KR_CO_CHECK(co_await remove(deps, [&](std::string_view one) {
     return one == setting || one.ends_with(as_member) || one.contains(in_rules);
   }));
-  KR_CO_TRY(const json answer, co_await behind(deps));
+  KR_CO_TRY(json answer, co_await behind(deps));
+  if (deps->gate->is_in_users_file(name))
+    answer["remains"].push_back(name + " can still log in through access.htpasswd; edit that file");
   co_return co_await say(exchange, answer);
 }
 
@@ -149,6 +202,8 @@ void take_out(std::vector<std::string>& from, const std::vector<std::string>& wh
 
 net::Task<void> grant(http::Exchange& exchange, Shared deps) {
   const config::AccessRule rule = rule_in(exchange);
+  if (std::ranges::count(rule.may, "admin") > 0 && rule.repositories.front() != "**")
+    co_return fail(Code::kInvalidArgument, "admin has no effect on a subset of repositories; grant it on '**'");
   KR_CO_TRY(const std::string name, Directory::rule(rule));
   KR_CO_TRY(const Directory::Settings settings, co_await settings_of(deps));
   if (!Directory::of(settings).has_only_rules()) KR_CO_CHECK(co_await keep_defaults(deps));
@@ -171,11 +226,21 @@ net::Task<void> revoke(http::Exchange& exchange, Shared deps) {
     if (may.empty())
       return fail(Code::kNotFound, "no rule found for {} on {}; `kraken grant` lists the rules", rule.to.front(),
                   rule.repositories.front());
-    take_out(may, is_all ? std::vector(may) : rule.may);
+    if (is_all) rule.may = may;
+    take_out(may, rule.may);
     return {};
   };
   KR_CO_CHECK(co_await change_rule(deps, name, change));
-  KR_CO_TRY(const json answer, co_await behind(deps));
+  KR_CO_TRY(json answer, co_await behind(deps));
+  // A name that matches the pattern and no narrower one.
+  std::string example = rule.repositories.front();
+  if (const auto stars = example.find("**"); stars != std::string::npos) example.replace(stars, 2, "*/*/*/*");
+  for (const std::string& permission : rule.may) {
+    const auto verb = access::verb_of(permission);
+    const auto still =
+        verb ? deps->gate->explain(access::escape_name(rule.to.front()), *verb, example) : access::Explanation{};
+    if (still.is_allowed) answer["remains"].push_back(fmt::format("{} is still {}", permission, still.lines.back()));
+  }
   co_return co_await say(exchange, answer);
 }
 
@@ -197,7 +262,8 @@ json list_of(const Directory& directory) {
 }
 
 net::Task<void> list(http::Exchange& exchange, Shared deps) {
-  if (asked(exchange, "scope") == "node") co_return co_await say(exchange, {{"state", deps->gate->shared_state()}});
+  if (asked(exchange, "scope") == "node")
+    co_return co_await say(exchange, {{"state", deps->gate->shared_state()}, {"revocations", true}});
   KR_CO_TRY(const Directory::Settings settings, co_await settings_of(deps));
   co_return co_await say(exchange, list_of(Directory::of(settings)));
 }
@@ -235,6 +301,8 @@ void add_rights_routes(http::Router& router, RightsDeps deps) {
   using enum http::Method;
   add(kGet, "/rights", list);
   add(kGet, "/rights/explain", explain);
+  add(kGet, "/rights/revocations", list_revocations);
+  add(kPut, "/rights/revocations", revoke_certificate);
   add(kPut, "/rights/users", put_user);
   add(kDelete, "/rights/users", delete_user);
   add(kPut, "/rights/groups", [](http::Exchange& exchange, Shared all) { return change_group(exchange, all, true); });

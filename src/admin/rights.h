@@ -6,9 +6,11 @@
 //   PUT    /rights/users?name=alice    its bcrypt hash is the body. DELETE: with his groups and rules
 //   PUT    /rights/groups?name=team-a&who=user:alice                                 DELETE: the same
 //   PUT    /rights/rules?to=user:alice&repositories=team-a/**&may=pull,push          DELETE: the same, or without `may`
+//   PUT    /rights/revocations?name=agent/app1, or ?key=<SHA-256>     GET: {"keys", "names": {name: Unix time}}
 //   GET    /rights/explain?as=user:alice&repository=team-a/app&verb=push             {"allowed", "lines"}
 //
 // A change is answered once all nodes go by it, or five seconds later: {"behind": [nodes that did not say so]}.
+// "remains" lists what still grants access that the change was meant to remove.
 // Threads: handlers run on any loop. What Deps points to outlives the server.
 
 #include <functional>

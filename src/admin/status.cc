@@ -27,6 +27,8 @@ net::Task<std::string> fetch(const StatusDeps& deps, std::string label) {
   http::ClientRequest request = request_for(label, *address, "/status?scope=node", std::chrono::seconds(1));
   KR_CO_TRY(http::ClientResponse response, co_await deps.client->send(std::move(request)));
   KR_CO_TRY(std::string body, co_await response.read_all(kAnswerBytesMax));
+  // The relaying node's own failure to connect.
+  if (response.status == 503 && address->by_way) co_return fail(Code::kUnavailable, "{:.200}", body);
   if (response.status != 200) co_return std::unexpected(http::error_from(response.status, body, "status"));
   co_return body;
 }

@@ -73,6 +73,8 @@ struct Condition {
   std::vector<remotes::RemoteState> remotes = {};
   std::vector<std::string> conflicts = {};  // pushes that another cluster's replaced lately
   std::string certificate = {};             // what is wrong with it; empty: nothing
+  std::string users_file = {};              // why access.htpasswd cannot be used
+  std::string audit_log = {};               // why the audit log cannot be written
   std::string open_peers = {};              // kOpenPeers; empty: pieces go to those who may have them
   std::vector<std::string> foreign_backends = {};  // sentences: why collected blobs stay there
 };

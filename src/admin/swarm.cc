@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "http/client.h"
+#include "http/errors.h"
 #include "src/admin/ask_node.h"
 #include "src/net/deadline.h"
 #include "src/net/parallel.h"
@@ -39,8 +40,10 @@ net::Task<json> ask_agent(http::Client& client, AgentSeen agent) {
   request.host = agent.address;
   request.port = agent.port;
   request.target = "/x/swarm";
+  request.servers = net::Servers::kNamedOrAgents;
   KR_CO_TRY(auto response, co_await client.send(std::move(request)));
   KR_CO_TRY(const std::string body, co_await response.read_all(kAnswerBytesMax));
+  if (response.status != 200) co_return std::unexpected(http::error_from(response.status, body, "agent"));
   co_return host_of(agent.name, body);
 }
 

@@ -13,6 +13,7 @@
 #include "src/agent/aliases.h"
 #include "src/agent/api.h"
 #include "src/agent/blobs.h"
+#include "src/agent/client_guard.h"
 #include "src/agent/cluster.h"
 #include "src/agent/condition.h"
 #include "src/agent/known_nodes.h"
@@ -22,6 +23,7 @@
 #include "src/agent/referrers.h"
 #include "src/agent/scheduler_config.h"
 #include "src/agent/storage.h"
+#include "src/agent/trust_follower.h"
 #include "src/base/log.h"
 #include "src/base/metrics.h"
 #include "src/base/rng.h"
@@ -68,6 +70,7 @@ constexpr const char* kTagsName = "_tags";  // in the cache's folder, beside sto
 constexpr const char* kReferrersName = "_referrers";
 constexpr const char* kAliasesName = "_sha512";
 constexpr const char* kPeerAccessName = "_access";
+constexpr const char* kTrustName = "_trust";
 
 Result<std::unique_ptr<Hosts>> hosts_of(const config::AgentConfig::Hosts& own, const config::Cluster& cluster, std::uint16_t port, const Hosts::FailuresPtr& failures,
                                         const std::shared_ptr<KnownNodes>& known) {
@@ -98,15 +101,6 @@ Result<ClusterHosts> cluster_hosts(const config::AgentConfig& config) {
   if (hosts.trackers->empty() || hosts.build_indexes->empty())
     return fail(Code::kInvalidArgument, "no cluster is configured for the agent; set cluster.hosts to one or more nodes, for example [10.0.0.1, 10.0.0.2]");
   return hosts;
-}
-
-http::Limits limits_of(const config::Http& config) {
-  http::Limits limits;
-  limits.connections_max = config.connections_max;
-  limits.header_bytes = config.header_bytes;
-  limits.header_timeout = config.header_timeout;
-  limits.idle_timeout = config.idle_timeout;
-  return limits;
 }
 
 /// Two hosts with one id would be one peer to the others, which then refuse the second. So it is made from the address only where no
@@ -158,6 +152,7 @@ class Running final : public Agent {
         referrers_(cluster_, pool, std::filesystem::path(config_.cache_dir()) / kReferrersName),
         aliases_(cluster_, pool, std::filesystem::path(config_.cache_dir()) / kAliasesName),
         peer_access_(std::filesystem::path(config_.cache_dir()) / kPeerAccessName, config_.p2p.grace),
+        trust_follower_(certificates_->trust(), cluster_, pool, std::filesystem::path(config_.cache_dir()) / kTrustName),
         neighbours_(cluster_, peer_access_),
         admission_(certificates_, [this] { return peer_access_.rule(cluster_.heard(), system_clock().monotonic()); }),
         options_(peer_options(config_, *own_, admission_, certificates_)),
@@ -176,19 +171,26 @@ class Running final : public Agent {
     Api api{&blobs_, &condition_, &tags_, &scheduler_, config_.scheduler.probe_timeout, {}};
     api.preload = [this](QualifiedTag tag, std::string runtime, std::string ns) { return preload(std::move(tag), std::move(runtime), std::move(ns)); };
 
+    const auto is_cached = [this](const Digest& digest) { return storage_->cached_bytes(digest).has_value(); };
+    const auto guard = std::make_shared<ClientGuard>(config_.agent, ClientGuard::Deps{cluster_, *certificates_, peer_access_, named_blobs_, aliases_, is_cached});
+    const auto security = http::Security{.certificates = certificates_, .guard = guard, .plain_from = guard->trusted_networks()};
+    const auto limits = http::limits_of(config_.http);
     http::Router registry_routes;
+    add_token_route(registry_routes, *guard);
     registry::add_routes(registry_routes, {&blobs_, nullptr, &blobs_, &blobs_, &referrers_, &aliases_}, registry::Mode::kPullOnly);
     add_health(registry_routes, api);
-    registry_ = std::make_unique<http::Server>(loops_, pool_, std::move(registry_routes), limits_of(config_.http), write_error, "agent_registry", http::Security{.certificates = certificates_});
+    registry_ = std::make_unique<http::Server>(loops_, pool_, std::move(registry_routes), limits, write_error, "agent_registry", security);
     KR_CHECK(registry_->listen(own_->listen(), config_.agent.registry_port));
     http::Router api_routes;
+    add_token_route(api_routes, *guard);
     add_routes(api_routes, api);
-    api_ = std::make_unique<http::Server>(loops_, pool_, std::move(api_routes), limits_of(config_.http), write_error, "agent_api", http::Security{.certificates = certificates_});
+    api_ = std::make_unique<http::Server>(loops_, pool_, std::move(api_routes), limits, write_error, "agent_api", security);
     KR_CHECK(api_->listen(own_->listen(), config_.agent.server_port));
     scope_.spawn("agent.announce", announce_loop());
     scope_.spawn("agent.own_address", own_->watch(own_->told(), [this](net::ToldAddress told) { return move(std::move(told)); }));
     scope_.spawn("agent.clean", clean_loop());
     scope_.spawn("agent.certificates", certificates_->watch(pool_));
+    scope_.spawn("agent.trust", trust_follower_.run(peer_access_));
     scope_.spawn("agent.presence", presence_loop());
     const Ports bound = ports();
     log::info("agent.started", "host={} told={} registry={} peer={} server={} peer_id={}", config_.agent.host, options_.host.empty() ? "unknown" : options_.host,
@@ -353,6 +355,7 @@ class Running final : public Agent {
   Referrers referrers_;
   Aliases aliases_;
   PeerAccess peer_access_;
+  TrustFollower trust_follower_;
   Neighbours neighbours_;
   const p2p::Admission admission_;
   p2p::SchedulerOptions options_;  // host and peer_id change on the loop of scope_

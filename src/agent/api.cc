@@ -15,6 +15,9 @@ namespace kraken::agent {
 
 namespace {
 
+using http::Need;
+using http::Verb;
+
 constexpr std::size_t kConfigBytesMax = 64 * 1024;
 constexpr std::uint64_t kBufferBytes = 256 * 1024;
 
@@ -163,32 +166,32 @@ net::Task<void> get_metrics(Api api, http::Exchange& exchange) {
 }
 
 /// Every method of the pattern but `method` is as if the path were not there.
-void add(http::Router& router, http::Method method, const std::string& pattern, http::Handler handler) {
+void add(http::Router& router, http::Method method, const std::string& pattern, http::Need need, http::Handler handler) {
   using enum http::Method;
   for (const http::Method other : {kGet, kHead, kPost, kPut, kPatch, kDelete})
-    router.add(other, pattern, other == method ? handler : http::Handler(not_here));
+    router.add(other, pattern, need, other == method ? handler : http::Handler(not_here));
 }
 
 }  // namespace
 
 void add_health(http::Router& router, Api api) {
-  add(router, http::Method::kGet, "/health", [api](http::Exchange& exchange) { return get_health(api, exchange); });
-  add(router, http::Method::kGet, "/livez", get_livez);
+  add(router, http::Method::kGet, "/health", Need::nothing(), [api](http::Exchange& exchange) { return get_health(api, exchange); });
+  add(router, http::Method::kGet, "/livez", Need::nothing(), get_livez);
   for (const char* path : {"/readiness", "/readyz"})
-    add(router, http::Method::kGet, path, [api](http::Exchange& exchange) { return get_readiness(api, exchange); });
+    add(router, http::Method::kGet, path, Need::nothing(), [api](http::Exchange& exchange) { return get_readiness(api, exchange); });
 }
 
 void add_routes(http::Router& router, Api api) {
   using enum http::Method;
   add_health(router, api);
-  add(router, kGet, "/tags/<tag>", [api](http::Exchange& exchange) { return get_tag(api, exchange); });
-  add(router, kGet, "/namespace/<ns>/blobs/<digest>", [api](http::Exchange& exchange) { return get_blob(api, exchange); });
-  add(router, kDelete, "/blobs/<digest>", [api](http::Exchange& exchange) { return delete_blob(api, exchange); });
-  add(router, kGet, "/preload/tags/<tag>", [api](http::Exchange& exchange) { return get_preload(api, exchange); });
-  add(router, kPatch, "/x/config/scheduler", [api](http::Exchange& exchange) { return patch_scheduler(api, exchange); });
-  add(router, kGet, "/x/blacklist", [api](http::Exchange& exchange) { return get_blacklist(api, exchange); });
-  add(router, kGet, "/x/swarm", [api](http::Exchange& exchange) { return get_swarm(api, exchange); });
-  add(router, kGet, "/metrics", [api](http::Exchange& exchange) { return get_metrics(api, exchange); });
+  add(router, kGet, "/tags/<tag>", Need::right(Verb::kPull), [api](http::Exchange& exchange) { return get_tag(api, exchange); });
+  add(router, kGet, "/namespace/<ns>/blobs/<digest>", Need::right(Verb::kPull), [api](http::Exchange& exchange) { return get_blob(api, exchange); });
+  add(router, kDelete, "/blobs/<digest>", Need::a_node(), [api](http::Exchange& exchange) { return delete_blob(api, exchange); });
+  add(router, kGet, "/preload/tags/<tag>", Need::a_node(), [api](http::Exchange& exchange) { return get_preload(api, exchange); });
+  add(router, kPatch, "/x/config/scheduler", Need::a_node(), [api](http::Exchange& exchange) { return patch_scheduler(api, exchange); });
+  add(router, kGet, "/x/blacklist", Need::a_node(), [api](http::Exchange& exchange) { return get_blacklist(api, exchange); });
+  add(router, kGet, "/x/swarm", Need::a_node(), [api](http::Exchange& exchange) { return get_swarm(api, exchange); });
+  add(router, kGet, "/metrics", Need::a_monitor(), [api](http::Exchange& exchange) { return get_metrics(api, exchange); });
 }
 
 }  // namespace kraken::agent

@@ -34,6 +34,7 @@ constexpr Duration kJoinMax = 10min;
 constexpr Duration kPauseMin = 1s;
 constexpr Duration kPauseMax = 30s;
 constexpr Duration kLookEvery = 1min;
+constexpr Duration kCompareEvery = 5min;  // with the cluster's CAs
 constexpr Duration kRenewalPauseMax = 1h;
 constexpr std::size_t kAnswerBytesMax = 1 << 20;
 constexpr std::string_view kAgentsAuthority = "/agents-ca";
@@ -113,6 +114,10 @@ net::Task<void> Joining::join_at(net::HostPort node) {
   const std::string name = config::host_with_port(node.host, node.port);
   const net::PemFile authority{.path = "the CA certificate of " + name, .text = text_at(shown, "authority")};
   KR_CO_TRY(const auto facts, net::read_certificates(authority));
+  // The fingerprint covers one certificate, and all of them would be trusted.
+  if (facts.size() != 1)
+    co_return fail(Code::kDenied, "{} presented {} CA certificates instead of one, so no secret was sent", name,
+                   facts.size());
   const std::string& fingerprint = facts.front().fingerprint;
   if (options_.token && options_.token->authority != fingerprint)
     co_return fail(
@@ -124,7 +129,7 @@ net::Task<void> Joining::join_at(net::HostPort node) {
 
   KR_CO_TRY(const net::PemFile own, co_await key());
   KR_CO_TRY(const std::string request, net::ask_for_certificate(own));
-  json body{{"request", request}, {"label", options_.label}};
+  json body{{"request", request}, {"label", options_.label}, {"addresses", options_.addresses}};
   std::string expected;
   if (options_.token) {
     body["token"] = options_.token->id;
@@ -146,7 +151,7 @@ net::Task<void> Joining::join_at(net::HostPort node) {
   co_return co_await take(answer, {authority});
 }
 
-net::Task<void> Joining::renew_at(net::HostPort node) {
+net::Task<net::TlsFiles> Joining::own_files() {
   const auto read = [this]() -> Result<net::TlsFiles> {
     const path folder(options_.folder);
     net::TlsFiles own;
@@ -156,11 +161,36 @@ net::Task<void> Joining::renew_at(net::HostPort node) {
     own.authorities.push_back(std::move(authority));
     return own;
   };
-  KR_CO_TRY(const net::TlsFiles own, co_await pool_.run(read));
+  return pool_.run(read);
+}
+
+/// Whether a renewal would bring other CAs, or a server certificate in place of an earlier release's.
+net::Task<bool> Joining::is_outdated() {
+  KR_CO_TRY(const net::TlsFiles own, co_await own_files());
+  KR_CO_TRY(const auto chain, net::read_certificates(own.certificate));
+  KR_CO_TRY(const auto tls, net::TlsClient::make(own, false, config::kNodesName));
+  KR_CO_TRY(const auto nodes,
+            co_await pool_.run([this]() -> Result<std::vector<net::HostPort>> { return options_.nodes(); }));
+  for (const net::HostPort& node : nodes) {
+    const auto current = co_await ask(node, {}, tls);
+    if (!current && current.error().code == Code::kCancelled) co_return std::unexpected(current.error());
+    if (!current || text_at(*current, "issuer").empty()) continue;
+    co_return text_at(*current, "issuer") != chain.back().fingerprint ||
+        text_at(*current, "authorities") != own.authorities.front().text ||
+        !net::names_host(own.certificate, config::kAgentsName);
+  }
+  co_return false;
+}
+
+net::Task<void> Joining::renew_at(net::HostPort node) {
+  KR_CO_TRY(const net::TlsFiles own, co_await own_files());
   KR_CO_TRY(const auto tls, net::TlsClient::make(own, false, config::kNodesName));
   KR_CO_TRY(const std::string request, net::ask_for_certificate(own.key));
   KR_CO_TRY(const std::string signature, net::sign(own, request));
-  const json body{{"request", request}, {"certificate", own.certificate.text}, {"signature", base64(signature)}};
+  const json body{{"request", request},
+                  {"certificate", own.certificate.text},
+                  {"signature", base64(signature)},
+                  {"addresses", options_.addresses}};
   KR_CO_TRY(const json answer, co_await ask(node, body.dump(), tls));
   co_return co_await take(answer, own.authorities);
 }
@@ -239,12 +269,20 @@ net::Task<void> Joining::keep(std::function<void()> taken) {
   };
   Duration pause = kPauseMin;
   Duration after_failure = kLookEvery;
+  MonotonicTime next_comparison = system_clock().monotonic();
   for (;;) {
     KR_CO_CHECK(co_await net::sleep_for(pause));
     pause = kLookEvery;
     KR_CO_TRY(const Held held, co_await this->held());
     const WallTime now = system_clock().wall();
-    if (!held.is_joined || std::chrono::duration<double>(now - held.from) < (held.until - held.from) * share) continue;
+    if (!held.is_joined) continue;
+    if (std::chrono::duration<double>(now - held.from) < (held.until - held.from) * share) {
+      if (system_clock().monotonic() < next_comparison) continue;
+      next_comparison = system_clock().monotonic() + kCompareEvery;
+      const auto outdated = co_await is_outdated();
+      if (!outdated && outdated.error().code == Code::kCancelled) co_return std::unexpected(outdated.error());
+      if (!outdated.value_or(false)) continue;
+    }
     const auto renewed = co_await renew(held.lives(now));
     if (renewed) {
       log::info("agent.certificate_renewed", "label={}", options_.label);

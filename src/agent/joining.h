@@ -27,7 +27,8 @@ class Joining {
     std::string folder;                                 // tls.dir: agent.key, agent.crt, ca.crt
     std::string label;                                  // the name that the cluster is to know this host by
     std::optional<JoinToken> token;
-    std::string shared_secret;  // "": none
+    std::string shared_secret;                // "": none
+    std::vector<std::string> addresses = {};  // to be included in the certificate
   };
   /// `pool` outlives it.
   Joining(Options options, net::FilePool& pool) : options_(std::move(options)), pool_(pool) {}
@@ -35,8 +36,9 @@ class Joining {
   /// Until there is a certificate in the folder that has not ended. Nodes that do not answer are asked again, for ten
   /// minutes. kDenied, kInvalidArgument, kUnsupported: in vain, with the sentence for the user.
   net::Task<void> join();
-  /// Has the certificate made anew at two thirds of its life, or joins again where it has ended, until it is cancelled;
-  /// `taken` hears of each new one, on a thread that may block. What was made by hand is left alone.
+  /// Has the certificate made anew at two thirds of its life or when the cluster's CAs change, or joins again where it
+  /// has ended, until it is cancelled; `taken` hears of each new one, on a thread that may block. What was made by hand
+  /// is left alone.
   net::Task<void> keep(std::function<void()> taken);
 
  private:
@@ -48,6 +50,8 @@ class Joining {
   net::Task<void> join_at(net::HostPort node);
   net::Task<void> renew_at(net::HostPort node);
   net::Task<net::PemFile> key();
+  net::Task<net::TlsFiles> own_files();
+  net::Task<bool> is_outdated();
   net::Task<void> take(const nlohmann::json& answer, std::vector<net::PemFile> trusted);
   net::Task<nlohmann::json> ask(net::HostPort node, std::string body, std::shared_ptr<const net::TlsClient> tls);
 

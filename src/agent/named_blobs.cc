@@ -5,7 +5,7 @@
 namespace kraken::agent {
 namespace {
 
-constexpr std::chrono::hours kFresh{1};  // as long as a capability lasts
+constexpr std::chrono::minutes kFresh{1};
 constexpr Duration kPatience = std::chrono::seconds(30);
 constexpr Duration kGlance = std::chrono::seconds(1);  // where an older answer will do
 
@@ -13,24 +13,29 @@ constexpr Duration kGlance = std::chrono::seconds(1);  // where an older answer 
 
 net::Task<void> NamedBlobs::check(std::string repository, Digest digest) {
   if (!is_on_) co_return Result<>{};
+  const auto confirmed = co_await confirm(std::move(repository), digest, Unconfirmed::kRefuse);
+  co_return !confirmed && confirmed.error().code == Code::kPending ? Result<>{} : confirmed;
+}
+
+net::Task<void> NamedBlobs::confirm(std::string repository, Digest digest, Unconfirmed unconfirmed) {
   const WallTime now = system_clock().wall();
   std::string name(Digest::of(fmt::format("{}@{}", repository, digest.str())).raw());
-  const auto said = said_.find(name, now);
-  if (said && now < *said + kFresh) co_return Result<>{};
-  // A node answers this also where the blob is still on its way.
-  const auto metainfo =
-      co_await net::with_deadline(said ? kGlance : kPatience, cluster_.metainfo_now(std::move(repository), digest));
-  if (metainfo) {
-    said_.add(std::move(name), now, now + kFresh + std::chrono::duration_cast<WallTime::duration>(grace_), now);
-    co_return Result<>{};
+  const auto last = verdicts_.find(name, now);
+  if (last && last->outcome && now < last->given + kFresh) co_return Result<>{};
+
+  const bool has_fallback = (last && last->outcome) || unconfirmed == Unconfirmed::kServe;
+  const auto metainfo = co_await net::with_deadline(has_fallback ? kGlance : kPatience,
+                                                    cluster_.metainfo_now(std::move(repository), digest));
+  if (metainfo && !*metainfo) co_return fail(Code::kPending, "{} is being fetched from a backend", digest.str());
+  const Result<> outcome = metainfo ? Result<>{} : std::unexpected(metainfo.error());
+  if (!outcome && (outcome.error().code == Code::kUnavailable || outcome.error().code == Code::kDeadlineExceeded)) {
+    if (last) co_return last->outcome;
+    if (has_fallback) co_return Result<>{};
+    co_return fail(Code::kUnavailable, "{}", outcome.error().detail);
   }
-  const Code code = metainfo.error().code;
-  if (code == Code::kUnavailable || code == Code::kDeadlineExceeded) {
-    if (said) co_return Result<>{};
-    co_return fail(Code::kUnavailable, "{}", metainfo.error().detail);
-  }
-  said_.add(std::move(name), now, now, now);  // it no longer counts
-  co_return std::unexpected(metainfo.error());
+  verdicts_.add(std::move(name), {now, outcome}, now + kFresh + std::chrono::duration_cast<WallTime::duration>(grace_),
+                now);
+  co_return outcome;
 }
 
 }  // namespace kraken::agent

@@ -1,9 +1,7 @@
 #pragma once
-// Whether this agent answers with a blob by a repository's name, where `agent.access` is `repository`. Its cache knows
-// digests alone, and would give a blob by the name of any repository.
-//
-// A node says it: as long as it lets this agent pull the blob there, which is asked again after an hour. While no node
-// answers, what was said last counts for p2p.grace longer; it is not kept across restarts. Threads: any loop.
+// Whether a blob may be served under a repository's name. The cache knows only digests, so a node is asked, and asked
+// again after a minute. While no node responds, its last verdict holds for p2p.grace, or until the agent restarts.
+// Threads: any loop.
 
 #include <string>
 
@@ -14,19 +12,30 @@ namespace kraken::agent {
 
 class NamedBlobs {
  public:
-  /// `is_on`: whether the name counts at all. The cluster outlives it.
+  /// `is_on`: `agent.access` is `repository`. The cluster outlives it.
   NamedBlobs(Cluster& cluster, bool is_on, Duration grace) : cluster_(cluster), is_on_(is_on), grace_(grace) {}
 
-  /// kNotFound: the repository does not have it. kDenied. kUnavailable: no node answers, and none has said it lately.
+  /// What to do with a name that no node has confirmed or refused, if none responds.
+  enum class Unconfirmed : std::uint8_t { kRefuse, kServe };
+
+  /// kNotFound: the repository does not have the blob. kDenied: this agent may not pull it. kUnavailable.
+  /// kPending: the cluster is still asking a backend.
+  net::Task<void> confirm(std::string repository, Digest digest, Unconfirmed unconfirmed);
+  /// `confirm`, if `is_on`. A pending blob passes.
   net::Task<void> check(std::string repository, Digest digest);
 
  private:
   static constexpr std::size_t kMost = 100'000;
 
+  struct Verdict {
+    WallTime given;
+    Result<> outcome;
+  };
+
   Cluster& cluster_;
   const bool is_on_;
   const Duration grace_;
-  Remembered<WallTime> said_{kMost};  // when a node did, by the hash of both names
+  Remembered<Verdict> verdicts_{kMost};  // by the hash of both names
 };
 
 }  // namespace kraken::agent

@@ -19,9 +19,9 @@ PeerAccess::Word PeerAccess::word_of(std::string_view text) {
 }
 
 PeerAccess::PeerAccess(std::filesystem::path file, Duration grace)
-    : file_(std::move(file)),
-      grace_(std::chrono::duration_cast<std::chrono::seconds>(grace)),
-      word_(word_of(file::read_all(file_, kFileBytesMax).value_or(""))) {}
+    : file_(std::move(file)), grace_(std::chrono::duration_cast<std::chrono::seconds>(grace)), word_(Word::kUnknown) {
+  if (const auto text = file::read_all(file_, kFileBytesMax)) word_ = word_of(*text);
+}
 
 Result<> PeerAccess::learn(std::string_view answer) {
   const auto said = nlohmann::json::parse(answer, nullptr, false);

@@ -25,13 +25,15 @@ class PeerAccess {
   Result<> learn(std::string_view answer);
 
   /// Whether the cluster asks who comes. Otherwise everything is as if there were no rights.
-  bool has_rights() const { return word_ != Word::kNone; }
+  bool has_rights() const { return word_ == Word::kOn || word_ == Word::kOff; }
+  /// Whether a node has ever told this agent.
+  bool is_known() const { return word_ != Word::kUnknown; }
   /// `heard`: when a node last answered anything. Nobody can get a fresh capability while none does, so those that have
   /// ended stay good for the grace.
   p2p::Admission::Rule rule(MonotonicTime heard, MonotonicTime now) const;
 
  private:
-  enum class Word : std::uint8_t { kNone, kOff, kOn };
+  enum class Word : std::uint8_t { kUnknown, kNone, kOff, kOn };
   static Word word_of(std::string_view text);
 
   const std::filesystem::path file_;

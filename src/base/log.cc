@@ -18,6 +18,7 @@
 #include <utility>
 
 #include "src/base/metrics.h"
+#include "src/base/printable.h"
 
 namespace kraken::log {
 namespace {
@@ -200,13 +201,13 @@ void write(Level level, std::string_view event, std::string_view fields) {
   const Target& to = target();
   if (to.format == Format::kJson) {
     const auto quoted = [](std::string_view text) {
-      return nlohmann::json(text).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+      return nlohmann::json(text).dump(-1, ' ', true, nlohmann::json::error_handler_t::replace);
     };
     to.json->log(translate(level), "\"process\":{},\"event\":{},\"fields\":{}", quoted(to.process), quoted(event),
                  quoted(fields));
     return;
   }
-  to.console->log(translate(level), "{} {} {}", to.process, event, fields);
+  to.console->log(translate(level), "{} {} {}", to.process, event, printable(fields));
 }
 
 void flush() noexcept {

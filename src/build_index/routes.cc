@@ -8,6 +8,7 @@
 #include "http/router.h"
 #include "http/url.h"
 #include "src/build_index/listing.h"
+#include "src/core/json_shape.h"
 #include "src/registry/answers.h"
 
 namespace kraken::build_index {
@@ -255,8 +256,7 @@ net::Task<> Handlers::replicate(http::Exchange& exchange) {
 
 /// What a stock neighbour sends after a put of its own. The delay staggers stock's write-backs; here one task does it.
 Result<> check_duplicate(const std::string& body) {
-  const auto json = nlohmann::json::parse(body, nullptr, false);
-  if (json.is_discarded() || !json.is_object()) return fail(Code::kInvalidArgument, "decode body: not a JSON object");
+  if (!is_json_object(body)) return fail(Code::kInvalidArgument, "decode body: not a JSON object");
   return {};
 }
 

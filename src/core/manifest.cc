@@ -5,34 +5,16 @@
 
 #include <nlohmann/json.hpp>
 
+#include "src/core/json_shape.h"
+
 namespace kraken {
 namespace {
 
 using nlohmann::json;
 
-constexpr int kDepthMax = 64;
+constexpr std::size_t kDepthMax = 64;  // copying or printing JSON recurses
 
 std::unexpected<Error> bad(std::string_view why) { return fail(Code::kInvalidArgument, "manifest: {}", why); }
-
-/// Hostile nesting would exhaust the stack of the parser: count brackets outside strings first.
-bool too_deep(std::string_view body) {
-  int depth = 0;
-  bool in_string = false;
-  for (std::size_t i = 0; i < body.size(); ++i) {
-    const char c = body[i];
-    if (in_string) {
-      if (c == '\\') ++i;
-      if (c == '"') in_string = false;
-    } else if (c == '"') {
-      in_string = true;
-    } else if (c == '{' || c == '[') {
-      if (++depth > kDepthMax) return true;
-    } else if (c == '}' || c == ']') {
-      --depth;
-    }
-  }
-  return false;
-}
 
 bool is_foreign(const json& object, std::string_view media_type) {
   return media_type.find(".foreign.") != std::string_view::npos || media_type.find(".nondistributable.") != std::string_view::npos ||
@@ -93,7 +75,7 @@ bool Manifest::is_index_type(std::string_view type) { return type == media_type:
 
 Result<Manifest> Manifest::parse(std::string_view body, std::string_view content_type) {
   if (body.size() > kManifestBytesMax) return fail(Code::kTooLarge, "manifest: more than {} bytes", kManifestBytesMax);
-  if (too_deep(body)) return bad(fmt::format("nested more than {} levels deep", kDepthMax));
+  if (json_shape(body).depth > kDepthMax) return bad(fmt::format("nested more than {} levels deep", kDepthMax));
   const json document = json::parse(body, nullptr, false);
   if (document.is_discarded()) return bad("not JSON");
   if (!document.is_object()) return bad("not a JSON object");

@@ -38,7 +38,19 @@ std::string about_its_end(WallTime from, WallTime until, WallTime now) {
   return fmt::format("expires in {:.0f} days", left.count());
 }
 
-Certificates::Certificates(config::Tls tls) : tls_(std::move(tls)) {}
+config::Tls cluster_files(config::Tls tls, const std::string& role) {
+  const auto has_identity = [](const std::string& path) {
+    const auto facts = read_certificates(PemFile::read(path).value_or(PemFile{}));
+    return facts && !facts->front().identity.empty();
+  };
+  if (role == "node" && !tls.dir.empty() && !tls.server.cert.path.empty() && !has_identity(tls.server.cert.path) &&
+      has_identity(tls.dir + "/node.crt"))
+    tls.server = {.disabled = tls.server.disabled, .cert = {}, .key = {}, .passphrase = {}};
+  return tls.with_files_of(role);
+}
+
+Certificates::Certificates(config::Tls tls, config::Tls::End external)
+    : tls_(std::move(tls)), external_(std::move(external)) {}
 
 Result<Certificates::Files> Certificates::read() const {
   std::vector<PemFile> authorities;
@@ -49,11 +61,14 @@ Result<Certificates::Files> Certificates::read() const {
   Files files;
   KR_TRY(files.server, read_end(tls_.server, authorities));
   KR_TRY(files.client, read_end(tls_.client, authorities));
+  KR_TRY(files.external, read_end(external_, {}));
   return files;
 }
 
 Result<std::shared_ptr<Certificates>> Certificates::open(const config::Tls& tls, const std::string& role) {
-  std::shared_ptr<Certificates> out(new Certificates(tls.with_files_of(role)));
+  const config::Tls own = cluster_files(tls, role);
+  const bool has_external = !tls.server.cert.path.empty() && tls.server.cert.path != own.server.cert.path;
+  std::shared_ptr<Certificates> out(new Certificates(own, has_external ? tls.server : config::Tls::End{}));
   if (!has_files(out->tls_)) return out;
   if (const auto looked = out->look(); !looked) {
     if (!tls.server.disabled) return std::unexpected(Error(looked.error()).within("tls"));
@@ -84,14 +99,17 @@ Result<> Certificates::look() {
 /// REQUIRES: mutex_ is held.
 Result<> Certificates::take(const Files& files) {
   std::shared_ptr<const TlsClient> client;
+  std::shared_ptr<const TlsClient> agent_client;
   if (!tls_.client.disabled) {
     // Whoever has a folder of the cluster's own trusts its authority alone.
-    KR_TRY(client, TlsClient::make(files.client, tls_.dir.empty(), tls_.name));
+    KR_TRY(client, TlsClient::make(files.client, tls_.dir.empty(), tls_.name, trust_));
+    KR_TRY(agent_client, TlsClient::make(files.client, tls_.dir.empty(), tls_.name, trust_, Servers::kNamedOrAgents));
   }
   if (!files.server.certificate.path.empty()) {
     KR_TRY(const auto facts, read_certificates(files.server.certificate));
-    KR_TRY(auto peer_client, TlsClient::make(files.server, false, ""));
-    KR_TRY(server_, TlsServer::make(files.server));
+    KR_TRY(auto peer_client, TlsClient::make(files.server, false, "", trust_, Servers::kNamedOrAgents));
+    KR_TRY(server_, TlsServer::make(files.server, trust_, files.external));
+    if (const auto external = read_certificates(files.external.certificate)) external_facts_ = external->front();
     peer_client_ = std::move(peer_client);
     files_ = files.server;
     from_ = facts.front().from;
@@ -103,6 +121,8 @@ Result<> Certificates::take(const Files& files) {
               facts.front().fingerprint, Days(until_ - system_clock().wall()).count());
   }
   client_ = std::move(client);
+  agent_client_ = std::move(agent_client);
+  trust_->set_authorities(files.server.authorities);
   return {};
 }
 
@@ -127,9 +147,9 @@ std::shared_ptr<const TlsServer> Certificates::server() const {
   return server_;
 }
 
-std::shared_ptr<const TlsClient> Certificates::client() const {
+std::shared_ptr<const TlsClient> Certificates::client(Servers servers) const {
   const std::scoped_lock lock(mutex_);
-  return client_;
+  return servers == Servers::kNamed ? client_ : agent_client_;
 }
 
 std::shared_ptr<const TlsClient> Certificates::peer_client() const {
@@ -156,6 +176,10 @@ std::string Certificates::problem() const {
   const std::scoped_lock lock(mutex_);
   if (!error_.empty()) return fmt::format("tls: {}", error_);
   if (server_ == nullptr) return {};
+  if (external_facts_) {
+    const std::string expiry = about_its_end(external_facts_->from, external_facts_->until, system_clock().wall());
+    if (!expiry.empty()) return fmt::format("the certificate {} {}; renew it with its CA", external_.cert.path, expiry);
+  }
   const std::string end = about_its_end(from_, until_, system_clock().wall());
   if (end.empty()) return {};
   return fmt::format("the certificate {} {}; renew it with `kraken cert issue --replace`", tls_.server.cert.path, end);

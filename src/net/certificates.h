@@ -1,6 +1,6 @@
 #pragma once
-// The certificate, key and authorities of a process, as its connections use them. They are read again while it runs: a
-// connection keeps what it began with. Threads: any.
+// The certificate, key and authorities of a process, as its connections use them. They are read again while it runs.
+// Threads: any.
 
 #include <memory>
 #include <mutex>
@@ -9,7 +9,7 @@
 #include "config/tls.h"
 #include "src/base/clock.h"
 #include "src/net/task.h"
-#include "src/net/tls.h"
+#include "src/net/trust.h"
 
 namespace kraken::metrics {
 class Gauge;
@@ -28,12 +28,14 @@ class Certificates {
   /// For a connection that begins now. Null: there is no certificate, and plain connections alone.
   std::shared_ptr<const TlsServer> server() const;
   /// For who is dialled within the cluster. Null: plainly, as where there is neither a certificate nor an authority.
-  std::shared_ptr<const TlsClient> client() const;
+  std::shared_ptr<const TlsClient> client(Servers servers = Servers::kNamed) const;
   /// For a peer, which is no server of tls.name: it trusts our authorities alone, and shows what `server` does. Null
   /// where that is.
   std::shared_ptr<const TlsClient> peer_client() const;
   /// Our own in the cluster, "kraken://<cluster>/node/<label>"; "": the certificate has none.
   std::string identity() const;
+  /// Shared by all connections made with these certificates.
+  Trust& trust() const { return *trust_; }
   /// What `server` is made of.
   TlsFiles files() const;
   /// Whether others than this machine may come without TLS.
@@ -51,25 +53,30 @@ class Certificates {
   std::string problem() const;
 
  private:
-  explicit Certificates(config::Tls tls);
+  Certificates(config::Tls tls, config::Tls::End external);
   Result<> look();
   struct Files {
     TlsFiles server;
     TlsFiles client;
+    TlsFiles external;
     friend bool operator==(const Files&, const Files&) = default;
   };
   Result<Files> read() const;
   Result<> take(const Files& files);
   void measure() const;
 
-  const config::Tls tls_;  // with the paths of its folder
+  const config::Tls tls_;            // with the paths of its folder
+  const config::Tls::End external_;  // the certificate for clients outside the cluster, if any
+  const std::shared_ptr<Trust> trust_ = std::make_shared<Trust>();
   mutable std::mutex mutex_;
   Files seen_;  // when they were last tried
   std::string error_;
   std::shared_ptr<const TlsServer> server_;
   TlsFiles files_;  // of server_
   std::shared_ptr<const TlsClient> client_;
+  std::shared_ptr<const TlsClient> agent_client_;
   std::shared_ptr<const TlsClient> peer_client_;
+  std::optional<CertificateFacts> external_facts_;
   std::string identity_;
   WallTime from_;
   WallTime until_;
@@ -78,5 +85,9 @@ class Certificates {
 
 /// "" or when it ended, or will: from a third of its life on, at most thirty days before.
 std::string about_its_end(WallTime from, WallTime until, WallTime now);
+
+/// The files that a process uses within the cluster. If a node has its certificate in tls.dir and one from another CA
+/// in tls.server, these are the former. Blocks.
+config::Tls cluster_files(config::Tls tls, const std::string& role);
 
 }  // namespace kraken::net

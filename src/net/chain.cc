@@ -1,5 +1,6 @@
 #include "src/net/chain.h"
 
+#include <openssl/pem.h>
 #include <openssl/x509v3.h>
 
 #include <algorithm>
@@ -53,6 +54,48 @@ int check_signers(int is_good, X509_STORE_CTX* context) {
     return 0;
   }
   return is_good;
+}
+
+int check_server(int is_good, X509_STORE_CTX* context) {
+  if (check_signers(is_good, context) != 1) return 0;
+  const auto identities = identities_of(X509_STORE_CTX_get_current_cert(context));
+  if (std::ranges::none_of(
+          identities, [](const std::string& one) { return one.ends_with(kAgentsAuthority) && !Identity::parse(one); }))
+    return 1;
+  X509_STORE_CTX_set_error(context, X509_V_ERR_INVALID_PURPOSE);
+  return 0;
+}
+
+int check_server_or_agent(int is_good, X509_STORE_CTX* context) {
+  if (is_good == 1) return check_signers(is_good, context);
+  const int error = X509_STORE_CTX_get_error(context);
+  if (error != X509_V_ERR_HOSTNAME_MISMATCH && error != X509_V_ERR_IP_ADDRESS_MISMATCH &&
+      error != X509_V_ERR_INVALID_PURPOSE)
+    return 0;
+  const auto identities = identities_of(X509_STORE_CTX_get0_cert(context));
+  const auto identity = identities.size() == 1 ? Identity::parse(identities.front()) : std::nullopt;
+  if (!identity || identity->role != "agent") return 0;
+  X509_STORE_CTX_set_error(context, X509_V_OK);
+  return 1;
+}
+
+std::string peer_chain(const SSL* ssl) {
+  void* saved = nullptr;
+  std::size_t saved_bytes = 0;
+  if (SSL_session_reused(ssl) == 1) SSL_SESSION_get0_ticket_appdata(SSL_get_session(ssl), &saved, &saved_bytes);
+  if (saved_bytes > 0) return {static_cast<const char*>(saved), saved_bytes};
+  const Bio out(BIO_new(BIO_s_mem()));
+  if (const X509* const own = SSL_get0_peer_certificate(ssl); own != nullptr) PEM_write_bio_X509(out.get(), own);
+  const STACK_OF(X509)* const chain = SSL_get_peer_cert_chain(ssl);
+  // A server's begins with its own, a client's behind it.
+  for (int i = SSL_is_server(ssl) == 1 ? 0 : 1; i < sk_X509_num(chain); ++i)
+    PEM_write_bio_X509(out.get(), sk_X509_value(chain, i));
+  return taken(out.get());
+}
+
+int save_peer_chain(SSL* ssl, void* /*unused*/) {
+  const std::string chain = peer_chain(ssl);
+  return SSL_SESSION_set1_ticket_appdata(SSL_get_session(ssl), chain.data(), chain.size());
 }
 
 }  // namespace kraken::net::openssl

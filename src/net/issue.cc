@@ -11,7 +11,6 @@
 
 #include "config/host.h"
 #include "config/tls.h"
-#include "src/base/hex.h"
 #include "src/net/chain.h"
 #include "src/net/identity.h"
 #include "src/net/openssl.h"
@@ -26,7 +25,6 @@ using openssl::reason;
 
 namespace {
 
-constexpr Duration kSkew = std::chrono::minutes(5);  // of the clocks of those who look at it
 constexpr int kSerialBytes = 16;
 
 using Extension = std::unique_ptr<X509_EXTENSION, openssl::Release<X509_EXTENSION_free>>;
@@ -58,7 +56,7 @@ Result<Certificate> sign(const Body& body, EVP_PKEY* own, X509* signer, EVP_PKEY
   BN_to_ASN1_INTEGER(number, X509_get_serialNumber(out.get()));
   BN_free(number);
   X509_set_version(out.get(), X509_VERSION_3);
-  ASN1_TIME_set(X509_getm_notBefore(out.get()), std::chrono::system_clock::to_time_t(now - kSkew));
+  ASN1_TIME_set(X509_getm_notBefore(out.get()), std::chrono::system_clock::to_time_t(now - kBackdating));
   ASN1_TIME_set(X509_getm_notAfter(out.get()), std::chrono::system_clock::to_time_t(body.until));
   X509_set_pubkey(out.get(), own);
   X509_NAME* const name = X509_get_subject_name(out.get());
@@ -196,13 +194,14 @@ Result<Issued> issue(const TlsFiles& authority, const CertificateRequest& reques
 Result<Issued> make_agents_authority(const TlsFiles& authority, Duration lifetime, WallTime now) {
   KR_TRY(const Signer signer, signer_in(authority, now));
   const std::string cluster = signer.identity.substr(kClusterScheme.size());
-  // "clientAuth" keeps everybody, not only this cluster's programs, from believing a server that it vouches for.
+  // The name constraint keeps every TLS client from accepting its certificates for the DNS name of a node.
   const Body body{
       .common_name = "agents of " + cluster,
       .until = end_of(signer, lifetime, now),
       .extensions = {{NID_basic_constraints, "critical,CA:TRUE,pathlen:0"},
                      {NID_key_usage, "critical,keyCertSign"},
-                     {NID_ext_key_usage, "clientAuth"},
+                     {NID_ext_key_usage, "serverAuth,clientAuth"},
+                     {NID_name_constraints, fmt::format("permitted;DNS:{}", config::kAgentsName)},
                      {NID_subject_key_identifier, "hash"},
                      {NID_authority_key_identifier, "keyid:always"},
                      {NID_subject_alt_name, fmt::format("URI:{}{}", signer.identity, openssl::kAgentsAuthority)}}};
@@ -232,20 +231,11 @@ Result<std::string> ask_for_certificate(const PemFile& key) {
 
 Result<std::string> key_of_request(const std::string& request) {
   KR_TRY(const Request read, read_request(request));
-  unsigned char* der = nullptr;
-  const int length = i2d_PUBKEY(X509_REQ_get0_pubkey(read.get()), &der);
-  std::array<unsigned char, EVP_MAX_MD_SIZE> sum{};
-  unsigned int bytes = 0;
-  const bool is_good =
-      length > 0 && EVP_Digest(der, static_cast<std::size_t>(length), sum.data(), &bytes, EVP_sha256(), nullptr) == 1;
-  OPENSSL_free(der);
-  if (!is_good) return fail(Code::kInternal, "cannot compute the key fingerprint: {}", reason());
-  return to_hex(std::span(sum).first(bytes));
+  return openssl::key_fingerprint(X509_REQ_get_X509_PUBKEY(read.get()));
 }
 
 Result<std::string> issue_agent(const TlsFiles& agents_authority, const AgentCertificate& wanted, WallTime now) {
   KR_CHECK(check_word("hostname", wanted.label));
-  KR_CHECK(check_word("address", wanted.address));
   KR_TRY(const Request request, read_request(wanted.request));
   KR_TRY(const Signer signer, signer_in(agents_authority, now));
   if (!signer.identity.ends_with(openssl::kAgentsAuthority))
@@ -253,15 +243,20 @@ Result<std::string> issue_agent(const TlsFiles& agents_authority, const AgentCer
                 "{} is not an agent CA certificate; create one with `kraken cert issue agents-ca`",
                 agents_authority.certificate.path);
   const std::string cluster = signer.identity.substr(0, signer.identity.size() - openssl::kAgentsAuthority.size());
+  // Without a DNS name, clients would match the host name against the common name, which the agent chooses.
+  std::string names = fmt::format("URI:{}/agent/{},DNS:{}", cluster, wanted.label, config::kAgentsName);
+  for (const std::string& address : wanted.addresses) {
+    KR_CHECK(check_word("address", address));
+    names += ",IP:" + address;
+  }
   const Body body{.common_name = wanted.label,
                   .until = end_of(signer, wanted.lifetime, now),
                   .extensions = {{NID_basic_constraints, "critical,CA:FALSE"},
                                  {NID_key_usage, "critical,digitalSignature"},
-                                 {NID_ext_key_usage, "clientAuth"},
+                                 {NID_ext_key_usage, "serverAuth,clientAuth"},
                                  {NID_subject_key_identifier, "hash"},
                                  {NID_authority_key_identifier, "keyid:always"},
-                                 {NID_subject_alt_name,
-                                  fmt::format("URI:{}/agent/{},IP:{}", cluster, wanted.label, wanted.address)}}};
+                                 {NID_subject_alt_name, names}}};
   KR_TRY(const Certificate certificate,
          sign(body, X509_REQ_get0_pubkey(request.get()), signer.certificate.get(), signer.key.get(), now));
   KR_TRY(std::string text, text_of(certificate.get()));

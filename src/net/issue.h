@@ -40,12 +40,13 @@ Result<std::string> ask_for_certificate(const PemFile& key);
 Result<std::string> key_of_request(const std::string& request);
 
 struct AgentCertificate {
-  std::string request;  // of `ask_for_certificate`
-  std::string label;    // the agent's host
-  std::string address;  // that it comes from
+  std::string request;                 // of `ask_for_certificate`
+  std::string label;                   // the agent's host
+  std::vector<std::string> addresses;  // IP addresses at which it serves
   Duration lifetime{};
 };
-/// For clients alone: no server is believed with it. With the certificate of the authority behind it.
+/// A client and server certificate whose only DNS name is config::kAgentsName. With the certificate of the authority
+/// behind it.
 Result<std::string> issue_agent(const TlsFiles& agents_authority, const AgentCertificate& wanted, WallTime now);
 
 }  // namespace kraken::net

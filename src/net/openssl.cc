@@ -2,9 +2,14 @@
 
 #include <openssl/err.h>
 #include <openssl/pem.h>
+#include <openssl/sha.h>
 
 #include <algorithm>
+#include <array>
 #include <cstring>
+#include <span>
+
+#include "src/base/hex.h"
 
 namespace kraken::net::openssl {
 namespace {
@@ -43,6 +48,15 @@ Key read_key(const std::string& text, const std::string& passphrase) {
   std::string given = passphrase;
   const Bio from = reader(text);
   return Key(PEM_read_bio_PrivateKey(from.get(), nullptr, give_passphrase, &given));
+}
+
+std::string key_fingerprint(const X509_PUBKEY* key) {
+  unsigned char* der = nullptr;
+  const int length = i2d_X509_PUBKEY(key, &der);
+  std::array<unsigned char, SHA256_DIGEST_LENGTH> hash{};
+  if (length > 0) SHA256(der, static_cast<std::size_t>(length), hash.data());
+  OPENSSL_free(der);
+  return to_hex(std::span<unsigned char>(hash));
 }
 
 }  // namespace kraken::net::openssl

@@ -35,4 +35,7 @@ Certificate next_certificate(BIO* from);
 /// Null, and an error in the queue, if there is none or the passphrase (the first line of its text) is not its own.
 Key read_key(const std::string& text, const std::string& passphrase);
 
+/// SHA-256 of the SubjectPublicKeyInfo, hexadecimal.
+std::string key_fingerprint(const X509_PUBKEY* key);
+
 }  // namespace kraken::net::openssl

@@ -38,6 +38,11 @@ class Stream {
   std::string shown() const { return tls_->shown(); }
   /// The other side showed a certificate that is good.
   bool is_certified() const { return has_tls() && tls_->is_certified(); }
+  /// As in Tls. A plain connection has no peer certificate.
+  std::shared_ptr<const PeerCertificate> peer() const { return has_tls() ? tls_->peer() : nullptr; }
+  void require_peer(bool required) {
+    if (has_tls()) tls_->require_peer(required);
+  }
   /// Nothing more will be written, and the other side is told so.
   Task<void> end(Watchdog* watchdog);
 

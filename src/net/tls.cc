@@ -11,7 +11,10 @@
 #include <cstring>
 
 #include "config/host.h"
+#include "config/tls.h"
+#include "src/net/chain.h"
 #include "src/net/openssl.h"
+#include "src/net/trust.h"
 
 namespace kraken::net {
 
@@ -22,7 +25,9 @@ Result<std::unique_ptr<Tls>> Tls::make(const TlsClient& client, int fd, const st
   SSL* const ssl = SSL_new(client.context_);
   if (ssl == nullptr) return fail(Code::kInternal, "TLS: {}", reason());
   const std::string& name = client.name_.empty() ? host : client.name_;
-  std::unique_ptr<Tls> tls(new Tls(ssl, name));
+  std::unique_ptr<Tls> tls(new Tls(ssl, name, client.policy_));
+  const bool may_be_agent = client.policy_->servers == Servers::kNamedOrAgents && host != config::kNodesName;
+  SSL_set_verify(ssl, SSL_get_verify_mode(ssl), may_be_agent ? openssl::check_server_or_agent : openssl::check_server);
   SSL_set_connect_state(ssl);
   // Names are sent, so that a server with several certificates shows the right one; addresses never are (RFC 6066 §3).
   const bool named = config::is_address(name) ? X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), name.c_str()) == 1
@@ -37,7 +42,7 @@ Result<std::unique_ptr<Tls>> Tls::make(const TlsServer& server, int fd, TlsVersi
   ERR_clear_error();
   SSL* const ssl = SSL_new(server.context_);
   if (ssl == nullptr) return fail(Code::kInternal, "TLS: {}", reason());
-  std::unique_ptr<Tls> tls(new Tls(ssl, {}));
+  std::unique_ptr<Tls> tls(new Tls(ssl, {}, server.policy_));
   SSL_set_accept_state(ssl);
   if (versions == TlsVersions::kFrom13) SSL_set_min_proto_version(ssl, TLS1_3_VERSION);
   if (SSL_set_fd(ssl, fd) != 1) return fail(Code::kInternal, "TLS: {}", reason());
@@ -77,21 +82,52 @@ Result<Tls::Step> Tls::step(int result, const char* what) {
 
 Result<Tls::Step> Tls::handshake() {
   ERR_clear_error();
-  return step(SSL_do_handshake(ssl_), "TLS handshake");
+  KR_TRY(const Step done, step(SSL_do_handshake(ssl_), "TLS handshake"));
+  if (done.wants != Wants::kNothing) return done;
+  const X509* const certificate = SSL_get0_peer_certificate(ssl_);
+  // A resumed session has the verdict of its first handshake, so the expiry is checked again.
+  if (certificate == nullptr || SSL_get_verify_result(ssl_) != X509_V_OK ||
+      X509_cmp_current_time(X509_get0_notAfter(certificate)) <= 0)
+    return done;
+  PemFile pem{.path = "the peer's certificate", .text = shown()};
+  KR_TRY(auto chain, read_certificates(pem));
+  peer_ = std::make_shared<const PeerCertificate>(std::move(pem), std::move(chain));
+  requires_peer_ = is_certified();
+  if (!requires_peer_ && !host_.empty())
+    return fail(Code::kDenied, "cannot verify the certificate of {}: certificate revoked", host_);
+  return done;
+}
+
+const std::shared_ptr<const PeerCertificate>& Tls::peer() const {
+  if (!peer_ || !policy_->trust) return peer_;
+  if (const std::uint64_t generation = policy_->trust->generation(); generation != checked_generation_) {
+    checked_generation_ = generation;
+    trusted_until_ = policy_->trust->recheck(*peer_, *policy_);
+  }
+  if (system_clock().wall() >= trusted_until_) peer_.reset();
+  return peer_;
+}
+
+Result<> Tls::check_peer() const {
+  if (!requires_peer_ || is_certified()) return {};
+  return fail(Code::kClosed, "TLS: the peer's certificate has expired, was revoked or is no longer trusted");
 }
 
 Result<Tls::Step> Tls::read(char* into, std::size_t bytes) {
+  KR_CHECK(check_peer());
   ERR_clear_error();
   return step(SSL_read(ssl_, into, static_cast<int>(std::min<std::size_t>(bytes, INT_MAX))), "TLS read");
 }
 
 Result<Tls::Step> Tls::peek() {
+  KR_CHECK(check_peer());
   char byte = 0;
   ERR_clear_error();
   return step(SSL_peek(ssl_, &byte, 1), "TLS read");
 }
 
 Result<Tls::Step> Tls::write(const char* from, std::size_t bytes) {
+  KR_CHECK(check_peer());
   ERR_clear_error();
   return step(SSL_write(ssl_, from, static_cast<int>(std::min<std::size_t>(bytes, INT_MAX))), "TLS write");
 }
@@ -104,21 +140,8 @@ Result<Tls::Step> Tls::end() {
              : step(result, "TLS shutdown");  // 0: the other side has not said it yet, and nobody waits for that
 }
 
-std::string Tls::shown() const {
-  const openssl::Bio out(BIO_new(BIO_s_mem()));
-  if (const X509* const own = SSL_get0_peer_certificate(ssl_); own != nullptr) PEM_write_bio_X509(out.get(), own);
-  const STACK_OF(X509)* const chain = SSL_get_peer_cert_chain(ssl_);
-  // A server's begins with its own, a client's behind it.
-  for (int i = SSL_is_server(ssl_) == 1 ? 0 : 1; i < sk_X509_num(chain); ++i)
-    PEM_write_bio_X509(out.get(), sk_X509_value(chain, i));
-  return openssl::taken(out.get());
-}
+std::string Tls::shown() const { return openssl::peer_chain(ssl_); }
 
-bool Tls::is_certified() const {
-  const X509* const certificate = SSL_get0_peer_certificate(ssl_);
-  // A session that was resumed has the verdict of its first handshake.
-  return certificate != nullptr && SSL_get_verify_result(ssl_) == X509_V_OK &&
-         X509_cmp_current_time(X509_get0_notAfter(certificate)) > 0;
-}
+bool Tls::is_certified() const { return peer() != nullptr; }
 
 }  // namespace kraken::net

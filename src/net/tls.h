@@ -7,12 +7,16 @@
 #include <string>
 #include <vector>
 
+#include "src/base/clock.h"
 #include "src/base/error.h"
 
 struct ssl_st;
 struct ssl_ctx_st;
 
 namespace kraken::net {
+
+class Trust;
+struct PeerCertificate;
 
 struct TlsOptions {
   std::string ca_file;       // PEM; "": the system's authorities alone
@@ -39,12 +43,28 @@ struct TlsFiles {
   friend bool operator==(const TlsFiles&, const TlsFiles&) = default;
 };
 
+/// Which servers a client accepts.
+enum class Servers : std::uint8_t {
+  kNamed,          // the certificate has the expected name, and is not an enrolled agent's
+  kNamedOrAgents,  // also any agent, whatever address it is reached at
+};
+
+/// How a context verifies its peers.
+struct TlsPolicy {
+  std::shared_ptr<const Trust> trust = nullptr;  // null: the handshake's verdict is final
+  std::vector<PemFile> authorities = {};
+  bool system_roots = false;
+  Servers servers = Servers::kNamed;
+};
+
 class TlsClient {
  public:
   /// kInvalidArgument names the file that cannot be used, and why.
   static Result<std::shared_ptr<const TlsClient>> make(const TlsOptions& options);
   /// `name` as in TlsOptions.
-  static Result<std::shared_ptr<const TlsClient>> make(const TlsFiles& files, bool system_roots, std::string name);
+  static Result<std::shared_ptr<const TlsClient>> make(const TlsFiles& files, bool system_roots, std::string name,
+                                                       std::shared_ptr<const Trust> trust = nullptr,
+                                                       Servers servers = Servers::kNamed);
   /// Takes any certificate: to look at what a server shows, and never to send it something.
   static Result<std::shared_ptr<const TlsClient>> make_onlooker();
   ~TlsClient();
@@ -53,24 +73,33 @@ class TlsClient {
 
  private:
   friend class Tls;
-  TlsClient(ssl_ctx_st* context, std::string name) : context_(context), name_(std::move(name)) {}
+  TlsClient(ssl_ctx_st* context, std::string name, TlsPolicy policy)
+      : context_(context), name_(std::move(name)), policy_(std::make_shared<const TlsPolicy>(std::move(policy))) {}
   ssl_ctx_st* const context_;
   const std::string name_;
+  const std::shared_ptr<const TlsPolicy> policy_;
 };
 
 /// Clients are asked for a certificate and need none: what they showed is told by Tls::is_certified.
 class TlsServer {
  public:
   /// `authorities` may sign clients' certificates. kInvalidArgument names the file that cannot be used, and why.
-  static Result<std::shared_ptr<const TlsServer>> make(const TlsFiles& files);
+  /// `external` is an optional second certificate, for clients outside the cluster.
+  static Result<std::shared_ptr<const TlsServer>> make(const TlsFiles& files,
+                                                       std::shared_ptr<const Trust> trust = nullptr,
+                                                       const TlsFiles& external = {});
   ~TlsServer();
   TlsServer(const TlsServer&) = delete;
   TlsServer& operator=(const TlsServer&) = delete;
 
  private:
   friend class Tls;
-  explicit TlsServer(ssl_ctx_st* context) : context_(context) {}
+  TlsServer(ssl_ctx_st* context, ssl_ctx_st* external, TlsPolicy policy)
+      : context_(context), external_(external), policy_(std::make_shared<const TlsPolicy>(std::move(policy))) {}
+
   ssl_ctx_st* const context_;
+  ssl_ctx_st* const external_;  // holds the external certificate, or null; needed until a handshake ends
+  const std::shared_ptr<const TlsPolicy> policy_;
 };
 
 /// Stock and old clients need 1.2; where only this program speaks, nobody does.
@@ -105,12 +134,23 @@ class Tls {
   std::string shown() const;
   /// The other side showed a certificate that is valid now and signed by one whom we trust.
   bool is_certified() const;
+  /// The certificate that the handshake verified. Null if there was none, or if it is no longer trusted (trust.h).
+  const std::shared_ptr<const PeerCertificate>& peer() const;
+  /// Whether reads and writes fail with kClosed once `peer` is null. On after a handshake that verified a certificate.
+  void require_peer(bool required) { requires_peer_ = required; }
 
  private:
-  Tls(ssl_st* ssl, std::string host) : ssl_(ssl), host_(std::move(host)) {}
+  Tls(ssl_st* ssl, std::string host, std::shared_ptr<const TlsPolicy> policy)
+      : ssl_(ssl), host_(std::move(host)), policy_(std::move(policy)) {}
+  Result<> check_peer() const;
   Result<Step> step(int result, const char* what);
   ssl_st* const ssl_;
   const std::string host_;  // who was dialled; "": nobody, we are the server
+  const std::shared_ptr<const TlsPolicy> policy_;
+  bool requires_peer_ = false;
+  mutable std::shared_ptr<const PeerCertificate> peer_;
+  mutable std::uint64_t checked_generation_ = 0;
+  mutable WallTime trusted_until_;
 };
 
 }  // namespace kraken::net

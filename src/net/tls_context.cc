@@ -1,10 +1,13 @@
 // What both sides show and trust, from PEM to OpenSSL's contexts.
 
+#include <netdb.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
+#include <openssl/x509v3.h>
 
 #include <array>
 
+#include "config/tls.h"
 #include "src/base/file.h"
 #include "src/net/chain.h"
 #include "src/net/openssl.h"
@@ -42,7 +45,7 @@ Result<> show(SSL_CTX* context, const TlsFiles& files) {
   return {};
 }
 
-Result<> trust(SSL_CTX* context, const std::vector<PemFile>& authorities, bool tell_clients) {
+Result<> add_authorities(SSL_CTX* context, const std::vector<PemFile>& authorities, bool tell_clients) {
   X509_STORE_set_verify_cb(SSL_CTX_get_cert_store(context), openssl::check_signers);
   for (const PemFile& file : authorities) {
     const openssl::Bio text = reader(file.text);
@@ -94,6 +97,35 @@ int take_any(int is_good, X509_STORE_CTX* context) {
   return 1;
 }
 
+/// Whether the certificate has the name that the client sent or, without one, the address that it connected to.
+bool suits_client(X509* certificate, SSL* ssl) {
+  if (const char* const name = SSL_get_servername(ssl, TLSEXT_NAMETYPE_host_name))
+    return X509_check_host(certificate, name, 0, 0, nullptr) == 1;
+  sockaddr_storage storage{};
+  socklen_t length = sizeof storage;
+  auto* const local = reinterpret_cast<sockaddr*>(&storage);
+  std::array<char, NI_MAXHOST> text{};
+  if (::getsockname(SSL_get_fd(ssl), local, &length) != 0 ||
+      ::getnameinfo(local, length, text.data(), NI_MAXHOST, nullptr, 0, NI_NUMERICHOST) != 0)
+    return false;
+  constexpr std::string_view kMapped = "::ffff:";
+  const std::size_t skip = std::string_view(text.data()).starts_with(kMapped) ? kMapped.size() : 0;
+  return X509_check_ip_asc(certificate, text.data() + skip, 0) == 1;
+}
+
+/// Presents the external certificate, except to cluster members and to clients that only the cluster's would satisfy.
+int choose_certificate(SSL* ssl, void* external_context) {
+  auto* const external = static_cast<SSL_CTX*>(external_context);
+  X509* const certificate = SSL_CTX_get0_certificate(external);
+  const char* const name = SSL_get_servername(ssl, TLSEXT_NAMETYPE_host_name);
+  if (name != nullptr && std::string_view(name) == config::kNodesName) return 1;
+  if (!suits_client(certificate, ssl) && suits_client(SSL_get_certificate(ssl), ssl)) return 1;
+  STACK_OF(X509)* chain = nullptr;
+  SSL_CTX_get0_chain_certs(external, &chain);
+  SSL_certs_clear(ssl);
+  return SSL_use_cert_and_key(ssl, certificate, SSL_CTX_get0_privatekey(external), chain, 1);
+}
+
 int choose_protocol(SSL*, const unsigned char** out, unsigned char* length, const unsigned char* offered,
                     unsigned int offered_length, void*) {
   static constexpr std::array<unsigned char, 9> kHttp = {8, 'h', 't', 't', 'p', '/', '1', '.', '1'};
@@ -125,27 +157,30 @@ Result<std::shared_ptr<const TlsClient>> TlsClient::make(const TlsOptions& optio
   return make(files, options.system_roots, options.name);
 }
 
-Result<std::shared_ptr<const TlsClient>> TlsClient::make(const TlsFiles& files, bool system_roots, std::string name) {
+Result<std::shared_ptr<const TlsClient>> TlsClient::make(const TlsFiles& files, bool system_roots, std::string name,
+                                                         std::shared_ptr<const Trust> trust, Servers servers) {
   Context context = make_context(TLS_client_method());
   if (!context) return fail(Code::kInternal, "TLS: {}", reason());
   if (system_roots) SSL_CTX_set_default_verify_paths(context.get());
   SSL_CTX_set_verify(context.get(), SSL_VERIFY_PEER, nullptr);
-  KR_CHECK(trust(context.get(), files.authorities, false));
+  KR_CHECK(add_authorities(context.get(), files.authorities, false));
   KR_CHECK(show(context.get(), files));
   SSL_CTX_set_cert_cb(context.get(), show_only_where_it_is_known, nullptr);
-  return std::shared_ptr<const TlsClient>(new TlsClient(context.release(), std::move(name)));
+  return std::shared_ptr<const TlsClient>(
+      new TlsClient(context.release(), std::move(name), {std::move(trust), files.authorities, system_roots, servers}));
 }
 
 Result<std::shared_ptr<const TlsClient>> TlsClient::make_onlooker() {
   Context context = make_context(TLS_client_method());
   if (!context) return fail(Code::kInternal, "TLS: {}", reason());
   SSL_CTX_set_verify(context.get(), SSL_VERIFY_NONE, nullptr);
-  return std::shared_ptr<const TlsClient>(new TlsClient(context.release(), {}));
+  return std::shared_ptr<const TlsClient>(new TlsClient(context.release(), {}, {}));
 }
 
 TlsClient::~TlsClient() { SSL_CTX_free(context_); }
 
-Result<std::shared_ptr<const TlsServer>> TlsServer::make(const TlsFiles& files) {
+Result<std::shared_ptr<const TlsServer>> TlsServer::make(const TlsFiles& files, std::shared_ptr<const Trust> trust,
+                                                         const TlsFiles& external) {
   Context context = make_context(TLS_server_method());
   if (!context) return fail(Code::kInternal, "TLS: {}", reason());
   SSL_CTX_set_options(context.get(), SSL_OP_CIPHER_SERVER_PREFERENCE | SSL_OP_PRIORITIZE_CHACHA);
@@ -153,16 +188,28 @@ Result<std::shared_ptr<const TlsServer>> TlsServer::make(const TlsFiles& files) 
   // before.
   SSL_CTX_set_session_cache_mode(context.get(), SSL_SESS_CACHE_OFF);
   SSL_CTX_set_num_tickets(context.get(), 1);
+  SSL_CTX_set_session_ticket_cb(context.get(), openssl::save_peer_chain, nullptr, nullptr);
   SSL_CTX_set_timeout(context.get(), kSessionSeconds);
   static constexpr std::array<unsigned char, 6> kSessions = {'k', 'r', 'a', 'k', 'e', 'n'};
   SSL_CTX_set_session_id_context(context.get(), kSessions.data(), kSessions.size());
   SSL_CTX_set_alpn_select_cb(context.get(), choose_protocol, nullptr);
   if (!files.authorities.empty()) SSL_CTX_set_verify(context.get(), SSL_VERIFY_PEER, take_any);
-  KR_CHECK(trust(context.get(), files.authorities, true));
+  KR_CHECK(add_authorities(context.get(), files.authorities, true));
   KR_CHECK(show(context.get(), files));
-  return std::shared_ptr<const TlsServer>(new TlsServer(context.release()));
+  Context external_context;
+  if (!external.certificate.path.empty()) {
+    external_context = make_context(TLS_server_method());
+    if (!external_context) return fail(Code::kInternal, "TLS: {}", reason());
+    KR_CHECK(show(external_context.get(), external));
+    SSL_CTX_set_cert_cb(context.get(), choose_certificate, external_context.get());
+  }
+  return std::shared_ptr<const TlsServer>(
+      new TlsServer(context.release(), external_context.release(), {std::move(trust), files.authorities}));
 }
 
-TlsServer::~TlsServer() { SSL_CTX_free(context_); }
+TlsServer::~TlsServer() {
+  SSL_CTX_free(context_);
+  SSL_CTX_free(external_);
+}
 
 }  // namespace kraken::net

@@ -51,7 +51,8 @@ std::string text_of(const ASN1_STRING* text) {
 WallTime time_of(const ASN1_TIME* time) {
   std::tm parts{};
   if (ASN1_TIME_to_tm(time, &parts) != 1) return {};
-  return std::chrono::system_clock::from_time_t(::timegm(&parts));
+  constexpr std::time_t kLatest = 9'000'000'000;  // "no expiry" is the year 9999, which WallTime cannot hold
+  return std::chrono::system_clock::from_time_t(std::clamp<std::time_t>(::timegm(&parts), 0, kLatest));
 }
 
 /// "10.0.0.1" of four or sixteen bytes.
@@ -85,6 +86,7 @@ CertificateFacts facts_of(X509* certificate) {
   facts.until = time_of(X509_get0_notAfter(certificate));
   facts.is_authority = X509_check_ca(certificate) > 0;
   take_names(certificate, facts);
+  facts.key = openssl::key_fingerprint(X509_get_X509_PUBKEY(certificate));
   std::array<unsigned char, EVP_MAX_MD_SIZE> sum{};
   unsigned int length = 0;
   X509_digest(certificate, EVP_sha256(), sum.data(), &length);
@@ -100,6 +102,13 @@ Result<std::vector<CertificateFacts>> read_certificates(const PemFile& file) {
   for (const Certificate& certificate : certificates_of(file)) out.push_back(facts_of(certificate.get()));
   if (out.empty()) return fail(Code::kInvalidArgument, "{} contains no PEM certificate", file.path);
   return out;
+}
+
+Result<CertificateFacts> read_der_certificate(std::string_view der) {
+  const auto* bytes = reinterpret_cast<const unsigned char*>(der.data());
+  const Certificate certificate(d2i_X509(nullptr, &bytes, static_cast<long>(der.size())));
+  if (!certificate) return fail(Code::kInvalidArgument, "malformed certificate: {}", reason());
+  return facts_of(certificate.get());
 }
 
 std::string why_not_trusted(const PemFile& file, const std::vector<PemFile>& authorities, bool system_roots,

@@ -20,7 +20,20 @@ struct CertificateFacts {
   WallTime until;
   bool is_authority = false;
   std::string fingerprint;  // SHA-256, hexadecimal
+  std::string key;          // SHA-256 of the public key, hexadecimal
 };
+
+/// The certificate that the other end of a connection presented.
+struct PeerCertificate {
+  PemFile pem;
+  std::vector<CertificateFacts> chain;  // never empty; the peer's own comes first
+};
+
+/// `kraken cert` makes certificates valid from this long before they are issued, to allow for clock skew.
+inline constexpr std::chrono::minutes kBackdating{5};
+
+/// kInvalidArgument if `der` is not a certificate.
+Result<CertificateFacts> read_der_certificate(std::string_view der);
 
 /// All of the file, in their order, at least one. kInvalidArgument.
 Result<std::vector<CertificateFacts>> read_certificates(const PemFile& file);

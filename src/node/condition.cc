@@ -22,9 +22,9 @@ std::vector<Node::Impl::FullDisk> Node::Impl::full_disks() const {
 std::string Node::Impl::not_ready() const {
   if (stopping_) return "the node is stopping";
   if (!listening_) return "the node is starting";
-  if (gate_ && gate_->shared_state().empty()) return "users and permissions are not loaded yet";
   std::string waits_for = groups_->not_ready();
   if (waits_for.empty()) {
+    if (gate_ && gate_->shared_state().empty()) return "users and permissions are not loaded yet";
     for (const FullDisk& disk : full_disks())
       if (disk.others_have_room)
         return fmt::format("the disk of {} is full, below {}: {}. Free some space", disk.path, disk.reserve,
@@ -76,6 +76,8 @@ admin::Condition Node::Impl::condition() const {
           .remotes = replication_ ? replication_->states() : std::vector<remotes::RemoteState>{},
           .conflicts = conflicts_.latest(),
           .certificate = certificates_->problem(),
+          .users_file = gate_ ? gate_->users_problem() : "",
+          .audit_log = gate_ ? gate_->audit_problem() : "",
           .open_peers = std::string(gate_ && !checks_peers_ ? admin::kOpenPeers : ""),
           .foreign_backends = purge_->foreign()};
 }

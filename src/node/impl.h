@@ -146,6 +146,7 @@ class Node::Impl {
   void set_peers(const config::NodeConfig& config);
   ring::Addresses ways(std::uint16_t port) const;
   std::vector<admin::StatusMember> status_members() const;
+  std::vector<std::string> node_addresses() const;
   bool forget_left(const std::string& label) const;
   /// A disk below its reserve.
   struct FullDisk {
@@ -161,6 +162,7 @@ class Node::Impl {
 
   const config::NodeConfig config_;
   const MonotonicTime started_;
+  const http::Limits http_limits_ = http::limits_of(config_.http);  // one body budget for all ports
   std::string label_;
   std::string incarnation_;
   std::vector<config::Member> members_;

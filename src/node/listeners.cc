@@ -5,6 +5,7 @@
 #include "http/health.h"
 #include "http/router.h"
 #include "src/access/join_routes.h"
+#include "src/access/review_routes.h"
 #include "src/access/token_route.h"
 #include "src/admin/collection.h"
 #include "src/admin/inspect.h"
@@ -34,15 +35,6 @@
 namespace kraken::node {
 namespace {
 
-http::Limits limits_of(const config::Http& http) {
-  http::Limits limits;
-  limits.header_bytes = http.header_bytes;
-  limits.header_timeout = http.header_timeout;
-  limits.idle_timeout = http.idle_timeout;
-  limits.connections_max = http.connections_max;
-  return limits;
-}
-
 http::Answer mixed_error(const http::RequestHead& head, const Error& error) {
   return registry::is_registry_path(head.path) ? registry::error_answer(head, error) : http::plain_error(head, error);
 }
@@ -50,15 +42,8 @@ http::Answer mixed_error(const http::RequestHead& head, const Error& error) {
 }  // namespace
 
 std::unique_ptr<http::Server> Node::Impl::server(http::Router router, const std::string& name, http::ErrorWriter writer, http::Writers writers) {
-  if (gate_) {
-    access::add_token_route(router, gate_);
-    for (const auto& route : router.entries()) {
-      const bool is_declared = route.need.who != http::Need::Who::kUndeclared;
-      if (!is_declared) log::error("node.undeclared_route", "server={} path={} what=\"the route declares no required permission\"", name, route.pattern);
-      KR_ASSERT(is_declared);
-    }
-  }
-  return std::make_unique<http::Server>(*loops_, *pool_, std::move(router), limits_of(config_.http), std::move(writer), name,
+  if (gate_) access::add_token_route(router, gate_);
+  return std::make_unique<http::Server>(*loops_, *pool_, std::move(router), http_limits_, std::move(writer), name,
                                         http::Security{.certificates = certificates_, .writers = writers, .guard = gate_});
 }
 
@@ -193,11 +178,13 @@ void Node::Impl::make_servers() {
   registry::add_referrers_route(index_routes, proxy.registry);  // for agents
   registry::add_digest_route(index_routes, proxy.registry);     // the same
   registry::add_manifest_reads(index_routes, proxy.registry);   // for agents, where the build-index's API does not say enough
-  access::add_join_routes(index_routes, *joining_);             // the proxy's port has it from here
+  access::add_join_routes(index_routes, *joining_, gate_ != nullptr);  // the proxy's port has it from here
   http::add_health(index_routes, ready);
   http::Router tracker_routes;
   tracker::add_routes(tracker_routes, tracker);
-  tracker::add_agents_route(tracker_routes, agents_, [this] {
+  if (gate_) access::add_review_routes(tracker_routes, *gate_, *certificates_);
+  tracker::add_agents_route(tracker_routes, agents_, [this](const http::RequestHead& head) {
+    if (head.certificate) joining_->observe(*head.certificate);
     tracker::ClusterInfo info;
     const auto ring = ring_.get();
     for (const auto& member : ring->members()) info.nodes.push_back(ring_.host_of(member.label).value_or(member.host));

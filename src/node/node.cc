@@ -104,7 +104,7 @@ Result<void> Node::Impl::open() {
   make_roles();
   shared_settings_ = std::make_unique<SharedSettings>(*metadata_);
   KR_TRY(const std::string shared_secret, config::shared_secret());
-  joining_ = std::make_unique<access::Joining>(access::Joining::Options{.folder = config_.tls.dir, .shared_secret = shared_secret},
+  joining_ = std::make_unique<access::Joining>(access::Joining::Options{.folder = config_.tls.dir, .shared_secret = shared_secret, .node_addresses = [this] { return node_addresses(); }},
                                                certificates_, *shared_settings_, *pool_, loops_->at(0).executor());
   KR_TRY(auto rules, tasks::RetentionRules::make(config_.retention));
   retention_ = std::make_unique<tasks::Retention>(tasks::Retention::Options{}, std::move(rules), *metadata_, *tasks_loop_);
@@ -339,6 +339,10 @@ void Node::Impl::bind_blobs() const {
 
 void Node::Impl::adopt(const group::AdoptedRing& adopted) {
   if (adopted.epoch == 0) return;
+  std::set<std::string> labels;  // the hashstate adds those that are about to join
+  for (const group::RingNode& node : adopted.nodes) labels.insert(node.label);
+  for (const config::Member& member : members_) labels.insert(member.label);
+  certificates_->trust().set_nodes(std::move(labels));
   std::vector<ring::Member> leaving;
   auto ring = ring_of(adopted, hash_of(config_), leaving);
   if (!ring) {
@@ -434,7 +438,8 @@ void Node::Impl::make_roles() {
   set_limits(options, config_.origin.scheduler);
   if (gate_) {
     set_peers(config_);
-    grants_ = std::make_unique<tracker::Grants>(*gate_, *metainfo_, certificates_, [this] { return checks_peers_.load(); });
+    grants_ = std::make_unique<tracker::Grants>(*gate_, *metainfo_, certificates_, [this] { return checks_peers_.load(); },
+                                                [this](Digest digest) { return registry_blobs_->members(digest); });
     admission_ = std::make_unique<p2p::Admission>(certificates_, [this] { return p2p::Admission::Rule{.is_on = checks_peers_}; });
     options.admission = admission_.get();
   }
@@ -466,6 +471,7 @@ Result<void> Node::Impl::start() {
   if (backend_reach_) watching_->spawn("node.backends", backend_reach_->run());
   if (gate_) watching_->spawn("node.rights", follow_rights());
   watching_->spawn("node.joining", joining_->watch());
+  watching_->spawn("node.agent_names", joining_->reserve_names());
   tasks_started_ = true;
   observers_->set_executors(tasks_.get(), notifier_.get());
   // Leaderships that came before the executor was listening.
@@ -497,6 +503,13 @@ std::vector<admin::StatusMember> Node::Impl::status_members() const {
   const std::scoped_lock lock(left_mutex_);
   for (const auto& [label, member] : left_) members.push_back({.label = label, .host = member.host, .weight = member.weight, .leaves = true});
   return members;
+}
+
+std::vector<std::string> Node::Impl::node_addresses() const {
+  std::vector<std::string> addresses = own_address_->now().listen.own;
+  for (const config::Member& member : members_) addresses.push_back(member.host);
+  for (const admin::StatusMember& member : status_members()) addresses.push_back(member.host);
+  return addresses;
 }
 
 /// One that left and does not answer. False: it is still needed.

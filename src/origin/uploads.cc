@@ -52,9 +52,12 @@ net::Task<bool> forwarded(const Context& context, http::Exchange& exchange, cons
   co_return true;
 }
 
-Result<UploadId> upload_of(const http::Exchange& exchange, std::size_t param) {
-  auto id = UploadId::parse(exchange.param(param));
+Result<UploadId> upload_of(const Context& context, const http::Exchange& exchange, std::size_t digest_param) {
+  auto id = UploadId::parse(exchange.param(digest_param + 1));
   if (!id) return fail(Code::kNotFound, "no such upload");  // not one of ours
+  if (digest_param == 0) return *id;  // the path has no repository
+  KR_TRY(const auto repository, reader_of(context, exchange.param(digest_param - 1)));
+  if (repository && !context.blobs.is_upload_of(*repository, *id)) return fail(Code::kNotFound, "no such upload");
   return *id;
 }
 
@@ -97,7 +100,7 @@ net::Task<void> start(Shared context, http::Exchange& exchange, std::size_t dige
 net::Task<void> patch(Shared context, http::Exchange& exchange, std::size_t digest_param) {
   KR_CO_TRY(const Digest digest, digest_of(exchange, digest_param));
   (void)digest;  // stock does not compare it either; the commit's counts
-  KR_CO_TRY(const UploadId id, upload_of(exchange, digest_param + 1));
+  KR_CO_TRY(const UploadId id, upload_of(*context, exchange, digest_param));
   KR_CO_TRY(const bool elsewhere, co_await forwarded(*context, exchange, id));
   if (elsewhere) co_return Result<>();
   KR_CO_TRY(const Chunk chunk, parse_chunk(exchange.request().headers.first("Content-Range")));
@@ -119,7 +122,7 @@ net::Task<void> patch(Shared context, http::Exchange& exchange, std::size_t dige
 
 net::Task<void> commit(Shared context, http::Exchange& exchange, std::size_t digest_param) {
   KR_CO_TRY(const Digest digest, digest_of(exchange, digest_param));
-  KR_CO_TRY(const UploadId id, upload_of(exchange, digest_param + 1));
+  KR_CO_TRY(const UploadId id, upload_of(*context, exchange, digest_param));
   KR_CO_TRY(const bool elsewhere, co_await forwarded(*context, exchange, id));
   if (elsewhere) co_return Result<>();
   auto pushed = co_await context->blobs.commit(id, digest);

@@ -47,7 +47,7 @@ Result<Capability> capability_in(std::string_view said) {
   const std::string_view peer = in.raw(out.peer_id.raw().size());
   const std::uint32_t addresses = in.count(sizeof(std::uint32_t));
   for (std::uint32_t i = 0; i < addresses; ++i) out.addresses.emplace_back(in.bytes());
-  out.until = WallTime(seconds(in.i64()));
+  out.until = WallTime(seconds(std::clamp<std::int64_t>(in.i64(), 0, number_of(WallTime::max()) / 2)));
   KR_CHECK(in.finish("capability"));
   KR_TRY(out.digest, Digest::from_raw(digest));
   KR_TRY(out.peer_id, PeerId::from_raw(peer));
@@ -77,13 +77,14 @@ Result<std::string> Capabilities::sign(const Capability& capability) const {
 
 Result<Capabilities::Signer> Capabilities::signer_of(std::string_view said, std::string_view signature,
                                                      std::string_view certificate, WallTime now) const {
-  std::string name(Digest::of(certificate).raw());
+  std::string name = fmt::format("{}{}", Digest::of(certificate).raw(), certificates_->trust().generation());
   if (auto known = signers_.find(name, now)) {
     if (!known->key.has_signed(said, signature)) return fail(Code::kDenied, "the capability's signature is invalid");
     return *std::move(known);
   }
   const std::vector<net::PemFile> authorities = certificates_->files().authorities;
   KR_TRY(std::string identity, net::signer_of(said, signature, certificate, authorities, now));
+  KR_CHECK(certificates_->trust().check_signer(certificate));
   for (const net::PemFile& authority : authorities) {
     auto key = net::PublicKey::of_chain({std::string(certificate)}, authority, now);
     if (!key) continue;
@@ -110,7 +111,7 @@ Result<Capability> Capabilities::verify(const std::string& text, WallTime now) c
 }
 
 Result<Capability> Capabilities::read(const std::string& text, WallTime now) const {
-  std::string name(Digest::of(text).raw());
+  std::string name = fmt::format("{}{}", Digest::of(text).raw(), certificates_->trust().generation());
   if (auto known = known_.find(name, now)) return *std::move(known);
   KR_TRY(Capability capability, verify(text, now));
   known_.add(std::move(name), capability, now + kCapabilityLasts, now);

@@ -5,6 +5,7 @@
 
 #include "http/errors.h"
 #include "http/router.h"
+#include "src/core/json_shape.h"
 #include "src/proxy/prefetch.h"
 
 namespace kraken::proxy {
@@ -19,8 +20,7 @@ http::Headers text_headers() { return {{"Content-Type", "text/plain; charset=utf
 /// committed with its record, so there is nothing to do but to take the call.
 net::Task<> notifications(http::Exchange& exchange) {
   KR_CO_TRY(const auto body, co_await exchange.read_all(kNotificationBytesMax));
-  const auto json = nlohmann::json::parse(body, nullptr, false);
-  if (json.is_discarded() || !json.is_object())
+  if (!is_json_object(body))
     co_return co_await exchange.reply(400, text_headers(), "decode body: not a JSON object");
   co_return co_await exchange.reply(200);
 }

@@ -1,5 +1,7 @@
 // Content that clients name by its SHA-512.
 
+#include <algorithm>
+
 #include "src/registry/endpoint.h"
 
 namespace kraken::registry {
@@ -39,7 +41,19 @@ net::Task<> Handlers::get_digest(http::Exchange& exchange) {
   http::Answer refusal;
   const auto name = parse_digest(exchange.param(0), refusal);
   if (!name) co_return co_await send(exchange, std::move(refusal));
-  const auto content = co_await content_of(*name);
+  auto content = co_await content_of(*name);
+  if (const auto& permits = exchange.request().permits;
+      permits && !permits(http::Verb::kPull, http::kEveryRepository)) {
+    std::vector<Repository> members;
+    if (content) {
+      KR_CO_TRY(members, co_await interfaces_.writer->members(*content));
+    }
+    const bool may_pull =
+        std::ranges::any_of(members, [&](const Repository& one) { return permits(http::Verb::kPull, one.str()); });
+    // The same error whether the digest is hidden or absent.
+    if (content ? !may_pull : content.error().code == Code::kNotFound)
+      content = fail(Code::kNotFound, "digest {} not found", name->str());
+  }
   if (!content) co_return co_await send(exchange, answer_of(content.error(), kBlobErrors));
   auto headers = base_headers();
   headers.add("Content-Type", "text/plain; charset=utf-8");

@@ -37,7 +37,7 @@ std::string next_link(const std::string& path, const PageRequest& page, const st
 }
 
 /// The names that one may know, filtered before the page is cut. A page never ends at another, since its link would tell it.
-net::Task<Page> catalog_for(const http::RequestHead& request, const http::Guard& guard, Tags& tags, PageRequest asked) {
+net::Task<Page> catalog_for(const http::RequestHead& request, Tags& tags, PageRequest asked) {
   Page out;
   bool more = asked.count > 0;
   for (std::size_t pages = 0; more && out.names.size() < asked.count; ++pages) {
@@ -47,7 +47,7 @@ net::Task<Page> catalog_for(const http::RequestHead& request, const http::Guard&
     more = next.more && !next.names.empty();
     if (more) asked.last = next.names.back();
     for (auto& name : next.names)
-      if (guard.may(request, http::Verb::kList, name)) out.names.push_back(std::move(name));
+      if (request.permits(http::Verb::kList, name)) out.names.push_back(std::move(name));
   }
   out.more = more || out.names.size() > asked.count;
   if (out.names.size() > asked.count) out.names.resize(asked.count);
@@ -81,8 +81,8 @@ net::Task<> Handlers::list_tags(http::Exchange& exchange, Repository repository)
 net::Task<> Handlers::catalog(http::Exchange& exchange) {
   const auto asked = parse_page(exchange.request());
   if (!asked) co_return co_await send(exchange, refuse(400, "PAGINATION_NUMBER_INVALID", asked.error().detail));
-  auto reading = interfaces_.guard == nullptr ? interfaces_.tags->catalog(asked->last, asked->count)
-                                              : catalog_for(exchange.request(), *interfaces_.guard, *interfaces_.tags, *asked);
+  auto reading = !exchange.request().permits  ? interfaces_.tags->catalog(asked->last, asked->count)
+                                              : catalog_for(exchange.request(), *interfaces_.tags, *asked);
   auto page = co_await std::move(reading);
   if (!page) co_return co_await send(exchange, answer_of(page.error(), kNameErrors));
   nlohmann::ordered_json body;

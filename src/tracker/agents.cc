@@ -72,9 +72,11 @@ std::vector<Agents::Agent> Agents::list() const {
   return out;
 }
 
-void add_agents_route(http::Router& router, Agents& agents, std::function<ClusterInfo()> info) {
-  router.add(http::Method::kPost, "/agents", http::Need::a_name(),
-             [&agents, info = std::move(info)](http::Exchange& exchange) { return take(exchange, agents, info()); });
+void add_agents_route(http::Router& router, Agents& agents, std::function<ClusterInfo(const http::RequestHead&)> info) {
+  router.add(http::Method::kPost, "/agents", http::Need::an_agent(),
+             [&agents, info = std::move(info)](http::Exchange& exchange) {
+               return take(exchange, agents, info(exchange.request()));
+             });
 }
 
 }  // namespace kraken::tracker

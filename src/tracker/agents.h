@@ -23,7 +23,8 @@
 
 namespace kraken::http {
 class Router;
-}
+struct RequestHead;
+}  // namespace kraken::http
 
 namespace kraken::tracker {
 
@@ -67,6 +68,6 @@ struct ClusterInfo {
 };
 
 /// `info` is called for each request, on any loop.
-void add_agents_route(http::Router& router, Agents& agents, std::function<ClusterInfo()> info);
+void add_agents_route(http::Router& router, Agents& agents, std::function<ClusterInfo(const http::RequestHead&)> info);
 
 }  // namespace kraken::tracker

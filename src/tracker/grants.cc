@@ -1,5 +1,7 @@
 #include "src/tracker/grants.h"
 
+#include <algorithm>
+
 #include "http/guard.h"
 #include "src/tracker/routes.h"
 
@@ -13,21 +15,34 @@ constexpr std::chrono::minutes kMemberKept{1};
 }  // namespace
 
 Grants::Grants(const http::Guard& guard, MetaInfoSource& metainfo,
-               std::shared_ptr<const net::Certificates> certificates, std::function<bool()> is_on)
+               std::shared_ptr<const net::Certificates> certificates, std::function<bool()> is_on,
+               RepositoriesOf repositories_of)
     : guard_(guard),
       metainfo_(metainfo),
       capabilities_(std::move(certificates)),
       is_on_(std::move(is_on)),
+      repositories_of_(std::move(repositories_of)),
       members_(kMembersMax) {}
 
 net::Task<std::string> Grants::grant(const http::RequestHead& head, Announce announce) {
-  if (announce.peer.complete) co_return std::string();  // it gets no peers, and needs no pieces
+  if (announce.peer.complete && guard_.may(head, http::Verb::kPull, http::kEveryRepository)) co_return std::string();
   auto granted = co_await examine(head, std::move(announce));
   if (!granted && granted.error().code != Code::kCancelled && !is_on_()) co_return std::string();
   co_return granted;
 }
 
 net::Task<std::string> Grants::examine(const http::RequestHead& head, Announce announce) {
+  if (announce.peer.complete) {  // a seed may have forgotten where it pulled the blob from
+    announce.wants_capability = false;
+    if (!announce.ns) {
+      KR_CO_TRY(const auto repositories, co_await repositories_of_(announce.digest));
+      const auto readable = std::ranges::find_if(
+          repositories, [&](const Repository& one) { return guard_.may(head, http::Verb::kPull, one.str()); });
+      if (readable == repositories.end())
+        co_return fail(Code::kDenied, "no pull permission on a repository with this blob");
+      KR_CO_TRY(announce.ns, Namespace::parse(readable->str()));
+    }
+  }
   if (!announce.ns)
     co_return fail(Code::kDenied,
                    "the announce request has no repository; upgrade the agent, or set p2p.access: off on the nodes");

@@ -23,9 +23,12 @@ class MetaInfoSource;
 
 class Grants {
  public:
+  /// The repositories that contain a blob.
+  using RepositoriesOf = std::function<net::Task<std::vector<Repository>>(Digest)>;
+
   /// `is_on` is p2p.access, asked each time. References outlive this.
   Grants(const http::Guard& guard, MetaInfoSource& metainfo, std::shared_ptr<const net::Certificates> certificates,
-         std::function<bool()> is_on);
+         std::function<bool()> is_on, RepositoriesOf repositories_of);
 
   /// A capability, if the announce wants one. kDenied, kNotFound: he gets no peers, and is not told whether there are
   /// any. Without p2p.access these are no errors.
@@ -38,6 +41,7 @@ class Grants {
   MetaInfoSource& metainfo_;
   const p2p::Capabilities capabilities_;
   const std::function<bool()> is_on_;
+  const RepositoriesOf repositories_of_;
   Remembered<InfoHash> members_;  // of blobs that a repository has, by the hash of both names
 };
 

@@ -32,7 +32,7 @@ EDGES = {
     "src/p2p": ["src/p2p/swarm", "storage/blob", "src/net"] + GROUND,
     "src/registry": ["http", "src/net"] + GROUND,
     "src/access": ["src/registry", "http", "src/net"] + GROUND,
-    "src/agent": ["src/registry", "src/p2p", "src/p2p/swarm", "storage/blob", "http", "src/net"] + GROUND,
+    "src/agent": ["src/access", "src/registry", "src/p2p", "src/p2p/swarm", "storage/blob", "http", "src/net"] + GROUND,
     "src/admin": ["src/access", "http", "src/net", "src/metadata", "src/metadata/state", "consensus/group", "storage/kv", "src/blobs", "src/tasks", "src/remotes", "src/p2p"] + GROUND,
 }
 ROLE = ["src/blobs", "src/tasks", "src/registry", "src/metadata", "src/metadata/state", "src/ring", "src/p2p", "http", "src/net"] + GROUND

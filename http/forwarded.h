@@ -1,0 +1,20 @@
+#pragma once
+// Requests that came through a reverse proxy. Threads: pure functions.
+
+#include <optional>
+#include <string>
+
+#include "config/host_list.h"
+#include "http/headers.h"
+
+namespace kraken::http {
+
+/// Whether the request has any of the headers that proxies add.
+bool is_proxied(const Headers& headers);
+
+/// The last address in X-Forwarded-For that is not a trusted proxy; the client can forge those before it. None if
+/// `peer` is not a trusted proxy, or reports no valid address.
+std::optional<std::string> forwarded_client(const Headers& headers, const std::string& peer,
+                                            const config::HostList& proxies);
+
+}  // namespace kraken::http

@@ -1,0 +1,124 @@
+#include "src/access/decision.h"
+
+#include <cctype>
+
+#include "src/base/printable.h"
+#include "src/core/names.h"
+#include "src/registry/answers.h"
+
+namespace kraken::access {
+namespace {
+
+using http::Need;
+using http::RequestHead;
+using http::Verb;
+
+/// "" for an invalid name, which must not reach a header.
+std::string scope_for(const RequestHead& head, const Need& need) {
+  const std::string_view repository = repository_in(head, need);
+  if (!Repository::parse(repository)) return {};
+  const std::string_view action = action_for(need.verb);
+  return fmt::format("repository:{}:{}{}", repository, action == "push" ? "pull," : "", action);
+}
+
+/// The Host header, without anything that could end a quoted string.
+std::string host_of(const RequestHead& head) {
+  std::string host(head.headers.first("Host"));
+  std::erase_if(host, [](unsigned char c) {
+    return std::isalnum(c) == 0 && !std::string_view(".-_:[]").contains(static_cast<char>(c));
+  });
+  return host;
+}
+
+/// A browser attaches a saved login to requests that other sites make.
+bool is_cross_site(const RequestHead& head) {
+  const std::string_view origin = head.headers.first("Origin");
+  return !origin.empty() && !origin.ends_with("://" + host_of(head));
+}
+
+std::optional<Denial> decide_repository(const Rules& rules, const Caller& caller, const RequestHead& head,
+                                        const Need& need) {
+  const std::string_view repository = repository_in(head, need);
+  if (!rules.allow(caller.subject, need.verb, repository)) {
+    if (caller.subject == kAnyone) return Denial{401, "authentication required: anonymous access is not allowed"};
+    return Denial{403, fmt::format("{} does not have {} permission on {}", caller.subject, name_of(need.verb),
+                                   repository.substr(0, 255))};
+  }
+  if (caller.token && !caller.token->covers(need.verb, repository))
+    return Denial{401, "insufficient token scope; request a token with scope " + scope_for(head, need),
+                  "insufficient_scope"};
+  return std::nullopt;
+}
+
+}  // namespace
+
+std::string_view repository_in(const RequestHead& head, const Need& need) {
+  if (need.who != Need::Who::kRight) return {};
+  const std::string_view text = head.params.at(need.capture);
+  return text.substr(0, text.find(':'));  // of "repository:tag"
+}
+
+std::optional<Denial> decide(const Rules& rules, const Caller& caller, const RequestHead& head, const Need& need) {
+  if (caller.wait > caller.wait.zero()) return Denial{429, caller.failure, {}, caller.wait};
+  if (!caller.failure.empty()) return Denial{401, caller.failure, "invalid_token"};
+  const bool is_anonymous = caller.subject == kAnyone;
+  switch (need.who) {
+    using enum Need::Who;
+    case kAnybody:
+      return std::nullopt;
+    case kLogin:  // an anonymous token shows that the client knows how to log in
+      if (!is_anonymous || caller.token) return std::nullopt;
+      return Denial{401, "authentication required; log in or request an anonymous token"};
+    case kRight:
+      return decide_repository(rules, caller, head, need);
+    case kNamed:
+    case kMonitor:
+      if (is_anonymous) return Denial{401, "authentication required"};
+      if (rules.is_stranger(caller.subject)) return Denial{403, caller.subject + " has no permissions"};
+      if (need.who == kNamed) return std::nullopt;
+      break;
+    case kAgent:
+      if (caller.subject.starts_with("agent:")) return std::nullopt;
+      [[fallthrough]];
+    case kNode:
+    case kUndeclared:
+      if (is_anonymous) return Denial{401, "authentication required; log in as an administrator"};
+      if (!rules.allow_everywhere(caller.subject, Verb::kAdmin))
+        return Denial{403, caller.subject + " does not have admin permission"};
+      if (is_cross_site(head)) return Denial{403, "cross-site requests are not allowed"};
+      break;
+  }
+  if (caller.is_limited())
+    return Denial{401, "the token is limited to repositories; use a password or a certificate", "insufficient_scope"};
+  return std::nullopt;
+}
+
+http::Answer error_response(const RequestHead& head, int status, std::string_view code, const std::string& message) {
+  if (registry::is_registry_path(head.path)) return registry::refuse(status, code, printable(message));
+  return {
+      .status = status, .headers = {{"Content-Type", "text/plain; charset=utf-8"}}, .body = printable(message) + "\n"};
+}
+
+http::Answer response_to(const Denial& denial, const RequestHead& head, const http::Way& way, const Need& need,
+                         const Realm& realm) {
+  const char* const code = denial.status == 401 ? "UNAUTHORIZED" : denial.status == 403 ? "DENIED" : "TOOMANYREQUESTS";
+  http::Answer answer = error_response(head, denial.status, code, denial.message);
+  if (denial.status == 429) answer.headers.set("Retry-After", std::to_string(denial.wait.count()));
+  if (denial.status != 401) return answer;
+
+  // Exactly one challenge: registry clients that see Basic ignore Bearer, and browsers understand only Basic.
+  if (!registry::is_registry_path(head.path) && head.headers.first("Accept").contains("text/html")) {
+    answer.headers.add("WWW-Authenticate", R"(Basic realm="kraken", charset="UTF-8")");
+    return answer;
+  }
+  const std::string url =
+      realm.url.empty() ? fmt::format("{}://{}/token", way.is_secure ? "https" : "http", host_of(head)) : realm.url;
+  std::string challenge = fmt::format(R"(Bearer realm="{}",service="{}")", url, realm.service);
+  if (const std::string scope = scope_for(head, need); !scope.empty())
+    challenge += fmt::format(R"(,scope="{}")", scope);
+  if (!denial.error.empty()) challenge += fmt::format(R"(,error="{}")", denial.error);
+  answer.headers.add("WWW-Authenticate", std::move(challenge));
+  return answer;
+}
+
+}  // namespace kraken::access

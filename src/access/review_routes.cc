@@ -1,0 +1,65 @@
+#include "src/access/review_routes.h"
+
+#include "src/access/review.h"
+#include "src/access/token_route.h"
+#include "src/core/digest.h"
+
+namespace kraken::access {
+namespace {
+
+constexpr std::size_t kReviewBytesMax = 128 * 1024;
+
+/// The agent's own CAs and revocations may be out of date, so the client's certificate is verified again.
+http::Way way_of(const Review& review, const net::Certificates& certificates) {
+  const net::PemFile pem{.path = "the client's certificate", .text = review.certificate};
+  const auto chain = net::read_certificates(pem);
+  if (!chain || certificates.trust().is_revoked(*chain) ||
+      !net::why_not_trusted(pem, certificates.files().authorities, false, system_clock().wall()).empty())
+    return {.is_secure = review.is_secure};
+  return {.is_secure = true, .is_certified = true, .identity = chain->front().identity};
+}
+
+net::Task<ReviewResult> evaluate(Review review, std::string agent, Gate& gate, const net::Certificates& certificates) {
+  http::RequestHead& head = review.head;
+  ReviewResult result;
+  if (review.need == http::Need::nothing()) {  // the only public route that an agent cannot serve is /token
+    KR_CO_TRY(result.response, co_await issue_token(gate, head, std::move(review.form), std::move(agent)));
+    co_return result;
+  }
+  const http::Way way = way_of(review, certificates);
+  const Source source{head.remote_address, std::move(agent)};
+  KR_CO_TRY(auto verdict, co_await gate.judge(head, way, review.need, source));
+  result.response = std::move(verdict.refusal);
+  if (head.audit) KR_CO_CHECK(co_await head.audit->finish(result.response ? result.response->status : 0, {}));
+  if (!result.response && head.path.starts_with("/v2/_catalog")) {
+    KR_CO_TRY(result.listable, co_await gate.listable(head, way, source));
+  }
+  co_return result;
+}
+
+net::Task<void> answer_review(http::Exchange& exchange, Gate& gate, const net::Certificates& certificates) {
+  KR_CO_TRY(const std::string body, co_await exchange.read_all(kReviewBytesMax));
+  KR_CO_TRY(Review review, Review::decode(body));
+  review.head.trace_id = exchange.request().trace_id;
+  std::string agent(exchange.request().headers.first(kSubjectHeader));
+  KR_CO_TRY(const ReviewResult result, co_await evaluate(std::move(review), std::move(agent), gate, certificates));
+  co_return co_await exchange.reply(200, {{"Content-Type", "application/json"}}, result.encode());
+}
+
+net::Task<void> answer_trust(http::Exchange& exchange, const net::Trust& trust) {
+  KR_CO_TRY(const std::string known, co_await exchange.read_all(64));
+  std::string update = TrustUpdate{trust.revocations(), trust.nodes()}.encode();
+  if (Digest::of(update).hex() == known) update.clear();
+  co_return co_await exchange.reply(200, {{"Content-Type", "application/json"}}, std::move(update));
+}
+
+}  // namespace
+
+void add_review_routes(http::Router& router, Gate& gate, const net::Certificates& certificates) {
+  router.add(http::Method::kPost, "/access/review", http::Need::an_agent(),
+             [&gate, &certificates](http::Exchange& exchange) { return answer_review(exchange, gate, certificates); });
+  router.add(http::Method::kPost, "/access/trust", http::Need::an_agent(),
+             [&certificates](http::Exchange& exchange) { return answer_trust(exchange, certificates.trust()); });
+}
+
+}  // namespace kraken::access

@@ -1,0 +1,55 @@
+#include "tools/host_config.h"
+
+#include <cstdlib>
+#include <sstream>
+
+#include "src/base/file.h"
+
+namespace kraken::tools {
+namespace {
+
+constexpr const char* kServiceVariables = "/etc/default/kraken";  // the EnvironmentFile of both units
+constexpr std::size_t kVariablesBytesMax = 64 * 1024;
+
+std::string trimmed(std::string text) {
+  constexpr const char* kBlanks = " \t\r";
+  text.erase(text.find_last_not_of(kBlanks) + 1);
+  return text.erase(0, text.find_first_not_of(kBlanks));
+}
+
+}  // namespace
+
+std::optional<std::string> service_variable(const std::string& name) {
+  if (const char* value = std::getenv(name.c_str())) return value;
+  std::istringstream lines(file::read_all(kServiceVariables, kVariablesBytesMax).value_or(""));
+  std::optional<std::string> found;  // the last assignment wins
+  for (std::string line; std::getline(lines, line);) {
+    const auto equals = line.find('=');
+    if (equals == std::string::npos || trimmed(line.substr(0, equals)) != name) continue;
+    const std::string value = trimmed(line.substr(equals + 1));
+    const bool is_quoted =
+        value.size() > 1 && (value.front() == '"' || value.front() == '\'') && value.back() == value.front();
+    found = is_quoted ? value.substr(1, value.size() - 2) : value;
+  }
+  return found;
+}
+
+config::LoadOptions service_options(std::filesystem::path file) {
+  config::LoadOptions options;
+  options.file = std::move(file);
+  options.environment = service_variable;
+  return options;
+}
+
+Result<config::Loaded<config::AgentConfig>> load_enrolled_agent(const config::LoadOptions& options) {
+  auto loaded = config::load_agent(options);
+  std::error_code ec;
+  const bool has_enrolled =
+      options.file == kAgentFile && std::filesystem::exists(std::filesystem::path(kJoinedFolder) / "agent.crt", ec);
+  if (!has_enrolled || (loaded && loaded->config.tls.has_certificate())) return loaded;
+  config::LoadOptions enrolled = options;
+  enrolled.overrides.emplace_back("tls.dir", kJoinedFolder);
+  return config::load_agent(enrolled);
+}
+
+}  // namespace kraken::tools

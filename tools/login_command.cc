@@ -1,0 +1,72 @@
+// kraken login, kraken logout
+
+#include <CLI/CLI.hpp>
+
+#include "src/core/base64.h"
+#include "tools/asked.h"
+#include "tools/command.h"
+#include "tools/credentials.h"
+
+namespace kraken::tools {
+namespace {
+
+struct LoginArguments {
+  std::string host;
+  std::string user;
+  std::string ca;
+};
+
+Result<> log_in(const LoginArguments& arguments) {
+  Caller caller;
+  KR_TRY(const Target node, find_asked(caller, arguments.host, Asked::kPush));
+  Login login{.host = node.host,
+              .authorization = "Basic " + base64(arguments.user + ":" + read_password()),
+              .ca = arguments.ca};
+  if (const auto cas = cli_tls().cas; login.ca.empty() && !cas.empty()) login.ca = cas.front();
+  if (!login.ca.empty()) login.ca = std::filesystem::absolute(login.ca);
+
+  http::ClientRequest request{.host = node.host,
+                              .port = node.port,
+                              .target = "/token",
+                              .headers = {{"Authorization", login.authorization}},
+                              .body = {}};
+  KR_TRY(request.tls, tls_for(login));
+  KR_TRY(const Reply reply, caller.call(std::move(request)));
+  if (reply.status == 404) return fail(Code::kUnsupported, "authentication is disabled on {}", node.host);
+  if (reply.status != 200) return std::unexpected(error_of(reply, node.host));
+  KR_TRY(const std::string file, save_login(login));
+  fmt::print("Logged in to {} as {}; the credentials are stored unencrypted in {}\n", node.host, arguments.user, file);
+  return {};
+}
+
+}  // namespace
+
+void add_login(CLI::App& app, Invocation& invocation) {
+  auto arguments = std::make_shared<LoginArguments>();
+  CLI::App* login =
+      add_command(app, "login", "Verify a password or token from standard input, and save it for later commands");
+  login->add_option("-u,--username,user", arguments->user, "User name")->required();
+  add_host_option(*login, arguments->host, "Log in to this node (HOST[:REGISTRY_PORT])");
+  login->add_option("--ca", arguments->ca,
+                    "Trust this CA file. Defaults to KRAKEN_CA, then this host's configuration, then the system's CAs");
+  login->footer(
+      "Example:\n  kraken login alice --host 10.0.0.1 --ca ca.crt\n\nThe password is sent only to that host, and only "
+      "over TLS.");
+  login->callback([&invocation, arguments] {
+    invocation.run = [arguments] {
+      const auto done = log_in(*arguments);
+      return done ? int{kExitOk} : report(done.error(), "login");
+    };
+  });
+
+  CLI::App* logout = add_command(app, "logout", "Delete the credentials saved by `kraken login`");
+  logout->footer("Example:\n  kraken logout");
+  logout->callback([&invocation] {
+    invocation.run = [] {
+      const auto done = forget_login();
+      return done ? int{kExitOk} : report(done.error(), "logout");
+    };
+  });
+}
+
+}  // namespace kraken::tools
