@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "src/core/json_shape.h"
+#include "src/core/manifest_json.h"
 
 namespace kraken {
 namespace {
@@ -76,8 +77,9 @@ bool Manifest::is_index_type(std::string_view type) { return type == media_type:
 Result<Manifest> Manifest::parse(std::string_view body, std::string_view content_type) {
   if (body.size() > kManifestBytesMax) return fail(Code::kTooLarge, "manifest: more than {} bytes", kManifestBytesMax);
   if (json_shape(body).depth > kDepthMax) return bad(fmt::format("nested more than {} levels deep", kDepthMax));
-  const json document = json::parse(body, nullptr, false);
-  if (document.is_discarded()) return bad("not JSON");
+  const auto parsed = parse_manifest_json(body);
+  if (!parsed) return bad("not JSON");
+  const json& document = *parsed;
   if (!document.is_object()) return bad("not a JSON object");
   const auto version = document.find("schemaVersion");
   if (version == document.end() || !version->is_number_integer() || version->get<int>() != 2) return bad("schemaVersion is not 2");

@@ -4,6 +4,7 @@
 #include "http/guard.h"
 #include "http/url.h"
 #include "src/core/json_shape.h"
+#include "src/core/manifest_json.h"
 #include "src/registry/handlers.h"
 
 namespace kraken::registry {
@@ -135,8 +136,8 @@ net::Task<> Handlers::put_manifest(http::Exchange& exchange, Repository reposito
     co_return co_await send(exchange, refuse(413, "MANIFEST_INVALID", "the manifest is too large (limit 4194304 bytes)"));
   if (!body) co_return std::unexpected(std::move(body).error());
   // Checked here and not by the parser, so that stored manifests stay readable.
-  if (constexpr std::size_t kValuesMax = 15 * kManifestReferencesMax; json_shape(*body).values > kValuesMax)
-    co_return co_await send(exchange, refuse(413, "MANIFEST_INVALID", fmt::format("the manifest has more than {} JSON values", kValuesMax)));
+  if (json_shape(*body).values > kManifestValuesMax)
+    co_return co_await send(exchange, refuse(413, "MANIFEST_INVALID", fmt::format("the manifest has more than {} JSON values", kManifestValuesMax)));
   put.body = std::move(*body);
   put.digest = Digest::of(put.body);
   DigestName name = put.digest;

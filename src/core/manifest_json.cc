@@ -1,0 +1,97 @@
+#include "src/core/manifest_json.h"
+
+#include <nlohmann/json.hpp>
+#include <vector>
+
+#include "src/core/manifest.h"
+
+namespace kraken {
+namespace {
+
+using nlohmann::json;
+
+class ManifestBuilder final : public json::json_sax_t {
+ public:
+  json take() { return std::move(document_); }
+
+  bool null() override { return scalar(nullptr); }
+  bool boolean(bool value) override { return scalar(value); }
+  bool number_integer(number_integer_t value) override { return scalar(value); }
+  bool number_unsigned(number_unsigned_t value) override { return scalar(value); }
+  bool number_float(number_float_t value, const string_t& /*text*/) override { return scalar(value); }
+  bool string(string_t& value) override { return scalar(value); }
+  bool binary(binary_t& /*value*/) override { return false; }
+  bool start_object(std::size_t /*size*/) override { return open(json::value_t::object); }
+  bool start_array(std::size_t /*size*/) override { return open(json::value_t::array); }
+  bool end_object() override { return close(); }
+  bool end_array() override { return close(); }
+  bool key(string_t& name) override {
+    key_ = name;
+    return true;
+  }
+  bool parse_error(std::size_t /*position*/, const std::string& /*token*/, const json::exception& /*error*/) override {
+    return false;
+  }
+
+ private:
+  /// A leaf is kept without its contents.
+  enum class Part : std::uint8_t { kSkipped, kLeaf, kManifest, kDescriptors, kDescriptor, kUrls, kAnnotations };
+  struct Value {
+    Part part = Part::kSkipped;
+    json* built = nullptr;
+  };
+
+  Part next_part_of(const Value& parent) {
+    using enum Part;
+    if (parent.part == kAnnotations) return ++annotations_ <= kManifestValuesMax ? kAnnotations : kSkipped;
+    if (parent.part == kDescriptors) return parent.built->size() <= kManifestReferencesMax ? kDescriptor : kSkipped;
+    if (parent.part == kUrls) return parent.built->empty() ? kLeaf : kSkipped;
+    if (parent.part == kDescriptor && parent.built->is_object()) {
+      if (key_ == "digest" || key_ == "size" || key_ == "mediaType") return kLeaf;
+      if (key_ == "urls") return kUrls;
+    }
+    if (parent.part == kManifest && parent.built->is_object()) {
+      if (key_ == "schemaVersion" || key_ == "mediaType" || key_ == "artifactType") return kLeaf;
+      if (key_ == "config" || key_ == "subject") return kDescriptor;
+      if (key_ == "layers" || key_ == "manifests") return kDescriptors;
+      if (key_ == "annotations") return kAnnotations;
+    }
+    return kSkipped;
+  }
+
+  Value add(const auto& value) {
+    if (open_.empty()) return {Part::kManifest, &(document_ = json(value))};
+    const Part part = next_part_of(open_.back());
+    if (part == Part::kSkipped) return {};
+    json& parent = *open_.back().built;
+    return {part, parent.is_array() ? &parent.emplace_back(value) : &(parent[key_] = json(value))};
+  }
+
+  bool scalar(const auto& value) {
+    add(value);
+    return true;
+  }
+  bool open(json::value_t type) {
+    open_.push_back(add(type));
+    return true;
+  }
+  bool close() {
+    open_.pop_back();
+    return true;
+  }
+
+  json document_;
+  std::vector<Value> open_;
+  std::string key_;
+  std::size_t annotations_ = 0;
+};
+
+}  // namespace
+
+std::optional<json> parse_manifest_json(std::string_view body) {
+  ManifestBuilder builder;
+  if (!json::sax_parse(body, &builder)) return std::nullopt;
+  return builder.take();
+}
+
+}  // namespace kraken
