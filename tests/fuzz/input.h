@@ -8,13 +8,9 @@
 #include <vector>
 
 #include "consensus/raft/core.h"
+#include "tests/fuzz/target.h"
 
 namespace kraken::fuzz {
-
-/// Ends the process, which the fuzzer reports with the input.
-inline void require(bool holds) {
-  if (!holds) __builtin_trap();
-}
 
 class Input {
  public:
