@@ -6,6 +6,7 @@ namespace kraken::agent {
 namespace {
 
 constexpr std::chrono::minutes kFresh{1};
+constexpr Duration kRetryAfterTimeout = std::chrono::seconds(10);
 constexpr Duration kPatience = std::chrono::seconds(30);
 constexpr Duration kGlance = std::chrono::seconds(1);  // where an older answer will do
 
@@ -24,15 +25,18 @@ net::Task<void> NamedBlobs::confirm(std::string repository, Digest digest, Uncon
   if (last && last->outcome && now < last->given + kFresh) co_return Result<>{};
 
   const bool has_fallback = (last && last->outcome) || unconfirmed == Unconfirmed::kServe;
+  if (has_fallback && system_clock().monotonic() < retry_at_.load()) co_return last ? last->outcome : Result<>{};
   const auto metainfo = co_await net::with_deadline(has_fallback ? kGlance : kPatience,
                                                     cluster_.metainfo_now(std::move(repository), digest));
   if (metainfo && !*metainfo) co_return fail(Code::kPending, "{} is being fetched from a backend", digest.str());
   const Result<> outcome = metainfo ? Result<>{} : std::unexpected(metainfo.error());
   if (!outcome && (outcome.error().code == Code::kUnavailable || outcome.error().code == Code::kDeadlineExceeded)) {
+    if (outcome.error().code == Code::kDeadlineExceeded) retry_at_ = system_clock().monotonic() + kRetryAfterTimeout;
     if (last) co_return last->outcome;
     if (has_fallback) co_return Result<>{};
     co_return fail(Code::kUnavailable, "{}", outcome.error().detail);
   }
+  if (!outcome && outcome.error().code != Code::kNotFound && outcome.error().code != Code::kDenied) co_return outcome;
   verdicts_.add(std::move(name), {now, outcome}, now + kFresh + std::chrono::duration_cast<WallTime::duration>(grace_),
                 now);
   co_return outcome;

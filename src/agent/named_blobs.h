@@ -3,6 +3,7 @@
 // again after a minute. While no node responds, its last verdict holds for p2p.grace, or until the agent restarts.
 // Threads: any loop.
 
+#include <atomic>
 #include <string>
 
 #include "src/agent/cluster.h"
@@ -35,7 +36,8 @@ class NamedBlobs {
   Cluster& cluster_;
   const bool is_on_;
   const Duration grace_;
-  Remembered<Verdict> verdicts_{kMost};  // by the hash of both names
+  std::atomic<MonotonicTime> retry_at_{MonotonicTime::min()};  // after a timeout
+  Remembered<Verdict> verdicts_{kMost};                        // by the hash of both names
 };
 
 }  // namespace kraken::agent
