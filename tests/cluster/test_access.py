@@ -323,10 +323,10 @@ def test_writes_and_refusals_are_written_down_before_they_are_answered(kraken: s
             return tuple(lines()[-1].get(key) for key in keys)
 
         assert push(node, basic("alice"), "team-a/app", "v1", b"x" * 1000)[-1].status == 201
-        assert len(lines()) == 5, lines()
+        assert [line["phase"] for line in lines()] == ["intent", "result"] * 5, lines()
         assert last("who", "by", "verb", "repository", "answer") == ("user:alice", "password", "push", "team-a/app", 201)
         assert node.registry("GET", "/v2/team-a/app/tags/list", headers=basic("alice")).status == 200
-        assert len(lines()) == 5, "what is read is not written down"
+        assert len(lines()) == 10, "what is read is not written down"
         assert node.registry("GET", "/v2/team-a/app/tags/list", headers=basic("bob")).status == 403
         assert last("who", "method", "answer") == ("user:bob", "GET", 403)
         for user, tried in (("alice", "alice"), ("my-secret", "my-...")):

@@ -14,23 +14,11 @@ import time
 from typing import ClassVar
 
 from tests.harness import Agent, Cluster, MockServer, Node, Process, random_bytes, wait_for
+from tests.harness.access import OPENSSL
 from tests.harness.typist import Typist, code_blocks
 
 SHARED = "what-all-of-the-hosts-know"
 DAY = 24 * 3600
-OPENSSL = """\
-[ca]
-default_ca = by_hand
-[by_hand]
-database = index
-new_certs_dir = .
-default_md = sha256
-policy = any
-rand_serial = yes
-unique_subject = no
-[any]
-commonName = supplied
-"""
 
 
 class Secured(Cluster):
@@ -50,6 +38,8 @@ class Secured(Cluster):
 
     def install(self) -> None:
         """As the page says it: where the files go, and who names them."""
+        self.typist.type("kraken cert issue client --dir pki --label operator")
+        self.typist.environment["KRAKEN_CERT"] = f"{self.pki}/operator"
         for process in self.nodes + self.agents:
             folder = self.tls(process)
             os.makedirs(folder)
@@ -184,6 +174,20 @@ def test_tokens_are_listed_and_end(kraken: str) -> None:
         cluster.wait_ready([third])
 
 
+def test_only_operators_manage_tokens_without_access_control(kraken: str) -> None:
+    with Secured(kraken, agents=0) as cluster:
+        cluster.certify_nodes()
+        cluster.install()
+        cluster.start_nodes()
+        cluster.typist.type("kraken cert issue agent --dir pki --label app1")
+        as_agent = ssl.create_default_context(cafile=f"{cluster.pki}/ca.crt")
+        as_agent.load_cert_chain(f"{cluster.pki}/app1/agent.crt", f"{cluster.pki}/app1/agent.key")
+        for tls in (None, as_agent):  # None: what a reverse proxy on the node's host sends
+            for method, path in (("POST", ""), ("GET", ""), ("DELETE", "/0")):
+                assert cluster.nodes[0].registry(method, f"/join/tokens{path}", tls=tls).status == 403
+        assert cluster.token().startswith("K1.")
+
+
 def test_a_certificate_is_renewed_and_one_that_ended_is_not_the_end(kraken: str) -> None:
     with Secured(kraken) as cluster:
         cluster.certify_nodes()
@@ -289,6 +293,12 @@ def test_a_secret_is_told_to_the_right_cluster_alone(kraken: str) -> None:
                 Stranger.authority = file.read()
             agent.start()
             assert agent.wait_exit() == 3 and "cannot verify the certificate of" in agent.log_text(), agent.log_text()
+            assert not Stranger.told
+            # Nor is one that appends its own CA to the right one.
+            with open(os.path.join(elsewhere, "ca.crt"), encoding="utf-8") as file:
+                Stranger.authority += file.read()
+            agent.start()
+            assert agent.wait_exit() == 3 and "2 CA certificates" in agent.log_text(), agent.log_text()
             assert not Stranger.told
             # Who knows no shared secret is told none either.
             with open(os.path.join(elsewhere, "ca.crt"), encoding="utf-8") as file:

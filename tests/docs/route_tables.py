@@ -8,6 +8,11 @@ a function that takes a router and is never reached.
 import re
 from dataclasses import dataclass, field
 from functools import cache
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+NODE_PORTS = {"admin": 14002, "proxy": 15000, "origin": 15002, "tracker": 15003, "build_index": 15004}
+AGENT_PORTS = {"agent_registry": 16000, "agent_api": 16002}
 
 # Where servers are constructed.
 ENTRY_POINTS = {"src/node/listeners.cc": "make_servers", "src/agent/agent.cc": "start"}
@@ -15,7 +20,7 @@ ENTRY_POINTS = {"src/node/listeners.cc": "make_servers", "src/agent/agent.cc": "
 ASSUMED_TRUE = {"gate_", "interfaces.referrers != nullptr"}
 # Handlers registered only to return a specific 4xx. Their routes are not part of the API.
 REJECTING_HANDLERS = {"not_here", "only_post", "pull_only", "refuse_here", "unknown"}
-PERMISSIONS = {"nothing": "none", "a_login": "token", "a_name": "authenticated", "a_node": "admin"}
+PERMISSIONS = {"nothing": "none", "a_login": "token", "a_name": "authenticated", "a_monitor": "monitor", "an_agent": "agent", "a_node": "admin"}
 
 LITERAL = r"""R"(?P<delimiter>\w*)\(.*?\)(?P=delimiter)"|"(?:\\.|[^"\\])*"|(?<!\w)'(?:\\.|[^'\\])'"""
 FUNCTION = r"^ *[\w:<>]+ (?:\w+::)*(\w+)\(([^;{}]*)\)(?: const| override)* \{"
@@ -241,6 +246,12 @@ class Reader:
         elif touches_router(callee, scope) or any(isinstance(argument, (Router, Function)) for argument in arguments):
             raise Unsupported(f"unknown function: {callee}")
         return Opaque(callee)
+
+
+def read_sources():
+    paths = [path for directory in ("src", "http") for path in (ROOT / directory).rglob("*") if path.suffix in (".cc", ".h")]
+    texts = {str(path.relative_to(ROOT)): path.read_text(encoding="utf-8") for path in paths}
+    return {path: text for path, text in texts.items() if "Router" in text or "http::Server" in text}
 
 
 def read_servers(sources):

@@ -1,23 +1,17 @@
 """docs/reference/http-api.md lists exactly the routes that nodes and agents serve, with their ports and permissions."""
 
 import itertools
-from pathlib import Path
 
 import pytest
 
-from tests.docs.route_tables import Unsupported, read_servers
+from tests.docs.route_tables import AGENT_PORTS, NODE_PORTS, ROOT, Unsupported, read_servers, read_sources
 
-ROOT = Path(__file__).resolve().parents[2]
 PAGE = ROOT / "docs/reference/http-api.md"
-NODE_PORTS = {"admin": 14002, "proxy": 15000, "origin": 15002, "tracker": 15003, "build_index": 15004}
-AGENT_PORTS = {"agent_registry": 16000, "agent_api": 16002}
 
 
 @pytest.fixture(scope="module")
 def sources():
-    paths = [path for directory in ("src", "http") for path in (ROOT / directory).rglob("*") if path.suffix in (".cc", ".h")]
-    texts = {str(path.relative_to(ROOT)): path.read_text(encoding="utf-8") for path in paths}
-    return {path: text for path, text in texts.items() if "Router" in text or "http::Server" in text}
+    return read_sources()
 
 
 def served_routes(sources):
@@ -36,11 +30,7 @@ def documented_routes():
         if not row.startswith("|") or row.startswith(("| Methods", "|---")):
             continue
         methods, paths, ports, (permission,) = (cell.strip().replace("`", "").split(", ") for cell in row.split("|")[1:5])
-        ports = [int(port) for port in ports]
-        includes_node = any(port in NODE_PORTS.values() for port in ports)
-        for port, method, path in itertools.product(ports, methods, paths):
-            # In a row shared by nodes and agents, the permission is the nodes'.
-            routes.add((port, method, path, "none" if includes_node and port in AGENT_PORTS.values() else permission))
+        routes.update(itertools.product(map(int, ports), methods, paths, [permission]))
     return routes
 
 

@@ -18,6 +18,20 @@ RULES = """\
     - {repositories: ["**"], to: [group:agents], may: [pull]}
     - {repositories: ["**"], to: [user:root], may: [admin]}
 """
+# For `openssl ca`, which can issue certificates with any validity period.
+OPENSSL = """\
+[ca]
+default_ca = by_hand
+[by_hand]
+database = index
+new_certs_dir = .
+default_md = sha256
+policy = any
+rand_serial = yes
+unique_subject = no
+[any]
+commonName = supplied
+"""
 
 
 def basic(user: str, password: str = PASSWORD) -> dict[str, str]:

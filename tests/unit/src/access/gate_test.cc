@@ -28,7 +28,8 @@ class GateTest : public ::testing::Test {
                      {{"public/**"}, {"anyone"}, {"pull"}},
                      {{"**"}, {"group:agents"}, {"pull"}},
                      {{"**"}, {"user:root"}, {"admin"}}};
-    gate_ = Gate::open(access_, authority_.certify("a"), pool_).value();
+    gate_ = Gate::open(access_, node_, pool_).value();
+    gate_->share(Directory::of({}));
   }
 
   static RequestHead ask(const std::string& repository, const std::string& authorization = "") {
@@ -56,6 +57,7 @@ class GateTest : public ::testing::Test {
 
   const kraken::test::TemporaryFolder folder_;
   net::test::Authority authority_{folder_.path()};
+  const std::shared_ptr<const net::Certificates> node_ = authority_.certify("a");
   config::Access access_;
   net::Loop loop_;
   net::FilePool pool_{1, 16};
@@ -157,8 +159,6 @@ TEST_F(GateTest, WithoutAnyRuleUsersPushUntilSomebodyWasGrantedSomething) {
   access_.rules.clear();
   ASSERT_TRUE(gate_->take(access_));
   const auto push = [this] { return status(ask("a/x", basic("alice:geheim")), Need::right(Verb::kPush)); };
-  EXPECT_EQ(push(), 403) << "what the cluster says of it is not known yet";
-  gate_->share(Directory::of({}));
   EXPECT_EQ(push(), 200);
   gate_->share(Directory::of({{std::string(Directory::kOnlyRules), ""}}));
   EXPECT_EQ(push(), 403);
@@ -171,7 +171,10 @@ TEST_F(GateTest, WhoGuessesIsToldToWaitAndTheUserIsNot) {
   const http::Answer refusal = answer(head, Need::right(Verb::kPull));
   EXPECT_EQ(refusal.status, 429);
   EXPECT_EQ(refusal.headers.first("Retry-After"), "1");
-  EXPECT_EQ(status(ask("team-a/x", basic("alice:geheim")), Need::right(Verb::kPull)), 200);
+  head = ask("team-a/x", basic("alice:geheim"));
+  EXPECT_EQ(status(head, Need::right(Verb::kPull)), 429) << "the cache must not confirm a guess";
+  head.remote_address = "10.0.0.2";
+  EXPECT_EQ(status(head, Need::right(Verb::kPull)), 200);
   RequestHead elsewhere = ask("team-a/x", basic("root:geheim"));
   EXPECT_EQ(answer(elsewhere, Need::a_node()).status, 200);
 }
@@ -198,6 +201,41 @@ TEST_F(GateTest, ARefusalSaysTheSameOfWhatIsThereAndWhatIsNot) {
   odd.headers.set("Host", "a\",realm=\"b");
   EXPECT_THAT(std::string(answer(odd, Need::a_login()).headers.first("WWW-Authenticate")),
               HasSubstr("realm=\"http://arealmb/token\""));
+}
+
+TEST_F(GateTest, IsUnavailableUntilTheClustersUsersAreLoaded) {
+  gate_ = Gate::open(access_, node_, pool_).value();
+  RequestHead head = ask("team-a/x", basic("alice:geheim"));
+  const auto verdict = net::block_on(loop_.executor(), gate_->judge(head, {}, Need::a_login()));
+  ASSERT_FALSE(verdict);
+  EXPECT_EQ(verdict.error().code, Code::kUnavailable);
+  EXPECT_EQ(status(ask("r"), Need::nothing()), 200);
+  EXPECT_EQ(status(ask("r"), Need::a_node(), shown("kraken://test/node/a")), 200);
+}
+
+TEST_F(GateTest, CachedTokensEndWithTheirSigner) {
+  const std::string token = bearer("alice:geheim", {"repository:team-a/x:pull"});
+  const auto pull = [&] { return status(ask("team-a/x", token), Need::right(Verb::kPull)); };
+  EXPECT_EQ(pull(), 200);
+  node_->trust().set_nodes({"b"});
+  EXPECT_EQ(pull(), 401);
+  EXPECT_EQ(status(ask("r"), Need::a_node(), shown("kraken://test/node/a")), 401);
+  node_->trust().set_nodes({"a", "b"});
+  EXPECT_EQ(pull(), 200);
+  gate_->share(Directory::of({{"access/revoked-name/node/a", "9000000000"}}));
+  EXPECT_EQ(pull(), 401);
+}
+
+TEST_F(GateTest, AForwardedRequestKeepsItsTokensScope) {
+  RequestHead head = ask("team-a/x", bearer("alice:geheim", {"repository:team-a/x:pull,push"}));
+  head.method = http::Method::kPost;
+  head.headers.set("Kraken-Scope", "repository:team-a/y:pull");
+  ASSERT_EQ(answer(head, Need::right(Verb::kPush)).status, 200);
+  head.headers.remove("Authorization");
+  head.permits = nullptr;
+  ASSERT_EQ(answer(head, Need::right(Verb::kPush), shown("kraken://test/node/b")).status, 200);
+  EXPECT_TRUE(gate_->may(head, Verb::kPull, "team-a/x"));
+  EXPECT_FALSE(gate_->may(head, Verb::kPull, "team-a/y"));
 }
 
 TEST_F(GateTest, NeedsANodesCertificate) {

@@ -115,7 +115,7 @@ TEST_F(JoiningTest, ATokenGivesACertificateForTheHostAndWhereItComesFrom) {
   ASSERT_TRUE(joined) << joined.error().detail;
   const net::CertificateFacts facts = facts_of(*joined);
   EXPECT_EQ(facts.identity, "kraken://test/agent/app1");
-  EXPECT_EQ(facts.hosts, std::vector<std::string>{"fe80::1"});
+  EXPECT_EQ(facts.hosts, (std::vector<std::string>{"kraken-agent", "fe80::1"}));
   EXPECT_GT(facts.until, system_clock().wall() + hours(24 * 7 - 1));
   EXPECT_LE(facts.until, system_clock().wall() + hours(24 * 7));
   EXPECT_EQ(joined->authorities, authority_.files.certificate.text);
@@ -127,6 +127,15 @@ TEST_F(JoiningTest, ATokenGivesACertificateForTheHostAndWhereItComesFrom) {
   EXPECT_EQ(outcome(ask(new_key(), "app2")), "");
   EXPECT_THAT(outcome(ask(new_key(), "app3")), HasSubstr("the token has no uses left"));
   EXPECT_EQ(outcome(ask(key, "app1")), "") << "also once the token is used up";
+}
+
+TEST_F(JoiningTest, ACertificateNeverHasANodesNameOrAddress) {
+  add_token(1);
+  Joining::Asked asked = ask(new_key(), "kraken");
+  asked.addresses = {"192.0.2.7", "::ffff:127.0.0.1", "kraken", "0.0.0.0", "192.0.2.8,DNS:kraken"};
+  const auto joined = join(asked, "127.0.0.1").value();
+  EXPECT_THAT(facts_of(joined).hosts, ::testing::ElementsAre("kraken-agent", "192.0.2.7"));
+  EXPECT_FALSE(net::names_host({"it", joined.certificate}, "kraken"));
 }
 
 TEST_F(JoiningTest, OnlyTheHashOfASecretIsKnown) {

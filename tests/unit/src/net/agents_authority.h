@@ -23,10 +23,12 @@ class AgentsAuthority {
                 Duration lifetime = std::chrono::hours(1)) {
     TlsFiles own;
     own.key = {.path = label + ".key", .text = make_key().value()};
-    const auto made = issue_agent(
-        files,
-        {.request = ask_for_certificate(own.key).value(), .label = label, .address = "10.0.0.11", .lifetime = lifetime},
-        now);
+    const auto made = issue_agent(files,
+                                  {.request = ask_for_certificate(own.key).value(),
+                                   .label = label,
+                                   .addresses = {"10.0.0.11"},
+                                   .lifetime = lifetime},
+                                  now);
     EXPECT_TRUE(made) << made.error().detail;
     own.certificate = {.path = label + ".crt", .text = made.value_or("")};
     own.authorities = {above_.files.certificate};

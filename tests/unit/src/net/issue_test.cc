@@ -33,7 +33,7 @@ TEST_F(IssueTest, AnAgentGetsACertificateForItsOwnKeyHostAndAddress) {
   const auto chain = read_certificates(agent.certificate).value();
   ASSERT_EQ(chain.size(), 2U);
   EXPECT_EQ(chain[0].identity, "kraken://test/agent/app1");
-  EXPECT_THAT(chain[0].hosts, ElementsAre("10.0.0.11"));
+  EXPECT_THAT(chain[0].hosts, ElementsAre("kraken-agent", "10.0.0.11"));
   EXPECT_FALSE(chain[0].is_authority);
   EXPECT_EQ(chain[1].identity, "kraken://test/agents-ca");
   EXPECT_TRUE(is_key_of(agent.key, {}, agent.certificate).value());
@@ -61,18 +61,18 @@ TEST_F(IssueTest, ItSignsForNobodyWhoHasNoKeyOrNoProperName) {
     return made ? "signed" : made.error().detail;
   };
   const Duration lifetime = hours(1);
-  EXPECT_EQ(refused({.request = request, .label = "a", .address = "::1", .lifetime = lifetime}), "signed");
-  EXPECT_THAT(refused({.request = request, .label = "a/b", .address = "::1", .lifetime = lifetime}),
+  EXPECT_EQ(refused({.request = request, .label = "a", .addresses = {"::1"}, .lifetime = lifetime}), "signed");
+  EXPECT_THAT(refused({.request = request, .label = "a/b", .addresses = {"::1"}, .lifetime = lifetime}),
               HasSubstr("invalid hostname \"a/b\""));
-  EXPECT_THAT(refused({.request = request, .label = "a,URI:kraken", .address = "::1", .lifetime = lifetime}),
+  EXPECT_THAT(refused({.request = request, .label = "a,URI:kraken", .addresses = {"::1"}, .lifetime = lifetime}),
               HasSubstr("use up to 64 letters"));
   std::string changed = request;
   changed[changed.size() / 2] = changed[changed.size() / 2] == 'A' ? 'B' : 'A';
   for (const std::string& bad : {std::string(), std::string("nothing of the kind"), changed})
-    EXPECT_THAT(refused({.request = bad, .label = "a", .address = "::1", .lifetime = lifetime}),
+    EXPECT_THAT(refused({.request = bad, .label = "a", .addresses = {"::1"}, .lifetime = lifetime}),
                 HasSubstr("must be signed by its own P-256 key"));
-  const auto by_root =
-      issue_agent(authority_.files, {.request = request, .label = "a", .address = "::1", .lifetime = lifetime}, now_);
+  const auto by_root = issue_agent(
+      authority_.files, {.request = request, .label = "a", .addresses = {"::1"}, .lifetime = lifetime}, now_);
   EXPECT_THAT(by_root.error().detail, HasSubstr("is not an agent CA certificate"));
 }
 

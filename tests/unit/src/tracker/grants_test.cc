@@ -17,7 +17,6 @@ using ::testing::HasSubstr;
 class OneTeam final : public http::Guard {
  public:
   net::Task<Verdict> judge(http::RequestHead&, const http::Way&, http::Need) override { co_return Verdict{}; }
-  net::Task<void> write_down(std::string, int) override { co_return Result<>{}; }
   bool may(const http::RequestHead&, http::Verb verb, std::string_view repository) const override {
     return verb == http::Verb::kPull && repository.starts_with("team-a/");
   }
@@ -45,7 +44,9 @@ class GrantsTest : public ::testing::Test {
   FakeMetaInfo metainfo_;
   Digest digest_ = metainfo_.add("a blob");
   bool is_on_ = true;
-  Grants grants_{guard_, metainfo_, node_, [this] { return is_on_; }};
+  std::string member_ = "team-a/app";
+  net::Task<std::vector<Repository>> members() { co_return std::vector{Repository::parse(member_).value()}; }
+  Grants grants_{guard_, metainfo_, node_, [this] { return is_on_; }, [this](Digest) { return members(); }};
 };
 
 TEST_F(GrantsTest, WhoMayPullGetsACapabilityForWhereHeComesFrom) {
@@ -83,10 +84,14 @@ TEST_F(GrantsTest, WithoutARepositoryOrWithAnothersTorrentNobodyGetsPeers) {
   EXPECT_EQ(grant(announce("team-a/other")).error().code, Code::kNotFound);
 }
 
-TEST_F(GrantsTest, ASeederNeedsNoRightSinceItGetsNothing) {
+TEST_F(GrantsTest, ASeedNeedsPullPermissionOnARepositoryWithTheBlob) {
   Announce seeder = announce("team-b/app");
   seeder.peer.complete = true;
+  EXPECT_FALSE(grant(seeder));
+  seeder.ns.reset();
   EXPECT_EQ(grant(seeder), "");
+  member_ = "team-b/app";
+  EXPECT_FALSE(grant(seeder));
 }
 
 TEST_F(GrantsTest, SwitchedOffItRefusesNobodyAndGrantsAllTheSame) {
