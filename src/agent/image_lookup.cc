@@ -37,6 +37,7 @@ net::Task<void> ImageLookup::look_up(std::shared_ptr<Image> image, std::uint64_t
   auto blobs = co_await cluster_.look_up(image->ns, image->digests, content_max);
   if (!blobs) log::debug("agent.lookup_failed", "error={}", blobs.error().to_string());
   for (auto& [metainfo, content] : std::move(blobs).value_or(std::vector<Cluster::LookedUp>())) {
+    names_.record(image->ns, metainfo.digest, {});
     if (content) {
       small_.take(metainfo.digest, *std::move(content), std::make_shared<const MetaInfo>(metainfo));
     } else {

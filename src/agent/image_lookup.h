@@ -8,6 +8,7 @@
 #include <memory>
 #include <mutex>
 
+#include "src/agent/named_blobs.h"
 #include "src/agent/small_blobs.h"
 #include "src/core/manifest.h"
 
@@ -15,9 +16,9 @@ namespace kraken::agent {
 
 class ImageLookup {
  public:
-  /// All four outlive it; `scope` stops before it is destroyed.
-  ImageLookup(Storage& storage, Cluster& cluster, SmallBlobs& small, net::Scope& scope)
-      : storage_(storage), cluster_(cluster), small_(small), scope_(scope) {}
+  /// All five outlive it; `scope` stops before it is destroyed.
+  ImageLookup(Storage& storage, Cluster& cluster, SmallBlobs& small, NamedBlobs& names, net::Scope& scope)
+      : storage_(storage), cluster_(cluster), small_(small), names_(names), scope_(scope) {}
 
   /// Content, of blobs up to `content_max` bytes, goes to SmallBlobs.
   void begin(std::string ns, const Manifest& manifest, std::uint64_t content_max);
@@ -38,6 +39,7 @@ class ImageLookup {
   Storage& storage_;
   Cluster& cluster_;
   SmallBlobs& small_;
+  NamedBlobs& names_;
   net::Scope& scope_;
   std::mutex mutex_;
   std::deque<std::shared_ptr<Image>> images_;  // newest first
