@@ -20,6 +20,7 @@ void fields(Is<RegistryBackend> auto& registry, const auto& each) {
   each("address", registry.address);
   each("timeout", registry.timeout);
   each("strip_prefix", registry.strip_prefix);
+  each("aliases", registry.aliases);
   each("security.basic.username", registry.username);
   each("security.basic.password", registry.password);
   each("security.tls.ca", registry.ca);

@@ -34,6 +34,7 @@ struct RegistryBackend {
   std::string address;  // host, host:port, or with its scheme
   Duration timeout{};   // without an answer; 0: 30 s
   std::string strip_prefix;
+  std::vector<std::string> aliases;  // other hosts by which `?ns=` selects it
   std::string username;
   Secret password;
   std::string ca;  // file

@@ -227,6 +227,7 @@ struct NodeConfig {
   } proxy;
   struct Registry {
     std::vector<std::string> sparse_indexes;
+    bool reject_unknown_ns = false;
   } registry;
 
   /// blobs.uploads_path, or the folder `uploads` beside blobs.path.

@@ -442,6 +442,8 @@ std::vector<Option<NodeConfig>> make_node_options() {
   KR_OPTION(registry.sparse_indexes, list("Repository patterns, such as `mirror/**`, in which an image index may reference platforms that "
                                           "were never pushed. Those platforms return 404; other repositories reject such an index. `*` "
                                           "matches within one path component, `**` across several. Must match on all nodes.", "a mirror copies only some platforms of an image"));
+  KR_OPTION(registry.reject_unknown_ns, boolean("Return 404 when a pull's `?ns=` is neither the address nor an alias of an upstream registry. By "
+                                             "default the parameter is then ignored. Agents follow the nodes' setting."));
   return table.take();
 }
 

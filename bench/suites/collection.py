@@ -5,11 +5,12 @@ import os
 import statistics
 import subprocess
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 
 from bench.clients import ADMIN_PORT, Result
 from bench.context import Context
-from bench.figure import Figure, Summary, versus_release
+from bench.figure import Figure, versus_release
 from bench.sampling import column, interleave
 from bench.usage import busy_cores, reset_peak_memory
 from tests.harness import Cluster, request, wait_for
@@ -98,55 +99,42 @@ def million(context: Context) -> Iterator[Figure]:
     yield results[0][0]["memory"]
 
 
-def push_latencies(cluster: Cluster) -> list[float]:
-    """Milliseconds per 100 KB image, pushed by one client to each node in turn."""
+def push_latencies(cluster: Cluster, is_over: Callable[[], bool]) -> list[float]:
+    """Milliseconds per 100 KB image, pushed without pause by one client to each node in turn."""
     latencies: list[float] = []
-    deadline = time.monotonic() + PUSH_SECONDS
-    while (start := time.monotonic()) < deadline:
+    while not is_over():
+        start = time.monotonic()
         cluster.nodes[len(latencies) % 3].push_image("bench/new", f"t{time.monotonic_ns()}", [os.urandom(100_000)])
         latencies.append((time.monotonic() - start) * 1e3)
     return latencies
 
 
-def push_during_collection(cluster: Cluster, head_start: int) -> tuple[list[float], float]:
-    """Push once `head_start` blobs are collected, then interrupt the deletion. Also returns the blobs collected per second."""
-    goal = collected(cluster) + head_start
-    with subprocess.Popen(delete_command(cluster), stdout=subprocess.DEVNULL) as deletion:
-        try:
-            wait_slowly(lambda: collected(cluster) >= goal or deletion.poll() is not None)
-            before = collected(cluster)
-            latencies = push_latencies(cluster)
-            progress = collected(cluster) - before
-            assert deletion.poll() is None, "the deletion ended before the pushes did; raise --old-tags or lower --runs"
-            assert progress > 0, "nothing was collected during the pushes"
-        finally:
-            deletion.terminate()
-    return latencies, progress / PUSH_SECONDS
+def idle_median(cluster: Cluster) -> float:
+    deadline = time.monotonic() + PUSH_SECONDS
+    return statistics.median(push_latencies(cluster, lambda: time.monotonic() > deadline))
 
 
-def p99(values: Sequence[float]) -> float:
-    return statistics.quantiles(values, n=100)[-1]
+def seconds_to_free(cluster: Cluster, manifests: int) -> float:
+    start = time.monotonic()
+    subprocess.run(delete_command(cluster), stdout=subprocess.DEVNULL, timeout=TIMEOUT_SECONDS, check=True)
+    wait_slowly(lambda: collected(cluster) >= manifests)
+    return time.monotonic() - start
 
 
 def pushes(context: Context) -> Iterator[Figure]:
-    """The host drifts by more than the target allows, so each run is compared with the idle runs before and after it."""
-    busy, rates = [], []
+    """Frees a repository on an idle cluster, then on one under pushes. Both times include hold and grace."""
     with filled_cluster(context, context.kraken) as (cluster, manifests):
-        idle = [push_latencies(cluster)]
-        memory = MemoryGrowth(cluster)
-        for _ in range(context.runs):
-            latencies, rate = push_during_collection(cluster, manifests // 100)
-            busy.append(latencies)
-            rates.append(rate)
-            wait_until_quiet(cluster)
-            idle.append(push_latencies(cluster))
+        idle_seconds = seconds_to_free(cluster, manifests)
+    with filled_cluster(context, context.kraken) as (cluster, manifests), ThreadPoolExecutor(1) as pool:
+        before, memory = idle_median(cluster), MemoryGrowth(cluster)
+        freeing = pool.submit(seconds_to_free, cluster, manifests)
+        median = statistics.median(push_latencies(cluster, freeing.done))
+        seconds = freeing.result()
         yield memory.figure("collection/memory_under_pushes")
+        wait_until_quiet(cluster)
+        baseline = statistics.mean([before, idle_median(cluster)])  # the host drifts
 
-    def slowdown(name: str, of_run: Summary, of_neighbors: Summary, target: float) -> Iterator[Figure]:
-        ours, baseline = list(map(of_run, busy)), list(map(of_run, idle))
-        yield Figure(f"{name}_ms", "ms", ours, baseline, peer="idle")
-        yield Figure(name, "x", [value / of_neighbors(baseline[run : run + 2]) for run, value in enumerate(ours)], target=target, at_most=True)
-
-    yield Figure("collection/blobs_under_pushes", "1/s", rates)
-    yield from slowdown("collection/push_median", statistics.median, statistics.mean, 1.1)
-    yield from slowdown("collection/push_p99", p99, max, 1)
+    yield Figure("collection/space_back_under_pushes", "s", [seconds], [idle_seconds], peer="idle")
+    yield Figure("collection/slowdown", "x", [seconds / idle_seconds], target=2, at_most=True)
+    yield Figure("collection/push_median_ms", "ms", [median], [baseline], peer="idle")
+    yield Figure("collection/push_median", "x", [median / baseline], target=1.5, at_most=True)

@@ -174,6 +174,7 @@ json describe(const StatusDeps& deps, const Condition& condition) {
   if (!condition.audit_log.empty()) out["audit_log"] = condition.audit_log;
   if (!condition.open_peers.empty()) out["open_peers"] = condition.open_peers;
   if (!condition.foreign_backends.empty()) out["foreign_backends"] = condition.foreign_backends;
+  if (!condition.content_problems.empty()) out["content_problems"] = condition.content_problems;
   json roles = json::object();
   for (const auto& [name, port] : deps.roles) roles[name] = port;
   out["roles"] = std::move(roles);

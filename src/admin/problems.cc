@@ -78,6 +78,7 @@ std::vector<Problem> own_problems(const json& node) {
     all.push_back(
         {"backend", label,
          fmt::format("write-back to backend {} is delayed: {}", backend.value("name", ""), backend.value("why", ""))});
+  for (const json& why : list(node, "content_problems")) all.push_back({"content", label, why.get<std::string>()});
   for (const json& why : list(node, "foreign_backends")) all.push_back({"backend", label, why.get<std::string>()});
   for (const json& remote : list(node, "remotes")) add_remote(all, remote, label);
   add_text(all, "certificate", node, "certificate");

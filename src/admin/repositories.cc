@@ -32,10 +32,10 @@ net::Task<void> show(http::Exchange& exchange, metadata::Client& metadata) {
   co_return co_await reply(exchange, {{"tags", content.tags}, {"untagged", content.untagged}});
 }
 
-net::Task<void> remove(http::Exchange& exchange, metadata::Client& metadata, tasks::PushedAt pushed_at) {
+net::Task<void> remove(http::Exchange& exchange, metadata::Client& metadata, tasks::PushLoad push_load) {
   KR_CO_TRY(Repository repository, named(metadata, exchange));
   KR_CO_TRY(const auto removal,
-            co_await tasks::remove_repository(metadata, std::move(pushed_at), std::move(repository)));
+            co_await tasks::remove_repository(metadata, std::move(push_load), std::move(repository)));
   co_return co_await reply(
       exchange,
       {{"manifests", removal.manifests}, {"tags", removal.tags}, {"left", removal.left}, {"more", removal.more}});
@@ -76,11 +76,11 @@ net::Task<void> undelete(http::Exchange& exchange, metadata::Client& metadata, m
 }  // namespace
 
 void add_repository_routes(http::Router& router, metadata::Client& metadata, metadata::ManifestReader read,
-                           tasks::PushedAt pushed_at) {
+                           tasks::PushLoad push_load) {
   router.add(http::Method::kGet, "/repository", http::Need::a_node(),
              [&](http::Exchange& exchange) { return show(exchange, metadata); });
   router.add(http::Method::kDelete, "/repository", http::Need::a_node(),
-             [&metadata, pushed_at](http::Exchange& exchange) { return remove(exchange, metadata, pushed_at); });
+             [&metadata, push_load](http::Exchange& exchange) { return remove(exchange, metadata, push_load); });
   router.add(http::Method::kGet, "/deleted", http::Need::a_node(),
              [&](http::Exchange& exchange) { return show_deleted(exchange, metadata); });
   router.add(http::Method::kPost, "/deleted", http::Need::a_node(),

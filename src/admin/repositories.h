@@ -12,11 +12,11 @@
 #include "http/router.h"
 #include "src/metadata/client.h"
 #include "src/metadata/manifest_push.h"
-#include "src/tasks/giving_way.h"
+#include "src/tasks/throttle.h"
 
 namespace kraken::admin {
 
 void add_repository_routes(http::Router& router, metadata::Client& metadata, metadata::ManifestReader read,
-                           tasks::PushedAt pushed_at);
+                           tasks::PushLoad push_load);
 
 }  // namespace kraken::admin

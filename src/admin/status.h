@@ -77,6 +77,7 @@ struct Condition {
   std::string audit_log = {};               // why the audit log cannot be written
   std::string open_peers = {};              // kOpenPeers; empty: pieces go to those who may have them
   std::vector<std::string> foreign_backends = {};  // sentences: why collected blobs stay there
+  std::vector<std::string> content_problems = {};  // failing tasks, lost blobs, backends that cannot be set up
 };
 
 struct StatusDeps {

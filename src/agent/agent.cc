@@ -15,6 +15,7 @@
 #include "src/agent/cluster.h"
 #include "src/agent/condition.h"
 #include "src/agent/known_nodes.h"
+#include "src/agent/mirrors.h"
 #include "src/agent/neighbours.h"
 #include "src/agent/peer_access.h"
 #include "src/agent/preload.h"
@@ -63,6 +64,7 @@ constexpr Duration kPreloadMax = 30min;
 constexpr const char* kTagsName = "_tags";  // in the cache's folder, beside storage.h's _clean
 constexpr const char* kReferrersName = "_referrers";
 constexpr const char* kAliasesName = "_sha512";
+constexpr const char* kMirrorsName = "_mirrors";
 constexpr const char* kPeerAccessName = "_access";
 constexpr const char* kTrustName = "_trust";
 
@@ -146,6 +148,7 @@ class Running final : public Agent {
         tags_(cluster_, tag_memory_, pool, loops.at(0).executor(), config_.agent.tags == registry::kTagsWithoutQuorum),
         referrers_(cluster_, pool, std::filesystem::path(config_.cache_dir()) / kReferrersName),
         aliases_(cluster_, pool, std::filesystem::path(config_.cache_dir()) / kAliasesName),
+        mirrors_(cluster_, tags_, pool, std::filesystem::path(config_.cache_dir()) / kMirrorsName),
         peer_access_(std::filesystem::path(config_.cache_dir()) / kPeerAccessName, config_.p2p.grace),
         trust_follower_(certificates_->trust(), cluster_, pool, std::filesystem::path(config_.cache_dir()) / kTrustName),
         seeding_(cluster_, *storage_, config_.agent.direct_max),
@@ -168,12 +171,13 @@ class Running final : public Agent {
     api.preload = [this](QualifiedTag tag, std::string runtime, std::string ns) { return preload(std::move(tag), std::move(runtime), std::move(ns)); };
 
     const auto is_cached = [this](const Digest& digest) { return storage_->cached_bytes(digest).has_value(); };
-    const auto guard = std::make_shared<ClientGuard>(config_.agent, ClientGuard::Deps{cluster_, *certificates_, peer_access_, named_blobs_, aliases_, is_cached});
+    const auto guard = std::make_shared<ClientGuard>(config_.agent, ClientGuard::Deps{cluster_, *certificates_, peer_access_, named_blobs_, aliases_, mirrors_, is_cached});
     const auto security = http::Security{.certificates = certificates_, .guard = guard, .plain_from = guard->trusted_networks()};
     const auto limits = http::limits_of(config_.http);
     http::Router registry_routes;
     add_token_route(registry_routes, *guard);
-    registry::add_routes(registry_routes, {&blobs_, nullptr, &blobs_, &blobs_, &referrers_, &aliases_}, registry::Mode::kPullOnly);
+    registry::add_routes(registry_routes, {.reader = &blobs_, .manifests = &blobs_, .tags = &blobs_, .referrers = &referrers_, .aliases = &aliases_, .mirrors = &mirrors_},
+                         registry::Mode::kPullOnly);
     add_health(registry_routes, api);
     registry_ = std::make_unique<http::Server>(loops_, pool_, std::move(registry_routes), limits, write_error, "agent_registry", security);
     KR_CHECK(registry_->listen(own_->listen(), config_.agent.registry_port));
@@ -311,6 +315,7 @@ class Running final : public Agent {
   TagLookup tags_;
   Referrers referrers_;
   Aliases aliases_;
+  Mirrors mirrors_;
   PeerAccess peer_access_;
   TrustFollower trust_follower_;
   Seeding seeding_;

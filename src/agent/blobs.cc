@@ -6,6 +6,7 @@
 
 #include "src/base/file.h"
 #include "src/base/log.h"
+#include "src/core/manifest_json.h"
 #include "src/net/deadline.h"
 
 namespace kraken::agent {
@@ -23,7 +24,7 @@ constexpr Duration kMetainfoMax = 1min;
 constexpr std::size_t kReadBytes = 256 * 1024;
 
 bool names_its_type(const std::string& manifest) {
-  const auto json = nlohmann::json::parse(manifest, nullptr, false);
+  const auto json = parse_manifest_json(manifest).value_or(nullptr);
   const auto type = json.find("mediaType");
   return type != json.end() && type->is_string() && !type->get_ref<const std::string&>().empty();
 }

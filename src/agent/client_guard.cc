@@ -56,6 +56,16 @@ net::Task<http::Guard::Verdict> ClientGuard::judge(http::RequestHead& head, cons
 }
 
 net::Task<http::Guard::Verdict> ClientGuard::admit(http::RequestHead& head, const http::Way& way, Need need) {
+  // The handler will read the repository that ?ns= selects, so that is the one to check.
+  if (const auto ns = head.query("ns");
+      ns && !ns->empty() && need.who == Need::Who::kRight && registry::is_registry_path(head.path)) {
+    KR_CO_TRY(const Repository asked, Repository::parse(head.params.front()));
+    KR_CO_TRY(const auto mirrored, co_await deps_.mirrors.find(*ns, asked));
+    http::RequestHead resolved = head;
+    resolved.params.front() = mirrored.value_or(asked).str();
+    resolved.query_string.clear();
+    co_return co_await admit(resolved, way, need);
+  }
   const bool local = is_local(head);
   const bool has_own_key = way.is_certified && way.identity == deps_.certificates.identity();
   if (has_own_key || (local && (!authenticates_local_ || need == Need::a_monitor())))

@@ -23,6 +23,7 @@ class ClientGuard final : public http::Guard {
     const PeerAccess& peer_access;
     NamedBlobs& names;
     registry::Aliases& aliases;
+    registry::Mirrors& mirrors;
     std::function<bool(const Digest&)> is_cached;
   };
 

@@ -307,6 +307,15 @@ net::Task<Digest> Cluster::content_of(DigestName name) {
   co_return digest_in(answer.body);
 }
 
+net::Task<std::optional<Repository>> Cluster::mirror_of(std::string host, Repository repository) {
+  Ask question{.target = fmt::format("/mirrors/{}?ns={}", repository.str(), http::query_escape(host)), .bytes_max = 4096, .each = kSoon, .all = 1s, .rounds = 2};
+  KR_CO_TRY(const auto answer, co_await ask(*hosts_.build_indexes, std::move(question)));
+  if (answer.status == 204 || !is_registrys(answer.headers)) co_return std::nullopt;
+  if (answer.status == 404) co_return fail(Code::kNotFound, "repository {} is not mirrored for this `ns`", repository.str());
+  if (answer.status != 200) co_return std::unexpected(http::error_from(answer.status, answer.body, repository.str()));
+  co_return Repository::parse(answer.body);
+}
+
 net::Task<registry::Page> Cluster::catalog(std::string after, std::size_t count) {
   Ask question{.target = fmt::format("/v2/_catalog?n={}&last={}", count, http::query_escape(after)), .each = 5s, .all = 15s};
   KR_CO_TRY(const auto answer, co_await ask(*hosts_.build_indexes, std::move(question)));
@@ -319,6 +328,7 @@ net::Task<registry::Page> Cluster::catalog(std::string after, std::size_t count)
 
 net::Task<std::string> Cluster::manifest_type(Repository repository, Digest digest) {
   Ask question{.method = http::Method::kHead, .target = fmt::format("/v2/{}/manifests/{}", repository.str(), digest.str()), .each = kSoon, .all = 1s};
+  question.headers.set(std::string(registry::kPullHeader), "1");
   KR_CO_TRY(const auto answer, co_await ask(*hosts_.build_indexes, std::move(question)));
   if (answer.status == 404 && is_registrys(answer.headers)) co_return fail(Code::kNotFound, "{} has no manifest {}", repository.str(), digest.str());
   const std::string type(answer.headers.first("Content-Type"));

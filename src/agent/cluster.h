@@ -74,6 +74,8 @@ class Cluster final : public p2p::Announcer {
   net::Task<Referrers> referrers(Repository repository, DigestName subject, std::optional<DigestName> after);
   /// What stands under a SHA-512. kNotFound, also from nodes of an older release.
   net::Task<Digest> content_of(DigestName name);
+  /// As registry::Mirrors::find. None from nodes of an older release. Within a second.
+  net::Task<std::optional<Repository>> mirror_of(std::string host, Repository repository);
   /// As registry::Tags::list; `without_quorum` as above. To a node of an older release an unknown repository is one without tags.
   net::Task<registry::Page> tags(Repository repository, std::string after, std::size_t count, bool without_quorum);
   /// kUnsupported: from a node of an older release.

@@ -3,11 +3,14 @@
 #include <algorithm>
 
 #include "src/base/log.h"
+#include "src/blobs/backend_cache.h"
 #include "src/blobs/backing.h"
 #include "src/blobs/counters.h"
-#include "src/blobs/impl.h"
 #include "src/blobs/proof.h"
+#include "src/blobs/refresh.h"
 #include "src/blobs/resumed.h"
+#include "src/metadata/lost.h"
+#include "src/net/deadline.h"
 #include "storage/backend/backends.h"
 
 namespace kraken::blobs {
@@ -16,7 +19,10 @@ namespace {
 // Agents poll: with pauses that grow to five seconds.
 constexpr Duration kKeepFailure = std::chrono::seconds(6);
 constexpr Duration kKeepNotFound = std::chrono::seconds(15);
-constexpr std::size_t kFailedMax = 10'000;
+constexpr Duration kKeepUnrestorable = std::chrono::minutes(10);
+constexpr Duration kProofTimeout = std::chrono::milliseconds(2800);
+constexpr std::size_t kLossesMax = 100;
+constexpr std::size_t kLocationsMax = 16;
 
 /// To whoever pulls, a backend that fails is no more than a blob that cannot be had now; and no other node is asked for
 /// it.
@@ -33,27 +39,15 @@ bool may_differ(Code code) {
   return std::ranges::find(kOfOneNode, code) != std::end(kOfOneNode);
 }
 
-bool Service::is_backed(std::string_view name) const {
-  const auto* backends = impl_->options_.backends;
-  return backends != nullptr && backends->for_blobs(name) != nullptr;
-}
-
-net::Task<bool> Service::is_kept_elsewhere(Digest digest) {
-  const auto found = co_await impl_->metadata_.get_blob(digest, false, metadata::Read::kLocal);
-  co_return found && found->readable() && !found->row->backends.empty();
-}
-
-net::Task<bool> Service::is_only_elsewhere(Digest digest) {
-  if (impl_->options_.backends == nullptr) co_return false;
-  const auto found = co_await impl_->metadata_.get_blob(digest, false, metadata::Read::kLocal);
-  co_return found && found->readable() && !found->row->backends.empty() &&
-      std::ranges::all_of(found->row->holders, &metadata::Holder::suspect);
-}
-
-net::Task<void> Service::Impl::write_back(Digest digest, std::string place) {
-  KR_CO_TRY(const auto found, co_await metadata_.get_blob(digest));
+net::Task<void> BackendCache::write_back(Digest digest, std::string place) {
+  KR_CO_TRY(auto found, co_await metadata_.get_blob(digest));
+  const auto is_written = [&] { return found.readable() && std::ranges::binary_search(found.row->backends, place); };
+  if (!is_written() && (!found.readable() || !metadata::is_secured(*found.row, ""))) {
+    KR_CO_CHECK(co_await refresh("", digest, options_.fetch_wait));
+    KR_CO_TRY(found, co_await metadata_.get_blob(digest));
+  }
   if (!found.readable()) co_return fail(Code::kNotFound, "blob {} not found", digest.str());
-  if (std::ranges::binary_search(found.row->backends, place)) co_return Result<>();
+  if (is_written()) co_return Result<>();
   // The same one first for all who ask, so that they share its transfer.
   Error last{Code::kUnavailable, fmt::format("blob {}: all nodes that hold it are unreachable", digest.str())};
   for (const std::string& label : ring_.get()->order(digest.shard_id())) {
@@ -69,15 +63,15 @@ net::Task<void> Service::Impl::write_back(Digest digest, std::string place) {
   co_return std::unexpected(std::move(last));
 }
 
-net::Task<void> Service::Impl::write_back_here(Digest digest, std::string place) {
+net::Task<void> BackendCache::write_back_here(Digest digest, std::string place) {
   const std::string name = fmt::format("write-back of {} to {}", digest.str(), place);
-  Runs::Work write = [self = shared_from_this(), digest, place](const std::shared_ptr<Run>&) {
+  Runs::Work write = [self = retain(this), digest, place](const std::shared_ptr<Run>&) {
     return self->write_back_now(digest, place);
   };
   return runs_.join(scope(), name, std::move(write), options_.fetch_wait);
 }
 
-net::Task<void> Service::Impl::write_back_now(Digest digest, std::string name) {
+net::Task<void> BackendCache::write_back_now(Digest digest, std::string name) {
   const backend::Place* const place = options_.backends == nullptr ? nullptr : options_.backends->named(name);
   if (place == nullptr)
     co_return fail(Code::kUnsupported, "node {} has no backend {} in its configuration", options_.self, name);
@@ -91,8 +85,8 @@ net::Task<void> Service::Impl::write_back_now(Digest digest, std::string name) {
     ~Running() { --count; }
   } const running{write_backs_};
 
-  auto good = co_await check_local(digest);
-  if (!good && good.error().code == Code::kCorrupt) damaged(digest);
+  auto good = co_await replicas_.check_local(digest);
+  if (!good && good.error().code == Code::kCorrupt) replicas_.damaged(digest);
   KR_CO_CHECK(std::move(good));
   KR_CO_TRY(const blob::Blob blob, co_await file_pool_.run([this, digest] { return store_.open_blob(digest); }));
   KR_CO_TRY(const bool is_sent,
@@ -102,7 +96,7 @@ net::Task<void> Service::Impl::write_back_now(Digest digest, std::string name) {
   co_return Result<>();
 }
 
-net::Task<void> Service::Impl::refresh(std::string name, Digest digest, Duration patience) {
+net::Task<void> BackendCache::refresh(std::string name, Digest digest, Duration patience) {
   if (options_.backends == nullptr) co_return fail(Code::kNotFound, "blob {} not found", digest.str());
   Error last{Code::kUnavailable, fmt::format("blob {}: all of its owners are unreachable", digest.str())};
   for (const std::string& label : owners(digest)) {
@@ -114,101 +108,188 @@ net::Task<void> Service::Impl::refresh(std::string name, Digest digest, Duration
   co_return std::unexpected(std::move(last));
 }
 
-net::Task<void> Service::Impl::refresh_here(std::string name, Digest digest, Duration patience) {
+net::Task<void> BackendCache::refresh_here(std::string name, Digest digest, Duration patience) {
   const std::string refresh = refresh_name(name, digest);
   KR_CO_CHECK(refresh_failed(refresh));
   co_return co_await runs_.join(scope(), refresh, refresh_work(std::move(name), digest),
                                 std::min(patience, options_.fetch_wait));
 }
 
-Runs::Work Service::Impl::refresh_work(std::string name, Digest digest) {
-  return [self = shared_from_this(), name = std::move(name), digest](std::shared_ptr<Run> run) {
+Runs::Work BackendCache::refresh_work(std::string name, Digest digest) {
+  return [self = retain(this), name = std::move(name), digest](std::shared_ptr<Run> run) {
     return self->refresh_noted(name, digest, std::move(run));
   };
 }
 
-net::Task<void> Service::Impl::refresh_noted(std::string name, Digest digest, std::shared_ptr<Run> run) {
+net::Task<void> BackendCache::refresh_noted(std::string name, Digest digest, std::shared_ptr<Run> run) {
   const std::string refresh = refresh_name(name, digest);
   auto got = co_await refresh_now(std::move(name), digest, std::move(run));
   if (got || got.error().code == Code::kCancelled) co_return got;
   const Duration lasts = got.error().code == Code::kNotFound ? kKeepNotFound : kKeepFailure;
-  const std::scoped_lock lock(mutex_);
-  if (refreshes_failed_.size() >= kFailedMax) refreshes_failed_.erase(refreshes_failed_.begin());
-  refreshes_failed_.insert_or_assign(refresh,
-                                     Failed{.error = got.error(), .until = system_clock().monotonic() + lasts});
+  const WallTime now = system_clock().wall();
+  failures_.add(refresh, got.error(), now + lasts, now);
   co_return got;
 }
 
-Result<> Service::Impl::refresh_failed(const std::string& refresh) {
-  const std::scoped_lock lock(mutex_);
-  const auto known = refreshes_failed_.find(refresh);
-  if (known == refreshes_failed_.end()) return {};
-  if (known->second.until > system_clock().monotonic()) return std::unexpected(known->second.error);
-  refreshes_failed_.erase(known);
+Result<> BackendCache::refresh_failed(const std::string& refresh) const {
+  if (auto error = failures_.find(refresh, system_clock().wall())) return std::unexpected(*std::move(error));
   return {};
 }
 
-net::Task<void> Service::Impl::refresh_now(std::string name, Digest digest, std::shared_ptr<Run> run) {
+std::string BackendCache::refresh_name(const std::string& name, const Digest& digest) const {
+  const backend::Place* const place = name.empty() ? nullptr : place_of(name);
+  const bool is_shared = place != nullptr && place->is_written && !metadata_.members_only();
+  return fmt::format("fetch of {} for {}", digest.str(),
+                     is_shared      ? place->title()
+                     : name.empty() ? "the cluster"
+                                    : name);
+}
+
+net::Task<void> BackendCache::restore(std::string name, Digest digest) {
+  const MonotonicTime until = system_clock().monotonic() + kRefreshMax;
+  Result<> got;
+  do {
+    got = co_await refresh(name, digest, options_.fetch_wait);
+  } while (!got && got.error().code == Code::kPending && system_clock().monotonic() < until);
+  const WallTime now = system_clock().wall();
+  if (!got)
+    unrestorable_.add(refresh_name(name, digest), true,
+                      now + (got.error().code == Code::kNotFound ? kKeepNotFound : kKeepUnrestorable), now);
+  co_return got;
+}
+
+net::Task<std::vector<BackendCache::Location>> BackendCache::locations(std::string name, Digest digest,
+                                                                       metadata::BlobFound found) {
+  std::vector<Location> all;
+  const auto add = [&](const backend::Place* place, const std::string& in) {
+    const auto is_same = [&](const Location& one) {
+      return one.place == place && (one.name.empty() || one.name == in);
+    };
+    if (place != nullptr && all.size() < kLocationsMax && std::ranges::none_of(all, is_same))
+      all.push_back({place, in});
+  };
+  if (found.row)
+    for (const std::string& recorded : found.row->backends) add(options_.backends->named(recorded), "");
+  if (!name.empty()) add(place_of(name), name);
+  // A client that asks for an unknown digest is served from its own repository's backend only.
+  if (!name.empty() && !found.readable()) co_return all;
+  KR_CO_TRY(const auto users, co_await metadata_.get_users(digest));
+  for (const auto& user : users) add(place_of(user.repository.str()), user.repository.str());
+  co_return all;
+}
+
+net::Task<void> BackendCache::refresh_now(std::string name, Digest digest, std::shared_ptr<Run> run) {
   if (options_.backends == nullptr)
     co_return fail(Code::kUnsupported, "node {} has no backends configured", options_.self);
   KR_CO_TRY(const auto found, co_await metadata_.get_blob(digest));
-  auto repository = Repository::parse(name);
-  // Where the record says that it is, else where its namespace belongs.
-  const backend::Place* place = nullptr;
-  for (const std::string& recorded : found.row ? found.row->backends : std::vector<std::string>())
-    if (place == nullptr) place = options_.backends->named(recorded);
-  if (place == nullptr) place = options_.backends->for_blobs(name);
-  if (place == nullptr)
-    co_return fail(Code::kUnsupported, "node {} has no backend configured for {}", options_.self, name);
   if (found.readable()) {
-    KR_CO_TRY(const auto have, co_await who_has(digest, found.row->holders));
-    if (!have.empty()) {  // somebody was quicker
-      if (metadata_.members_only() && repository) KR_CO_CHECK(co_await claim(*repository, digest));
-      co_return Result<>();
-    }
+    if (const auto repository = Repository::parse(name); repository && metadata_.members_only())
+      KR_CO_CHECK(co_await claim(*repository, digest));
+    KR_CO_TRY(const auto have, co_await replicas_.who_has(digest, found.row->holders));
+    if (!have.empty()) co_return Result<>();
   }
-  KR_CO_TRY(const bool is_going, co_await is_being_purged(*place, metadata_, digest));
-  if (is_going) co_return fail(Code::kNotFound, "blob {} not found", digest.str());
-  const std::string key = place->layout.blob(name, digest);
-  auto opened = co_await place->backend->open(key, 0);
-  if (!opened) co_return failed(*place, std::move(opened).error());
-  const std::optional<std::uint64_t> bytes = (*opened)->bytes;
+  KR_CO_TRY(const auto candidates, co_await locations(std::move(name), digest, found));
+  Result<> result = fail(Code::kNotFound, "blob {} not found", digest.str());
+  for (const Location& from : candidates) {
+    const auto got = co_await fetch(from, digest, run);
+    if (got || got.error().code == Code::kCancelled) co_return got;
+    const Code code = got.error().code;
+    if (from.name.empty() && (code == Code::kNotFound || code == Code::kDigestMismatch))
+      KR_CO_CHECK(co_await note_loss(*from.place, digest));
+    if (code != Code::kNotFound) result = failed(*from.place, got.error());
+    if (run->fills) break;  // readers follow the upload that failed
+  }
+  co_return result;
+}
 
-  // As a client would push it.
-  UploadHints hints{.digest = digest, .bytes = bytes, .is_kept = true};
-  if (repository && tells_repositories(*place)) hints.repository = *std::move(repository);
-  KR_CO_TRY(const UploadId id, co_await start_upload(std::move(hints)));
-  if (bytes) {
-    const std::scoped_lock lock(mutex_);
-    run->upload = sessions_.at(id);
-    run->fills = true;
+/// A fetch must neither keep a deleted image's blob from being collected, nor give the blob to another repository.
+net::Task<UploadHints> BackendCache::hints_for(std::string name, Digest digest) {
+  UploadHints hints{.digest = digest, .bytes = std::nullopt, .is_kept = true};
+  if (auto repository = Repository::parse(name)) hints.repository = *std::move(repository);
+  if (!metadata_.collects()) co_return hints;
+  KR_CO_TRY(const auto needs, co_await metadata_.get_needs(digest));
+  if (!needs.refs.empty() || !needs.collection || needs.collection->is_kept) co_return hints;
+  hints.is_kept = false;
+  if (hints.repository) co_return hints;
+  KR_CO_TRY(const auto members, co_await metadata_.get_members(digest));
+  for (const Repository& member : members) {
+    KR_CO_TRY(const auto own, co_await metadata_.get_blob_in(member, digest));
+    if (own.readable()) hints.repository = member;
+  }
+  co_return hints;
+}
+
+net::Task<void> BackendCache::fetch(Location from, Digest digest, std::shared_ptr<Run> run) {
+  const backend::Place* const place = from.place;
+  KR_CO_TRY(const bool is_purged, co_await is_being_purged(*place, metadata_, digest));
+  if (is_purged) co_return fail(Code::kNotFound, "blob {} not found", digest.str());
+  // An upstream is asked in the repository's name, so there the download is the proof.
+  if (const auto repository = Repository::parse(from.name); repository && place->is_written && metadata_.members_only())
+    KR_CO_CHECK(co_await net::with_deadline(kProofTimeout, prove(*place, metadata_, *repository, digest)));
+
+  const std::string key = place->layout.blob(from.name, digest);
+  KR_CO_TRY(auto download, co_await place->backend->open(key, 0));
+  KR_CO_TRY(UploadHints hints, co_await hints_for(from.name, digest));
+  hints.bytes = download->bytes;
+  KR_CO_TRY(const UploadId id, co_await uploads_.start_upload(hints));
+  if (hints.bytes) {
+    run->upload = uploads_.find(id);
+    run->fills = run->upload != nullptr;
     run->changed.notify();
   }
   const auto object = std::make_shared<Resumed>(
-      [place, key](std::uint64_t offset) { return place->backend->open(key, offset); }, *std::move(opened));
-  auto appended = co_await append(
-      id, std::nullopt, bytes, [object](std::span<char> into) { return object->read(into); }, Resent::kRefuse);
-  Result<> pushed;
-  if (!appended) {
-    pushed = std::unexpected(appended.error());
-  } else if (auto committed = co_await commit(id, digest); !committed) {
-    pushed = std::unexpected(std::move(committed).error());
+      [place, key](std::uint64_t offset) { return place->backend->open(key, offset); }, std::move(download));
+  BodyReader body = [object](std::span<char> into) { return object->read(into); };
+  auto bytes = co_await uploads_.append(id, std::nullopt, hints.bytes, std::move(body), Resent::kRefuse);
+  if (bytes) {
+    if (const auto committed = co_await uploads_.commit(id, digest); !committed)
+      bytes = std::unexpected(committed.error());
   }
-  if (!pushed) {
-    const auto cancelled = co_await cancel_upload(id);  // it may be gone already
-    static_cast<void>(cancelled);
-    if (pushed.error().code == Code::kDigestMismatch)
+  if (!bytes) {
+    [[maybe_unused]] const auto cancelled = co_await uploads_.cancel_upload(id);  // it may be gone already
+    if (bytes.error().code == Code::kDigestMismatch)
       log::error("blobs.wrong_in_backend", "digest={} backend={} what=\"the stored object does not match its digest\"",
                  digest.str(), place->name);
-    co_return failed(*place, std::move(pushed).error());
+    co_return std::unexpected(std::move(bytes).error());
   }
-  counters().refreshed_bytes.add(static_cast<double>(*appended));
-  if (place->is_written && metadata_.notes_backends()) {
-    const auto noted = co_await note_source(*place, metadata_, digest);
-    if (!noted) log::warn("blobs.refreshed_not_noted", "digest={} error=\"{}\"", digest.str(), noted.error().detail);
-  }
-  log::info("blobs.refreshed", "digest={} bytes={} backend={}", digest.str(), *appended, place->name);
+  counters().refreshed_bytes.add(static_cast<double>(*bytes));
+  if (const auto noted = co_await note_source(*place, metadata_, digest); !noted)
+    log::warn("blobs.refreshed_not_noted", "digest={} error=\"{}\"", digest.str(), noted.error().detail);
+  log::info("blobs.refreshed", "digest={} bytes={} backend={}", digest.str(), *bytes, place->name);
   co_return Result<>();
+}
+
+net::Task<void> BackendCache::note_loss(const backend::Place& place, Digest digest) {
+  KR_CO_TRY(const auto row, co_await metadata_.unbacked(digest, place.name));
+  log::warn("blobs.lost_by_backend", "digest={} backend={} what=\"the object is missing or corrupt\"", digest.str(),
+            place.name);
+  const std::scoped_lock lock(mutex_);
+  if (metadata::is_lost(row) && losses_.size() < kLossesMax) losses_.emplace(digest, place.title());
+  co_return Result<>();
+}
+
+std::vector<std::string> BackendCache::losses() const {
+  std::vector<std::string> messages;
+  const std::scoped_lock lock(mutex_);
+  for (const auto& [digest, backend] : losses_)
+    messages.push_back(
+        fmt::format("{} has lost blob {}, and no node has a copy; push its image again", backend, digest.str()));
+  return messages;
+}
+
+net::Task<void> BackendCache::watch_losses() {
+  const auto snapshot = [this] {
+    const std::scoped_lock lock(mutex_);
+    return losses_;
+  };
+  for (;;) {
+    KR_CO_CHECK(co_await net::sleep_for(std::chrono::seconds(5)));
+    for (const auto& [digest, backend] : snapshot()) {
+      const auto found = co_await metadata_.get_blob(digest);
+      const std::scoped_lock lock(mutex_);
+      if (found && (!found->row || !metadata::is_lost(*found->row))) losses_.erase(digest);
+    }
+  }
 }
 
 }  // namespace kraken::blobs

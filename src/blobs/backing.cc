@@ -1,7 +1,10 @@
 #include "src/blobs/backing.h"
 
+#include <set>
+
 #include "src/base/log.h"
 #include "src/blobs/mutants.h"
+#include "src/blobs/proof.h"
 
 namespace kraken::blobs {
 namespace {
@@ -9,13 +12,48 @@ namespace {
 /// Manifests and the like: they make no room, and a pull asks for them first.
 constexpr std::uint64_t kSmallBytes = 64 << 10;
 
-/// The first of the record's backends that may have the only copy.
-const backend::Place* durable_place(const backend::Backends& backends, const metadata::BlobRow& row) {
-  for (const std::string& name : row.backends) {
-    if (name.starts_with('~')) continue;
-    if (const backend::Place* const place = backends.named(name)) return place;
+using metadata::state::BlobUser;
+
+std::unexpected<Error> must_stay(const Digest& digest, std::string_view reason) {
+  return fail(Code::kConflict, "cannot evict blob {}: {}", digest.str(), reason);
+}
+
+/// The durable backends that the blob's users rely on. Empty: they only cache it.
+Result<std::set<std::string>> required_backends(const backend::Backends& backends, const Digest& digest,
+                                                const metadata::BlobRow& row, const std::vector<BlobUser>& users) {
+  std::set<std::string> required;
+  for (const BlobUser& user : users) {
+    const backend::Place* const place = backends.for_blobs(user.repository.str());
+    if (place != nullptr && !place->is_written && !user.has_pushed) continue;
+    if (place == nullptr || !place->is_durable() || !std::ranges::binary_search(row.backends, place->name))
+      return must_stay(digest, user.repository.str() + " has no durable copy of it");
+    required.insert(place->name);
   }
-  return nullptr;
+  if (!users.empty()) return required;
+  for (const std::string& name : row.backends)
+    if (const backend::Place* const place = backends.named(name); place != nullptr && place->is_durable())
+      required.insert(name);
+  return required;
+}
+
+/// False: the object is missing or differs. An archived object passes `stat`, and fails when it is opened.
+net::Task<bool> serves(const backend::Place& place, Digest digest, std::uint64_t bytes) {
+  const std::string key = place.layout.blob("", digest);
+  const auto object = co_await place.backend->stat(key);
+  if (!object && object.error().code != Code::kNotFound) co_return std::unexpected(object.error());
+  if (!object || object->bytes != bytes || (object->digest && object->digest != digest)) co_return false;
+  KR_CO_CHECK(co_await place.backend->open(key, 0));
+  co_return true;
+}
+
+/// For a blob that was cached before version 3, or that a pushed image has referenced since.
+net::Task<void> mark_cached(const backend::Backends& backends, metadata::Client& metadata, Digest digest,
+                            std::vector<BlobUser> users) {
+  if (users.empty() || !metadata.records_origins()) co_return must_stay(digest, "no configured backend has it");
+  const Repository& repository = users.front().repository;
+  KR_CO_CHECK(co_await prove(*backends.for_blobs(repository.str()), metadata, repository, digest));
+  KR_CO_CHECK(co_await metadata.backed(digest, std::string(metadata::state::kCacheMarker)));
+  co_return Result<>();
 }
 
 }  // namespace
@@ -27,6 +65,11 @@ net::Task<bool> is_being_purged(const backend::Place& place, metadata::Client& m
 }
 
 net::Task<void> note_source(const backend::Place& place, metadata::Client& metadata, Digest digest) {
+  if (!place.is_written && metadata.records_origins()) {
+    // Refused if a pushed manifest references the blob.
+    KR_CO_CHECK(co_await metadata.propose(metadata::state::Backed{digest, std::string(metadata::state::kCacheMarker)}));
+  }
+  if (!place.is_written || place.has_shadow || !metadata.notes_backends()) co_return Result<>();
   // An earlier record of the blob may have been collected while the bytes came.
   KR_CO_TRY(const bool is_going, co_await is_being_purged(place, metadata, digest));
   if (is_going) co_return Result<>();
@@ -52,34 +95,48 @@ net::Task<bool> bring(const backend::Place& place, metadata::Client& metadata, b
   co_return !is_taken;
 }
 
-Result<> may_leave(const Digest& digest, const metadata::BlobFound& found, const StoreId& store) {
+Result<> may_leave(const Digest& digest, const metadata::BlobFound& found, const StoreId& store, Evictable what) {
   if (!found.readable()) return fail(Code::kNotFound, "blob {} not found", digest.str());
-  const bool is_kept = found.row->holder(store) != nullptr && found.row->has_durable_backend();
-  if (is_kept && found.row->size > kSmallBytes) return {};
-  return fail(Code::kConflict, "cannot evict blob {}: {}", digest.str(),
-              is_kept ? "the blob is too small to replicate during its upload" : "no durable backend has it");
+  const metadata::BlobRow& row = *found.row;
+  if (row.holder(store) == nullptr) return must_stay(digest, "this node is not a holder");
+  if (row.size <= kSmallBytes && !(what.small && row.is_cached())) return must_stay(digest, "it is too small");
+  if (!(row.has_durable_backend() ? what.durable : what.cached)) return must_stay(digest, "no durable backend has it");
+  return {};
 }
 
 net::Task<Left> leave_to_backend(const backend::Backends& backends, metadata::Client& metadata, Digest digest,
-                                 StoreId store) {
+                                 StoreId store, Evictable what) {
+  namespace state = metadata::state;
   KR_CO_TRY(const auto found, co_await metadata.get_blob(digest));
-  KR_CO_CHECK(may_leave(digest, found, store));
+  KR_CO_CHECK(may_leave(digest, found, store, what));
   const metadata::BlobRow& row = *found.row;
-  const backend::Place* const place = durable_place(backends, row);
-  if (place == nullptr)
-    co_return fail(Code::kConflict, "cannot evict blob {}: its backend is not configured on this node", digest.str());
-  if (!mutant(Mutant::kLeavesUnasked)) {
-    const auto object = co_await place->backend->stat(place->layout.blob("", digest));
-    if (!object && object.error().code != Code::kNotFound)
-      co_return std::unexpected(Error(object.error()).within(place->title()));
-    if (!object || object->bytes != row.size || (object->digest && object->digest != digest)) {
-      log::warn("blobs.lost_by_backend", "digest={} backend={} what=\"writing the blob to the backend again\"",
-                digest.str(), place->name);
-      KR_CO_CHECK(co_await metadata.unbacked(digest, place->name));
-      co_return Left{.bytes = 0, .lost_by = place};
-    }
+  const bool is_atomic = metadata.supports(state::Evict::kWire);
+  KR_CO_TRY(const auto users, co_await metadata.get_users(digest));
+  if (users.size() >= (is_atomic ? state::kBlobUsersMax : state::kMembersShown))
+    co_return must_stay(digest, "too many repositories use it");
+
+  KR_CO_TRY(auto required, required_backends(backends, digest, row, users));
+  for (const std::string& name : required) {
+    if (mutant(Mutant::kLeavesUnasked)) break;
+    const backend::Place* const place = backends.named(name);
+    const auto is_served = co_await serves(*place, digest, row.size);
+    if (!is_served) co_return std::unexpected(Error(is_served.error()).within(place->title()));
+    if (*is_served) continue;
+    log::warn("blobs.lost_by_backend", "digest={} backend={} what=\"writing the blob to the backend again\"",
+              digest.str(), name);
+    KR_CO_CHECK(co_await metadata.unbacked(digest, name));
+    co_return Left{.bytes = 0, .lost_by = place};
   }
-  KR_CO_CHECK(co_await metadata.leave(digest, store, row.generation, {}));
+  if (required.empty()) {
+    if (!what.cached) co_return must_stay(digest, "no configured durable backend has it");
+    if (!row.is_cached()) KR_CO_CHECK(co_await mark_cached(backends, metadata, digest, users));
+    required.emplace(state::kCacheMarker);
+  }
+
+  state::Command command = state::Leave{digest, store, row.generation, {}};
+  if (is_atomic) command = state::Evict{digest, store, row.generation, users, {required.begin(), required.end()}};
+  KR_CO_TRY(const auto outcome, co_await metadata.propose(std::move(command)));
+  if (!outcome.done()) co_return std::unexpected(state::error_of(outcome, "eviction of " + digest.str()));
   co_return Left{.bytes = row.size, .lost_by = nullptr};
 }
 

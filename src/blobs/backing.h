@@ -2,6 +2,7 @@
 // When a backend's copy counts, and when one here may go for it: over the record and the backend alone, whoever keeps
 // the bytes. The simulator runs these steps with a service that loses, delays and reorders requests. Threads: any loop.
 
+#include "src/blobs/evictable.h"
 #include "src/metadata/client.h"
 #include "storage/backend/backends.h"
 
@@ -19,15 +20,16 @@ net::Task<void> note_source(const backend::Place& place, metadata::Client& metad
 net::Task<bool> is_being_purged(const backend::Place& place, metadata::Client& metadata, Digest digest);
 
 /// kConflict: the store's copy has to stay, whatever the backends say. kNotFound: no such blob.
-Result<> may_leave(const Digest& digest, const metadata::BlobFound& found, const StoreId& store);
+Result<> may_leave(const Digest& digest, const metadata::BlobFound& found, const StoreId& store, Evictable what = {});
 
 struct Left {
   std::uint64_t bytes = 0;                  // that the store may remove now
   const backend::Place* lost_by = nullptr;  // or: the copy stays, as this backend lacks it and has to get it again
 };
-/// Takes the store out of the blob's record, once a durable backend has shown that it has the blob at this moment.
+/// Takes the store out of the blob's record, if every repository that uses the blob can get it back: its durable
+/// backend serves it at this moment, or it only caches the blob from an upstream.
 /// kConflict: the copy stays. REQUIRES: nobody else adds or removes the store's copy meanwhile.
 net::Task<Left> leave_to_backend(const backend::Backends& backends, metadata::Client& metadata, Digest digest,
-                                 StoreId store);
+                                 StoreId store, Evictable what = {});
 
 }  // namespace kraken::blobs

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "src/blobs/impl.h"
+#include "src/blobs/backend_cache.h"
 
 namespace kraken::blobs {
 namespace {
@@ -73,11 +73,7 @@ class Relayed final : public Source {
 
 }  // namespace
 
-Result<std::unique_ptr<Source>> Service::open_arriving(const Repository& repository, const Digest& digest) {
-  return impl_->open_arriving(repository, digest);
-}
-
-Result<std::unique_ptr<Source>> Service::Impl::open_arriving(const Repository& repository, const Digest& digest) {
+Result<std::unique_ptr<Source>> Uploads::open_arriving(const Repository& repository, const Digest& digest) {
   const MonotonicTime given_up = system_clock().monotonic() - kPusherSilenceMax;
   const std::scoped_lock lock(mutex_);
   // A client that lost its connection begins anew, and leaves the old upload behind.
@@ -96,8 +92,8 @@ Result<std::unique_ptr<Source>> Service::Impl::open_arriving(const Repository& r
   return growing;
 }
 
-net::Task<std::unique_ptr<Source>> Service::Impl::open_coming(std::string name, Digest digest, std::uint64_t offset,
-                                                              std::optional<std::uint64_t> length) {
+net::Task<std::unique_ptr<Source>> BackendCache::open_coming(std::string name, Digest digest, std::uint64_t offset,
+                                                             std::optional<std::uint64_t> length) {
   Error last{Code::kUnavailable, fmt::format("blob {}: all of its owners are unreachable", digest.str())};
   for (const std::string& label : owners(digest)) {
     if (label == options_.self) {
@@ -114,13 +110,12 @@ net::Task<std::unique_ptr<Source>> Service::Impl::open_coming(std::string name, 
   co_return std::unexpected(std::move(last));
 }
 
-net::Task<std::unique_ptr<Source>> Service::Impl::open_coming_here(std::string name, Digest digest,
-                                                                   std::uint64_t offset,
-                                                                   std::optional<std::uint64_t> length) {
+net::Task<std::unique_ptr<Source>> BackendCache::open_coming_here(std::string name, Digest digest, std::uint64_t offset,
+                                                                  std::optional<std::uint64_t> length) {
   const std::string refresh = refresh_name(name, digest);
   KR_CO_CHECK(refresh_failed(refresh));
   std::optional<Repository> in;
-  if (metadata_.members_only()) {
+  if (metadata_.members_only() && !name.empty()) {
     KR_CO_TRY(in, Repository::parse(name));
   }
   const auto run = runs_.begin(scope(), refresh, refresh_work(std::move(name), digest));
@@ -136,7 +131,7 @@ net::Task<std::unique_ptr<Source>> Service::Impl::open_coming_here(std::string n
     }
     if (run->ended) {
       KR_CO_CHECK(run->result);
-      co_return co_await open(digest, offset, length, std::move(in));
+      co_return co_await reader_.open(digest, offset, length, std::move(in));
     }
     const Duration left = deadline - system_clock().monotonic();
     if (left <= Duration::zero()) co_return fail(Code::kPending, "{} is still in progress", refresh);

@@ -152,7 +152,7 @@ net::Task<void> write_back(Service& service, http::Exchange& exchange) {
 
 net::Task<void> refresh(Service& service, http::Exchange& exchange) {
   KR_CO_TRY(const Digest digest, Digest::parse(exchange.param(0)));
-  KR_CO_TRY(std::string name, text(exchange.request(), "namespace"));
+  std::string name = exchange.request().query("namespace").value_or("");
   KR_CO_TRY(const std::uint64_t patience, number(exchange.request(), "patience_ms"));
   KR_CO_CHECK(co_await service.refresh_here(std::move(name), digest, std::chrono::milliseconds(std::min(patience, kPatienceMax))));
   co_return co_await reply_store(exchange, service.store_id());
@@ -160,7 +160,7 @@ net::Task<void> refresh(Service& service, http::Exchange& exchange) {
 
 net::Task<void> coming(Service& service, http::Exchange& exchange) {
   KR_CO_TRY(const Digest digest, Digest::parse(exchange.param(0)));
-  KR_CO_TRY(std::string name, text(exchange.request(), "namespace"));
+  std::string name = exchange.request().query("namespace").value_or("");
   KR_CO_TRY(const std::uint64_t offset, number(exchange.request(), "offset"));
   std::optional<std::uint64_t> length;
   if (exchange.request().query("length")) {

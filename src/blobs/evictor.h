@@ -1,10 +1,13 @@
 #pragma once
-// Room on a node's disk: blobs that a durable backend has leave it, the least recently read first, where more of the
-// disk is used than `above`, until no more than `down_to` is; and those that nobody has read for `idle`. Nothing else
-// ever leaves, nor what was read just now, nor a blob that its backend does not show at that moment (Service::evict). A
-// read brings it back.
+// Frees space on a node's disk, least recently read first. Service::evict decides whether a blob may go; a read brings
+// it back.
 //
-// Threads: one loop; start and stop from any. Lifetime: stop() before the references go.
+//   unread for `idle`            blobs that durable backends have
+//   from `above` to `down_to`    those and cached upstream blobs, unless they were just read
+//   an upload does not fit       the same, however recently read
+//
+// Threads: one loop; start and stop from any. Lifetime: stop() before the references go; the service stops before
+// this goes.
 
 #include <cstdint>
 #include <functional>

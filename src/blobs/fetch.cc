@@ -2,8 +2,9 @@
 
 #include "src/base/log.h"
 #include "src/blobs/counters.h"
-#include "src/blobs/impl.h"
+#include "src/blobs/replicas.h"
 #include "src/blobs/spans.h"
+#include "src/net/deadline.h"
 
 namespace kraken::blobs {
 namespace {
@@ -13,13 +14,13 @@ constexpr Duration kLockTimeout = std::chrono::seconds(60);
 
 }  // namespace
 
-net::Task<void> Service::Impl::ensure_local(Digest digest) {
-  Runs::Work fetch = [self = shared_from_this(), digest](const std::shared_ptr<Run>&) { return self->ensure_local_now(digest); };
+net::Task<void> Replicas::ensure_local(Digest digest) {
+  Runs::Work fetch = [self = retain(this), digest](const std::shared_ptr<Run>&) { return self->ensure_local_now(digest); };
   return runs_.join(scope(), "fetch of " + digest.str(), std::move(fetch), options_.fetch_wait);
 }
 
 /// kNotFound: no file. kCorrupt: one that is not what the record says.
-net::Task<void> Service::Impl::check_local(Digest digest) {
+net::Task<void> Replicas::check_local(Digest digest) {
   KR_CO_TRY(auto known, co_await metainfo(digest));
   auto checked = co_await file_pool_.run([this, digest, known]() -> Result<> {
     KR_TRY(const blob::Blob blob, store_.open_blob(digest));
@@ -28,7 +29,7 @@ net::Task<void> Service::Impl::check_local(Digest digest) {
   co_return checked;
 }
 
-net::Task<void> Service::Impl::ensure_local_now(Digest digest) {
+net::Task<void> Replicas::ensure_local_now(Digest digest) {
   for (int attempt = 0; attempt < kAttempts; ++attempt) {
     KR_CO_TRY(auto found, co_await metadata_.get_blob(digest));
     if (!found.readable()) co_return fail(Code::kNotFound, "blob {} not found", digest.str());
@@ -38,7 +39,7 @@ net::Task<void> Service::Impl::ensure_local_now(Digest digest) {
     if (!local) {
       auto downloaded = co_await download(digest, *found.row);
       if (!downloaded && downloaded.error().code == Code::kUnavailable && !found.row->backends.empty()) {
-        KR_CO_CHECK(co_await refresh("", digest, options_.fetch_wait));
+        KR_CO_CHECK(co_await recovery_.from_backend(digest));
         continue;
       }
       KR_CO_TRY(fetched, std::move(downloaded));
@@ -63,7 +64,7 @@ net::Task<void> Service::Impl::ensure_local_now(Digest digest) {
   co_return fail(Code::kUnavailable, "blob {}: its record kept changing while this node registered its replica", digest.str());
 }
 
-net::Task<std::shared_ptr<blob::Upload>> Service::Impl::download(Digest digest, metadata::BlobRow row) {
+net::Task<std::shared_ptr<blob::Upload>> Replicas::download(Digest digest, metadata::BlobRow row) {
   std::string why;
   bool answered = true;  // every one of them
   for (const std::string& label : candidates(digest, row)) {
@@ -105,10 +106,10 @@ net::Task<std::shared_ptr<blob::Upload>> Service::Impl::download(Digest digest, 
   co_return fail(Code::kUnavailable, "blob {}: cannot fetch it from any other node{}", digest.str(), why);
 }
 
-void Service::Impl::damaged(const Digest& digest) { scope().spawn("blobs.repair", repair(digest)); }
+void Replicas::damaged(const Digest& digest) { scope().spawn("blobs.repair", repair(digest)); }
 
-net::Task<void> Service::Impl::repair(Digest digest) {
-  auto self = shared_from_this();
+net::Task<void> Replicas::repair(Digest digest) {
+  auto self = retain(this);
   {
     KR_CO_TRY(auto guard, co_await locks_.acquire(digest, kLockTimeout));
     store_.doubt(digest);
@@ -129,8 +130,8 @@ net::Task<void> Service::Impl::repair(Digest digest) {
   co_return fetched;
 }
 
-net::Task<void> Service::Impl::stage_here(std::string transfer, std::optional<Digest> digest, std::optional<std::uint64_t> bytes,
-                                          BodyReader body, Framing framing) {
+net::Task<void> Replicas::stage_here(std::string transfer, std::optional<Digest> digest, std::optional<std::uint64_t> bytes,
+                                     BodyReader body, Framing framing) {
   {
     const std::scoped_lock lock(mutex_);
     if (staged_.size() >= options_.uploads_max) {
@@ -143,6 +144,8 @@ net::Task<void> Service::Impl::stage_here(std::string transfer, std::optional<Di
     }
   }
   const std::uint64_t expected = bytes.value_or(0);
+  KR_CO_CHECK(co_await disk_.make_room(expected));
+  if (!bytes) body = disk_.making_room(std::move(body));
   KR_CO_TRY(auto made, co_await file_pool_.run([this, transfer, expected] { return store_.create_upload(transfer, expected); }));
   auto staged = std::make_shared<Staged>();
   staged->digest = digest;
@@ -157,7 +160,7 @@ net::Task<void> Service::Impl::stage_here(std::string transfer, std::optional<Di
   co_return Result<>();
 }
 
-net::Task<StoreId> Service::Impl::place_here(std::string transfer, Digest digest) {
+net::Task<StoreId> Replicas::place_here(std::string transfer, Digest digest) {
   std::shared_ptr<Staged> staged;
   {
     const std::scoped_lock lock(mutex_);
@@ -172,11 +175,57 @@ net::Task<StoreId> Service::Impl::place_here(std::string transfer, Digest digest
     if (store_.has(digest)) co_return store_.id();
     co_return fail(Code::kNotFound, "transfer {} of blob {} not found on this node", transfer, digest.str());
   }
+  const MonotonicTime began = system_clock().monotonic();
   if (!staged->digest) KR_CO_CHECK(co_await ingest_pool_.run([staged, digest] { return staged->upload->finish(digest); }));
   KR_CO_TRY(auto guard, co_await locks_.acquire(digest, kLockTimeout));
   KR_CO_CHECK(co_await file_pool_.run([staged] { return staged->upload->place(); }));
-  pushed_at_ = system_clock().monotonic();
+  disk_.note_push(began);
   co_return store_.id();
+}
+
+net::Task<std::vector<metadata::Holder>> Replicas::who_has(Digest digest, std::vector<metadata::Holder> holders) {
+  struct Asking {
+    std::mutex mutex;
+    std::vector<metadata::Holder> have;
+    net::Latch latch;
+    explicit Asking(std::size_t count) : latch(count) {}
+  };
+  auto asking = std::make_shared<Asking>(holders.size());
+  static constexpr auto kAsk = [](std::shared_ptr<Replicas> impl, std::shared_ptr<Asking> to, metadata::Holder holder,
+                                  Digest what) -> net::Task<void> {
+    Result<Held> held = fail(Code::kNotFound, "");
+    if (holder.label == impl->options_.self) {
+      held = co_await impl->file_pool_.run([impl, what]() -> Result<Held> {
+        KR_TRY(const std::uint64_t bytes, impl->store_.size_of(what));
+        return Held{.store = impl->store_.id(), .bytes = bytes};
+      });
+    } else {
+      held = co_await net::with_deadline(impl->options_.have_timeout, impl->peers_.have(holder.label, what));
+    }
+    if (held && held->store == holder.store && !holder.suspect) {
+      const std::scoped_lock lock(to->mutex);
+      to->have.push_back(std::move(holder));
+    }
+    to->latch.count_down();
+    co_return Result<>();
+  };
+  for (const metadata::Holder& holder : holders) {
+    scope().spawn("blobs.have", kAsk(retain(this), asking, holder, digest));
+  }
+  auto waited = co_await asking->latch.wait(options_.have_timeout + std::chrono::seconds(1));
+  if (!waited && waited.error().code == Code::kCancelled) co_return std::unexpected(std::move(waited).error());
+  const std::scoped_lock lock(asking->mutex);
+  co_return asking->have;
+}
+
+void Replicas::discard(const std::string& transfer) {
+  const std::scoped_lock lock(mutex_);
+  staged_.erase(transfer);
+}
+
+void Replicas::discard_older_than(MonotonicTime limit) {
+  const std::scoped_lock lock(mutex_);
+  std::erase_if(staged_, [&](const auto& entry) { return entry.second->touched < limit; });
 }
 
 }  // namespace kraken::blobs

@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "src/base/log.h"
-#include "src/blobs/impl.h"
+#include "src/blobs/uploads.h"
 
 namespace kraken::blobs {
 namespace {
@@ -30,7 +30,7 @@ net::Task<std::uint64_t> until_received(std::shared_ptr<Session> session, std::u
 
 }  // namespace
 
-void Service::Impl::follow(const std::shared_ptr<Session>& session, std::optional<std::uint64_t> bytes) {
+void Uploads::follow(const std::shared_ptr<Session>& session, std::optional<std::uint64_t> bytes) {
   if (session->following || bytes.value_or(kFollowBytesMin) < kFollowBytesMin) return;
   const std::optional<Digest>& digest = session->hints.digest;
   if (!digest && owners_count() < ring_.get()->size()) return;
@@ -47,7 +47,7 @@ void Service::Impl::follow(const std::shared_ptr<Session>& session, std::optiona
   }
 }
 
-net::Task<void> Service::Impl::send_growing(std::shared_ptr<Session> session, std::shared_ptr<Follower> follower) {
+net::Task<void> Uploads::send_growing(std::shared_ptr<Session> session, std::shared_ptr<Follower> follower) {
   KR_CO_TRY(const std::uint64_t there, co_await until_received(session, kFollowBytesMin));
   if (there < kFollowBytesMin)
     co_return fail(Code::kUnsupported, "the blob is too small to replicate during its upload");
@@ -62,8 +62,8 @@ net::Task<void> Service::Impl::send_growing(std::shared_ptr<Session> session, st
   co_return staged;
 }
 
-net::Task<void> Service::Impl::run_follower(std::shared_ptr<Session> session, std::shared_ptr<Follower> follower) {
-  const auto self = shared_from_this();
+net::Task<void> Uploads::run_follower(std::shared_ptr<Session> session, std::shared_ptr<Follower> follower) {
+  const auto self = retain(this);
   follower->result = co_await send_growing(session, follower);
   follower->ended = true;
   follower->ended_event.notify();

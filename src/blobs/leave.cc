@@ -6,7 +6,7 @@
 
 #include "src/base/log.h"
 #include "src/blobs/counters.h"
-#include "src/blobs/impl.h"
+#include "src/blobs/replicas.h"
 #include "src/net/deadline.h"
 
 namespace kraken::blobs {
@@ -21,7 +21,7 @@ std::string_view name(Scrubbed scrubbed) {
   return kNames[static_cast<std::size_t>(scrubbed)];
 }
 
-net::Task<void> Service::Impl::let_go_here(Digest digest, std::uint64_t epoch) {
+net::Task<void> Replicas::let_go_here(Digest digest, std::uint64_t epoch) {
   KR_CO_TRY(auto guard, co_await locks_.acquire(digest, kLockTimeout));
   auto ring = ring_.get();
   if (ring->epoch() < epoch) {
@@ -36,7 +36,7 @@ net::Task<void> Service::Impl::let_go_here(Digest digest, std::uint64_t epoch) {
   co_return left;
 }
 
-net::Task<void> Service::Impl::let_go_locked(Digest digest, metadata::BlobRow row, std::shared_ptr<const ring::Ring> ring) {
+net::Task<void> Replicas::let_go_locked(Digest digest, metadata::BlobRow row, std::shared_ptr<const ring::Ring> ring) {
   const std::vector<std::string> labels = ring->owners(digest, options_.max_replica);
   if (std::ranges::find(labels, options_.self) != labels.end()) {
     co_return fail(Code::kConflict, "{} owns blob {} in ring {}", options_.self, digest.str(), ring->epoch());
@@ -59,9 +59,9 @@ net::Task<void> Service::Impl::let_go_locked(Digest digest, metadata::BlobRow ro
   co_return Result<>();
 }
 
-net::Task<Scrubbed> Service::Impl::scrub(Digest digest, Orphans orphans) {
+net::Task<Scrubbed> Replicas::scrub(Digest digest, Orphans orphans) {
   auto found = co_await scrub_locked(digest, orphans);
-  if (found && *found == Scrubbed::kReturned) KR_CO_CHECK(co_await push_again(digest));  // it takes the lock itself
+  if (found && *found == Scrubbed::kReturned) KR_CO_CHECK(co_await recovery_.from_local_file(digest));  // it takes the lock itself
   if (found && *found == Scrubbed::kEntered) {
     // It takes the lock itself; the whole file is read before the record names it.
     auto entered = co_await ensure_local(digest);
@@ -73,7 +73,7 @@ net::Task<Scrubbed> Service::Impl::scrub(Digest digest, Orphans orphans) {
   co_return found;
 }
 
-net::Task<Scrubbed> Service::Impl::scrub_locked(Digest digest, Orphans orphans) {
+net::Task<Scrubbed> Replicas::scrub_locked(Digest digest, Orphans orphans) {
   KR_CO_TRY(auto guard, co_await locks_.acquire(digest, kLockTimeout));
   KR_CO_TRY(auto found, co_await metadata_.get_blob(digest));
   auto bytes = co_await file_pool_.run([this, digest] { return store_.size_of(digest); });
@@ -112,7 +112,7 @@ net::Task<Scrubbed> Service::Impl::scrub_locked(Digest digest, Orphans orphans) 
 }
 
 /// The record names this store and the file is not there. While nobody else has the blob it stays named, as suspect.
-net::Task<Scrubbed> Service::Impl::forget_missing(Digest digest) {
+net::Task<Scrubbed> Replicas::forget_missing(Digest digest) {
   log::error("blobs.file_missing", "digest={} what=\"the replica is missing from this disk and will be restored from another node\"", digest.str());
   auto lost = co_await metadata_.lost(digest, store_.id(), static_cast<std::uint32_t>(owners_count()));
   if (lost) co_return Scrubbed::kMissing;

@@ -1,42 +1,39 @@
-// Whose a blob is, for nodes that ask who comes (docs/guides/authorization.md): a digest is read only through a
-// repository that has it.
+// Blobs that a repository has in its backend, but not yet in the catalog (docs/guides/authorization.md).
 
-#include "src/blobs/impl.h"
+#include "src/blobs/backend_cache.h"
 #include "src/blobs/proof.h"
-#include "storage/backend/backends.h"
+#include "src/metadata/lost.h"
+#include "src/net/deadline.h"
 
 namespace kraken::blobs {
 
-bool Service::members_only() const { return impl_->metadata_.members_only(); }
-
-net::Task<std::vector<Repository>> Service::members(Digest digest) { return impl_->metadata_.get_members(digest); }
-
-net::Task<bool> Service::claim(Repository repository, Digest digest) {
-  return impl_->claim(std::move(repository), digest);
-}
-
-net::Task<bool> Service::Impl::claim(Repository repository, Digest digest) {
+net::Task<bool> BackendCache::claim(Repository repository, Digest digest) {
   KR_CO_TRY(const auto own, co_await metadata_.get_blob_in(repository, digest));
   if (own.readable()) co_return true;
   KR_CO_TRY(const auto found, co_await metadata_.get_blob(digest));
   if (!found.readable()) co_return false;
-  const backend::Place* const place =
-      options_.backends == nullptr ? nullptr : options_.backends->for_blobs(repository.str());
+  const backend::Place* const place = place_of(repository.str());
   if (place == nullptr) co_return fail(Code::kNotFound, "blob {} not found", digest.str());
-  KR_CO_CHECK(co_await prove(*place, repository, digest));
+  KR_CO_CHECK(co_await prove(*place, metadata_, repository, digest));
   KR_CO_CHECK(co_await metadata_.mount(std::move(repository), digest));
   co_return true;
 }
 
-net::Task<bool> Service::admit(std::string name, Digest digest) {
-  if (!members_only()) co_return true;
-  auto repository = Repository::parse(name);
-  if (!repository) co_return fail(Code::kNotFound, "blob {} not found", digest.str());
-  // Who has it keeps it, so an old answer will do where it is yes.
-  const auto known = co_await find_stale(digest, *repository);
-  if (known) co_return true;
-  if (known.error().code != Code::kNotFound || !is_backed(name)) co_return std::unexpected(known.error());
-  co_return co_await claim(*std::move(repository), digest);
+net::Task<Stat> BackendCache::stat_anywhere(Repository repository, Digest digest) {
+  constexpr Duration kTimeout = std::chrono::seconds(2);
+  const backend::Place* const place = place_of(repository.str());
+  const auto row = co_await metadata_.touch_in(repository, digest);
+  if (!row && row.error().code != Code::kNotFound) co_return std::unexpected(row.error());
+  if (row && metadata::is_secured(*row, place == nullptr ? "" : place->name)) co_return Stat{row->size};
+
+  const bool needs_upload = (row && metadata::is_lost(*row)) ||
+                            unrestorable_.find(refresh_name(repository.str(), digest), system_clock().wall());
+  if (place != nullptr && !needs_upload) {
+    const auto bytes = co_await net::with_deadline(kTimeout, prove(*place, metadata_, repository, digest));
+    if (bytes) co_return Stat{*bytes};
+    if (bytes.error().code == Code::kCancelled) co_return std::unexpected(bytes.error());
+  }
+  co_return fail(Code::kNotFound, "blob {} not found", digest.str());
 }
 
 }  // namespace kraken::blobs

@@ -37,7 +37,7 @@ Plan plan(const BlobRow& row, const std::vector<std::string>& owners,
     const Holder* const holder = row.holder(now->second);
     if (holder != nullptr && !holder->suspect) {
       ++owners_good;
-    } else if (!row.has_durable_backend() || !evicting.contains(owner)) {
+    } else if (!(row.has_durable_backend() || row.is_cached()) || !evicting.contains(owner)) {
       plan.copy.push_back(owner);
     }
   }

@@ -1,15 +1,20 @@
 #pragma once
-// What a backend says of whose a blob is. Threads: any loop.
+// Whether a backend has a blob for a particular repository. Threads: any loop. References outlive the call.
 
+#include "src/metadata/client.h"
 #include "storage/backend/backends.h"
 
 namespace kraken::blobs {
 
-/// Whether the repository has the blob there. kNotFound: not, or the backend cannot tell, since it keeps blobs under
-/// their digests alone. `place` outlives the call.
-net::Task<void> prove(const backend::Place& place, Repository repository, Digest digest);
+/// Returns the blob's size there. kNotFound: the backend lacks it, the repository has deleted it, or (with access
+/// control) nothing ties it to the repository.
+net::Task<std::uint64_t> prove(const backend::Place& place, metadata::Client& metadata, Repository repository,
+                               Digest digest);
 
-/// Whether `prove` could say yes of some blob.
-bool tells_repositories(const backend::Place& place);
+/// Whether the repository has the blob, or a manifest that references it.
+net::Task<bool> is_used_by(metadata::Client& metadata, Repository repository, Digest digest);
+
+/// Whether the repository has tags there whose manifests may lack links. Uber Kraken writes none.
+net::Task<bool> may_lack_links(const backend::Place& place, Repository repository);
 
 }  // namespace kraken::blobs

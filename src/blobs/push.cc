@@ -4,7 +4,7 @@
 
 #include "src/base/log.h"
 #include "src/blobs/counters.h"
-#include "src/blobs/impl.h"
+#include "src/blobs/uploads.h"
 #include "src/metadata/aliases.h"
 #include "src/net/deadline.h"
 
@@ -25,9 +25,9 @@ struct Placing {
   net::Event changed;
 };
 
-net::Task<void> run_placer(std::shared_ptr<Service::Impl> impl, std::shared_ptr<Placing> placing,
+net::Task<void> run_placer(std::shared_ptr<Uploads> uploads, std::shared_ptr<Placing> placing,
                            std::shared_ptr<Session> session, std::string label, Digest digest) {
-  auto store = co_await impl->place_on(label, session, digest);
+  auto store = co_await uploads->place_on(label, session, digest);
   {
     const std::scoped_lock lock(placing->mutex);
     --placing->running;
@@ -45,14 +45,14 @@ net::Task<void> run_placer(std::shared_ptr<Service::Impl> impl, std::shared_ptr<
 /// Asks labels in the ring's order, one more for each that cannot take it. REQUIRES for every call: placing's mutex.
 class Placers {
  public:
-  Placers(std::shared_ptr<Service::Impl> impl, std::shared_ptr<Placing> placing, std::shared_ptr<Session> session, Digest digest,
+  Placers(std::shared_ptr<Uploads> uploads, std::shared_ptr<Placing> placing, std::shared_ptr<Session> session, Digest digest,
           std::vector<std::string> order)
-      : impl_(std::move(impl)), placing_(std::move(placing)), session_(std::move(session)), digest_(digest), order_(std::move(order)) {}
+      : uploads_(std::move(uploads)), placing_(std::move(placing)), session_(std::move(session)), digest_(digest), order_(std::move(order)) {}
 
   void launch(std::size_t count) {
     for (; count > 0 && next_ < order_.size(); --count) {
       ++placing_->running;
-      impl_->scope().spawn("blobs.place", run_placer(impl_, placing_, session_, order_[next_++], digest_));
+      uploads_->scope().spawn("blobs.place", run_placer(uploads_, placing_, session_, order_[next_++], digest_));
     }
   }
   /// An owner that cannot take it is replaced by the next label: a stand-in, which lets go when the owners have it.
@@ -76,7 +76,7 @@ class Placers {
  private:
   static bool unreached(const Error& error) { return error.code == Code::kUnavailable || error.code == Code::kClosed; }
 
-  const std::shared_ptr<Service::Impl> impl_;
+  const std::shared_ptr<Uploads> uploads_;
   const std::shared_ptr<Placing> placing_;
   const std::shared_ptr<Session> session_;
   const Digest digest_;
@@ -105,29 +105,31 @@ bool may_pass(Code code) {
   return info(code).retryable || code == Code::kOutcomeUnknown || code == Code::kCancelled || code == Code::kDiskFull;
 }
 
-net::Task<bool> Service::Impl::commit(UploadId id, Digest digest) {
+net::Task<bool> Uploads::commit(UploadId id, Digest digest) {
   KR_CO_TRY(const Taken taken, co_await take(id, digest));
   if (!taken.session) co_return co_await outcome_of(taken.ending, id, digest);
-  auto lease = std::make_shared<Lease>(shared_from_this(), taken.session);
+  auto lease = std::make_shared<Lease>(retain(this), taken.session);
+  const MonotonicTime began = system_clock().monotonic();
   auto pushed = co_await push(taken.session, digest);
+  disk_.note_push(began);
   end(taken.session, taken.ending, pushed);
   lease->release();
   co_return pushed;
 }
 
-net::Task<bool> Service::Impl::commit_named(UploadId id, DigestName name) {
+net::Task<bool> Uploads::commit_named(UploadId id, DigestName name) {
   KR_CO_TRY(const Digest digest, co_await digest_of(id, std::move(name)));
   co_return co_await commit(id, digest);
 }
 
-net::Task<Digest> Service::Impl::digest_of(UploadId id, DigestName name) {
+net::Task<Digest> Uploads::digest_of(UploadId id, DigestName name) {
   if (const auto digest = name.sha256()) co_return *digest;
   // Also for whoever asks again after success, when the session is gone.
   auto known = co_await metadata::content_of(metadata_, name);
   if (known || known.error().code != Code::kNotFound) co_return known;
   KR_CO_TRY(const Taken taken, co_await take(id, std::nullopt));
   if (!taken.session) co_return closed_to(*taken.ending, id, Code::kConflict);
-  const auto lease = std::make_shared<Lease>(shared_from_this(), taken.session);
+  const auto lease = std::make_shared<Lease>(retain(this), taken.session);
   KR_CO_CHECK(co_await open_file(taken.session));  // of the empty blob
   const std::shared_ptr<blob::Upload> upload = taken.session->upload;
   auto computed = co_await ingest_pool_.run([upload, name] { return upload->sha256_of(name); });
@@ -137,7 +139,7 @@ net::Task<Digest> Service::Impl::digest_of(UploadId id, DigestName name) {
   co_return computed;
 }
 
-net::Task<bool> Service::Impl::outcome_of(std::shared_ptr<Ending> ending, UploadId id, Digest digest) {
+net::Task<bool> Uploads::outcome_of(std::shared_ptr<Ending> ending, UploadId id, Digest digest) {
   if (ending->digest != digest) co_return closed_to(*ending, id, Code::kConflict);
   for (;;) {
     const std::uint64_t seen = ending->ended_event.version();
@@ -148,7 +150,7 @@ net::Task<bool> Service::Impl::outcome_of(std::shared_ptr<Ending> ending, Upload
   co_return ending->outcome;
 }
 
-net::Task<bool> Service::Impl::push(std::shared_ptr<Session> session, Digest digest) {
+net::Task<bool> Uploads::push(std::shared_ptr<Session> session, Digest digest) {
   const MonotonicTime began = system_clock().monotonic();
   KR_CO_CHECK(co_await open_file(session));  // of the empty blob
   std::shared_ptr<blob::Upload> upload = session->upload;
@@ -170,7 +172,7 @@ net::Task<bool> Service::Impl::push(std::shared_ptr<Session> session, Digest dig
     // From here on files may appear under blobs/: a scrub that finds one sees the mark.
     std::vector<metadata::Holder> have;
     if (arrived->readable()) {
-      KR_CO_TRY(have, co_await who_has(digest, arrived->holders));
+      KR_CO_TRY(have, co_await replicas_.who_has(digest, arrived->holders));
       if (have.size() >= write_quorum()) co_return true;
     }
     KR_CO_TRY(auto holders, co_await place_quorum(session, digest, std::move(have)));
@@ -193,7 +195,7 @@ net::Task<bool> Service::Impl::push(std::shared_ptr<Session> session, Digest dig
 }
 
 /// As a client would that has this node's file.
-net::Task<void> Service::Impl::push_again(Digest digest) {
+net::Task<void> Uploads::push_again(Digest digest) {
   KR_CO_TRY(auto opened, co_await file_pool_.run([this, digest] { return store_.open_blob(digest); }));
   const auto file = std::make_shared<const blob::Blob>(std::move(opened));
   KR_CO_TRY(const UploadId id, co_await start_upload({.digest = digest, .bytes = file->bytes, .reserve = blob::Reserve::kKept}));
@@ -225,43 +227,8 @@ net::Task<void> Service::Impl::push_again(Digest digest) {
   co_return pushed;
 }
 
-net::Task<std::vector<metadata::Holder>> Service::Impl::who_has(Digest digest, std::vector<metadata::Holder> holders) {
-  struct Asking {
-    std::mutex mutex;
-    std::vector<metadata::Holder> have;
-    net::Latch latch;
-    explicit Asking(std::size_t count) : latch(count) {}
-  };
-  auto asking = std::make_shared<Asking>(holders.size());
-  static constexpr auto kAsk = [](std::shared_ptr<Impl> impl, std::shared_ptr<Asking> to, metadata::Holder holder,
-                                  Digest what) -> net::Task<void> {
-    Result<Held> held = fail(Code::kNotFound, "");
-    if (holder.label == impl->options_.self) {
-      held = co_await impl->file_pool_.run([impl, what]() -> Result<Held> {
-        KR_TRY(const std::uint64_t bytes, impl->store_.size_of(what));
-        return Held{.store = impl->store_.id(), .bytes = bytes};
-      });
-    } else {
-      held = co_await net::with_deadline(impl->options_.have_timeout, impl->peers_.have(holder.label, what));
-    }
-    if (held && held->store == holder.store && !holder.suspect) {
-      const std::scoped_lock lock(to->mutex);
-      to->have.push_back(std::move(holder));
-    }
-    to->latch.count_down();
-    co_return Result<>();
-  };
-  for (const metadata::Holder& holder : holders) {
-    scope().spawn("blobs.have", kAsk(shared_from_this(), asking, holder, digest));
-  }
-  auto waited = co_await asking->latch.wait(options_.have_timeout + std::chrono::seconds(1));
-  if (!waited && waited.error().code == Code::kCancelled) co_return std::unexpected(std::move(waited).error());
-  const std::scoped_lock lock(asking->mutex);
-  co_return asking->have;
-}
-
-net::Task<std::vector<metadata::Holder>> Service::Impl::place_quorum(std::shared_ptr<Session> session, Digest digest,
-                                                                     std::vector<metadata::Holder> have) {
+net::Task<std::vector<metadata::Holder>> Uploads::place_quorum(std::shared_ptr<Session> session, Digest digest,
+                                                               std::vector<metadata::Holder> have) {
   const auto ring = ring_.get();
   std::vector<std::string> order = ring->order(digest.shard_id());
   const std::size_t owners = std::min(options_.max_replica, order.size());
@@ -271,7 +238,7 @@ net::Task<std::vector<metadata::Holder>> Service::Impl::place_quorum(std::shared
   std::erase_if(order, has);
   auto placing = std::make_shared<Placing>();
   placing->placed = std::move(have);
-  Placers placers(shared_from_this(), placing, session, digest, std::move(order));
+  Placers placers(retain(this), placing, session, digest, std::move(order));
   const MonotonicTime began = system_clock().monotonic();
   {
     const std::scoped_lock lock(placing->mutex);
@@ -308,17 +275,16 @@ net::Task<std::vector<metadata::Holder>> Service::Impl::place_quorum(std::shared
   }
 }
 
-std::shared_ptr<const Midstates> Service::Impl::midstates_to_send(const blob::Upload& upload) const {
+std::shared_ptr<const Midstates> Uploads::midstates_to_send(const blob::Upload& upload) const {
   if (!metadata_.knows(2) || !upload.midstates()->of(0)) return nullptr;
   return upload.midstates();
 }
 
-net::Task<StoreId> Service::Impl::place_on(std::string label, std::shared_ptr<Session> session, Digest digest) {
+net::Task<StoreId> Uploads::place_on(std::string label, std::shared_ptr<Session> session, Digest digest) {
   std::shared_ptr<blob::Upload> upload = session->upload;
   if (label == options_.self) {
     KR_CO_TRY(auto guard, co_await locks_.acquire(digest, kLockTimeout));
     KR_CO_CHECK(co_await file_pool_.run([upload] { return upload->place(); }));
-    pushed_at_ = system_clock().monotonic();
     co_return store_.id();
   }
   for (const auto& follower : session->followers) {

@@ -1,7 +1,7 @@
 #include <algorithm>
 
 #include "src/base/log.h"
-#include "src/blobs/impl.h"
+#include "src/blobs/replica_reader.h"
 #include "src/metadata/available.h"
 
 namespace kraken::blobs {
@@ -16,27 +16,22 @@ constexpr Duration kQuorumPatience = std::chrono::milliseconds(1500);
 
 bool may_be_lacking(Code code) { return code == Code::kUnavailable || code == Code::kDeadlineExceeded || code == Code::kOverloaded; }
 
-Known known_by(const Digest& digest, metadata::BlobRow row) {
-  const std::uint64_t bytes = row.size;
-  return {.digest = digest, .bytes = bytes, .record = std::make_shared<const metadata::BlobRow>(std::move(row))};
-}
-
 class Reading final : public Source {
  public:
-  Reading(std::shared_ptr<Service::Impl> impl, std::shared_ptr<const CachedMetaInfo> metainfo)
-      : impl_(std::move(impl)), metainfo_(std::move(metainfo)) {}
+  Reading(std::shared_ptr<Resources> resources, Replicas& replicas, std::shared_ptr<const CachedMetaInfo> metainfo)
+      : resources_(std::move(resources)), replicas_(replicas), metainfo_(std::move(metainfo)) {}
 
   /// From the local file, if there is a good one. Its first window is checked, so that damage is known before the head of an
   /// answer is sent.
   net::Task<void> open_local() {
     const std::uint64_t bytes = std::min(kWindowBytes, length);
-    auto opened = co_await impl_->file_pool_.run([this, bytes]() -> Result<blob::Blob> {
-      KR_TRY(auto blob, impl_->store_.open_blob(metainfo_->metainfo.digest));
-      impl_->store_.note_read(blob);
-      if (bytes > 0) KR_CHECK(impl_->store_.verify(blob, metainfo_->metainfo, offset, bytes));
+    auto opened = co_await resources_->file_pool.run([this, bytes]() -> Result<blob::Blob> {
+      KR_TRY(auto blob, resources_->store.open_blob(metainfo_->metainfo.digest));
+      resources_->store.note_read(blob);
+      if (bytes > 0) KR_CHECK(resources_->store.verify(blob, metainfo_->metainfo, offset, bytes));
       return blob;
     });
-    if (!opened && opened.error().code == Code::kCorrupt) impl_->damaged(metainfo_->metainfo.digest);
+    if (!opened && opened.error().code == Code::kCorrupt) replicas_.damaged(metainfo_->metainfo.digest);
     KR_CO_TRY(local_, std::move(opened));
     checked_ = offset + bytes;
     co_return Result<>();
@@ -82,13 +77,13 @@ class Reading final : public Source {
     const std::uint64_t at = offset + given_;
     if (checked_ > at || length == 0) co_return Result<>();
     const std::uint64_t bytes = std::min(kWindowBytes, length - given_);
-    auto* impl = impl_.get();
+    auto* resources = resources_.get();
     auto* self = this;
-    auto good = co_await impl->file_pool_.run([impl, self, at, bytes] {
-      return impl->store_.verify(*self->local_, self->metainfo_->metainfo, at, bytes);
+    auto good = co_await resources->file_pool.run([resources, self, at, bytes] {
+      return resources->store.verify(*self->local_, self->metainfo_->metainfo, at, bytes);
     });
     if (good) checked_ = at + bytes;
-    if (!good && good.error().code == Code::kCorrupt) impl->damaged(metainfo_->metainfo.digest);
+    if (!good && good.error().code == Code::kCorrupt) replicas_.damaged(metainfo_->metainfo.digest);
     co_return good;
   }
 
@@ -97,7 +92,7 @@ class Reading final : public Source {
     while (!candidates_.empty()) {
       const std::string label = candidates_.front();
       candidates_.erase(candidates_.begin());
-      auto opened = co_await impl_->peers_.open(label, metainfo_->metainfo.digest, offset + given_, length - given_);
+      auto opened = co_await resources_->peers.open(label, metainfo_->metainfo.digest, offset + given_, length - given_);
       if (opened) {
         stream_ = *std::move(opened);
         co_return Result<>();
@@ -108,7 +103,8 @@ class Reading final : public Source {
     co_return std::unexpected(std::move(last));
   }
 
-  std::shared_ptr<Service::Impl> impl_;
+  std::shared_ptr<Resources> resources_;
+  Replicas& replicas_;
   std::shared_ptr<const CachedMetaInfo> metainfo_;
   std::optional<blob::Blob> local_;
   std::optional<blob::Blob> aside_;
@@ -130,7 +126,7 @@ Result<> select(Source& source, const Digest& digest, std::uint64_t blob_bytes, 
   return {};
 }
 
-net::Task<metadata::BlobRow> Service::Impl::record(Digest digest, std::optional<Repository> in) {
+net::Task<metadata::BlobRow> ReplicaReader::record(Digest digest, std::optional<Repository> in) {
   const auto read = [&](metadata::Client& metadata) { return in ? metadata.get_blob_in(*in, digest) : metadata.get_blob(digest); };
   // Without a quorum what a replica knows will do where it says that the blob is there: the digest is checked anyway.
   metadata::Available now(metadata_, kQuorumPatience);
@@ -142,54 +138,16 @@ net::Task<metadata::BlobRow> Service::Impl::record(Digest digest, std::optional<
   co_return *std::move(found->row);
 }
 
-net::Task<Known> Service::find(Digest digest, std::optional<Repository> in) {
-  KR_CO_TRY(auto row, co_await impl_->record(digest, std::move(in)));
-  co_return known_by(digest, std::move(row));
-}
-
-net::Task<Known> Service::find_stale(Digest digest, std::optional<Repository> in) {
-  metadata::Client& client = impl_->metadata_;
-  constexpr auto kLocal = metadata::Read::kLocal;
-  auto found = co_await (in ? client.get_blob_in(*in, digest, kLocal) : client.get_blob(digest, false, kLocal));
-  if (found && found->readable()) co_return known_by(digest, *std::move(found->row));
-  co_return co_await find(digest, std::move(in));
-}
-
-net::Task<std::unique_ptr<Source>> Service::open_known(Known known, std::uint64_t offset, std::optional<std::uint64_t> length) {
-  co_return co_await impl_->open_of(known.digest, *known.record, offset, length);
-}
-
-net::Task<std::shared_ptr<const CachedMetaInfo>> Service::Impl::metainfo(Digest digest) {
-  if (auto cached = metainfo_cache_.get(digest)) co_return cached;
-  KR_CO_TRY(auto found, co_await metadata_.get_metainfo(digest));
-  co_return metainfo_cache_.put(std::move(found));
-}
-
-std::vector<std::string> Service::Impl::candidates(const Digest& digest, const metadata::BlobRow& row) const {
-  std::vector<std::string> labels;
-  const auto add = [&](const std::string& label) {
-    if (label != options_.self && std::ranges::find(labels, label) == labels.end()) {
-      labels.push_back(label);
-    }
-  };
-  for (const metadata::Holder& holder : row.holders) {
-    if (!holder.suspect) add(holder.label);
-  }
-  for (const std::string& label : owners(digest)) add(label);
-  for (const metadata::Holder& holder : row.holders) add(holder.label);
-  return labels;
-}
-
-net::Task<std::unique_ptr<Source>> Service::Impl::open(Digest digest, std::uint64_t offset, std::optional<std::uint64_t> length,
+net::Task<std::unique_ptr<Source>> ReplicaReader::open(Digest digest, std::uint64_t offset, std::optional<std::uint64_t> length,
                                                        std::optional<Repository> in) {
   KR_CO_TRY(const auto row, co_await record(digest, std::move(in)));
   co_return co_await open_of(digest, row, offset, length);
 }
 
-net::Task<std::unique_ptr<Source>> Service::Impl::open_of(Digest digest, const metadata::BlobRow& row, std::uint64_t offset,
+net::Task<std::unique_ptr<Source>> ReplicaReader::open_of(Digest digest, const metadata::BlobRow& row, std::uint64_t offset,
                                                           std::optional<std::uint64_t> length) {
   KR_CO_TRY(auto known, co_await metainfo(digest));
-  auto reading = std::make_unique<Reading>(shared_from_this(), known);
+  auto reading = std::make_unique<Reading>(retain(&resources_), replicas_, known);
   KR_CO_CHECK(select(*reading, digest, known->metainfo.length, offset, length));
   const bool is_holder = row.holder(store_.id()) != nullptr;
   auto local = co_await reading->open_local();
@@ -198,16 +156,16 @@ net::Task<std::unique_ptr<Source>> Service::Impl::open_of(Digest digest, const m
     co_return std::unique_ptr<Source>(std::move(reading));
   }
   // The record names this store, and the file is gone: no less damage than a wrong byte.
-  if (is_holder && local.error().code == Code::kNotFound) damaged(digest);
+  if (is_holder && local.error().code == Code::kNotFound) replicas_.damaged(digest);
   KR_CO_CHECK(co_await reading->open_remote(candidates(digest, row)));
   co_return std::unique_ptr<Source>(std::move(reading));
 }
 
-net::Task<std::unique_ptr<Source>> Service::Impl::open_local(Digest digest, std::uint64_t offset,
+net::Task<std::unique_ptr<Source>> ReplicaReader::open_local(Digest digest, std::uint64_t offset,
                                                              std::optional<std::uint64_t> length) {
   if (!store_.has(digest)) co_return fail(Code::kNotFound, "blob {} is not stored on this node", digest.str());
   KR_CO_TRY(auto known, co_await metainfo(digest));
-  auto reading = std::make_unique<Reading>(shared_from_this(), known);
+  auto reading = std::make_unique<Reading>(retain(&resources_), replicas_, known);
   KR_CO_CHECK(select(*reading, digest, known->metainfo.length, offset, length));
   auto local = co_await reading->open_local();
   if (!local && local.error().code == Code::kCorrupt) co_return fail(Code::kNotFound, "{}", local.error().detail);

@@ -5,6 +5,7 @@ namespace kraken::blobs {
 net::Task<bool> lacks_what_a_backend_may_have(Service& blobs, std::string name, Digest digest, Code code) {
   if (code == Code::kNotFound) co_return blobs.is_backed(name);
   if (code != Code::kUnavailable) co_return false;
+  if (blobs.is_backed(name)) co_return true;
   const auto elsewhere = co_await blobs.is_kept_elsewhere(digest);
   co_return elsewhere && *elsewhere;
 }

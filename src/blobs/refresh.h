@@ -1,5 +1,5 @@
 #pragma once
-// Reads that turn to a backend for what the cluster lacks. Threads: any.
+// The one way to read a blob's bytes: from this node, another node or a backend. Threads: any.
 
 #include <algorithm>
 #include <memory>
@@ -22,7 +22,7 @@ net::Task<bool> lacks_what_a_backend_may_have(Service& blobs, std::string name, 
 
 /// What a reader wants of a blob.
 struct Wanted {
-  std::string name;  // the namespace by which a backend is found
+  std::string name;  // the namespace by which a backend is found; empty: any that uses the blob
   Digest digest;
   std::uint64_t offset = 0;
   std::optional<std::uint64_t> length = std::nullopt;  // none: to the end

@@ -21,6 +21,7 @@
 
 #include "src/base/clock.h"
 #include "src/base/error.h"
+#include "src/blobs/evictable.h"
 #include "src/blobs/peers.h"
 #include "src/core/digest.h"
 #include "src/core/digest_name.h"
@@ -49,7 +50,7 @@ struct Options {
   std::string self;                                // this node's label
   std::size_t max_replica = 3;
   PieceLengths piece_lengths;
-  std::optional<PieceLengths> version_1_piece_lengths;  // in their place while that version is in force
+  std::vector<PieceLengths> earlier_piece_lengths;  // entry i replaces them while the cluster version is i + 1
   std::uint32_t uploads_max = 512;                 // sessions with bytes at a time
   Duration upload_moves = std::chrono::minutes(1);  // one that was written to within this gives its place to no other
   Duration upload_ttl = std::chrono::hours(6);     // a session, or staged bytes, that nobody touched for this long go
@@ -63,6 +64,7 @@ struct Options {
   std::size_t metainfo_cache_bytes = 16u << 20;
   const backend::Backends* backends = nullptr;     // outlives the service; null: there are none
   std::uint32_t write_backs_max = 8;               // of this node at a time
+  std::uint64_t short_of_space_bytes = 1u << 30;   // with less than this above the reserve, space is short
 };
 
 struct Stat {
@@ -240,14 +242,19 @@ class Service {
   net::Task<void> remove_from(Repository repository, Digest digest);
   /// Tasks of kind kCollect, kReleasedMax at most; each may be its blob's end. Holders are told. One that fails stops no other.
   net::Task<void> collect(std::vector<metadata::state::Task> tasks);
-  /// When a push last put a blob on this node's disk.
-  MonotonicTime pushed_at() const;
+  /// The total time that pushes have spent storing blobs on this node, for work that yields to them. It stands still while
+  /// space is short.
+  Duration push_load() const;
   /// This store is no owner in the ring (of this epoch or a later one): leaves the record and unlinks, once every owner has
   /// said that it has the file. kConflict: it is an owner. kUnavailable: not every owner has it, or this node has not
   /// adopted that ring. kNotFound: there is nothing to let go of. After any error the file is still there.
   net::Task<void> let_go_here(Digest digest, std::uint64_t epoch);
   /// This node's copy leaves the disk; its bytes. kConflict: no durable backend has the blob, or shows it now.
-  net::Task<std::uint64_t> evict(Digest digest);
+  net::Task<std::uint64_t> evict(Digest digest, Evictable what = {});
+  /// Evicts blobs until an upload of so many bytes fits. Called before an upload is refused; usable until stop().
+  using Reclaimer = std::function<net::Task<void>(std::uint64_t bytes)>;
+  /// REQUIRES: at most once.
+  void set_reclaimer(Reclaimer reclaimer);
   /// Whether blobs leave for want of room (evictor.h): then repair gives this node no copy of what a durable backend has.
   bool evicts() const;
   void set_evicts(bool evicts);
@@ -267,11 +274,21 @@ class Service {
   /// The blob into the backend of this name, from one of its holders, and into its record that it is there. kPending: it takes longer, and
   /// goes on. kOverloaded: later. kNotFound: no record.
   net::Task<void> write_back(Digest digest, std::string place);
-  /// Whether a backend keeps blobs of this namespace.
+  /// Adds a durable task that writes the blob to this namespace's backend, for a blob that no manifest may ever reference.
+  net::Task<void> plan_write_back(std::string name, Digest digest);
+  /// HEAD: `stat`, or else the size in the repository's backend. kNotFound also if a push could not rely on that copy,
+  /// or the backend does not answer within two seconds.
+  net::Task<Stat> stat_anywhere(Repository repository, Digest digest);
+  /// `refresh`, waiting until the blob is on the nodes.
+  net::Task<void> restore(std::string name, Digest digest);
+  /// Messages about blobs whose only copy a backend has lost.
+  std::vector<std::string> losses() const;
+  /// Whether a backend keeps blobs of this namespace. Here and below, the empty name stands for every repository that uses
+  /// the blob.
   bool is_backed(std::string_view name) const;
   /// Whether some backend has the blob, as this node's replica knows it.
   net::Task<bool> is_kept_elsewhere(Digest digest);
-  /// The same, and whether no node has it: it was evicted.
+  /// Whether no node has it, while a backend may.
   net::Task<bool> is_only_elsewhere(Digest digest);
   /// A blob that the cluster lacks, from the backend of this namespace; one node gets it for all who ask. kNotFound: it is not there either.
   /// kPending: not within `patience` (or `fetch_wait`), and it goes on. What the backend fails with is kDeadlineExceeded, with its reason.

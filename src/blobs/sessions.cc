@@ -4,7 +4,7 @@
 
 #include "src/base/log.h"
 #include "src/base/rng.h"
-#include "src/blobs/impl.h"
+#include "src/blobs/uploads.h"
 #include "src/metadata/aliases.h"
 
 namespace kraken::blobs {
@@ -47,36 +47,14 @@ std::unexpected<Error> closed_to(const Ending& ending, const UploadId& id, Code 
 void Lease::release() {
   if (released_.exchange(true)) return;
   {
-    const std::scoped_lock lock(impl_->mutex_);
+    const std::scoped_lock lock(uploads_->mutex_);
     session_->busy = false;
     session_->touched = system_clock().monotonic();
   }
   session_->freed.notify();
 }
 
-std::string Service::Impl::new_name() {
-  std::array<std::byte, 16> bytes{};
-  random_bytes(bytes);
-  return to_hex(std::span(reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size()));
-}
-
-const PieceLengths& Service::Impl::piece_lengths() const {
-  return options_.version_1_piece_lengths && !metadata_.knows(2) ? *options_.version_1_piece_lengths : options_.piece_lengths;
-}
-
-std::uint64_t Service::Impl::blob_bytes_max() const {
-  std::uint64_t longest = 0;
-  for (const auto& [size, length] : piece_lengths().table()) longest = std::max(longest, length);
-  return longest * kPiecesMax;
-}
-
-std::shared_ptr<blob::Upload> Service::Impl::shared(std::unique_ptr<blob::Upload> upload) {
-  return {upload.release(), [this](blob::Upload* ended) {
-            if (!ingest_pool_.post([ended] { delete ended; })) delete ended;
-          }};
-}
-
-net::Task<Taken> Service::Impl::take(UploadId id, std::optional<Digest> commit) {
+net::Task<Taken> Uploads::take(UploadId id, std::optional<Digest> commit) {
   const MonotonicTime until = system_clock().monotonic() + kBusyPatience;
   for (;;) {
     Taken taken;
@@ -108,7 +86,7 @@ net::Task<Taken> Service::Impl::take(UploadId id, std::optional<Digest> commit) 
   }
 }
 
-void Service::Impl::forget(const std::shared_ptr<Session>& session) {
+void Uploads::forget(const std::shared_ptr<Session>& session) {
   {
     const std::scoped_lock lock(mutex_);
     sessions_.erase(session->id);
@@ -125,7 +103,7 @@ void Service::Impl::forget(const std::shared_ptr<Session>& session) {
   }
 }
 
-void Service::Impl::end(const std::shared_ptr<Session>& session, const std::shared_ptr<Ending>& ending, Result<bool> outcome) {
+void Uploads::end(const std::shared_ptr<Session>& session, const std::shared_ptr<Ending>& ending, Result<bool> outcome) {
   const bool stays = !outcome && may_pass(outcome.error().code);
   ending->outcome = std::move(outcome);
   {
@@ -145,7 +123,7 @@ void Service::Impl::end(const std::shared_ptr<Session>& session, const std::shar
   if (!stays) forget(session);  // last, so that a stored one is always found in one of the tables
 }
 
-net::Task<UploadId> Service::Impl::start_upload(UploadHints hints) {
+net::Task<UploadId> Uploads::start_upload(UploadHints hints) {
   if (hints.bytes && *hints.bytes > 0) {
     const std::uint64_t piece_length = piece_lengths().of(*hints.bytes);
     if ((*hints.bytes - 1) / piece_length >= kPiecesMax) {
@@ -154,7 +132,7 @@ net::Task<UploadId> Service::Impl::start_upload(UploadHints hints) {
     }
   }
   if (hints.reserve == blob::Reserve::kKept) {
-    KR_CO_CHECK(co_await file_pool_.run([this, bytes = hints.bytes.value_or(0)] { return store_.check_space(bytes); }));
+    KR_CO_CHECK(co_await disk_.make_room(hints.bytes.value_or(0)));
   }
   std::array<char, 16> random{};
   random_bytes(std::as_writable_bytes(std::span(random)));
@@ -180,7 +158,7 @@ net::Task<UploadId> Service::Impl::start_upload(UploadHints hints) {
   co_return id;
 }
 
-std::shared_ptr<Session> Service::Impl::longest_idle() const {
+std::shared_ptr<Session> Uploads::longest_idle() const {
   std::shared_ptr<Session> found;
   for (const auto& session : placed_) {
     if (!session->busy && (!found || session->touched < found->touched)) found = session;
@@ -189,7 +167,7 @@ std::shared_ptr<Session> Service::Impl::longest_idle() const {
   return found;
 }
 
-net::Task<void> Service::Impl::open_file(std::shared_ptr<Session> session) {
+net::Task<void> Uploads::open_file(std::shared_ptr<Session> session) {
   if (session->upload) co_return Result<>();
   std::shared_ptr<Session> idle;
   {
@@ -218,13 +196,13 @@ net::Task<void> Service::Impl::open_file(std::shared_ptr<Session> session) {
   co_return Result<>();
 }
 
-net::Task<std::uint64_t> Service::Impl::append(UploadId id, std::optional<std::uint64_t> offset,
-                                               std::optional<std::uint64_t> length, BodyReader body, Resent resent) {
+net::Task<std::uint64_t> Uploads::append(UploadId id, std::optional<std::uint64_t> offset,
+                                         std::optional<std::uint64_t> length, BodyReader body, Resent resent) {
   return receive(id, offset, length, std::move(body), resent, std::nullopt);
 }
 
-net::Task<void> Service::Impl::append_last(UploadId id, DigestName name, std::optional<std::uint64_t> offset,
-                                           std::optional<std::uint64_t> length, BodyReader body) {
+net::Task<void> Uploads::append_last(UploadId id, DigestName name, std::optional<std::uint64_t> offset,
+                                     std::optional<std::uint64_t> length, BodyReader body) {
   Last last{name.sha256()};
   if (!last.digest) {
     // Known where this request, or another with the same bytes, came before.
@@ -236,8 +214,8 @@ net::Task<void> Service::Impl::append_last(UploadId id, DigestName name, std::op
   co_return Result<>();
 }
 
-net::Task<std::uint64_t> Service::Impl::receive(UploadId id, std::optional<std::uint64_t> offset,
-                                                std::optional<std::uint64_t> length, BodyReader body, Resent resent,
+net::Task<std::uint64_t> Uploads::receive(UploadId id, std::optional<std::uint64_t> offset,
+                                          std::optional<std::uint64_t> length, BodyReader body, Resent resent,
                                                 std::optional<Last> last) {
   KR_CO_TRY(const Taken taken, co_await take(id, std::nullopt));
   if (const auto& ending = taken.ending) {
@@ -246,7 +224,7 @@ net::Task<std::uint64_t> Service::Impl::receive(UploadId id, std::optional<std::
     co_return std::uint64_t{0};
   }
   const std::shared_ptr<Session>& session = taken.session;
-  auto lease = std::make_shared<Lease>(shared_from_this(), session);
+  auto lease = std::make_shared<Lease>(retain(this), session);
   const std::uint64_t there = session->received;
   const std::uint64_t again = session->unanswered.value_or(there);
   const std::uint64_t at = offset.value_or(again);
@@ -264,6 +242,7 @@ net::Task<std::uint64_t> Service::Impl::receive(UploadId id, std::optional<std::
     co_return fail(Code::kTooLarge, "a blob of {} bytes exceeds the limit of {} pieces; raise metainfogen.piece_lengths",
                    there + *length, kPiecesMax);
   }
+  if (session->hints.reserve == blob::Reserve::kKept) body = disk_.making_room(std::move(body));
   if (!session->upload) {
     std::string first(std::min<std::uint64_t>(kFirstBytes, length.value_or(kFirstBytes)), '\0');
     std::size_t got = 0;
@@ -301,12 +280,7 @@ net::Task<std::uint64_t> Service::Impl::receive(UploadId id, std::optional<std::
   co_return session->received.load();
 }
 
-Ingest Service::Impl::ingest_into(std::shared_ptr<blob::Upload> upload, std::shared_ptr<void> lease) {
-  return {.pool = ingest_pool_, .large_buffers = large_buffers_, .upload = std::move(upload), .lease = std::move(lease), .grown = {},
-          .span_bytes = options_.buffer_bytes, .bytes_max = blob_bytes_max()};
-}
-
-Result<std::uint64_t> Service::Impl::upload_bytes(const UploadId& id) const {
+Result<std::uint64_t> Uploads::upload_bytes(const UploadId& id) const {
   const std::scoped_lock lock(mutex_);
   if (const auto found = sessions_.find(id); found != sessions_.end()) {
     if (!found->second->busy) found->second->unanswered.reset();
@@ -315,18 +289,18 @@ Result<std::uint64_t> Service::Impl::upload_bytes(const UploadId& id) const {
   return fail(Code::kNotFound, "upload {} not found on this node", id.str());
 }
 
-net::Task<void> Service::Impl::cancel_upload(UploadId id) {
+net::Task<void> Uploads::cancel_upload(UploadId id) {
   KR_CO_TRY(const Taken taken, co_await take(id, std::nullopt));
   if (taken.ending) co_return closed_to(*taken.ending, id, Code::kConflict);
   forget(taken.session);
   co_return Result<>();
 }
 
-net::Task<void> Service::Impl::sweep() {
-  auto self = shared_from_this();
+net::Task<void> Uploads::sweep() {
+  auto self = retain(this);
   for (;;) {
     KR_CO_CHECK(co_await net::sleep_for(std::chrono::seconds(30)));
-    large_buffers_->trim();
+    resources_.large_buffers->trim();
     const MonotonicTime limit = system_clock().monotonic() - options_.upload_ttl;
     std::vector<std::shared_ptr<Session>> idle;
     {
@@ -334,13 +308,30 @@ net::Task<void> Service::Impl::sweep() {
       for (const auto& [id, session] : sessions_) {
         if (!session->busy && session->touched < limit) idle.push_back(session);
       }
-      std::erase_if(staged_, [&](const auto& entry) { return entry.second->touched < limit; });
     }
+    replicas_.discard_older_than(limit);
     for (const auto& session : idle) {
       if (session->received > 0) log::info("blobs.upload_expired", "upload={} bytes={}", session->id.str(), session->received.load());
       forget(session);
     }
   }
+}
+
+std::shared_ptr<Session> Uploads::find(const UploadId& id) const {
+  const std::scoped_lock lock(mutex_);
+  const auto found = sessions_.find(id);
+  return found == sessions_.end() ? nullptr : found->second;
+}
+
+std::size_t Uploads::active() const {
+  const std::scoped_lock lock(mutex_);
+  return placed_.size();
+}
+
+void Uploads::clear() {
+  const std::scoped_lock lock(mutex_);
+  sessions_.clear();
+  placed_.clear();
 }
 
 }  // namespace kraken::blobs

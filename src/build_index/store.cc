@@ -4,6 +4,7 @@
 
 #include "src/metadata/aliases.h"
 #include "src/metadata/available.h"
+#include "src/metadata/catalog.h"
 #include "src/metadata/manifest_push.h"
 #include "src/registry/conditional_write.h"
 
@@ -73,7 +74,7 @@ PutOutcome outcome_of(ManifestPushed pushed) {
 }
 
 net::Task<registry::Stands> stands(metadata::Client& metadata, QualifiedTag tag) {
-  KR_CO_TRY(const auto found, co_await metadata.get_tag(std::move(tag.repository), std::move(tag.tag)));
+  KR_CO_TRY(const auto found, co_await metadata::find_tag(metadata, std::move(tag.repository), std::move(tag.tag), metadata::Intent::kChange));
   co_return value_of(found.row);
 }
 
@@ -86,13 +87,11 @@ net::Task<TagStore::Seen> ClusterTags::get(QualifiedTag tag, Reads reads) {
   }
   metadata::Available now(metadata_);
   metadata::Client& metadata = reads == Reads::kStrict ? metadata_ : now.client();
-  KR_CO_TRY(const auto found, co_await metadata.get_tag(tag.repository, tag.tag));
-  Seen seen{value_of(found), stale_of(now.stale())};
-  if (seen.value || found.tombstone || now.stale() || elsewhere_ == nullptr) co_return seen;
-  const auto there = co_await elsewhere_->find(std::move(tag.repository), std::move(tag.tag));
-  if (!there && there.error().code != Code::kNotFound) co_return std::unexpected(there.error());
-  if (there) seen.value = TagValue{*there, 0};
-  co_return seen;
+  KR_CO_TRY(auto found, co_await metadata.get_tag(tag.repository, tag.tag));
+  if (!now.stale()) {
+    KR_CO_TRY(found, co_await metadata::follow_backend(metadata_, std::move(tag.repository), std::move(tag.tag), std::move(found)));
+  }
+  co_return Seen{value_of(found), stale_of(now.stale())};
 }
 
 net::Task<PutOutcome> ClusterTags::put(QualifiedTag tag, Digest digest, Precondition precondition) {

@@ -3,7 +3,7 @@
 // manifest is read and pushed with all that it reaches by the one function for that (src/metadata/manifest_push.h).
 // Threads: any. What is passed to the constructor outlives it.
 
-#include "src/blobs/backend_tags.h"
+#include "src/blobs/backend_names.h"
 #include "src/build_index/routes.h"
 #include "src/metadata/client.h"
 #include "src/metadata/manifest_push.h"
@@ -13,7 +13,7 @@ namespace kraken::build_index {
 class ClusterTags final : public TagStore {
  public:
   /// `elsewhere`: for tags that only a backend has; null: there are none.
-  ClusterTags(metadata::Client& metadata, registry::BlobReader& blobs, blobs::BackendTags* elsewhere = nullptr)
+  ClusterTags(metadata::Client& metadata, registry::BlobReader& blobs, blobs::BackendNames* elsewhere = nullptr)
       : metadata_(metadata), blobs_(blobs), elsewhere_(elsewhere) {}
   net::Task<Seen> get(QualifiedTag tag, Reads reads) override;
   net::Task<registry::PutOutcome> put(QualifiedTag tag, Digest digest, registry::Precondition precondition) override;
@@ -29,7 +29,7 @@ class ClusterTags final : public TagStore {
 
   metadata::Client& metadata_;
   registry::BlobReader& blobs_;
-  blobs::BackendTags* elsewhere_;
+  blobs::BackendNames* elsewhere_;
   metadata::KnownImages images_{1024};
 };
 

@@ -15,6 +15,9 @@ namespace kraken {
 /// A push, by the clock of the cluster that took it. The greater one is the later one; at the same moment the clusters'
 /// ids decide.
 struct PushStamp {
+  /// Stands for an unknown time, and so loses against every real push.
+  static constexpr std::uint64_t kUnknownTime = 1;
+
   std::uint64_t time_ms = 0;  // since 1970
   std::string cluster;        // its id: 32 hexadecimal digits
   friend auto operator<=>(const PushStamp&, const PushStamp&) = default;

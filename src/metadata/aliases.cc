@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "src/metadata/catalog.h"
 #include "src/metadata/client_ask.h"
 #include "src/net/parallel.h"
 
@@ -68,7 +69,7 @@ net::Task<std::vector<DigestName>> translate(Client& client, Repository reposito
   for (Descriptor& reference : references) {
     if (!reference.sha512) continue;
     named.push_back(&reference);
-    questions.push_back(content_of(client, *reference.sha512));
+    questions.push_back(find_content(client, *reference.sha512));
   }
   std::vector<DigestName> missing;
   if (named.empty()) co_return missing;

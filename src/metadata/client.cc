@@ -6,7 +6,9 @@
 
 #include "src/base/rng.h"
 #include "src/metadata/available.h"
+#include "src/metadata/catalog.h"
 #include "src/metadata/client_ask.h"
+#include "src/metadata/image.h"
 #include "src/metadata/protected_tags.h"
 #include "src/net/parallel.h"
 
@@ -143,6 +145,17 @@ PushStamp Client::here() const {
           .cluster = options_.cluster ? options_.cluster() : std::string()};
 }
 
+Provenance Client::local_change() const {
+  if (options_.clock == nullptr || !records_origins()) return {};
+  const auto time_ms = options_.clock->wall().time_since_epoch() / std::chrono::milliseconds(1);
+  return {Origin::kPushed, static_cast<std::uint64_t>(std::max<std::int64_t>(time_ms, 0))};
+}
+
+Provenance Client::replicated_change(std::uint64_t time_ms) const {
+  if (options_.clock == nullptr || !records_origins()) return {};
+  return {Origin::kReplicated, time_ms > PushStamp::kUnknownTime ? time_ms : 0};
+}
+
 template <class Delete>
 state::Command Client::deletion(Delete command, std::string reference) const {
   if (!options_.remotes || !keeps_versions()) return command;
@@ -160,6 +173,7 @@ state::Command Client::deletion(Delete command, std::string reference) const {
 
 net::Task<TagWritten> Client::delete_tag(Repository repository, TagName tag, Expectation expect, bool tombstone) {
   tombstone = tombstone || backing(repository, tag).hides;
+  KR_CO_CHECK(co_await prepare_tag_change(*this, repository, tag));
   KR_CO_CHECK(co_await may_delete(*this, repository, tag));
   const std::string what = fmt::format("delete of tag {}:{}", repository.str(), tag.str());
   state::Command command = deletion(state::DeleteTag{repository, tag, expect, tombstone, remembers()}, tag.str());
@@ -210,7 +224,7 @@ net::Task<ManifestFound> Client::get_manifest(Repository repository, Digest mani
   KR_CO_TRY(auto answer, co_await ask(shard, std::move(question), read));
   ManifestFound found;
   if (answer.row && answer.row->tombstone)
-    found.tombstone = true;
+    found.tombstone = std::move(answer.row);
   else
     found.row = std::move(answer.row);
   co_return found;
@@ -268,6 +282,7 @@ net::Task<> Client::note_elsewhere(Repository repository, TagName tag, std::opti
 net::Task<std::uint32_t> Client::delete_manifest(Repository repository, Digest manifest, bool tombstone) {
   tombstone = tombstone || backing(repository, std::nullopt).hides;
   const std::string what = fmt::format("delete of manifest {}@{}", repository.str(), manifest.str());
+  KR_CO_CHECK(co_await prepare_manifest_delete(*this, repository, manifest));
   if (lists_referrers()) {
     // An index that was pushed before version 2 keeps what it lists once it has its rows.
     state::ListReferrers question{repository, manifest, std::nullopt, 1};
@@ -275,7 +290,7 @@ net::Task<std::uint32_t> Client::delete_manifest(Repository repository, Digest m
     if (!seen.indexed) KR_CO_CHECK(co_await index_referrers(repository));
   }
   KR_CO_TRY(auto tags, co_await tags_that_may_go(*this, repository, manifest));
-  state::Command command = deletion(state::DeleteManifest{repository, manifest, false, tombstone, {.tags = std::move(tags), .remember = remembers()}}, manifest.str());
+  state::Command command = deletion(state::DeleteManifest{repository, manifest, false, tombstone, {.tags = std::move(tags), .remember = remembers()}, local_change()}, manifest.str());
   KR_CO_TRY(auto outcome, co_await propose(std::move(command)));
   if (outcome.refusal == state::Refusal::kReferenced)
     co_return fail(Code::kConflict, "index {} of this repository references the manifest; delete the index first", outcome.detail);
@@ -286,8 +301,9 @@ net::Task<std::uint32_t> Client::delete_manifest(Repository repository, Digest m
 }
 
 net::Task<bool> Client::delete_unneeded(Repository repository, Digest manifest) {
+  KR_CO_CHECK(co_await prepare_manifest_delete(*this, repository, manifest));
   const bool tombstone = backing(repository, std::nullopt).hides;
-  state::Command command = deletion(state::DeleteManifest{repository, manifest, true, tombstone, {.tags = {}, .is_detached = true}}, manifest.str());
+  state::Command command = deletion(state::DeleteManifest{repository, manifest, true, tombstone, {.tags = {}, .is_detached = true}, local_change()}, manifest.str());
   KR_CO_TRY(const auto outcome, co_await propose(std::move(command)));
   using state::Refusal;
   const bool is_needed = outcome.refusal == Refusal::kTagged || outcome.refusal == Refusal::kReferenced;

@@ -29,6 +29,8 @@ using state::Expectation;
 using state::Holder;
 using state::ManifestRow;
 using state::PushId;
+using state::Origin;
+using state::Provenance;
 using state::TagRow;
 using state::TagTasks;
 
@@ -41,15 +43,14 @@ struct Change {
   std::string from = {};     // the id of the cluster that told us: it is not told again
 };
 
-/// Of a tag that tools keep signatures under: "sha256-<hexadecimal digits of the subject>", and maybe more.
-inline bool names_subject(std::string_view tag) { return tag.starts_with("sha256-"); }
-
 /// Manifests that an index names, and of which the cluster has no more than that. The index goes to this repository, under these references.
 struct MissingImages {
   Repository repository;
   std::vector<std::string> references;
   std::vector<Digest> manifests;
 };
+
+class Importer;  // catalog.h
 
 struct ClientOptions {
   Duration read_deadline = std::chrono::seconds(6);
@@ -75,6 +76,7 @@ struct ClientOptions {
   struct Backing {
     bool hides = false;   // deletes leave tombstones
     bool writes = false;  // pushes are written back
+    std::string_view blobs = {};  // the backend of its blobs, as records name it
   };
   std::function<Backing(const Repository&, const std::optional<TagName>&)> backing = {};
   /// What must not happen to such a tag once it is there; without a tag, to any of the repository's. Empty: everything may.
@@ -92,6 +94,10 @@ struct ClientOptions {
   std::function<std::string()> cluster = {};
   /// Hears in words of each push that another cluster's replaced, or the other way round, where neither could see the other.
   std::function<void(std::string words)> conflict = {};
+  /// Brings content from backends into the catalog. Null: there are no backends.
+  Importer* importer = nullptr;
+  /// Dates pushes and deletes. Null: rows get no provenance.
+  const Clock* clock = nullptr;
 };
 
 struct TagFound {
@@ -115,7 +121,7 @@ struct StaleTag {
 
 struct ManifestFound {
   std::optional<ManifestRow> row;
-  bool tombstone = false;
+  std::optional<ManifestRow> tombstone = std::nullopt;
 };
 
 /// Of a conditional write to a tag.
@@ -155,6 +161,8 @@ class Client {
 
   const Shards& shards() const { return shards_; }
   const ClientOptions& options() const { return options_; }
+  /// The importer itself needs the client. REQUIRES: before the first request.
+  void set_importer(Importer* importer) { options_.importer = importer; }
 
   // ---- tags and manifests
   net::Task<TagFound> get_tag(Repository repository, TagName tag, Read read = Read::kLinearizable);
@@ -187,6 +195,12 @@ class Client {
   bool keeps_versions() const { return supports(state::TakeTag::kWire); }
   /// This cluster, now.
   PushStamp here() const;
+  /// Whether rows record their origin, and content from backends gets rows: since version 3 of the cluster.
+  bool records_origins() const { return knows(3); }
+  /// For a client's push or delete that happens now. Empty before version 3.
+  Provenance local_change() const;
+  /// For one that another cluster made at `time_ms`. Empty before version 3.
+  Provenance replicated_change(std::uint64_t time_ms) const;
   bool references_lost() const { return options_.references_lost && options_.references_lost(); }
   /// Whether referrers have rows and lists: since version 2 of the cluster.
   bool lists_referrers() const { return supports(state::PutReferrer::kWire); }
@@ -222,6 +236,8 @@ class Client {
   net::Task<BlobRow> mount(Repository repository, Digest digest);
   /// Some that have it: state::kMembersShown at most. None are known of a blob from before version 2.
   net::Task<std::vector<Repository>> get_members(Digest digest);
+  /// See state::GetBlobUsers. Before version 3: at most state::kMembersShown, which all count as having pushed it.
+  net::Task<std::vector<state::BlobUser>> get_users(Digest digest, Repository from = {});
   /// From a replica where it is there, which is right for ever, else by a linearizable read. kNotFound.
   net::Task<MetaInfo> get_metainfo(Digest digest);
   /// A push of this blob, into the repository if it is for one, begins; nothing may be renamed into blobs/ before this returns. A retry is

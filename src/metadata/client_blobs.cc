@@ -76,6 +76,19 @@ net::Task<std::vector<Repository>> Client::get_members(Digest digest) {
   co_return std::move(answer.repositories);
 }
 
+net::Task<std::vector<state::BlobUser>> Client::get_users(Digest digest, Repository from) {
+  if (supports(state::GetBlobUsers::kWire)) {
+    state::GetBlobUsers question{digest, std::move(from)};
+    KR_CO_TRY(auto answer, co_await ask(shards_.of(digest), std::move(question), Read::kLinearizable));
+    co_return std::move(answer.users);
+  }
+  KR_CO_TRY(const auto members, co_await get_members(digest));
+  std::vector<state::BlobUser> users;
+  for (const Repository& member : members)
+    if (member >= from) users.push_back({member, true});
+  co_return users;
+}
+
 net::Task<MetaInfo> Client::get_metainfo(Digest digest) {
   const ShardId shard = shards_.of(digest);
   state::GetMetainfo question{digest};

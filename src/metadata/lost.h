@@ -13,4 +13,10 @@ inline bool is_lost(const state::BlobRow& row) {
   return row.readable() && !row.has_durable_backend() && std::ranges::all_of(row.holders, &state::Holder::suspect);
 }
 
+/// Whether a repository whose blobs go to `backend` can rely on this one: a node has it, or that backend does durably.
+inline bool is_secured(const state::BlobRow& row, std::string_view backend) {
+  if (!std::ranges::all_of(row.holders, &state::Holder::suspect)) return true;
+  return !backend.starts_with('~') && std::ranges::find(row.backends, backend) != row.backends.end();
+}
+
 }  // namespace kraken::metadata

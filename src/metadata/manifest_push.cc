@@ -4,6 +4,8 @@
 #include <set>
 
 #include "src/metadata/aliases.h"
+#include "src/metadata/catalog.h"
+#include "src/metadata/image.h"
 #include "src/metadata/lost.h"
 #include "src/metadata/protected_tags.h"
 #include "src/metadata/reach.h"
@@ -26,7 +28,12 @@ struct Tagged {
   Duration now{};  // of the repository's shard
 };
 
+Provenance provenance_of(const Client& client, const ManifestPush& push) {
+  return push.provenance ? *push.provenance : client.local_change();
+}
+
 state::TagTasks tasks_of(const Client& client, const ManifestPush& push) {
+  if (push.provenance && push.provenance->is_imported()) return {};
   state::TagTasks tasks = client.tasks_of(push.repository, push.tags);
   const auto add = [&](std::string reference, bool has_subject) {
     for (std::string& remote : client.remotes_of({.repository = push.repository, .reference = std::move(reference), .has_subject = has_subject, .from = push.from}))
@@ -41,7 +48,10 @@ state::TagTasks tasks_of(const Client& client, const ManifestPush& push) {
 // If the repository has the manifest, naming it is one entry. If not, that entry's time makes the push id: a read's
 // could be hours old where the shard is quiet.
 net::Task<Tagged> tag_what_is_there(Client& client, const ManifestPush& push) {
-  state::Retag command{push.repository, push.tags, push.manifest, push.expect, tasks_of(client, push), push.media_type.empty(), kept_tags(client, push)};
+  state::Retag command{push.repository, push.tags, push.manifest, push.expect, tasks_of(client, push), push.media_type.empty(), kept_tags(client, push),
+                       provenance_of(client, push)};
+  // Renewing the push time is not an event for webhooks.
+  if (push.tags.empty()) std::erase_if(command.tasks.replicate_to, [](const std::string& to) { return to.starts_with(state::kNotified); });
   KR_CO_TRY(auto outcome, co_await client.propose(std::move(command)));
   Tagged tagged;
   tagged.now = outcome.now;
@@ -55,7 +65,7 @@ net::Task<Tagged> tag_what_is_there(Client& client, const ManifestPush& push) {
   co_return tagged;
 }
 
-// The same for a push by digest alone: nothing is left to do if the row is there.
+// The same for a push by digest alone, before cluster version 3: nothing is left to do if the row is there.
 net::Task<Tagged> find_what_is_there(Client& client, ManifestPush push) {
   KR_CO_TRY(const auto found, co_await client.get_manifest(push.repository, push.manifest));
   Tagged tagged;
@@ -80,25 +90,39 @@ void list_refs(std::vector<state::AddRef>& refs, const ManifestPush& push, PushI
   refs.push_back({push.manifest, name});
 }
 
+// False: the repository cannot rely on the blob.
+net::Task<bool> try_add_ref(Client& client, state::AddRef command) {
+  const bool is_import = command.ref.push.is_import();
+  command.members_only = client.members_only() && !is_import;
+  const auto outcome = co_await client.propose(command);
+  if (!outcome) co_return begin_again(outcome.error(), "reference to " + command.digest.str());
+  if (outcome->refusal == Refusal::kNoRecord || outcome->refusal == Refusal::kWrongState) co_return false;
+  if (!outcome->done()) co_return std::unexpected(state::error_of(*outcome, "reference to " + command.digest.str()));
+  if (is_import || !outcome->blob) co_return true;
+  if (client.options().importer == nullptr) co_return !is_lost(*outcome->blob);
+  co_return is_secured(*outcome->blob, client.backing(command.ref.repository, std::nullopt).blobs);
+}
+
+// Clients skip the upload of a blob that HEAD found in a backend, so it is fetched here.
+net::Task<bool> add_ref(Client& client, state::AddRef command) {
+  KR_CO_TRY(const bool is_added, co_await try_add_ref(client, command));
+  Importer* const importer = client.options().importer;
+  if (is_added || importer == nullptr) co_return is_added;
+  const auto fetched = co_await importer->blob(command.ref.repository, command.digest);
+  if (!fetched && fetched.error().code == Code::kNotFound) co_return false;
+  if (!fetched) co_return begin_again(fetched.error(), "blob " + command.digest.str());
+  co_return co_await try_add_ref(client, std::move(command));
+}
+
 // Which digests have no record, or nothing behind it.
 net::Task<std::vector<Digest>> add_refs(Client& client, std::vector<state::AddRef> refs) {
-  std::vector<net::Task<state::Outcome>> proposals;
-  for (const state::AddRef& ref : refs) {
-    state::AddRef command = ref;
-    command.members_only = client.members_only();
-    proposals.push_back(client.propose(std::move(command)));
-  }
-  const auto outcomes = co_await net::parallel(std::move(proposals), kAtOnce);
+  std::vector<net::Task<bool>> additions;
+  for (const state::AddRef& ref : refs) additions.push_back(add_ref(client, ref));
+  const auto added = co_await net::parallel(std::move(additions), kAtOnce);
   std::vector<Digest> missing;
-  for (std::size_t i = 0; i < outcomes.size(); ++i) {
-    const auto& outcome = outcomes[i];
-    const Digest& digest = refs[i].digest;
-    if (!outcome) co_return begin_again(outcome.error(), "reference to " + digest.str());
-    const bool lost = outcome->done() && outcome->blob && is_lost(*outcome->blob);
-    if (lost || outcome->refusal == Refusal::kNoRecord || outcome->refusal == Refusal::kWrongState)
-      missing.push_back(digest);
-    else if (!outcome->done())
-      co_return std::unexpected(state::error_of(*outcome, "reference to " + digest.str()));
+  for (std::size_t i = 0; i < added.size(); ++i) {
+    if (!added[i]) co_return std::unexpected(added[i].error());
+    if (!*added[i]) missing.push_back(refs[i].digest);
   }
   co_return missing;
 }
@@ -115,7 +139,8 @@ state::PutReferrer referrer_of(state::PutManifest command, const ManifestPush& p
 
 net::Task<state::Outcome> put(Client& client, const ManifestPush& push, PushId id) {
   state::PutManifest command{push.repository, push.manifest, id,        push.media_type, push.size,
-                             push.references, push.subject,  push.tags, push.expect,     tasks_of(client, push), kept_tags(client, push)};
+                             push.references, push.subject,  push.tags, push.expect,     tasks_of(client, push), kept_tags(client, push),
+                       provenance_of(client, push)};
   state::Command proposal = std::move(command);
   if ((push.subject || Manifest::is_index_type(push.media_type)) && client.lists_referrers()) proposal = referrer_of(std::get<state::PutManifest>(std::move(proposal)), push);
   return client.propose(std::move(proposal));
@@ -264,7 +289,8 @@ net::Task<ManifestPushed> push_manifest(Client& client, ManifestPush push, Manif
   for (int tries = 0; tries < kTries; ++tries) {
     Duration now{};
     if (complete) {
-      net::Task<Tagged> look = push.tags.empty() ? find_what_is_there(client, push) : tag_what_is_there(client, push);
+      const bool only_reads = push.tags.empty() && !provenance_of(client, push).is_recorded();
+      net::Task<Tagged> look = only_reads ? find_what_is_there(client, push) : tag_what_is_there(client, push);
       KR_CO_TRY(Tagged there, co_await std::move(look));
       if (there.has_manifest) co_return std::move(there.pushed);
       now = there.now;
@@ -295,6 +321,24 @@ net::Task<ManifestPushed> push_manifest(Client& client, ManifestPush push, Manif
     co_return ManifestPushed{ManifestPushed::What::kStored, {}, std::move(outcome.tag)};
   }
   co_return fail(Code::kUnavailable, "{}: timed out; try again", what);
+}
+
+net::Task<> import_manifest(Client& client, ManifestPush push) {
+  KR_CO_CHECK(client.require_version(3, "importing a manifest"));
+  KR_CO_TRY(const Duration now, co_await client.tick(client.shards().of(push.repository)));
+  const PushId id = PushId::for_import(now);
+  std::vector<state::AddRef> refs;
+  list_refs(refs, push, id);
+  KR_CO_CHECK(co_await add_refs(client, refs));
+  KR_CO_TRY(const auto outcome, co_await put(client, push, id));
+  if (outcome.done()) co_return Result<>();
+  if (outcome.refusal != Refusal::kExists) co_return std::unexpected(state::error_of(outcome, "import of " + push.manifest.str()));
+
+  KR_CO_TRY(const auto winner, co_await client.get_manifest(push.repository, push.manifest));
+  if (!winner.row || winner.row->push != id)
+    for (const state::AddRef& ref : refs) KR_CO_CHECK(co_await client.unref(ref.digest, ref.ref));
+  if (!winner.row) co_return fail(Code::kNotFound, "manifest {} was deleted", push.manifest.str());
+  co_return Result<>();
 }
 
 }  // namespace kraken::metadata

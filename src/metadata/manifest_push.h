@@ -41,6 +41,7 @@ struct ManifestPush {
   Expectation expect;         // of the first tag
   std::string from = {};      // the id of the cluster that replicates it here; "": a client's push
   bool keep = false;          // for who may add tags and not move them: kDenied where one of `tags` names another manifest
+  std::optional<Provenance> provenance = std::nullopt;  // none: a client's push, now
 };
 
 struct [[nodiscard]] ManifestPushed {
@@ -63,6 +64,10 @@ ManifestPush push_of(Repository repository, Digest digest, std::uint64_t size, M
 /// references; or what an index names is no manifest, too much, or nested too deep (reach.h). `read` is asked for children alone; without it
 /// those that are no manifests of the repository are missing.
 net::Task<ManifestPushed> push_manifest(Client& client, ManifestPush push, ManifestReader read = {});
+
+/// Gives rows to a manifest that a backend has, without fetching what it references. Does nothing if the repository has
+/// it. kNotFound: it was deleted here. REQUIRES: an imported `provenance`, and no tags.
+net::Task<> import_manifest(Client& client, ManifestPush push);
 
 /// The media types of manifests that were seen to be images, by digest: that never changes.
 using KnownImages = Remembered<std::string>;

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "src/metadata/catalog.h"
+
 namespace kraken::metadata {
 namespace {
 
@@ -20,9 +22,9 @@ std::vector<TagName> kept_tags(const Client& client, const ManifestPush& push) {
 }
 
 net::Task<> look_at_kept(Client& client, const ManifestPush& push) {
-  if (client.keeps_tags()) co_return Result<>{};
+  if (client.keeps_tags() && client.options().importer == nullptr) co_return Result<>{};
   for (const TagName& tag : that_stay(client, push)) {
-    KR_CO_TRY(const TagFound found, co_await client.get_tag(push.repository, tag));
+    KR_CO_TRY(const TagFound found, co_await find_tag(client, push.repository, tag, Intent::kChange));
     if (found.row && found.row->digest != push.manifest) co_return std::unexpected(tag_stays(client, push, tag.str()));
   }
   co_return Result<>{};

@@ -14,8 +14,8 @@ namespace kraken::metadata {
 /// Of the push's tags, for its command: where one of them names another manifest nothing is written.
 std::vector<TagName> kept_tags(const Client& client, const ManifestPush& push);
 
-/// Until version 2 of the cluster no command can say so. Then this look is all there is, and of two pushes of a new tag
-/// at the same time both may pass. kDenied.
+/// Imports those tags, so that apply sees them. Before cluster version 2 this check is the only one, and two concurrent
+/// first pushes may both pass. kDenied. kUnavailable: a backend that may have one of them is down.
 net::Task<> look_at_kept(Client& client, const ManifestPush& push);
 
 /// kDenied, for who pushed.

@@ -23,7 +23,7 @@ struct Looked {
 // outlive them.
 net::Task<Looked> look_at(Client& client, ManifestReader read, Repository repository, Descriptor child) {
   KR_CO_TRY(const auto found, co_await client.get_manifest(repository, child.digest));
-  const bool there = found.row && !found.row->opaque();
+  const bool there = found.row && !found.row->opaque() && !found.row->provenance.is_cached();
   Looked looked;
   if (there && !Manifest::is_index_type(found.row->media_type)) co_return looked;
   const DigestName name = child.sha512.value_or(child.digest);

@@ -1,7 +1,9 @@
 #include "src/metadata/replicated.h"
 
 #include "src/base/log.h"
+#include "src/metadata/catalog.h"
 #include "src/metadata/client_ask.h"
+#include "src/metadata/image.h"
 #include "src/metadata/protected_tags.h"
 
 namespace kraken::metadata {
@@ -46,6 +48,8 @@ net::Task<std::optional<TagRow>> take_tag(Client& client, Told told) {
                                           .is_delete = is_delete,
                                           .from = told.from});
   const auto protection = client.protection(told.repository, told.tag);
+  if (is_delete || protection.from_overwrite)
+    KR_CO_CHECK(co_await prepare_tag_change(client, told.repository, told.tag));
   state::TakeTag command{.repository = told.repository,
                          .tag = told.tag,
                          .manifest = told.manifest,
@@ -53,7 +57,9 @@ net::Task<std::optional<TagRow>> take_tag(Client& client, Told told) {
                          .here = here,
                          .tombstone = is_delete && client.backing(told.repository, told.tag).hides,
                          .tasks = std::move(tasks),
-                         .keep = is_delete ? protection.from_delete : protection.from_overwrite};
+                         .keep = is_delete ? protection.from_delete : protection.from_overwrite,
+                         .provenance = client.replicated_change(told.version.push.time_ms),
+                         .remember = is_delete && client.records_origins() ? client.remembers() : Duration::zero()};
   KR_CO_TRY(auto outcome, co_await client.propose(std::move(command)));
   if (outcome.refusal == state::Refusal::kExists)
     co_return std::unexpected(is_protected(told.repository, told.tag.str()));
@@ -63,15 +69,21 @@ net::Task<std::optional<TagRow>> take_tag(Client& client, Told told) {
   co_return std::move(outcome.tag);
 }
 
-net::Task<> drop_untagged(Client& client, Repository repository, Digest manifest, std::string from) {
+net::Task<> drop_untagged(Client& client, Repository repository, Digest manifest, std::string from,
+                          std::optional<std::uint64_t> time_ms) {
+  KR_CO_CHECK(co_await prepare_manifest_delete(client, repository, manifest));
   const bool tombstone = client.backing(repository, std::nullopt).hides;
-  state::ToldDelete told{
-      .here = client.here(),
-      .remotes = client.remotes_of(
-          {.repository = repository, .reference = manifest.str(), .is_delete = true, .from = std::move(from)})};
+  state::ToldDelete told{.here = client.here(),
+                         .remotes = client.remotes_of({.repository = repository,
+                                                       .reference = manifest.str(),
+                                                       .has_subject = true,
+                                                       .is_delete = true,
+                                                       .from = std::move(from)})};
   state::DeleteManifestTold command{{std::move(repository), manifest, true, tombstone}, std::move(told)};
+  command.provenance = time_ms ? client.replicated_change(*time_ms) : client.local_change();
   KR_CO_TRY(const auto outcome, co_await client.propose(std::move(command)));
-  const bool has_reason = outcome.refusal == state::Refusal::kTagged || outcome.refusal == state::Refusal::kNoManifest;
+  const bool has_reason = outcome.refusal == state::Refusal::kTagged ||
+                          outcome.refusal == state::Refusal::kNoManifest || outcome.refusal == state::Refusal::kExists;
   if (!outcome.done() && !has_reason) co_return std::unexpected(state::error_of(outcome, "replicated delete"));
   co_return Result<>{};
 }
@@ -81,6 +93,7 @@ net::Task<Versioned> versioned_tag(Client& client, Repository repository, TagNam
     state::GetTagVersion question{repository, tag};
     KR_CO_TRY(auto answer,
               co_await ask(client, client.shards().of(repository), std::move(question), Read::kLinearizable));
+    if (answer.row && answer.row->provenance.is_cached()) co_return Versioned{};  // never replicated
     if (answer.row && answer.row->tombstone) answer.row.reset();
     const auto& known = answer.version;
     if (!answer.row) {
@@ -95,6 +108,18 @@ net::Task<Versioned> versioned_tag(Client& client, Repository repository, TagNam
     KR_CO_CHECK(co_await client.propose(std::move(command)));
   }
   co_return fail(Code::kOverloaded, "tag {}:{} keeps changing; try again", repository.str(), tag.str());
+}
+
+net::Task<bool> was_deleted_after(Client& client, Repository repository, std::variant<TagName, Digest> reference,
+                                  PushStamp push) {
+  if (const auto* digest = std::get_if<Digest>(&reference)) {
+    KR_CO_TRY(const auto found, co_await client.get_manifest(std::move(repository), *digest));
+    co_return found.tombstone&& found.tombstone->provenance.time_ms >= push.time_ms;
+  }
+  if (!client.keeps_versions()) co_return false;
+  const state::GetTagVersion question{repository, std::get<TagName>(reference)};
+  KR_CO_TRY(const auto tag, co_await ask(client, client.shards().of(repository), question, Read::kLinearizable));
+  co_return (!tag.row || tag.row->tombstone) && tag.version&& tag.version->deleted&& tag.version->version.push > push;
 }
 
 }  // namespace kraken::metadata

@@ -26,8 +26,14 @@ struct Told {
 /// kNotFound: the repository has no such manifest.
 net::Task<std::optional<TagRow>> take_tag(Client& client, Told told);
 
-/// The manifest was deleted there. It stays while a tag names it. kConflict: an index of the repository lists it.
-net::Task<> drop_untagged(Client& client, Repository repository, Digest manifest, std::string from);
+/// The manifest was deleted there, at `time_ms` if that is known. It stays while a tag names it, or if it was pushed
+/// later. kConflict: an index of the repository lists it.
+net::Task<> drop_untagged(Client& client, Repository repository, Digest manifest, std::string from,
+                          std::optional<std::uint64_t> time_ms = std::nullopt);
+
+/// Whether a delete here supersedes that push of a tag or manifest.
+net::Task<bool> was_deleted_after(Client& client, Repository repository, std::variant<TagName, Digest> reference,
+                                  PushStamp push);
 
 /// Their number, for who wants it served from the start.
 metrics::Counter& conflicts();

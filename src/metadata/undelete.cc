@@ -4,6 +4,7 @@
 
 #include "src/metadata/aliases.h"
 #include "src/metadata/client_ask.h"
+#include "src/metadata/image.h"
 #include "src/metadata/state/mutants.h"
 
 namespace kraken::metadata {
@@ -22,7 +23,14 @@ net::Task<std::vector<DeletedTag>> all_deleted(Client& client, Repository reposi
   }
 }
 
-/// As it was pushed; but for its name, where that was a SHA-512.
+/// Makes the tags and referrer lists answer with the manifest's SHA-512, if it was ever pushed by that.
+net::Task<> restore_name(Client& client, ManifestReader read, ManifestPush push) {
+  KR_CO_TRY(std::string text, co_await read(push.repository, push.manifest));
+  KR_CO_TRY(const auto names, co_await sha512_names(client, std::move(text), push.media_type));
+  if (!names.contains(push.manifest)) co_return Result<>();
+  co_return co_await name_pushed(client, push.repository, push.manifest, push.tags, names.at(push.manifest));
+}
+
 net::Task<ManifestPush> push_again(Client& client, ManifestReader read, Repository repository, Digest digest) {
   auto reading = read_manifest(client, std::move(read), repository, digest);
   const auto body = co_await std::move(reading);
@@ -42,6 +50,42 @@ net::Task<ManifestPushed> put(Client& client, ManifestPush push, ManifestReader 
   if (pushed.what != ManifestPushed::What::kMissing) co_return pushed;
   co_return fail(Code::kNotFound, "referenced blob {} has been garbage-collected; push the image again",
                  pushed.missing.front().str());
+}
+
+/// Whether the tag was deleted together with that manifest or later. Replicated deletes arrive in any order, so their
+/// original times decide.
+net::Task<bool> deleted_since(Client& client, Repository repository, DeletedTag tag, ManifestRow tombstone) {
+  const state::GetTagVersion question{repository, tag.tag};
+  KR_CO_TRY(const auto found, co_await ask(client, client.shards().of(repository), question, Read::kLinearizable));
+  if (!found.version || found.version->revision != tag.row.revision || tombstone.provenance.time_ms == 0)
+    co_return tag.row.revision >= tombstone.revision;
+  co_return found.version->version.push.time_ms >= tombstone.provenance.time_ms;
+}
+
+/// Restores the attachments that were deleted after their image.
+net::Task<> restore_attachments(Client& client, ManifestReader read, Repository repository, Digest image,
+                                ManifestRow tombstone) {
+  KR_CO_TRY(const ImageParts parts, co_await parts_of(client, repository, image));
+  KR_CO_TRY(const auto tags, co_await all_deleted(client, repository));
+  std::vector<std::variant<TagName, Digest>> attachments;
+  for (const auto& part : parts.manifests) {
+    for (const DeletedTag& tag : tags) {
+      if (subject_of(tag.tag.str()) != part.digest) continue;
+      KR_CO_TRY(const bool is_later, co_await deleted_since(client, repository, tag, tombstone));
+      if (is_later) attachments.emplace_back(tag.tag);
+    }
+    state::ListDeletedReferrers question{repository, part.digest, tombstone.provenance.time_ms, std::nullopt};
+    do {
+      KR_CO_TRY(const auto page, co_await ask(client, client.shards().of(repository), question, Read::kLinearizable));
+      attachments.insert(attachments.end(), page.manifests.begin(), page.manifests.end());
+      question.after = page.last;
+    } while (question.after);
+  }
+  for (const auto& attachment : attachments) {
+    const auto restored = co_await undelete(client, read, repository, attachment);
+    if (!restored && restored.error().code != Code::kConflict) co_return std::unexpected(restored.error());
+  }
+  co_return Result<>();
 }
 
 }  // namespace
@@ -70,11 +114,19 @@ net::Task<Undeleted> undelete(Client& client, ManifestReader read, Repository re
     tags.push_back(*tag);
   } else {
     back.manifest = std::get<Digest>(what);
-    KR_CO_TRY(const auto known, co_await all_deleted(client, repository));
-    for (const DeletedTag& one : known)
-      if (one.row.digest == back.manifest && one.row.with_manifest) tags.push_back(one.tag);
   }
-
+  KR_CO_TRY(const auto before, co_await client.get_manifest(repository, back.manifest));
+  if (tag == nullptr) {
+    KR_CO_TRY(const auto known, co_await all_deleted(client, repository));
+    for (const DeletedTag& one : known) {
+      if (one.row.digest != back.manifest) continue;
+      bool belongs = one.row.with_manifest;
+      if (!belongs && before.tombstone) {
+        KR_CO_TRY(belongs, co_await deleted_since(client, repository, one, *before.tombstone));
+      }
+      if (belongs) tags.push_back(one.tag);
+    }
+  }
   KR_CO_TRY(ManifestPush push, co_await push_again(client, read, repository, back.manifest));
   push.expect = state::mutant(state::Mutant::kUndeleteMovesTags) ? Expectation::any() : Expectation::absent();
   // By itself first, so that a tag that was taken since does not keep the manifest away.
@@ -89,6 +141,10 @@ net::Task<Undeleted> undelete(Client& client, ManifestReader read, Repository re
                      repository.str(), one.str(), pushed.tag ? pushed.tag->digest.str() : "another manifest");
     }
   }
+  push.tags = back.tags;
+  if (client.local_change().is_recorded()) KR_CO_CHECK(co_await restore_name(client, read, push));
+  if (before.tombstone && before.tombstone->provenance.time_ms != 0)
+    KR_CO_CHECK(co_await restore_attachments(client, read, repository, back.manifest, *before.tombstone));
   co_return back;
 }
 

@@ -1,6 +1,7 @@
 // How this node is, in the words that /readyz, /status, systemd and the log give.
 
 #include <algorithm>
+#include <set>
 
 #include "src/admin/problems.h"
 #include "src/node/impl.h"
@@ -68,6 +69,10 @@ std::string Node::Impl::takes_no_pushes() const {
 }
 
 admin::Condition Node::Impl::condition() const {
+  std::set<std::string> problems;
+  for (const auto& some : {tasks_->failures(), notifier_->failures(), blobs_->losses(),
+                           backends_ ? backends_->setup_failures() : std::vector<std::string>()})
+    problems.insert(some.begin(), some.end());
   return {.not_ready = not_ready(),
           .takes_no_pushes = takes_no_pushes(),
           .disks = {{"metadata", config_.metadata.path, config_.metadata.reserve, groups_->disk().full},
@@ -79,7 +84,8 @@ admin::Condition Node::Impl::condition() const {
           .users_file = gate_ ? gate_->users_problem() : "",
           .audit_log = gate_ ? gate_->audit_problem() : "",
           .open_peers = std::string(gate_ && !checks_peers_ ? admin::kOpenPeers : ""),
-          .foreign_backends = purge_->foreign()};
+          .foreign_backends = purge_->foreign(),
+          .content_problems = {problems.begin(), problems.end()}};
 }
 
 }  // namespace kraken::node

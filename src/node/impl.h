@@ -15,7 +15,8 @@
 #include "src/access/gate.h"
 #include "src/access/joining.h"
 #include "src/admin/status.h"
-#include "src/blobs/backend_tags.h"
+#include "src/blobs/backend_importer.h"
+#include "src/blobs/backend_names.h"
 #include "src/blobs/evictor.h"
 #include "src/blobs/http_peers.h"
 #include "src/blobs/scrubber.h"
@@ -30,6 +31,7 @@
 #include "src/net/loop.h"
 #include "src/net/own_address.h"
 #include "src/net/scope.h"
+#include "src/node/mirrors.h"
 #include "src/node/node.h"
 #include "src/node/origin_pieces.h"
 #include "src/node/shared_settings.h"
@@ -198,7 +200,7 @@ class Node::Impl {
   std::unique_ptr<http::Client> client_;   // within the cluster
   std::unique_ptr<http::Client> outside_;  // to backends and remotes
   std::unique_ptr<const backend::Backends> backends_;
-  std::unique_ptr<blobs::BackendTags> backend_tags_;
+  std::unique_ptr<blobs::BackendNames> backend_names_;
   std::unique_ptr<backend::Reach> backend_reach_;
   std::unique_ptr<tasks::BackendRepair> backend_repair_;
   std::unique_ptr<const remotes::Remotes> remotes_;
@@ -233,6 +235,8 @@ class Node::Impl {
   std::unique_ptr<proxy::ClusterReferrers> registry_referrers_;
   std::unique_ptr<proxy::ClusterAliases> registry_aliases_;
   std::unique_ptr<proxy::ClusterReplicas> registry_replicas_;
+  std::unique_ptr<Mirrors> mirrors_;
+  std::unique_ptr<blobs::BackendImporter> importer_;  // null without backends
   std::unique_ptr<build_index::ClusterTags> tags_;
   std::unique_ptr<OriginPieces> pieces_;
   std::unique_ptr<p2p::Scheduler> scheduler_;

@@ -102,7 +102,7 @@ http::Router Node::Impl::admin_router() {
   if (write_back_) tasks.backend_of = [this](const metadata::state::TaskRow& row) { return write_back_->backend_of(row); };
   admin::add_task_routes(router, std::move(tasks));
   admin::add_collection_routes(router, {.metadata = metadata_.get(), .blobs = blobs_.get(), .is_disabled = config_.gc.disabled});
-  admin::add_repository_routes(router, *metadata_, manifest_reader(), [this] { return blobs_->pushed_at(); });
+  admin::add_repository_routes(router, *metadata_, manifest_reader(), [this] { return blobs_->push_load(); });
   admin::add_retention_routes(router, *metadata_, *retention_);
   admin::add_rights_routes(router, {.metadata = metadata_.get(),
                                     .gate = gate_.get(),
@@ -152,7 +152,7 @@ void Node::Impl::make_servers() {
 
   proxy::Deps proxy;
   proxy.registry = {registry_blobs_.get(), registry_blobs_.get(), registry_manifests_.get(), registry_manifests_.get(), registry_referrers_.get(),
-                    registry_aliases_.get(), registry_replicas_.get(), gate_.get(), pulls_.get()};
+                    registry_aliases_.get(), registry_replicas_.get(), gate_.get(), pulls_.get(), mirrors_.get()};
   proxy.prefetch_bytes_min = config_.proxy.server.prefetch_min_blob_size;
   proxy.prefetch_bytes_max = config_.proxy.server.prefetch_max_blob_size;
 
@@ -177,6 +177,7 @@ void Node::Impl::make_servers() {
   build_index::add_routes(index_routes, index);
   registry::add_referrers_route(index_routes, proxy.registry);  // for agents
   registry::add_digest_route(index_routes, proxy.registry);     // the same
+  registry::add_mirror_route(index_routes, proxy.registry);     // the same
   registry::add_manifest_reads(index_routes, proxy.registry);   // for agents, where the build-index's API does not say enough
   access::add_join_routes(index_routes, *joining_, gate_ != nullptr);  // the proxy's port has it from here
   http::add_health(index_routes, ready);

@@ -196,6 +196,7 @@ Result<void> Node::Impl::open_groups() {
   reads.members_only = config_.access.is_on();
   reads.hold = config_.gc.hold;
   reads.grace = config_.gc.grace;
+  reads.clock = &system_clock();
   reads.references_lost = [this] {
     const auto identity = group::load_identity(*store_);
     return !identity || identity->recovery_epoch > 0;
@@ -226,7 +227,8 @@ Result<void> Node::Impl::open_groups() {
       const backend::Place* const blobs = backends_->for_blobs(repository.str());
       const backend::Place* const tags = tag ? backends_->for_tag(repository, *tag) : nullptr;
       return metadata::ClientOptions::Backing{.hides = blobs != nullptr || tags != nullptr,
-                                              .writes = (blobs != nullptr && blobs->is_written) || (tags != nullptr && tags->is_written)};
+                                              .writes = (blobs != nullptr && blobs->is_written) || (tags != nullptr && tags->is_written),
+                                              .blobs = blobs == nullptr ? std::string_view() : blobs->name};
     };
   }
   remotes_ = std::make_unique<const remotes::Remotes>(config_);
@@ -242,7 +244,7 @@ Result<void> Node::Impl::open_groups() {
   reads.cluster = [this] { return cluster_id(); };
   reads.conflict = [this](std::string words) { conflicts_.add(std::move(words)); };
   metadata_ = std::make_unique<metadata::Client>(*port_, shards_, std::move(reads));
-  if (backends_) backend_tags_ = std::make_unique<blobs::BackendTags>(*backends_, *metadata_, config_.build_index.write_through);
+  if (backends_) backend_names_ = std::make_unique<blobs::BackendNames>(*backends_, *metadata_, config_.build_index.write_through);
   return {};
 }
 
@@ -261,7 +263,11 @@ Result<void> Node::Impl::open_blobs() {
   options.self = label_;
   options.max_replica = config_.hashring.max_replica;
   KR_TRY(options.piece_lengths, PieceLengths::make(config_.metainfogen.piece_lengths));
-  if (config_.metainfogen.piece_lengths == config::NodeConfig().metainfogen.piece_lengths) options.version_1_piece_lengths = PieceLengths();
+  if (config_.metainfogen.piece_lengths == config::NodeConfig().metainfogen.piece_lengths) {
+    constexpr std::uint64_t kMiB = 1 << 20, kGiB = 1 << 30;
+    KR_TRY(const auto version_2, PieceLengths::make({{0, 4 * kMiB}, {16 * kMiB, kMiB}, {4 * kGiB, 4 * kMiB}, {20 * kGiB, 32 * kMiB}}));
+    options.earlier_piece_lengths = {PieceLengths(), version_2};
+  }
   options.uploads_max = config_.blobs.uploads_max;
   options.backends = backends_.get();
   options.upload_ttl = config_.blobs.upload_ttl;
@@ -388,9 +394,11 @@ void Node::Impl::make_roles() {
   purge_->add_to(*tasks_);
   if (backends_) {
     const auto write_blob = [this](Digest digest, std::string backend) { return write_back_blob(digest, std::move(backend)); };
-    write_back_ = std::make_unique<tasks::WriteBack>(tasks::WriteBack::Options{}, *metadata_, write_blob, *backends_);
+    write_back_ = std::make_unique<tasks::WriteBack>(tasks::WriteBack::Options{.read = manifest_reader()}, *metadata_, write_blob, *backends_);
     write_back_->add_to(*tasks_);
-    backend_repair_ = std::make_unique<tasks::BackendRepair>(*metadata_, *backends_, loops_->next());
+    backend_repair_ = std::make_unique<tasks::BackendRepair>(*metadata_, *backends_, manifest_reader(), loops_->next());
+    importer_ = std::make_unique<blobs::BackendImporter>(*backends_, *metadata_, *blobs_, manifest_reader(), *tasks_loop_);
+    metadata_->set_importer(importer_.get());
     backend_reach_ = std::make_unique<backend::Reach>(*backends_);
   }
   const remotes::Content content(*metadata_, *blobs_, *pool_);
@@ -416,11 +424,12 @@ void Node::Impl::make_roles() {
   registry_blobs_ = std::make_unique<proxy::ClusterBlobs>(
       *blobs_, *client_, label_, ways(config_.proxy.port));
   registry_manifests_ = std::make_unique<proxy::ClusterManifests>(*metadata_, *registry_blobs_, *registry_blobs_,
-                                                                  config_.node.tags == registry::kTagsWithoutQuorum, backend_tags_.get());
+                                                                  config_.node.tags == registry::kTagsWithoutQuorum, backend_names_.get());
   registry_aliases_ = std::make_unique<proxy::ClusterAliases>(*metadata_);
+  mirrors_ = std::make_unique<Mirrors>(backends_.get(), config_.registry.reject_unknown_ns);
   registry_replicas_ = std::make_unique<proxy::ClusterReplicas>(*metadata_);
   registry_referrers_ = std::make_unique<proxy::ClusterReferrers>(*metadata_, *registry_manifests_, config_.node.tags == registry::kTagsWithoutQuorum);
-  tags_ = std::make_unique<build_index::ClusterTags>(*metadata_, *registry_blobs_, backend_tags_.get());
+  tags_ = std::make_unique<build_index::ClusterTags>(*metadata_, *registry_blobs_, backend_names_.get());
 
   pieces_ = std::make_unique<OriginPieces>(*blobs_, *blob_store_, *pool_);
   p2p::SchedulerOptions options;
@@ -464,6 +473,7 @@ Result<void> Node::Impl::start() {
   upgrade_walk_->start();
   scrubber_->start();
   if (evictor_) evictor_->start();
+  if (importer_) importer_->start();
   if (backend_reach_) watching_->spawn("node.backends", backend_reach_->run());
   if (gate_) watching_->spawn("node.rights", follow_rights());
   watching_->spawn("node.joining", joining_->watch());
@@ -580,6 +590,7 @@ void Node::Impl::stop() {
   if (backend_repair_) backend_repair_->stop();
   if (batcher_) batcher_->stop();
   if (admin_server_) admin_server_->stop(std::chrono::milliseconds(200));
+  if (importer_) importer_->stop();
   if (blobs_) blobs_->stop();
   if (groups_) groups_->stop();
   // The loops and the pool run on until the parts above are gone: their destructors wait for what is on the loops.

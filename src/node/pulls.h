@@ -11,10 +11,15 @@ class Pulls final : public registry::PullListener {
  public:
   Pulls(tasks::PullNotes& notes, remotes::PullEvents& events) : notes_(notes), events_(events) {}
   void pulled(const Pull& pull) override {
-    if (pull.tag) notes_.add(pull.repository, *pull.tag);
+    if (pull.tag) {
+      notes_.add(pull.repository, *pull.tag);
+    } else {
+      notes_.add(pull.repository, pull.digest);
+    }
     events_.add(pull);
   }
   void resolved(const QualifiedTag& tag) override { notes_.add(tag.repository, tag.tag); }
+  void served(const Repository& repository, const Digest& manifest) override { notes_.add(repository, manifest); }
 
  private:
   tasks::PullNotes& notes_;

@@ -128,7 +128,9 @@ net::Task<void> head_blob(Shared context, http::Exchange& exchange) {
     KR_CO_TRY(const blobs::Held held, co_await context->blobs.have_here(digest));
     bytes = held.bytes;
   } else if (local == "false" || local == "0") {
-    KR_CO_TRY(const blobs::Stat stat, co_await context->blobs.stat(digest, true, in));
+    const auto repository = Repository::parse(exchange.param(0));
+    const bool is_backed = repository && context->blobs.is_backed(repository->str());
+    KR_CO_TRY(const blobs::Stat stat, co_await (is_backed ? context->blobs.stat_anywhere(*repository, digest) : context->blobs.stat(digest, true, in)));
     bytes = stat.bytes;
   } else {
     auto replied = co_await reply_text(exchange, 500, fmt::format("parse arg `local`: \"{:.40}\" is neither true nor false", local));

@@ -73,6 +73,7 @@ net::Task<void> start(Shared context, http::Exchange& exchange, std::size_t dige
   KR_CO_TRY(const Digest digest, digest_of(exchange, digest_param));
   KR_CO_TRY(const bool there, co_await context->blobs.present(digest, in));
   if (there) {
+    if (digest_param > 0) KR_CO_CHECK(co_await context->blobs.plan_write_back(exchange.param(0), digest));
     auto replied = co_await reply_empty(exchange, 409);
     co_return replied;
   }
@@ -131,6 +132,7 @@ net::Task<void> commit(Shared context, http::Exchange& exchange, std::size_t dig
     co_return replied;
   }
   if (!pushed) co_return std::unexpected(std::move(pushed).error());
+  if (digest_param > 0) KR_CO_CHECK(co_await context->blobs.plan_write_back(exchange.param(0), digest));
   const int status = *pushed ? 409 : 200;  // 409: it was there already, which stock's clients take for success
   auto replied = co_await reply_empty(exchange, status);
   co_return replied;

@@ -2,7 +2,7 @@
 // What the replicated metadata knows of content that is named by its SHA-512 (src/metadata/aliases.h), for the
 // registry. Threads: any. What is passed to the constructor outlives it.
 
-#include "src/metadata/aliases.h"
+#include "src/metadata/catalog.h"
 #include "src/registry/registry.h"
 
 namespace kraken::proxy {
@@ -11,7 +11,7 @@ class ClusterAliases final : public registry::Aliases {
  public:
   explicit ClusterAliases(metadata::Client& metadata) : metadata_(metadata) {}
   bool in_force() const override { return metadata_.knows_sha512(); }
-  net::Task<Digest> find(DigestName name) override { return metadata::content_of(metadata_, std::move(name)); }
+  net::Task<Digest> find(DigestName name) override { return metadata::find_content(metadata_, std::move(name)); }
 
  private:
   metadata::Client& metadata_;

@@ -51,7 +51,7 @@ class ClusterSource final : public registry::BlobSource {
 }  // namespace
 
 net::Task<std::uint64_t> ClusterBlobs::stat(Repository repository, Digest digest) {
-  KR_CO_TRY(const auto stat, co_await blobs_.stat(digest, true, std::move(repository)));
+  KR_CO_TRY(const auto stat, co_await blobs_.stat_anywhere(std::move(repository), digest));
   co_return stat.bytes;
 }
 

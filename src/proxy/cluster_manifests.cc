@@ -6,6 +6,7 @@
 #include "src/base/log.h"
 #include "src/metadata/aliases.h"
 #include "src/metadata/available.h"
+#include "src/metadata/catalog.h"
 #include "src/metadata/manifest_push.h"
 #include "src/net/deadline.h"
 #include "src/registry/conditional_write.h"
@@ -18,7 +19,7 @@ using metadata::Expectation;
 using registry::TagValue;
 
 constexpr int kBodyAttempts = 3;
-constexpr Duration kElsewhereMax = std::chrono::milliseconds(2600);  // for a manifest that only a backend has
+constexpr Duration kRecheckTimeout = std::chrono::seconds(1);
 
 std::optional<TagValue> value_of(const std::optional<metadata::TagRow>& row) {
   if (!row || row->tombstone) return std::nullopt;
@@ -40,7 +41,7 @@ net::Task<std::size_t> take(std::string_view& left, std::span<char> into) {
 }
 
 net::Task<registry::Stands> tag_of(metadata::Client& metadata, Repository repository, TagName tag) {
-  auto reading = metadata.get_tag(std::move(repository), std::move(tag));
+  auto reading = metadata::find_tag(metadata, std::move(repository), std::move(tag), metadata::Intent::kChange);
   KR_CO_TRY(const auto found, co_await std::move(reading));
   co_return value_of(found.row);
 }
@@ -64,7 +65,7 @@ net::Task<metadata::ManifestRow> ClusterManifests::row_of(metadata::Client& meta
     const auto found = co_await std::move(near);
     if (found && found->row && !found->tombstone) co_return *found->row;
   }
-  auto reading = metadata.get_manifest(repository, digest);
+  auto reading = metadata::find_manifest(metadata, repository, digest, metadata::Intent::kRead, tagged);
   KR_CO_TRY(const auto found, co_await std::move(reading));
   if (!found.row || found.tombstone || found.row->opaque())
     co_return fail(Code::kNotFound, "{} has no manifest {}", repository.str(), digest.str());
@@ -86,42 +87,23 @@ net::Task<registry::ManifestContent> ClusterManifests::read(metadata::Client& me
     auto getting = content_of(metadata, std::move(repository), {std::get<Digest>(reference), 0}, false);
     co_return co_await std::move(getting);
   }
-  auto reading = metadata.get_tag(repository, *tag);
+  auto reading = metadata::find_tag(metadata, repository, *tag);
   KR_CO_TRY(const auto found, co_await std::move(reading));
   auto value = value_of(found.row);
-  if (!value) {
-    Error missing{Code::kNotFound, fmt::format("tag {}:{} not found", repository.str(), tag->str())};
-    if (found.tombstone) co_return std::unexpected(std::move(missing));
-    co_return co_await tag_elsewhere(std::move(repository), *tag, std::move(missing));
-  }
+  if (!value) co_return fail(Code::kNotFound, "tag {}:{} not found", repository.str(), tag->str());
   value->pushed_as = found.pushed_as;
   auto getting = content_of(metadata, std::move(repository), *value, true);
   co_return co_await std::move(getting);
 }
 
-net::Task<registry::ManifestContent> ClusterManifests::tag_elsewhere(Repository repository, TagName tag, Error missing) {
-  if (elsewhere_ == nullptr) co_return std::unexpected(std::move(missing));
-  const auto digest = co_await elsewhere_->find(repository, std::move(tag));
-  if (!digest && digest.error().code == Code::kNotFound) co_return std::unexpected(std::move(missing));
-  if (!digest) co_return std::unexpected(digest.error());
-  co_return co_await content_of(metadata_, std::move(repository), TagValue{*digest, 0}, true);
-}
-
-net::Task<registry::ManifestContent> ClusterManifests::manifest_elsewhere(Repository repository, Digest digest, bool tagged, Error missing) {
-  if (elsewhere_ == nullptr) co_return std::unexpected(std::move(missing));
-  auto reading = metadata_.get_manifest(repository, digest);
-  KR_CO_TRY(const auto found, co_await std::move(reading));
-  if (found.tombstone) co_return std::unexpected(std::move(missing));
-  if (!tagged) {
-    const auto there = co_await elsewhere_->check_manifest(repository, digest);
-    if (!there) co_return std::unexpected(there.error().code == Code::kNotFound ? std::move(missing) : there.error());
+net::Task<bool> ClusterManifests::is_absent_locally(Repository repository, registry::Reference reference) {
+  if (elsewhere_ == nullptr) co_return false;
+  if (const auto* tag = std::get_if<TagName>(&reference)) {
+    KR_CO_TRY(const auto found, co_await net::with_deadline(kRecheckTimeout, metadata_.get_tag(repository, *tag)));
+    co_return !found.row;
   }
-  auto body = co_await net::with_deadline(kElsewhereMax, reader_.read(repository, digest, kManifestBytesMax));
-  if (!body && body.error().code == Code::kDeadlineExceeded)
-    co_return fail(Code::kUnavailable, "manifest {} is still being fetched from its backend; try again", digest.str());
-  if (!body) co_return std::unexpected(std::move(body).error());
-  KR_CO_TRY(auto manifest, Manifest::parse(*body, ""));
-  co_return registry::ManifestContent{.digest = digest, .media_type = std::move(manifest.media_type), .body = *std::move(body)};
+  KR_CO_TRY(const auto found, co_await net::with_deadline(kRecheckTimeout, metadata_.get_manifest(repository, std::get<Digest>(reference))));
+  co_return !found.row;
 }
 
 net::Task<registry::ManifestContent> ClusterManifests::get_stale(Repository repository, TagName tag) {
@@ -143,8 +125,6 @@ net::Task<registry::ManifestContent> ClusterManifests::content_of(metadata::Clie
   content.revision = value.revision;
   content.pushed_as = std::move(value.pushed_as);
   auto row = co_await row_of(metadata, repository, content.digest, tagged);
-  if (!row && row.error().code == Code::kNotFound)
-    co_return co_await manifest_elsewhere(std::move(repository), content.digest, tagged, std::move(row).error());
   if (!row) co_return std::unexpected(std::move(row).error());
   content.media_type = std::move(row->media_type);
   auto body = co_await reader_.read(repository, content.digest, kManifestBytesMax);
@@ -187,12 +167,13 @@ net::Task<registry::PutOutcome> ClusterManifests::put(registry::ManifestPut put)
   push.tags = std::move(put.tags);
   push.from = std::move(put.from);
   push.keep = put.keep;
+  if (!push.from.empty()) push.provenance = metadata_.replicated_change(put.pushed_ms);
 
   const bool tagged = !push.tags.empty();
   const registry::Stands itself = exists ? registry::Stands(TagValue{put.digest, 0}) : std::nullopt;
   if (!tagged && !put.precondition.holds(itself)) co_return registry::PutOutcome::lost_to(itself);
   if (!tagged) put.precondition = {};
-  bool has_body = exists;  // a row keeps its blob; without one the bytes go first
+  bool has_body = exists && !found.row->provenance.is_cached();  // a row keeps its blob; without one the bytes go first
   auto writing = registry::write_if<registry::PutOutcome>(
       put.precondition, [&] { return tag_of(metadata_, push.repository, push.tags.front()); },
       [&](const registry::Stands* still) -> net::Task<registry::PutOutcome> {

@@ -1,11 +1,11 @@
 #pragma once
 // The registry's manifests and tags over the replicated metadata. A manifest is a blob and a row of its repository: it
 // exists where the row does, and its bytes come from the blobs. Reads are linearizable; `without_quorum`: or, where no quorum
-// answers within a second, a replica's own word, which says its age, and is never a 404. `elsewhere`: tags and manifests that only a
+// answers within a second, a replica's own word, which says its age, and is never a 404. `elsewhere`: the names that only a
 // backend has; null: there are none.
 // Threads: any. What is passed to the constructor outlives it.
 
-#include "src/blobs/backend_tags.h"
+#include "src/blobs/backend_names.h"
 #include "src/metadata/client.h"
 #include "src/metadata/manifest_push.h"
 #include "src/registry/registry.h"
@@ -15,11 +15,12 @@ namespace kraken::proxy {
 class ClusterManifests final : public registry::Manifests, public registry::Tags {
  public:
   ClusterManifests(metadata::Client& metadata, registry::BlobReader& reader, registry::BlobWriter& writer, bool without_quorum = false,
-                   blobs::BackendTags* elsewhere = nullptr)
+                   blobs::BackendNames* elsewhere = nullptr)
       : metadata_(metadata), reader_(reader), writer_(writer), without_quorum_(without_quorum), elsewhere_(elsewhere) {}
 
   net::Task<registry::ManifestContent> get(Repository repository, registry::Reference reference) override;
   net::Task<registry::ManifestContent> get_stale(Repository repository, TagName tag) override;
+  net::Task<bool> is_absent_locally(Repository repository, registry::Reference reference) override;
   net::Task<registry::PutOutcome> put(registry::ManifestPut put) override;
   net::Task<registry::RemoveOutcome> remove(Repository repository, registry::Reference reference,
                                             registry::Precondition precondition) override;
@@ -31,9 +32,6 @@ class ClusterManifests final : public registry::Manifests, public registry::Tags
   net::Task<registry::ManifestContent> read(metadata::Client& metadata, Repository repository, registry::Reference reference);
   /// The row's media type; kNotFound where the repository has no such manifest.
   net::Task<metadata::ManifestRow> row_of(metadata::Client& metadata, Repository repository, Digest digest, bool tagged);
-  /// What only a backend has. `missing` says that the metadata has none.
-  net::Task<registry::ManifestContent> tag_elsewhere(Repository repository, TagName tag, Error missing);
-  net::Task<registry::ManifestContent> manifest_elsewhere(Repository repository, Digest digest, bool tagged, Error missing);
   net::Task<registry::ManifestContent> content_of(metadata::Client& metadata, Repository repository, registry::TagValue value, bool tagged);
   net::Task<registry::PutOutcome> put_if(metadata::ManifestPush push, std::optional<DigestName> pushed_as);
   net::Task<> push_body(Repository repository, Digest digest, const std::string& body);
@@ -42,7 +40,7 @@ class ClusterManifests final : public registry::Manifests, public registry::Tags
   registry::BlobReader& reader_;
   registry::BlobWriter& writer_;
   const bool without_quorum_;
-  blobs::BackendTags* const elsewhere_;
+  blobs::BackendNames* const elsewhere_;
 };
 
 }  // namespace kraken::proxy

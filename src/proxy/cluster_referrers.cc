@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "src/base/log.h"
 #include "src/metadata/aliases.h"
 #include "src/metadata/available.h"
+#include "src/metadata/catalog.h"
 
 namespace kraken::proxy {
 
@@ -42,9 +44,10 @@ net::Task<std::vector<registry::Referrer>> ClusterReferrers::in_fallback_tag(Rep
   std::vector<registry::Referrer> found;
   auto tag = TagName::parse(fallback_tag(subject));
   if (!tag) co_return found;
-  auto reading = manifests_.get(repository, registry::Reference(*std::move(tag)));
+  auto reading = manifests_.get(repository, registry::Reference(*tag));
   const auto content = co_await std::move(reading);
   if (!content && content.error().code == Code::kNotFound) co_return found;
+  if (!content && (co_await manifests_.is_absent_locally(repository, *tag)).value_or(false)) co_return found;
   if (!content) co_return std::unexpected(content.error());
   const nlohmann::json index = nlohmann::json::parse(content->body, nullptr, false);
   const auto entries = index.is_object() ? index.find("manifests") : index.end();
@@ -57,7 +60,9 @@ net::Task<std::vector<registry::Referrer>> ClusterReferrers::in_fallback_tag(Rep
     const auto digest = co_await metadata::content_of(metadata_, *name);
     if (!digest && digest.error().code != Code::kNotFound) co_return std::unexpected(digest.error());
     if (!digest) continue;
-    KR_CO_TRY(const auto row, co_await metadata_.get_manifest(repository, *digest));
+    auto lookup = co_await metadata::find_manifest(metadata_, repository, *digest);
+    if (!lookup) lookup = co_await metadata_.get_manifest(repository, *digest);  // its backend is down
+    KR_CO_TRY(const auto row, std::move(lookup));
     if (!row.row || row.row->opaque() || row.row->subject.value_or(subject.key()) != subject.key()) continue;
     registry::Referrer one{.digest = *digest,
                            .media_type = row.row->media_type,
@@ -81,6 +86,11 @@ net::Task<registry::ReferrersPage> ClusterReferrers::list(Repository repository,
   std::optional<Digest> after;
   if (behind) {
     KR_CO_TRY(after, co_await metadata::content_of(metadata_, *std::move(behind)));
+  }
+  if (metadata::Importer* const importer = metadata_.options().importer) {
+    const auto imported = co_await importer->referrers(repository, subject);
+    if (!imported)
+      log::info("blobs.backend_not_listed", "repository={} error=\"{}\"", repository.str(), imported.error().detail);
   }
   metadata::Available now(metadata_);
   metadata::Client& metadata = without_quorum_ ? now.client() : metadata_;

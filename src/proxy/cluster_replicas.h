@@ -2,6 +2,7 @@
 // What other clusters say of tags here, for the registry (src/metadata/replicated.h). Threads: any. What is passed to
 // the constructor outlives it.
 
+#include "src/metadata/aliases.h"
 #include "src/metadata/replicated.h"
 #include "src/registry/registry.h"
 
@@ -23,8 +24,17 @@ class ClusterReplicas final : public registry::Replicas {
     if (!row) co_return std::nullopt;
     co_return registry::TagValue{row->digest, row->revision};
   }
-  net::Task<> drop(Repository repository, Digest manifest, std::string from) override {
-    return metadata::drop_untagged(metadata_, std::move(repository), manifest, std::move(from));
+  net::Task<> drop(Repository repository, Digest manifest, registry::Replicated told) override {
+    const auto time_ms = told.version ? std::optional(told.version->push.time_ms) : std::nullopt;
+    return metadata::drop_untagged(metadata_, std::move(repository), manifest, std::move(told.from), time_ms);
+  }
+
+  net::Task<bool> was_deleted_after(Repository repository, registry::Reference reference, PushStamp push) override {
+    return metadata::was_deleted_after(metadata_, std::move(repository), std::move(reference), std::move(push));
+  }
+
+  net::Task<> name(Repository repository, TagName tag, Digest manifest, DigestName name) override {
+    return metadata::name_pushed(metadata_, std::move(repository), manifest, {std::move(tag)}, std::move(name));
   }
 
  private:

@@ -21,7 +21,8 @@ inline constexpr bool kNamesContent = std::same_as<Part, Digest> || std::same_as
 
 struct Asked {
   const http::Exchange& exchange;
-  std::optional<Digest> content;  // of the SHA-512 in the path
+  std::optional<Digest> content = {};     // of the SHA-512 in the path
+  std::optional<Repository> mirror = {};  // that `?ns=` selects
   http::Answer refusal = {};
 };
 
@@ -48,25 +49,34 @@ using Endpoint = net::Task<> (Handlers::*)(http::Exchange&, Parts...);
 /// The captures in their order, up to the first that is none of what `endpoint` takes. No coroutine: it hands on the
 /// task of one, so nothing of its own is needed later.
 template <class... Parts, std::size_t... index>
-net::Task<> call(Handlers& handlers, Endpoint<Parts...> endpoint, http::Exchange& exchange,
-                 std::optional<Digest> content, std::index_sequence<index...>) {
-  Asked asked{exchange, content};
+net::Task<> call(Handlers& handlers, Endpoint<Parts...> endpoint, http::Exchange& exchange, Asked asked,
+                 std::index_sequence<index...>) {
   std::tuple<std::optional<Parts>...> parts;
   const bool parsed = ((std::get<index>(parts) = parse<Parts>(asked, index)).has_value() && ...);
   if (!parsed) return send(exchange, std::move(asked.refusal));
   return (handlers.*endpoint)(exchange, *std::move(std::get<index>(parts))...);
 }
 
+/// `call`, after looking up `?ns=` and the SHA-512 in the path, if there is one.
 template <class... Parts>
-net::Task<> call_by_sha512(Handlers& handlers, Endpoint<Parts...> endpoint, http::Exchange& exchange, DigestName name) {
+net::Task<> resolve_and_call(Handlers& handlers, Endpoint<Parts...> endpoint, http::Exchange& exchange,
+                             std::optional<DigestName> name) {
   constexpr bool kManifest = (std::same_as<Parts, Reference> || ...);
-  const auto content = co_await handlers.content_of(std::move(name));
-  if (!content && kManifest && content.error().code == Code::kNotFound)
-    co_return co_await send(exchange, manifest_unknown(exchange.param(0), exchange.param(1)));
-  if (!content)
-    co_return co_await send(
-        exchange, kManifest ? answer_of(content.error(), kManifestErrors) : blob_refused(exchange, content.error()));
-  co_return co_await call(handlers, endpoint, exchange, *content, std::index_sequence_for<Parts...>());
+  const auto mirror = co_await handlers.mirror_of(exchange.request());
+  if (!mirror && mirror.error().code == Code::kNotFound)
+    co_return co_await send(exchange, refuse(404, "NAME_UNKNOWN", mirror.error().detail));
+  if (!mirror) co_return co_await send(exchange, answer_of(mirror.error(), kManifestErrors));
+  Asked asked{.exchange = exchange, .mirror = *mirror};
+  if (name) {
+    const auto content = co_await handlers.content_of(*std::move(name));
+    if (!content && kManifest && content.error().code == Code::kNotFound)
+      co_return co_await send(exchange, manifest_unknown(exchange.param(0), exchange.param(1)));
+    if (!content)
+      co_return co_await send(
+          exchange, kManifest ? answer_of(content.error(), kManifestErrors) : blob_refused(exchange, content.error()));
+    asked.content = *content;
+  }
+  co_return co_await call(handlers, endpoint, exchange, std::move(asked), std::index_sequence_for<Parts...>());
 }
 
 /// `pattern`, and the same with a slash too many at the end. The router keeps `handlers`.
@@ -75,10 +85,12 @@ void add_endpoint(http::Router& router, http::Method method, const std::string& 
                   const std::shared_ptr<Handlers>& handlers, Endpoint<Parts...> endpoint) {
   for (const auto& path : {pattern, pattern + "/"})
     router.add(method, path, need, [handlers, endpoint](http::Exchange& exchange) {
-      if constexpr ((kNamesContent<Parts> || ...)) {
-        if (auto name = sha512_in(exchange)) return call_by_sha512(*handlers, endpoint, exchange, *std::move(name));
+      if constexpr (sizeof...(Parts) > 0) {
+        auto name = (kNamesContent<Parts> || ...) ? sha512_in(exchange) : std::nullopt;
+        if (name || handlers->selects_upstream(exchange.request()))
+          return resolve_and_call(*handlers, endpoint, exchange, std::move(name));
       }
-      return call(*handlers, endpoint, exchange, std::nullopt, std::index_sequence_for<Parts...>());
+      return call(*handlers, endpoint, exchange, Asked{exchange}, std::index_sequence_for<Parts...>());
     });
 }
 

@@ -22,6 +22,10 @@ class Handlers {
 
   /// The SHA-256 that the name stands for. kNotFound.
   net::Task<Digest> content_of(DigestName name);
+  /// Whether the request is a read with `?ns=`.
+  bool selects_upstream(const http::RequestHead& request) const;
+  /// The repository that such a request means; none: the one in its path. kNotFound, kDenied.
+  net::Task<std::optional<Repository>> mirror_of(const http::RequestHead& request);
 
   // What the path names is a type by then: endpoint.h answers what is none.
   net::Task<> get_blob(http::Exchange& exchange, Repository repository, Digest digest);
@@ -52,6 +56,8 @@ class Handlers {
   }
   /// The rest of a write to a tag that another cluster has; `manifest` is there.
   net::Task<> take_tag(http::Exchange& exchange, Repository repository, TagName tag, std::optional<Digest> manifest, Replicated told);
+  /// Another cluster asks whether to send an image. 410: a later delete supersedes it. 204: it may.
+  net::Task<> check_offer(http::Exchange& exchange, Repository repository, Reference reference, PushStamp push);
   net::Task<> take_delete(http::Exchange& exchange, Repository repository, Reference reference, Replicated told);
   /// Of a push: nullopt where it is none, or cannot be pushed by yet.
   std::optional<DigestName> name_to_push(const std::string& text, http::Answer& refusal) const;
@@ -77,6 +83,8 @@ std::optional<NamedReference> parse_reference(const std::string& text, http::Ans
 std::string name_asked(const http::Exchange& exchange, const Digest& digest);
 /// As much of what a client sent as an error shows.
 std::string shown(const std::string& text);
+/// The Link header of a next page, with the name and `ns` that the client used in place of the mirror's name.
+std::string link_as_asked(const http::RequestHead& request, std::string link);
 /// 400: not every node knows them.
 http::Answer no_sha512();
 /// 404; `reference` as it was asked for.

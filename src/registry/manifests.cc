@@ -73,6 +73,9 @@ http::Answer manifest_unknown(const std::string& repository, const std::string& 
 net::Task<> Handlers::get_manifest(http::Exchange& exchange, Repository repository, Reference reference) {
   const auto stale = stale_asked(exchange.request());
   if (!stale) co_return co_await send(exchange, refuse(400, "UNSUPPORTED", stale.error().detail));
+  const bool is_head = exchange.request().method == http::Method::kHead;
+  if (const auto told = replicated(exchange.request()); is_head && told && *told && (*told)->version)
+    co_return co_await check_offer(exchange, std::move(repository), std::move(reference), (*told)->version->push);
   const auto* tag = std::get_if<TagName>(&reference);
   auto getting = *stale && tag != nullptr ? interfaces_.manifests->get_stale(repository, *tag)
                                           : interfaces_.manifests->get(repository, reference);
@@ -80,6 +83,12 @@ net::Task<> Handlers::get_manifest(http::Exchange& exchange, Repository reposito
   if (!content) {
     if (content.error().code == Code::kNotFound)
       co_return co_await send(exchange, manifest_unknown(repository.str(), exchange.param(1)));
+    // Clients send HEAD before a push, and give up on anything but 200 or 404.
+    if (is_head && (co_await interfaces_.manifests->is_absent_locally(repository, reference)).value_or(false)) {
+      auto answer = manifest_unknown(repository.str(), exchange.param(1));
+      answer.headers.add("Warning", warning_of("the backend of this repository could not be checked"));
+      co_return co_await send(exchange, std::move(answer));
+    }
     co_return co_await send(exchange, answer_of(content.error(), kManifestErrors));
   }
   // Accept is not looked at, as stock: what was pushed is what comes back, whatever a client says it understands.
@@ -95,6 +104,7 @@ net::Task<> Handlers::get_manifest(http::Exchange& exchange, Repository reposito
   if (interfaces_.pulls != nullptr && exchange.request().method == http::Method::kGet && status != 412)
     interfaces_.pulls->pulled({.repository = repository, .tag = tag == nullptr ? std::nullopt : std::optional(*tag), .digest = content->digest,
                                .media_type = content->media_type, .size = content->body.size()});
+  if (interfaces_.pulls != nullptr && is_head && exchange.request().headers.has(kPullHeader)) interfaces_.pulls->served(repository, content->digest);
   if (status != 200) co_return co_await exchange.reply(status, std::move(headers), "");
   co_return co_await exchange.reply(200, std::move(headers), std::move(content->body));
 }
@@ -110,6 +120,7 @@ net::Task<> Handlers::put_manifest(http::Exchange& exchange, Repository reposito
   ManifestPut put;
   put.repository = repository;
   if (*told) put.from = (*told)->from;
+  if (*told && (*told)->version) put.pushed_ms = (*told)->version->push.time_ms;
   put.precondition = *precondition;
   put.keep = interfaces_.guard != nullptr && !interfaces_.guard->may(request, http::Verb::kOverwrite, repository.str());
   // Which of two values a tag has, clusters settle between themselves: it may be the other's.
@@ -162,6 +173,10 @@ net::Task<> Handlers::put_manifest(http::Exchange& exchange, Repository reposito
   const auto tags = is_taken ? std::exchange(put.tags, {}) : put.tags;
   const Digest digest = put.digest;
   const auto subject = put.manifest.subject;
+  if (is_taken) {
+    KR_CO_TRY(const bool is_late, co_await interfaces_.replicas->was_deleted_after(repository, tags.front(), (*told)->version->push));
+    if (is_late) co_return co_await exchange.reply(200, base_headers(), "");
+  }
   const auto outcome = co_await interfaces_.manifests->put(std::move(put));
   if (!outcome) co_return co_await send(exchange, answer_of(outcome.error(), kManifestErrors));
   if (outcome->what == PutOutcome::What::kReferencesMissing)

@@ -59,9 +59,10 @@ net::Task<> Handlers::list_referrers(http::Exchange& exchange, Repository reposi
   headers.add("Content-Type", std::string(media_type::kOciIndex));
   if (!type.empty()) headers.add("OCI-Filters-Applied", "artifactType");
   if (cut)
-    headers.add("Link", fmt::format("</v2/{}/referrers/{}?last={}{}>; rel=\"next\"", repository.str(), subject.str(),
-                                    http::query_escape(after->str()),
-                                    type.empty() ? "" : "&artifactType=" + http::query_escape(type)));
+    headers.add("Link", link_as_asked(exchange.request(),
+                                      fmt::format("</v2/{}/referrers/{}?last={}{}>; rel=\"next\"", repository.str(),
+                                                  subject.str(), http::query_escape(after->str()),
+                                                  type.empty() ? "" : "&artifactType=" + http::query_escape(type))));
   co_return co_await exchange.reply(
       200, std::move(headers),
       fmt::format(R"({{"schemaVersion":2,"mediaType":"{}","manifests":[{}]}})", media_type::kOciIndex, listed));

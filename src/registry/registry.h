@@ -164,6 +164,7 @@ struct ManifestPut {
   std::optional<DigestName> pushed_as = std::nullopt;  // the SHA-512 of body, where that is its name; checked
   std::string from = {};      // the id of the cluster that replicates it here; "": a client's push
   bool keep = false;          // for who may add tags and not move them: kDenied where one of `tags` names another manifest
+  std::uint64_t pushed_ms = 0;  // with `from`: Unix time of the original push; 0: unknown
 };
 
 struct PutOutcome {
@@ -191,6 +192,8 @@ class Manifests {
   virtual net::Task<ManifestContent> get(Repository repository, Reference reference) = 0;
   /// The tag as some replica has it, with or without a quorum.
   virtual net::Task<ManifestContent> get_stale(Repository repository, TagName tag) = 0;
+  /// After `get` failed: whether the cluster is known to lack it, so that only a backend failed to answer.
+  virtual net::Task<bool> is_absent_locally(Repository /*repository*/, Reference /*reference*/) { co_return false; }
   virtual net::Task<PutOutcome> put(ManifestPut put) = 0;
   virtual net::Task<RemoveOutcome> remove(Repository repository, Reference reference, Precondition precondition) = 0;
 };
@@ -249,7 +252,7 @@ class Aliases {
 /// Says that a request comes from another cluster, which replicates.
 struct Replicated {
   std::string from;                   // that cluster's id
-  std::optional<TagVersion> version;  // of a write to a tag
+  std::optional<TagVersion> version;  // of a tag; for a manifest, the time of its push or delete
 };
 
 /// None: it is a client's. kInvalidArgument.
@@ -265,7 +268,11 @@ class Replicas {
   virtual net::Task<std::optional<TagValue>> take(Repository repository, TagName tag, std::optional<Digest> manifest,
                                                   std::string from, TagVersion version) = 0;
   /// The manifest was deleted there. It stays here while a tag names it. kConflict: an index lists it.
-  virtual net::Task<> drop(Repository repository, Digest manifest, std::string from) = 0;
+  virtual net::Task<> drop(Repository repository, Digest manifest, Replicated told) = 0;
+  /// Whether a delete here supersedes that push.
+  virtual net::Task<bool> was_deleted_after(Repository repository, Reference reference, PushStamp push) = 0;
+  /// The tag was pushed there under this SHA-512 of the manifest.
+  virtual net::Task<> name(Repository repository, TagName tag, Digest manifest, DigestName name) = 0;
 };
 
 /// Hears which manifests clients get, on the loop of each request: it neither waits nor fails.
@@ -275,6 +282,19 @@ class PullListener {
   virtual void pulled(const Pull& pull) = 0;
   /// An agent was told what the tag names: it gets the manifest from whoever has it.
   virtual void resolved(const QualifiedTag& tag) = 0;
+  /// An agent serves the manifest by its digest (kPullHeader).
+  virtual void served(const Repository& /*repository*/, const Digest& /*manifest*/) {}
+};
+
+/// On an agent's HEAD of a manifest: a client of the agent is pulling it.
+inline constexpr std::string_view kPullHeader = "Kraken-Pull";
+
+/// Resolves containerd's `?ns=HOST`.
+class Mirrors {
+ public:
+  virtual ~Mirrors() = default;
+  /// The name in this cluster of `repository` at `host`. None: the parameter is ignored for this host. kNotFound.
+  virtual net::Task<std::optional<Repository>> find(std::string host, Repository repository) = 0;
 };
 
 enum class Mode : std::uint8_t { kPushPull, kPullOnly };
@@ -290,6 +310,7 @@ struct Interfaces {
   Replicas* replicas = nullptr;    // null: what other clusters say is taken for a client's request
   const http::Guard* guard = nullptr;  // null: whoever asks may do everything
   PullListener* pulls = nullptr;       // null: nobody hears of them
+  Mirrors* mirrors = nullptr;          // null: `?ns=` is ignored
 };
 
 inline constexpr std::size_t kPageMax = 1000;
@@ -300,6 +321,8 @@ void add_routes(http::Router& router, Interfaces interfaces, Mode mode);
 void add_referrers_route(http::Router& router, Interfaces interfaces);
 /// GET /digests/<sha512:..>, for agents: the SHA-256 that it stands for, as text. REQUIRES: interfaces.aliases.
 void add_digest_route(http::Router& router, Interfaces interfaces);
+/// GET /mirrors/<name>?ns=HOST, for agents: Mirrors::find as text, or 204. REQUIRES: interfaces.mirrors.
+void add_mirror_route(http::Router& router, Interfaces interfaces);
 /// Of these, what reads manifests and lists tags and repositories.
 void add_manifest_reads(http::Router& router, Interfaces interfaces);
 

@@ -1,6 +1,7 @@
 // Writes of other clusters. They are the registry's usual ones, with headers that say who replicates and which version
 // a tag has there (src/core/tag_version.h).
 
+#include "src/registry/endpoint.h"
 #include "src/registry/handlers.h"
 
 namespace kraken::registry {
@@ -28,9 +29,11 @@ Result<std::optional<Replicated>> parse_replicated(const http::RequestHead& requ
 /// 201: the tag names this now. 200: it has a later value, which the answer names.
 net::Task<> Handlers::take_tag(http::Exchange& exchange, Repository repository, TagName tag,
                                std::optional<Digest> manifest, Replicated told) {
-  const auto stands = co_await interfaces_.replicas->take(std::move(repository), std::move(tag), manifest,
-                                                          std::move(told.from), *std::move(told.version));
+  const auto stands =
+      co_await interfaces_.replicas->take(repository, tag, manifest, std::move(told.from), *std::move(told.version));
   if (!stands) co_return co_await send(exchange, answer_of(stands.error(), kManifestErrors));
+  if (const auto name = sha512_in(exchange); name && manifest)
+    KR_CO_CHECK(co_await interfaces_.replicas->name(repository, tag, *manifest, *name));
   auto headers = base_headers();
   if (*stands) headers.add("Docker-Content-Digest", (*stands)->digest.str());
   const std::optional<Digest> named = *stands ? std::optional((*stands)->digest) : std::nullopt;
@@ -47,9 +50,16 @@ net::Task<> Handlers::take_delete(http::Exchange& exchange, Repository repositor
                             refuse(400, "UNSUPPORTED", "a replicated tag deletion requires the tag's version"));
   }
   const auto dropped =
-      co_await interfaces_.replicas->drop(std::move(repository), std::get<Digest>(reference), std::move(told.from));
+      co_await interfaces_.replicas->drop(std::move(repository), std::get<Digest>(reference), std::move(told));
   if (!dropped) co_return co_await send(exchange, answer_of(dropped.error(), kManifestErrors));
   co_return co_await exchange.reply(202, base_headers(), "");
+}
+
+net::Task<> Handlers::check_offer(http::Exchange& exchange, Repository repository, Reference reference,
+                                  PushStamp push) {
+  KR_CO_TRY(const bool is_late, co_await interfaces_.replicas->was_deleted_after(
+                                    std::move(repository), std::move(reference), std::move(push)));
+  co_return co_await exchange.reply(is_late ? 410 : 204, base_headers(), "");
 }
 
 }  // namespace kraken::registry

@@ -73,6 +73,7 @@ std::optional<NamedReference> parse_reference(const std::string& text, http::Ans
 
 template <>
 std::optional<Repository> parse(Asked& asked, std::size_t index) {
+  if (asked.mirror) return asked.mirror;
   return parse_name(asked.exchange.param(index), asked.refusal);
 }
 

@@ -58,7 +58,7 @@ net::Task<> send_page(http::Exchange& exchange, const nlohmann::ordered_json& bo
   auto headers = base_headers();
   if (stale) add_stale_headers(headers, *stale);
   headers.add("Content-Type", "application/json");
-  if (!link.empty()) headers.add("Link", std::move(link));
+  if (!link.empty()) headers.add("Link", link_as_asked(exchange.request(), std::move(link)));
   return exchange.reply(200, std::move(headers), body.dump() + "\n");
 }
 

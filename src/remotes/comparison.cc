@@ -99,8 +99,9 @@ net::Task<std::vector<Comparison::Candidate>> Comparison::tags(metadata::ShardId
   KR_CO_TRY(const Repository repository, Repository::parse(place.repository));
   KR_CO_TRY(const auto page, co_await metadata.list_tags(repository, place.tag, kPage));
   for (const auto& named : page.tags) {
+    if (named.row.provenance.is_cached()) continue;
     Value value{.repository = repository, .tag = named.tag, .manifest = named.row.digest, .version = {}, .subject = {}};
-    value.subject = subject_of(named.tag);
+    value.subject = metadata::subject_of(named.tag.str());
     found.push_back({.value = std::move(value), .revision = named.row.revision});
   }
   place.is_in_repository = page.more && !page.tags.empty();
@@ -115,7 +116,7 @@ net::Task<std::vector<Comparison::Candidate>> Comparison::untagged(metadata::Sha
   std::vector<Candidate> found;
   for (auto& named : answer.manifests) {
     KR_CO_TRY(const auto row, co_await content_.manifest(named.repository, named.manifest));
-    if (!row) continue;
+    if (!row || row->provenance.is_cached()) continue;
     found.push_back({.value = {.repository = std::move(named.repository),
                                .tag = {},
                                .manifest = named.manifest,

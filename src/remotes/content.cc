@@ -5,13 +5,13 @@
 #include <set>
 
 #include "src/base/file.h"
+#include "src/blobs/refresh.h"
 #include "src/core/manifest.h"
+#include "src/metadata/catalog.h"
 #include "src/metadata/replicated.h"
 
 namespace kraken::remotes {
 namespace {
-
-constexpr std::uint32_t kAttachedTagsMax = 100;
 
 std::unexpected<Error> ours(Error error) {
   if (error.code != Code::kCancelled) error.code = Code::kPending;
@@ -19,13 +19,6 @@ std::unexpected<Error> ours(Error error) {
 }
 
 }  // namespace
-
-std::optional<Digest> subject_of(const TagName& tag) {
-  constexpr std::string_view kPrefix = "sha256-";
-  if (!tag.str().starts_with(kPrefix)) return std::nullopt;
-  const auto digest = Digest::parse("sha256:" + tag.str().substr(kPrefix.size(), 64));
-  return digest ? std::optional(*digest) : std::nullopt;
-}
 
 net::Task<std::size_t> Bytes::read(std::span<char> into) {
   if (left_.bytes == 0) {
@@ -50,33 +43,71 @@ net::Task<std::optional<metadata::ManifestRow>> Content::manifest(Repository rep
   co_return std::move(found->row);
 }
 
-net::Task<std::vector<Digest>> Content::reach(Repository repository, Digest manifest) const {
-  std::vector<Digest> layers;
-  std::vector<Digest> manifests{manifest};
-  std::set<Digest> seen{manifest};
-  for (std::size_t next = 0; next < manifests.size(); ++next) {
-    KR_CO_TRY(const auto row, co_await this->manifest(repository, manifests[next]));
-    if (!row) continue;
-    for (const Digest& reference : row->references) {
-      if (!seen.insert(reference).second) continue;
-      KR_CO_TRY(const auto size, co_await this->size(reference));
-      if (!size) continue;  // a platform that was left out on purpose
-      (Manifest::is_index_type(row->media_type) ? manifests : layers).push_back(reference);
-    }
+net::Task<std::optional<Value>> Content::untagged(Repository repository, Digest digest) const {
+  const auto found = co_await metadata_.get_manifest(repository, digest);
+  if (!found) co_return ours(found.error());
+  Value value{.repository = std::move(repository),
+              .tag = {},
+              .manifest = digest,
+              .version = {},
+              .is_deleted = !found->row,
+              .subject = {}};
+  const auto& row = found->row ? found->row : found->tombstone;
+  if (!row) co_return value;
+  if (row->provenance.is_cached()) co_return std::nullopt;
+  value.subject = row->subject;
+  if (row->provenance.time_ms != 0 || (found->row && metadata_.records_origins()))
+    value.version =
+        TagVersion{{std::max(row->provenance.time_ms, PushStamp::kUnknownTime), metadata_.here().cluster}, {}};
+  co_return value;
+}
+
+net::Task<metadata::ImageParts> Content::parts(Repository repository, Digest manifest) const {
+  auto found = co_await metadata::parts_of(metadata_, std::move(repository), manifest);
+  if (!found) co_return ours(std::move(found).error());
+  co_return found;
+}
+
+net::Task<metadata::Sha512Names> Content::sha512_names(Digest manifest, std::string media_type) const {
+  KR_CO_TRY(std::string body, co_await text(manifest));
+  auto names = co_await metadata::sha512_names(metadata_, std::move(body), std::move(media_type));
+  if (!names) co_return ours(std::move(names).error());
+  co_return names;
+}
+
+net::Task<bool> Content::has_changes_before(Value deleted, std::string remote) const {
+  namespace state = metadata::state;
+  const state::ListTasks query{
+      .runnable = true, .kind = state::TaskKind::kReplicateTag, .after = {}, .limit = state::kPageMax};
+  const auto page = co_await metadata_.list_tasks(metadata_.shards().of(deleted.repository), query);
+  if (!page) co_return ours(page.error());
+  bool is_earlier = true;
+  for (const auto& [key, row] : page->tasks) {
+    if (row.repository != deleted.repository || row.target != remote) continue;
+    if (row.manifest == deleted.manifest) is_earlier = false;
+    if (is_earlier || !row.tag.str().empty()) co_return true;
   }
-  std::ranges::copy(manifests.rbegin(), manifests.rend(), std::back_inserter(layers));
-  co_return layers;
+  co_return page->more;
+}
+
+net::Task<std::vector<Digest>> Content::reach(Repository repository, Digest manifest) const {
+  KR_CO_TRY(auto found, co_await parts(std::move(repository), manifest));
+  for (auto part = found.manifests.rbegin(); part != found.manifests.rend(); ++part)
+    found.blobs.push_back(part->digest);
+  co_return std::move(found.blobs);
 }
 
 net::Task<std::optional<std::uint64_t>> Content::size(Digest digest) const {
-  auto found = co_await blobs_.stat(digest, false);
+  auto found =
+      co_await blobs::or_refresh(blobs_, "", digest, blobs::kRefreshMax, [&] { return blobs_.stat(digest, false); });
   if (!found && found.error().code == Code::kNotFound) co_return std::nullopt;
   if (!found) co_return ours(std::move(found).error());
   co_return found->bytes;
 }
 
 net::Task<std::shared_ptr<Bytes>> Content::open(Digest digest, std::uint64_t offset, std::uint64_t length) const {
-  auto source = co_await blobs_.open(digest, offset, length);
+  auto source = co_await blobs::open_or_refresh(
+      blobs_, {.name = "", .digest = digest, .offset = offset, .length = length}, blobs::kRefreshMax);
   if (!source) co_return ours(std::move(source).error());
   co_return std::make_shared<Bytes>(*std::move(source), files_);
 }
@@ -96,23 +127,27 @@ net::Task<std::string> Content::text(Digest digest) const {
 
 net::Task<std::vector<Value>> Content::attached(Repository repository, Digest subject) const {
   std::vector<Value> all;
-  std::optional<Digest> after;
-  for (bool more = true; more;) {
-    auto page = co_await metadata_.list_referrers(repository, subject, after);
-    if (!page) co_return ours(std::move(page).error());
-    for (const auto& referrer : page->referrers)
-      all.push_back({.repository = repository, .tag = {}, .manifest = referrer.manifest, .version = {}, .subject = {}});
-    more = page->more && !page->referrers.empty();
-    if (more) after = page->referrers.back().manifest;
+  KR_CO_TRY(const auto row, co_await manifest(repository, subject));
+  std::vector<DigestName> subjects{subject};
+  if (row && !row->opaque()) {
+    KR_CO_TRY(const auto names, co_await sha512_names(subject, row->media_type));
+    if (names.contains(subject)) subjects.push_back(names.at(subject));
   }
-  // Tags behind the last possible name before the first of them: no tag has a '~'.
-  const std::string prefix = "sha256-" + subject.hex();
-  std::string before = prefix;
-  --before.back();
-  auto tags = co_await metadata_.list_tags(repository, before + '~', kAttachedTagsMax);
-  if (!tags) co_return ours(std::move(tags).error());
-  for (const auto& named : tags->tags) {
-    if (!named.tag.str().starts_with(prefix)) break;
+  for (const DigestName& name : subjects) {
+    if (row && row->push.is_import()) {
+      if (const auto imported = co_await metadata::import_attachments(metadata_, repository, name); !imported)
+        co_return ours(imported.error());
+    }
+    const auto referrers = co_await metadata::referrers_of(metadata_, repository, name);
+    if (!referrers) co_return ours(referrers.error());
+    for (const Digest& referrer : *referrers) {
+      KR_CO_TRY(auto value, co_await untagged(repository, referrer));
+      if (value && !value->is_deleted) all.push_back(*std::move(value));
+    }
+  }
+  const auto tags = co_await metadata::attached_tags(metadata_, repository, subject);
+  if (!tags) co_return ours(tags.error());
+  for (const auto& named : *tags) {
     auto versioned = co_await metadata::versioned_tag(metadata_, repository, named.tag);
     if (!versioned) co_return ours(std::move(versioned).error());
     if (!versioned->row) continue;

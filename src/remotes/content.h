@@ -8,6 +8,7 @@
 
 #include "src/blobs/service.h"
 #include "src/metadata/client.h"
+#include "src/metadata/image.h"
 #include "src/net/file_pool.h"
 #include "src/remotes/target.h"
 
@@ -34,6 +35,12 @@ class Content {
   metadata::Client& metadata() const { return metadata_; }
   /// None: the repository has no such manifest. What a tag names as a plain blob has a row that is opaque.
   net::Task<std::optional<metadata::ManifestRow>> manifest(Repository repository, Digest digest) const;
+  /// The manifest as a value, with the time of its push or delete. None: it is cached from an upstream.
+  net::Task<std::optional<Value>> untagged(Repository repository, Digest digest) const;
+  net::Task<metadata::ImageParts> parts(Repository repository, Digest manifest) const;
+  net::Task<metadata::Sha512Names> sha512_names(Digest manifest, std::string media_type) const;
+  /// Whether changes that may release this deleted manifest at `remote` are still queued: to tags, or earlier ones.
+  net::Task<bool> has_changes_before(Value deleted, std::string remote) const;
   /// All that it names, through indexes, each once; what names others behind them, and itself at the end.
   net::Task<std::vector<Digest>> reach(Repository repository, Digest manifest) const;
   /// The bytes of a manifest.

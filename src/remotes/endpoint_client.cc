@@ -46,7 +46,7 @@ net::Task<void> EndpointClient::send(std::span<const Event> events, const std::s
   KR_CO_TRY(auto answer, co_await client_->send(std::move(request)));
   KR_CO_CHECK(co_await answer.read_all(kAnswerMax));
   if (answer.status < 200 || answer.status >= 300)
-    co_return fail(Code::kUnavailable, "the server returned HTTP {}", answer.status);
+    co_return fail(Code::kDenied, "the server returned HTTP {}", answer.status);
   if (std::exchange(failures_, 0) > 0)
     log::info("notifications.endpoint_works", "endpoint={}", endpoint_->settings.name);
   told_->add(static_cast<double>(events.size()));

@@ -21,7 +21,7 @@ class EndpointClient {
   static Result<EndpointClient> make(const Endpoint& endpoint, http::Client& client, Duration retry);
 
   const Endpoint& endpoint() const { return *endpoint_; }
-  /// Tells it of these, in one request. Any answer but 2xx is an error: it has heard of none.
+  /// Tells it of these, in one request. Any answer but 2xx is kDenied: it has heard of none.
   net::Task<void> send(std::span<const Event> events, const std::string& address);
   /// So much later it may be tried again.
   Duration failed(const Error& error);

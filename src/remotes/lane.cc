@@ -78,30 +78,41 @@ net::Task<std::optional<Duration>> Lane::send(Value value, std::string task) {
   } const running{++running_};
   auto sent = co_await target_->send(value);
   if (!sent && sent.error().code == Code::kCancelled) co_return std::unexpected(std::move(sent).error());
-  if (!sent) co_return failed(task, value, sent.error());
+  if (!sent) {
+    KR_CO_TRY(const Duration delay, co_await failed(task, value, sent.error()));
+    co_return delay;
+  }
   works();
   values_.add();
   log::debug("replication.sent", "remote={} value={}", remote_.name(), value.str());
   co_return std::nullopt;
 }
 
-Duration Lane::failed(const std::string& task, const Value& value, const Error& error) {
+net::Task<Duration> Lane::failed(const std::string& task, const Value& value, const Error& error) {
   const std::uint32_t times = waiting_.failed(task, error);
-  if (error.code == Code::kPending) return doubled(options_.soon, options_.value_backoff_max, times);
+  if (error.code == Code::kPending) co_return doubled(options_.soon, options_.value_backoff_max, times);
   failures_of(remote_.name(), error.code).add();
   if (is_trouble(error.code)) {
+    // If the remote is up and one value keeps failing, only that value waits.
+    if (times > 1 && error.code != Code::kOverloaded) {
+      const auto greeting = co_await server_.greet();
+      if (greeting && greeting->status < 500 && greeting->status != 429) {
+        works();
+        co_return doubled(options_.backoff_min, options_.backoff_max, times);
+      }
+    }
     if (failures_ == 0)
       log::warn("replication.remote_fails", "remote={} error=\"{}\" what=\"pending replications stay queued\"",
                 remote_.name(), error.detail);
     waiting_.set_trouble(error.detail);
-    return backed_off();
+    co_return backed_off();
   }
   works();  // it answers
   if (times == 1)
     log::warn("replication.not_taken", "remote={} value={} error=\"{}\"", remote_.name(), value.str(), error.detail);
   // Only somebody over there can change that.
-  if (error.code == Code::kConflict) return options_.kept_backoff;
-  return doubled(options_.backoff_min, options_.value_backoff_max, times);
+  if (error.code == Code::kConflict) co_return options_.kept_backoff;
+  co_return doubled(options_.backoff_min, options_.value_backoff_max, times);
 }
 
 /// Those that were on their way together fail together, which counts once.

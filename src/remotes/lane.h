@@ -43,7 +43,7 @@ class Lane {
   net::Task<std::optional<Duration>> send(Value value, std::string task);
 
  private:
-  Duration failed(const std::string& task, const Value& value, const Error& error);
+  net::Task<Duration> failed(const std::string& task, const Value& value, const Error& error);
   Duration backed_off();
   void works();
 

@@ -1,12 +1,14 @@
 #include "src/remotes/notifier.h"
 
 #include <algorithm>
+#include <map>
 #include <set>
 
 #include "src/base/log.h"
 #include "src/net/event.h"
 #include "src/net/scope.h"
 #include "src/remotes/endpoint_client.h"
+#include "src/tasks/failure_board.h"
 
 namespace kraken::remotes {
 namespace {
@@ -17,14 +19,18 @@ using metadata::state::TaskKind;
 
 /// An endpoint that was just added is in one node's configuration before it is in another's.
 constexpr Duration kUnknownKeep = std::chrono::hours(1);
+/// After so many rejections of one event, later events are sent without it.
+constexpr int kRejectionsMax = 3;
+constexpr std::size_t kRejectedMax = 1000;
 
 }  // namespace
 
 struct Notifier::Impl {
   struct Lane {
     EndpointClient client;
-    std::set<ShardId> due = {};  // that may have something to tell
-    ShardId last{};              // that was looked at
+    std::set<ShardId> due = {};                                                   // that may have something to tell
+    ShardId last{};                                                               // that was looked at
+    std::map<std::pair<ShardId, metadata::state::TaskKey>, int> rejections = {};  // at most kRejectedMax
   };
 
   Impl(Options options_, const Endpoints& endpoints_, metadata::Client& metadata_, http::Client& client,
@@ -52,6 +58,7 @@ struct Notifier::Impl {
   metadata::Client& metadata;
   net::Loop& loop;
   net::Event event;
+  tasks::FailureBoard board;
   std::vector<std::unique_ptr<Lane>> lanes;
   std::set<ShardId> led;
   net::Scope scope;  // last
@@ -68,9 +75,16 @@ net::Task<void> Notifier::Impl::run(Lane& lane) {
       lane.due.erase(next);
       if (!led.contains(shard)) continue;
       const auto done = co_await tell(lane, shard);
-      if (done) continue;
+      const auto& endpoint = lane.client.endpoint().settings;
+      const std::string key = fmt::format("{}/{}", endpoint.name, shard.value());
+      if (done) {
+        board.resolve(key);
+        continue;
+      }
       if (done.error().code == Code::kCancelled) co_return done;
       rest = lane.client.failed(done.error());
+      board.report(key, fmt::format("events for webhook {} are delayed: {}", endpoint.name, done.error().detail),
+                   *rest + std::chrono::minutes(1));
       lane.due.insert(shard);
     }
     if (rest) {
@@ -86,6 +100,7 @@ net::Task<void> Notifier::Impl::run(Lane& lane) {
 /// All that the shard has for the endpoint, in the order in which it happened.
 net::Task<void> Notifier::Impl::tell(Lane& lane, ShardId shard) {
   metadata::state::ListTasks query{.runnable = true, .kind = TaskKind::kNotify, .after = {}};
+  Result<> result;
   for (bool more = true; more;) {
     KR_CO_TRY(const auto page, co_await metadata.list_tasks(shard, query));
     more = page.more && !page.tasks.empty();
@@ -99,12 +114,20 @@ net::Task<void> Notifier::Impl::tell(Lane& lane, ShardId shard) {
                   "endpoint={} repository={} what=\"the event expired before it could be delivered\"",
                   lane.client.endpoint().settings.name, task.row.repository.str());
       } else {
-        KR_CO_CHECK(co_await send(lane, shard, task, age));
+        const auto sent = co_await send(lane, shard, task, age);
+        if (!sent) {
+          if (lane.rejections.size() >= kRejectedMax) lane.rejections.clear();
+          if (sent.error().code != Code::kDenied || ++lane.rejections[{shard, task.key}] < kRejectionsMax)
+            co_return sent;
+          result = sent;
+          continue;
+        }
       }
+      lane.rejections.erase({shard, task.key});
       KR_CO_CHECK(co_await finish(shard, task));
     }
   }
-  co_return Result<>();
+  co_return result;
 }
 
 net::Task<void> Notifier::Impl::send(Lane& lane, ShardId shard, const Task& task, Duration age) const {
@@ -184,5 +207,7 @@ void Notifier::wake(ShardId shard) {
     impl->event.notify();
   });
 }
+
+std::vector<std::string> Notifier::failures() const { return impl_->board.messages(); }
 
 }  // namespace kraken::remotes

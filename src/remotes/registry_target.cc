@@ -4,7 +4,9 @@
 
 #include "src/base/log.h"
 #include "src/core/manifest.h"
+#include "src/metadata/aliases.h"
 #include "src/net/parallel.h"
+#include "storage/backend/http_service.h"
 
 namespace kraken::remotes {
 namespace {
@@ -82,66 +84,88 @@ net::Task<std::optional<Digest>> RegistryTarget::look_up(Repository repository, 
   const auto found = co_await server_.ask_well(std::move(request), repository.str());
   if (!found && found.error().code == Code::kNotFound) co_return std::nullopt;
   if (!found) co_return std::unexpected(found.error());
-  const auto digest = Digest::parse(found->headers.first("Docker-Content-Digest"));
-  if (digest) co_return *digest;
+  if (const auto name = DigestName::parse(found->headers.first("Docker-Content-Digest"))) {
+    // A SHA-512 that is unknown here is some other manifest.
+    const auto digest = co_await metadata::content_of(content_.metadata(), *name);
+    co_return digest.value_or(name->key());
+  }
   if (const auto asked = Digest::parse(reference); asked) co_return *asked;
   co_return fail(Code::kProtocol, "{} did not return a digest for manifest {}", server_.host(), reference);
 }
 
+net::Task<bool> RegistryTarget::is_superseded(Value value) {
+  if (!is_kraken() || !value.version) co_return false;
+  KR_CO_TRY(auto answer, co_await server_.ask(write(http::Method::kHead, value), value.repository.str()));
+  if (answer.status / 100 == 5)
+    co_return fail(Code::kUnavailable, "{} returned HTTP {}", server_.host(), answer.status);
+  co_return answer.status == 410;
+}
+
 net::Task<void> RegistryTarget::send_all(Value value, Seen& seen, int depth) {
   if (depth > kDepthMax || !seen.insert(value.str()).second) co_return Result<>();
-  KR_CO_CHECK(co_await send_manifest(value.repository, *value.manifest, seen, depth));
-  if (!value.tag) co_return Result<>();
-  KR_CO_TRY(const auto row, co_await content_.manifest(value.repository, *value.manifest));
-  if (!row) co_return fail(Code::kPending, "{} was deleted during replication", value.str());
-  if (row->opaque())
+  KR_CO_TRY(const bool is_late, co_await is_superseded(value));
+  if (is_late) co_return Result<>();
+  KR_CO_TRY(const auto image, co_await content_.parts(value.repository, *value.manifest));
+  if (image.manifests.empty()) {
+    if (!value.tag) co_return Result<>();
+    if (image.blobs.empty()) co_return fail(Code::kPending, "{} was deleted during replication", value.str());
     co_return fail(Code::kUnsupported, "cannot replicate {} to a registry: it references a blob that is not a manifest",
                    value.str());
+  }
+  const bool renews = depth == 0 && !value.tag && value.version && is_kraken();
+  KR_CO_CHECK(co_await send_part(value.repository, image, *value.manifest, renews, seen));
+  for (const auto& part : image.manifests) {
+    KR_CO_TRY(auto attached, co_await content_.attached(value.repository, part.digest));
+    for (Value& one : attached) KR_CO_CHECK(co_await send_all(std::move(one), seen, depth + 1));
+  }
+  if (value.tag) KR_CO_CHECK(co_await send_tag(value, image.manifests.front().row.media_type));
+  co_return Result<>();
+}
+
+net::Task<void> RegistryTarget::send_part(Repository repository, const metadata::ImageParts& image, Digest digest,
+                                          bool renews, Seen& seen) {
+  if (!seen.insert(digest.str()).second) co_return Result<>();
+  const auto find_part = [&](const Digest& of) {
+    return std::ranges::find(image.manifests, of, &metadata::ImageParts::Part::digest);
+  };
+  const metadata::ManifestRow& row = find_part(digest)->row;
+  KR_CO_TRY(const auto names, co_await content_.sha512_names(digest, row.media_type));
+  const auto name_of = [&](const Digest& of) { return names.contains(of) ? names.at(of) : DigestName(of); };
+  KR_CO_TRY(const auto there, co_await look_up(repository, name_of(digest).str()));
+  if (there && !renews) co_return Result<>();
+
+  std::vector<net::Task<void>> blobs;
+  for (const Digest& reference : there ? std::vector<Digest>() : row.references) {
+    if (find_part(reference) != image.manifests.end()) {
+      KR_CO_CHECK(co_await send_part(repository, image, reference, false, seen));
+    } else {
+      blobs.push_back(uploads_.send(repository, reference, name_of(reference)));
+    }
+  }
+  for (const auto& sent : co_await net::parallel(std::move(blobs), kBlobsAtOnce)) KR_CO_CHECK(sent);
+  KR_CO_TRY(auto itself, co_await content_.untagged(repository, digest));
+  if (!itself || itself->is_deleted) co_return fail(Code::kPending, "{} was deleted during replication", digest.str());
+  co_return co_await put(*std::move(itself), row.media_type,
+                         names.contains(digest) ? std::optional(names.at(digest)) : std::nullopt);
+}
+
+net::Task<void> RegistryTarget::send_tag(Value value, std::string media_type) {
   if (!is_kraken()) {
     KR_CO_TRY(const auto there, co_await look_up(value.repository, value.tag->str()));
     if (there == value.manifest) co_return Result<>();
   }
-  co_return co_await put(std::move(value), row->media_type);
+  // Not by the tag's row, which gets its SHA-512 name only after the push that added this task.
+  KR_CO_TRY(const auto names, co_await content_.sha512_names(*value.manifest, media_type));
+  const auto sha512 =
+      is_kraken() && names.contains(*value.manifest) ? std::optional(names.at(*value.manifest)) : std::nullopt;
+  co_return co_await put(std::move(value), std::move(media_type), sha512);
 }
 
-net::Task<void> RegistryTarget::send_manifest(Repository repository, Digest digest, Seen& seen, int depth) {
-  KR_CO_TRY(const auto there, co_await look_up(repository, digest.str()));
-  if (!there) {
-    KR_CO_TRY(auto row, co_await content_.manifest(repository, digest));
-    if (!row || row->opaque()) co_return Result<>();  // whoever sends the tag looks at that
-    KR_CO_CHECK(co_await send_image(repository, digest, *std::move(row), seen, depth));
-  }
-  KR_CO_TRY(auto attached, co_await content_.attached(repository, digest));
-  for (Value& one : attached) KR_CO_CHECK(co_await send_all(std::move(one), seen, depth + 1));
-  co_return Result<>();
-}
-
-net::Task<void> RegistryTarget::send_image(Repository repository, Digest digest, metadata::ManifestRow row, Seen& seen,
-                                           int depth) {
-  std::vector<net::Task<void>> blobs;
-  for (const Digest& reference : row.references) {
-    const bool may_be_child = Manifest::is_index_type(row.media_type);
-    if (may_be_child) {
-      KR_CO_TRY(const auto child, co_await content_.manifest(repository, reference));
-      if (child && !child->opaque()) {
-        Value value{.repository = repository, .tag = {}, .manifest = reference, .version = {}, .subject = {}};
-        KR_CO_CHECK(co_await send_all(std::move(value), seen, depth + 1));
-        continue;
-      }
-      KR_CO_TRY(const auto size, co_await content_.size(reference));
-      if (!size) continue;  // a platform that was left out on purpose
-    }
-    blobs.push_back(uploads_.send(repository, reference));
-  }
-  const auto sent = co_await net::parallel(std::move(blobs), kBlobsAtOnce);
-  for (const auto& one : sent) KR_CO_CHECK(Result<>(one));
-  Value itself{.repository = std::move(repository), .tag = {}, .manifest = digest, .version = {}, .subject = {}};
-  co_return co_await put(std::move(itself), std::move(row.media_type));
-}
-
-net::Task<void> RegistryTarget::put(Value value, std::string media_type) {
+net::Task<void> RegistryTarget::put(Value value, std::string media_type, std::optional<DigestName> sha512) {
   KR_CO_TRY(std::string text, co_await content_.text(*value.manifest));
   auto request = write(http::Method::kPut, value);
+  if (sha512)
+    request.target = manifest_target(value.repository, sha512->str()) + (value.tag ? "?tag=" + value.tag->str() : "");
   request.headers.set("Content-Type", std::move(media_type));
   request.body = std::move(text);
   KR_CO_TRY(auto answer, co_await server_.ask_well(std::move(request), value.repository.str()));
@@ -152,11 +176,26 @@ net::Task<void> RegistryTarget::put(Value value, std::string media_type) {
   co_return Result<>();
 }
 
-net::Task<void> RegistryTarget::remove(Value value) {
-  auto answer = co_await server_.ask_well(write(http::Method::kDelete, value), value.repository.str());
-  if (!answer && answer.error().code == Code::kNotFound) co_return Result<>();
+net::Task<bool> RegistryTarget::try_remove(Value value) {
+  const bool may_be_kept = is_kraken() && !value.tag;
+  auto answer = co_await server_.ask(write(http::Method::kDelete, value), value.repository.str());
+  if (answer && answer->status == 409 && may_be_kept) co_return false;
+  if (answer) answer = co_await backend::accepted(*std::move(answer), server_.host());
+  if (!answer && answer.error().code == Code::kNotFound) co_return true;
   if (!answer) co_return std::unexpected(std::move(answer).error());
   KR_CO_CHECK(co_await answer->read_all(kAnswerBytesMax));
+  if (!may_be_kept) co_return true;
+  KR_CO_TRY(const auto left, co_await look_up(value.repository, value.reference()));
+  co_return !left;
+}
+
+net::Task<void> RegistryTarget::remove(Value value) {
+  KR_CO_TRY(const bool is_gone, co_await try_remove(value));
+  if (is_gone) co_return Result<>();
+  KR_CO_TRY(const bool is_early, co_await content_.has_changes_before(value, remote_.name()));
+  if (is_early) co_return fail(Code::kPending, "the delete waits for other changes to {}", value.repository.str());
+  // Those may have arrived since the first attempt. If it stays now, the remote needs it for content of its own.
+  KR_CO_CHECK(co_await try_remove(std::move(value)));
   co_return Result<>();
 }
 

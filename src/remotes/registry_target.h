@@ -32,11 +32,18 @@ class RegistryTarget final : public Target {
   /// Asks who is there. True: for the first time.
   net::Task<bool> meet();
   net::Task<std::optional<Digest>> look_up(Repository repository, std::string reference);
+  /// Whether the remote has deleted the value since it was pushed.
+  net::Task<bool> is_superseded(Value value);
+  /// The image, its attachments, then its tag.
   net::Task<void> send_all(Value value, Seen& seen, int depth);
-  net::Task<void> send_manifest(Repository repository, Digest digest, Seen& seen, int depth);
-  net::Task<void> send_image(Repository repository, Digest digest, metadata::ManifestRow row, Seen& seen, int depth);
-  net::Task<void> put(Value value, std::string media_type);
+  /// One manifest of `image`, after what it references. `renews`: also if the remote has it.
+  net::Task<void> send_part(Repository repository, const metadata::ImageParts& image, Digest digest, bool renews,
+                            Seen& seen);
+  net::Task<void> send_tag(Value value, std::string media_type);
+  net::Task<void> put(Value value, std::string media_type, std::optional<DigestName> sha512);
   net::Task<void> remove(Value value);
+  /// False: the remote keeps the manifest, for a tag or an index.
+  net::Task<bool> try_remove(Value value);
 
   const Remote& remote_;
   Server& server_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "src/base/log.h"
+#include "src/metadata/client_ask.h"
 #include "src/metadata/replicated.h"
 #include "storage/backend/makers.h"
 
@@ -30,6 +31,7 @@ Replication::Replication(Lane::Options options, const Remotes& remotes, Content 
     auto server = backend::registry_options(remote->settings().server);
     if (!server) {
       log::error("replication.remote_not_used", "remote={} error=\"{}\"", remote->name(), server.error().detail);
+      unusable_.emplace(remote->name(), server.error().detail);
       continue;
     }
     server->actions = "pull,push,delete";
@@ -128,22 +130,23 @@ net::Task<std::optional<Value>> Replication::value_of(const tasks::Due& due, con
   const auto& row = due.task.row;
   Value value{.repository = row.repository, .tag = {}, .manifest = {}, .version = {}, .subject = {}};
   if (row.tag.str().empty()) {
-    value.manifest = row.manifest;
-    KR_CO_TRY(const auto found, co_await content_.manifest(row.repository, row.manifest));
-    value.is_deleted = !found;
-    if (found) value.subject = found->subject;
+    KR_CO_TRY(auto found, co_await content_.untagged(row.repository, row.manifest));
+    if (!found) co_return std::nullopt;
+    value = *std::move(found);
   } else {
     KR_CO_TRY(auto known, co_await metadata::versioned_tag(content_.metadata(), row.repository, row.tag));
     if (!known.version || known.revision != row.tag_revision) co_return std::nullopt;
     value.tag = row.tag;
     value.version = std::move(known.version);
-    value.subject = subject_of(row.tag);
+    value.subject = metadata::subject_of(row.tag.str());
     if (known.row) {
       value.manifest = known.row->digest;
       KR_CO_TRY(const auto found, co_await content_.manifest(row.repository, known.row->digest));
       if (found && !value.subject) value.subject = found->subject;
     }
   }
+  // A task that was added for a push finds whatever happened since.
+  if ((value.is_deleted || !value.manifest) && !remote.settings().deletes) co_return std::nullopt;
   KR_CO_TRY(const bool goes_there, co_await may_go(value, remote));
   if (!goes_there) co_return std::nullopt;
   if (remote.matches(value.repository, value.reference())) value.subject.reset();
@@ -160,8 +163,9 @@ net::Task<bool> Replication::was_replaced(const tasks::Due& due) const {
 
 net::Task<bool> Replication::may_go(Value value, const Remote& remote) const {
   if (remote.matches(value.repository, value.reference())) co_return true;
-  if (!value.subject) co_return false;  // the patterns were changed, or another tag of the same push matched
-  if (remote.matches(value.repository, value.subject->str())) co_return true;
+  if (!value.subject && !value.is_deleted)
+    co_return false;  // the patterns were changed, or another tag of the same push matched
+  if (value.subject && remote.matches(value.repository, value.subject->str())) co_return true;
   std::string after;
   for (int page = 0; page < kTagPagesMax; ++page) {
     KR_CO_TRY(const auto found, co_await content_.metadata().list_tags(value.repository, after, kTagPage));
@@ -171,6 +175,19 @@ net::Task<bool> Replication::may_go(Value value, const Remote& remote) const {
     if (!found.more || found.tags.empty()) break;
     after = found.tags.back().tag.str();
   }
+  if (value.manifest && !value.is_deleted) co_return false;
+  // The tags that took it there may have been deleted too.
+  auto& client = content_.metadata();
+  metadata::state::ListDeletedTags question{.repository = value.repository, .only = {}, .after = {}};
+  for (int page = 0; page < kTagPagesMax; ++page) {
+    KR_CO_TRY(const auto found, co_await metadata::ask(client, client.shards().of(value.repository), question,
+                                                       metadata::Read::kLinearizable));
+    if (std::ranges::any_of(found.tags,
+                            [&](const auto& one) { return remote.matches(value.repository, one.tag.str()); }))
+      co_return true;
+    if (!found.more) break;
+    question.after = found.tags.back().tag.str();
+  }
   co_return false;
 }
 
@@ -179,6 +196,9 @@ net::Task<Replication::Again> Replication::run(tasks::Due due) {
   if (!content_.metadata().keeps_versions()) co_return kVersionLooked;
   Lane* const lane = lane_of(row.target);
   if (lane == nullptr) {
+    if (const auto why = unusable_.find(row.target); why != unusable_.end())
+      co_return fail(Code::kUnavailable, "remote {} could not be set up: {}; fix it and restart the node", row.target,
+                     why->second);
     KR_CO_TRY(const MonotonicTime began, co_await since(due));
     if (now() - began < kUnknownKeep) co_return kUnknownLooked;
     KR_CO_CHECK(co_await finish(due));
@@ -218,7 +238,9 @@ net::Task<Replication::Again> Replication::send(Lane& lane, tasks::Due due, std:
 
 net::Task<Replication::Again> Replication::forget(tasks::Due due) {
   const auto& row = due.task.row;
-  metadata::state::ForgetVersion command{row.repository, row.tag, row.tag_revision};
+  metadata::state::Command command = metadata::state::ForgetVersion{row.repository, row.tag, row.tag_revision};
+  if (row.tag.str().empty())
+    command = metadata::state::ClearTombstone{row.repository, std::nullopt, row.manifest, row.tag_revision};
   KR_CO_CHECK(co_await content_.metadata().propose(std::move(command)));
   KR_CO_CHECK(co_await finish(due));
   co_return std::nullopt;

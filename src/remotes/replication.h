@@ -5,6 +5,7 @@
 // Threads: the executor's loop alone, but for `states`. Lifetime: the executor is stopped before this and the
 // references go.
 
+#include <map>
 #include <memory>
 #include <vector>
 
@@ -18,7 +19,7 @@ namespace kraken::remotes {
 
 class Replication {
  public:
-  /// A remote that cannot be used is logged, and gets nothing.
+  /// A remote that cannot be used is logged, and its tasks stay.
   Replication(Lane::Options options, const Remotes& remotes, Content content, http::Client& client);
   ~Replication();
   Replication(const Replication&) = delete;
@@ -62,6 +63,7 @@ class Replication {
   const Lane::Options options_;
   const Content content_;
   std::vector<std::unique_ptr<Lane>> lanes_;
+  std::map<std::string, std::string> unusable_;  // why, by remote
 };
 
 }  // namespace kraken::remotes

@@ -22,7 +22,7 @@ struct Value {
   Repository repository;
   std::optional<TagName> tag;
   std::optional<Digest> manifest;     // none: the tag is deleted
-  std::optional<TagVersion> version;  // of a tag
+  std::optional<TagVersion> version;  // of a tag; for a manifest, the time of its push or delete if that is known
   bool is_deleted = false;            // of a manifest without a tag
   /// As the remote's patterns do not say that it goes there, it does only if its subject did.
   std::optional<Digest> subject;
@@ -31,9 +31,6 @@ struct Value {
   /// "library/app:v1", "library/app@sha256:..".
   std::string str() const { return repository.str() + (tag ? ":" : "@") + reference(); }
 };
-
-/// What tools that keep signatures under tags call them after: sha256-<hexadecimal digits>, and maybe more.
-std::optional<Digest> subject_of(const TagName& tag);
 
 class Target {
  public:

@@ -15,7 +15,7 @@ constexpr std::size_t kSentMax = 10'000;
 constexpr std::size_t kBrokenMax = 1000;
 constexpr std::size_t kAnswerBytesMax = 64 << 10;
 
-std::string blob_target(const Repository& repository, const Digest& digest) {
+std::string blob_target(const Repository& repository, const DigestName& digest) {
   return fmt::format("/v2/{}/blobs/{}", repository.str(), digest.str());
 }
 
@@ -31,7 +31,7 @@ std::uint64_t bytes_in(std::string_view range) {
 
 }  // namespace
 
-net::Task<void> Uploads::send(Repository repository, Digest digest) {
+net::Task<void> Uploads::send(Repository repository, Digest digest, DigestName name) {
   while (busy_.contains(digest)) KR_CO_CHECK(co_await net::sleep_for(kAfterBreak));
   struct Busy {
     std::set<Digest>& all;
@@ -40,18 +40,18 @@ net::Task<void> Uploads::send(Repository repository, Digest digest) {
   } const busy{busy_, digest};
   busy_.insert(digest);
   auto there =
-      co_await server_.ask_well(request_of(http::Method::kHead, blob_target(repository, digest)), repository.str());
+      co_await server_.ask_well(request_of(http::Method::kHead, blob_target(repository, name)), repository.str());
   if (!there && there.error().code != Code::kNotFound) co_return std::unexpected(std::move(there).error());
-  if (!there) KR_CO_CHECK(co_await send_missing(repository, digest));
+  if (!there) KR_CO_CHECK(co_await send_missing(repository, digest, name));
   if (sent_.size() >= kSentMax) sent_.clear();
   sent_.insert_or_assign(digest, std::move(repository));
   co_return Result<>();
 }
 
-net::Task<void> Uploads::send_missing(Repository repository, Digest digest) {
+net::Task<void> Uploads::send_missing(Repository repository, Digest digest, DigestName name) {
   KR_CO_TRY(const auto size, co_await content_.size(digest));
   if (!size) co_return fail(Code::kPending, "this cluster does not have {}", digest.str());
-  KR_CO_TRY(auto session, co_await begin(repository, digest));
+  KR_CO_TRY(auto session, co_await begin(repository, digest, name));
   if (!session) co_return Result<>();
   auto sent = co_await send_rest(repository.str(), *session, digest, *size);
   if (!sent) {
@@ -60,7 +60,7 @@ net::Task<void> Uploads::send_missing(Repository repository, Digest digest) {
     co_return sent;
   }
   const char joint = session->target.contains('?') ? '&' : '?';
-  auto ending = request_of(http::Method::kPut, fmt::format("{}{}digest={}", session->target, joint, digest.str()));
+  auto ending = request_of(http::Method::kPut, fmt::format("{}{}digest={}", session->target, joint, name.str()));
   ending.timeout = std::chrono::minutes(15);  // some hash the whole of it only now
   KR_CO_TRY(auto ended, co_await server_.ask_well(std::move(ending), repository.str()));
   KR_CO_CHECK(co_await ended.read_all(kAnswerBytesMax));
@@ -85,7 +85,7 @@ net::Task<void> Uploads::send_rest(std::string repository, Session& session, Dig
   co_return Result<>();
 }
 
-net::Task<std::optional<Uploads::Session>> Uploads::begin(Repository repository, Digest digest) {
+net::Task<std::optional<Uploads::Session>> Uploads::begin(Repository repository, Digest digest, DigestName name) {
   if (const auto broken = broken_.find({repository, digest}); broken != broken_.end()) {
     Session session = std::move(broken->second);
     broken_.erase(broken);
@@ -99,12 +99,14 @@ net::Task<std::optional<Uploads::Session>> Uploads::begin(Repository repository,
   const std::string target = fmt::format("/v2/{}/blobs/uploads/", repository.str());
   Result<http::ClientResponse> begun = fail(Code::kDenied, "no repository to mount the blob from");
   if (const auto other = sent_.find(digest); other != sent_.end() && other->second != repository) {
-    const std::string from = fmt::format("?mount={}&from={}", digest.str(), http::query_escape(other->second.str()));
+    const std::string from = fmt::format("?mount={}&from={}", name.str(), http::query_escape(other->second.str()));
     begun = co_await server_.ask_well(request_of(http::Method::kPost, target + from), repository.str());
   }
   // The login may not read that other repository.
   if (!begun && begun.error().code == Code::kDenied)
-    begun = co_await server_.ask_well(request_of(http::Method::kPost, target), repository.str());
+    begun = co_await server_.ask_well(
+        request_of(http::Method::kPost, name.is_sha512() ? target + "?digest-algorithm=sha512" : target),
+        repository.str());
   if (!begun) co_return std::unexpected(std::move(begun).error());
   KR_CO_CHECK(co_await begun->read_all(kAnswerBytesMax));
   if (begun->status == 201) co_return std::nullopt;

@@ -18,8 +18,8 @@ class Uploads {
       : server_(server), content_(content), bytes_(bytes) {}
 
   /// Of several that send one blob at the same time, the others wait, and find it there. kPending: this cluster does
-  /// not have it now.
-  net::Task<void> send(Repository repository, Digest digest);
+  /// not have it now. `name` is what the manifest calls it.
+  net::Task<void> send(Repository repository, Digest digest, DigestName name);
 
  private:
   struct Session {
@@ -27,9 +27,9 @@ class Uploads {
     std::uint64_t offset = 0;  // bytes that are there
   };
   using Upload = std::pair<Repository, Digest>;
-  net::Task<void> send_missing(Repository repository, Digest digest);
+  net::Task<void> send_missing(Repository repository, Digest digest, DigestName name);
   /// nullopt: it was mounted, and nothing is left to do.
-  net::Task<std::optional<Session>> begin(Repository repository, Digest digest);
+  net::Task<std::optional<Session>> begin(Repository repository, Digest digest, DigestName name);
   /// All that follows `session`.
   net::Task<void> send_rest(std::string repository, Session& session, Digest digest, std::uint64_t size);
   net::Task<void> send_chunk(std::string repository, Session& session, Digest digest, std::uint64_t bytes);

@@ -4,6 +4,7 @@
 
 #include "src/base/log.h"
 #include "src/metadata/client_ask.h"
+#include "src/metadata/image.h"
 #include "src/net/parallel.h"
 #include "src/tasks/write_back.h"
 #include "storage/backend/backends.h"
@@ -87,8 +88,13 @@ net::Task<void> BackendRepair::compare_tag(Repository repository, metadata::stat
   const backend::Place* const place = backends_.for_tag(repository, tag.tag);
   const backend::Place* const blobs = backends_.for_blobs(repository.str());
   const bool is_written = (place != nullptr && place->is_written) || (blobs != nullptr && blobs->is_written);
-  if (!is_written) co_return Result<>();
+  if (!is_written || tag.row.provenance.is_cached()) co_return Result<>();
   note([](Status& status) { ++status.tags; });
+  // The backend may have a newer value, which must not be overwritten.
+  if (tag.row.provenance.is_imported() && place != nullptr) {
+    const auto named = co_await place->tag(repository, tag.tag);
+    if (named && *named != tag.row.digest) co_return Result<>();
+  }
   KR_CO_TRY(bool is_missing, co_await is_unrecorded(repository, tag.row.digest));
   if (!is_missing && place != nullptr && place->is_written) {
     const auto named = co_await place->tag(repository, tag.tag);
@@ -106,8 +112,38 @@ net::Task<void> BackendRepair::compare_tag(Repository repository, metadata::stat
 net::Task<bool> BackendRepair::is_unrecorded(Repository repository, Digest manifest) {
   const backend::Place* const blobs = backends_.for_blobs(repository.str());
   if (blobs == nullptr || !blobs->is_written) co_return false;
-  KR_CO_TRY(const auto found, co_await metadata_.get_blob(manifest));
-  co_return found.readable() && !std::ranges::binary_search(found.row->backends, blobs->name);
+  KR_CO_TRY(auto parts, co_await metadata::parts_of(metadata_, repository, manifest));
+  for (const auto& [digest, row] : parts.manifests) {
+    if (row.provenance.is_cached()) co_return false;
+    parts.blobs.push_back(digest);
+    // Version 2 wrote no referrer entries or aliases, and no links for an image whose tag had moved.
+    if (!row.provenance.is_recorded() && metadata_.local_change().is_recorded()) {
+      KR_CO_TRY(const bool is_linked, co_await has_links(*blobs, repository, {digest, row}));
+      if (!is_linked) co_return true;
+    }
+  }
+  for (const Digest& digest : parts.blobs) {
+    KR_CO_TRY(const auto found, co_await metadata_.get_blob(digest));
+    if (found.readable() && !std::ranges::binary_search(found.row->backends, blobs->name)) co_return true;
+  }
+  co_return false;
+}
+
+net::Task<bool> BackendRepair::has_links(const backend::Place& place, Repository repository,
+                                         metadata::ImageParts::Part manifest) {
+  const auto& [digest, row] = manifest;
+  std::vector<std::string> keys;
+  if (!place.has_shadow) keys.push_back(place.layout.manifest_link(repository, digest));
+  if (row.subject) keys.push_back(place.layout.referrers(repository, *row.subject) + digest.hex());
+  auto text = co_await read_(repository, digest);
+  if (!text) co_return false;  // its write-back task reports why
+  KR_CO_TRY(const auto names, co_await metadata::sha512_names(metadata_, *std::move(text), row.media_type));
+  for (const auto& [content, name] : names) keys.push_back(place.layout.alias(name));
+  for (const std::string& key : keys) {
+    KR_CO_TRY(const bool exists, co_await place.has(key));
+    if (!exists) co_return false;
+  }
+  co_return true;
 }
 
 net::Task<void> BackendRepair::add_task(Repository repository, std::optional<metadata::state::NamedTag> tag,

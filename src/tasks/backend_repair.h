@@ -11,12 +11,15 @@
 #include <string>
 
 #include "src/metadata/client.h"
+#include "src/metadata/image.h"
+#include "src/metadata/manifest_push.h"
 #include "src/net/loop.h"
 #include "src/net/scope.h"
 
 namespace kraken::backend {
 class Backends;
-}
+struct Place;
+}  // namespace kraken::backend
 
 namespace kraken::tasks {
 
@@ -31,8 +34,9 @@ class BackendRepair {
     std::string error;               // with which the last run ended; empty: it came through
   };
 
-  BackendRepair(metadata::Client& metadata, const backend::Backends& backends, net::Loop& loop)
-      : metadata_(metadata), backends_(backends), scope_(loop.executor()) {}
+  BackendRepair(metadata::Client& metadata, const backend::Backends& backends, metadata::ManifestReader read,
+                net::Loop& loop)
+      : metadata_(metadata), backends_(backends), read_(std::move(read)), scope_(loop.executor()) {}
 
   /// kConflict: one runs. `dry_run`: nothing is changed.
   Result<> start(bool dry_run);
@@ -52,6 +56,7 @@ class BackendRepair {
   net::Task<void> compare_untagged(bool dry_run);
   /// Whether a backend should have the manifest, and its record names none.
   net::Task<bool> is_unrecorded(Repository repository, Digest manifest);
+  net::Task<bool> has_links(const backend::Place& place, Repository repository, metadata::ImageParts::Part manifest);
   net::Task<void> add_task(Repository repository, std::optional<metadata::state::NamedTag> tag, Digest manifest);
   net::Task<void> compare_tag(Repository repository, metadata::state::NamedTag tag, bool dry_run);
   template <class Change>
@@ -62,6 +67,7 @@ class BackendRepair {
 
   metadata::Client& metadata_;
   const backend::Backends& backends_;
+  const metadata::ManifestReader read_;
   mutable std::mutex mutex_;
   Status status_;
   net::Scope scope_;  // last

@@ -6,7 +6,6 @@
 namespace kraken::tasks {
 
 void Backlog::add(metadata::ShardId shard, Place from) {
-  if (shards_.empty()) behind_since_ = system_clock().monotonic();
   shards_.try_emplace(shard, Waiting{.after = from}).first->second.is_added = true;
   added_.notify();
 }
@@ -23,6 +22,7 @@ std::optional<metadata::ShardId> Backlog::next_shard() const {
 }
 
 net::Task<void> Backlog::run() {
+  Throttle throttle(work_.push_load);
   for (;;) {
     const std::uint64_t seen = added_.version();
     const auto shard = next_shard();
@@ -32,15 +32,13 @@ net::Task<void> Backlog::run() {
       continue;
     }
     last_ = *shard;
-    const bool gives_way = clients_push(work_.pushed_at);
-    const Duration behind = system_clock().monotonic() - behind_since_;
-    const std::uint32_t limit = gives_way ? short_step(behind, work_.page_max) : work_.page_max;
-    KR_CO_TRY(const bool has_more, co_await run_page(*shard, limit));
-    KR_CO_CHECK(co_await (gives_way && has_more ? net::sleep_for(kRestForPushes) : net::yield()));
+    KR_CO_CHECK(co_await run_page(*shard, throttle.begin(work_.page_max)));
+    const Duration pause = throttle.end();
+    KR_CO_CHECK(co_await (pause > Duration::zero() ? net::sleep_for(pause) : net::yield()));
   }
 }
 
-net::Task<bool> Backlog::run_page(metadata::ShardId shard, std::uint32_t limit) {
+net::Task<void> Backlog::run_page(metadata::ShardId shard, std::uint32_t limit) {
   shards_.at(shard).is_added = false;
   // Of all kinds: a read that passes over the others has no bound.
   metadata::state::ListTasks query{.runnable = true, .kind = {}, .after = shards_.at(shard).after, .limit = limit};
@@ -56,7 +54,7 @@ net::Task<bool> Backlog::run_page(metadata::ShardId shard, std::uint32_t limit) 
   if (!done && done.error().code == Code::kCancelled) co_return std::unexpected(done.error());
 
   const auto found = shards_.find(shard);
-  if (found == shards_.end()) co_return false;
+  if (found == shards_.end()) co_return Result<>();
   Waiting& waiting = found->second;
   waiting.after = query.after;
   if (!done) {
@@ -64,13 +62,13 @@ net::Task<bool> Backlog::run_page(metadata::ShardId shard, std::uint32_t limit) 
     waiting.not_before = system_clock().monotonic() + work_.retry_after;
     log::debug("tasks.again", "shard={} kind={} error={}", shard.value(), name(work_.kind), done.error().to_string());
   }
-  if (listed && listed->more) co_return true;
+  if (listed && listed->more) co_return Result<>();
   if (std::exchange(waiting.has_failed, false)) {
     waiting.after.reset();
   } else if (!waiting.is_added) {
     shards_.erase(found);
   }
-  co_return false;
+  co_return Result<>();
 }
 
 }  // namespace kraken::tasks

@@ -2,7 +2,7 @@
 // The due tasks of one kind of which a delete may leave a million. They run a page at a time, shard after shard: the
 // entries of a page share their syncs and messages, and each page is read from where the last one ended.
 //
-// While clients push, pages are short and far apart (giving_way.h).
+// They yield to pushes (throttle.h).
 //
 // Threads: one loop. Lifetime: `run` has ended before this and the client go.
 
@@ -13,7 +13,7 @@
 
 #include "src/metadata/client.h"
 #include "src/net/event.h"
-#include "src/tasks/giving_way.h"
+#include "src/tasks/throttle.h"
 
 namespace kraken::tasks {
 
@@ -26,7 +26,7 @@ class Backlog {
     std::uint32_t page_max = 0;
     /// Ends or moves each of the tasks. After an error those that are left come again, behind all others of the shard.
     std::function<net::Task<void>(metadata::ShardId, Page)> run;
-    PushedAt pushed_at;
+    PushLoad push_load;
     Duration retry_after{};
   };
 
@@ -48,14 +48,12 @@ class Backlog {
   };
   /// The next one after `last_` that may have its turn.
   std::optional<metadata::ShardId> next_shard() const;
-  /// Whether the shard has more behind this page.
-  net::Task<bool> run_page(metadata::ShardId shard, std::uint32_t limit);
+  net::Task<void> run_page(metadata::ShardId shard, std::uint32_t limit);
 
   const Work work_;
   metadata::Client& metadata_;
   std::map<metadata::ShardId, Waiting> shards_;
   metadata::ShardId last_;
-  MonotonicTime behind_since_{};  // when `shards_` was last empty
   net::Event added_;
 };
 

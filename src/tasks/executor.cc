@@ -15,6 +15,7 @@
 #include "src/net/parallel.h"
 #include "src/net/scope.h"
 #include "src/tasks/backlog.h"
+#include "src/tasks/failure_board.h"
 
 namespace kraken::tasks {
 
@@ -29,6 +30,7 @@ constexpr Duration kRestForPage = std::chrono::milliseconds(50);
 constexpr std::size_t kWaitingFew = 16;  // of a shard: then each is run again when it said, not at the next look at all shards
 constexpr Duration kCollectLater = std::chrono::hours(6);
 constexpr std::uint32_t kEntriesAtOnce = 512;  // of a page of a backlog
+constexpr std::uint32_t kFailuresReported = 5;  // in a row, before `status` shows a task
 constexpr int kPagesMax = 100;  // of one look; what lies behind comes when these have gone
 
 metrics::Counter& ended(TaskKind kind, bool well) {
@@ -96,7 +98,7 @@ struct Executor::Impl : std::enable_shared_from_this<Impl> {
     Backlog::Work work{.kind = kind,
                        .page_max = page_max,
                        .run = [this, run](ShardId shard, Backlog::Page page) { return run_page(run, shard, std::move(page)); },
-                       .pushed_at = [this] { return blobs.pushed_at(); },
+                       .push_load = [this] { return blobs.push_load(); },
                        .retry_after = options.backoff_min};
     backlogs.try_emplace(kind, std::move(work), metadata);
     for (const bool well : {false, true}) ended(kind, well);  // served from the start
@@ -132,11 +134,13 @@ struct Executor::Impl : std::enable_shared_from_this<Impl> {
   blobs::Service& blobs;
   net::Loop& loop;
   net::Event event;
+  FailureBoard board;
   std::size_t running_all_max = options.running_max;  // tasks at a time, of all kinds
   std::map<TaskKind, Kind> kinds;  // their numbers of running tasks on the loop alone
   // On the loop alone:
   std::map<ShardId, Led> led;
   std::map<TaskKind, Backlog> backlogs;
+  std::map<std::string, std::uint32_t> page_failures;  // in a row, by kind and shard
   std::set<Id> running;
   std::map<Id, Deferred> deferred;
   std::map<std::string, Probe> probes;
@@ -315,6 +319,7 @@ net::Task<void> Executor::Impl::run_task(ShardId shard, Task task) {
   auto self = shared_from_this();
   const Id id{shard, task.key.id()};
   const TaskKind kind = task.row.kind;
+  const std::string subject = kind < TaskKind::kRemoveRefs ? task.row.digest.str() : task.row.repository.str();
   const auto leads = led.find(shard);
   const MonotonicTime led_since = leads == led.end() ? now() : leads->second.since;
   auto done = co_await kinds.at(kind).run({.shard = shard, .task = std::move(task), .led_since = led_since});
@@ -330,6 +335,12 @@ net::Task<void> Executor::Impl::run_task(ShardId shard, Task task) {
     if (const auto waits = deferred.find(id); waits == deferred.end() || waits->second.until <= now()) defer(id, Duration::zero());
     log::debug("tasks.again", "shard={} task={} kind={} error={}", shard.value(), id.second, metadata::state::name(kind),
                done.error().to_string());
+  }
+  const std::string key = fmt::format("{}/{}", shard.value(), id.second);
+  if (done) {
+    board.resolve(key);
+  } else if (const auto waits = deferred.find(id); waits != deferred.end() && waits->second.failures >= kFailuresReported) {
+    board.report(key, fmt::format("task {} for {} keeps failing: {}", metadata::state::name(kind), subject, done.error().detail), 2 * options.backoff_max);
   }
   if (const auto found = led.find(shard); found != led.end()) {
     const auto waits = deferred.find(id);
@@ -350,6 +361,13 @@ net::Task<void> Executor::Impl::run_page(RunPage run, ShardId shard, Backlog::Pa
   const auto count = static_cast<double>(page.size());
   auto done = co_await (this->*run)(shard, std::move(page));
   ended(kind, done.has_value()).add(count);
+  const std::string key = fmt::format("{} tasks of shard {}", metadata::state::name(kind), shard.value());
+  if (done) {
+    page_failures.erase(key);
+    board.resolve(key);
+  } else if (++page_failures[key] >= kFailuresReported) {
+    board.report(key, fmt::format("{} keep failing: {}", key, done.error().detail), options.backoff_max);
+  }
   look_soon(shard);  // it finds out when those that moved are due
   co_return done;
 }
@@ -458,5 +476,7 @@ void Executor::leadership(ShardId shard, bool leads) {
 void Executor::wake(ShardId shard) {
   impl_->loop.post([impl = impl_, shard] { impl->look_soon(shard); });
 }
+
+std::vector<std::string> Executor::failures() const { return impl_->board.messages(); }
 
 }  // namespace kraken::tasks

@@ -70,6 +70,8 @@ class Executor {
   void leadership(metadata::ShardId shard, bool leads);
   /// The shard may have a task that is due (state::Observer::tasks_added).
   void wake(metadata::ShardId shard);
+  /// Some tasks that have failed repeatedly, each with its reason. Any thread.
+  std::vector<std::string> failures() const;
 
  private:
   struct Impl;

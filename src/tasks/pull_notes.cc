@@ -29,8 +29,8 @@ metrics::Counter& count_of(const std::string& result) {
                           {{"result", result}});
 }
 
-std::uint64_t name_of(const Repository& repository, const TagName& tag) {
-  const Digest hash = Digest::of(repository.str() + ":" + tag.str());
+std::uint64_t name_of(const Repository& repository, const std::string& reference) {
+  const Digest hash = Digest::of(repository.str() + ":" + reference);
   std::uint64_t name = 0;
   std::memcpy(&name, hash.raw().data(), sizeof name);
   return name;
@@ -46,13 +46,48 @@ PullNotes::PullNotes(Options options, metadata::Client& metadata, net::Loop& loo
       scope_(loop.executor()) {}
 
 void PullNotes::add(const Repository& repository, const TagName& tag) {
-  const std::uint64_t name = name_of(repository, tag);
+  const std::uint64_t name = name_of(repository, tag.str());
   const std::scoped_lock lock(mutex_);
   if (known_.contains(name) || !metadata_.notes_pulls()) return;
   if (unwritten_ >= options_.waiting_max) return dropped_.add();
   known_.insert(name);
   waiting_[metadata_.shards().of(repository)].push_back({repository, tag});
   ++unwritten_;
+}
+
+void PullNotes::add(const Repository& repository, const Digest& manifest) {
+  const std::uint64_t name = name_of(repository, manifest.str());
+  const std::scoped_lock lock(mutex_);
+  if (known_.contains(name) || !metadata_.notes_pulls()) return;
+  if (manifests_.size() >= options_.waiting_max) return dropped_.add();
+  known_.insert(name);
+  manifests_.push_back({repository, manifest});
+}
+
+bool PullNotes::has_unwritten() const {
+  const std::scoped_lock lock(mutex_);
+  return !waiting_.empty() || !manifests_.empty();
+}
+
+net::Task<void> PullNotes::resolve_manifests() {
+  for (std::size_t done = 0; done < options_.waiting_max; ++done) {
+    metadata::state::NamedManifest next;
+    {
+      const std::scoped_lock lock(mutex_);
+      if (manifests_.empty()) break;
+      next = std::move(manifests_.front());
+      manifests_.pop_front();
+    }
+    const auto names = co_await metadata_.get_names(next.repository, next.manifest);
+    if (!names) {
+      const std::scoped_lock lock(mutex_);
+      manifests_.push_back(std::move(next));
+      co_return std::unexpected(names.error());
+    }
+    for (const TagName& tag : names->tags) add(next.repository, tag);
+    for (const Digest& index : names->indexes) add(next.repository, index);
+  }
+  co_return Result<>{};
 }
 
 net::Task<void> PullNotes::run() {
@@ -71,7 +106,7 @@ net::Task<void> PullNotes::run() {
       new_day += options_.day;
       forget_written(0);
     }
-    if (shards().empty()) continue;
+    if (!has_unwritten()) continue;
     wait = options_.write_interval;
     const auto written = co_await write();
     if (!written && written.error().code == Code::kCancelled) co_return written;
@@ -84,12 +119,13 @@ net::Task<void> PullNotes::run() {
 
 void PullNotes::stop() {
   scope_.stop_and_wait();
-  if (shards().empty()) return;
+  if (!has_unwritten()) return;
   const auto written = net::block_on(scope_.executor(), net::with_deadline(options_.last_write, write()));
   if (!written) log::warn("pull_notes.lost", "error=\"{}\"", written.error().to_string());
 }
 
 net::Task<void> PullNotes::write() {
+  const auto resolved = co_await resolve_manifests();
   for (const ShardId shard : shards()) {
     for (auto tags = take(shard); !tags.empty(); tags = take(shard)) {
       const std::size_t count = tags.size();
@@ -103,7 +139,7 @@ net::Task<void> PullNotes::write() {
       unwritten_ -= count;
     }
   }
-  co_return Result<>{};
+  co_return resolved;
 }
 
 std::vector<ShardId> PullNotes::shards() const {

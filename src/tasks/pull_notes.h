@@ -7,6 +7,7 @@
 
 #include <boost/unordered/unordered_flat_set.hpp>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <mutex>
 #include <vector>
@@ -39,11 +40,16 @@ class PullNotes {
 
   /// The tag was pulled. Neither waits nor fails.
   void add(const Repository& repository, const TagName& tag);
+  /// The manifest was pulled by digest. That counts for its tags, and those of the indexes that list it.
+  void add(const Repository& repository, const Digest& manifest);
   /// Writes all that waits; what cannot be written goes on waiting.
   net::Task<void> write();
 
  private:
   net::Task<void> run();
+  /// Turns the waiting manifests into waiting tags.
+  net::Task<void> resolve_manifests();
+  bool has_unwritten() const;
   /// Those that have tags to write. The one that failed last comes last, so that it holds up no other.
   std::vector<metadata::ShardId> shards() const;
   std::vector<metadata::state::PulledTag> take(metadata::ShardId shard);
@@ -58,6 +64,7 @@ class PullNotes {
   boost::unordered_flat_set<std::uint64_t>
       known_;  // by mutex_: tags that wait or are written, by 64 bits of their hash
   std::map<metadata::ShardId, std::vector<metadata::state::PulledTag>> waiting_;  // by mutex_
+  std::deque<metadata::state::NamedManifest> manifests_;                          // by mutex_
   std::size_t unwritten_ = 0;                                                     // by mutex_: with those on their way
   metadata::ShardId failed_{};                                                    // by mutex_: the last that did
   net::Scope scope_;                                                              // last

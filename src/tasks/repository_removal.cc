@@ -3,6 +3,8 @@
 #include <iterator>
 #include <set>
 
+#include "src/metadata/catalog.h"
+#include "src/metadata/image.h"
 #include "src/net/parallel.h"
 #include "src/tasks/untagged.h"
 
@@ -16,7 +18,6 @@ constexpr std::uint32_t kPage = 500;
 // Entries that share their syncs. Far fewer than the collection has under way: each causes six of its entries, and on
 // busy nodes a removal that outruns it leaves a million tasks, and gives no room back meanwhile.
 constexpr int kAtOnce = 32;
-constexpr int kAtOnceUnderPushes = 8;  // more than a backlog takes: somebody waits for the answer
 constexpr Duration kWorkMax = std::chrono::seconds(30);
 
 /// A page of the repository's manifests that nothing names; `after` moves on, and none is left when it is empty.
@@ -32,10 +33,10 @@ net::Task<std::vector<UntaggedManifest>> next_untagged(metadata::Client& metadat
 /// One look at all of it. `left` counts anew.
 class Pass {
  public:
-  Pass(metadata::Client& metadata, const PushedAt& pushed_at, Repository repository, Duration began,
+  Pass(metadata::Client& metadata, const PushLoad& push_load, Repository repository, Duration began,
        MonotonicTime until, Removal& removal)
       : metadata_(metadata),
-        pushed_at_(pushed_at),
+        throttle_(push_load),
         repository_(std::move(repository)),
         began_(began),
         removal_(removal),
@@ -54,8 +55,15 @@ class Pass {
     for (std::string after;;) {
       KR_CO_TRY(const auto page, co_await metadata_.list_tags(repository_, after, kPage));
       std::set<Digest> manifests;
-      for (const auto& tag : page.tags)
-        if (tag.row.time <= began_) manifests.insert(tag.row.digest);
+      for (const auto& tag : page.tags) {
+        if (tag.row.time > began_ && !tag.row.provenance.is_imported()) continue;
+        // A signature goes in the pass after its image, or stays with it.
+        if (const auto subject = metadata::subject_of(tag.tag.str())) {
+          KR_CO_TRY(const auto image, co_await metadata_.get_manifest(repository_, *subject));
+          if (image.row) continue;
+        }
+        manifests.insert(tag.row.digest);
+      }
       std::vector<net::Task<void>> deletes;
       for (const Digest& manifest : manifests) deletes.push_back(remove(manifest));
       KR_CO_CHECK(co_await in_steps(std::move(deletes)));
@@ -67,13 +75,10 @@ class Pass {
   /// Until the time is over or one fails: without a quorum each of the others would wait for its own deadline.
   net::Task<void> in_steps(std::vector<net::Task<void>> deletes) {
     for (auto next = deletes.begin(); next != deletes.end() && !is_over();) {
-      const bool gives_way = clients_push(pushed_at_);
-      const auto end = std::ranges::next(next, gives_way ? kAtOnceUnderPushes : kAtOnce, deletes.end());
+      const auto end = std::ranges::next(next, throttle_.begin(kAtOnce), deletes.end());
       std::vector some(std::make_move_iterator(std::exchange(next, end)), std::make_move_iterator(end));
-      const std::uint64_t before = removal_.manifests;
       for (const auto& done : co_await net::parallel(std::move(some), kAtOnce)) KR_CO_CHECK(done);
-      // Each call passes what is protected again, and has to get beyond it in time.
-      if (gives_way && removal_.manifests > before) KR_CO_CHECK(co_await net::sleep_for(kRestForPushes));
+      if (const Duration pause = throttle_.end(); pause > Duration::zero()) KR_CO_CHECK(co_await net::sleep_for(pause));
     }
     co_return Result<>{};
   }
@@ -116,7 +121,7 @@ class Pass {
   }
 
   metadata::Client& metadata_;
-  const PushedAt& pushed_at_;
+  Throttle throttle_;
   const Repository repository_;
   const Duration began_;
   Removal& removal_;
@@ -126,9 +131,11 @@ class Pass {
 }  // namespace
 
 net::Task<RepositoryContent> content_of(metadata::Client& metadata, Repository repository) {
+  const auto imported = co_await metadata::import_repository(metadata, repository);
   RepositoryContent content;
   for (std::string after;;) {
     KR_CO_TRY(const auto page, co_await metadata.list_tags(repository, after, kPage));
+    if (!page.repository_known && !imported) co_return fail(Code::kUnavailable, "{}", imported.error().detail);
     if (!page.repository_known) co_return fail(Code::kNotFound, "repository {} not found", repository.str());
     content.tags += page.tags.size();
     if (!page.more || page.tags.empty()) break;
@@ -142,16 +149,21 @@ net::Task<RepositoryContent> content_of(metadata::Client& metadata, Repository r
   co_return content;
 }
 
-net::Task<Removal> remove_repository(metadata::Client& metadata, PushedAt pushed_at, Repository repository) {
+net::Task<Removal> remove_repository(metadata::Client& metadata, PushLoad push_load, Repository repository) {
   Removal removal;
+  const auto imported = co_await metadata::import_repository(metadata, repository);
+  removal.more = !imported && imported.error().code == Code::kPending;
   KR_CO_TRY(const Duration began, co_await metadata.tick(metadata.shards().of(repository)));
   // What an index lists, and what is attached to an image, is free once that has gone.
   const MonotonicTime until = system_clock().monotonic() + kWorkMax;
   for (std::uint64_t before = UINT64_MAX; before != removal.manifests && !removal.more;) {
     before = removal.manifests;
-    Pass pass(metadata, pushed_at, repository, began, until, removal);
+    Pass pass(metadata, push_load, repository, began, until, removal);
     KR_CO_CHECK(co_await pass.run());
   }
+  if (!imported && !removal.more)
+    co_return fail(Code::kUnavailable, "the backend may have more images; run this again later: {}",
+                   imported.error().detail);
   co_return removal;
 }
 

@@ -6,7 +6,7 @@
 #include <cstdint>
 
 #include "src/metadata/client.h"
-#include "src/tasks/giving_way.h"
+#include "src/tasks/throttle.h"
 
 namespace kraken::tasks {
 
@@ -24,6 +24,6 @@ struct Removal {
   bool more = false;       // the time was over first: call it again
 };
 /// Works for half a minute at most, in steps that give way to pushes.
-net::Task<Removal> remove_repository(metadata::Client& metadata, PushedAt pushed_at, Repository repository);
+net::Task<Removal> remove_repository(metadata::Client& metadata, PushLoad push_load, Repository repository);
 
 }  // namespace kraken::tasks

@@ -4,7 +4,9 @@
 
 #include "src/base/log.h"
 #include "src/base/metrics.h"
+#include "src/metadata/catalog.h"
 #include "src/metadata/client_ask.h"
+#include "src/metadata/image.h"
 #include "src/tasks/pull_notes.h"
 #include "src/tasks/untagged.h"
 
@@ -24,22 +26,28 @@ metrics::Counter& removed(const std::string& what) {
                           {{"what", what}});
 }
 
-/// All whose names begin so.
-net::Task<std::vector<NamedTag>> tags_of(metadata::Client& metadata, Repository repository, std::string prefix) {
-  std::vector<NamedTag> found;
-  // Behind whatever is before the first of them.
-  std::string after = prefix.substr(0, prefix.empty() ? 0 : prefix.size() - 1);
-  for (;;) {
-    KR_CO_TRY(auto page, co_await metadata.list_tags(repository, after, kPage));
-    for (NamedTag& tag : page.tags) {
-      after = tag.tag.str();
-      if (after.starts_with(prefix))
-        found.push_back(std::move(tag));
-      else if (after > prefix)
-        co_return found;
+/// Gives tags from before version 3 a push time to be ordered by: that of their version, or else of their arrival.
+/// Local pushes keep the order of the log, whatever the nodes' clocks said.
+net::Task<void> date_tags(metadata::Client& metadata, Repository repository, Now now, std::vector<NamedTag>& tags) {
+  const std::string cluster = metadata.here().cluster;
+  std::ranges::sort(tags, std::greater(), [](const NamedTag& tag) { return tag.row.revision; });
+  std::uint64_t next_local_ms = UINT64_MAX;
+  for (auto& [tag, row] : tags) {
+    if (row.provenance.origin != metadata::Origin::kPushed) continue;
+    std::uint64_t& time_ms = row.provenance.time_ms;
+    if (time_ms == 0) {
+      const metadata::state::GetTagVersion question{repository, tag};
+      KR_CO_TRY(const auto found,
+                co_await metadata::ask(metadata, metadata.shards().of(repository), question, Read::kLinearizable));
+      if (found.version && found.version->revision == row.revision && found.version->version.push.cluster != cluster) {
+        time_ms = found.version->version.push.time_ms;
+        continue;
+      }
+      time_ms = now.unix_ms - static_cast<std::uint64_t>((now.shard - row.time) / std::chrono::milliseconds(1));
     }
-    if (!page.more || page.tags.empty()) co_return found;
+    time_ms = next_local_ms = std::min(time_ms, next_local_ms);
   }
+  co_return Result<>();
 }
 
 }  // namespace
@@ -99,7 +107,8 @@ net::Task<void> Retention::look_at(ShardId shard) {
 net::Task<RetentionPlan> Retention::plan(ShardId shard) const {
   RetentionPlan plan;
   // A quiet shard's time stands still.
-  KR_CO_TRY(const Duration now, co_await metadata_.tick(shard));
+  KR_CO_TRY(const Duration time, co_await metadata_.tick(shard));
+  const Now now{.shard = time, .unix_ms = metadata_.here().time_ms};
   KR_CO_CHECK(co_await plan_untagged(shard, now, plan));
   Duration noted_for{};
   if (rules_.looks_at_pulls()) {
@@ -107,8 +116,11 @@ net::Task<RetentionPlan> Retention::plan(ShardId shard) const {
   }
   for (metadata::state::ListRepositories question{.after = {}, .limit = kPage};;) {
     KR_CO_TRY(const auto page, co_await metadata::ask(metadata_, shard, question, Read::kLinearizable));
-    for (const Repository& repository : page.repositories)
+    for (const Repository& repository : page.repositories) {
       if (rules_.looks_at_tags(repository)) KR_CO_CHECK(co_await plan_tags(repository, noted_for, now, plan));
+      if (rules_.untagged(repository) || rules_.looks_at_tags(repository))
+        KR_CO_CHECK(co_await plan_orphans(repository, now, plan));
+    }
     if (!page.more || page.repositories.empty()) break;
     question.after = page.repositories.back().str();
   }
@@ -116,17 +128,25 @@ net::Task<RetentionPlan> Retention::plan(ShardId shard) const {
   co_return plan;
 }
 
-net::Task<void> Retention::plan_untagged(ShardId shard, Duration now, RetentionPlan& plan) const {
+net::Task<void> Retention::plan_untagged(ShardId shard, Now now, RetentionPlan& plan) const {
   for (std::optional<metadata::state::NamedManifest> after;;) {
     KR_CO_TRY(auto page, co_await list_untagged(metadata_, shard, after));
     for (const auto& one : page.manifests) {
       const auto stays_for = rules_.untagged(one.repository);
-      const Duration age = now - one.time;
-      if (!stays_for || one.is_attached || age < *stays_for) continue;
+      if (!stays_for || one.is_attached) continue;
+      KR_CO_TRY(const auto found, co_await metadata_.get_manifest(one.repository, one.manifest));
+      const auto age = found.row ? now.age(found.row->time, found.row->provenance) : std::nullopt;
+      if (!age || *age < *stays_for) continue;
+      // Replication sends an old manifest ahead of the tag or index that needs it.
+      if (now.shard - found.row->time < std::min<Duration>(*stays_for, std::chrono::hours(1))) continue;
+      if (found.row->subject) {  // which may be in a backend
+        const auto subject = co_await metadata::find_manifest(metadata_, one.repository, *found.row->subject);
+        if (!subject || subject->row) continue;
+      }
       plan.more = plan.going.size() >= kGoingMax;
       if (plan.more) co_return Result<>{};
-      Going going{.repository = one.repository, .tag = std::nullopt, .manifest = one.manifest, .age = age};
-      KR_CO_TRY(going.signatures, co_await tags_of(metadata_, one.repository, "sha256-" + one.manifest.hex()));
+      Going going{.repository = one.repository, .tag = std::nullopt, .manifest = one.manifest, .age = *age};
+      KR_CO_TRY(going.signatures, co_await metadata::attached_tags(metadata_, one.repository, one.manifest));
       plan.going.push_back(std::move(going));
     }
     if (!page.last) co_return Result<>{};
@@ -134,10 +154,11 @@ net::Task<void> Retention::plan_untagged(ShardId shard, Duration now, RetentionP
   }
 }
 
-net::Task<void> Retention::plan_tags(Repository repository, Duration pulls_noted_for, Duration now,
+net::Task<void> Retention::plan_tags(Repository repository, Duration pulls_noted_for, Now now,
                                      RetentionPlan& plan) const {
   if (plan.more) co_return Result<>{};
-  KR_CO_TRY(const auto tags, co_await tags_of(metadata_, repository, ""));
+  KR_CO_TRY(auto tags, co_await metadata::tags_of(metadata_, repository, ""));
+  KR_CO_CHECK(co_await date_tags(metadata_, repository, now, tags));
   KnownPulls pulls{.last = {}, .noted_for = pulls_noted_for};
   KR_CO_TRY(pulls.last, co_await last_pulls(metadata_, repository));
   const auto going = rules_.tags_to_go(repository, tags, pulls, now, [&](const TagName& tag) {
@@ -146,9 +167,29 @@ net::Task<void> Retention::plan_tags(Repository repository, Duration pulls_noted
   if (going.size() > kFew && going.size() * 2 > tags.size())
     plan.held.push_back({.repository = repository, .going = going.size(), .tags = tags.size()});
   for (const NamedTag& tag : going) {
-    Going one{.repository = repository, .tag = tag, .manifest = tag.row.digest, .age = now - tag.row.time};
-    if (const auto pulled = pulls.last.find(tag.tag); pulled != pulls.last.end()) one.pulled = now - pulled->second;
+    Going one{.repository = repository,
+              .tag = tag,
+              .manifest = tag.row.digest,
+              .age = *now.age(tag.row.time, tag.row.provenance)};
+    if (const auto pulled = pulls.last.find(tag.tag); pulled != pulls.last.end())
+      one.pulled = now.shard - pulled->second;
     plan.going.push_back(std::move(one));
+  }
+  plan.more = plan.going.size() > kGoingMax;
+  co_return Result<>{};
+}
+
+net::Task<void> Retention::plan_orphans(Repository repository, Now now, RetentionPlan& plan) const {
+  if (plan.more) co_return Result<>{};
+  KR_CO_TRY(const auto tags, co_await metadata::tags_of(metadata_, repository, "sha256-"));
+  for (const NamedTag& tag : tags) {
+    const auto subject = metadata::subject_of(tag.tag.str());
+    if (!subject || metadata_.protection(repository, tag.tag).from_delete) continue;
+    // Absence is not enough: cosign can keep signatures in a repository of their own.
+    KR_CO_TRY(const auto image, co_await metadata_.get_manifest(repository, *subject));
+    if (!image.tombstone || image.tombstone->provenance.time_ms == 0) continue;
+    plan.going.push_back(
+        {.repository = repository, .tag = tag, .manifest = tag.row.digest, .age = now.shard - tag.row.time});
   }
   plan.more = plan.going.size() > kGoingMax;
   co_return Result<>{};
@@ -157,6 +198,10 @@ net::Task<void> Retention::plan_tags(Repository repository, Duration pulls_noted
 net::Task<bool> Retention::remove(const Going& going) const {
   std::vector<NamedTag> tags = going.signatures;
   if (going.tag) {
+    if (const auto subject = metadata::subject_of(going.tag->tag.str())) {
+      KR_CO_TRY(const auto image, co_await metadata_.get_manifest(going.repository, *subject));
+      if (image.row) co_return false;  // restored since the plan
+    }
     tags.push_back(*going.tag);
   } else {
     KR_CO_TRY(const bool has_gone, co_await metadata_.delete_unneeded(going.repository, going.manifest));

@@ -69,8 +69,10 @@ class Retention {
  private:
   net::Task<void> run();
   net::Task<void> look_at(metadata::ShardId shard);
-  net::Task<void> plan_untagged(metadata::ShardId shard, Duration now, RetentionPlan& plan) const;
-  net::Task<void> plan_tags(Repository repository, Duration pulls_noted_for, Duration now, RetentionPlan& plan) const;
+  net::Task<void> plan_untagged(metadata::ShardId shard, Now now, RetentionPlan& plan) const;
+  /// Signature tags whose image was deleted.
+  net::Task<void> plan_orphans(Repository repository, Now now, RetentionPlan& plan) const;
+  net::Task<void> plan_tags(Repository repository, Duration pulls_noted_for, Now now, RetentionPlan& plan) const;
 
   const Options options_;
   const RetentionRules rules_;

@@ -11,17 +11,23 @@ using metadata::state::NamedTag;
 namespace {
 
 /// Whether the tag is too young to go, or in use.
-bool keeps(const config::Keep& keep, const NamedTag& tag, const KnownPulls& pulls, Duration now) {
-  const Duration pushed = now - tag.row.time;
+bool keeps(const config::Keep& keep, const NamedTag& tag, const KnownPulls& pulls, Now now) {
+  const Duration pushed = *now.age(tag.row.time, tag.row.provenance);
   if (pushed < keep.pushed_within) return true;
   if (keep.pulled_within == Duration::zero()) return false;
   const auto last = pulls.last.find(tag.tag);
-  const Duration pulled = last == pulls.last.end() ? pulls.noted_for : now - last->second;
-  const Duration unused = std::min(pushed, pulled);  // who pushes a tag is about to pull it
+  const Duration pulled = last == pulls.last.end() ? pulls.noted_for : now.shard - last->second;
+  const Duration unused = std::min(now.shard - tag.row.time, pulled);  // it could not be pulled here before it arrived
   return unused < keep.pulled_within + kPullsWrittenWithin;
 }
 
 }  // namespace
+
+std::optional<Duration> Now::age(Duration written, const metadata::state::Provenance& provenance) const {
+  if (provenance.origin == metadata::state::Origin::kPushed) return shard - written;
+  if (provenance.time_ms == 0) return std::nullopt;
+  return std::chrono::milliseconds(unix_ms - std::min(unix_ms, provenance.time_ms));
+}
 
 Result<RetentionRules> RetentionRules::make(const std::vector<config::RetentionRule>& rules) {
   RetentionRules made;
@@ -55,13 +61,13 @@ bool RetentionRules::looks_at_pulls() const {
 }
 
 std::vector<NamedTag> RetentionRules::tags_to_go(const Repository& repository, const std::vector<NamedTag>& tags,
-                                                 const KnownPulls& pulls, Duration now,
+                                                 const KnownPulls& pulls, Now now,
                                                  const std::function<bool(const TagName&)>& spares) const {
   const std::vector<const Tags*> rules = of(repository);
   std::vector<std::vector<const NamedTag*>> matched(rules.size());
   for (const NamedTag& tag : tags) {
     const auto rule = std::ranges::find_if(rules, [&](const Tags* one) { return one->match.matches(tag.tag); });
-    if (rule == rules.end() || spares(tag.tag)) continue;
+    if (rule == rules.end() || spares(tag.tag) || !now.age(tag.row.time, tag.row.provenance)) continue;
     matched[static_cast<std::size_t>(rule - rules.begin())].push_back(&tag);
   }
 
@@ -69,8 +75,9 @@ std::vector<NamedTag> RetentionRules::tags_to_go(const Repository& repository, c
   for (std::size_t i = 0; i < rules.size(); ++i) {
     const config::Keep& keep = rules[i]->keep;
     // Two of one entry have the same revision; then the name decides, so that every run says the same.
-    std::ranges::sort(matched[i], std::ranges::greater(),
-                      [](const NamedTag* tag) { return std::tuple(tag->row.time, tag->row.revision, tag->tag); });
+    std::ranges::sort(matched[i], std::ranges::greater(), [](const NamedTag* tag) {
+      return std::tuple(tag->row.provenance.time_ms, tag->row.time, tag->row.revision, tag->tag);
+    });
     for (std::size_t at = keep.newest; at < matched[i].size(); ++at)
       if (!keeps(keep, *matched[i][at], pulls, now)) going.push_back(*matched[i][at]);
   }

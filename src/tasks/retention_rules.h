@@ -19,6 +19,15 @@ struct KnownPulls {
   Duration noted_for{};              // of what was pulled before, nothing is known
 };
 
+/// The present on both clocks by which rows are dated.
+struct Now {
+  Duration shard{};
+  std::uint64_t unix_ms = 0;
+
+  /// The time since the original push; none if that is unknown. Local pushes use the shard's time, which never jumps.
+  std::optional<Duration> age(Duration written, const metadata::state::Provenance& provenance) const;
+};
+
 class RetentionRules {
  public:
   static Result<RetentionRules> make(const std::vector<config::RetentionRule>& rules);
@@ -32,7 +41,7 @@ class RetentionRules {
   /// last push and pull; what none matches stays. `spares`: of a tag that no rule shall count.
   std::vector<metadata::state::NamedTag> tags_to_go(const Repository& repository,
                                                     const std::vector<metadata::state::NamedTag>& tags,
-                                                    const KnownPulls& pulls, Duration now,
+                                                    const KnownPulls& pulls, Now now,
                                                     const std::function<bool(const TagName&)>& spares) const;
   /// How long after its push a manifest goes that nothing names; none: never.
   std::optional<Duration> untagged(const Repository& repository) const;

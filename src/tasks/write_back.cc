@@ -1,7 +1,6 @@
 #include "src/tasks/write_back.h"
 
 #include <algorithm>
-#include <deque>
 
 #include "src/base/log.h"
 #include "src/blobs/mutants.h"
@@ -43,7 +42,9 @@ net::Task<WriteBack::Again> WriteBack::alone(Run run, Due due) {
   }
   const auto& row = due.task.row;
   const std::string name =
-      row.repository.str() + (row.tag.str().empty() ? "@" + row.manifest.str() : ":" + row.tag.str());
+      row.repository.str() + (row.tag.str().empty()
+                                  ? "@" + (row.kind == TaskKind::kWriteBackBlob ? row.digest : row.manifest).str()
+                                  : ":" + row.tag.str());
   if (is_overtaken(due, name)) {
     KR_CO_CHECK(co_await finish(due));
     co_return std::nullopt;
@@ -93,6 +94,10 @@ Result<> WriteBack::told(const backend::Place& place, Result<> result) {
 }
 
 std::string WriteBack::backend_of(const metadata::state::TaskRow& row) const {
+  if (row.kind == TaskKind::kWriteBackBlob) {
+    const backend::Place* const place = backends_.for_blobs(row.target);
+    return place == nullptr ? std::string() : place->name;
+  }
   const bool is_own =
       row.kind == metadata::state::TaskKind::kWriteBackTag || row.kind == metadata::state::TaskKind::kDeleteBackendTag;
   if (!is_own) return {};
@@ -124,13 +129,16 @@ net::Task<void> WriteBack::finish(const Due& due) {
 net::Task<WriteBack::Again> WriteBack::write(Due due, std::string name) {
   const Repository repository = due.task.row.repository;
   if (due.task.row.tag.str().empty()) {
-    KR_CO_CHECK(co_await write_manifest(repository, due.task.row.manifest));
+    // The task of a tag from the same push may have done it.
+    const auto written = written_.find(name);
+    if (written == written_.end() || written->second != due.task.key.index)
+      KR_CO_CHECK(co_await write_manifest(repository, due.task.row.manifest));
     KR_CO_CHECK(co_await finish(due));
     co_return std::nullopt;
   }
   const TagName tag = due.task.row.tag;
   KR_CO_TRY(const auto found, co_await metadata_.get_tag(repository, tag));
-  if (found.row) {  // else it was deleted, and that has a task of its own
+  if (found.row && !found.row->provenance.is_cached()) {  // else it was deleted, and that has a task of its own
     auto again = co_await write_found(due, name, *found.row);
     if ((!again && !mutant(Mutant::kFailureEnds)) || (again && *again)) co_return again;
   }
@@ -185,46 +193,81 @@ net::Task<void> WriteBack::remove_tag(const backend::Place& place, Repository re
 net::Task<void> WriteBack::write_manifest(Repository repository, Digest manifest) {
   const backend::Place* const place = backends_.for_blobs(repository.str());
   if (place == nullptr || !place->is_written) co_return Result<>();
-  KR_CO_TRY(const Reached reached, co_await reach(repository, manifest));
+  KR_CO_TRY(const auto parts, co_await metadata::parts_of(metadata_, repository, manifest));
+  if (parts.manifests.empty() && parts.blobs.empty())
+    co_return told(*place, co_await unlink_manifest(*place, repository, manifest));
+  if (!parts.manifests.empty() && parts.manifests.front().row.provenance.is_cached()) co_return Result<>();
+
   std::vector<net::Task<void>> writes;
-  for (const auto* digests : {&reached.layers, &reached.manifests})
-    for (const Digest& digest : *digests) writes.push_back(write_blob_(digest, place->name));
+  for (const Digest& digest : parts.blobs) writes.push_back(write_blob_(digest, place->name));
+  for (const auto& part : parts.manifests) writes.push_back(write_blob_(part.digest, place->name));
   auto written = co_await net::parallel(std::move(writes), options_.blobs_at_once);
   KR_CO_CHECK(told(*place, all_of(std::move(written))));
-  if (!place->layout.has_links()) co_return Result<>();
-  std::vector<net::Task<void>> links;
-  for (const Digest& digest : reached.layers)
-    links.push_back(place->backend->put(place->layout.layer_link(repository, digest), digest.str()));
-  for (const Digest& digest : reached.manifests)
-    links.push_back(place->backend->put(place->layout.manifest_link(repository, digest), digest.str()));
-  auto results = co_await net::parallel(std::move(links), kLinksAtOnce);
-  auto linked = told(*place, all_of(std::move(results)));
+  auto linked = told(*place, co_await write_links(*place, repository, parts));
   if (!linked) co_return std::unexpected(std::move(linked).error().within(place->title()));
+
+  if (written_.size() >= kDoneMax) written_.clear();
+  for (const auto& part : parts.manifests) {
+    // The task of a delete may have overtaken this one.
+    KR_CO_CHECK(co_await unlink_manifest(*place, repository, part.digest));
+    written_[repository.str() + "@" + part.digest.str()] = part.row.revision;
+  }
   co_return Result<>();
 }
 
-net::Task<WriteBack::Reached> WriteBack::reach(Repository repository, Digest manifest) {
-  Reached reached;
-  std::set<Digest> seen{manifest};
-  std::deque<Digest> open{manifest};
-  while (!open.empty()) {
-    const Digest digest = open.front();
-    open.pop_front();
-    KR_CO_TRY(const auto found, co_await metadata_.get_manifest(repository, digest));
-    const bool is_manifest = found.row && !found.row->opaque();
-    (is_manifest ? reached.manifests : reached.layers).push_back(digest);
-    if (!is_manifest) continue;
-    const bool is_index = Manifest::is_index_type(found.row->media_type);
-    for (const Digest& reference : found.row->references) {
-      if (!seen.insert(reference).second) continue;
-      if (is_index) {
-        open.push_back(reference);
-      } else {
-        reached.layers.push_back(reference);
-      }
+net::Task<void> WriteBack::write_links(const backend::Place& place, Repository repository,
+                                       const metadata::ImageParts& parts) {
+  const backend::Layout& layout = place.layout;
+  const auto link = [&](std::string key, const Digest& to) { return place.backend->put(std::move(key), to.str()); };
+  // Each stage is needed to read what the next one links.
+  std::vector<net::Task<void>> blobs, manifests, referrers;
+  for (const Digest& digest : parts.blobs) blobs.push_back(link(layout.layer_link(repository, digest), digest));
+  for (const auto& [digest, row] : parts.manifests) {
+    manifests.push_back(link(layout.manifest_link(repository, digest), digest));
+    if (row.subject) referrers.push_back(link(layout.referrers(repository, *row.subject) + digest.hex(), digest));
+    if (!options_.read) continue;
+    KR_CO_TRY(std::string text, co_await options_.read(repository, digest));
+    KR_CO_TRY(const auto names, co_await metadata::sha512_names(metadata_, std::move(text), row.media_type));
+    for (const auto& [content, name] : names) blobs.push_back(link(layout.alias(name), content));
+  }
+  for (auto* stage : {&blobs, &manifests, &referrers})
+    KR_CO_CHECK(all_of(co_await net::parallel(std::move(*stage), kLinksAtOnce)));
+  co_return Result<>();
+}
+
+net::Task<void> WriteBack::unlink_manifest(const backend::Place& place, Repository repository, Digest manifest) {
+  if (!place.deletes) co_return Result<>();
+  KR_CO_TRY(const auto found, co_await metadata_.get_manifest(repository, manifest));
+  if (!found.tombstone) co_return Result<>();
+  KR_CO_CHECK(co_await place.backend->put(place.layout.deletion_marker(repository, manifest), manifest.str()));
+  std::vector<std::string> links{place.layout.manifest_link(repository, manifest)};
+  if (const auto& subject = found.tombstone->subject)
+    links.push_back(place.layout.referrers(repository, *subject) + manifest.hex());
+  for (const std::string& link : links) {
+    const auto removed = co_await place.backend->remove(link);
+    if (!removed && removed.error().code != Code::kUnsupported) co_return removed;
+  }
+  written_.erase(repository.str() + "@" + manifest.str());
+  KR_CO_TRY(const auto after, co_await metadata_.get_manifest(repository, manifest));
+  if (after.row) co_return fail(Code::kPending, "manifest {} was pushed again during its deletion", manifest.str());
+  co_return Result<>();
+}
+
+net::Task<WriteBack::Again> WriteBack::write_lone_blob(Due due, std::string) {
+  const auto& row = due.task.row;
+  const backend::Place* const place = backends_.for_blobs(row.target);
+  KR_CO_TRY(const auto found, co_await metadata_.get_blob(row.digest));
+  if (place != nullptr && place->is_written && found.readable() && found.row->state == metadata::BlobState::kLive) {
+    KR_CO_CHECK(told(*place, co_await write_blob_(row.digest, place->name)));
+    const metadata::ImageParts alone{.manifests = {}, .blobs = {row.digest}};
+    if (const auto repository = Repository::parse(row.target)) {
+      // A link grants access after a restore.
+      KR_CO_TRY(const auto own, co_await metadata_.get_blob_in(*repository, row.digest));
+      if (own.readable()) KR_CO_CHECK(told(*place, co_await write_links(*place, *repository, alone)));
     }
   }
-  co_return reached;
+  KR_CO_CHECK(co_await finish(due));
+  co_return std::nullopt;
 }
 
 net::Task<WriteBack::Again> WriteBack::remove(Due due, std::string name) {

@@ -18,6 +18,8 @@
 #include <vector>
 
 #include "src/base/clock.h"
+#include "src/metadata/image.h"
+#include "src/metadata/manifest_push.h"
 #include "src/tasks/executor.h"
 
 namespace kraken::backend {
@@ -39,6 +41,7 @@ class WriteBack {
     std::size_t blobs_at_once = 4;  // of one manifest
     Duration soon = std::chrono::seconds(1);  // until what somebody else is at is looked at again
     Duration rest = std::chrono::seconds(2);  // after a failure, until a task finds out whether the backend still fails
+    metadata::ManifestReader read = {};       // empty: SHA-512 names are not written
   };
 
   /// Brings a blob to the backend of that name, from a node that holds it.
@@ -68,6 +71,7 @@ class WriteBack {
     };
     add(TaskKind::kWriteBackTag, &WriteBack::write);
     add(TaskKind::kDeleteBackendTag, &WriteBack::remove);
+    add(TaskKind::kWriteBackBlob, &WriteBack::write_lone_blob);
   }
 
  private:
@@ -80,23 +84,22 @@ class WriteBack {
     MonotonicTime began{};
     MonotonicTime settled_at{};  // from then on nothing older than `began` can take effect
   };
-  /// A manifest with all that it reaches, each once.
-  struct Reached {
-    std::vector<Digest> manifests;
-    std::vector<Digest> layers;  // and whatever else is no manifest
-  };
-
   MonotonicTime now() const { return clock_.monotonic(); }
   /// `run`, unless another task is at the same tag.
   net::Task<Again> alone(Run run, Due due);
   net::Task<Again> write(Due due, std::string name);
   net::Task<Again> write_found(const Due& due, std::string name, metadata::TagRow row);
   net::Task<Again> remove(Due due, std::string name);
+  /// Makes the backend agree with the catalog: writes the image, or unlinks it if it was deleted.
   net::Task<void> write_manifest(Repository repository, Digest manifest);
   net::Task<void> write_tag(const backend::Place& place, Repository repository, TagName tag, Digest digest);
   /// kUnsupported: nothing is deleted there.
   net::Task<void> remove_tag(const backend::Place& place, Repository repository, TagName tag);
-  net::Task<Reached> reach(Repository repository, Digest manifest);
+  /// A blob of the origin API.
+  net::Task<Again> write_lone_blob(Due due, std::string name);
+  net::Task<void> write_links(const backend::Place& place, Repository repository, const metadata::ImageParts& parts);
+  /// Does nothing unless the manifest is deleted.
+  net::Task<void> unlink_manifest(const backend::Place& place, Repository repository, Digest manifest);
   net::Task<void> finish(const Due& due);
   /// How something ended that only this backend was needed for. What fails for the first time, or anew, is logged.
   Result<> told(const backend::Place& place, Result<> result);
@@ -116,9 +119,10 @@ class WriteBack {
     MonotonicTime at{};
   };
   mutable std::mutex mutex_;
-  std::map<std::string, Failure> failures_;  // by backend; by mutex_
-  std::set<std::string> busy_;               // repository:tag
-  std::map<std::string, Done> done_;         // the same; at most kDoneMax
+  std::map<std::string, Failure> failures_;       // by backend; by mutex_
+  std::map<std::string, std::uint64_t> written_;  // the revision of repository@digest; at most kDoneMax
+  std::set<std::string> busy_;                    // repository:tag
+  std::map<std::string, Done> done_;              // the same; at most kDoneMax
 };
 
 }  // namespace kraken::tasks

@@ -1,5 +1,5 @@
 kraken_library(kraken_storage_backend
-  SOURCES backend.cc backends.cc challenge.cc dates.cc http_service.cc layout.cc makers.cc outside.cc reach.cc redirect.cc registry.cc testfs.cc tls_clients.cc trial.cc watched.cc
+  SOURCES backend.cc backends.cc challenge.cc dates.cc deferred.cc http_service.cc layout.cc makers.cc outside.cc reach.cc redirect.cc registry.cc testfs.cc tls_clients.cc trial.cc watched.cc
     gcs.cc gcs_account.cc gcs_json.cc gcs_login.cc gcs_service.cc gcs_upload.cc
     hdfs.cc hdfs_json.cc hdfs_service.cc
     redis.cc redis_cluster.cc redis_nodes.cc resp.cc slots.cc

@@ -3,9 +3,11 @@
 #include <re2/re2.h>
 
 #include <algorithm>
+#include <cctype>
 
 #include "http/client.h"
 #include "src/base/log.h"
+#include "storage/backend/deferred.h"
 #include "storage/backend/makers.h"
 #include "storage/backend/shadow.h"
 #include "storage/backend/watched.h"
@@ -16,7 +18,25 @@ struct Backends::Entry {
   std::unique_ptr<re2::RE2> pattern;
   bool keeps_blobs = false;
   bool keeps_tags = false;
-  const Place* place = nullptr;  // null: what belongs here is kept nowhere else
+  const Place* place = nullptr;         // null: what belongs here is kept nowhere else
+  Deferred* deferred = nullptr;         // the place's backend, if its first setup failed
+  std::vector<std::string> hosts = {};  // as Traits has them
+
+  /// REQUIRES: an upstream.
+  std::string selector() const {
+    std::string host = hosts.front();
+    std::erase(host, ']');
+    std::ranges::replace_if(host, [](unsigned char c) { return std::isalnum(c) == 0 && c != '.'; }, '-');
+    return fmt::format("{}{}/", kUpstreamSelector, host);
+  }
+
+  bool matches(std::string_view name) const {
+    if (name.starts_with(kUpstreamSelector)) {
+      if (hosts.empty() || !name.starts_with(selector())) return false;
+      name.remove_prefix(name.find('/') + 1);
+    }
+    return re2::RE2::PartialMatch(re2::StringPiece(name.data(), name.size()), *pattern);
+  }
 };
 
 namespace {
@@ -29,9 +49,17 @@ std::shared_ptr<net::Pace> pace_of(std::uint64_t bits_per_second, std::size_t no
 
 }  // namespace
 
-net::Task<Digest> Place::tag(Repository repository, TagName tag) const {
+net::Task<bool> Place::has(std::string key) const {
+  const auto object = co_await backend->stat(std::move(key));
+  if (!object && object.error().code != Code::kNotFound)
+    co_return std::unexpected(Error(object.error()).within(title()));
+  co_return object.has_value();
+}
+
+net::Task<Digest> Place::tag(Repository repository, TagName tag) const { return link(layout.tag(repository, tag)); }
+
+net::Task<Digest> Place::link(std::string key) const {
   constexpr std::size_t kLinkBytesMax = 256;
-  const std::string key = layout.tag(repository, tag);
   KR_CO_TRY(std::string link, co_await backend->read_small(key, kLinkBytesMax));
   while (link.ends_with('\n') || link.ends_with('\r') || link.ends_with(' ')) link.pop_back();
   auto digest = Digest::parse(link);
@@ -68,17 +96,24 @@ Backends Backends::make(const config::NodeConfig& config, http::Client& client, 
                         .files = files,
                         .writes = sends,
                         .slots = std::make_shared<Slots>(entry.concurrency)};
-      auto of_type = make_backend(entry, means);
-      if (!of_type) {
+      auto backend = make_backend(entry, means);
+      if (!backend) {
         log::error("backend.not_used", "backend={} namespace={} error=\"{}\"", entry.name, entry.names,
-                   of_type.error().detail);
-      } else if (of_type->backend != nullptr) {
-        const std::string name = (entry.durable.value_or(of_type->is_durable) ? "" : "~") + entry.name;
-        auto watched = std::make_unique<Watched>(std::move(of_type->backend), means.slots,
+                   backend.error().detail);
+        auto deferred = std::make_unique<Deferred>([entry, means] { return make_backend(entry, means); });
+        made.deferred = deferred.get();
+        backend = std::move(deferred);
+      }
+      if (*backend != nullptr) {
+        Traits traits = traits_of(entry);
+        made.hosts = std::move(traits.hosts);
+        const std::string name = (entry.durable.value_or(traits.is_durable) ? "" : "~") + entry.name;
+        auto watched = std::make_unique<Watched>(*std::move(backend), means.slots,
                                                  pace_of(entry.bandwidth.ingress_bits_per_sec, nodes));
         out.places_.push_back(std::make_unique<const Place>(
-            name, of_type->is_written, made.keeps_blobs, made.keeps_tags, entry.must_ready, std::move(of_type->layout),
-            std::move(watched), entry.deletes, entry.purges && of_type->is_written && made.keeps_blobs));
+            name, traits.is_written, made.keeps_blobs, made.keeps_tags, entry.must_ready, std::move(traits.layout),
+            std::move(watched), entry.deletes, entry.purges && traits.is_written && made.keeps_blobs,
+            std::holds_alternative<config::ShadowBackend>(entry.settings)));
         made.place = out.places_.back().get();
       }
       out.entries_.push_back(std::move(made));
@@ -101,16 +136,15 @@ Backends Backends::one(const std::string& pattern, std::unique_ptr<const Place> 
 }
 
 const Place* Backends::for_blobs(std::string_view name) const {
-  const auto found = std::ranges::find_if(entries_, [&](const Entry& entry) {
-    return entry.keeps_blobs && re2::RE2::PartialMatch(re2::StringPiece(name.data(), name.size()), *entry.pattern);
-  });
+  const auto found =
+      std::ranges::find_if(entries_, [&](const Entry& entry) { return entry.keeps_blobs && entry.matches(name); });
   return found == entries_.end() ? nullptr : found->place;
 }
 
 const Place* Backends::for_tag(const Repository& repository, const TagName& tag) const {
   const std::string name = repository.str() + ":" + tag.str();
-  const auto found = std::ranges::find_if(
-      entries_, [&](const Entry& entry) { return entry.keeps_tags && re2::RE2::PartialMatch(name, *entry.pattern); });
+  const auto found =
+      std::ranges::find_if(entries_, [&](const Entry& entry) { return entry.keeps_tags && entry.matches(name); });
   return found == entries_.end() ? nullptr : found->place;
 }
 
@@ -127,6 +161,35 @@ const Place* Backends::named(std::string_view name) const {
     return entry.keeps_blobs && entry.place != nullptr && entry.place->name == name;
   });
   return found == entries_.end() ? nullptr : found->place;
+}
+
+const Place* Backends::for_tags(const Repository& repository) const {
+  return for_tag(repository, TagName::parse("latest").value());
+}
+
+Result<std::optional<Repository>> Backends::mirror_of(std::string_view host, const Repository& repository) const {
+  const std::string wanted = canonical_host(host);
+  const auto is_wanted = [&](const Entry& entry) { return std::ranges::count(entry.hosts, wanted) > 0; };
+  if (std::ranges::none_of(entries_, is_wanted)) return std::nullopt;
+  for (const Entry& entry : entries_) {
+    if (!is_wanted(entry)) continue;
+    const std::string prefixed = entry.place->layout.root() + repository.str();
+    for (const std::string& name : {prefixed, entry.selector() + prefixed}) {
+      const auto local = Repository::parse(name);
+      if (local && (entry.keeps_tags ? for_tags(*local) : for_blobs(name)) == entry.place) return *local;
+    }
+  }
+  return fail(Code::kNotFound, "repository {} of {} is not mirrored", repository.str(), wanted);
+}
+
+std::vector<std::string> Backends::setup_failures() const {
+  std::vector<std::string> failures;
+  for (const Entry& entry : entries_) {
+    if (entry.deferred == nullptr) continue;
+    if (const auto backend = entry.deferred->get(); !backend)
+      failures.push_back(fmt::format("{} is down: {}", entry.place->title(), backend.error().detail));
+  }
+  return failures;
 }
 
 }  // namespace kraken::backend

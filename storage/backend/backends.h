@@ -31,8 +31,13 @@ struct Place {
   bool must_ready;  // a node is not ready while it does not answer
   Layout layout;
   std::unique_ptr<Backend> backend;
-  bool deletes = true;  // else what is deleted here stays there, and is hidden
-  bool purges = false;  // blobs that were collected are deleted there too
+  bool deletes = true;      // else what is deleted here stays there, and is hidden
+  bool purges = false;      // blobs that were collected are deleted there too
+  bool has_shadow = false;  // writes go to a second store as well, of which a read proves nothing
+  bool is_durable() const { return is_written && !name.starts_with('~'); }
+  /// The digest that is stored as text under `key`.
+  net::Task<Digest> link(std::string key) const;
+  net::Task<bool> has(std::string key) const;
   /// The manifest that it names under a tag. kCorrupt: what stands there is no digest.
   net::Task<Digest> tag(Repository repository, TagName tag) const;
   /// Of what it could keep and nobody has: to be asked whether it answers.
@@ -45,7 +50,7 @@ class Backends {
  public:
   /// None.
   Backends();
-  /// `client` and `files` outlive it. An entry that cannot be used is logged, and keeps nothing.
+  /// `client` and `files` outlive it. An entry that cannot be used is treated as down until its setup succeeds.
   static Backends make(const config::NodeConfig& config, http::Client& client, net::FilePool& files);
   /// One place for whatever matches the pattern: of whoever has no configuration.
   static Backends one(const std::string& pattern, std::unique_ptr<const Place> place);
@@ -61,6 +66,13 @@ class Backends {
   std::vector<const Place*> for_tags() const;
   /// As blobs' records have it.
   const Place* named(std::string_view name) const;
+  /// Null: none keeps tags of this repository, as far as its name tells.
+  const Place* for_tags(const Repository& repository) const;
+  /// The name in this cluster of `repository` at the upstream `host`. None: no entry names that host. kNotFound: its
+  /// entries do not cover the repository.
+  Result<std::optional<Repository>> mirror_of(std::string_view host, const Repository& repository) const;
+  /// One message for each backend that cannot be set up.
+  std::vector<std::string> setup_failures() const;
   bool empty() const { return places_.empty(); }
   const std::vector<std::unique_ptr<const Place>>& places() const { return places_; }
 

@@ -18,13 +18,14 @@ Layout Layout::upstream(std::string_view stripped, bool has_library) {
 
 std::string Layout::upstream_name(std::string_view name) const {
   name = name.substr(0, name.find(':'));  // stock's namespaces may have a tag
+  if (name.starts_with(kUpstreamSelector)) name.remove_prefix(name.find('/') + 1);
   if (name.starts_with(root_)) name.remove_prefix(root_.size());
   const bool is_official = has_library_ && name.find('/') == std::string_view::npos;
   return (is_official ? "library/" : "") + std::string(name);
 }
 
 std::string Layout::repository_folder(const Repository& repository) const {
-  return root_ + "docker/registry/v2/repositories/" + repository.str();
+  return root_ + (has_links() ? "docker/registry/v2/repositories/" : "_kraken/") + repository.str();
 }
 
 std::string Layout::blob(std::string_view name, const Digest& digest) const {
@@ -60,6 +61,7 @@ std::string Layout::manifest_links(const Repository& repository) const {
 }
 
 std::string Layout::manifest_link(const Repository& repository, const Digest& digest) const {
+  if (names_ == Names::kUpstream) return fmt::format("{}/manifests/{}", upstream_name(repository.str()), digest.str());
   return fmt::format("{}sha256/{}/link", manifest_links(repository), digest.hex());
 }
 
@@ -69,6 +71,20 @@ std::string Layout::layer_link(const Repository& repository, const Digest& diges
 
 std::string Layout::tag_link(const Repository& repository, const TagName& tag, const Digest& digest) const {
   return fmt::format("{}index/sha256/{}/link", tag_folder(repository, tag), digest.hex());
+}
+
+std::string Layout::referrers(const Repository& repository, const DigestName& subject) const {
+  if (names_ == Names::kUpstream)
+    return fmt::format("{}/referrers/{}/", upstream_name(repository.str()), subject.str());
+  return fmt::format("{}_kraken/{}/_referrers/{}/", root_, repository.str(), subject.key().hex());
+}
+
+std::string Layout::deletion_marker(const Repository& repository, const Digest& digest) const {
+  return fmt::format("{}_kraken/{}/_deleted/{}", root_, repository.str(), digest.hex());
+}
+
+std::string Layout::alias(const DigestName& name) const {
+  return fmt::format("{}_kraken/_aliases/{}", root_, name.key().hex());
 }
 
 }  // namespace kraken::backend

@@ -6,9 +6,13 @@
 #include <string>
 
 #include "src/core/digest.h"
+#include "src/core/digest_name.h"
 #include "src/core/names.h"
 
 namespace kraken::backend {
+
+/// A repository named ns--<host>/<name> is <name> at that upstream, where <name> alone belongs to another backend.
+inline constexpr std::string_view kUpstreamSelector = "ns--";
 
 class Layout {
  public:
@@ -25,7 +29,7 @@ class Layout {
   /// Its value is the manifest's digest as text.
   std::string tag(const Repository& repository, const TagName& tag) const;
 
-  /// What all keys begin with. REQUIRES: no upstream.
+  /// What all keys begin with. For an upstream: the prefix that is stripped from repositories.
   const std::string& root() const { return root_; }
   /// Its value is the id of the cluster that alone keeps things below the root. No repository can have this name.
   std::string owner() const { return root_ + "_kraken_owner"; }
@@ -38,7 +42,8 @@ class Layout {
   /// An upstream says only which tags a repository has.
   bool lists_repositories() const { return names_ != Names::kUpstream; }
 
-  /// Whether there are the links below. Each one's value is its digest as text.
+  /// Whether this is a docker registry's layout. The plain one has manifest and layer links too, below _kraken/, but no
+  /// tag folders. A link's value is its digest as text.
   bool has_links() const { return names_ == Names::kDocker; }
   std::string manifest_link(const Repository& repository, const Digest& digest) const;
   std::string layer_link(const Repository& repository, const Digest& digest) const;
@@ -48,6 +53,14 @@ class Layout {
   std::string tag_link(const Repository& repository, const TagName& tag, const Digest& digest) const;
   /// What the links to a repository's manifests begin with. Stock Kraken writes none.
   std::string manifest_links(const Repository& repository) const;
+
+  // What a docker registry's layout cannot express (docs/formats/backend.md).
+  /// What the hexadecimal digests of a subject's referrers follow (Backend::names).
+  std::string referrers(const Repository& repository, const DigestName& subject) const;
+  /// Exists once the manifest has been deleted. A manifest link overrides it.
+  std::string deletion_marker(const Repository& repository, const Digest& digest) const;
+  /// Its value is the SHA-256 of the same content.
+  std::string alias(const DigestName& name) const;
 
  private:
   std::string repository_folder(const Repository& repository) const;

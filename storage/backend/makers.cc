@@ -1,5 +1,6 @@
 #include "storage/backend/makers.h"
 
+#include <cctype>
 #include <cstdlib>
 #include <variant>
 
@@ -48,10 +49,10 @@ Layout layout_of(std::string_view name_path, std::string_view root) {
   return {name_path == "identity" ? Layout::Names::kPlain : Layout::Names::kDocker, root};
 }
 
-Result<Made> make(const config::TestFsBackend& settings, const config::Backend&, const Means& means) {
+Result<std::unique_ptr<Backend>> make(const config::TestFsBackend& settings, const config::Backend&,
+                                      const Means& means) {
   KR_TRY(auto address, net::parse_host_port(settings.addr));
-  return Made{std::make_unique<TestFs>(HttpService(means.client, std::move(address))),
-              layout_of(settings.name_path, settings.root), true, false};
+  return std::make_unique<TestFs>(HttpService(means.client, std::move(address)));
 }
 
 /// "index.docker.io", "registry.example.com:5000", "http://10.0.0.1:5000".
@@ -63,32 +64,33 @@ Result<http::Url> address_of(const config::RegistryBackend& settings) {
   return url;
 }
 
-Result<Made> make(const config::RegistryBackend& settings, const config::Backend& entry, const Means& means) {
+Result<std::unique_ptr<Backend>> make(const config::RegistryBackend& settings, const config::Backend& entry,
+                                      const Means& means) {
   KR_TRY(Registry::Options options, registry_options(settings, entry.tls));
   KR_TRY(options.elsewhere.allowed, config::HostList::parse(entry.allow_redirect));
-  const bool is_hub = options.address.host == "registry-1.docker.io";
-  return Made{std::make_unique<Registry>(means.client, std::move(options)),
-              Layout::upstream(settings.strip_prefix, is_hub), false, false};
+
+  return std::make_unique<Registry>(means.client, std::move(options));
 }
 
-Result<Made> make(const config::S3Backend& settings, const config::Backend& entry, const Means& means) {
+Result<std::unique_ptr<Backend>> make(const config::S3Backend& settings, const config::Backend& entry,
+                                      const Means& means) {
   KR_TRY(auto options, S3::options_of(settings, environment));
   KR_TRY(options.access.elsewhere.allowed, config::HostList::parse(entry.allow_redirect));
   KR_CHECK(use_files(entry.tls, options.access.tls, options.access.elsewhere));
   options.access.slots = means.slots;
-  return Made{std::make_unique<S3>(means.client, means.files, std::move(options)),
-              layout_of(settings.name_path, settings.root_directory), true, true};
+  return std::make_unique<S3>(means.client, means.files, std::move(options));
 }
 
-Result<Made> make(const config::GcsBackend& settings, const config::Backend& entry, const Means& means) {
+Result<std::unique_ptr<Backend>> make(const config::GcsBackend& settings, const config::Backend& entry,
+                                      const Means& means) {
   KR_TRY(auto options, Gcs::options_of(settings, environment));
   KR_TRY(options.access.elsewhere.allowed, config::HostList::parse(entry.allow_redirect));
   KR_CHECK(use_files(entry.tls, options.access.tls, options.access.elsewhere));
-  return Made{std::make_unique<Gcs>(means.client, means.files, std::move(options)),
-              layout_of(settings.name_path, settings.root_directory), true, true};
+  return std::make_unique<Gcs>(means.client, means.files, std::move(options));
 }
 
-Result<Made> make(const config::RedisBackend& settings, const config::Backend& entry, const Means& means) {
+Result<std::unique_ptr<Backend>> make(const config::RedisBackend& settings, const config::Backend& entry,
+                                      const Means& means) {
   constexpr std::uint64_t kPasswordBytesMax = 4096;
   RedisCluster::Options servers{.files = means.files};
   servers.pace = means.writes;
@@ -105,22 +107,21 @@ Result<Made> make(const config::RedisBackend& settings, const config::Backend& e
   }
   const Redis::Options options{
       .part_bytes = settings.part_size, .ttl = settings.ttl, .is_durable = entry.durable.value_or(false)};
-  return Made{std::make_unique<Redis>(std::move(servers), options),
-              layout_of(settings.name_path, settings.root_directory), true, false};
+  return std::make_unique<Redis>(std::move(servers), options);
 }
 
-Result<Made> make(const config::HdfsBackend& settings, const config::Backend& entry, const Means& means) {
+Result<std::unique_ptr<Backend>> make(const config::HdfsBackend& settings, const config::Backend& entry,
+                                      const Means& means) {
   KR_TRY(auto options, Hdfs::options_of(settings));
   KR_TRY(options.access.allowed, config::HostList::parse(entry.allow_redirect));
   if (options.access.tls != nullptr) {
     KR_TRY(TlsClients clients, tls_clients(entry.tls, of(settings.ca)));
     options.access.tls = std::move(clients.own);  // DataNodes are the same service
   }
-  return Made{std::make_unique<Hdfs>(means.client, means.files, std::move(options)), layout_of(settings.name_path, ""),
-              true, true};
+  return std::make_unique<Hdfs>(means.client, means.files, std::move(options));
 }
 
-Result<Made> make(const config::SqlBackend& settings, const config::Backend& entry, const Means&) {
+Result<std::unique_ptr<Backend>> make(const config::SqlBackend& settings, const config::Backend& entry, const Means&) {
   OpenSql open;
   if (settings.dialect == "mysql") {
     KR_TRY(auto server, config::parse_mysql_server(settings.connection_string.text));
@@ -140,10 +141,11 @@ Result<Made> make(const config::SqlBackend& settings, const config::Backend& ent
     client->is_logged = is_logged;
     return client;
   };
-  return Made{std::make_unique<Sql>(std::move(logged)), Layout(Layout::Names::kPlain, ""), true, true};
+  return std::make_unique<Sql>(std::move(logged));
 }
 
-Result<Made> make(const config::HttpBackend& settings, const config::Backend& entry, const Means& means) {
+Result<std::unique_ptr<Backend>> make(const config::HttpBackend& settings, const config::Backend& entry,
+                                      const Means& means) {
   HttpFiles::Options options;
   KR_TRY(options.elsewhere.allowed, config::HostList::parse(entry.allow_redirect));
   auto url = http::parse_url(settings.download_url.text);
@@ -155,8 +157,7 @@ Result<Made> make(const config::HttpBackend& settings, const config::Backend& en
   KR_TRY(TlsClients clients, tls_clients(entry.tls, of(settings.ca)));
   options.tls = std::move(clients.own);
   options.elsewhere.tls = std::move(clients.elsewhere);
-  return Made{std::make_unique<HttpFiles>(means.client, std::move(options)), Layout(Layout::Names::kPlain, ""), false,
-              false};
+  return std::make_unique<HttpFiles>(means.client, std::move(options));
 }
 
 /// What the entry says of connections is said for both.
@@ -166,22 +167,43 @@ config::Backend side_of(const config::Backend& entry, config::Backend side) {
   return side;
 }
 
-Result<Made> make(const config::ShadowBackend& settings, const config::Backend& entry, const Means& means) {
-  KR_TRY(Made active, make_backend(side_of(entry, settings.sides.at(0)), means));
-  KR_TRY(Made shadow, make_backend(side_of(entry, settings.sides.at(1)), means));
-  for (const Made* side : {&active, &shadow}) {
-    if (side->backend == nullptr || !side->is_written)
-      return fail(Code::kInvalidArgument, "a shadow backend requires two writable backends");
+Result<std::unique_ptr<Backend>> make(const config::ShadowBackend& settings, const config::Backend& entry,
+                                      const Means& means) {
+  std::vector<Shadow::Side> sides;
+  for (const config::Backend& side : settings.sides) {
+    KR_TRY(auto backend, make_backend(side_of(entry, side), means));
+    const Traits traits = traits_of(side);
+    if (!traits.is_written) return fail(Code::kInvalidArgument, "a shadow backend requires two writable backends");
+    sides.emplace_back(std::move(backend), traits.layout);
   }
-  // What was lost by the active one is not found, whatever its shadow has.
-  return Made{std::make_unique<Shadow>(Shadow::Side(std::move(active.backend), active.layout),
-                                       Shadow::Side(std::move(shadow.backend), shadow.layout)),
-              Layout(Layout::Names::kDocker, ""), true, active.is_durable};
+  return std::make_unique<Shadow>(std::move(sides.at(0)), std::move(sides.at(1)));
 }
 
 /// Keeps nothing, or is of a type that this version lacks.
-Result<Made> make(std::monostate, const config::Backend&, const Means&) {
-  return Made{nullptr, Layout(Layout::Names::kDocker, ""), false, false};
+Result<std::unique_ptr<Backend>> make(std::monostate, const config::Backend&, const Means&) { return nullptr; }
+
+Traits traits(const config::TestFsBackend& settings) {
+  return {layout_of(settings.name_path, settings.root), true, false};
+}
+Traits traits(const config::S3Backend& settings) { return {layout_of(settings.name_path, settings.root_directory)}; }
+Traits traits(const config::GcsBackend& settings) { return {layout_of(settings.name_path, settings.root_directory)}; }
+Traits traits(const config::RedisBackend& settings) {
+  return {layout_of(settings.name_path, settings.root_directory), true, false};
+}
+Traits traits(const config::HdfsBackend& settings) { return {layout_of(settings.name_path, "")}; }
+Traits traits(const config::SqlBackend&) { return {Layout(Layout::Names::kPlain, "")}; }
+Traits traits(const config::HttpBackend&) { return {Layout(Layout::Names::kPlain, ""), false, false}; }
+Traits traits(std::monostate) { return {Layout(Layout::Names::kDocker, ""), false, false}; }
+
+/// Reads go to the active side alone.
+Traits traits(const config::ShadowBackend& settings) {
+  return {Layout(Layout::Names::kDocker, ""), true, traits_of(settings.sides.at(0)).is_durable};
+}
+
+Traits traits(const config::RegistryBackend& settings) {
+  std::vector<std::string> hosts{canonical_host(settings.address)};
+  for (const std::string& alias : settings.aliases) hosts.push_back(canonical_host(alias));
+  return {Layout::upstream(settings.strip_prefix, hosts.front() == "docker.io"), false, false, hosts};
 }
 
 }  // namespace
@@ -207,8 +229,21 @@ Result<Registry::Options> registry_options(const config::RegistryBackend& settin
   return options;
 }
 
-Result<Made> make_backend(const config::Backend& entry, const Means& means) {
+Result<std::unique_ptr<Backend>> make_backend(const config::Backend& entry, const Means& means) {
   return std::visit([&](const auto& settings) { return make(settings, entry, means); }, entry.settings);
+}
+
+Traits traits_of(const config::Backend& entry) {
+  return std::visit([](const auto& settings) { return traits(settings); }, entry.settings);
+}
+
+std::string canonical_host(std::string_view address) {
+  if (const auto scheme = address.find("://"); scheme != std::string_view::npos) address.remove_prefix(scheme + 3);
+  address = address.substr(0, address.find('/'));
+  if (address.ends_with(":443")) address.remove_suffix(4);
+  std::string host(address);
+  for (char& c : host) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  return host == "index.docker.io" || host == "registry-1.docker.io" ? "docker.io" : host;
 }
 
 }  // namespace kraken::backend

@@ -21,12 +21,17 @@ class Pace;
 
 namespace kraken::backend {
 
-struct Made {
-  std::unique_ptr<Backend> backend;  // null: the entry keeps nothing
+/// What follows from an entry's settings alone, and so is known even if its setup fails.
+struct Traits {
   Layout layout;
   bool is_written = true;
-  bool is_durable = true;  // as its type is
+  bool is_durable = true;               // as its type is
+  std::vector<std::string> hosts = {};  // of an upstream registry: its address, then its aliases
 };
+Traits traits_of(const config::Backend& entry);
+
+/// Lower case, without scheme, path or default port. All names of Docker Hub become "docker.io".
+std::string canonical_host(std::string_view address);
 
 /// What a backend works with. `client` and `files` outlive it.
 struct Means {
@@ -36,7 +41,8 @@ struct Means {
   std::shared_ptr<Slots> slots = std::make_shared<Slots>();
 };
 
-Result<Made> make_backend(const config::Backend& entry, const Means& means);
+/// Null: the entry keeps nothing.
+Result<std::unique_ptr<Backend>> make_backend(const config::Backend& entry, const Means& means);
 
 /// Of another registry; a password never goes there for everybody to read. `tls`: of its entry.
 Result<Registry::Options> registry_options(const config::RegistryBackend& settings,

@@ -19,6 +19,7 @@ using namespace std::chrono_literals;
 constexpr std::size_t kLoginsMax = 1000;
 constexpr std::size_t kTokenBytesMax = 64 << 10;
 constexpr std::size_t kListBytesMax = 8 << 20;
+constexpr int kListPagesMax = 100;
 constexpr Duration kDialTimeout = 2s;
 constexpr Duration kTokenLasts = 60s;   // where its server does not say
 constexpr Duration kTokenMargin = 10s;  // it is not used so shortly before its end
@@ -33,10 +34,15 @@ http::Headers accepting_manifests() {
 
 /// "library/app" of "library/app/blobs/sha256:..".
 std::string repository_of(std::string_view key) {
-  for (const std::string_view part : {std::string_view("/blobs/"), kManifests, std::string_view("/tags/")}) {
-    if (const auto at = key.rfind(part); at != std::string_view::npos) return std::string(key.substr(0, at));
-  }
-  return std::string(key);
+  key = key.substr(0, key.find('?'));
+  return std::string(key.substr(0, key.rfind('/', key.rfind('/') - 1)));
+}
+
+/// The key of a list's next page; empty after the last. Only the query of the Link header is used.
+std::string next_page(const std::string& key, const http::ClientResponse& response) {
+  std::string_view link = response.headers.first("Link");
+  link = link.substr(0, link.find('>'));
+  return link.contains('?') ? key.substr(0, key.find('?')) + std::string(link.substr(link.find('?'))) : "";
 }
 
 /// The other repositories that a request reads, as scopes: a blob is mounted from one.
@@ -186,18 +192,43 @@ net::Task<std::unique_ptr<Download>> Registry::open(std::string key, std::uint64
 }
 
 net::Task<std::vector<std::string>> Registry::names(std::string prefix, std::string after, std::size_t limit) {
+  auto listing =
+      prefix.ends_with("/tags/") ? tags(prefix, after, limit) : referrers(prefix.substr(0, prefix.size() - 1));
+  KR_CO_TRY(auto names, co_await std::move(listing));
+  std::erase_if(names, [&](const std::string& name) { return name <= after; });
+  std::ranges::sort(names);
+  names.erase(std::unique(names.begin(), names.end()), names.end());
+  if (names.size() > limit) names.resize(limit);
+  co_return names;
+}
+
+net::Task<std::vector<std::string>> Registry::tags(std::string prefix, std::string after, std::size_t limit) {
   std::string key = fmt::format("{}list?n={}", prefix, limit);
   if (!after.empty()) key += "&last=" + http::query_escape(after);
-  KR_CO_TRY(auto response, co_await get(http::Method::kGet, std::move(key), {}));
-  KR_CO_TRY(const std::string body, co_await response.read_all(kListBytesMax));
-  const auto json = nlohmann::json::parse(body, nullptr, false);
-  if (!json.is_object() || !json.contains("tags"))
-    co_return fail(Code::kProtocol, "{} returned an invalid tag list", options_.address.host);
   std::vector<std::string> names;
-  for (const auto& tag : json["tags"])
-    if (tag.is_string() && tag.get_ref<const std::string&>() > after) names.push_back(tag.get<std::string>());
-  std::ranges::sort(names);
-  if (names.size() > limit) names.resize(limit);
+  for (int page = 0; page < kListPagesMax && !key.empty() && names.size() < limit; ++page) {
+    KR_CO_TRY(auto response, co_await get(http::Method::kGet, key, {}));
+    KR_CO_TRY(const std::string body, co_await response.read_all(kListBytesMax));
+    const auto json = nlohmann::json::parse(body, nullptr, false);
+    if (!json.is_object() || !json.contains("tags"))
+      co_return fail(Code::kProtocol, "{} returned an invalid tag list", options_.address.host);
+    for (const auto& tag : json["tags"])
+      if (tag.is_string() && tag.get_ref<const std::string&>() > after) names.push_back(tag.get<std::string>());
+    key = next_page(key, response);
+  }
+  co_return names;
+}
+
+net::Task<std::vector<std::string>> Registry::referrers(std::string key) {
+  std::vector<std::string> names;
+  for (int page = 0; page < kListPagesMax && !key.empty(); ++page) {
+    KR_CO_TRY(auto response, co_await get(http::Method::kGet, key, {}));
+    KR_CO_TRY(const std::string body, co_await response.read_all(kManifestBytesMax));
+    KR_CO_TRY(const auto index, Manifest::parse(body, media_type::kOciIndex));
+    for (const Descriptor& referrer : index.references)
+      if (!referrer.sha512) names.push_back(referrer.digest.hex());
+    key = next_page(key, response);
+  }
   co_return names;
 }
 

@@ -37,7 +37,7 @@ class Registry final : public Backend {
   net::Task<Object> stat(std::string key) override;
   /// Of a tag: its manifest's digest as text.
   net::Task<std::unique_ptr<Download>> open(std::string key, std::uint64_t offset) override;
-  /// Of tags.
+  /// Of tags, or of referrers.
   net::Task<std::vector<std::string>> names(std::string prefix, std::string after, std::size_t limit) override;
   // kUnsupported.
   net::Task<std::vector<std::string>> list(std::string prefix, std::size_t limit) override;
@@ -53,6 +53,8 @@ class Registry final : public Backend {
   net::Task<http::ClientResponse> get(http::Method method, std::string key, http::Headers headers);
   net::Task<Login> ask_token(Challenge challenge, std::string repository);
   net::Task<Digest> tag(std::string key);
+  net::Task<std::vector<std::string>> tags(std::string prefix, std::string after, std::size_t limit);
+  net::Task<std::vector<std::string>> referrers(std::string key);
   http::ClientRequest request(http::Method method, const http::Url& url, http::Headers headers) const;
 
   http::Client& client_;

@@ -15,11 +15,11 @@ from tests.harness import (
     leader_changes,
     random_bytes,
     request,
-    require,
     wait_for,
     wait_until_leaders_rest,
     written_bytes,
 )
+from tests.harness.disks import small_disk
 from tests.harness.workload import Writers
 
 RESERVE = 48 << 20
@@ -170,18 +170,6 @@ def test_a_disk_that_stalls_hands_leadership_off_and_writes_go_on(kraken, tools)
         wait_for(lambda: leads() > 20, 60, f"{label} leads again")
         for number in range(put):
             assert node.get_tag(f"library/x:t{number}").body.decode() == digest
-
-
-@contextlib.contextmanager
-def small_disk(folder, size):
-    """A tmpfs of its own at `folder`."""
-    os.makedirs(folder, exist_ok=True)
-    done = subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={size}", "kraken-test", folder], stderr=subprocess.PIPE, text=True, check=False)
-    require(done.returncode == 0, f"cannot mount a tmpfs: {done.stderr.strip()}")
-    try:
-        yield
-    finally:
-        subprocess.run(["umount", "-l", folder], check=True)
 
 
 def available(folder):

@@ -1,8 +1,12 @@
 """Inspects the nodes' data directories."""
 
+import contextlib
+import os
 import subprocess
+from collections.abc import Iterator
 
 from tests.harness.cluster import Cluster
+from tests.harness.prerequisites import require
 from tests.harness.processes import Node
 
 QUICK = "gc:\n  hold: 1s\n  grace: 1s\n"  # node_yaml for prompt garbage collection
@@ -22,3 +26,15 @@ def written_bytes(path: str) -> int:
     """The file's size without trailing zeros, which a write-ahead log preallocates (docs/formats/wal.md)."""
     with open(path, "rb") as file:
         return len(file.read().rstrip(b"\0"))
+
+
+@contextlib.contextmanager
+def small_disk(folder: str, size: str) -> Iterator[None]:
+    """A tmpfs of its own at `folder`."""
+    os.makedirs(folder, exist_ok=True)
+    done = subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={size}", "kraken-test", folder], stderr=subprocess.PIPE, text=True, check=False)
+    require(done.returncode == 0, f"cannot mount a tmpfs: {done.stderr.strip()}")
+    try:
+        yield
+    finally:
+        subprocess.run(["umount", "-l", folder], check=True)

@@ -35,6 +35,8 @@ class Production(Cluster):
     With `replica`, pushes and deletes are replicated to `self.replica`, a second production cluster with its own CA and backend.
     """
 
+    eviction = EVICTION
+
     def __init__(self, kraken: str, nodes: int = 3, agents: int = 2, replica: bool = False, settings: dict[str, Any] | None = None, **options: Any) -> None:
         super().__init__(kraken, nodes=0, **options)
         self.replica: Production | None = None
@@ -103,7 +105,7 @@ class Production(Cluster):
             return f"{self.agent_yaml}tls: {{dir: {process.folder}/tls}}\n"
         access = {"htpasswd": f"{self.folder}/users", "rules": RULES, "audit": {"file": f"{process.folder}.audit", "required": True}}
         sections = {"tls": {"dir": self._certify_node(process)}, "access": access, **self.settings}
-        return f"  eviction: {json.dumps(EVICTION)}\n{self.node_yaml}" + "".join(f"{key}: {json.dumps(value)}\n" for key, value in sections.items())
+        return f"  eviction: {json.dumps(self.eviction)}\n{self.node_yaml}" + "".join(f"{key}: {json.dumps(value)}\n" for key, value in sections.items())
 
     def agent_section(self, agent: Process) -> str:
         return f"{super().agent_section(agent)}  label: {agent.name}\n"  # the default is the host name, which all agents share

@@ -17,6 +17,7 @@ class Listener:
     def __init__(self, host: str) -> None:
         self.status = 200
         self.refused = 0
+        self.rejected_tags: set[str] = set()
         self.events: list[dict[str, Any]] = []
         listener = self
 
@@ -27,11 +28,13 @@ class Listener:
                 if len(body) < length:
                     raise ConnectionError("the sender disconnected")
                 assert self.headers["Content-Type"] == MEDIA_TYPE, self.headers
-                if listener.status == 200 and self.headers["Authorization"] == "Bearer word":
+                is_rejected = any(event["target"].get("tag") in listener.rejected_tags for event in json.loads(body)["events"])
+                status = 500 if is_rejected else listener.status
+                if status == 200 and self.headers["Authorization"] == "Bearer word":
                     listener.events += json.loads(body)["events"]
                 else:
                     listener.refused += 1
-                self.send_response(listener.status)
+                self.send_response(status)
                 self.send_header("Content-Length", "0")
                 self.end_headers()
 

@@ -17,7 +17,7 @@ set_tests_properties(sim_raft_mutants PROPERTIES TIMEOUT 600 LABELS "sim;mutants
 
 # Whole nodes: log, sessions, state machine, frames and handlers around the core.
 kraken_executable(kraken_sim
-  SOURCES whole/main.cc whole/backing.cc whole/backing_process.cc whole/blobs.cc whole/bucket.cc whole/cluster.cc whole/cluster_held.cc whole/handlers.cc whole/history.cc whole/images.cc whole/kept_tags.cc whole/links.cc whole/membership.cc whole/mutants.cc whole/node.cc whole/node_client.cc
+  SOURCES whole/main.cc whole/backing.cc whole/backing_process.cc whole/blobs.cc whole/bucket.cc whole/cached_images.cc whole/cluster.cc whole/cluster_held.cc whole/handlers.cc whole/history.cc whole/images.cc whole/kept_tags.cc whole/links.cc whole/membership.cc whole/mutants.cc whole/node.cc whole/node_client.cc
           whole/old_images.cc whole/undeleted_tags.cc whole/node_groups.cc whole/node_members.cc whole/node_moves.cc whole/operator.cc whole/oracle.cc whole/port.cc whole/store.cc
   DEPS kraken_consensus_raft_mutants kraken_consensus_group_mutants kraken_src_metadata_mutants kraken_src_metadata_state_mutants kraken_src_tasks_mutants kraken_src_ring)
 kraken_optimize(kraken_sim)

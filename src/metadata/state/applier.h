@@ -46,6 +46,7 @@ class Applier {
   void on(const Enlist& command);
   void on(const Enter& command);
   void on(const Leave& command);
+  void on(const Evict& command);
   void on(const Lost& command);
   void on(const Suspect& command);
   void on(const Backed& command);
@@ -97,6 +98,7 @@ class Applier {
   void arrive(const Arrive& command);
   bool has_marks(const Digest& digest) const;
   bool has_refs(const Digest& digest) const;
+  std::vector<BlobUser> users(const Digest& digest) const;
   /// `hold`: how long the blob is left alone where this was its last one; none: as version 1 does.
   void unref(const Digest& digest, const RefName& ref, std::optional<Duration> hold);
   void remove_ref(const Digest& digest, const RefName& name, std::optional<Duration> hold);
@@ -142,16 +144,25 @@ class Applier {
   bool may_name(const Repository& repository, const std::vector<TagName>& keep, const Digest& manifest);
   /// `old` is the tag's live row as it stands.
   TagRow write_tag(const Repository& repository, const TagName& tag, const std::optional<TagRow>& old, const Digest& manifest,
-                   const TagTasks& tasks);
+                   const TagTasks& tasks, const Provenance& provenance);
   void name_push(const NamedPush& push, const Digest& manifest);
   /// The manifest was pushed with that tag by another name than its SHA-256.
   bool is_named(const Repository& repository, const Digest& manifest, const TagName& tag) const;
-  void write_tags(const Repository& repository, const std::vector<TagName>& tags, const Digest& manifest, const TagTasks& tasks);
+  void write_tags(const Repository& repository, const std::vector<TagName>& tags, const Digest& manifest, const TagTasks& tasks,
+                  const Provenance& provenance);
   void note_elsewhere(const Repository& repository, const TagName& tag, const std::optional<Digest>& names);
   /// What the tag named can be had back for so long; zero: not at all, as in entries of version 1.
   void remember_tag(const Repository& repository, const TagName& tag, const TagRow& row, Duration lasts, bool with_manifest);
   std::optional<TagRow> remove_tag(const Repository& repository, const TagName& tag, const TagRow& row, bool tombstone);
   void add_remove_refs(const Repository& repository, const Digest& manifest, const ManifestRow& row);
+
+  // Provenance (apply_provenance.cc).
+  /// Refuses unless each tag is absent or was itself imported.
+  bool may_import(const Repository& repository, const std::vector<TagName>& tags);
+  void renew_manifest(const Retag& command, ManifestRow row);
+  /// Erases the row or leaves a tombstone.
+  void retire_manifest(const DeleteManifest& command, ManifestRow row);
+  void plan_manifest_write_back(const Repository& repository, const Digest& manifest, Duration delay);
 
   // Versions of tags (apply_versions.cc). `before`: the version row as it stands.
   std::optional<TagVersionRow> version_row(const Repository& repository, const TagName& tag) const;

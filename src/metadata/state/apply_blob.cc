@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "src/metadata/state/applier.h"
+#include "src/metadata/state/members.h"
 #include "src/metadata/state/mutants.h"
 
 namespace kraken::metadata::state {
@@ -60,6 +61,12 @@ void Applier::erase_blob(const Digest& digest) {
 bool Applier::has_marks(const Digest& digest) const { return any(Family::kBlob, keys::marks(at_.shard, digest)); }
 
 bool Applier::has_refs(const Digest& digest) const { return any(Family::kRef, keys::refs(at_.shard, digest)); }
+
+std::vector<BlobUser> Applier::users(const Digest& digest) const {
+  auto found = users_of(rows_, at_.shard, digest);
+  if (!found) unreadable(Family::kRef, keys::refs(at_.shard, digest).from, found.error());
+  return *std::move(found);
+}
 
 void Applier::add_copy_if_short(const Digest& digest, const BlobRow& row, std::uint32_t owners) {
   const std::size_t good = good_holders(row);
@@ -163,7 +170,8 @@ void Applier::on(const AddRef& command) {
   if (command.ref.repository.str().empty()) return malformed("no repository");
   auto row = blob(command.digest);
   out_.blob = row;
-  if (rules_.add_ref_needs_record) {
+  const bool is_import = command.ref.push.is_import();
+  if (rules_.add_ref_needs_record && !is_import) {
     if (!row) return refuse(Refusal::kNoRecord);
     if (row->state == BlobState::kArriving) return refuse(Refusal::kWrongState);
     if (row->state == BlobState::kCondemned && !rules_.add_ref_revives) return refuse(Refusal::kWrongState);
@@ -172,6 +180,10 @@ void Applier::on(const AddRef& command) {
   if (row && command.members_only && !is_gone(command.digest, command.ref.repository) &&
       !has_blob(command.digest, command.ref.repository))
     return refuse(Refusal::kNoRecord);
+  if (row && !is_import && std::erase(row->backends, kCacheMarker) > 0) {
+    add_copy_if_short(command.digest, *row, kHoldersMax);  // some owners may have evicted it
+    put_blob(command.digest, *row);
+  }
   if (row && row->state == BlobState::kCondemned && !mutant(Mutant::kRefLeavesCondemned)) {
     revive(*row);
     put_blob(command.digest, *std::move(row));
@@ -195,6 +207,7 @@ void Applier::remove_ref(const Digest& digest, const RefName& name, std::optiona
   if (!ref) return;
   if (ref->verify) erase_task(*ref->verify);
   rows_.erase(Family::kRef, key);
+  if (name.push.is_import() && !blob(digest)) return;  // it was never fetched
   // From here on first. The store passes over erased rows one by one, and a base layer may just have lost a million before this one.
   const auto other_in = [&](const keys::Range& range) {
     const auto behind = keys_in(Family::kRef, {key, range.to}, 1);
@@ -205,7 +218,7 @@ void Applier::remove_ref(const Digest& digest, const RefName& name, std::optiona
   const keys::Range own = keys::refs(at_.shard, digest, name.repository);
   const bool is_needed_here = is_needed && (other.front().starts_with(own.from) || !other_in(own).empty());
   // Whoever was told that the blob is there may name it in another manifest.
-  if (hold && !is_needed_here && blob(digest)) take_in(digest, name.repository);
+  if (hold && !is_needed_here && !name.push.is_import() && blob(digest)) take_in(digest, name.repository);
   if (!rules_.last_ref_collects || is_needed || mutant(Mutant::kLastRefForgotten)) return;
   // What was there before version 2 stays until the walk comes to blobs, unless somebody has deleted it by name: an index of version 1 may reach it
   // without a reference. And nodes of version 1 know neither tasks of this kind nor such rows.
@@ -303,6 +316,26 @@ void Applier::on(const Leave& command) {
   put_blob(command.digest, *std::move(row));
 }
 
+void Applier::on(const Evict& command) {
+  auto row = blob(command.digest);
+  out_.blob = row;
+  if (!row) return refuse(Refusal::kNoRecord);
+  if (row->generation != command.generation) return refuse(Refusal::kWrongGeneration);
+  if (row->holder(command.store) == nullptr) return refuse(Refusal::kNotAHolder);
+  const auto is_recorded = [&](const std::string& backend) { return std::ranges::binary_search(row->backends, backend); };
+  if (!std::ranges::all_of(command.backends, is_recorded) || !(row->has_durable_backend() || row->is_cached()))
+    return refuse(Refusal::kLastHolder);
+  if (command.users != users(command.digest) && !mutant(Mutant::kEvictIgnoresUsers)) return refuse(Refusal::kReferenced);
+
+  remove_holder(*row, command.store);
+  if (row->holders.empty() && !row->has_durable_backend()) {
+    row.emplace();
+    plan_collection(command.digest, Duration::zero());
+  }
+  row->generation = at_.index;
+  put_blob(command.digest, *std::move(row));
+}
+
 void Applier::on(const Lost& command) {
   auto row = blob(command.digest);
   out_.blob = row;
@@ -334,6 +367,8 @@ void Applier::on(const Backed& command) {
   if (row->state != BlobState::kLive) return refuse(Refusal::kWrongState);
   if (command.backend.empty() || command.backend.size() > 255) return malformed("a backend without a name");
   if (read<PurgeRow>(Family::kBlob, keys::purge(at_.shard, command.digest, command.backend))) return refuse(Refusal::kWrongState);
+  if (command.backend == kCacheMarker && std::ranges::any_of(users(command.digest), &BlobUser::has_pushed))
+    return refuse(Refusal::kReferenced);
   const auto at = std::ranges::lower_bound(row->backends, command.backend);
   if (at == row->backends.end() || *at != command.backend) {
     if (row->backends.size() >= kHoldersMax) return malformed("too many backends");

@@ -12,6 +12,9 @@ namespace {
 
 using kv::Family;
 
+// By then the tag's task has usually written the image, and the manifest's own task has nothing to do.
+constexpr Duration kAfterTagWriteBack = std::chrono::seconds(2);
+
 // A push id from the future would never be too old.
 bool push_is_old(const PushId& push, Duration now) { return push.time > now || now - push.time >= kPushIdLimit; }
 
@@ -72,13 +75,15 @@ bool Applier::may_name(const Repository& repository, const std::vector<TagName>&
 }
 
 TagRow Applier::write_tag(const Repository& repository, const TagName& tag, const std::optional<TagRow>& old,
-                          const Digest& manifest, const TagTasks& tasks) {
+                          const Digest& manifest, const TagTasks& tasks, const Provenance& provenance) {
   const bool moves = !old || old->digest != manifest;
   if (old && moves) rows_.erase(Family::kTag, keys::tag_by_manifest(at_.shard, repository, old->digest, tag));
   TagRow row;
   row.digest = manifest;
   row.revision = at_.index;
   row.time = at_.now;
+  row.provenance = provenance;
+  if (provenance.is_imported()) note_elsewhere(repository, tag, std::nullopt);
   rows_.put(Family::kTag, keys::tag(at_.shard, repository, tag), encode(row));
   if (moves || is_named(repository, manifest, tag))
     rows_.put(Family::kTag, keys::tag_by_manifest(at_.shard, repository, manifest, tag), "");
@@ -154,9 +159,9 @@ void Applier::remember_tag(const Repository& repository, const TagName& tag, con
 
 /// Finds the first tag's row in the outcome, where the expectation was held against it, and leaves the new one there.
 void Applier::write_tags(const Repository& repository, const std::vector<TagName>& tags, const Digest& manifest,
-                         const TagTasks& tasks) {
+                         const TagTasks& tasks, const Provenance& provenance) {
   for (std::size_t i = 0; i < tags.size(); ++i) {
-    const TagRow row = write_tag(repository, tags[i], i == 0 ? out_.tag : live_tag(repository, tags[i]), manifest, tasks);
+    const TagRow row = write_tag(repository, tags[i], i == 0 ? out_.tag : live_tag(repository, tags[i]), manifest, tasks, provenance);
     if (i == 0) out_.tag = row;
   }
 }
@@ -189,18 +194,26 @@ void Applier::push(const PutManifest& command) {
   if (command.media_type.size() > 255) return malformed("a media type of more than 255 characters");
   if (!check_tags(command.tags, command.tasks)) return;
   if (rules_.put_refuses_old_push && push_is_old(command.push, at_.now)) return refuse(Refusal::kPushTooOld);
+  if (command.provenance.is_imported()) {
+    const auto old = read<ManifestRow>(Family::kManifest, keys::manifest(at_.shard, command.repository, command.manifest));
+    if (old && (old->tombstone || !old->opaque())) return refuse(Refusal::kExists);
+    if (!may_import(command.repository, command.tags)) return;
+  }
   if (!command.tags.empty()) {
     out_.tag = live_tag(command.repository, command.tags.front());
     if (!meets(command.expect, out_.tag)) {
-      if (mutant(Mutant::kRefusedWrites)) write_tag(command.repository, command.tags.front(), out_.tag, command.manifest, {});
+      if (mutant(Mutant::kRefusedWrites)) write_tag(command.repository, command.tags.front(), out_.tag, command.manifest, {}, {});
       return refuse(Refusal::kRevision);
     }
     if (!may_name(command.repository, command.keep, command.manifest)) return;
   }
 
   put_manifest(command);
-  write_tags(command.repository, command.tags, command.manifest, command.tasks);
-  if (command.tags.empty()) add_manifest_tasks(command.repository, command.manifest, command.tasks);
+  write_tags(command.repository, command.tags, command.manifest, command.tasks, command.provenance);
+  if (command.tags.empty()) return add_manifest_tasks(command.repository, command.manifest, command.tasks);
+  // The tags may move or be deleted before their tasks run.
+  if (command.tasks.write_back && command.provenance.is_recorded())
+    plan_manifest_write_back(command.repository, command.manifest, kAfterTagWriteBack);
 }
 
 void Applier::add_manifest_tasks(const Repository& repository, const Digest& manifest, const TagTasks& tasks,
@@ -208,10 +221,7 @@ void Applier::add_manifest_tasks(const Repository& repository, const Digest& man
   TaskRow task;
   task.repository = repository;
   task.manifest = manifest;
-  if (tasks.write_back) {
-    task.kind = TaskKind::kWriteBackTag;
-    add_task(task, Duration::zero());
-  }
+  if (tasks.write_back) plan_manifest_write_back(repository, manifest, Duration::zero());
   tell(std::move(task), tasks.replicate_to, manifest, is_deleted);
 }
 
@@ -245,6 +255,7 @@ void Applier::put_manifest(const PutManifest& command) {
   row.references = command.references;
   row.subject = command.subject;
   row.push = command.push;
+  row.provenance = command.provenance;
   row.revision = at_.index;
   row.time = at_.now;
   rows_.put(Family::kManifest, key, encode(row));
@@ -316,22 +327,31 @@ void Applier::on(const IndexReferrers& command) {
 }
 
 void Applier::on(const Retag& command) {
-  if (command.tags.empty()) return malformed("no tag");
+  if (command.tags.empty() && !command.provenance.is_recorded()) return malformed("no tag");
   if (!check_tags(command.tags, command.tasks)) return;
   const auto row =
       read<ManifestRow>(Family::kManifest, keys::manifest(at_.shard, command.repository, command.manifest));
   const bool there = row && !row->tombstone && (!row->opaque() || command.opaque);
   if (rules_.retag_needs_row && !there) return refuse(Refusal::kNoManifest);
+  if (command.provenance.is_imported()) {
+    if (!may_import(command.repository, command.tags)) return;
+  } else if (there && row->provenance.is_cached()) {
+    return refuse(Refusal::kNoManifest);  // a full push makes its layers independent of the upstream
+  }
+  if (command.tags.empty()) return there ? renew_manifest(command, *row) : refuse(Refusal::kNoManifest);
   out_.tag = live_tag(command.repository, command.tags.front());
   if (!meets(command.expect, out_.tag)) return refuse(Refusal::kRevision);
   if (!may_name(command.repository, command.keep, command.manifest)) return;
-  write_tags(command.repository, command.tags, command.manifest, command.tasks);
+  write_tags(command.repository, command.tags, command.manifest, command.tasks, command.provenance);
+  if (there) renew_manifest(command, *row);
 }
 
 void Applier::on(const DeleteManifest& command) {
   const std::string key = keys::manifest(at_.shard, command.repository, command.manifest);
   const auto row = read<ManifestRow>(Family::kManifest, key);
   if (!row || row->tombstone) return refuse(Refusal::kNoManifest);
+  if (command.provenance.origin == Origin::kReplicated && row->provenance.time_ms > command.provenance.time_ms)
+    return refuse(Refusal::kExists);
   const auto listing = keys_in(Family::kManifest, keys::listing(at_.shard, command.repository, command.manifest), 1);
   if (!listing.empty()) {
     if (const auto parts = keys::parse_listed(listing.front())) out_.detail = parts->index.str();
@@ -376,16 +396,7 @@ void Applier::on(const DeleteManifest& command) {
     }
   }
   if (rules_.delete_adds_remove_tasks) add_remove_refs(command.repository, command.manifest, *row);
-  if (command.tombstone) {
-    ManifestRow left = *row;
-    left.references.clear();
-    left.revision = at_.index;
-    left.time = at_.now;
-    left.tombstone = true;
-    rows_.put(Family::kManifest, key, encode(left));
-  } else {
-    rows_.erase(Family::kManifest, key);
-  }
+  retire_manifest(command, *row);
 }
 
 void Applier::on(const DeleteTag& command) {

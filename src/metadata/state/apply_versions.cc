@@ -24,6 +24,7 @@ TagVersion Applier::version_of(const TagRow& row, const std::optional<TagVersion
   const auto age = std::chrono::duration_cast<std::chrono::milliseconds>(at_.now - row.time);
   PushStamp push = here;
   push.time_ms -= std::min(push.time_ms, static_cast<std::uint64_t>(std::max<std::int64_t>(age.count(), 0)));
+  if (row.provenance.is_recorded()) push.time_ms = std::max(row.provenance.time_ms, PushStamp::kUnknownTime);
   if (!before) return {.push = std::move(push), .seen = {}};
   // Later than what it replaced, whatever this cluster's clock says.
   push.time_ms = std::max(push.time_ms, before->version.push.time_ms + 1);
@@ -69,7 +70,8 @@ void Applier::on(const TakeTag& command) {
     const bool is_later = command.version.push > known.push;
     const std::optional<Digest>& lost = is_later ? digest : command.manifest;
     const bool is_conflict = !command.version.has_seen(known.push) && !known.has_seen(command.version.push);
-    if (is_conflict && digest != command.manifest && lost) out_.detail = lost->str();
+    const bool is_import = stands && stands->provenance.is_imported();
+    if (is_conflict && !is_import && digest != command.manifest && lost) out_.detail = lost->str();
     if (!is_later) {
       const TagVersionRow row{
           .version = known, .revision = stands ? stands->revision : before->revision, .deleted = !stands};
@@ -84,10 +86,11 @@ void Applier::on(const TakeTag& command) {
   }
   if (!command.manifest) {
     if (stands) out_.tag = remove_tag(command.repository, command.tag, *stands, command.tombstone);
+    if (stands) remember_tag(command.repository, command.tag, *stands, command.remember, false);
     return keep_deleted(command.repository, command.tag, command.version, digest, command.tasks.replicate_to);
   }
   // Also where the digest is the same: whoever is told of it next needs the later version.
-  out_.tag = write_tag(command.repository, command.tag, stands, *command.manifest, command.tasks);
+  out_.tag = write_tag(command.repository, command.tag, stands, *command.manifest, command.tasks, command.provenance);
   put_version(command.repository, command.tag, {.version = command.version, .revision = at_.index});
 }
 

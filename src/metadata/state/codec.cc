@@ -9,6 +9,8 @@ bool valid(TaskKind kind) {
          (kind >= TaskKind::kRemoveRefs && kind <= TaskKind::kNotify);
 }
 
+bool valid(Origin origin) { return origin <= Origin::kCached; }
+
 bool valid(WalkStage stage) { return stage >= WalkStage::kIndexes && stage <= WalkStage::kDone; }
 
 bool valid(Expectation::Kind kind) { return kind <= Expectation::Kind::kDigest; }

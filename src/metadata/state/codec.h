@@ -36,6 +36,7 @@ inline constexpr Duration kDurationMax = std::chrono::hours(24 * 365 * 100);
 
 bool valid(BlobState state);
 bool valid(TaskKind kind);
+bool valid(Origin origin);
 bool valid(WalkStage stage);
 bool valid(Expectation::Kind kind);
 bool valid(Refusal refusal);
@@ -93,6 +94,12 @@ class Put {
     out_.u32(static_cast<std::uint32_t>(values.size()));
     for (const T& value : values) put(value);
   }
+  template <class Row>
+  void put(RowFlags<Row> flags) {
+    const bool has_provenance = flags.row.provenance.is_recorded();
+    out_.u8(static_cast<std::uint8_t>((flags.row.tombstone ? 1 : 0) | (has_provenance ? 2 : 0)));
+    if (has_provenance) put(flags.row.provenance);
+  }
   template <Struct S>
   void put(const S& value) {
     std::apply([this](const auto&... field) { (this->put(field), ...); }, fields(value));
@@ -109,7 +116,7 @@ constexpr std::size_t least_bytes() {
     return 32;
   else if constexpr (std::same_as<T, StoreId>)
     return 16;
-  else if constexpr (std::same_as<T, std::uint32_t>)
+  else if constexpr (std::same_as<T, std::uint32_t> || std::same_as<T, BlobUser>)
     return 4;
   else if constexpr (std::same_as<T, std::string> || std::same_as<T, TagName> || std::same_as<T, Repository>)
     return 4;
@@ -170,9 +177,17 @@ class Get {
     values.reserve(items);
     for (std::uint32_t i = 0; i < items && in_.ok(); ++i) get(values.emplace_back());
   }
+  template <class Row>
+  void get(RowFlags<Row> flags) {
+    const std::uint8_t bits = in_.u8();
+    flags.row.tombstone = (bits & 1) != 0;
+    if (bits < 2) return;
+    get(flags.row.provenance);
+    if (bits > 3 || !flags.row.provenance.is_recorded()) in_.reject();
+  }
   template <Struct S>
   void get(S& value) {
-    std::apply([this](auto&... field) { (this->get(field), ...); }, fields(value));
+    std::apply([this](auto&&... field) { (this->get(field), ...); }, fields(value));
   }
 
  private:

@@ -244,6 +244,21 @@ struct Leave {
   friend bool operator==(const Leave&, const Leave&) = default;
 };
 
+/// Leave, to free space. Refused unless `users` are still the blob's users, so a concurrent push keeps its layers.
+/// A cached blob that loses its last holder is `arriving` again until the next pull.
+struct Evict {
+  static constexpr Wire kWire{.type = 23, .name = "evict", .since = 3};
+  Digest digest;
+  StoreId store;
+  std::uint64_t generation = 0;
+  std::vector<BlobUser> users;
+  std::vector<std::string> backends;  // whose copies the proposer verified; each must still be recorded
+
+  auto fields(this auto& s) { return std::tie(s.digest, s.store, s.generation, s.users, s.backends); }
+  ShardKey shard_key() const { return digest; }
+  friend bool operator==(const Evict&, const Evict&) = default;
+};
+
 /// The store is gone for good (the proposer knows from group 0). The last holder without a backend stays named:
 /// Suspect.
 struct Lost {
@@ -327,11 +342,15 @@ struct PutManifest {
   /// Since version 2 of the cluster: those of the tags that may not move. Where one of them names another manifest the whole command is refused,
   /// and `detail` names the tag.
   std::vector<TagName> keep = {};
+  /// Of the manifest and its tags. An import is refused where it would replace a row or a tombstone.
+  Provenance provenance = {};
   auto fields(this auto& s) {
     return std::tie(s.repository, s.manifest, s.push, s.media_type, s.size, s.references, s.subject, s.tags, s.expect,
                     s.tasks);
   }
-  auto extensions(this auto& s) { return std::tuple(Extension{.field = s.keep, .since = 2}); }
+  auto extensions(this auto& s) {
+    return std::tuple(Extension{.field = s.keep, .since = 2}, Extension{.field = s.provenance, .since = 3});
+  }
   ShardKey shard_key() const { return repository; }
   friend bool operator==(const PutManifest&, const PutManifest&) = default;
 };
@@ -347,7 +366,9 @@ struct PutReferrer : PutManifest {
     return std::tie(s.repository, s.manifest, s.push, s.media_type, s.size, s.references, s.subject, s.tags, s.expect,
                     s.tasks, s.described, s.artifact_type, s.annotations);
   }
-  auto extensions(this auto& s) { return std::tuple(Extension{.field = s.keep, .since = 2}); }
+  auto extensions(this auto& s) {
+    return std::tuple(Extension{.field = s.keep, .since = 2}, Extension{.field = s.provenance, .since = 3});
+  }
   ShardKey shard_key() const { return repository; }
   friend bool operator==(const PutReferrer&, const PutReferrer&) = default;
 };
@@ -400,14 +421,18 @@ struct PutAlias {
 struct Retag {
   static constexpr Wire kWire{.type = 33, .name = "retag", .since = 1};
   Repository repository;
-  std::vector<TagName> tags;  // at least one
+  std::vector<TagName> tags;  // may be empty only with `provenance`
   Digest manifest;
   Expectation expect;  // of the first tag
   TagTasks tasks;
   bool opaque = false;
   std::vector<TagName> keep = {};  // as PutManifest's
+  /// Of the tags. A push also renews the manifest's push time. An import replaces only imported tags.
+  Provenance provenance = {};
   auto fields(this auto& s) { return std::tie(s.repository, s.tags, s.manifest, s.expect, s.tasks, s.opaque); }
-  auto extensions(this auto& s) { return std::tuple(Extension{.field = s.keep, .since = 2}); }
+  auto extensions(this auto& s) {
+    return std::tuple(Extension{.field = s.keep, .since = 2}, Extension{.field = s.provenance, .since = 3});
+  }
   ShardKey shard_key() const { return repository; }
   friend bool operator==(const Retag&, const Retag&) = default;
 };
@@ -430,8 +455,12 @@ struct DeleteManifest {
   bool only_untagged = false;  // retention: refused while a tag names it
   bool tombstone = false;      // a backend matches: leave tombstones, and tasks that delete there
   DeleteLimits only = {};      // since version 2 of the cluster
+  /// Where and when the delete was made. A replicated one is refused if the manifest was pushed later.
+  Provenance provenance = {};
   auto fields(this auto& s) { return std::tie(s.repository, s.manifest, s.only_untagged, s.tombstone); }
-  auto extensions(this auto& s) { return std::tuple(Extension{.field = s.only, .since = 2}); }
+  auto extensions(this auto& s) {
+    return std::tuple(Extension{.field = s.only, .since = 2}, Extension{.field = s.provenance, .since = 3});
+  }
   ShardKey shard_key() const { return repository; }
   friend bool operator==(const DeleteManifest&, const DeleteManifest&) = default;
 };
@@ -491,10 +520,15 @@ struct TakeTag {
   bool tombstone = false;  // of a delete, as DeleteTag's
   TagTasks tasks;
   bool keep = false;  // refused where the tag would move or go: it is protected here
+  Provenance provenance = {};
+  Duration remember{};  // as DeleteTag's
   auto fields(this auto& s) {
     return std::tie(s.repository, s.tag, s.manifest, s.version, s.here, s.tombstone, s.tasks);
   }
-  auto extensions(this auto& s) { return std::tuple(Extension{.field = s.keep, .since = 2}); }
+  auto extensions(this auto& s) {
+    return std::tuple(Extension{.field = s.keep, .since = 2}, Extension{.field = s.provenance, .since = 3},
+                      Extension{.field = s.remember, .since = 3});
+  }
   ShardKey shard_key() const { return repository; }
   friend bool operator==(const TakeTag&, const TakeTag&) = default;
 };
@@ -518,7 +552,9 @@ struct DeleteManifestTold : DeleteManifest {
   static constexpr Wire kWire{.type = 43, .name = "delete_manifest_told", .since = 2};
   ToldDelete told;
   auto fields(this auto& s) { return std::tie(s.repository, s.manifest, s.only_untagged, s.tombstone, s.told); }
-  auto extensions(this auto& s) { return std::tuple(Extension{.field = s.only, .since = 2}); }
+  auto extensions(this auto& s) {
+    return std::tuple(Extension{.field = s.only, .since = 2}, Extension{.field = s.provenance, .since = 3});
+  }
   ShardKey shard_key() const { return repository; }
   friend bool operator==(const DeleteManifestTold&, const DeleteManifestTold&) = default;
 };
@@ -644,7 +680,7 @@ using Command = std::variant<Arrive, Commit, Renew, Expire, AddRef, RemoveRef, V
                              ClearTombstone, Tick, PeerBatch, AddTask, ClaimTask, FinishTask, PostponeTask, PutReferrer,
                              IndexReferrers, ArriveIn, Mount, DeleteIn, Collect, PutAlias, Unbacked, NoteElsewhere,
                              StampTag, TakeTag, DeleteTagTold, DeleteManifestTold, ForgetVersion, Unref, Enlist,
-                             PutSetting, NotePulled>;
+                             PutSetting, NotePulled, Evict>;
 
 /// "put_manifest"; for logs, metrics and `kraken inspect`.
 std::string_view name(const Command& command);

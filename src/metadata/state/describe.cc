@@ -51,9 +51,13 @@ std::string line(const MarkRow& row) { return "deadline=" + seconds(row.deadline
 std::string line(const GoneRow& row) { return "deleted=" + seconds(row.time); }
 std::string line(const MemberRow& row) { return "since=" + seconds(row.time); }
 
+std::string suffix(const Provenance& provenance) {
+  return provenance.is_recorded() ? fmt::format(" origin={} unix_ms={}", name(provenance.origin), provenance.time_ms) : "";
+}
+
 std::string line(const TagRow& row) {
   return fmt::format("digest={} revision={} time={}{}", row.digest.str(), row.revision, seconds(row.time),
-                     row.tombstone ? " tombstone" : "");
+                     row.tombstone ? " tombstone" : "") + suffix(row.provenance);
 }
 
 std::string line(const ManifestRow& row) {
@@ -62,7 +66,7 @@ std::string line(const ManifestRow& row) {
                   row.push.str(), row.revision, seconds(row.time), list(row.references));
   if (row.subject) text += " subject=" + row.subject->str();
   if (row.tombstone) text += " tombstone";
-  return text;
+  return text + suffix(row.provenance);
 }
 
 std::string line(const ReferrerRow& row) {

@@ -83,6 +83,8 @@ std::string tag(ShardId shard, const Repository& repository, const TagName& tag)
   return of_tag(shard, kRows, repository, tag);
 }
 
+Range elsewhere(ShardId shard) { return all_behind(begin(shard, kElsewhere)); }
+
 Range tags(ShardId shard) { return all_behind(begin(shard, kRows)); }
 
 Range tags(ShardId shard, const Repository& repository) { return of_repository(shard, kRows, repository); }

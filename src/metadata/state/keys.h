@@ -72,6 +72,7 @@ struct Range {
 
 std::string tag(ShardId shard, const Repository& repository, const TagName& tag);
 std::string elsewhere(ShardId shard, const Repository& repository, const TagName& tag);
+Range elsewhere(ShardId shard);
 Range tags(ShardId shard);
 Range tags(ShardId shard, const Repository& repository);
 /// The first key behind `after`, which need not be a tag that exists or even a legal name.

@@ -19,4 +19,8 @@ Result<bool> is_member(const kv::View& rows, kv::ShardId shard, const Digest& di
 Result<std::vector<Repository>> members_of(const kv::View& rows, kv::ShardId shard, const Digest& digest,
                                            std::size_t limit);
 
+/// The repositories that have the blob or reference it, in byte order starting at `from`; at most kBlobUsersMax.
+Result<std::vector<BlobUser>> users_of(const kv::View& rows, kv::ShardId shard, const Digest& digest,
+                                       const Repository& from = {});
+
 }  // namespace kraken::metadata::state

@@ -30,6 +30,8 @@ enum class Mutant : std::uint8_t {
   kRunTakesEarly,         // `gc run` does not wait for the hold
   kMarkEndsTask,          // a look that finds the mark of a push is the last one
   kCondemnedForgotten,    // so is the one that condemns
+  kImportReplaces,        // an import overwrites a pushed or deleted tag
+  kEvictIgnoresUsers,     // a blob is evicted although another repository has begun to use it
   kCount,
 };
 

@@ -596,6 +596,59 @@ struct GetTime {
   friend bool operator==(const GetTime&, const GetTime&) = default;
 };
 
+struct BlobUsersAnswer : AnswerBase {
+  static constexpr Wire kWire{.type = 36, .name = "blob_users", .since = 3};
+  std::vector<BlobUser> users;  // in byte order, at most kBlobUsersMax
+  auto fields(this auto& s) { return std::tie(s.now, s.users); }
+  friend bool operator==(const BlobUsersAnswer&, const BlobUsersAnswer&) = default;
+};
+/// The repositories that have a blob or reference it. The blob needs no record.
+struct GetBlobUsers {
+  static constexpr Wire kWire{.type = 36, .name = "get_blob_users", .since = 3};
+  using Answer = BlobUsersAnswer;
+  Digest digest;
+  Repository from;  // the first to consider; empty: all
+  auto fields(this auto& s) { return std::tie(s.digest, s.from); }
+  ShardKey shard_key() const { return digest; }
+  friend bool operator==(const GetBlobUsers&, const GetBlobUsers&) = default;
+};
+
+struct ElsewhereTagsAnswer : AnswerBase {
+  static constexpr Wire kWire{.type = 37, .name = "elsewhere_tags", .since = 3};
+  std::vector<PulledTag> tags;  // in order; empty after the last
+  auto fields(this auto& s) { return std::tie(s.now, s.tags); }
+  friend bool operator==(const ElsewhereTagsAnswer&, const ElsewhereTagsAnswer&) = default;
+};
+/// The tags of this shard that version 2 read from a backend and that have not been imported yet.
+struct ListElsewhere {
+  static constexpr Wire kWire{.type = 37, .name = "list_elsewhere", .since = 3};
+  using Answer = ElsewhereTagsAnswer;
+  std::optional<PulledTag> after;
+  auto fields(this auto& s) { return std::tie(s.after); }
+  ShardKey shard_key() const { return ShardKey::any(); }
+  friend bool operator==(const ListElsewhere&, const ListElsewhere&) = default;
+};
+
+struct DeletedReferrersAnswer : AnswerBase {
+  static constexpr Wire kWire{.type = 38, .name = "deleted_referrers", .since = 3};
+  std::vector<Digest> manifests;
+  std::optional<Digest> last;  // where the next page starts; none: this is the last
+  auto fields(this auto& s) { return std::tie(s.now, s.manifests, s.last); }
+  friend bool operator==(const DeletedReferrersAnswer&, const DeletedReferrersAnswer&) = default;
+};
+/// Of the repository's next kPageMax manifests, the referrers of `subject` that were deleted at `since` (Unix ms) or later.
+struct ListDeletedReferrers {
+  static constexpr Wire kWire{.type = 38, .name = "list_deleted_referrers", .since = 3};
+  using Answer = DeletedReferrersAnswer;
+  Repository repository;
+  Digest subject;
+  std::uint64_t since = 0;
+  std::optional<Digest> after;
+  auto fields(this auto& s) { return std::tie(s.repository, s.subject, s.since, s.after); }
+  ShardKey shard_key() const { return repository; }
+  friend bool operator==(const ListDeletedReferrers&, const ListDeletedReferrers&) = default;
+};
+
 /// The query was malformed or belongs to another shard, or a row could not be read.
 struct ErrorAnswer : AnswerBase {
   static constexpr Wire kWire{.type = 255, .name = "error", .since = 1};
@@ -608,12 +661,14 @@ struct ErrorAnswer : AnswerBase {
 using Query = std::variant<GetTag, ListTags, ListRepositories, GetManifest, GetBlob, GetMetainfo, ListBlobs, ListTasks,
                            ListPeers, GetTime, ListReferrers, GetBlobIn, GetAlias, GetPushedTag, GetElsewhere,
                            ListTombstones, GetTagVersion, ListUntagged, ListUnneeded, GetNeeds, GetNames, GetWalk,
-                           ListIndexes, ListDeletedTags, GetMembers, ListSettings, ListPulled, GetPurge>;
+                           ListIndexes, ListDeletedTags, GetMembers, ListSettings, ListPulled, GetPurge, GetBlobUsers,
+                           ListElsewhere, ListDeletedReferrers>;
 using Answer = std::variant<TagAnswer, TagsAnswer, RepositoriesAnswer, ManifestAnswer, BlobAnswer, MetainfoAnswer,
                             BlobsAnswer, TasksAnswer, PeersAnswer, TimeAnswer, ErrorAnswer, ReferrersAnswer, AliasAnswer,
                             PushedTagAnswer, ElsewhereAnswer, TagVersionAnswer, UntaggedAnswer, UnneededAnswer, NeedsAnswer,
                             NamesAnswer, WalkAnswer, IndexesAnswer, DeletedTagsAnswer, MembersAnswer,
-                            SettingsAnswer, PulledAnswer, PurgeAnswer>;
+                            SettingsAnswer, PulledAnswer, PurgeAnswer, BlobUsersAnswer, ElsewhereTagsAnswer,
+                            DeletedReferrersAnswer>;
 
 std::string encode(const Query& query);
 Result<Query> decode_query(std::string_view bytes);

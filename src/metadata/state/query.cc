@@ -46,6 +46,9 @@ class Reading {
   Result<Answer> on(const ListDeletedTags& query) const;
   Result<Answer> on(const ListSettings& query) const;
   Result<Answer> on(const ListPulled& query) const;
+  Result<Answer> on(const GetBlobUsers& query) const;
+  Result<Answer> on(const ListElsewhere& query) const;
+  Result<Answer> on(const ListDeletedReferrers& query) const;
   Result<Answer> on(const GetTime&) const { return TimeAnswer{{now_}}; }
 
  private:
@@ -208,9 +211,11 @@ Result<Answer> Reading::on(const ListTags& query) const {
                             }));
   answer.repository_known = !answer.tags.empty();
   if (!answer.repository_known) {
-    KR_TRY(const bool tags, any(Family::kTag, range));
-    KR_TRY(const bool manifests, any(Family::kManifest, keys::manifests(shard_, query.repository)));
-    answer.repository_known = tags || manifests;
+    const keys::Range manifests = keys::manifests(shard_, query.repository);  // every tag has one
+    KR_CHECK(each_row<ManifestRow>(Family::kManifest, manifests.from, manifests.to, [&](std::string_view, const ManifestRow& row) -> Result<bool> {
+      answer.repository_known = !row.tombstone;
+      return row.tombstone;
+    }));
   }
   return answer;
 }
@@ -350,6 +355,37 @@ Result<Answer> Reading::on(const GetMembers& query) const {
   MembersAnswer answer;
   answer.now = now_;
   KR_TRY(answer.repositories, members_of(rows_, shard_, query.digest, kMembersShown));
+  return answer;
+}
+
+Result<Answer> Reading::on(const GetBlobUsers& query) const {
+  BlobUsersAnswer answer{{now_}, {}};
+  KR_TRY(answer.users, users_of(rows_, shard_, query.digest, query.from));
+  return answer;
+}
+
+Result<Answer> Reading::on(const ListElsewhere& query) const {
+  keys::Range range = keys::elsewhere(shard_);
+  if (query.after) range.from = keys::elsewhere(shard_, query.after->repository, query.after->tag) + '\0';
+  const auto parse = [](std::string_view key) {
+    return keys::parse_elsewhere(key).transform([](const keys::TagParts& parts) { return PulledTag{parts.repository, parts.tag}; });
+  };
+  ElsewhereTagsAnswer answer{{now_}, {}};
+  KR_TRY(answer.tags, first_of<PulledTag>(Family::kTag, range, parse));
+  return answer;
+}
+
+Result<Answer> Reading::on(const ListDeletedReferrers& query) const {
+  DeletedReferrersAnswer answer{{now_}, {}, {}};
+  keys::Range range = keys::manifests(shard_, query.repository);
+  if (query.after) range.from = keys::manifest(shard_, query.repository, *query.after) + '\0';
+  std::uint32_t seen = 0;
+  KR_CHECK(each_row<ManifestRow>(Family::kManifest, range.from, range.to, [&](std::string_view key, const ManifestRow& row) -> Result<bool> {
+    KR_TRY(const auto parts, parsed(keys::parse_manifest(key), "manifest"));
+    if (row.tombstone && row.subject == query.subject && row.provenance.time_ms >= query.since) answer.manifests.push_back(parts.manifest);
+    if (++seen == kPageMax) answer.last = parts.manifest;
+    return !answer.last;
+  }));
   return answer;
 }
 

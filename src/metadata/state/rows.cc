@@ -26,6 +26,13 @@ bool BlobRow::has_durable_backend() const {
   return std::ranges::any_of(backends, [](const std::string& name) { return !name.starts_with('~'); });
 }
 
+bool BlobRow::is_cached() const { return std::ranges::find(backends, kCacheMarker) != backends.end(); }
+
+std::string_view name(Origin origin) {
+  constexpr std::string_view kNames[] = {"pushed", "replicated", "adopted", "cached"};
+  return kNames[static_cast<std::size_t>(origin)];
+}
+
 const Holder* BlobRow::holder(const StoreId& store) const {
   const auto at = std::ranges::find(holders, store, &Holder::store);
   return at == holders.end() ? nullptr : &*at;

@@ -29,6 +29,11 @@ namespace kraken::metadata::state {
 struct PushId {
   Duration time{};
   std::uint64_t random = 0;
+  /// Since version 3, a reserved `random` marks the import of a manifest from a backend. Its references protect blobs
+  /// from collection, but need no blob record and grant no access: an upstream's manifest can list any digest.
+  static PushId for_import(Duration time) { return {time, UINT64_MAX}; }
+  bool is_import() const { return random == UINT64_MAX; }
+
   /// 32 hex digits.
   std::string str() const;
   auto fields(this auto& s) { return std::tie(s.time, s.random); }
@@ -52,6 +57,9 @@ struct Holder {
   friend bool operator==(const Holder&, const Holder&) = default;
 };
 
+/// In BlobRow::backends since version 3: an upstream supplied the blob, and no pushed manifest references it.
+inline constexpr std::string_view kCacheMarker = "~";
+
 /// Family `blob`. No row: deleted, or never there.
 struct BlobRow {
   BlobState state = BlobState::kArriving;
@@ -63,6 +71,7 @@ struct BlobRow {
   const Holder* holder(const StoreId& store) const;
   /// Only then may the last holder go.
   bool has_durable_backend() const;
+  bool is_cached() const;
   bool readable() const { return state != BlobState::kArriving; }
   auto fields(this auto& s) { return std::tie(s.state, s.size, s.generation, s.holders, s.backends, s.condemned_at); }
   friend bool operator==(const BlobRow&, const BlobRow&) = default;
@@ -140,13 +149,42 @@ struct WalkRow {
   friend auto operator<=>(const WalkRow&, const WalkRow&) = default;
 };
 
+/// How a tag or manifest entered the catalog. Persisted: do not renumber.
+enum class Origin : std::uint8_t {
+  kPushed = 0,
+  kReplicated = 1,
+  kAdopted = 2,  // from a backend that the cluster writes to
+  kCached = 3,   // from an upstream
+};
+std::string_view name(Origin origin);
+
+/// Rows written before version 3 have the default value.
+struct Provenance {
+  Origin origin = Origin::kPushed;
+  std::uint64_t time_ms = 0;  // Unix time of the original push, or in a manifest's tombstone of the delete; 0: unknown
+
+  bool is_recorded() const { return *this != Provenance{}; }
+  bool is_cached() const { return origin == Origin::kCached; }
+  bool is_imported() const { return origin == Origin::kAdopted || is_cached(); }
+  auto fields(this auto& s) { return std::tie(s.origin, s.time_ms); }
+  friend bool operator==(const Provenance&, const Provenance&) = default;
+};
+
+/// Encodes a row's tombstone flag (bit 0) and whether its provenance follows (bit 1). A row without provenance keeps
+/// the bytes of version 1, also inside answers and outcomes.
+template <class Row>
+struct RowFlags {
+  Row& row;
+};
+
 /// Family `tag`.
 struct TagRow {
   Digest digest;
   std::uint64_t revision = 0;  // log index of the entry that wrote it: what compare-and-swap compares
   Duration time{};
   bool tombstone = false;  // deleted, and a backend may still have it: 404, and never read through
-  auto fields(this auto& s) { return std::tie(s.digest, s.revision, s.time, s.tombstone); }
+  Provenance provenance = {};
+  auto fields(this auto& s) { return std::tuple_cat(std::tie(s.digest, s.revision, s.time), std::tuple(RowFlags{s})); }
   friend bool operator==(const TagRow&, const TagRow&) = default;
 };
 
@@ -161,9 +199,11 @@ struct ManifestRow {
   std::uint64_t revision = 0;  // log index of the entry that wrote it
   Duration time{};
   bool tombstone = false;  // as TagRow's; then references are empty
+  Provenance provenance = {};
   bool opaque() const { return media_type.empty(); }
   auto fields(this auto& s) {
-    return std::tie(s.media_type, s.size, s.references, s.subject, s.push, s.revision, s.time, s.tombstone);
+    return std::tuple_cat(std::tie(s.media_type, s.size, s.references, s.subject, s.push, s.revision, s.time),
+                          std::tuple(RowFlags{s}));
   }
   friend bool operator==(const ManifestRow&, const ManifestRow&) = default;
 };
@@ -278,6 +318,16 @@ struct RefName {
   friend auto operator<=>(const RefName&, const RefName&) = default;
 };
 
+/// A repository that has a blob or references it.
+struct BlobUser {
+  Repository repository;
+  bool has_pushed = false;  // a manifest that was pushed there references the blob
+  auto fields(this auto& s) { return std::tie(s.repository, s.has_pushed); }
+  friend bool operator==(const BlobUser&, const BlobUser&) = default;
+};
+/// A list of this length may be incomplete.
+inline constexpr std::size_t kBlobUsersMax = 1000;
+
 /// Persisted: do not renumber.
 enum class TaskKind : std::uint8_t {
   kCopy = 1,               // digest: give it to the owners that lack it                            (digest's shard)
@@ -289,7 +339,7 @@ enum class TaskKind : std::uint8_t {
   kWriteBackTag = 17,      // repository, tag, revision of the tag it was added for; or manifest    (repository's shard)
   kReplicateTag = 18,      // repository, tag, revision; target = remote                            (repository's shard)
   kDeleteBackendTag = 19,  // repository, tag, revision of the tombstone                            (repository's shard)
-  kForgetVersion = 20,     // repository, tag, revision: a deleted tag's version has been kept long enough (repository's shard)
+  kForgetVersion = 20,     // repository, tag, revision: a deleted tag's version, or a manifest's tombstone, expires (repository's shard)
   kForgetTag = 21,         // repository, tag, revision: a deleted tag cannot be had back any more    (repository's shard)
   kNotify = 22,            // repository, tag; manifest = what was pushed, or digest = what was deleted; target = endpoint (repository's shard)
 };

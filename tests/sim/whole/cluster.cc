@@ -55,7 +55,8 @@ Cluster::Cluster(uint64_t seed, const Reduction& reduction, bool verbose)
   if (world_.options.garbage) {
     kept_tags_ = std::make_unique<KeptTags>(*world_.history);
     undeleted_tags_ = std::make_unique<UndeletedTags>(*kept_tags_);
-    images_with_garbage_ = std::make_unique<Images>(*undeleted_tags_);
+    cached_images_ = std::make_unique<CachedImages>(*undeleted_tags_);
+    images_with_garbage_ = std::make_unique<Images>(*cached_images_);
   }
   CommitListener& listener = backing_               ? static_cast<CommitListener&>(*backing_)
                              : images_with_garbage_ ? static_cast<CommitListener&>(*images_with_garbage_)
@@ -118,7 +119,7 @@ void Cluster::client(size_t which) {
     static constexpr What kShared[] = {What::kPushShared, What::kPushShared, What::kPushShared, What::kDeleteShared, What::kDeleteShared,
                                        What::kDeleteLayer, What::kSweepGarbage, What::kSweepGarbage, What::kSweepGarbage, What::kSweepGarbage,
                                        What::kAddTags, What::kRunGarbage, What::kPushOld, What::kPushOld, What::kWalkOld, What::kWalkOld,
-                                       What::kUndeleted, What::kUndeleted};
+                                       What::kUndeleted, What::kUndeleted, What::kCached, What::kCached};
     request.what = kShared[r.below(std::size(kShared))];
   }
   handlers_.start(std::move(request), [this, which, gap](bool ok) {

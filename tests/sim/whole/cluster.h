@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "tests/sim/whole/backing.h"
+#include "tests/sim/whole/cached_images.h"
 #include "tests/sim/whole/handlers.h"
 #include "tests/sim/whole/images.h"
 #include "tests/sim/whole/kept_tags.h"
@@ -63,6 +64,7 @@ class Cluster {
   std::unique_ptr<Backing> backing_;      // null: no repository is kept elsewhere
   std::unique_ptr<KeptTags> kept_tags_;          // null, as the next: nothing is collected
   std::unique_ptr<UndeletedTags> undeleted_tags_;
+  std::unique_ptr<CachedImages> cached_images_;
   std::unique_ptr<Images> images_with_garbage_;
   Handlers handlers_;
   Operator operator_;

@@ -7,6 +7,7 @@
 #include "src/net/task.h"
 #include "tests/sim/whole/backing.h"
 #include "tests/sim/whole/blobs.h"
+#include "tests/sim/whole/cached_images.h"
 #include "tests/sim/whole/images.h"
 #include "tests/sim/whole/kept_tags.h"
 #include "tests/sim/whole/old_images.h"
@@ -244,6 +245,7 @@ net::Task<void> body(CallPtr call) {
     case What::kPushOld: return push_as_before(call);
     case What::kWalkOld: return walk_old(call->client, call->request.number);
     case What::kUndeleted: return change_undeleted(call->client, call->request.node, call->request.number);
+    case What::kCached: return change_cached(call->client, call->request.node, call->request.number);
     case What::kAddTags: return add_tags(call->client, call->request.number);
     default: return list_tags(call);
   }

@@ -43,6 +43,7 @@ class Handlers {
     kWalkOld,
     kUndeleted,     // undeleted_tags.h
     kAddTags,       // kept_tags.h
+    kCached,        // cached_images.h
     kCount,
   };
   struct Request {

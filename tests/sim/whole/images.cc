@@ -142,6 +142,7 @@ void Images::look(const state::Command& command, const state::Outcome& outcome) 
 
 void Images::changed(const Digest& digest, const state::Command& command, const state::Outcome& outcome) {
   std::vector<Promise>& promises = promises_[digest];
+  if (std::holds_alternative<state::Evict>(command)) promises.clear();  // a cached blob, of cached_images.h
   if (const auto* deleted = std::get_if<state::DeleteIn>(&command))
     std::erase_if(promises, [&](const Promise& promise) { return promise.by == deleted->repository; });
   std::erase_if(promises, [&](const Promise& promise) { return promise.until <= outcome.now; });

@@ -23,7 +23,7 @@ const std::vector<NamedMutant>& all_mutants() {
                                      "task_ignores_revision", "metainfo_overwritten", "not_deterministic", "collects_needed", "collects_marked",
                                      "collects_at_once", "arrival_forgotten", "last_ref_forgotten", "unref_takes_others", "ref_leaves_condemned",
                                      "keeps_first_tag", "walk_waits_for_nobody", "undelete_moves_tags", "run_takes_early", "mark_ends_task",
-                                     "condemned_forgotten"});
+                                     "condemned_forgotten", "import_replaces", "evict_ignores_users"});
     const auto backing = add("backing", {"there_is_proof", "unanswered_is_backed", "leaves_unasked", "tag_first", "tag_read_once", "written_once",
                                          "tombstone_goes", "failure_ends"});
     const auto driver = add("driver", {"snapshot_misses_family", "snapshot_uncommitted_conf", "install_in_two_steps", "compact_above_applied",
@@ -31,7 +31,7 @@ const std::vector<NamedMutant>& all_mutants() {
                                        "gated_early", "persisted_early", "sync_error_ignored", "retry_new_stamp", "hard_state_apart",
                                        "read_at_follower", "gone_uncommitted", "satisfied_early", "compact_above_stored"});
     static_assert(static_cast<int>(raft::Mutant::kCount) == 18 && static_cast<int>(group::Mutant::kCount) == 20 &&
-                  static_cast<int>(metadata::state::Mutant::kCount) == 22 && static_cast<int>(DriverMutant::kCount) == 19 && static_cast<int>(blobs::Mutant::kCount) == 9);
+                  static_cast<int>(metadata::state::Mutant::kCount) == 24 && static_cast<int>(DriverMutant::kCount) == 19 && static_cast<int>(blobs::Mutant::kCount) == 9);
     static_cast<void>(raft + group + state + backing + driver);
     return list;
   }();

@@ -22,8 +22,11 @@ KR_SAMPLE(TaskKey, s.due, s.index, s.ordinal);
 KR_SAMPLE(CollectionRow, s.task, s.is_kept);
 KR_SAMPLE(PurgeRow, s.task);
 KR_SAMPLE(WalkRow, s.stage, s.repository, s.last);
-KR_SAMPLE(TagRow, s.digest, s.revision, s.time, s.tombstone);
-KR_SAMPLE(ManifestRow, s.media_type, s.size, s.references, s.subject, s.push, s.revision, s.time, s.tombstone);
+KR_SAMPLE(Provenance, s.origin, s.time_ms);
+KR_SAMPLE(BlobUser, s.repository, s.has_pushed);
+KR_SAMPLE(TagRow, s.digest, s.revision, s.time, s.tombstone, Later{s.provenance});
+KR_SAMPLE(ManifestRow, s.media_type, s.size, s.references, s.subject, s.push, s.revision, s.time, s.tombstone,
+          Later{s.provenance});
 KR_SAMPLE(ReferrerRow, s.media_type, s.size, s.described, s.artifact_type, s.annotations, Later{s.pushed_as});
 KR_SAMPLE(ReferrersIndexed, s.after);
 KR_SAMPLE(PushedAs, s.digest);
@@ -60,6 +63,7 @@ KR_SAMPLE(Collect, s.digest, s.task, s.revision, s.grace, Later{s.purge});
 KR_SAMPLE(Enlist, s.digests, s.hold, s.walked);
 KR_SAMPLE(Enter, s.digest, s.holder, s.generation);
 KR_SAMPLE(Leave, s.digest, s.store, s.generation, s.owners);
+KR_SAMPLE(Evict, s.digest, s.store, s.generation, s.users, s.backends);
 KR_SAMPLE(Lost, s.digest, s.store, s.owners);
 KR_SAMPLE(Suspect, s.digest, s.store);
 KR_SAMPLE(Backed, s.digest, s.backend);
@@ -67,23 +71,25 @@ KR_SAMPLE(Unbacked, s.digest, s.backend);
 KR_SAMPLE(Expectation, s.kind, s.revision, s.digest);
 KR_SAMPLE(TagTasks, s.write_back, s.replicate_to);
 KR_SAMPLE(PutManifest, s.repository, s.manifest, s.push, s.media_type, s.size, s.references, s.subject, s.tags,
-          s.expect, s.tasks, Later{s.keep});
+          s.expect, s.tasks, Later{s.keep}, Later{s.provenance});
 KR_SAMPLE(PutReferrer, s.repository, s.manifest, s.push, s.media_type, s.size, s.references, s.subject, s.tags,
-          s.expect, s.tasks, s.described, s.artifact_type, s.annotations, Later{s.keep});
+          s.expect, s.tasks, s.described, s.artifact_type, s.annotations, Later{s.keep}, Later{s.provenance});
 KR_SAMPLE(IndexReferrers, s.repository);
 KR_SAMPLE(NamedPush, s.repository, s.tags, s.name);
 KR_SAMPLE(NoteElsewhere, s.repository, s.tag, s.names);
 KR_SAMPLE(PutAlias, s.digest, s.content, s.pushed);
-KR_SAMPLE(Retag, s.repository, s.tags, s.manifest, s.expect, s.tasks, s.opaque, Later{s.keep});
+KR_SAMPLE(Retag, s.repository, s.tags, s.manifest, s.expect, s.tasks, s.opaque, Later{s.keep}, Later{s.provenance});
 KR_SAMPLE(DeleteLimits, s.tags, s.is_detached, s.remember);
-KR_SAMPLE(DeleteManifest, s.repository, s.manifest, s.only_untagged, s.tombstone, Later{s.only});
+KR_SAMPLE(DeleteManifest, s.repository, s.manifest, s.only_untagged, s.tombstone, Later{s.only}, Later{s.provenance});
 KR_SAMPLE(DeleteTag, s.repository, s.tag, s.expect, s.tombstone, Later{s.remember});
 KR_SAMPLE(ClearTombstone, s.repository, s.tag, s.manifest, s.revision);
 KR_SAMPLE(StampTag, s.repository, s.tag, s.revision, s.here);
-KR_SAMPLE(TakeTag, s.repository, s.tag, s.manifest, s.version, s.here, s.tombstone, s.tasks, Later{s.keep});
+KR_SAMPLE(TakeTag, s.repository, s.tag, s.manifest, s.version, s.here, s.tombstone, s.tasks, Later{s.keep},
+          Later{s.provenance}, Later{s.remember});
 KR_SAMPLE(ToldDelete, s.here, s.remotes);
 KR_SAMPLE(DeleteTagTold, s.repository, s.tag, s.expect, s.tombstone, s.told, Later{s.remember});
-KR_SAMPLE(DeleteManifestTold, s.repository, s.manifest, s.only_untagged, s.tombstone, s.told, Later{s.only});
+KR_SAMPLE(DeleteManifestTold, s.repository, s.manifest, s.only_untagged, s.tombstone, s.told, Later{s.only},
+          Later{s.provenance});
 KR_SAMPLE(ForgetVersion, s.repository, s.tag, s.revision);
 KR_SAMPLE(PulledTag, s.repository, s.tag);
 KR_SAMPLE(NotePulled, s.tags);
@@ -167,6 +173,12 @@ KR_SAMPLE(PeersAnswer, s.now, s.peers, s.more);
 KR_SAMPLE(ListPeers, s.infohash, s.after_infohash, s.after_peer, s.limit);
 KR_SAMPLE(TimeAnswer, s.now);
 KR_SAMPLE(GetTime);
+KR_SAMPLE(BlobUsersAnswer, s.now, s.users);
+KR_SAMPLE(GetBlobUsers, s.digest, s.from);
+KR_SAMPLE(ElsewhereTagsAnswer, s.now, s.tags);
+KR_SAMPLE(ListElsewhere, s.after);
+KR_SAMPLE(DeletedReferrersAnswer, s.now, s.manifests, s.last);
+KR_SAMPLE(ListDeletedReferrers, s.repository, s.subject, s.since, s.after);
 KR_SAMPLE(ErrorAnswer, s.now, s.code, s.detail);
 
 }  // namespace kraken::metadata::state::samples

@@ -149,6 +149,10 @@ std::string bytes_of(std::initializer_list<Enum> values) {
 TEST(MetadataFormat, Enums) {
   GoldenFile file("metadata_enums.txt");
   {
+    using enum Origin;
+    file.expect_bytes("Origin", bytes_of({kPushed, kReplicated, kAdopted, kCached}));
+  }
+  {
     using enum BlobState;
     file.expect_bytes("BlobState", bytes_of({kArriving, kLive, kCondemned}));
   }

@@ -7,6 +7,7 @@
 #include <set>
 
 #include "src/net/loop.h"
+#include "tests/unit/src/metadata/fake_port.h"
 
 namespace kraken::blobs {
 namespace {
@@ -42,17 +43,19 @@ class ProofTest : public ::testing::Test {
  protected:
   bool is_ours(const Layout& layout, std::set<std::string> keys, const Digest& of) {
     const backend::Place place{.name = "bucket",
-                               .is_written = true,
+                               .is_written = layout.lists_repositories(),
                                .keeps_blobs = true,
                                .keeps_tags = true,
                                .must_ready = false,
                                .layout = layout,
                                .backend = std::make_unique<Keys>(std::move(keys))};
-    const auto proved = net::block_on(loops_.at(0).executor(), prove(place, ours_, of));
+    const auto proved = net::block_on(loops_.at(0).executor(), prove(place, client_, ours_, of));
     if (!proved) EXPECT_EQ(proved.error().code, Code::kNotFound) << proved.error().detail;
     return proved.has_value();
   }
 
+  metadata::test::FakePort port_{metadata::Shards::make(1).value()};
+  metadata::Client client_{port_, port_.shards(), {.random = {}, .version = {}, .members_only = true}};
   net::Loops loops_{1};
   const Repository ours_ = Repository::parse("team-b/app").value();
   const Repository theirs_ = Repository::parse("team-a/app").value();
@@ -63,18 +66,23 @@ class ProofTest : public ::testing::Test {
 
 TEST_F(ProofTest, InABucketIsTheLinkOfTheRepository) {
   const Layout layout(Layout::Names::kDocker, "root");
-  const std::set<std::string> keys{layout.blob("", layer_), layout.blob("", other_), layout.layer_link(theirs_, other_),
-                                   layout.layer_link(ours_, layer_),
-                                   layout.manifest_link(ours_, Digest::of("manifest"))};
+  const std::set<std::string> keys{
+      layout.blob("", layer_),          layout.blob("", Digest::of("manifest")),
+      layout.blob("", other_),          layout.layer_link(theirs_, other_),
+      layout.layer_link(ours_, layer_), layout.manifest_link(ours_, Digest::of("manifest"))};
   EXPECT_TRUE(is_ours(layout, keys, layer_));
   EXPECT_TRUE(is_ours(layout, keys, Digest::of("manifest")));
   EXPECT_FALSE(is_ours(layout, keys, other_));
 }
 
-TEST_F(ProofTest, WhereStockWroteNoLinksIsThatThereIsSuchARepository) {
+TEST_F(ProofTest, WithoutLinksIsAnImportedReferenceToAnObjectThatExists) {
   const Layout layout(Layout::Names::kDocker, "root");
-  EXPECT_TRUE(is_ours(layout, {layout.blob("", layer_), layout.tag(ours_, tag_)}, layer_));
-  EXPECT_FALSE(is_ours(layout, {layout.blob("", layer_), layout.tag(theirs_, tag_)}, layer_));
+  const std::set<std::string> keys{layout.blob("", layer_), layout.tag(ours_, tag_)};
+  EXPECT_FALSE(is_ours(layout, keys, layer_));
+  const metadata::state::AddRef reference{layer_, {ours_, other_, metadata::PushId::for_import({})}};
+  ASSERT_TRUE(net::block_on(loops_.at(0).executor(), client_.propose(reference)).value().done());
+  EXPECT_TRUE(is_ours(layout, keys, layer_));
+  EXPECT_FALSE(is_ours(layout, {layout.tag(ours_, tag_)}, layer_));
 }
 
 TEST_F(ProofTest, OfAnUpstreamRegistryIsItsAnswerForTheRepository) {

@@ -23,8 +23,7 @@ using ::testing::IsEmpty;
 constexpr std::string_view kImage = "application/vnd.oci.image.manifest.v1+json";
 constexpr std::string_view kIndex = "application/vnd.oci.image.index.v1+json";
 
-MonotonicTime never() { return system_clock().monotonic() - hours(1); }
-MonotonicTime just_now() { return system_clock().monotonic(); }
+Duration never() { return {}; }
 
 class RetentionTest : public ::testing::Test {
  protected:
@@ -252,11 +251,22 @@ TEST_F(RetentionTest, ARepositoryGoesWhole) {
   EXPECT_EQ(run(content_of(client_, repository("ci/other"))).value().tags, 1U);
 }
 
-TEST_F(RetentionTest, ARemovalRestsBetweenShortStepsWhileClientsPush) {
-  for (int i = 0; i < 20; ++i) push("ci", std::to_string(i), {"t" + std::to_string(i)});
-  const MonotonicTime began = just_now();
-  EXPECT_EQ(run(remove_repository(client_, just_now, repository("ci"))).value().manifests, 20U);
-  EXPECT_GE(just_now() - began, 3 * kRestForPushes);
+TEST_F(RetentionTest, APullByDigestCountsForTheTagsThatReachIt) {
+  push("ci", "a", {"amd64"});
+  push("ci", "index", {"v1"}, {digest("a")});
+  push("ci", "b", {"unused"});
+  PullNotes notes({}, client_, loop_);
+  notes.add(repository("ci"), digest("a"));
+  ASSERT_TRUE(run(notes.write()));
+  EXPECT_THAT(
+      run(last_pulls(client_, repository("ci"))).value(),
+      ElementsAre(::testing::Key(TagName::parse("amd64").value()), ::testing::Key(TagName::parse("v1").value())));
+}
+
+TEST_F(RetentionTest, ARemovalKeepsTheSignatureOfAProtectedImage) {
+  push("ci", "a", {"stable"});
+  push("ci", "signature", {"sha256-" + digest("a").hex() + ".sig"});
+  EXPECT_EQ(run(remove_repository(client_, never, repository("ci"))).value().manifests, 0U);
 }
 
 TEST_F(RetentionTest, ARemovalEndsWithTheStepThatFails) {
@@ -270,10 +280,24 @@ TEST_F(RetentionTest, ARemovalEndsWithTheStepThatFails) {
   EXPECT_EQ(entries, 1 + 32);
 }
 
-TEST(GivingWay, StepsGrowWithTheHoursThatTheWorkIsBehind) {
-  EXPECT_EQ(short_step(std::chrono::minutes(59), 128), 2U);
-  EXPECT_EQ(short_step(hours(3), 128), 16U);
-  EXPECT_EQ(short_step(hours(100'000), 128), 128U);
+TEST(Throttle, PausesAsLongAsPushesOverlappedUpToHalfAStep) {
+  struct : Clock {
+    MonotonicTime monotonic() const override { return time; }
+    WallTime wall() const override { return {}; }
+    MonotonicTime time{};
+  } clock;
+  Duration load{};
+  Throttle throttle([&] { return load; }, clock);
+  const auto step = [&](int push_hours) {
+    const std::uint32_t size = throttle.begin(512);
+    clock.time += hours(10);
+    load += hours(push_hours);
+    return std::pair(size, static_cast<int>(throttle.end() / hours(1)));
+  };
+  EXPECT_EQ(step(1), std::pair(512U, 1));
+  EXPECT_EQ(step(30), std::pair(512U, 5));
+  EXPECT_EQ(step(0), std::pair(64U, 0));
+  EXPECT_EQ(step(0), std::pair(512U, 0));
 }
 
 TEST_F(RetentionTest, AProtectedTagKeepsWhatItReaches) {

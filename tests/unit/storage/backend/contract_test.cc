@@ -102,7 +102,7 @@ class OnHttp final : public OnlyRead {
     config::Backend entry;
     entry.type = "http";
     entry.settings.emplace<config::HttpBackend>().download_url.text = url;
-    backend_ = make_backend(entry, {client_, pool_}).value().backend;
+    backend_ = make_backend(entry, {client_, pool_}).value();
   }
 };
 

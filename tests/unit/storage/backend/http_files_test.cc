@@ -43,7 +43,7 @@ class HttpFilesTest : public ::testing::Test {
     });
     server_ = std::make_unique<http::Server>(loops_, pool_, std::move(router), http::Limits{}, nullptr, "files");
     ASSERT_TRUE(server_->listen("127.0.0.1", 0));
-    backend_ = made(fmt::format("http://127.0.0.1:{}/files/%s?key=hidden", server_->port())).value().backend;
+    backend_ = made(fmt::format("http://127.0.0.1:{}/files/%s?key=hidden", server_->port())).value();
   }
   static config::Backend entry(const std::string& url) {
     std::vector<std::string> doubts;
@@ -51,7 +51,7 @@ class HttpFilesTest : public ::testing::Test {
         "[{{namespace: .*, backend: {{http: {{download_url: '{}', download_backoff: {{enabled: true}}}}}}}}]", url);
     return config::backends_of(config::parse_tree(yaml, "node.yaml", {}, doubts).value()).at(0);
   }
-  Result<Made> made(const std::string& url) { return make_backend(entry(url), {client_, pool_}); }
+  Result<std::unique_ptr<Backend>> made(const std::string& url) { return make_backend(entry(url), {client_, pool_}); }
 
   template <class T>
   Result<T> run(net::Task<T> task) {
@@ -109,7 +109,7 @@ TEST_F(HttpFilesTest, ARedirectIsFollowed) {
   }
   http::Server moved(loops_, pool_, std::move(router), http::Limits{}, nullptr, "moved");
   ASSERT_TRUE(moved.listen("127.0.0.1", 0));
-  backend_ = made(fmt::format("http://127.0.0.1:{}/old/%s", moved.port())).value().backend;
+  backend_ = made(fmt::format("http://127.0.0.1:{}/old/%s", moved.port())).value();
   EXPECT_EQ(run(backend_->stat("a b")).value().bytes, kContent.size());
   EXPECT_EQ(read("a b", 4).value(), kContent.substr(4));
   moved.stop(std::chrono::milliseconds(10));
@@ -121,10 +121,11 @@ TEST_F(HttpFilesTest, ItIsOnlyReadAndKeepsBlobsAlone) {
   EXPECT_EQ(read.name, "http:files.example/%s");
   EXPECT_TRUE(read.keeps_blobs());
   EXPECT_FALSE(read.keeps_tags());
-  const Made http = made("https://files.example/%s").value();
-  EXPECT_FALSE(http.is_written);
-  EXPECT_EQ(http.layout.blob("x", Digest::of("")), Digest::of("").hex());
-  EXPECT_EQ(run(http.backend->put("a", "x")).error().code, Code::kUnsupported);
+  const auto http = made("https://files.example/%s").value();
+  const Traits traits = traits_of(entry("https://files.example/%s"));
+  EXPECT_FALSE(traits.is_written);
+  EXPECT_EQ(traits.layout.blob("x", Digest::of("")), Digest::of("").hex());
+  EXPECT_EQ(run(http->put("a", "x")).error().code, Code::kUnsupported);
 }
 
 TEST_F(HttpFilesTest, AnAddressNeedsOnePlaceForTheDigest) {

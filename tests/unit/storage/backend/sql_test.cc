@@ -49,7 +49,8 @@ class SqlTest : public ::testing::Test {
     return config::backends_of(config::parse_tree(yaml, "node.yaml", {}, doubts).value());
   }
   /// As a node has it.
-  Result<Made> made(const std::string& dialect, const std::string& connection_string, const std::string& more = "") {
+  Result<std::unique_ptr<Backend>> made(const std::string& dialect, const std::string& connection_string,
+                                        const std::string& more = "") {
     const auto read =
         entries(fmt::format("[{{namespace: .*, backend: {{sql: {{dialect: {}, connection_string: '{}'{}}}}}}}]",
                             dialect, connection_string, more));
@@ -176,8 +177,8 @@ TEST_F(SqlTest, APasswordIsNeverShown) {
   const MysqlServer& server = MysqlServer::shared();
   std::string wrong = server.connection_string();
   wrong.insert(wrong.rfind('@'), "-word");
-  const Made denied = made("mysql", wrong).value();
-  const Error error = run(denied.backend->put("app:v1", "x")).error();
+  const auto denied = made("mysql", wrong).value();
+  const Error error = run(denied->put("app:v1", "x")).error();
   EXPECT_EQ(error.code, Code::kDenied);
   EXPECT_THAT(error.detail, Not(HasSubstr("-word")));
 
@@ -199,9 +200,9 @@ TEST_F(SqlTest, ItsLoginMayStandBesideTheConnectionString) {
   server.empty();
   const config::MysqlServer settings = server.settings();
   const std::string address = fmt::format("nobody:x@tcp({}:{})/{}", settings.host, settings.port, settings.database);
-  const Made sql =
+  const auto sql =
       made("mysql", address, fmt::format(", user: {}, password: {}", settings.user, settings.password)).value();
-  EXPECT_TRUE(run(sql.backend->put("app:v1", "x")));
+  EXPECT_TRUE(run(sql->put("app:v1", "x")));
 }
 
 TEST_F(SqlTest, OnlyTagsAreKept) {
@@ -212,9 +213,9 @@ TEST_F(SqlTest, OnlyTagsAreKept) {
   EXPECT_TRUE(read[0].keeps_tags());
   EXPECT_FALSE(read[0].keeps_blobs());
   EXPECT_EQ(read[0].name, "sql:sqlite3/" + file);
-  const Made sql = make_backend(read[0], {client_, files_}).value();
-  EXPECT_EQ(run(sql.backend->write("a:b", {})).error().code, Code::kUnsupported);
-  EXPECT_EQ(run(sql.backend->stat(Digest::of("").hex())).error().code, Code::kUnsupported);
+  const auto sql = make_backend(read[0], {client_, files_}).value();
+  EXPECT_EQ(run(sql->write("a:b", {})).error().code, Code::kUnsupported);
+  EXPECT_EQ(run(sql->stat(Digest::of("").hex())).error().code, Code::kUnsupported);
   for (const char* wrong :
        {"{}", "{dialect: mysql}", "{dialect: postgres, connection_string: x}",
         "{dialect: sqlite3, connection_string: ':memory:'}", "{dialect: sqlite3, connection_string: x, password: y}"})

@@ -80,7 +80,7 @@ class CertificatesTest : public ::testing::Test {
     if (!read.wrong.empty()) return read.wrong.front();
     const auto made = make_backend(read, {client_, pool_});
     if (!made) return made.error().detail;
-    const auto found = net::block_on(loops_.at(0).executor(), made->backend->stat("a/manifests/v1"));
+    const auto found = net::block_on(loops_.at(0).executor(), (*made)->stat("a/manifests/v1"));
     return found ? "" : found.error().to_string();
   }
 

@@ -67,9 +67,11 @@ class Some {
     row.condemned_at = maybe([this] { return time(); });
     return row;
   }
-  TagRow tag_row() { return {digest(), number(), time(), flag()}; }
+  std::vector<BlobUser> users() { return list([this] { return BlobUser{repository(), flag()}; }); }
+  Provenance provenance() { return flag() ? Provenance{Origin::kReplicated, number()} : Provenance{}; }
+  TagRow tag_row() { return {digest(), number(), time(), flag(), provenance()}; }
   ManifestRow manifest_row() {
-    return {text(), number(), digests(), maybe([this] { return digest(); }), push(), number(), time(), flag()};
+    return {text(), number(), digests(), maybe([this] { return digest(); }), push(), number(), time(), flag(), provenance()};
   }
   ReferrerRow referrer_row() { return {text(), number(), flag(), text(), text(), flag() ? text() : ""}; }
   MetainfoRow metainfo_row() {
@@ -213,6 +215,8 @@ class Some {
         return PutSetting{text(), maybe([this] { return text(); }), maybe([this] { return number(); })};
       case 43:
         return NotePulled{list([this] { return PulledTag{repository(), tag()}; })};
+      case 44:
+        return Evict{digest(), store(), number(), users(), list([this] { return text(); })};
       default:
         return PutAlias{digest(), digest(), maybe([this] { return NamedPush{repository(), tags(), text()}; })};
     }
@@ -288,6 +292,12 @@ class Some {
         return ListPulled{repository(), text()};
       case 27:
         return GetPurge{digest(), text()};
+      case 28:
+        return GetBlobUsers{digest(), repository()};
+      case 29:
+        return ListElsewhere{maybe([this] { return PulledTag{repository(), tag()}; })};
+      case 30:
+        return ListDeletedReferrers{repository(), digest(), number(), maybe([this] { return digest(); })};
       default:
         return GetPushedTag{repository(), tag()};
     }
@@ -353,6 +363,12 @@ class Some {
         return PulledAnswer{base, list([this] { return TagPulled{tag(), {time()}}; }), flag()};
       case 26:
         return PurgeAnswer{base, maybe([this] { return PurgeRow{task_key()}; })};
+      case 27:
+        return BlobUsersAnswer{base, users()};
+      case 28:
+        return ElsewhereTagsAnswer{base, list([this] { return PulledTag{repository(), tag()}; })};
+      case 29:
+        return DeletedReferrersAnswer{base, digests(), maybe([this] { return digest(); })};
       default:
         return PushedTagAnswer{{base, maybe([this] { return tag_row(); })}, text()};
     }
@@ -502,7 +518,7 @@ TEST(Codec, CommandsOfTheFutureAreToldFromMalformedOnes) {
     EXPECT_EQ(unknown_command(known), "");
   EXPECT_EQ(unknown_command("\1\x63 and whatever it needs"), "a command of type 99");
   EXPECT_EQ(unknown_command("\2" + tick.substr(1)), "a command of version 2, known is 1");
-  EXPECT_EQ(unknown_command("\3" + encode(Command(Retag())).substr(1)), "a command of version 3, known is 2");
+  EXPECT_EQ(unknown_command("\4" + encode(Command(Retag())).substr(1)), "a command of version 4, known is 3");
 }
 
 TEST(Codec, RowsAndCommandsHaveTheseBytes) {

@@ -1,10 +1,12 @@
 // Lists of what backends have besides the cluster: a page of the cluster's own names, and theirs in between.
 
+#include "src/blobs/backend_names.h"
+
 #include <algorithm>
+#include <functional>
 #include <map>
 
 #include "src/base/log.h"
-#include "src/blobs/backend_tags.h"
 #include "src/metadata/client.h"
 #include "src/net/deadline.h"
 #include "src/net/parallel.h"
@@ -14,6 +16,8 @@ namespace kraken::blobs {
 namespace {
 
 constexpr Duration kListMax = std::chrono::seconds(2);
+constexpr Duration kArriveMax = std::chrono::seconds(30);
+constexpr Duration kArrivePause = std::chrono::milliseconds(100);
 constexpr std::size_t kFoldersMax = 5000;  // that are looked into for one page
 constexpr std::size_t kFoldersAtOnce = 16;
 constexpr std::size_t kNamesAtOnce = 1000;
@@ -43,16 +47,20 @@ std::string before(std::string name) {
 /// folder comes before the folder itself, so the first of those that are open is next.
 class Walk {
  public:
-  Walk(const backend::Place& place, std::string after, std::size_t count)
-      : place_(place), after_(std::move(after)), count_(count) {}
+  using FirstTag = std::function<net::Task<std::vector<std::string>>(Repository)>;
+  Walk(FirstTag first_tag, const backend::Place& place, std::string after, std::size_t count)
+      : first_tag_(std::move(first_tag)), place_(place), after_(std::move(after)), count_(count) {}
 
   net::Task<std::vector<std::string>> run() {
     open_.emplace("", Open{.folder = "", .names_after = first_of_use("")});
+    std::vector<std::string> candidates;
     while (found_.size() < count_ && !open_.empty()) {
       const auto first = open_.begin();
       if (!first->second.names_after) {
-        if (first->second.is_repository && first->first > after_) found_.push_back(first->first);
+        if (first->second.is_repository && first->first > after_) candidates.push_back(first->first);
         open_.erase(first);
+        if (open_.empty() || found_.size() + candidates.size() == count_)
+          KR_CO_CHECK(co_await add_tagged(std::exchange(candidates, {})));
         continue;
       }
       std::vector<std::string> next;
@@ -96,19 +104,23 @@ class Walk {
       Open& open = open_.at(keys[i]);
       open.names_after.reset();
       if (open.folder == keys[i] && !open.folder.empty()) {
-        KR_CO_TRY(open.is_repository, co_await is_repository(open.folder, *answers[i]));
+        open.is_repository = !place_.layout.has_links() || std::ranges::count(*answers[i], "_manifests") > 0;
       }
       add(open.folder, *answers[i]);
     }
     co_return Result<>();
   }
 
-  net::Task<bool> is_repository(std::string folder, const std::vector<std::string>& names) const {
-    if (folder <= after_) co_return false;  // of no use, and not all of its names are here
-    if (place_.layout.has_links()) co_return std::ranges::find(names, "_manifests") != names.end();
-    KR_CO_TRY(const Repository repository, Repository::parse(folder));
-    KR_CO_TRY(const auto tags, co_await place_.backend->names(place_.layout.tags(repository), "", 1));
-    co_return !tags.empty();
+  /// Repositories without a tag are not listed.
+  net::Task<void> add_tagged(std::vector<std::string> candidates) {
+    std::vector<net::Task<std::vector<std::string>>> questions;
+    for (const std::string& name : candidates) questions.push_back(first_tag_(Repository::parse(name).value()));
+    const auto tags = co_await net::parallel(std::move(questions), kFoldersAtOnce);
+    for (std::size_t i = 0; i < tags.size(); ++i) {
+      if (!tags[i]) co_return std::unexpected(tags[i].error());
+      if (!tags[i]->empty()) found_.push_back(std::move(candidates[i]));
+    }
+    co_return Result<>();
   }
 
   void add(const std::string& folder, const std::vector<std::string>& names) {
@@ -133,6 +145,7 @@ class Walk {
     open_.insert_or_assign(prefix + at + '\x01', Open{.folder = folder, .names_after = last});
   }
 
+  const FirstTag first_tag_;
   const backend::Place& place_;
   const std::string after_;
   const std::size_t count_;
@@ -143,31 +156,41 @@ class Walk {
 
 }  // namespace
 
-net::Task<NamesPage> BackendTags::with_tags(NamesPage own, Repository repository, std::string after,
-                                            std::size_t count) {
-  // A backend is found by a tag's whole name; of a list that is not there yet any will do.
-  const backend::Place* const place = backends_.for_tag(repository, TagName::parse("latest").value());
+net::Task<std::vector<std::string>> BackendNames::visible_tags(const backend::Place& place, Repository repository,
+                                                               std::string after, std::size_t count) {
+  std::vector<std::string> visible;
+  for (std::size_t limit = count; visible.size() < count; limit = kNamesAtOnce) {
+    KR_CO_TRY(const auto names, co_await place.backend->names(place.layout.tags(repository), after, limit));
+    if (names.empty()) break;
+    KR_CO_TRY(const auto deleted, co_await metadata_.list_tombstones(repository, after, names.back()));
+    after = deleted.size() == metadata::state::kPageMax ? deleted.back() : names.back();
+    for (const std::string& name : names)
+      if (name <= after && visible.size() < count && TagName::parse(name) && !std::ranges::binary_search(deleted, name))
+        visible.push_back(name);
+    if (names.size() < limit && after == names.back()) break;
+  }
+  co_return visible;
+}
+
+net::Task<NamesPage> BackendNames::with_tags(NamesPage own, Repository repository, std::string after,
+                                             std::size_t count) {
+  const backend::Place* const place = backends_.for_tags(repository);
   if (place == nullptr) co_return own;
-  auto names =
-      co_await net::with_deadline(kListMax, place->backend->names(place->layout.tags(repository), after, count));
+  auto names = co_await net::with_deadline(kListMax, visible_tags(*place, repository, after, count));
   if (!names && names.error().code == Code::kCancelled) co_return std::unexpected(names.error());
   if (!names) {
     log::info("blobs.backend_not_listed", "repository={} error=\"{}\"", repository.str(), names.error().detail);
     co_return own;
   }
-  std::erase_if(*names, [](const std::string& name) { return !TagName::parse(name); });
-  if (names->empty()) co_return own;
-  const std::string last = names->back();
-  KR_CO_TRY(const auto deleted, co_await metadata_.list_tombstones(std::move(repository), std::move(after), last));
-  std::erase_if(*names, [&](const std::string& name) { return std::ranges::find(deleted, name) != deleted.end(); });
   merge(own, *std::move(names), count);
   co_return own;
 }
 
-net::Task<NamesPage> BackendTags::with_repositories(NamesPage own, std::string after, std::size_t count) {
+net::Task<NamesPage> BackendNames::with_repositories(NamesPage own, std::string after, std::size_t count) {
   for (const backend::Place* const place : backends_.for_tags()) {
     if (!place->layout.lists_repositories()) continue;
-    Walk walk(*place, after, count);
+    Walk walk([this, place](Repository repository) { return visible_tags(*place, std::move(repository), "", 1); },
+              *place, after, count);
     auto names = co_await net::with_deadline(kListMax, walk.run());
     if (!names && names.error().code == Code::kCancelled) co_return std::unexpected(names.error());
     if (names) {
@@ -177,6 +200,24 @@ net::Task<NamesPage> BackendTags::with_repositories(NamesPage own, std::string a
     }
   }
   co_return own;
+}
+
+net::Task<std::string> BackendNames::arrive(Repository repository, std::vector<TagName> tags, Digest digest) {
+  if (!write_through_) co_return std::string();
+  const MonotonicTime until = system_clock().monotonic() + kArriveMax;
+  for (const TagName& tag : tags) {
+    const backend::Place* const place = backends_.for_tag(repository, tag);
+    if (place == nullptr || !place->is_written) continue;
+    for (;;) {
+      const auto there = co_await place->tag(repository, tag);
+      if (there && *there == digest) break;
+      if (!there && there.error().code == Code::kCancelled) co_return std::unexpected(there.error());
+      if (system_clock().monotonic() >= until)
+        co_return fmt::format("{} is stored in the cluster but not yet written to {}", tag.str(), place->title());
+      KR_CO_CHECK(co_await net::sleep_for(kArrivePause));
+    }
+  }
+  co_return std::string();
 }
 
 }  // namespace kraken::blobs

@@ -1,10 +1,11 @@
 // The end of a blob: first its record goes, then each holder reads that it has, and unlinks its file.
 
+#include "src/blobs/collector.h"
+
 #include <algorithm>
 
 #include "src/base/log.h"
 #include "src/blobs/counters.h"
-#include "src/blobs/impl.h"
 #include "src/net/deadline.h"
 #include "src/net/parallel.h"
 
@@ -16,7 +17,7 @@ constexpr Duration kReleasePatience = std::chrono::seconds(3);
 
 }  // namespace
 
-net::Task<void> Service::Impl::remove(Digest digest) {
+net::Task<void> Collector::remove(Digest digest) {
   KR_CO_TRY(const auto found, co_await metadata_.get_blob(digest));
   if (!found.readable()) co_return fail(Code::kNotFound, "blob {} not found", digest.str());
   KR_CO_CHECK(co_await metadata_.delete_blob(digest));
@@ -26,7 +27,7 @@ net::Task<void> Service::Impl::remove(Digest digest) {
 }
 
 /// Who held the blob, if its record went.
-net::Task<std::vector<metadata::Holder>> Service::Impl::collect_record(metadata::state::Task task) {
+net::Task<std::vector<metadata::Holder>> Collector::collect_record(metadata::state::Task task) {
   const Digest digest = task.row.digest;
   // Whom to tell, no more.
   KR_CO_TRY(auto found, co_await metadata_.get_blob(digest, false, metadata::Read::kLocal));
@@ -43,7 +44,7 @@ net::Task<std::vector<metadata::Holder>> Service::Impl::collect_record(metadata:
   co_return std::move(found.row->holders);
 }
 
-net::Task<void> Service::Impl::collect(std::vector<metadata::state::Task> tasks) {
+net::Task<void> Collector::collect(std::vector<metadata::state::Task> tasks) {
   std::vector<net::Task<std::vector<metadata::Holder>>> steps;
   for (const metadata::state::Task& task : tasks) steps.push_back(collect_record(task));
   const auto held = co_await net::parallel(std::move(steps), kReleasedMax);
@@ -62,7 +63,7 @@ net::Task<void> Service::Impl::collect(std::vector<metadata::state::Task> tasks)
 
 /// To be quick about the space; a holder that does not hear it finds the files when it scrubs. They are waited for, so
 /// that records do not go faster than disks can follow.
-net::Task<void> Service::Impl::tell_holders(std::map<std::string, std::vector<Digest>> by_label) {
+net::Task<void> Collector::tell_holders(std::map<std::string, std::vector<Digest>> by_label) {
   std::vector<net::Task<void>> told;
   for (auto& [label, digests] : by_label) {
     told.push_back(label == options_.self
@@ -74,7 +75,7 @@ net::Task<void> Service::Impl::tell_holders(std::map<std::string, std::vector<Di
   co_return Result<>();
 }
 
-net::Task<void> Service::Impl::release_here(std::vector<Digest> digests) {
+net::Task<void> Collector::release_here(std::vector<Digest> digests) {
   // In one order, so that two of these never wait for each other.
   std::ranges::sort(digests);
   digests.erase(std::unique(digests.begin(), digests.end()), digests.end());

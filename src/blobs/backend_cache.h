@@ -1,0 +1,70 @@
+#pragma once
+// The nodes' disks as a cache of the backends: write-back and fetching (backed.cc, coming.cc), eviction (evict.cc) and
+// membership (members.cc). Private to src/blobs. Threads: any loop.
+
+#include "src/base/remembered.h"
+#include "src/blobs/replica_reader.h"
+#include "src/blobs/uploads.h"
+#include "storage/backend/backends.h"
+
+namespace kraken::blobs {
+
+/// Whether another node may succeed where one failed with this code.
+bool may_differ(Code code);
+
+class BackendCache : public Component {
+ public:
+  BackendCache(Resources& resources, Replicas& replicas, Uploads& uploads, ReplicaReader& reader)
+      : Component(resources), replicas_(replicas), uploads_(uploads), reader_(reader) {}
+
+  // See the methods of Service with these names.
+  net::Task<void> write_back(Digest digest, std::string place);
+  net::Task<void> write_back_here(Digest digest, std::string place);
+  net::Task<void> refresh(std::string name, Digest digest, Duration patience);
+  net::Task<void> refresh_here(std::string name, Digest digest, Duration patience);
+  net::Task<void> restore(std::string name, Digest digest);
+  net::Task<std::unique_ptr<Source>> open_coming(std::string name, Digest digest, std::uint64_t offset,
+                                                 std::optional<std::uint64_t> length);
+  net::Task<std::unique_ptr<Source>> open_coming_here(std::string name, Digest digest, std::uint64_t offset,
+                                                      std::optional<std::uint64_t> length);
+  net::Task<Stat> stat_anywhere(Repository repository, Digest digest);
+  net::Task<bool> claim(Repository repository, Digest digest);
+  net::Task<std::uint64_t> evict(Digest digest, Evictable what);
+  std::vector<std::string> losses() const;
+  /// Forgets the losses that a push or a delete has since resolved. Runs until cancelled.
+  net::Task<void> watch_losses();
+
+  /// The backend of this namespace's blobs, or null.
+  const backend::Place* place_of(std::string_view name) const {
+    return options_.backends == nullptr ? nullptr : options_.backends->for_blobs(name);
+  }
+
+ private:
+  struct Location {
+    const backend::Place* place = nullptr;
+    std::string name;  // the namespace; empty where the blob's record lists the place
+  };
+  net::Task<void> write_back_now(Digest digest, std::string place);
+  /// Requests with the same key share one fetch, and its failure.
+  std::string refresh_name(const std::string& name, const Digest& digest) const;
+  Runs::Work refresh_work(std::string name, Digest digest);
+  net::Task<void> refresh_noted(std::string name, Digest digest, std::shared_ptr<Run> run);
+  Result<> refresh_failed(const std::string& refresh) const;
+  net::Task<void> refresh_now(std::string name, Digest digest, std::shared_ptr<Run> run);
+  /// Where the blob may be, best first.
+  net::Task<std::vector<Location>> locations(std::string name, Digest digest, metadata::BlobFound found);
+  net::Task<void> fetch(Location from, Digest digest, std::shared_ptr<Run> run);
+  net::Task<UploadHints> hints_for(std::string name, Digest digest);
+  net::Task<void> note_loss(const backend::Place& place, Digest digest);
+
+  Replicas& replicas_;
+  Uploads& uploads_;
+  ReplicaReader& reader_;
+  std::atomic<std::uint32_t> write_backs_{0};  // running on this node
+  Remembered<Error> failures_{10'000};         // by refresh_name
+  Remembered<bool> unrestorable_{10'000};      // the same; HEAD reports these missing, so that clients upload them
+  mutable std::mutex mutex_;
+  std::map<Digest, std::string> losses_;  // the backend's title; guarded by mutex_
+};
+
+}  // namespace kraken::blobs

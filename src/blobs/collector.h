@@ -1,0 +1,23 @@
+#pragma once
+// Deletes blobs: first the record, then the files. Private to src/blobs. Threads: any loop.
+
+#include <map>
+
+#include "src/blobs/component.h"
+
+namespace kraken::blobs {
+
+class Collector : public Component {
+ public:
+  using Component::Component;
+
+  net::Task<void> remove(Digest digest);
+  net::Task<void> collect(std::vector<metadata::state::Task> tasks);
+  net::Task<void> release_here(std::vector<Digest> digests);
+
+ private:
+  net::Task<std::vector<metadata::Holder>> collect_record(metadata::state::Task task);
+  net::Task<void> tell_holders(std::map<std::string, std::vector<Digest>> by_label);
+};
+
+}  // namespace kraken::blobs

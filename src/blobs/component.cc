@@ -1,0 +1,78 @@
+#include "src/blobs/component.h"
+
+#include <algorithm>
+
+#include "src/base/hex.h"
+#include "src/base/rng.h"
+
+namespace kraken::blobs {
+
+Resources::Resources(Options settings, const ring::CurrentRing& current_ring, blob::Store& files,
+                     metadata::Client& client, Peers& other_nodes, net::Loops& loops)
+    : options(std::move(settings)),
+      ring(current_ring),
+      store(files),
+      metadata(client),
+      peers(other_nodes),
+      ingest_pool(options.ingest_threads, options.ingest_queue, "ingest"),
+      file_pool(4, 4096, "blobs"),
+      metainfo_cache(options.metainfo_cache_bytes) {
+  for (std::size_t i = 0; i < loops.size(); ++i) scopes.emplace_back(loops.at(i).executor());
+}
+
+std::string Component::new_name() {
+  std::array<std::byte, 16> bytes{};
+  random_bytes(bytes);
+  return to_hex(std::span(reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size()));
+}
+
+const PieceLengths& Component::piece_lengths() const {
+  for (std::uint32_t i = 0; i < options_.earlier_piece_lengths.size(); ++i)
+    if (!metadata_.knows(i + 2)) return options_.earlier_piece_lengths[i];
+  return options_.piece_lengths;
+}
+
+std::uint64_t Component::blob_bytes_max() const {
+  std::uint64_t longest = 0;
+  for (const auto& [size, length] : piece_lengths().table()) longest = std::max(longest, length);
+  return longest * kPiecesMax;
+}
+
+std::shared_ptr<blob::Upload> Component::shared(std::unique_ptr<blob::Upload> upload) {
+  return {upload.release(), [&pool = ingest_pool_](blob::Upload* ended) {
+            if (!pool.post([ended] { delete ended; })) delete ended;
+          }};
+}
+
+Ingest Component::ingest_into(std::shared_ptr<blob::Upload> upload, std::shared_ptr<void> lease) {
+  return {.pool = ingest_pool_,
+          .large_buffers = resources_.large_buffers,
+          .upload = std::move(upload),
+          .lease = std::move(lease),
+          .grown = {},
+          .span_bytes = options_.buffer_bytes,
+          .bytes_max = blob_bytes_max()};
+}
+
+net::Task<std::shared_ptr<const CachedMetaInfo>> Component::metainfo(Digest digest) {
+  if (auto cached = metainfo_cache_.get(digest)) co_return cached;
+  KR_CO_TRY(auto found, co_await metadata_.get_metainfo(digest));
+  co_return metainfo_cache_.put(std::move(found));
+}
+
+std::vector<std::string> Component::candidates(const Digest& digest, const metadata::BlobRow& row) const {
+  std::vector<std::string> labels;
+  const auto add = [&](const std::string& label) {
+    if (label != options_.self && std::ranges::find(labels, label) == labels.end()) {
+      labels.push_back(label);
+    }
+  };
+  for (const metadata::Holder& holder : row.holders) {
+    if (!holder.suspect) add(holder.label);
+  }
+  for (const std::string& label : owners(digest)) add(label);
+  for (const metadata::Holder& holder : row.holders) add(holder.label);
+  return labels;
+}
+
+}  // namespace kraken::blobs

@@ -1,0 +1,40 @@
+#pragma once
+// The free space and the load of this node's blob disk. Private to src/blobs. Threads: any loop.
+
+#include "src/blobs/component.h"
+
+namespace kraken::blobs {
+
+class Disk : public Component {
+ public:
+  using Component::Component;
+
+  /// REQUIRES: before the first upload.
+  void set_reclaimer(Service::Reclaimer reclaimer);
+  /// Evicts blobs if `bytes` do not fit. kDiskFull: they still do not.
+  net::Task<void> make_room(std::uint64_t bytes);
+  /// A body that makes room for itself as it is read.
+  BodyReader making_room(BodyReader body);
+  net::Task<bool> has_room_here();
+  net::Task<std::string> room_elsewhere();
+  net::Task<void> watch_room();
+  Room room() const { return room_; }
+  bool evicts() const { return evicts_; }
+  void set_evicts(bool evicts) { evicts_ = evicts; }
+
+  /// A push has used the disk or the log from `began` until now.
+  void note_push(MonotonicTime began);
+  Duration push_load() const { return Duration(push_load_.load()); }
+
+ private:
+  net::Task<std::size_t> read_with_room(BodyReader body, std::shared_ptr<std::uint64_t> credit, std::span<char> into);
+
+  Service::Reclaimer reclaimer_;  // read once can_reclaim_ is set
+  std::atomic<bool> can_reclaim_{false};
+  std::atomic<Room> room_{Room::kHere};
+  std::atomic<bool> evicts_{false};
+  std::atomic<bool> is_short_{false};  // of space
+  std::atomic<Duration::rep> push_load_{0};
+};
+
+}  // namespace kraken::blobs

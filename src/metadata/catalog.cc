@@ -1,0 +1,74 @@
+#include "src/metadata/catalog.h"
+
+#include "src/metadata/aliases.h"
+
+namespace kraken::metadata {
+
+net::Task<TagFound> find_tag(Client& client, Repository repository, TagName tag, Intent intent) {
+  KR_CO_TRY(TagFound found, co_await client.get_tag(repository, tag));
+  co_return co_await follow_backend(client, std::move(repository), std::move(tag), std::move(found), intent);
+}
+
+net::Task<TagFound> follow_backend(Client& client, Repository repository, TagName tag, TagFound found, Intent intent) {
+  Importer* const importer = client.options().importer;
+  if (importer == nullptr || found.tombstone) co_return found;
+  if (found.row && (intent == Intent::kChange || !found.row->provenance.is_imported())) co_return found;
+  co_return co_await importer->tag(std::move(repository), std::move(tag), std::move(found), intent);
+}
+
+net::Task<ManifestFound> find_manifest(Client& client, Repository repository, Digest digest, Intent intent,
+                                       bool is_listed) {
+  KR_CO_TRY(ManifestFound found, co_await client.get_manifest(repository, digest));
+  Importer* const importer = client.options().importer;
+  if (importer == nullptr || found.row || found.tombstone) co_return found;
+  auto row = co_await importer->manifest(std::move(repository), digest, intent, is_listed);
+  if (!row && row.error().code == Code::kNotFound) co_return found;
+  KR_CO_TRY(found.row, std::move(row));
+  co_return found;
+}
+
+net::Task<Digest> find_content(Client& client, DigestName name) {
+  auto content = co_await content_of(client, name);
+  Importer* const importer = client.options().importer;
+  if (content || content.error().code != Code::kNotFound || importer == nullptr) co_return content;
+  co_return co_await importer->alias(std::move(name));
+}
+
+net::Task<> prepare_tag_change(Client& client, Repository repository, TagName tag) {
+  if (client.options().importer != nullptr)
+    KR_CO_CHECK(co_await find_tag(client, std::move(repository), std::move(tag), Intent::kChange));
+  co_return Result<>();
+}
+
+net::Task<> prepare_manifest_delete(Client& client, Repository repository, Digest digest) {
+  if (client.options().importer == nullptr) co_return Result<>();
+  KR_CO_TRY(const auto found, co_await find_manifest(client, repository, digest, Intent::kChange));
+  if (!found.row) co_return Result<>();
+  const auto imported = co_await import_tags(client, repository);
+  if (imported) co_return imported;
+  const bool may_be_protected = found.row->push.is_import() && client.protection(repository, std::nullopt).from_delete;
+  if (may_be_protected)
+    co_return fail(Code::kUnavailable, "cannot check for protected tags: {}", imported.error().detail);
+  co_return Result<>();
+}
+
+net::Task<> import_tags(Client& client, Repository repository) {
+  if (Importer* const importer = client.options().importer) co_return co_await importer->tags(std::move(repository));
+  co_return Result<>();
+}
+
+net::Task<> import_repository(Client& client, Repository repository) {
+  KR_CO_CHECK(co_await import_tags(client, repository));
+  if (Importer* const importer = client.options().importer)
+    co_return co_await importer->manifests(std::move(repository));
+  co_return Result<>();
+}
+
+net::Task<> import_attachments(Client& client, Repository repository, DigestName subject) {
+  KR_CO_CHECK(co_await import_tags(client, repository));
+  if (Importer* const importer = client.options().importer)
+    co_return co_await importer->referrers(std::move(repository), std::move(subject));
+  co_return Result<>();
+}
+
+}  // namespace kraken::metadata

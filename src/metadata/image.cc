@@ -1,0 +1,88 @@
+#include "src/metadata/image.h"
+
+#include <deque>
+#include <set>
+
+#include "src/metadata/aliases.h"
+#include "src/metadata/catalog.h"
+
+namespace kraken::metadata {
+
+std::optional<Digest> subject_of(std::string_view tag) {
+  if (!names_subject(tag)) return std::nullopt;
+  const auto digest = Digest::from_hex(tag.substr(tag.find('-') + 1, 64));
+  return digest ? std::optional(*digest) : std::nullopt;
+}
+
+net::Task<ImageParts> parts_of(Client& client, Repository repository, Digest root) {
+  ImageParts parts;
+  std::set<Digest> seen{root};
+  // Each with whether an imported index lists it. Only those can still be missing from the catalog.
+  for (std::deque<std::pair<Digest, bool>> open{{root, false}}; !open.empty(); open.pop_front()) {
+    const auto [digest, is_lazy] = open.front();
+    auto lookup = is_lazy ? find_manifest(client, repository, digest, Intent::kChange, true)
+                          : client.get_manifest(repository, digest);
+    KR_CO_TRY(auto found, co_await std::move(lookup));
+    if (!found.row || found.row->opaque()) {
+      if (found.row || digest != root) parts.blobs.push_back(digest);
+      continue;
+    }
+    for (const Digest& reference : found.row->references) {
+      if (!seen.insert(reference).second) continue;
+      if (Manifest::is_index_type(found.row->media_type)) {
+        open.emplace_back(reference, found.row->push.is_import());
+      } else {
+        parts.blobs.push_back(reference);
+      }
+    }
+    parts.manifests.push_back({digest, *std::move(found.row)});
+  }
+  co_return parts;
+}
+
+net::Task<std::vector<Digest>> referrers_of(Client& client, Repository repository, DigestName subject) {
+  std::vector<Digest> found;
+  for (std::optional<Digest> after;; after = found.back()) {
+    KR_CO_TRY(const auto page, co_await client.list_referrers(repository, subject.key(), after));
+    for (const auto& referrer : page.referrers) found.push_back(referrer.manifest);
+    if (!page.more || page.referrers.empty()) co_return found;
+  }
+}
+
+net::Task<std::vector<state::NamedTag>> attached_tags(Client& client, Repository repository, Digest subject) {
+  return tags_of(client, std::move(repository), "sha256-" + subject.hex());
+}
+
+net::Task<std::vector<state::NamedTag>> tags_of(Client& client, Repository repository, std::string prefix) {
+  const std::uint32_t limit = prefix.empty() ? state::kPageMax : 16;
+  std::vector<state::NamedTag> found;
+  for (std::string after = prefix.substr(0, prefix.empty() ? 0 : prefix.size() - 1);;) {
+    KR_CO_TRY(auto page, co_await client.list_tags(repository, after, limit));
+    for (state::NamedTag& tag : page.tags) {
+      after = tag.tag.str();
+      if (after.starts_with(prefix)) {
+        found.push_back(std::move(tag));
+      } else if (after > prefix) {
+        co_return found;
+      }
+    }
+    if (!page.more || page.tags.empty()) co_return found;
+  }
+}
+
+net::Task<Sha512Names> sha512_names(Client& client, std::string text, std::string media_type) {
+  KR_CO_TRY(const auto manifest, Manifest::parse(text, media_type));
+  std::vector<DigestName> candidates{DigestName::sha512_of(text)};
+  for (const Descriptor& reference : manifest.references)
+    if (reference.sha512) candidates.push_back(*reference.sha512);
+
+  Sha512Names names;
+  for (const DigestName& name : candidates) {
+    const auto content = co_await content_of(client, name);
+    if (!content && content.error().code != Code::kNotFound) co_return std::unexpected(content.error());
+    if (content) names.emplace(*content, name);
+  }
+  co_return names;
+}
+
+}  // namespace kraken::metadata
