@@ -127,7 +127,14 @@ net::Task<std::optional<MetaInfo>> Cluster::metainfo_now(std::string ns, Digest 
                .each = kSoon,
                .all = 30s,
                .rounds = 3};
-  KR_CO_TRY(const auto answer, co_await ask(*hosts_.trackers, std::move(question)));
+  auto asked = co_await ask(*hosts_.trackers, question);
+  if (!asked && asked.error().code == Code::kUnavailable && knows_origins()) {
+    // The trackers may be all that is unreachable. If a node serves the blob, its origin port has the metainfo too.
+    question.target.insert(0, "/internal");
+    const auto served = co_await net::with_deadline(2s, part(ns, digest, 0, 1, own_key_));
+    if (served) asked = co_await ask(*hosts_.origins, std::move(question));
+  }
+  KR_CO_TRY(const auto answer, std::move(asked));
   if (answer.status == 202) co_return std::nullopt;
   if (answer.status == 404) co_return fail(Code::kNotFound, "blob {} not found", digest.str());
   if (answer.status != 200) co_return std::unexpected(http::error_from(answer.status, answer.body, fmt::format("metainfo of {}", digest.str())));

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.harness import announce, infohash_of, random_bytes, request, wait_for
+from tests.harness import announce, answers, infohash_of, random_bytes, request, wait_for
 
 REPOSITORY = "team-a/app"
 FALLBACK = "kraken_p2p_fallback_bytes_total"
@@ -32,6 +32,18 @@ def test_an_agent_that_no_peer_accepts_pulls_over_http(cluster):
     for node in cluster.nodes:
         node.kill()
     assert agent.pull_blob(REPOSITORY, digest) == layer, "it is cached like any other"
+
+
+@pytest.mark.cluster(agents=1)
+def test_an_agent_that_reaches_no_tracker_pulls_over_http(cluster):
+    agent, layer = cluster.agents[0], random_bytes(300_000, 6)
+    digest = cluster.nodes[0].push_blob(REPOSITORY, layer)
+    agent.stop()
+    with open(agent.config, "a") as config:
+        config.write(f"tracker: {{hosts: ['{cluster.subnet.prefix}.99:15003']}}\n")
+    agent.start()
+    wait_for(lambda: answers(agent.host, 16002, "/health"), 30, "the agent listens")
+    assert agent.pull_blob(REPOSITORY, digest, timeout=40) == layer
 
 
 @pytest.mark.cluster(agents=1, settings={"http": {"connections_max": 16}})
