@@ -151,7 +151,7 @@ class Running final : public Agent {
         tags_(cluster_, tag_memory_, pool, loops.at(0).executor(), config_.agent.tags == registry::kTagsWithoutQuorum),
         referrers_(cluster_, pool, std::filesystem::path(config_.cache_dir()) / kReferrersName),
         aliases_(cluster_, pool, std::filesystem::path(config_.cache_dir()) / kAliasesName),
-        peer_access_(std::filesystem::path(config_.cache_dir()) / kPeerAccessName, config_.p2p.grace),
+        peer_access_(std::filesystem::path(config_.cache_dir()) / kPeerAccessName, config_.p2p.grace, !certificates_->identity().empty()),
         trust_follower_(certificates_->trust(), cluster_, pool, std::filesystem::path(config_.cache_dir()) / kTrustName),
         neighbours_(cluster_, peer_access_),
         admission_(certificates_, [this] { return peer_access_.rule(cluster_.heard(), system_clock().monotonic()); }),

@@ -39,9 +39,7 @@ ClientGuard::ClientGuard(const config::AgentConfig::Agent& config, Deps deps)
       reviewer_(deps_.cluster) {}
 
 /// Until a node says otherwise, an agent with a certificate assumes that it has private content to protect.
-bool ClientGuard::is_on() const {
-  return deps_.peer_access.is_known() ? deps_.peer_access.has_rights() : !deps_.certificates.identity().empty();
-}
+bool ClientGuard::is_on() const { return !deps_.peer_access.is_known() || deps_.peer_access.has_rights(); }
 
 bool ClientGuard::is_local(const http::RequestHead& head) const {
   if (trusted_networks_.has({}, head.remote_address)) return true;

@@ -18,8 +18,10 @@ PeerAccess::Word PeerAccess::word_of(std::string_view text) {
   return text == "on" ? Word::kOn : text == "off" ? Word::kOff : Word::kNone;
 }
 
-PeerAccess::PeerAccess(std::filesystem::path file, Duration grace)
-    : file_(std::move(file)), grace_(std::chrono::duration_cast<std::chrono::seconds>(grace)), word_(Word::kUnknown) {
+PeerAccess::PeerAccess(std::filesystem::path file, Duration grace, bool has_identity)
+    : file_(std::move(file)),
+      grace_(std::chrono::duration_cast<std::chrono::seconds>(grace)),
+      word_(has_identity ? Word::kUnknown : Word::kNone) {
   if (const auto text = file::read_all(file_, kFileBytesMax)) word_ = word_of(*text);
 }
 

@@ -19,14 +19,14 @@ namespace kraken::agent {
 class PeerAccess {
  public:
   /// `file` has the last word; `grace` is p2p.grace. May block.
-  PeerAccess(std::filesystem::path file, Duration grace);
+  PeerAccess(std::filesystem::path file, Duration grace, bool has_identity = false);
 
   /// What a node answered. May block.
   Result<> learn(std::string_view answer);
 
   /// Whether the cluster asks who comes. Otherwise everything is as if there were no rights.
   bool has_rights() const { return word_ == Word::kOn || word_ == Word::kOff; }
-  /// Whether a node has ever told this agent.
+  /// False until a node has told an agent that has a cluster identity. Others cannot hold private content.
   bool is_known() const { return word_ != Word::kUnknown; }
   /// `heard`: when a node last answered anything. Nobody can get a fresh capability while none does, so those that have
   /// ended stay good for the grace.

@@ -10,7 +10,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr std::size_t kTrustBytesMax = 16 << 20;
-constexpr Duration kTrustPollEvery = 30s;
+constexpr Duration kTrustPollEvery = 40s;
 
 }  // namespace
 

@@ -216,13 +216,14 @@ def test_an_agent_may_go_by_the_repositorys_name(kraken: str) -> None:
             api = request("GET", agent.host, 16002, f"/namespace/team-b%2Fapp/blobs/{blob.digest}").status
             return there, *elsewhere, api
 
-        assert answers(by_host) == (200, 200, 200, 200)
+        assert answers(by_host) == (200, 404, 404, 404)
         assert answers(by_name) == (200, 404, 404, 404)
         manifest = by_name.pull_manifest("team-a/app", "v1")
         assert manifest.status == 200
         cluster.nodes[0].kill()
         assert answers(by_name)[0] == 200
-        assert by_name.registry("GET", f"/v2/team-b/app/blobs/{blob.digest}").status == 503
+        assert by_name.registry("GET", f"/v2/team-b/app/blobs/{blob.digest}").status == 404, "the refusal is remembered"
+        assert by_name.registry("GET", f"/v2/team-b/new/blobs/{blob.digest}").status == 503
 
 
 def test_a_fleet_comes_to_encrypt_its_pieces_host_by_host(kraken: str) -> None:
