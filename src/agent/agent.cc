@@ -149,7 +149,7 @@ class Running final : public Agent {
         referrers_(cluster_, pool, std::filesystem::path(config_.cache_dir()) / kReferrersName),
         aliases_(cluster_, pool, std::filesystem::path(config_.cache_dir()) / kAliasesName),
         mirrors_(cluster_, tags_, pool, std::filesystem::path(config_.cache_dir()) / kMirrorsName),
-        peer_access_(std::filesystem::path(config_.cache_dir()) / kPeerAccessName, config_.p2p.grace),
+        peer_access_(std::filesystem::path(config_.cache_dir()) / kPeerAccessName, config_.p2p.grace, !certificates_->identity().empty()),
         trust_follower_(certificates_->trust(), cluster_, pool, std::filesystem::path(config_.cache_dir()) / kTrustName),
         seeding_(cluster_, *storage_, config_.agent.direct_max),
         neighbours_(cluster_, peer_access_, seeding_),
