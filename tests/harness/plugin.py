@@ -32,7 +32,8 @@ def record_thread_error(error: threading.ExceptHookArgs) -> None:
 def pytest_configure() -> None:
     # Replaces pytest's threadexception plugin, which keeps only the last exception and hides the test's own failure behind it.
     threading.excepthook = record_thread_error
-    signal.signal(signal.SIGTERM, signal.default_int_handler)  # run the teardowns, as after Ctrl-C
+    if threading.current_thread() is threading.main_thread():  # an xdist worker occasionally is not
+        signal.signal(signal.SIGTERM, signal.default_int_handler)  # run the teardowns, as after Ctrl-C
 
 
 @pytest.hookimpl(trylast=True)
