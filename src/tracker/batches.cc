@@ -2,6 +2,7 @@
 
 #include "http/router.h"
 #include "src/core/base64.h"
+#include "src/net/parallel.h"
 #include "src/tracker/announce.h"
 #include "src/tracker/grants.h"
 
@@ -11,6 +12,12 @@ namespace {
 constexpr std::size_t kSeedsBytesMax = 256 << 10;
 constexpr std::size_t kLookupResponseBytes = 128 << 10;  // no further blob is added beyond this
 constexpr std::uint64_t kContentBytesMax = 16 << 10;
+constexpr std::size_t kReadsAtOnce = 8;
+
+std::string entry_json(const MetaInfoSource::Blob& blob) {
+  if (!blob.content) return fmt::format(R"({{"metainfo":{}}})", blob.metainfo->json);
+  return fmt::format(R"({{"metainfo":{},"content":"{}"}})", blob.metainfo->json, base64(*blob.content));
+}
 
 /// Leaves out any blob that is not at hand. The agent asks for that one when a client needs it, and learns why.
 net::Task<> look_up(http::Exchange& exchange, MetaInfoSource& source) {
@@ -18,13 +25,13 @@ net::Task<> look_up(http::Exchange& exchange, MetaInfoSource& source) {
   KR_CO_TRY(const auto body, co_await exchange.read_all(kAnnounceBytesMax));
   KR_CO_TRY(const Lookup lookup, parse_lookup(body));
   std::string blobs;
-  for (const Digest& digest : lookup.digests) {
-    if (blobs.size() >= kLookupResponseBytes) break;
-    const auto blob = co_await source.at_hand(ns, digest, std::min(lookup.content_max, kContentBytesMax));
-    if (!blob) continue;
-    blobs += fmt::format(R"({}{{"metainfo":{})", blobs.empty() ? "" : ",", blob->metainfo->json);
-    if (blob->content) blobs += fmt::format(R"(,"content":"{}")", base64(*blob->content));
-    blobs += '}';
+  for (auto digest = lookup.digests.begin(); digest != lookup.digests.end() && blobs.size() < kLookupResponseBytes;) {
+    std::vector<net::Task<MetaInfoSource::Blob>> reads;
+    while (digest != lookup.digests.end() && reads.size() < kReadsAtOnce)
+      reads.push_back(source.at_hand(ns, *digest++, std::min(lookup.content_max, kContentBytesMax)));
+    const auto results = co_await net::parallel(std::move(reads), kReadsAtOnce);
+    for (const auto& blob : results)
+      if (blob && blobs.size() < kLookupResponseBytes) blobs += (blobs.empty() ? "" : ",") + entry_json(*blob);
   }
   co_return co_await exchange.reply(200, {{"Content-Type", "application/json"}}, R"({"blobs":[)" + blobs + "]}\n");
 }

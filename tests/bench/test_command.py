@@ -105,6 +105,7 @@ def test_every_suite_imports_and_lists_its_benchmarks(name: str) -> None:
     module = importlib.import_module(f"bench.suites.{name}")
     signature = {"context": Context, "return": Iterator[Figure]}
     defined = {function for _, function in inspect.getmembers(module, inspect.isfunction) if function.__annotations__ == signature}
+    defined |= set(module.SCENARIOS) if name == "fleet" else set()
     assert defined and defined <= set(suites.BENCHMARKS.values())
 
 

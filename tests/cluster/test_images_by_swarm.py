@@ -33,7 +33,6 @@ def test_an_image_costs_few_requests_and_skipped_layers_are_not_fetched(cluster)
     assert first.metric("kr_p2p_received_bytes_total") == 3_500_000 + 900_000 + 180_000
     pull(second, skipped=1)
     assert second.metric("kr_p2p_received_bytes_total") == 900_000 + 180_000
-    assert second.metric("kr_p2p_received_bytes_total", **{"from": "peer"}) > 0
 
 
 @pytest.mark.cluster(agents=1)

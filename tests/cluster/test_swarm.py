@@ -67,24 +67,31 @@ def test_any_range_comes_before_the_rest_of_its_layer(kraken: str) -> None:
         assert time.monotonic() - began < len(content) / 4e6, "and it ends while the download runs"
 
 
+def with_slow_pieces(kraken: str) -> Cluster:
+    """A piece takes twelve seconds."""
+    return Cluster(kraken, nodes=1, agents=1, node_yaml="metainfogen: {piece_lengths: {0: 12MB}}\n", agent_yaml=limited("torrent_ingress", 1))
+
+
 def test_a_client_gets_bytes_while_a_slow_piece_comes(kraken: str) -> None:
-    with Cluster(kraken, nodes=1, agents=1, agent_yaml=limited("ingress", 2)) as cluster:
+    with with_slow_pieces(kraken) as cluster:
         node, agent = cluster.start().nodes[0], cluster.agents[0]
-        content = random_bytes(12 * MIB, 2)  # three pieces of two seconds each
-        digest = node.push_blob("r/x", content)
-        got, steps = read_in_steps(agent, digest, {})
+        content = random_bytes(24 * MIB, 2)
+        got, steps = read_in_steps(agent, node.push_blob("r/x", content), {})
         assert got == content
-        assert len([step for step in steps if 0 < -step % (4 * MIB) < 1024]) >= 2, steps
+        assert 12 * MIB - 31 in steps and 12 * MIB - 25 not in steps, "one of the 32 bytes that were held back, every ten seconds"
 
 
 def test_a_client_gets_bytes_before_its_first_piece(kraken: str) -> None:
-    with Cluster(kraken, nodes=1, agents=1, agent_yaml=limited("ingress", 1)) as cluster:
+    with with_slow_pieces(kraken) as cluster, ThreadPoolExecutor() as pool:
         node, agent = cluster.start().nodes[0], cluster.agents[0]
-        for seed, first in enumerate((0, 3 * MIB + 5)):
-            content = random_bytes(4 * MIB, seed)  # one piece of four seconds
+
+        def check(first: int) -> None:
+            content = random_bytes(12 * MIB, first)
             got, steps = read_in_steps(agent, node.push_blob("r/x", content), {"Range": f"bytes={first}-"} if first else {})
             assert got == content[first:]
-            assert len([step for step in steps if step < 1024]) >= 2, steps
+            assert steps[0] == 1 and 7 not in steps, steps
+
+        list(pool.map(check, (0, 3 * MIB + 5)))
 
 
 def test_a_tag_brings_its_manifest_to_whoever_says_that_it_has_another(kraken: str) -> None:
@@ -109,8 +116,8 @@ def test_the_small_blobs_of_an_image_come_with_its_manifest(kraken: str) -> None
         def cached(name: str) -> set[str]:
             return {f"sha256:{file.parent.name}" for file in Path(agent.folder, "cache").rglob(name)}
 
-        ahead = {config, *digests[1:4]}
-        wait_for(lambda: cached("data") >= {manifest, *ahead}, 60, "the first four small blobs are in the cache")
+        ahead = {config, *digests[1:]}
+        wait_for(lambda: cached("data") >= {manifest, *ahead}, 60, "the small blobs are in the cache")
         assert cached("data") == {manifest, *ahead}
         assert cached("_torrentmeta") == ahead, "neighbours can have them"
         for layer, digest in zip(layers, digests, strict=True):

@@ -50,7 +50,8 @@ void check_headers(std::string_view text) {
 void check_bodies(std::string_view text) {
   if (Manifest::parse(text, "")) require(is_json_object(text));
   if (const auto info = MetaInfo::parse(text)) require(MetaInfo::parse(info->json()).value() == *info);
-  ignore(tracker::parse_announce(text), tracker::parse_digest_announce(text));
+  ignore(tracker::parse_announce(text), tracker::parse_digest_announce(text), tracker::parse_seeds(text),
+         tracker::parse_lookup(text));
 }
 
 }  // namespace

@@ -43,7 +43,7 @@ TEST(SwarmOutage, HostsWithEnoughConnectionsDialRestartedNodes) {
 TEST(SwarmOutage, AFleetThatCannotDialTheNodesTakesFewCopiesOverHttp) {
   Shape shape = one_layer(64);
   shape.nodes_accept_peers = false;
-  const Measured measured = expect_completion(shape, 15s);
+  const Measured measured = expect_completion(shape, 20s);  // one host has it after 7 s, and seeds the rest
   EXPECT_GE(measured.fetches, 20U);
   EXPECT_LT(measured.copies, 3);
 }

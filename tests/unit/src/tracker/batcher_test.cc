@@ -85,7 +85,8 @@ TEST_F(Batches, WithoutAQuorumAnnouncesGoOnAndAreLoggedLater) {
 TEST_F(Batches, ARestartedNodeReadsTheSeedersThatNeverAnnounceAgain) {
   TrackerNode a(metadata_, loop_.executor(), clock_);
   everybody_.feeds = {&a.feed};
-  for (int i = 0; i < 1500; ++i) a.index.announce(infohash_, digest_, peer_of(i, true), 0);
+  for (std::uint8_t torrent = 0; torrent < 10; ++torrent)
+    for (int i = 0; i < 150; ++i) a.index.announce(torrent == 0 ? infohash_ : InfoHash(InfoHash::Raw{torrent, torrent}), digest_, peer_of(i, true), 0);
   a.index.announce(infohash_, digest_, peer_of(2000, false), 0);
   while (a.index.has_pending()) tick(a);
   port_.advance(hours(1));
@@ -93,9 +94,10 @@ TEST_F(Batches, ARestartedNodeReadsTheSeedersThatNeverAnnounceAgain) {
   TrackerNode again(metadata_, loop_.executor(), clock_);
   again.feed.restored(port_.shards().of(digest_), port_.rows());
   tick(again);
+  EXPECT_EQ(again.index.peers(), 1500U);
   const auto handout = again.index.announce(infohash_, digest_, peer_of(3000), 50);
-  EXPECT_EQ(handout.peers_known, 1500U) << "the leecher's time was over";
-  EXPECT_EQ(handout.complete_known, 1500U);
+  EXPECT_EQ(handout.peers_known, 150U) << "the leecher's time was over";
+  EXPECT_EQ(handout.complete_known, 150U);
   clock_.now += hours(4) + minutes(1);
   EXPECT_TRUE(again.index.announce(infohash_, digest_, peer_of(3000), 50).peers.empty())
       << "what is left of a record's time goes with it";
