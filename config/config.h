@@ -116,7 +116,7 @@ struct NodeConfig {
   } hashring;
   struct Metainfogen {
     // Blob size from which on -> piece length. Small blobs gain nothing from short pieces, and keep the infohash that stock gives them.
-    std::map<std::uint64_t, std::uint64_t> piece_lengths{{0, 32 * kKiB}, {4 * kMiB, 64 * kKiB}, {8 * kMiB, 128 * kKiB}, {16 * kMiB, 256 * kKiB}, {64 * kMiB, 512 * kKiB}, {128 * kMiB, kMiB}, {4 * kGiB, 4 * kMiB}, {20 * kGiB, 32 * kMiB}};
+    std::map<std::uint64_t, std::uint64_t> piece_lengths{{0, 4 * kMiB}, {64 * kKiB, 32 * kKiB}, {4 * kMiB, 64 * kKiB}, {8 * kMiB, 128 * kKiB}, {16 * kMiB, 256 * kKiB}, {64 * kMiB, 512 * kKiB}, {128 * kMiB, kMiB}, {4 * kGiB, 4 * kMiB}, {20 * kGiB, 32 * kMiB}};
   } metainfogen;
   struct Raft {
     std::uint16_t port = 14001;

@@ -88,7 +88,7 @@ void print_remotes(const json& status) {
   for (const json& remote : status.value("remotes", json::array())) {
     const auto waiting = remote.value("waiting", std::size_t{0});
     fmt::print("Remote: {}: {}\n", remote.value("name", ""),
-               waiting == 0 ? "up to date"
+               waiting == 0 ? "has everything"
                             : fmt::format("{} changes pending, the oldest for {}", waiting, human_duration(remote.value("lag_s", 0.0))));
     for (const json& late : remote.value("oldest", json::array()))
       fmt::print("  {} {}: {}\n", human_duration(late.value("age_s", 0.0)), late.value("value", ""), printable(late.value("error", "in progress")));

@@ -60,7 +60,7 @@ TEST_F(Load, AnEmptyFileIsTheDefaults) {
   EXPECT_EQ(config.node.host, "127.0.0.1");
   EXPECT_EQ(config.raft.shards, 128u);
   EXPECT_EQ(config.hashring.max_replica, 3u);
-  EXPECT_EQ(config.metainfogen.piece_lengths, (std::map<std::uint64_t, std::uint64_t>{{0, 32 * kKiB}, {4 * kMiB, 64 * kKiB}, {8 * kMiB, 128 * kKiB}, {16 * kMiB, 256 * kKiB}, {64 * kMiB, 512 * kKiB}, {128 * kMiB, kMiB}, {4 * kGiB, 4 * kMiB}, {20 * kGiB, 32 * kMiB}}));
+  EXPECT_EQ(config.metainfogen.piece_lengths, (std::map<std::uint64_t, std::uint64_t>{{0, 4 * kMiB}, {64 * kKiB, 32 * kKiB}, {4 * kMiB, 64 * kKiB}, {8 * kMiB, 128 * kKiB}, {16 * kMiB, 256 * kKiB}, {64 * kMiB, 512 * kKiB}, {128 * kMiB, kMiB}, {4 * kGiB, 4 * kMiB}, {20 * kGiB, 32 * kMiB}}));
   EXPECT_EQ(config.uploads_path(), "/var/lib/kraken/uploads");
 }
 
