@@ -45,11 +45,16 @@ Result<> find_damage(Torrent& torrent) {
   return {};
 }
 
+/// What has arrived, in whole spans until the blob is complete: midstates do not speed up a part of a span.
+std::uint64_t hashable_bytes(const Session& session) {
+  const std::uint64_t arrived = session.prefix_bytes;
+  return arrived == session.metainfo().length ? arrived : arrived - arrived % Midstates::kSpanBytes;
+}
+
 /// On the pool: up to `end`, also what arrives meanwhile. Hashing is the slowest part of a download, and must not stand
 /// still until the loop has time to ask for more.
 Result<> hash_on(BlobHasher& hasher, Session& session, std::uint64_t end, const net::FilePool& pool) {
-  while (const std::uint64_t bytes =
-             std::min(std::min(session.prefix_bytes.load(), end) - hasher.bytes(), kStepBytes)) {
+  while (const std::uint64_t bytes = std::min(std::min(hashable_bytes(session), end) - hasher.bytes(), kStepBytes)) {
     KR_CHECK(hash_range(hasher, *session.torrent, hasher.bytes(), bytes));
     session.moved_at.store(system_clock().monotonic(), std::memory_order_relaxed);
     if (pool.queued() > 0) break;
@@ -60,7 +65,7 @@ Result<> hash_on(BlobHasher& hasher, Session& session, std::uint64_t end, const 
 /// Hashes some of what has arrived. If that is several steps ahead, up to `threads` steps run at once.
 net::Task<void> hash_some(BlobHasher& hasher, Session& session, net::FilePool& pool, std::size_t threads) {
   std::vector<std::unique_ptr<BlobHasher>> forks;
-  std::uint64_t at = hasher.bytes() - hasher.bytes() % Midstates::kSpanBytes + kStepBytes;
+  std::uint64_t at = hasher.bytes() + kStepBytes;
   for (; forks.size() + 1 < threads && at + kStepBytes <= session.prefix_bytes; at += kStepBytes) {
     auto fork = hasher.fork(at);
     if (!fork) break;
