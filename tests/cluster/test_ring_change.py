@@ -94,16 +94,13 @@ def hashstate(nodes):
 
 def ring(node):
     try:
-        return node.status_of_itself()["ring"]
+        answer = request("GET", node.host, 14002, "/status?scope=node", timeout=10)
     except UNREACHABLE:
         return {}
-
-
-def status_of_itself(self):
-    return request("GET", self.host, 14002, "/status?scope=node", timeout=10).json()
-
-
-Node.status_of_itself = status_of_itself
+    if answer.status == 503 and b"has not loaded its users" in answer.body:  # it is still joining
+        return {}
+    assert answer.status == 200, answer
+    return answer.json()["ring"]
 
 
 def settled(nodes, epoch):
