@@ -13,6 +13,7 @@ from bench.context import Context
 from bench.figure import Figure
 from bench.fleet import image
 from bench.fleet.links import Links, inside
+from bench.host.memory import touched_memory
 from bench.peers.process import serving
 from tests.harness import Agent, Cluster, wait_for
 from tests.harness.client import SECURE
@@ -98,14 +99,14 @@ def race(cluster: Cluster, links: Links, scenario: Scenario, mbit: float, tag: s
         with inside(links.hosts[index].name):
             return image.pull(*server, tag)
 
-    before = counters(cluster, links)
-    ticks_before, start = idle_and_all_ticks(), time.monotonic()
-    with ThreadPoolExecutor(scenario.hosts) as pool:
+    size = sum(scenario.layers)
+    with touched_memory(size * scenario.hosts), ThreadPoolExecutor(scenario.hosts) as pool:
+        before = counters(cluster, links)
+        ticks_before, start = idle_and_all_ticks(), time.monotonic()
         seconds = max(pool.map(pull, range(scenario.hosts))) - start
-    idle, ticks = (now - then for now, then in zip(idle_and_all_ticks(), ticks_before, strict=True))
+        idle, ticks = (now - then for now, then in zip(idle_and_all_ticks(), ticks_before, strict=True))
     time.sleep(0.5)  # the agents' final reports count too
     used = {key: value - before[key] for key, value in counters(cluster, links).items()}
-    size = sum(scenario.layers)
     return {
         "last": seconds / (size * 8 / (mbit * 1e6 * TCP_PAYLOAD)),
         "copies": used["from_nodes"] / size,
