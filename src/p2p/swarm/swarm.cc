@@ -260,14 +260,16 @@ std::optional<Payload> Swarm::payload_begins(MonotonicTime now, ConnectionId id,
   Connection* connection = connections_.find(id);
   if (connection == nullptr || verified_) return Payload::kDiscard;
   const bool asked = std::ranges::any_of(connection->outstanding, [&](const auto& request) { return request.piece == piece; });
-  const bool owed = std::ranges::find(connection->owed, piece) != connection->owed.end();
+  // Each request may be answered once, also if it was cancelled and then made again.
+  const auto cancelled = std::ranges::find(connection->owed, piece);
+  const bool owed = !asked && cancelled != connection->owed.end();
   if ((!asked && !owed) || receiver_[piece] == id.value()) return std::nullopt;
   connection->heard = now;
   connection->paid = now;
   connection->suspect = false;
   connection->timeouts = 0;
   connection->payload_since = now;
-  if (owed) std::erase(connection->owed, piece);
+  if (owed) connection->owed.erase(cancelled);
   if (!owed) connection->spared = 0;
   connection->misses_cancels |= owed;
   if (have_.test(piece) || receiver_[piece] != kNobody) {

@@ -629,6 +629,19 @@ TEST(Swarm, APayloadThatNobodyAskedForIsABreach) {
   EXPECT_TRUE(f.swarm.payload_begins(f.now, id(1), 0));
 }
 
+TEST(Swarm, ARequestThatWasCancelledAndRepeatedMayBeAnsweredTwice) {
+  Fixture f("..");
+  f.connect(1, "#.");
+  ASSERT_TRUE(f.swarm.claim_fetched(0));
+  f.swarm.fetch_ended(f.now, 0, false);
+  f.swarm.tick(f.now);
+  ASSERT_EQ(told(f.swarm), (Told{"1-0", "1?0", "1?0"}));
+  f.deliver(1, 0);
+  EXPECT_EQ(f.swarm.payload_begins(f.now, id(1), 0), Payload::kDiscard);
+  f.dropped(1, 0);
+  EXPECT_EQ(f.swarm.payload_begins(f.now, id(1), 0), std::nullopt);
+}
+
 TEST(Swarm, ARequestRefusedWithAnErrorIsAskedOfAnother) {
   Fixture f(".");
   f.connect(1, "#");
