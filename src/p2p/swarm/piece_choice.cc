@@ -10,7 +10,7 @@ namespace {
 constexpr std::uint32_t kSlackMin = 32;  // pieces
 constexpr std::uint32_t kRoundsAhead = 6;
 constexpr std::uint32_t kOneInSoManyIgnoresRanges = 12;  // requests
-constexpr std::uint32_t kOneInSoManyLooksAhead = 4;      // requests to origins
+constexpr std::uint32_t kOneInSoManyLooksAhead = 16;     // requests to origins
 constexpr std::uint32_t kAheadPieces = 32;
 
 }  // namespace
