@@ -162,6 +162,15 @@ net::Task<void> RegistryTarget::send_tag(Value value, std::string media_type) {
 }
 
 net::Task<void> RegistryTarget::put(Value value, std::string media_type, std::optional<DigestName> sha512) {
+  // Registered before the check, so that a later delete waits for this request and cannot overtake it.
+  struct InFlight {
+    std::multiset<Digest>& all;
+    std::multiset<Digest>::iterator entry;
+    ~InFlight() { all.erase(entry); }
+  } const in_flight{in_flight_, in_flight_.insert(*value.manifest)};
+  KR_CO_TRY(const auto row, co_await content_.manifest(value.repository, *value.manifest));
+  if (!row) co_return fail(Code::kPending, "{} was deleted during replication", value.str());
+
   KR_CO_TRY(std::string text, co_await content_.text(*value.manifest));
   auto request = write(http::Method::kPut, value);
   if (sha512)
@@ -190,6 +199,8 @@ net::Task<bool> RegistryTarget::try_remove(Value value) {
 }
 
 net::Task<void> RegistryTarget::remove(Value value) {
+  if (value.manifest && in_flight_.contains(*value.manifest))
+    co_return fail(Code::kPending, "the delete waits for an earlier push of {}", value.str());
   KR_CO_TRY(const bool is_gone, co_await try_remove(value));
   if (is_gone) co_return Result<>();
   KR_CO_TRY(const bool is_early, co_await content_.has_changes_before(value, remote_.name()));

@@ -49,6 +49,7 @@ class RegistryTarget final : public Target {
   Server& server_;
   const Content& content_;
   Uploads uploads_;
+  std::multiset<Digest> in_flight_;  // manifests being put
   bool has_met_ = false;
 };
 
