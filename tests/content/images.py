@@ -57,7 +57,7 @@ class Client:
         self.server, self.repository = server, repository
 
     def request(self, method: str, path: str, **more: Any) -> Any:
-        return self.server.registry(method, f"/v2/{self.repository}/{path}", **more)
+        return self.server.registry(method, f"/v2/{self.repository}/{path}", keep_alive=True, **more)
 
     def exists(self, path: str) -> bool:
         answer = self.request("HEAD", path)

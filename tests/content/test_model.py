@@ -135,7 +135,8 @@ class Run:
         expect([cache.exists(f"blobs/{name}") for name in image.blobs], [True, True], "rule 1: HEAD of an upstream's blobs")
         expect(cache.can_pull(image), True, "rule 1: pull through the cache")
         upstream.blobs.clear()
-        expect(cache.can_pull(image), True, "rule 5: pull after the upstream lost the image")
+        # A streamed pull ends just before its blob is recorded.
+        wait_for(lambda: cache.can_pull(image), 5, "rule 5: pull after the upstream lost the image")
         expect((cache.delete(tag), cache.resolve(tag)), (202, 404), "rule 8: delete of a cached tag")
 
     def check(self, client: Client, images: list[Image], where: str) -> None:

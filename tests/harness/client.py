@@ -2,6 +2,7 @@
 
 import http.client
 import json
+import select
 import ssl
 from collections.abc import Iterable
 from typing import Any
@@ -10,6 +11,7 @@ from tests.harness.waiting import SLACK
 
 UNREACHABLE = (OSError, http.client.HTTPException)
 SECURE: dict[str, ssl.SSLContext] = {}  # requests to these hosts use TLS; a key "host:port" takes precedence over "host"
+_IDLE: dict[tuple[object, ...], http.client.HTTPConnection] = {}
 
 
 class Answer:
@@ -32,20 +34,27 @@ def request(
     headers: dict[str, str] | None = None,
     timeout: float = 60,
     tls: ssl.SSLContext | None = None,
+    keep_alive: bool = False,
 ) -> Answer:
-    """Sends one request on a new connection. Raises one of UNREACHABLE if no complete response arrives."""
+    """Sends one request, on a new connection unless `keep_alive`. Raises one of UNREACHABLE if no complete response arrives."""
     tls = tls or SECURE.get(f"{host}:{port}") or SECURE.get(host)
-    connection = (
-        http.client.HTTPSConnection(host, port, timeout=timeout * SLACK, context=tls)
-        if tls
-        else http.client.HTTPConnection(host, port, timeout=timeout * SLACK)
-    )
+    key = (host, port, tls, timeout)
+    connection = _IDLE.pop(key, None) if keep_alive else None
+    if connection is None:
+        seconds = timeout * SLACK
+        connection = http.client.HTTPSConnection(host, port, timeout=seconds, context=tls) if tls else http.client.HTTPConnection(host, port, timeout=seconds)
+    elif connection.sock and select.select([connection.sock], [], [], 0)[0]:
+        connection.close()  # the server has closed it; the request reconnects
     try:
         connection.request(method, target, body=body, headers=headers or {})
-        answer = connection.getresponse()
-        return Answer(answer.status, answer.headers, answer.read())
+        response = connection.getresponse()
+        answer = Answer(response.status, response.headers, response.read())
+        if keep_alive:
+            _IDLE.setdefault(key, connection)
+        return answer
     finally:
-        connection.close()
+        if _IDLE.get(key) is not connection:
+            connection.close()
 
 
 def answers(host: str, port: int, target: str) -> bool:
