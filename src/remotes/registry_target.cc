@@ -162,12 +162,7 @@ net::Task<void> RegistryTarget::send_tag(Value value, std::string media_type) {
 }
 
 net::Task<void> RegistryTarget::put(Value value, std::string media_type, std::optional<DigestName> sha512) {
-  // Registered before the check, so that a later delete waits for this request and cannot overtake it.
-  struct InFlight {
-    std::multiset<Digest>& all;
-    std::multiset<Digest>::iterator entry;
-    ~InFlight() { all.erase(entry); }
-  } const in_flight{in_flight_, in_flight_.insert(*value.manifest)};
+  const tasks::InFlight::Entry sending(in_flight_, *value.manifest);
   KR_CO_TRY(const auto row, co_await content_.manifest(value.repository, *value.manifest));
   if (!row) co_return fail(Code::kPending, "{} was deleted during replication", value.str());
 

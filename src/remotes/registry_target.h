@@ -8,6 +8,7 @@
 
 #include "src/remotes/remotes.h"
 #include "src/remotes/upload.h"
+#include "src/tasks/in_flight.h"
 
 namespace kraken::remotes {
 
@@ -49,7 +50,7 @@ class RegistryTarget final : public Target {
   Server& server_;
   const Content& content_;
   Uploads uploads_;
-  std::multiset<Digest> in_flight_;  // manifests being put
+  tasks::InFlight in_flight_;
   bool has_met_ = false;
 };
 

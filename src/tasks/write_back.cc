@@ -1,6 +1,7 @@
 #include "src/tasks/write_back.h"
 
 #include <algorithm>
+#include <list>
 
 #include "src/base/log.h"
 #include "src/blobs/mutants.h"
@@ -203,15 +204,18 @@ net::Task<void> WriteBack::write_manifest(Repository repository, Digest manifest
   for (const auto& part : parts.manifests) writes.push_back(write_blob_(part.digest, place->name));
   auto written = co_await net::parallel(std::move(writes), options_.blobs_at_once);
   KR_CO_CHECK(told(*place, all_of(std::move(written))));
+
+  std::list<InFlight::Entry> entries;
+  for (const auto& part : parts.manifests) {
+    entries.emplace_back(linking_, part.digest);
+    KR_CO_TRY(const auto found, co_await metadata_.get_manifest(repository, part.digest));
+    if (found.tombstone) co_return fail(Code::kPending, "{} was deleted during its write-back", part.digest.str());
+  }
   auto linked = told(*place, co_await write_links(*place, repository, parts));
   if (!linked) co_return std::unexpected(std::move(linked).error().within(place->title()));
 
   if (written_.size() >= kDoneMax) written_.clear();
-  for (const auto& part : parts.manifests) {
-    // The task of a delete may have overtaken this one.
-    KR_CO_CHECK(co_await unlink_manifest(*place, repository, part.digest));
-    written_[repository.str() + "@" + part.digest.str()] = part.row.revision;
-  }
+  for (const auto& part : parts.manifests) written_[repository.str() + "@" + part.digest.str()] = part.row.revision;
   co_return Result<>();
 }
 
@@ -239,6 +243,7 @@ net::Task<void> WriteBack::unlink_manifest(const backend::Place& place, Reposito
   if (!place.deletes) co_return Result<>();
   KR_CO_TRY(const auto found, co_await metadata_.get_manifest(repository, manifest));
   if (!found.tombstone) co_return Result<>();
+  if (linking_.contains(manifest)) co_return fail(Code::kPending, "{} is still being written back", manifest.str());
   KR_CO_CHECK(co_await place.backend->put(place.layout.deletion_marker(repository, manifest), manifest.str()));
   std::vector<std::string> links{place.layout.manifest_link(repository, manifest)};
   if (const auto& subject = found.tombstone->subject)

@@ -21,6 +21,7 @@
 #include "src/metadata/image.h"
 #include "src/metadata/manifest_push.h"
 #include "src/tasks/executor.h"
+#include "src/tasks/in_flight.h"
 
 namespace kraken::backend {
 class Backends;
@@ -121,8 +122,9 @@ class WriteBack {
   mutable std::mutex mutex_;
   std::map<std::string, Failure> failures_;       // by backend; by mutex_
   std::map<std::string, std::uint64_t> written_;  // the revision of repository@digest; at most kDoneMax
-  std::set<std::string> busy_;                    // repository:tag
-  std::map<std::string, Done> done_;              // the same; at most kDoneMax
+  InFlight linking_;
+  std::set<std::string> busy_;        // repository:tag
+  std::map<std::string, Done> done_;  // the same; at most kDoneMax
 };
 
 }  // namespace kraken::tasks

@@ -1,7 +1,9 @@
-"""Replication to a registry that takes longer to store a manifest than to delete one."""
+"""Remotes and backends that take longer to store a manifest than to delete one."""
 
 import http.server
 import threading
+
+import pytest
 
 from tests.content.images import make_image
 from tests.content.sites import Site
@@ -11,43 +13,56 @@ from tests.harness.mock_server import MockServer
 HOLD_SECONDS = 2  # enough for a delete to overtake
 
 
-def test_a_delete_does_not_overtake_the_push_of_its_image(kraken: str) -> None:
-    image, applied = make_image("short-lived"), []
-    is_pushing, is_deleted = threading.Event(), threading.Event()
+@pytest.mark.parametrize("role", ["remote", "backend"])
+def test_a_delete_does_not_overtake_the_write_of_its_image(kraken: str, role: str) -> None:
+    image, applied, stored = make_image("short-lived"), [], {}
+    manifest = f"/manifests/{image.name}" if role == "remote" else f"/revisions/sha256/{image.name[7:]}/link"
+    is_writing, is_deleted = threading.Event(), threading.Event()
 
-    class Registry(http.server.BaseHTTPRequestHandler):
+    class Service(http.server.BaseHTTPRequestHandler):
+        """A registry that has every blob, and a testfs server."""
+
         def reply(self, status: int) -> None:
+            content = stored.get(self.path, b"") if self.command in ("GET", "HEAD") else b""
             self.send_response(status)
-            self.send_header("Content-Length", "0")
+            self.send_header("Content-Length", str(len(content)))
+            self.send_header("Size", str(len(content)))
             self.end_headers()
+            self.wfile.write(content if self.command == "GET" else b"")
 
         def do_HEAD(self) -> None:
-            self.reply(404 if "/manifests/" in self.path else 200)
-
-        do_GET = do_HEAD
+            self.reply(200 if self.path in stored or (role == "remote" and "/manifests/" not in self.path) else 404)
 
         def do_PUT(self) -> None:
-            self.rfile.read(int(self.headers["Content-Length"]))
-            is_pushing.set()
-            is_deleted.wait(HOLD_SECONDS)
-            applied.append("put")
-            self.reply(201)
+            body = self.rfile.read(int(self.headers["Content-Length"]))
+            if self.path.endswith(manifest):
+                is_writing.set()
+                is_deleted.wait(HOLD_SECONDS)
+                applied.append("write")
+            stored[self.path] = body
+            self.reply(200)
 
         def do_DELETE(self) -> None:
-            if self.path.endswith(image.name):
+            if self.path.endswith(manifest):
                 applied.append("delete")
                 is_deleted.set()
-            self.reply(202)
+            self.reply(200)
 
-    with Site(kraken) as site, MockServer((f"{site.subnet.prefix}.210", 5000), Registry) as registry:
-        threading.Thread(target=registry.serve_forever, daemon=True).start()
+        do_GET, do_POST = do_HEAD, do_PUT
+
+    with Site(kraken) as site, MockServer((f"{site.subnet.prefix}.210", 5000), Service) as service:
+        address = f"{site.subnet.prefix}.210:5000"
+        if role == "remote":
+            site.configure(remotes={"slow": {"address": f"http://{address}", "type": "registry", "match": [".*"], "deletes": True}})
+        else:
+            site.configure(backends=[{"namespace": ".*", "backend": {"testfs": {"addr": address}}}])
+        threading.Thread(target=service.serve_forever, daemon=True).start()
         try:
-            site.configure(remotes={"slow": {"address": f"http://{site.subnet.prefix}.210:5000", "type": "registry", "match": [".*"], "deletes": True}})
             client = site.start().client("team-a/app")
             assert client.push(image, "v1") == 201
-            assert is_pushing.wait(30 * SLACK)
+            assert is_writing.wait(30 * SLACK)
             assert client.delete(image.name) == 202
-            wait_for(lambda: {"put", "delete"} == set(applied), 30, "both changes are replicated")
-            assert applied[-1] == "delete", applied
+            wait_for(lambda: set(applied) == {"write", "delete"}, 30, "both changes arrive")
+            assert "write" not in applied[applied.index("delete") :], applied
         finally:
-            registry.shutdown()
+            service.shutdown()
