@@ -160,8 +160,8 @@ TEST(Swarm, InAFleetSomeRequestsToAnOriginAreForWhatAReaderNeedsSoon) {
       soon += piece < 32 ? 1 : 0;
     }
   }
-  // A quarter, and the share of the others that chance puts there: 0.25 + 0.75 * 32 / 200.
-  EXPECT_NEAR(static_cast<double>(soon) / all, 0.37, 0.06);
+  // One in 16, and the share of the others that chance puts there: 1 / 16 + 15 / 16 * 32 / 200.
+  EXPECT_NEAR(static_cast<double>(soon) / all, 0.21, 0.03);
 }
 
 TEST(Swarm, AsksFirstForARangeThatAReaderWants) {
