@@ -111,10 +111,17 @@ net::Task<> BackendImporter::commit_tag(QualifiedTag name, std::optional<Digest>
   }
   KR_CO_TRY(const auto found, co_await metadata::find_manifest(metadata_, repository, *digest, Intent::kChange, true));
   if (!found.row && !found.tombstone) co_return fail(Code::kNotFound, "{} is not a readable manifest", digest->str());
-  const metadata::state::Retag command{repository, {tag}, *digest, expect,
-                                       {},         true,  {},      imported_from(backends_.for_tag(repository, tag))};
-  KR_CO_TRY(const auto outcome, co_await metadata_.propose(command));
-  if (outcome.done() && outcome.tag) KR_CO_CHECK(co_await restore_name(repository, *digest, {tag}));
+  if (!found.row) co_return Result<>();
+  KR_CO_TRY(const auto sha512, co_await import_sha512(repository, *digest));
+  const metadata::state::Retag command{.repository = repository,
+                                       .tags = {tag},
+                                       .manifest = *digest,
+                                       .expect = expect,
+                                       .tasks = {},
+                                       .opaque = true,
+                                       .provenance = imported_from(backends_.for_tag(repository, tag)),
+                                       .pushed_as = sha512 ? sha512->str() : ""};
+  KR_CO_CHECK(co_await metadata_.propose(command));
   co_return Result<>();
 }
 
@@ -193,20 +200,26 @@ net::Task<metadata::ManifestRow> BackendImporter::manifest(Repository repository
 }
 
 net::Task<> BackendImporter::commit_manifest(metadata::ManifestPush push) {
+  std::optional<DigestName> sha512;
+  if (push.subject) {
+    KR_CO_TRY(sha512, co_await import_sha512(push.repository, push.manifest));
+  }
   KR_CO_CHECK(co_await metadata::import_manifest(metadata_, push));
-  if (push.subject) KR_CO_CHECK(co_await restore_name(push.repository, push.manifest, {}));
+  if (sha512) KR_CO_CHECK(co_await metadata::name_pushed(metadata_, push.repository, push.manifest, {}, *sha512));
   co_return Result<>();
 }
 
-net::Task<> BackendImporter::restore_name(Repository repository, Digest digest, std::vector<TagName> tags) {
+net::Task<std::optional<DigestName>> BackendImporter::import_sha512(Repository repository, Digest digest) {
   const backend::Place* const place = backends_.for_blobs(repository.str());
-  if (place == nullptr || !place->is_written) co_return Result<>();
-  KR_CO_TRY(const std::string body, co_await read_(repository, digest));
-  const DigestName name = DigestName::sha512_of(body);
+  if (place == nullptr || !place->is_written) co_return std::nullopt;
+  const auto body = co_await read_(repository, digest);
+  if (!body && body.error().code == Code::kTooLarge) co_return std::nullopt;  // a tagged blob, not a manifest
+  if (!body) co_return std::unexpected(body.error());
+  const DigestName name = DigestName::sha512_of(*body);
   KR_CO_TRY(const bool is_named, co_await place->has(place->layout.alias(name)));
-  if (!is_named) co_return Result<>();
+  if (!is_named) co_return std::nullopt;
   KR_CO_CHECK(co_await metadata::put_alias(metadata_, name, digest));
-  co_return co_await metadata::name_pushed(metadata_, std::move(repository), digest, std::move(tags), name);
+  co_return name;
 }
 
 net::Task<Digest> BackendImporter::alias(DigestName name) {

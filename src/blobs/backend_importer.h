@@ -51,8 +51,8 @@ class BackendImporter final : public metadata::Importer {
   net::Task<> check_manifest(const backend::Place& place, Repository repository, Digest digest, bool is_listed);
   net::Task<std::string> read_manifest(Repository repository, Digest digest, bool is_listed);
   net::Task<> commit_manifest(metadata::ManifestPush push);
-  /// Makes the tags and referrer lists answer with the manifest's SHA-512, if it was pushed by that.
-  net::Task<> restore_name(Repository repository, Digest digest, std::vector<TagName> tags);
+  /// The SHA-512 name of the manifest, if it was pushed by that.
+  net::Task<std::optional<DigestName>> import_sha512(Repository repository, Digest digest);
   net::Task<> migrate();
   net::Task<> migrate_tag(QualifiedTag name);
   net::Task<> migrate_shard(metadata::ShardId shard);

@@ -92,8 +92,13 @@ net::Task<registry::ManifestContent> ClusterManifests::read(metadata::Client& me
   auto value = value_of(found.row);
   if (!value) co_return fail(Code::kNotFound, "tag {}:{} not found", repository.str(), tag->str());
   value->pushed_as = found.pushed_as;
-  auto getting = content_of(metadata, std::move(repository), *value, true);
-  co_return co_await std::move(getting);
+  KR_CO_TRY(auto content, co_await content_of(metadata, repository, *value, true));
+  if (value->revision == 0 && found.row->provenance.origin == metadata::Origin::kAdopted && metadata_.records_origins()) {
+    // Only the committed row has the tag's SHA-512 name. Its import was waiting for the same manifest.
+    const auto imported = co_await net::with_deadline(kRecheckTimeout, metadata::find_tag(metadata_, repository, *tag, metadata::Intent::kChange));
+    if (imported && imported->row && imported->row->digest == content.digest) content.pushed_as = imported->pushed_as;
+  }
+  co_return content;
 }
 
 net::Task<bool> ClusterManifests::is_absent_locally(Repository repository, registry::Reference reference) {

@@ -145,6 +145,7 @@ class Applier {
   /// `old` is the tag's live row as it stands.
   TagRow write_tag(const Repository& repository, const TagName& tag, const std::optional<TagRow>& old, const Digest& manifest,
                    const TagTasks& tasks, const Provenance& provenance);
+  bool check_sha512(const std::string& text);
   void name_push(const NamedPush& push, const Digest& manifest);
   /// The manifest was pushed with that tag by another name than its SHA-256.
   bool is_named(const Repository& repository, const Digest& manifest, const TagName& tag) const;

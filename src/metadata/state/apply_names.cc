@@ -21,10 +21,14 @@ bool Applier::is_named(const Repository& repository, const Digest& manifest, con
   return *value && !(*value)->empty();
 }
 
+bool Applier::check_sha512(const std::string& text) {
+  if (const auto name = DigestName::parse(text); name && name->is_sha512()) return true;
+  malformed("a manifest's name that is no SHA-512");
+  return false;
+}
+
 void Applier::name_push(const NamedPush& push, const Digest& manifest) {
-  const auto name = DigestName::parse(push.name);
-  if (!name || !name->is_sha512()) return malformed("a manifest's name that is no SHA-512");
-  if (!check_tags(push.tags, {})) return;
+  if (!check_sha512(push.name) || !check_tags(push.tags, {})) return;
   for (const TagName& tag : push.tags) {
     const auto row = live_tag(push.repository, tag);
     if (!row || row->digest != manifest) continue;  // it has moved since

@@ -328,6 +328,7 @@ void Applier::on(const IndexReferrers& command) {
 
 void Applier::on(const Retag& command) {
   if (command.tags.empty() && !command.provenance.is_recorded()) return malformed("no tag");
+  if (!command.pushed_as.empty() && !check_sha512(command.pushed_as)) return;
   if (!check_tags(command.tags, command.tasks)) return;
   const auto row =
       read<ManifestRow>(Family::kManifest, keys::manifest(at_.shard, command.repository, command.manifest));
@@ -343,6 +344,7 @@ void Applier::on(const Retag& command) {
   if (!meets(command.expect, out_.tag)) return refuse(Refusal::kRevision);
   if (!may_name(command.repository, command.keep, command.manifest)) return;
   write_tags(command.repository, command.tags, command.manifest, command.tasks, command.provenance);
+  if (!command.pushed_as.empty()) name_push({command.repository, command.tags, command.pushed_as}, command.manifest);
   if (there) renew_manifest(command, *row);
 }
 

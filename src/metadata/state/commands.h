@@ -429,9 +429,11 @@ struct Retag {
   std::vector<TagName> keep = {};  // as PutManifest's
   /// Of the tags. A push also renews the manifest's push time. An import replaces only imported tags.
   Provenance provenance = {};
+  std::string pushed_as = {};  // a SHA-512 name that the tags answer with
   auto fields(this auto& s) { return std::tie(s.repository, s.tags, s.manifest, s.expect, s.tasks, s.opaque); }
   auto extensions(this auto& s) {
-    return std::tuple(Extension{.field = s.keep, .since = 2}, Extension{.field = s.provenance, .since = 3});
+    return std::tuple(Extension{.field = s.keep, .since = 2}, Extension{.field = s.provenance, .since = 3},
+                      Extension{.field = s.pushed_as, .since = 3});
   }
   ShardKey shard_key() const { return repository; }
   friend bool operator==(const Retag&, const Retag&) = default;

@@ -78,7 +78,8 @@ KR_SAMPLE(IndexReferrers, s.repository);
 KR_SAMPLE(NamedPush, s.repository, s.tags, s.name);
 KR_SAMPLE(NoteElsewhere, s.repository, s.tag, s.names);
 KR_SAMPLE(PutAlias, s.digest, s.content, s.pushed);
-KR_SAMPLE(Retag, s.repository, s.tags, s.manifest, s.expect, s.tasks, s.opaque, Later{s.keep}, Later{s.provenance});
+KR_SAMPLE(Retag, s.repository, s.tags, s.manifest, s.expect, s.tasks, s.opaque, Later{s.keep}, Later{s.provenance},
+          Later{s.pushed_as});
 KR_SAMPLE(DeleteLimits, s.tags, s.is_detached, s.remember);
 KR_SAMPLE(DeleteManifest, s.repository, s.manifest, s.only_untagged, s.tombstone, Later{s.only}, Later{s.provenance});
 KR_SAMPLE(DeleteTag, s.repository, s.tag, s.expect, s.tombstone, Later{s.remember});

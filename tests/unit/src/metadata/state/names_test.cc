@@ -48,6 +48,16 @@ TEST_F(Names, ATagAnswersWithTheNameOfItsLastPush) {
   EXPECT_EQ(pushed_as(world), "");
 }
 
+TEST_F(Names, ARetagWritesTheTagAndItsNameOrNeither) {
+  Retag command{repository(), {tag()}, digest(1), {}, {}};
+  command.pushed_as = digest(1).str();
+  EXPECT_EQ(world.apply(command).refusal, Refusal::kMalformed);
+  EXPECT_EQ(world.operations, 0U);
+  command.pushed_as = "sha512:" + std::string(128, 'a');
+  ASSERT_TRUE(world.apply(command).done());
+  EXPECT_EQ(pushed_as(world), command.pushed_as);
+}
+
 TEST_F(Names, GoWithTheTagThatMovesOrIsDeleted) {
   ASSERT_TRUE(world.apply(pushed_by(kName, digest(1), {tag()})).done());
   world.push_manifest(digest(2), {});
