@@ -1,6 +1,6 @@
 #pragma once
-// Paces bulk deletion by how much it competes with pushes. After each step it pauses for as long as pushes were active
-// during that step, up to half the step's duration. Pauses therefore never add more than half to the total time.
+// Paces bulk deletion by how much it competes with pushes. After each step it pauses in proportion to the time that
+// pushes were active during that step, but never for longer than the step took, so pauses at most double the total.
 // Threads: one owner.
 
 #include <algorithm>
@@ -27,14 +27,15 @@ class Throttle {
 
   /// Returns how long to pause.
   Duration end() {
-    const Duration limit = (clock_.monotonic() - began_) / 2;
-    const Duration overlap = load_() - load_before_;
+    const Duration limit = clock_.monotonic() - began_;
+    const Duration overlap = (load_() - load_before_) * kPushWeight;
     is_contended_ = overlap > limit;
     return std::min(overlap, limit);
   }
 
  private:
   static constexpr std::uint32_t kContendedSize = 64;
+  static constexpr int kPushWeight = 4;  // a node sees only its own part of a push
   const PushLoad load_;
   const Clock& clock_;
   MonotonicTime began_{};

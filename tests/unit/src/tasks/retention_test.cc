@@ -280,7 +280,7 @@ TEST_F(RetentionTest, ARemovalEndsWithTheStepThatFails) {
   EXPECT_EQ(entries, 1 + 32);
 }
 
-TEST(Throttle, PausesAsLongAsPushesOverlappedUpToHalfAStep) {
+TEST(Throttle, PausesInProportionToPushesForAtMostOneStep) {
   struct : Clock {
     MonotonicTime monotonic() const override { return time; }
     WallTime wall() const override { return {}; }
@@ -294,8 +294,8 @@ TEST(Throttle, PausesAsLongAsPushesOverlappedUpToHalfAStep) {
     load += hours(push_hours);
     return std::pair(size, static_cast<int>(throttle.end() / hours(1)));
   };
-  EXPECT_EQ(step(1), std::pair(512U, 1));
-  EXPECT_EQ(step(30), std::pair(512U, 5));
+  EXPECT_EQ(step(1), std::pair(512U, 4));
+  EXPECT_EQ(step(30), std::pair(512U, 10));
   EXPECT_EQ(step(0), std::pair(64U, 0));
   EXPECT_EQ(step(0), std::pair(512U, 0));
 }
