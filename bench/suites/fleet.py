@@ -46,9 +46,9 @@ class Scenario:
 
 
 SCENARIOS = (
-    Scenario("16", 16, 36, image.LAYERS, {"last": 1.15, "copies": 3.5, "ingress": 1.05, "requests": 20}),
+    Scenario("16", 16, 30, image.LAYERS, {"last": 1.15, "copies": 3.5, "ingress": 1.05, "requests": 20}),
     Scenario("64", 64, 7, image.LAYERS, {"last": 1.3, "copies": 4, "ingress": 1.05}),
-    Scenario("secure", 8, 36, image.LAYERS, {"last": 1.25}, round_trip_ms=20, is_secure=True),
+    Scenario("secure", 8, 32, image.LAYERS, {"last": 1.25}, round_trip_ms=20, is_secure=True),
     Scenario("3500kb", 100, 4, [3_500_000], {"last": 3, "copies": 8}),
     Scenario("900kb", 100, 4, [900_000], {"last": 6, "copies": 15}),
 )
