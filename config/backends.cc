@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <array>
 
-#include "config/backend_fields.h"
+#include "config/host.h"
 #include "config/host_list.h"
 #include "config/tree.h"
 #include "config/values.h"
@@ -239,16 +239,22 @@ class Reader {
   }
 
   void read_type(const Tree& tree, const Tree* name_path) {
-    if (out_.type == "testfs") return read_settings<TestFsBackend>(tree, name_path);
-    if (out_.type == "registry_blob" || out_.type == "registry_tag")
-      return read_settings<RegistryBackend>(tree, name_path);
-    if (out_.type == "redis_blob" || out_.type == "redis_tag") return read_settings<RedisBackend>(tree, name_path);
-    if (out_.type == "s3") return read_settings<S3Backend>(tree, name_path);
-    if (out_.type == "gcs") return read_settings<GcsBackend>(tree, name_path);
-    if (out_.type == "hdfs") return read_settings<HdfsBackend>(tree, name_path);
-    if (out_.type == "sql") return read_settings<SqlBackend>(tree, name_path);
-    if (out_.type == "http") return read_settings<HttpBackend>(tree, name_path);
-    if (out_.type == "shadow") return read_settings<ShadowBackend>(tree, name_path);
+    using Read = void (Reader::*)(const Tree&, const Tree*);
+    static constexpr std::pair<std::string_view, Read> kTypes[] = {
+        {"gcs", &Reader::read_settings<GcsBackend>},
+        {"hdfs", &Reader::read_settings<HdfsBackend>},
+        {"http", &Reader::read_settings<HttpBackend>},
+        {"redis_blob", &Reader::read_settings<RedisBackend>},
+        {"redis_tag", &Reader::read_settings<RedisBackend>},
+        {"registry_blob", &Reader::read_settings<RegistryBackend>},
+        {"registry_tag", &Reader::read_settings<RegistryBackend>},
+        {"s3", &Reader::read_settings<S3Backend>},
+        {"shadow", &Reader::read_settings<ShadowBackend>},
+        {"sql", &Reader::read_settings<SqlBackend>},
+        {"testfs", &Reader::read_settings<TestFsBackend>},
+    };
+    for (const auto& [type, reader] : kTypes)
+      if (type == out_.type) return (this->*reader)(tree, name_path);
     if (out_.type != kNoop)
       wrong(tree, fmt::format("has the unknown backend type \"{}\"; see docs/guides/backends.md", out_.type));
   }
@@ -335,18 +341,6 @@ Tree written(const Backend& backend) {
 }
 
 }  // namespace
-
-ShadowBackend::ShadowBackend() : sides(2) {}
-bool operator==(const ShadowBackend& one, const ShadowBackend& other) { return one.sides == other.sides; }
-
-BackendCheck check(ShadowBackend& shadow, const std::string&) {
-  BackendCheck out{.name = fmt::format("shadow:{}+{}", shadow.sides[0].name, shadow.sides[1].name), .wrong = {}};
-  for (const Backend& side : shadow.sides) {
-    if (std::holds_alternative<std::monostate>(side.settings))
-      out.wrong.emplace_back("of type shadow requires both `active_backend` and `shadow_backend`");
-  }
-  return out;
-}
 
 std::string Backend::name_path() const {
   const auto of = [](const auto& of_type) -> std::string {

@@ -3,15 +3,23 @@
 // release, since it had no backends, never keeps a process from starting: what cannot be used of it is said, and left
 // out.
 //
-// A new type: its settings in backend_types.h, their keys in backend_fields.h, its name in backends.cc; a maker in
-// storage/backend/makers.cc. Threads: plain values.
+// A new type needs its settings in config/backends/, a row in the table of backends.cc, and a function in
+// storage/backend/factory.cc. Threads: plain values.
 
 #include <optional>
 #include <string>
 #include <variant>
 #include <vector>
 
-#include "config/backend_types.h"
+#include "config/backends/gcs.h"
+#include "config/backends/hdfs.h"
+#include "config/backends/http.h"
+#include "config/backends/redis.h"
+#include "config/backends/registry.h"
+#include "config/backends/s3.h"
+#include "config/backends/shadow.h"
+#include "config/backends/sql.h"
+#include "config/backends/testfs.h"
 
 namespace kraken::config {
 
@@ -30,12 +38,8 @@ struct Backend {
     std::uint64_t ingress_bits_per_sec = 0;
     friend bool operator==(const Bandwidth&, const Bandwidth&) = default;
   } bandwidth;
-  struct Tls {
-    std::string ca;    // file: whom to trust besides the system's authorities
-    std::string cert;  // file: what to show
-    std::string key;   // file; "": it is in that of the certificate
-    friend bool operator==(const Tls&, const Tls&) = default;
-  } tls;
+  using Tls = OutboundTls;
+  Tls tls;
   std::uint32_t concurrency = 8;  // blobs, or parts of them, that go there and come from there at once, of one node
   // Hosts, addresses and networks to which the service may send a node, though they are private and it is not.
   std::vector<std::string> allow_redirect;

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "config/backend_types.h"
+#include "config/backends/registry.h"
 
 namespace kraken::config {
 

@@ -8,7 +8,7 @@
 #include <boost/asio/write.hpp>
 
 #include "http/url.h"
-#include "src/agent/program.h"
+#include "src/net/program.h"
 #include "src/net/deadline.h"
 
 namespace kraken::agent {
@@ -90,11 +90,11 @@ net::Task<void> pull_with_tool(std::string ns, std::string image) {
   if (!ns.empty()) ctr.insert(ctr.end(), {"--namespace", ns});
   ctr.insert(ctr.end(), {"images", "pull", "--plain-http", image});
   std::string tool = ctr.front();
-  auto ended = co_await run_program(std::move(ctr));
+  auto ended = co_await net::run_program(std::move(ctr));
   // crictl pulls into the namespace of kubelet's images, and no other.
   if (!ended && ended.error().code == Code::kNotFound && (ns.empty() || ns == "k8s.io")) {
     tool = "crictl";
-    ended = co_await run_program({tool, "pull", image});
+    ended = co_await net::run_program({tool, "pull", image});
   }
   if (!ended && ended.error().code == Code::kNotFound)
     co_return fail(Code::kUnsupported, "preloading into containerd requires ctr{} in the agent's PATH; install it (ctr is in Debian's containerd package)",

@@ -58,7 +58,7 @@
 #include "src/tracker/cluster.h"
 #include "src/tracker/grants.h"
 #include "storage/backend/backends.h"
-#include "storage/backend/reach.h"
+#include "storage/backend/health_probe.h"
 #include "storage/blob/store.h"
 #include "storage/kv/store.h"
 
@@ -201,7 +201,7 @@ class Node::Impl {
   std::unique_ptr<http::Client> outside_;  // to backends and remotes
   std::unique_ptr<const backend::Backends> backends_;
   std::unique_ptr<blobs::BackendNames> backend_names_;
-  std::unique_ptr<backend::Reach> backend_reach_;
+  std::unique_ptr<backend::HealthProbe> backend_reach_;
   std::unique_ptr<tasks::BackendRepair> backend_repair_;
   std::unique_ptr<const remotes::Remotes> remotes_;
   std::unique_ptr<const remotes::Endpoints> endpoints_;

@@ -399,7 +399,7 @@ void Node::Impl::make_roles() {
     backend_repair_ = std::make_unique<tasks::BackendRepair>(*metadata_, *backends_, manifest_reader(), loops_->next());
     importer_ = std::make_unique<blobs::BackendImporter>(*backends_, *metadata_, *blobs_, manifest_reader(), *tasks_loop_);
     metadata_->set_importer(importer_.get());
-    backend_reach_ = std::make_unique<backend::Reach>(*backends_);
+    backend_reach_ = std::make_unique<backend::HealthProbe>(*backends_);
   }
   const remotes::Content content(*metadata_, *blobs_, *pool_);
   replication_ = std::make_unique<remotes::Replication>(remotes::Lane::Options{}, *remotes_, content, *outside_);

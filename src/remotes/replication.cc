@@ -5,7 +5,7 @@
 #include "src/base/log.h"
 #include "src/metadata/client_ask.h"
 #include "src/metadata/replicated.h"
-#include "storage/backend/makers.h"
+#include "storage/backend/factory.h"
 
 namespace kraken::remotes {
 namespace {

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "http/client.h"
-#include "storage/backend/registry.h"
+#include "storage/backend/registry/registry.h"
 
 namespace kraken::remotes {
 

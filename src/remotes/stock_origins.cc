@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "http/url.h"
+#include "storage/backend/egress_policy.h"
 #include "storage/backend/http_service.h"
-#include "storage/backend/outside.h"
 
 namespace kraken::remotes {
 namespace {

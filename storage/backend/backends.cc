@@ -7,10 +7,10 @@
 
 #include "http/client.h"
 #include "src/base/log.h"
+#include "storage/backend/circuit_breaker.h"
 #include "storage/backend/deferred.h"
-#include "storage/backend/makers.h"
-#include "storage/backend/shadow.h"
-#include "storage/backend/watched.h"
+#include "storage/backend/factory.h"
+#include "storage/backend/shadow/shadow.h"
 
 namespace kraken::backend {
 
@@ -108,8 +108,8 @@ Backends Backends::make(const config::NodeConfig& config, http::Client& client, 
         Traits traits = traits_of(entry);
         made.hosts = std::move(traits.hosts);
         const std::string name = (entry.durable.value_or(traits.is_durable) ? "" : "~") + entry.name;
-        auto watched = std::make_unique<Watched>(*std::move(backend), means.slots,
-                                                 pace_of(entry.bandwidth.ingress_bits_per_sec, nodes));
+        auto watched = std::make_unique<CircuitBreaker>(*std::move(backend), means.slots,
+                                                        pace_of(entry.bandwidth.ingress_bits_per_sec, nodes));
         out.places_.push_back(std::make_unique<const Place>(
             name, traits.is_written, made.keeps_blobs, made.keeps_tags, entry.must_ready, std::move(traits.layout),
             std::move(watched), entry.deletes, entry.purges && traits.is_written && made.keeps_blobs,

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "http/url.h"
-#include "storage/backend/outside.h"
+#include "storage/backend/egress_policy.h"
 
 namespace kraken::backend {
 namespace {

@@ -1,11 +1,11 @@
 // Responses of registries, Redis, S3, GCS and HDFS.
 
-#include "storage/backend/challenge.h"
-#include "storage/backend/gcs_json.h"
-#include "storage/backend/hdfs_json.h"
-#include "storage/backend/redis_cluster.h"
-#include "storage/backend/resp.h"
-#include "storage/backend/s3_xml.h"
+#include "storage/backend/gcs/gcs_json.h"
+#include "storage/backend/hdfs/hdfs_json.h"
+#include "storage/backend/redis/redis_cluster.h"
+#include "storage/backend/redis/resp.h"
+#include "storage/backend/registry/challenge.h"
+#include "storage/backend/s3/s3_xml.h"
 #include "tests/fuzz/target.h"
 
 using namespace kraken;

@@ -1,6 +1,6 @@
 // A service account's tokens, from a token server in this process, and the settings that lead to them.
 
-#include "storage/backend/gcs_login.h"
+#include "storage/backend/gcs/gcs_login.h"
 
 #include <gmock/gmock.h>
 #include <openssl/evp.h>
@@ -19,7 +19,7 @@
 #include "src/net/loop.h"
 #include "src/net/parallel.h"
 #include "src/net/tls.h"
-#include "storage/backend/gcs.h"
+#include "storage/backend/gcs/gcs.h"
 #include "tests/unit/src/net/tls_server.h"
 #include "tests/unit/temporary_folder.h"
 

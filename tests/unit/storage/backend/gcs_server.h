@@ -4,8 +4,8 @@
 //   KRAKEN_TEST_GCS_ENDPOINT=http://host:port KRAKEN_TEST_GCS_BUCKET=..
 //   KRAKEN_TEST_GCS_KEY=FILE  of a service account; none: the service asks for no login
 
-#include "config/backend_types.h"
-#include "storage/backend/gcs.h"
+#include "config/backends.h"
+#include "storage/backend/gcs/gcs.h"
 
 namespace kraken::backend::test {
 

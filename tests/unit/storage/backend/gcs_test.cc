@@ -1,6 +1,6 @@
 // What Google Cloud Storage does beyond the contract of all backends (gcs_server.h).
 
-#include "storage/backend/gcs.h"
+#include "storage/backend/gcs/gcs.h"
 
 #include <fcntl.h>
 #include <gmock/gmock.h>
@@ -9,7 +9,7 @@
 #include "src/base/hex.h"
 #include "src/net/file_pool.h"
 #include "src/net/loop.h"
-#include "storage/backend/gcs_upload.h"
+#include "storage/backend/gcs/gcs_upload.h"
 #include "tests/unit/storage/backend/gcs_server.h"
 #include "tests/unit/temporary_folder.h"
 

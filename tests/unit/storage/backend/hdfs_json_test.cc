@@ -1,4 +1,4 @@
-#include "storage/backend/hdfs_json.h"
+#include "storage/backend/hdfs/hdfs_json.h"
 
 #include <gtest/gtest.h>
 

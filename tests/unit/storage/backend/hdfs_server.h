@@ -16,7 +16,7 @@
 #include "src/base/rng.h"
 #include "src/net/file_pool.h"
 #include "src/net/loop.h"
-#include "storage/backend/hdfs.h"
+#include "storage/backend/hdfs/hdfs.h"
 #include "tests/unit/temporary_folder.h"
 
 namespace kraken::backend::test {

@@ -1,7 +1,7 @@
 // What HDFS does beyond the contract of all backends: NameNodes that stand by, answers that are lost, files that are
 // cut.
 
-#include "storage/backend/hdfs.h"
+#include "storage/backend/hdfs/hdfs.h"
 
 #include <fcntl.h>
 #include <gmock/gmock.h>

@@ -1,6 +1,6 @@
 // Blobs on a web server, played by one in this process.
 
-#include "storage/backend/http_files.h"
+#include "storage/backend/http_files/http_files.h"
 
 #include <gmock/gmock.h>
 
@@ -9,7 +9,7 @@
 #include "http/server.h"
 #include "src/net/file_pool.h"
 #include "src/net/loop.h"
-#include "storage/backend/makers.h"
+#include "storage/backend/factory.h"
 
 namespace kraken::backend {
 namespace {

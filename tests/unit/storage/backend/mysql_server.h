@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "storage/backend/sql_mysql.h"
+#include "storage/backend/sql/sql_mysql.h"
 #include "tests/unit/src/net/tls_server.h"
 #include "tests/unit/temporary_folder.h"
 

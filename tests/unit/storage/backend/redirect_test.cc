@@ -9,7 +9,7 @@
 #include "src/net/file_pool.h"
 #include "src/net/loop.h"
 #include "src/net/tls.h"
-#include "storage/backend/outside.h"
+#include "storage/backend/egress_policy.h"
 #include "tests/unit/src/net/tls_server.h"
 #include "tests/unit/temporary_folder.h"
 

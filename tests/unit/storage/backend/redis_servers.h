@@ -11,7 +11,7 @@
 
 #include "src/net/file_pool.h"
 #include "src/net/loop.h"
-#include "storage/backend/redis_cluster.h"
+#include "storage/backend/redis/redis_cluster.h"
 #include "tests/unit/temporary_folder.h"
 
 namespace kraken::backend::test {

@@ -1,6 +1,6 @@
 // What Redis does beyond the contract of all backends: parts, logins, no room, and slots that move.
 
-#include "storage/backend/redis.h"
+#include "storage/backend/redis/redis.h"
 
 #include <fcntl.h>
 #include <gmock/gmock.h>

@@ -1,6 +1,6 @@
 // An upstream registry as a backend, played by servers in this process.
 
-#include "storage/backend/registry.h"
+#include "storage/backend/registry/registry.h"
 
 #include <gmock/gmock.h>
 
@@ -10,7 +10,7 @@
 #include "http/server.h"
 #include "src/net/file_pool.h"
 #include "src/net/loop.h"
-#include "storage/backend/outside.h"
+#include "storage/backend/egress_policy.h"
 
 namespace kraken::backend {
 namespace {

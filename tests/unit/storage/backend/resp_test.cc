@@ -1,4 +1,4 @@
-#include "storage/backend/resp.h"
+#include "storage/backend/redis/resp.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,11 +1,11 @@
 // How a bucket is addressed, and what of its configuration is refused.
 
-#include "storage/backend/s3_bucket.h"
+#include "storage/backend/s3/s3_bucket.h"
 
 #include <gmock/gmock.h>
 
 #include "config/tree.h"
-#include "storage/backend/s3.h"
+#include "storage/backend/s3/s3.h"
 
 namespace kraken::backend {
 namespace {

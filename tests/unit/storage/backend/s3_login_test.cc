@@ -1,6 +1,6 @@
 // Credentials that others give for S3: by whom the settings say, from services that this process plays.
 
-#include "storage/backend/s3_login.h"
+#include "storage/backend/s3/s3_login.h"
 
 #include <gmock/gmock.h>
 
@@ -12,7 +12,7 @@
 #include "src/base/file.h"
 #include "src/net/file_pool.h"
 #include "src/net/loop.h"
-#include "storage/backend/s3.h"
+#include "storage/backend/s3/s3.h"
 #include "tests/unit/temporary_folder.h"
 
 namespace kraken::backend {

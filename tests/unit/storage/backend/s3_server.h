@@ -18,7 +18,7 @@
 #include "http/client.h"
 #include "src/base/file.h"
 #include "src/net/file_pool.h"
-#include "storage/backend/s3.h"
+#include "storage/backend/s3/s3.h"
 #include "tests/unit/temporary_folder.h"
 
 namespace kraken::backend::test {

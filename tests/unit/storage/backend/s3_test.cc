@@ -1,6 +1,6 @@
 // What S3 does beyond the contract of all backends, on a server that checks signatures (s3_server.h).
 
-#include "storage/backend/s3.h"
+#include "storage/backend/s3/s3.h"
 
 #include <fcntl.h>
 #include <gmock/gmock.h>
@@ -8,8 +8,8 @@
 #include "src/net/loop.h"
 #include "src/net/parallel.h"
 #include "src/net/tls.h"
-#include "storage/backend/s3_sweep.h"
-#include "storage/backend/s3_upload.h"
+#include "storage/backend/s3/s3_sweep.h"
+#include "storage/backend/s3/s3_upload.h"
 #include "tests/unit/src/net/raw_server.h"
 #include "tests/unit/src/net/tls_server.h"
 #include "tests/unit/storage/backend/s3_server.h"

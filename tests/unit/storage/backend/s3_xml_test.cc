@@ -1,4 +1,4 @@
-#include "storage/backend/s3_xml.h"
+#include "storage/backend/s3/s3_xml.h"
 
 #include <gmock/gmock.h>
 

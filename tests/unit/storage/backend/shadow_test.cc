@@ -1,6 +1,6 @@
 // Two backends as one: who is written, who is read, and what is said where they differ.
 
-#include "storage/backend/shadow.h"
+#include "storage/backend/shadow/shadow.h"
 
 #include <fcntl.h>
 #include <gmock/gmock.h>

@@ -1,4 +1,4 @@
-#include "storage/backend/sigv4.h"
+#include "storage/backend/s3/sigv4.h"
 
 #include <gmock/gmock.h>
 

@@ -10,8 +10,8 @@
 #include "src/net/deadline.h"
 #include "src/net/loop.h"
 #include "src/net/scope.h"
+#include "storage/backend/circuit_breaker.h"
 #include "storage/backend/text_download.h"
-#include "storage/backend/watched.h"
 
 namespace kraken::backend {
 namespace {
@@ -118,7 +118,7 @@ class Counting final : public Backend {
   std::atomic<int> running_ = 0;
 };
 
-net::Task<void> read(Watched* watched) {
+net::Task<void> read(CircuitBreaker* watched) {
   KR_CO_TRY(const auto download, co_await watched->open("key", 0));
   std::string content(100, '\0');
   KR_CO_CHECK(co_await download->read(content));
@@ -128,7 +128,7 @@ net::Task<void> read(Watched* watched) {
 
 TEST_F(SlotsTest, NoMoreBlobsGoAndComeThanTheEntryAllowsAndNothingSmallWaitsForThem) {
   std::atomic<int> most = 0;
-  Watched watched(std::make_unique<Counting>(most), std::make_shared<Slots>(3), nullptr);
+  CircuitBreaker watched(std::make_unique<Counting>(most), std::make_shared<Slots>(3), nullptr);
   net::Scope one(loops_.at(0).executor());
   net::Scope other(loops_.at(1).executor());
   for (int i = 0; i < 20; ++i) {

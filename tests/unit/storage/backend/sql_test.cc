@@ -1,6 +1,6 @@
 // What databases do beyond the contract of tags: tables that stock made, collations, races, and servers that go away.
 
-#include "storage/backend/sql.h"
+#include "storage/backend/sql/sql.h"
 
 #include <gmock/gmock.h>
 
@@ -11,8 +11,8 @@
 #include "http/client.h"
 #include "src/net/loop.h"
 #include "src/net/parallel.h"
-#include "storage/backend/makers.h"
-#include "storage/backend/sql_sqlite.h"
+#include "storage/backend/factory.h"
+#include "storage/backend/sql/sql_sqlite.h"
 #include "tests/unit/storage/backend/mysql_server.h"
 
 namespace kraken::backend {

@@ -11,7 +11,7 @@
 #include "src/base/file.h"
 #include "src/net/file_pool.h"
 #include "src/net/loop.h"
-#include "storage/backend/makers.h"
+#include "storage/backend/factory.h"
 #include "tests/unit/src/net/tls_server.h"
 #include "tests/unit/temporary_folder.h"
 

@@ -1,0 +1,43 @@
+#pragma once
+
+#include "config/backends/common.h"
+
+namespace kraken::config {
+
+/// `registry_blob` and `registry_tag`: another registry, from which is read.
+struct RegistryBackend {
+  std::string address;  // host, host:port, or with its scheme
+  Duration timeout{};   // without an answer; 0: 30 s
+  std::string strip_prefix;
+  std::vector<std::string> aliases;  // other hosts by which `?ns=` selects it
+  std::string username;
+  Secret password;
+  std::string ca;  // file
+  bool plain = false;
+  std::vector<NamedFile> cas;  // more of them, in stock's form
+  std::string tls_name;        // what its certificate must name; "": the host
+  std::string certificate;     // ours, a file, as the two below
+  std::string key;
+  std::string passphrase;
+  friend bool operator==(const RegistryBackend&, const RegistryBackend&) = default;
+};
+
+void fields(Is<RegistryBackend> auto& registry, const auto& each) {
+  each("address", registry.address);
+  each("timeout", registry.timeout);
+  each("strip_prefix", registry.strip_prefix);
+  each("aliases", registry.aliases);
+  each("security.basic.username", registry.username);
+  each("security.basic.password", registry.password);
+  each("security.tls.ca", registry.ca);
+  each("security.tls.cas", registry.cas);
+  each("security.tls.name", registry.tls_name);
+  each("security.tls.client.disabled", registry.plain);
+  each("security.tls.client.cert.path", registry.certificate);
+  each("security.tls.client.key.path", registry.key);
+  each("security.tls.client.passphrase.path", registry.passphrase);
+}
+
+BackendCheck check(RegistryBackend& registry, const std::string& type);
+
+}  // namespace kraken::config

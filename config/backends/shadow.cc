@@ -1,0 +1,21 @@
+#include "config/backends/shadow.h"
+
+#include <fmt/format.h>
+
+#include "config/backends.h"
+
+namespace kraken::config {
+
+ShadowBackend::ShadowBackend() : sides(2) {}
+bool operator==(const ShadowBackend& one, const ShadowBackend& other) { return one.sides == other.sides; }
+
+BackendCheck check(ShadowBackend& shadow, const std::string&) {
+  BackendCheck out{.name = fmt::format("shadow:{}+{}", shadow.sides[0].name, shadow.sides[1].name), .wrong = {}};
+  for (const Backend& side : shadow.sides) {
+    if (std::holds_alternative<std::monostate>(side.settings))
+      out.wrong.emplace_back("of type shadow requires both `active_backend` and `shadow_backend`");
+  }
+  return out;
+}
+
+}  // namespace kraken::config

@@ -1,0 +1,35 @@
+#include "config/backends/sql.h"
+
+#include <fmt/format.h>
+
+#include "config/connection_string.h"
+#include "config/host.h"
+
+namespace kraken::config {
+
+BackendCheck check(SqlBackend& sql, const std::string&) {
+  BackendCheck out{.name = "sql:" + sql.dialect, .wrong = {}};
+  if (!sql.password.text.empty() && sql.user.empty()) out.wrong.emplace_back("of type sql has a password but no user");
+  if (sql.connection_string.text.empty()) {
+    out.wrong.emplace_back("of type sql requires `connection_string`");
+  } else if (sql.dialect == "mysql") {
+    const auto server = parse_mysql_server(sql.connection_string.text);
+    if (!server) {
+      out.wrong.push_back("has an invalid connection_string: " + server.error().detail);
+      return out;
+    }
+    const std::string host =
+        server->port == MysqlServer().port ? server->host : host_with_port(server->host, server->port);
+    out.name = fmt::format("sql:mysql/{}/{}", host, server->database);
+  } else if (sql.dialect == "sqlite3") {
+    const std::string file = sqlite_file(sql.connection_string.text);
+    out.name = "sql:sqlite3/" + file.substr(0, file.find('?'));
+    if (file.contains(":memory:") || file.contains("mode=memory"))
+      out.wrong.emplace_back("of type sql uses an in-memory database, which loses tags on restart; use a file");
+  } else {
+    out.wrong.push_back(fmt::format("has the unsupported sql dialect \"{}\"; use mysql or sqlite3", sql.dialect));
+  }
+  return out;
+}
+
+}  // namespace kraken::config

@@ -1,0 +1,20 @@
+#pragma once
+// A program of this host, run and waited for without holding up a loop. Threads: any loop.
+
+#include <string>
+#include <vector>
+
+#include "src/net/task.h"
+
+namespace kraken::net {
+
+struct ProgramEnded {
+  int code = 0;        // 128 + the signal's number where one ended it
+  std::string output;  // what it wrote, to either stream; the end of it if that is long
+};
+
+/// words[0] is looked for in PATH; no shell sees any of them. kNotFound: there is no such program. Whoever cancels the
+/// task kills it.
+Task<ProgramEnded> run_program(std::vector<std::string> words);
+
+}  // namespace kraken::net

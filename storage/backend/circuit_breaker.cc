@@ -1,0 +1,118 @@
+#include "storage/backend/circuit_breaker.h"
+
+#include <algorithm>
+
+#include "src/net/deadline.h"
+
+namespace kraken::backend {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr int kSilentMax = 5;
+constexpr Duration kPauseMin = 1s;
+constexpr Duration kPauseMax = 5s;
+constexpr Duration kOpenMax = 2800ms;  // whoever waits for a blob hears soon that nobody answers
+constexpr Duration kPatience = 2s;     // whoever gives up after this much was not answered
+
+/// A blob's bytes, with the slot that they take until the last one is here.
+class Transfer final : public Download {
+ public:
+  Transfer(std::unique_ptr<Download> inner, Slots::Slot slot, std::shared_ptr<net::Pace> pace)
+      : inner_(std::move(inner)), slot_(std::move(slot)), pace_(std::move(pace)) {
+    bytes = inner_->bytes;
+  }
+  net::Task<std::size_t> read(std::span<char> into) override {
+    if (pace_ != nullptr) into = into.first(std::min(into.size(), kStep));
+    KR_CO_TRY(const std::size_t got, co_await inner_->read(into));
+    given_ += got;
+    if (got == 0 || given_ == bytes) slot_ = Slots::Slot();
+    if (pace_ != nullptr) KR_CO_CHECK(co_await pace_->take(got));
+    co_return got;
+  }
+
+ private:
+  static constexpr std::size_t kStep = net::Pace::kStepBytes;
+  const std::unique_ptr<Download> inner_;
+  Slots::Slot slot_;
+  const std::shared_ptr<net::Pace> pace_;
+  std::uint64_t given_ = 0;
+};
+
+}  // namespace
+
+Result<> CircuitBreaker::check_answering() const {
+  const std::scoped_lock lock(mutex_);
+  if (silent_ < kSilentMax || clock_.monotonic() >= try_at_) return {};
+  return fail(Code::kUnavailable, "the backend is unreachable: {}", why_);
+}
+
+Result<> CircuitBreaker::may_ask() {
+  KR_CHECK(check_answering());
+  const std::scoped_lock lock(mutex_);
+  if (silent_ < kSilentMax) return {};
+  const MonotonicTime now = clock_.monotonic();
+  pause_ = std::clamp(pause_ * 2, kPauseMin, kPauseMax);
+  try_at_ = now + pause_;
+  return {};
+}
+
+void CircuitBreaker::note(const Error* error, Duration took) {
+  const bool gave_up = error != nullptr && error->code == Code::kCancelled && took >= kPatience;
+  if (error != nullptr && error->code == Code::kCancelled && !gave_up) return;  // nobody knows
+  const bool is_silent =
+      gave_up || (error != nullptr && (error->code == Code::kUnavailable || error->code == Code::kClosed ||
+                                       error->code == Code::kDeadlineExceeded));
+  const std::scoped_lock lock(mutex_);
+  if (!is_silent) {
+    silent_ = 0;
+    pause_ = {};
+    return;
+  }
+  ++silent_;
+  why_ = gave_up ? "timed out" : error->detail;
+}
+
+template <class T>
+net::Task<T> CircuitBreaker::ask(net::Task<T> request) {
+  KR_CO_CHECK(may_ask());
+  const MonotonicTime began = clock_.monotonic();
+  auto answer = co_await std::move(request);
+  note(answer ? nullptr : &answer.error(), clock_.monotonic() - began);
+  co_return answer;
+}
+
+net::Task<Object> CircuitBreaker::stat(std::string key) { return ask(inner_->stat(std::move(key))); }
+
+net::Task<std::unique_ptr<Download>> CircuitBreaker::open(std::string key, std::uint64_t offset) {
+  KR_CO_CHECK(check_answering());
+  KR_CO_TRY(Slots::Slot slot, co_await slots_->take());
+  auto opening = net::with_deadline(kOpenMax, inner_->open(std::move(key), offset), "backend request");
+  KR_CO_TRY(auto download, co_await ask(std::move(opening)));
+  co_return std::make_unique<Transfer>(std::move(download), std::move(slot), reads_);
+}
+
+net::Task<std::string> CircuitBreaker::read_small(std::string key, std::size_t bytes_max) {
+  return ask(inner_->read_small(std::move(key), bytes_max));
+}
+
+net::Task<std::vector<std::string>> CircuitBreaker::list(std::string prefix, std::size_t limit) {
+  return ask(inner_->list(std::move(prefix), limit));
+}
+
+net::Task<std::vector<std::string>> CircuitBreaker::names(std::string prefix, std::string after, std::size_t limit) {
+  return ask(inner_->names(std::move(prefix), std::move(after), limit));
+}
+
+net::Task<void> CircuitBreaker::write(std::string key, File file) {
+  KR_CO_CHECK(check_answering());
+  KR_CO_TRY(const Slots::Slot slot, co_await slots_->take());
+  co_return co_await ask(inner_->write(std::move(key), file));
+}
+
+net::Task<void> CircuitBreaker::put(std::string key, std::string value) {
+  return ask(inner_->put(std::move(key), std::move(value)));
+}
+net::Task<void> CircuitBreaker::remove(std::string key) { return ask(inner_->remove(std::move(key))); }
+
+}  // namespace kraken::backend

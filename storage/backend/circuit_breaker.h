@@ -1,0 +1,55 @@
+#pragma once
+// CircuitBreaker: a backend whose silence costs nobody a wait. After some requests in a row without an answer one is
+// let through in a while, and all others hear at once what the last one failed with. Blobs come and go no faster, and
+// no more of them at once, than the entry allows; whoever waits for a slot waits for no answer. Threads: any loop.
+
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+
+#include "src/base/clock.h"
+#include "src/net/pace.h"
+#include "storage/backend/backend.h"
+#include "storage/backend/slots.h"
+
+namespace kraken::backend {
+
+class CircuitBreaker final : public Backend {
+ public:
+  /// `reads` may be null: as fast as it comes.
+  CircuitBreaker(std::unique_ptr<Backend> inner, std::shared_ptr<Slots> slots, std::shared_ptr<net::Pace> reads,
+                 const Clock& clock = system_clock())
+      : inner_(std::move(inner)), slots_(std::move(slots)), reads_(std::move(reads)), clock_(clock) {}
+
+  net::Task<Object> stat(std::string key) override;
+  /// kDeadlineExceeded: nothing came within three seconds.
+  net::Task<std::unique_ptr<Download>> open(std::string key, std::uint64_t offset) override;
+  net::Task<std::string> read_small(std::string key, std::size_t bytes_max) override;
+  net::Task<std::vector<std::string>> list(std::string prefix, std::size_t limit) override;
+  net::Task<std::vector<std::string>> names(std::string prefix, std::string after, std::size_t limit) override;
+  net::Task<void> write(std::string key, File file) override;
+  net::Task<void> put(std::string key, std::string value) override;
+  net::Task<void> remove(std::string key) override;
+
+ private:
+  template <class T>
+  net::Task<T> ask(net::Task<T> request);
+  /// kUnavailable: it is known not to answer, and it is not yet time to try it.
+  Result<> check_answering() const;
+  /// The same, and this is the request that tries it.
+  Result<> may_ask();
+  void note(const Error* error, Duration took);
+
+  const std::unique_ptr<Backend> inner_;
+  const std::shared_ptr<Slots> slots_;
+  const std::shared_ptr<net::Pace> reads_;
+  const Clock& clock_;
+  mutable std::mutex mutex_;
+  int silent_ = 0;  // requests in a row
+  std::string why_;
+  Duration pause_{};
+  MonotonicTime try_at_{};
+};
+
+}  // namespace kraken::backend

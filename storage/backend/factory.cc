@@ -1,0 +1,249 @@
+#include "storage/backend/factory.h"
+
+#include <cctype>
+#include <cstdlib>
+#include <variant>
+
+#include "config/connection_string.h"
+#include "src/base/file.h"
+#include "src/net/dial.h"
+#include "src/net/listen.h"
+#include "storage/backend/gcs/gcs.h"
+#include "storage/backend/hdfs/hdfs.h"
+#include "storage/backend/http_files/http_files.h"
+#include "storage/backend/redis/redis.h"
+#include "storage/backend/registry/registry.h"
+#include "storage/backend/s3/s3.h"
+#include "storage/backend/shadow/shadow.h"
+#include "storage/backend/sql/sql.h"
+#include "storage/backend/sql/sql_mysql.h"
+#include "storage/backend/sql/sql_sqlite.h"
+#include "storage/backend/testfs/testfs.h"
+#include "storage/backend/tls_clients.h"
+
+namespace kraken::backend {
+namespace {
+
+std::optional<std::string> environment(const std::string& name) {
+  const char* const value = std::getenv(name.c_str());
+  return value == nullptr ? std::nullopt : std::optional<std::string>(value);
+}
+
+OfType of(const std::string& ca) {
+  OfType files;
+  if (!ca.empty()) files.authorities.push_back(ca);
+  return files;
+}
+
+/// Instead of those that know no more than the system's authorities.
+Result<> use_files(const config::Backend::Tls& files, std::shared_ptr<const net::TlsClient>& own,
+                   Elsewhere& elsewhere) {
+  if (files == config::Backend::Tls()) return {};
+  KR_TRY(TlsClients clients, tls_clients(files, {}));
+  if (own != nullptr) own = std::move(clients.own);
+  elsewhere.tls = std::move(clients.elsewhere);
+  return {};
+}
+
+Layout layout_of(std::string_view name_path, std::string_view root) {
+  return {name_path == "identity" ? Layout::Names::kPlain : Layout::Names::kDocker, root};
+}
+
+Result<std::unique_ptr<Backend>> make(const config::TestFsBackend& settings, const config::Backend&,
+                                      const Means& means) {
+  KR_TRY(auto address, net::parse_host_port(settings.addr));
+  return std::make_unique<TestFs>(HttpService(means.client, std::move(address)));
+}
+
+/// "index.docker.io", "registry.example.com:5000", "http://10.0.0.1:5000".
+Result<http::Url> address_of(const config::RegistryBackend& settings) {
+  const bool has_scheme = settings.address.find("://") != std::string::npos;
+  KR_TRY(auto url,
+         http::parse_url(has_scheme ? settings.address : (settings.plain ? "http://" : "https://") + settings.address));
+  if (url.host == "docker.io" || url.host == "index.docker.io") url.host = "registry-1.docker.io";
+  return url;
+}
+
+Result<std::unique_ptr<Backend>> make(const config::RegistryBackend& settings, const config::Backend& entry,
+                                      const Means& means) {
+  KR_TRY(Registry::Options options, registry_options(settings, entry.tls));
+  KR_TRY(options.elsewhere.allowed, config::HostList::parse(entry.allow_redirect));
+
+  return std::make_unique<Registry>(means.client, std::move(options));
+}
+
+Result<std::unique_ptr<Backend>> make(const config::S3Backend& settings, const config::Backend& entry,
+                                      const Means& means) {
+  KR_TRY(auto options, S3::options_of(settings, environment));
+  KR_TRY(options.access.elsewhere.allowed, config::HostList::parse(entry.allow_redirect));
+  KR_CHECK(use_files(entry.tls, options.access.tls, options.access.elsewhere));
+  options.access.slots = means.slots;
+  return std::make_unique<S3>(means.client, means.files, std::move(options));
+}
+
+Result<std::unique_ptr<Backend>> make(const config::GcsBackend& settings, const config::Backend& entry,
+                                      const Means& means) {
+  KR_TRY(auto options, Gcs::options_of(settings, environment));
+  KR_TRY(options.access.elsewhere.allowed, config::HostList::parse(entry.allow_redirect));
+  KR_CHECK(use_files(entry.tls, options.access.tls, options.access.elsewhere));
+  return std::make_unique<Gcs>(means.client, means.files, std::move(options));
+}
+
+Result<std::unique_ptr<Backend>> make(const config::RedisBackend& settings, const config::Backend& entry,
+                                      const Means& means) {
+  constexpr std::uint64_t kPasswordBytesMax = 4096;
+  RedisCluster::Options servers{.files = means.files};
+  servers.pace = means.writes;
+  servers.is_cluster = !settings.redis_cluster.addrs.empty();
+  servers.redirects_max = settings.redis_cluster.max_redirects;
+  for (const std::string& addr : servers.is_cluster ? settings.redis_cluster.addrs : std::vector{settings.redis.addr}) {
+    KR_TRY(auto address, net::parse_host_port(addr));
+    servers.addresses.push_back(std::move(address));
+  }
+  servers.login = {.username = settings.username, .password = settings.password.text};
+  if (!settings.password_file.empty()) {
+    KR_TRY(servers.login.password, file::read_all(settings.password_file, kPasswordBytesMax));
+    while (servers.login.password.ends_with('\n')) servers.login.password.pop_back();
+  }
+  const Redis::Options options{
+      .part_bytes = settings.part_size, .ttl = settings.ttl, .is_durable = entry.durable.value_or(false)};
+  return std::make_unique<Redis>(std::move(servers), options);
+}
+
+Result<std::unique_ptr<Backend>> make(const config::HdfsBackend& settings, const config::Backend& entry,
+                                      const Means& means) {
+  KR_TRY(auto options, Hdfs::options_of(settings));
+  KR_TRY(options.access.allowed, config::HostList::parse(entry.allow_redirect));
+  if (options.access.tls != nullptr) {
+    KR_TRY(TlsClients clients, tls_clients(entry.tls, of(settings.ca)));
+    options.access.tls = std::move(clients.own);  // DataNodes are the same service
+  }
+  return std::make_unique<Hdfs>(means.client, means.files, std::move(options));
+}
+
+Result<std::unique_ptr<Backend>> make(const config::SqlBackend& settings, const config::Backend& entry, const Means&) {
+  OpenSql open;
+  if (settings.dialect == "mysql") {
+    KR_TRY(auto server, config::parse_mysql_server(settings.connection_string.text));
+    if (!settings.user.empty()) {
+      server.user = settings.user;
+      server.password = settings.password.text;
+    }
+    config::Backend::Tls files = entry.tls;
+    if (!settings.ca.empty()) files.ca = settings.ca;
+    open = [server, files = std::move(files)] { return open_mysql(server, files); };
+  } else {
+    open = [file = config::sqlite_file(settings.connection_string.text)] { return open_sqlite(file); };
+  }
+  OpenSql logged = [open = std::move(open),
+                    is_logged = settings.debug_logging]() -> Result<std::unique_ptr<SqlClient>> {
+    KR_TRY(auto client, open());
+    client->is_logged = is_logged;
+    return client;
+  };
+  return std::make_unique<Sql>(std::move(logged));
+}
+
+Result<std::unique_ptr<Backend>> make(const config::HttpBackend& settings, const config::Backend& entry,
+                                      const Means& means) {
+  HttpFiles::Options options;
+  KR_TRY(options.elsewhere.allowed, config::HostList::parse(entry.allow_redirect));
+  auto url = http::parse_url(settings.download_url.text);
+  // Its own error would repeat the address, which may have a key in it.
+  if (!url || !url->target.contains("%s"))
+    return fail(Code::kInvalidArgument, "the http backend's download_url must have the form http://host/path/%s");
+  options.url = *std::move(url);
+  if (settings.download_timeout > Duration::zero()) options.timeout = settings.download_timeout;
+  KR_TRY(TlsClients clients, tls_clients(entry.tls, of(settings.ca)));
+  options.tls = std::move(clients.own);
+  options.elsewhere.tls = std::move(clients.elsewhere);
+  return std::make_unique<HttpFiles>(means.client, std::move(options));
+}
+
+/// What the entry says of connections is said for both.
+config::Backend side_of(const config::Backend& entry, config::Backend side) {
+  side.tls = entry.tls;
+  side.allow_redirect = entry.allow_redirect;
+  return side;
+}
+
+Result<std::unique_ptr<Backend>> make(const config::ShadowBackend& settings, const config::Backend& entry,
+                                      const Means& means) {
+  std::vector<Shadow::Side> sides;
+  for (const config::Backend& side : settings.sides) {
+    KR_TRY(auto backend, make_backend(side_of(entry, side), means));
+    const Traits traits = traits_of(side);
+    if (!traits.is_written) return fail(Code::kInvalidArgument, "a shadow backend requires two writable backends");
+    sides.emplace_back(std::move(backend), traits.layout);
+  }
+  return std::make_unique<Shadow>(std::move(sides.at(0)), std::move(sides.at(1)));
+}
+
+/// Keeps nothing, or is of a type that this version lacks.
+Result<std::unique_ptr<Backend>> make(std::monostate, const config::Backend&, const Means&) { return nullptr; }
+
+Traits traits(const config::TestFsBackend& settings) {
+  return {layout_of(settings.name_path, settings.root), true, false};
+}
+Traits traits(const config::S3Backend& settings) { return {layout_of(settings.name_path, settings.root_directory)}; }
+Traits traits(const config::GcsBackend& settings) { return {layout_of(settings.name_path, settings.root_directory)}; }
+Traits traits(const config::RedisBackend& settings) {
+  return {layout_of(settings.name_path, settings.root_directory), true, false};
+}
+Traits traits(const config::HdfsBackend& settings) { return {layout_of(settings.name_path, "")}; }
+Traits traits(const config::SqlBackend&) { return {Layout(Layout::Names::kPlain, "")}; }
+Traits traits(const config::HttpBackend&) { return {Layout(Layout::Names::kPlain, ""), false, false}; }
+Traits traits(std::monostate) { return {Layout(Layout::Names::kDocker, ""), false, false}; }
+
+/// Reads go to the active side alone.
+Traits traits(const config::ShadowBackend& settings) {
+  return {Layout(Layout::Names::kDocker, ""), true, traits_of(settings.sides.at(0)).is_durable};
+}
+
+Traits traits(const config::RegistryBackend& settings) {
+  std::vector<std::string> hosts{canonical_host(settings.address)};
+  for (const std::string& alias : settings.aliases) hosts.push_back(canonical_host(alias));
+  return {Layout::upstream(settings.strip_prefix, hosts.front() == "docker.io"), false, false, hosts};
+}
+
+}  // namespace
+
+Result<Registry::Options> registry_options(const config::RegistryBackend& settings, const config::Backend::Tls& tls) {
+  Registry::Options options;
+  KR_TRY(options.address, address_of(settings));
+  options.username = settings.username;
+  options.password = settings.password.text;
+  if (settings.timeout > Duration::zero()) options.timeout = settings.timeout;
+  const bool is_plain = options.address.scheme == "http";
+  if (is_plain && !options.username.empty() && !net::is_loopback(options.address.host))
+    return fail(Code::kInvalidArgument, "refusing to send the password to {} without TLS", options.address.host);
+  OfType files{.certificate = settings.certificate,
+               .key = settings.key,
+               .passphrase = settings.passphrase,
+               .name = settings.tls_name};
+  if (!settings.ca.empty()) files.authorities.push_back(settings.ca);
+  for (const config::NamedFile& file : settings.cas) files.authorities.push_back(file.path);
+  KR_TRY(TlsClients clients, tls_clients(tls, std::move(files)));
+  options.tls = std::move(clients.own);
+  options.elsewhere.tls = std::move(clients.elsewhere);
+  return options;
+}
+
+Result<std::unique_ptr<Backend>> make_backend(const config::Backend& entry, const Means& means) {
+  return std::visit([&](const auto& settings) { return make(settings, entry, means); }, entry.settings);
+}
+
+Traits traits_of(const config::Backend& entry) {
+  return std::visit([](const auto& settings) { return traits(settings); }, entry.settings);
+}
+
+std::string canonical_host(std::string_view address) {
+  if (const auto scheme = address.find("://"); scheme != std::string_view::npos) address.remove_prefix(scheme + 3);
+  address = address.substr(0, address.find('/'));
+  if (address.ends_with(":443")) address.remove_suffix(4);
+  std::string host(address);
+  for (char& c : host) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  return host == "index.docker.io" || host == "registry-1.docker.io" ? "docker.io" : host;
+}
+
+}  // namespace kraken::backend

@@ -1,0 +1,51 @@
+#pragma once
+// From the settings of an entry to a backend that is ready for use. Threads: any.
+
+#include <memory>
+
+#include "config/backends.h"
+#include "src/base/error.h"
+#include "storage/backend/backend.h"
+#include "storage/backend/layout.h"
+#include "storage/backend/registry/registry.h"
+#include "storage/backend/slots.h"
+
+namespace kraken::http {
+class Client;
+}
+
+namespace kraken::net {
+class FilePool;
+class Pace;
+}  // namespace kraken::net
+
+namespace kraken::backend {
+
+/// What follows from an entry's settings alone, and so is known even if its setup fails.
+struct Traits {
+  Layout layout;
+  bool is_written = true;
+  bool is_durable = true;               // as its type is
+  std::vector<std::string> hosts = {};  // of an upstream registry: its address, then its aliases
+};
+Traits traits_of(const config::Backend& entry);
+
+/// Lower case, without scheme, path or default port. All names of Docker Hub become "docker.io".
+std::string canonical_host(std::string_view address);
+
+/// What a backend works with. `client` and `files` outlive it.
+struct Means {
+  http::Client& client;
+  net::FilePool& files;
+  std::shared_ptr<net::Pace> writes = nullptr;  // how fast files may be sent; the client keeps to it by itself
+  std::shared_ptr<Slots> slots = std::make_shared<Slots>();
+};
+
+/// Null: the entry keeps nothing.
+Result<std::unique_ptr<Backend>> make_backend(const config::Backend& entry, const Means& means);
+
+/// Of another registry; a password never goes there for everybody to read. `tls`: of its entry.
+Result<Registry::Options> registry_options(const config::RegistryBackend& settings,
+                                           const config::Backend::Tls& tls = {});
+
+}  // namespace kraken::backend

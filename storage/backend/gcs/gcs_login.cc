@@ -1,0 +1,198 @@
+#include "storage/backend/gcs/gcs_login.h"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+
+#include "config/backends/gcs.h"
+#include "src/base/file.h"
+#include "src/net/file_pool.h"
+#include "storage/backend/dates.h"
+#include "storage/backend/egress_policy.h"
+#include "storage/backend/gcs/gcs_json.h"
+
+namespace kraken::backend {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr std::string_view kScope = "https://www.googleapis.com/auth/devstorage.read_write";
+constexpr std::string_view kScopeToImpersonate = "https://www.googleapis.com/auth/iam";
+constexpr const char* kInstanceServer = "metadata.google.internal";
+constexpr const char* kInstanceToken = "/computeMetadata/v1/instance/service-accounts/default/token";
+constexpr Duration kTokenLastsMax = 24h;
+constexpr Duration kDialTimeout = 5s;
+constexpr std::size_t kAnswerBytesMax = 64 << 10;
+constexpr std::uint64_t kFileBytesMax = 64 << 10;
+constexpr std::size_t kMessageShown = 200;
+
+bool is_visible(std::string_view text) {
+  return !text.empty() && std::ranges::all_of(text, [](char c) { return c > ' ' && c < '\x7f'; });
+}
+
+Result<Lasting<std::string>> lasting(std::string token, Duration lasts) {
+  if (!is_visible(token)) return fail(Code::kProtocol, "the response has no valid token");
+  return Lasting<std::string>{.login = std::move(token), .lasts = std::clamp(lasts, Duration::zero(), kTokenLastsMax)};
+}
+
+Result<Lasting<std::string>> token_in(std::string_view json) {
+  KR_TRY(gcs_json::Token given, gcs_json::parse_token(json));
+  return lasting(std::move(given.text), std::chrono::seconds(std::min<std::uint64_t>(given.lasts_seconds, 1 << 30)));
+}
+
+http::ClientRequest form(std::initializer_list<std::pair<std::string_view, std::string_view>> fields) {
+  http::ClientRequest request;
+  request.method = http::Method::kPost;
+  request.headers.set("Content-Type", "application/x-www-form-urlencoded");
+  std::string body;
+  for (const auto& [name, value] : fields)
+    body += fmt::format("{}{}={}", body.empty() ? "" : "&", name, http::query_escape(value));
+  request.body = std::move(body);
+  return request;
+}
+
+}  // namespace
+
+Result<GcsIdentity> GcsIdentity::parse(std::string_view text) {
+  const auto json = nlohmann::json::parse(text, nullptr, false);
+  const auto value = [](const nlohmann::json& object, const char* name) {
+    const bool is_text = object.is_object() && object.contains(name) && object[name].is_string();
+    return is_text ? object[name].get<std::string>() : std::string();
+  };
+  if (value(json, "type") != "external_account")
+    return fail(Code::kInvalidArgument,
+                "`credentials: web_identity` requires an external account JSON file; set `access_file` or the "
+                "environment variable GOOGLE_APPLICATION_CREDENTIALS");
+  const nlohmann::json source = json.value("credential_source", nlohmann::json());
+  const nlohmann::json format = source.is_object() ? source.value("format", nlohmann::json()) : nlohmann::json();
+  GcsIdentity identity{.audience = value(json, "audience"),
+                       .token_type = value(json, "subject_token_type"),
+                       .token_server = {},
+                       .token_file = value(source, "file"),
+                       .token_field = value(format, "subject_token_field_name"),
+                       .impersonated = {}};
+  if (identity.token_file.empty())
+    return fail(Code::kInvalidArgument,
+                "the external account has no `file` credential source; other sources are not supported");
+  auto server = http::parse_url(value(json, "token_url"));
+  if (!server) return fail(Code::kInvalidArgument, "the external account's `token_url` is not a valid URL");
+  identity.token_server = *std::move(server);
+  if (const std::string url = value(json, "service_account_impersonation_url"); !url.empty()) {
+    auto impersonated = http::parse_url(url);
+    if (!impersonated)
+      return fail(Code::kInvalidArgument,
+                  "the external account's `service_account_impersonation_url` is not a valid URL");
+    identity.impersonated = *std::move(impersonated);
+  }
+  return identity;
+}
+
+Result<std::optional<GcsLogin::Who>> GcsLogin::who(const config::GcsBackend& settings,
+                                                   const config::Environment& environment) {
+  if (settings.credentials == "instance") {
+    auto server = http::parse_url("http://" + environment("GCE_METADATA_HOST").value_or(kInstanceServer));
+    if (!server) return fail(Code::kInvalidArgument, "GCE_METADATA_HOST is not a valid host");
+    return GcsInstance{.server = *std::move(server)};
+  }
+  const bool is_identity = settings.credentials == "web_identity";
+  std::string json = settings.access_blob.text;
+  std::string file = settings.access_file;
+  if (is_identity && json.empty() && file.empty()) file = environment("GOOGLE_APPLICATION_CREDENTIALS").value_or("");
+  if (!file.empty()) {
+    KR_TRY(json, file::read_all(file, kFileBytesMax));
+  }
+  if (is_identity) {
+    KR_TRY(GcsIdentity identity, GcsIdentity::parse(json));
+    return identity;
+  }
+  if (json.empty()) return std::nullopt;
+  KR_TRY(GcsAccount account, GcsAccount::parse(json));
+  return account;
+}
+
+GcsLogin::GcsLogin(http::Client& client, net::FilePool& files, Who who, std::string storage, Elsewhere elsewhere,
+                   const Clock& clock)
+    : client_(client),
+      files_(files),
+      who_(std::move(who)),
+      storage_(std::move(storage)),
+      elsewhere_(std::move(elsewhere)),
+      clock_(clock),
+      renewed_([this] { return ask(); }, clock) {}
+
+net::Task<GcsLogin::Given> GcsLogin::ask() {
+  if (const auto* const account = std::get_if<GcsAccount>(&who_)) return ask_for(*account);
+  if (const auto* const instance = std::get_if<GcsInstance>(&who_)) return ask_instance(*instance);
+  return exchange(std::get<GcsIdentity>(who_));
+}
+
+net::Task<GcsLogin::Given> GcsLogin::ask_for(GcsAccount account) {
+  KR_CO_TRY(const std::string asserted, account.assertion(kScope, clock_.wall()));
+  auto request = form({{"grant_type", "urn:ietf:params:oauth:grant-type:jwt-bearer"}, {"assertion", asserted}});
+  auto json = co_await answer_of(account.token_server, Named::kByFile, std::move(request));
+  if (!json) co_return std::unexpected(std::move(json).error().within(account.email));
+  co_return token_in(*json);
+}
+
+net::Task<GcsLogin::Given> GcsLogin::ask_instance(GcsInstance instance) {
+  instance.server.target = kInstanceToken;
+  http::ClientRequest request;
+  request.headers.set("Metadata-Flavor", "Google");
+  KR_CO_TRY(const std::string json, co_await answer_of(instance.server, Named::kBySettings, std::move(request)));
+  co_return token_in(json);
+}
+
+net::Task<GcsLogin::Given> GcsLogin::exchange(GcsIdentity identity) {
+  auto theirs = co_await files_.run([&identity] { return file::read_all(identity.token_file, kFileBytesMax); });
+  if (!theirs) co_return fail(Code::kDenied, "cannot read the web identity token: {}", theirs.error().detail);
+  while (theirs->ends_with('\n')) theirs->pop_back();
+  if (!identity.token_field.empty()) {
+    const auto json = nlohmann::json::parse(*theirs, nullptr, false);
+    const bool has_it =
+        json.is_object() && json.contains(identity.token_field) && json[identity.token_field].is_string();
+    if (!has_it) co_return fail(Code::kDenied, "{} has no `{}`", identity.token_file, identity.token_field);
+    *theirs = json[identity.token_field].get<std::string>();
+  }
+  auto request = form({{"grant_type", "urn:ietf:params:oauth:grant-type:token-exchange"},
+                       {"requested_token_type", "urn:ietf:params:oauth:token-type:access_token"},
+                       {"audience", identity.audience},
+                       {"scope", identity.impersonated ? kScopeToImpersonate : kScope},
+                       {"subject_token_type", identity.token_type},
+                       {"subject_token", *theirs}});
+  KR_CO_TRY(const std::string json, co_await answer_of(identity.token_server, Named::kByFile, std::move(request)));
+  KR_CO_TRY(Given given, token_in(json));
+  if (!identity.impersonated) co_return given;
+  co_return co_await impersonate(*identity.impersonated, std::move(given.login));
+}
+
+net::Task<GcsLogin::Given> GcsLogin::impersonate(http::Url server, std::string token) {
+  http::ClientRequest request;
+  request.method = http::Method::kPost;
+  request.headers = {{"Authorization", "Bearer " + token}, {"Content-Type", "application/json"}};
+  request.body = nlohmann::json{{"scope", {kScope}}}.dump();
+  KR_CO_TRY(const std::string text, co_await answer_of(std::move(server), Named::kByFile, std::move(request)));
+  KR_CO_TRY(gcs_json::AccountToken given, gcs_json::parse_account_token(text));
+  const auto end = parse_time(given.expires, kIsoDate);
+  co_return lasting(std::move(given.text), end ? *end - clock_.wall() : Duration::zero());
+}
+
+net::Task<std::string> GcsLogin::answer_of(http::Url server, Named named, http::ClientRequest request) {
+  request.host = server.host;
+  request.port = server.port;
+  request.target = server.target;
+  if (server.scheme == "https") request.tls = elsewhere_.tls;
+  request.dial_timeout = kDialTimeout;
+  request.timeout = 30s;
+  if (named == Named::kByFile) {
+    KR_CO_TRY(request.address, co_await address_outside(storage_, server.host, kDialTimeout, elsewhere_.allowed));
+  }
+  KR_CO_TRY(auto response, co_await client_.send(std::move(request)));
+  KR_CO_TRY(std::string text, co_await response.read_all(kAnswerBytesMax));
+  if (response.status == 200) co_return text;
+  const auto said = gcs_json::parse_refusal(text);
+  const bool may_pass = response.status >= 500 || response.status == 429;
+  co_return fail(may_pass ? Code::kUnavailable : Code::kDenied, "cannot get a token from {}: HTTP {}{}{}{}{:.{}}",
+                 server.host, response.status, said ? " " : "", said ? said->reason : "", said ? ": " : "",
+                 said ? said->message : "", kMessageShown);
+}
+
+}  // namespace kraken::backend

@@ -1,0 +1,215 @@
+#include "storage/backend/hdfs/hdfs_service.h"
+
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <iterator>
+
+#include "src/base/file.h"
+#include "src/net/file_pool.h"
+#include "storage/backend/egress_policy.h"
+#include "storage/backend/http_service.h"
+
+namespace kraken::backend {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr std::size_t kAnswerBytesMax = 8 << 20;
+constexpr std::size_t kRefusalBytesMax = 64 << 10;
+constexpr std::size_t kMessageShown = 200;
+constexpr std::uint64_t kTokenBytesMax = 4096;
+constexpr int kDataNodesMax = 3;  // that are tried for one file
+constexpr Duration kDialTimeout = 2s;
+
+struct Meaning {
+  std::string_view exception;
+  Code code;
+};
+constexpr Meaning kMeanings[] = {
+    {"FileNotFoundException", Code::kNotFound},
+    {"AccessControlException", Code::kDenied},
+    {"AuthorizationException", Code::kDenied},
+    {"SecurityException", Code::kDenied},
+    {"InvalidToken", Code::kDenied},
+    {"NSQuotaExceededException", Code::kDenied},
+    {"DSQuotaExceededException", Code::kDenied},
+    {"QuotaByStorageTypeExceededException", Code::kDenied},
+    {"PathIsNotEmptyDirectoryException", Code::kConflict},
+};
+
+/// The token of a request may stand in the answer's words.
+std::string without_token(std::string text, std::string_view target) {
+  constexpr std::string_view kHidden = "***";
+  for (const auto& [key, value] : http::parse_query(target.substr(target.find('?') + 1))) {
+    if (key != "delegation" || value.empty()) continue;
+    for (auto at = text.find(value); at != std::string::npos; at = text.find(value, at + kHidden.size()))
+      text.replace(at, value.size(), kHidden);
+  }
+  return text;
+}
+
+Error refusal(const http::ClientRequest& request, int status, std::string_view text) {
+  const std::string from = fmt::format("{}:{} returned HTTP {}", request.host, request.port, status);
+  const auto said = hdfs_json::parse_refusal(text);
+  if (!said) {
+    if (status == 401)
+      return {
+          Code::kDenied,
+          from + "; authentication is required: set `delegation_token` to a token file (Kerberos is not supported)"};
+    // Every port of Hadoop answers so to what it does not know, that of a NameNode's own protocol too.
+    if (status == 404)
+      return {Code::kDenied,
+              from + " and does not appear to be WebHDFS; use the NameNode's HTTP port (default 9870) in `namenodes`"};
+    return {status >= 500 ? Code::kUnavailable : Code::kDenied, from};
+  }
+  const std::string what =
+      fmt::format("{} {}: {:.{}}", from, said->exception, without_token(said->message, request.target), kMessageShown);
+  const auto* const meaning = std::ranges::find(kMeanings, said->exception, &Meaning::exception);
+  if (meaning != std::end(kMeanings)) return {meaning->code, what};
+  // What is left of 403 passes: another NameNode is active, this one starts, or too few DataNodes have room.
+  return {status == 400 ? Code::kInvalidArgument : status == 401 ? Code::kDenied : Code::kUnavailable, what};
+}
+
+std::string target_of(const HdfsRequest& request, const std::string& username, const std::string& token) {
+  std::string target = "/webhdfs/v1";
+  std::string_view path = request.path;
+  while (!path.empty()) {
+    path.remove_prefix(1);  // a slash
+    const std::string_view part = path.substr(0, path.find('/'));
+    target += "/" + http::path_escape(part);
+    path.remove_prefix(part.size());
+  }
+  target += fmt::format("?op={}", request.operation);
+  // Beside a token a name would have to be the token's own.
+  if (!token.empty()) {
+    target += "&delegation=" + http::query_escape(token);
+  } else if (!username.empty()) {
+    target += "&user.name=" + http::query_escape(username);
+  }
+  for (const auto& [key, value] : request.query) target += fmt::format("&{}={}", key, http::query_escape(value));
+  return target;
+}
+
+http::ClientRequest request_to(std::string host, std::uint16_t port, http::Method method, std::string target) {
+  http::ClientRequest request;
+  request.method = method;
+  request.host = std::move(host);
+  request.port = port;
+  request.target = std::move(target);
+  // The first is wanted where browsers are kept from sending forged requests, the second by HttpFS.
+  request.headers = {{"X-XSRF-HEADER", "kraken"}, {"Content-Type", "application/octet-stream"}};
+  // Times are for silence, never for length: a blob may take an hour.
+  request.dial_timeout = kDialTimeout;
+  request.timeout = 30s;
+  request.idle_timeout = 30s;
+  return request;
+}
+
+/// Whether another NameNode may do what this one did not.
+bool may_be_elsewhere(const Error& error) {
+  return error.code == Code::kUnavailable || error.code == Code::kDeadlineExceeded || error.code == Code::kClosed;
+}
+
+}  // namespace
+
+net::Task<std::string> HdfsService::token() {
+  if (access_.token_file.empty()) co_return "";
+  auto text = co_await files_.run([this] { return file::read_all(access_.token_file, kTokenBytesMax); });
+  if (!text) co_return fail(Code::kDenied, "`delegation_token`: {}", text.error().detail);
+  while (text->ends_with('\n')) text->pop_back();
+  if (text->empty()) co_return fail(Code::kDenied, "`delegation_token`: {} is empty", access_.token_file);
+  co_return text;
+}
+
+net::Task<http::ClientResponse> HdfsService::send(http::ClientRequest request) {
+  KR_CO_TRY(auto response, co_await client_.send(request));
+  if (response.status / 100 == 2 || response.status == 307) co_return response;
+  const auto text = co_await response.read_all(kRefusalBytesMax);
+  co_return std::unexpected(refusal(request, response.status, text ? std::string_view(*text) : std::string_view()));
+}
+
+/// The one that worked last is asked first.
+net::Task<http::ClientResponse> HdfsService::ask_namenode(HdfsRequest request) {
+  KR_CO_TRY(const std::string token, co_await this->token());
+  const std::string target = target_of(request, access_.username, token);
+  const std::size_t first = active_;
+  Code code = Code::kUnavailable;
+  std::vector<std::string> said;
+  for (std::size_t i = 0; i < access_.namenodes.size(); ++i) {
+    const std::size_t index = (first + i) % access_.namenodes.size();
+    const net::HostPort& namenode = access_.namenodes[index];
+    auto asking = request_to(namenode.host, namenode.port, request.method, target);
+    asking.tls = access_.tls;
+    auto answer = co_await send(std::move(asking));
+    if (answer) {
+      active_ = index;
+      co_return answer;
+    }
+    if (!may_be_elsewhere(answer.error())) co_return answer;
+    // That a request may have been carried out counts more than that the others could not.
+    if (answer.error().code != Code::kUnavailable) code = answer.error().code;
+    said.push_back(std::move(answer).error().detail);
+  }
+  co_return fail(code, "{}", fmt::join(said, "; "));
+}
+
+net::Task<std::string> HdfsService::ask(HdfsRequest request) {
+  const bool is_change = request.method != http::Method::kGet;
+  auto response = co_await ask_namenode(std::move(request));
+  if (is_change) {
+    KR_CO_TRY(auto answer, co_await answer_to_change(std::move(response), kAnswerBytesMax));
+    co_return std::move(answer.text);
+  }
+  if (!response) co_return std::unexpected(std::move(response).error());
+  co_return co_await response->read_all(kAnswerBytesMax);
+}
+
+net::Task<hdfs_json::Status> HdfsService::status(std::string path) {
+  KR_CO_TRY(const std::string text, co_await ask({.operation = "GETFILESTATUS", .path = std::move(path)}));
+  co_return hdfs_json::parse_status(text);
+}
+
+net::Task<hdfs_json::Listing> HdfsService::listing(std::string path, std::string after) {
+  auto text = co_await ask({.operation = "LISTSTATUS_BATCH", .path = path, .query = {{"startAfter", after}}});
+  // Old servers do not know this. There a folder comes whole.
+  if (!text && text.error().code == Code::kInvalidArgument)
+    text = co_await ask({.operation = "LISTSTATUS", .path = std::move(path)});
+  if (!text && text.error().code == Code::kNotFound) co_return hdfs_json::Listing();
+  if (!text) co_return std::unexpected(std::move(text).error());
+  KR_CO_TRY(hdfs_json::Listing listing, hdfs_json::parse_listing(*text));
+  // A file is listed too, as one entry without a name.
+  std::erase_if(listing.entries, [&](const hdfs_json::Status& entry) { return entry.name <= after; });
+  co_return listing;
+}
+
+net::Task<http::ClientResponse> HdfsService::transfer(HdfsRequest request, Body body) {
+  for (int tries = 1;; ++tries) {
+    KR_CO_TRY(auto redirect, co_await ask_namenode(request));
+    if (redirect.status != 307) co_return redirect;  // HttpFS sends a file itself
+    auto answer = co_await ask_datanode(std::move(redirect), request.method, body);
+    // A DataNode that has died is named for ten minutes more, and one that lost its copy answers 400.
+    const bool may_other_do =
+        !answer && (answer.error().code == Code::kUnavailable || answer.error().code == Code::kInvalidArgument);
+    if (!may_other_do || tries == kDataNodesMax) co_return answer;
+    KR_CO_CHECK(co_await status("/"));  // it may have been sent by a NameNode that is no longer active
+  }
+}
+
+net::Task<http::ClientResponse> HdfsService::ask_datanode(http::ClientResponse redirect, http::Method method,
+                                                          Body body) {
+  const std::string& namenode = access_.namenodes[active_].host;
+  auto url = http::parse_url(redirect.headers.first("Location"));
+  // The text stays unsaid: there is a token in it.
+  if (!url) co_return fail(Code::kProtocol, "{} did not redirect to a DataNode", namenode);
+  if (url->scheme != (access_.tls == nullptr ? "http" : "https"))
+    co_return fail(Code::kDenied, "{} redirected to DataNode {} over {}, which does not match the `https` setting",
+                   namenode, url->host, url->scheme);
+  auto asking = request_to(url->host, url->port, method, std::move(url->target));
+  asking.tls = access_.tls;
+  KR_CO_TRY(asking.address, co_await address_outside(namenode, url->host, kDialTimeout, access_.allowed));
+  asking.body = std::move(body);
+  co_return co_await send(std::move(asking));
+}
+
+}  // namespace kraken::backend

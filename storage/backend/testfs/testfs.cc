@@ -1,0 +1,102 @@
+#include "storage/backend/testfs/testfs.h"
+
+#include <algorithm>
+#include <charconv>
+#include <nlohmann/json.hpp>
+
+#include "http/url.h"
+
+namespace kraken::backend {
+namespace {
+
+constexpr std::size_t kListBytesMax = 8 << 20;
+constexpr std::size_t kKeysMax = 200'000;
+
+/// "/files/<key>", each part escaped and the slashes left.
+std::string target_of(std::string_view folder, std::string_view key) {
+  std::string target = "/" + std::string(folder);
+  for (;;) {
+    const std::size_t slash = key.find('/');
+    target += "/" + http::path_escape(key.substr(0, slash));
+    if (slash == std::string_view::npos) return target;
+    key.remove_prefix(slash + 1);
+  }
+}
+
+http::ClientRequest request_of(http::Method method, std::string target) {
+  http::ClientRequest request;
+  request.method = method;
+  request.target = std::move(target);
+  return request;
+}
+
+}  // namespace
+
+net::Task<Object> TestFs::stat(std::string key) {
+  auto request = request_of(http::Method::kHead, target_of("files", key));
+  KR_CO_TRY(const auto response, co_await service_.ask(std::move(request)));
+  const std::string_view size = response.headers.first("Size");
+  Object object;
+  const auto [end, ec] = std::from_chars(size.data(), size.data() + size.size(), object.bytes);
+  if (size.empty() || ec != std::errc() || end != size.data() + size.size())
+    co_return fail(Code::kProtocol, "{}: the server did not report the object size; check that it is a testfs server",
+                   key);
+  co_return object;
+}
+
+net::Task<std::unique_ptr<Download>> TestFs::open(std::string key, std::uint64_t offset) {
+  auto request = request_of(http::Method::kGet, target_of("files", key));
+  return service_.download(std::move(request), offset);
+}
+
+net::Task<std::vector<std::string>> TestFs::list(std::string prefix, std::size_t limit) {
+  while (prefix.ends_with('/')) prefix.pop_back();
+  auto request = request_of(http::Method::kGet, target_of("list", prefix));
+  std::vector<std::string> keys;
+  auto response = co_await service_.ask(std::move(request));
+  if (!response && response.error().code == Code::kNotFound) co_return keys;
+  if (!response) co_return std::unexpected(std::move(response).error());
+  KR_CO_TRY(const std::string body, co_await response->read_all(kListBytesMax));
+  const auto names = nlohmann::json::parse(body, nullptr, false);
+  if (!names.is_array() && !names.is_null())
+    co_return fail(Code::kProtocol, "the listing of {} is not a JSON array", prefix);
+  for (const auto& name : names) {
+    if (keys.size() == limit) break;
+    if (name.is_string()) keys.push_back(prefix + "/" + name.get<std::string>());
+  }
+  co_return keys;
+}
+
+/// The service keeps `repository:tag` in a folder of the repository, among the folders of others.
+net::Task<std::vector<std::string>> TestFs::names(std::string prefix, std::string after, std::size_t limit) {
+  if (!prefix.ends_with(':')) co_return co_await Backend::names(std::move(prefix), std::move(after), limit);
+  prefix.back() = '/';
+  KR_CO_TRY(auto names, co_await list(prefix, kKeysMax));
+  for (std::string& name : names) name.erase(0, prefix.size());
+  std::erase_if(names, [&](const std::string& name) { return name.contains('/') || name <= after; });
+  std::ranges::sort(names);
+  if (names.size() > limit) names.resize(limit);
+  co_return names;
+}
+
+net::Task<void> TestFs::write(std::string key, File file) {
+  auto request = request_of(http::Method::kPost, target_of("files", key));
+  request.body = http::FileBody{.fd = file.fd, .offset = 0, .length = file.bytes};
+  KR_CO_CHECK(co_await service_.change(std::move(request)));
+  co_return co_await check_stored(*this, std::move(key), file.bytes, file.digest);
+}
+
+net::Task<void> TestFs::put(std::string key, std::string value) {
+  auto request = request_of(http::Method::kPost, target_of("files", key));
+  request.body = std::move(value);
+  return service_.change(std::move(request));
+}
+
+net::Task<void> TestFs::remove(std::string key) {
+  auto request = request_of(http::Method::kDelete, target_of("files", key));
+  auto removed = co_await service_.change(std::move(request));
+  if (!removed && removed.error().code == Code::kNotFound) co_return Result<>();
+  co_return removed;
+}
+
+}  // namespace kraken::backend
