@@ -255,6 +255,7 @@ struct AgentConfig {
   Cluster cluster;
   struct Hosts {
     std::vector<std::string> hosts;
+    bool resolve = false;
   };
   Hosts tracker;
   Hosts build_index;

@@ -144,6 +144,13 @@ void tell_remotes(const NodeConfig& config, std::vector<std::string>& doubts) {
   for (const auto* list : {&config.remotes, &config.build_index.remotes})
     for (const Remote& remote : *list) doubts.insert(doubts.end(), remote.wrong.begin(), remote.wrong.end());
 }
+void tell_bandwidth(const Scheduler& scheduler, std::vector<std::string>& warnings) {
+  const auto& [enable, egress, ingress, torrent_egress, torrent_ingress] = scheduler.conn.bandwidth;
+  if (enable && egress == 0 && ingress == 0 && torrent_egress == 0 && torrent_ingress == 0)
+    warnings.emplace_back("scheduler.conn.bandwidth.enable has no effect without egress_bits_per_sec or ingress_bits_per_sec; Uber Kraken's default limits do not apply");
+}
+const Scheduler& scheduler_of(const NodeConfig& config) { return config.origin.scheduler; }
+const Scheduler& scheduler_of(const AgentConfig& config) { return config.scheduler; }
 void tell_remotes(const AgentConfig&, std::vector<std::string>&) {}
 void tell_backends(const AgentConfig&, std::vector<std::string>&, std::vector<std::string>&) {}
 
@@ -181,6 +188,7 @@ Result<Loaded<C>> load(const LoadOptions& options, const std::vector<Option<C>>&
   for (const std::string& found : doubts(loaded.config)) loaded.doubts.push_back(fmt::format("{}: {}", options.file.string(), found));
   tell_backends(loaded.config, setter.warnings_, loaded.doubts);
   tell_remotes(loaded.config, loaded.doubts);
+  tell_bandwidth(scheduler_of(loaded.config), setter.warnings_);
   if (auto ok = check(loaded.config); !ok) {
     // What is in doubt is the cause, and mended first.
     if (!loaded.doubts.empty()) return fail(Code::kInvalidArgument, "{}", fmt::join(loaded.doubts, "\n"));

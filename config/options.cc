@@ -469,6 +469,7 @@ std::vector<Option<AgentConfig>> make_agent_options() {
   table.add("cluster.static", [](auto& c) -> auto& { return c.cluster.members; }, list("Uber Kraken's name for `cluster.hosts`. Ports are ignored."));
   KR_OPTION(cluster.token, {Kind::kSecret, "Not used by agents; accepted so that files can be shared."});
   KR_OPTION(tracker.hosts, list("Tracker addresses (host:port) to use instead of the cluster's."));
+  KR_OPTION(tracker.resolve, boolean("Treat each address of the single name in `tracker.hosts` as a tracker. Uber Kraken's `hosts: {dns: ..}` sets this."));
   KR_OPTION(build_index.hosts, list("Build-index addresses (host:port) to use instead of the cluster's."));
   KR_OPTION(store.path, path("Data directory of the agent."));
   KR_OPTION(store.download_dir, path("Directory of downloads in progress. If empty, `download` in `store.path`."));

@@ -53,8 +53,10 @@ void flatten_hosts(Tree& tree, std::string_view section) {
   at = at == nullptr ? nullptr : at->find("hosts");
   if (at == nullptr || at->kind != Tree::Kind::kMap) return;
   const Tree* list = at->find("static");
-  if (list == nullptr) list = at->find("dns");
+  const bool is_dns = list == nullptr && at->find("dns") != nullptr;
+  if (is_dns) list = at->find("dns");
   if (list != nullptr) tree.at_path(std::string(section) + ".hosts") = Tree(*list);
+  if (is_dns && section == "tracker") tree.at_path("tracker.resolve") = Tree::text("true");
 }
 
 /// Puts the secrets of an entry's `username` beside its settings. `backend` is what an entry has under that name; a

@@ -75,6 +75,7 @@ Result<std::unique_ptr<Hosts>> hosts_of(const config::AgentConfig::Hosts& own, c
     KR_TRY(auto host, net::parse_host_port(text));
     fixed.push_back(std::move(host));
   }
+  if (own.resolve && fixed.size() == 1) return std::make_unique<Hosts>(fixed[0].host, fixed[0].port, net::resolver(), 30s, failures);
   if (!fixed.empty()) return std::make_unique<Hosts>(std::move(fixed), failures);
   for (const auto* list : {&cluster.hosts, &cluster.members}) {
     for (const std::string& text : *list) {
@@ -92,6 +93,7 @@ Result<ClusterHosts> cluster_hosts(const config::AgentConfig& config) {
   hosts.known = std::make_shared<KnownNodes>(config);
   const auto failures = std::make_shared<Failures>();
   KR_TRY(hosts.trackers, hosts_of(config.tracker, config.cluster, kTrackerPort, failures, hosts.known));
+  if (!config.tracker.hosts.empty()) hosts.trackers->use_rendezvous_hashing();
   KR_TRY(hosts.build_indexes, hosts_of(config.build_index, config.cluster, kBuildIndexPort, failures, hosts.known));
   KR_TRY(hosts.origins, hosts_of({}, config.cluster, kOriginPort, failures, hosts.known));
   if (hosts.trackers->empty() || hosts.build_indexes->empty())

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "src/agent/known_nodes.h"
+#include "src/ring/hrw.h"
 
 namespace kraken::agent {
 
@@ -16,6 +17,15 @@ constexpr Duration kFirstLookUp = 2s;
 
 std::string text_of(const net::HostPort& host) { return fmt::format("{}:{}", host.host, host.port); }
 MonotonicTime now() { return system_clock().monotonic(); }
+
+std::vector<net::HostPort> by_rendezvous(const std::vector<net::HostPort>& hosts, std::size_t prefix) {
+  std::vector<ring::Node> nodes;
+  for (const net::HostPort& host : hosts) nodes.push_back({.label = text_of(host)});
+  const std::string shard_id{static_cast<char>(prefix >> 8), static_cast<char>(prefix)};
+  std::vector<net::HostPort> order;
+  for (const std::size_t index : ring::order(nodes, shard_id)) order.push_back(hosts[index]);
+  return order;
+}
 
 }  // namespace
 
@@ -60,8 +70,8 @@ net::Task<std::vector<net::HostPort>> Hosts::in_order(std::size_t key) {
   if (names_ != nullptr) KR_CO_CHECK(co_await look_up());
   std::scoped_lock lock(mutex_);
   if (hosts_.empty()) co_return fail(Code::kUnavailable, "no cluster host is configured; set cluster.hosts");
-  std::vector<net::HostPort> order = hosts_;
-  std::ranges::rotate(order, order.begin() + static_cast<std::ptrdiff_t>(key % order.size()));
+  std::vector<net::HostPort> order = is_hashed_ ? by_rendezvous(hosts_, key) : hosts_;
+  if (!is_hashed_) std::ranges::rotate(order, order.begin() + static_cast<std::ptrdiff_t>(key % order.size()));
   if (known_) known_->append_to(order, order.front().port, key);
   // Last of all who failed in this very role: a host may have several ports of it.
   const auto rank_of = [this, at = now()](const net::HostPort& host) {

@@ -48,6 +48,9 @@ class Hosts {
   /// In the order to ask: those that work first, beginning with the one that `key` falls on, so that all agents ask the
   /// same tracker about one blob. kUnavailable if the name gives none.
   net::Task<std::vector<net::HostPort>> in_order(std::size_t key);
+  /// Orders hosts as Uber Kraken's agents do, whose trackers need not share peers. A key is then Digest::prefix().
+  /// REQUIRES: before the first use.
+  void use_rendezvous_hashing() { is_hashed_ = true; }
   void worked(const net::HostPort& host);
   void failed(const net::HostPort& host);
   bool empty() const { return names_ == nullptr && hosts_.empty(); }
@@ -59,6 +62,7 @@ class Hosts {
   const std::string name_;
   const std::uint16_t port_ = 0;
   const Duration every_{};
+  bool is_hashed_ = false;
   std::mutex mutex_;
   std::vector<net::HostPort> hosts_;
   const FailuresPtr failures_;

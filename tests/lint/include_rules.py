@@ -32,7 +32,7 @@ EDGES = {
     "src/p2p": ["src/p2p/swarm", "storage/blob", "src/net"] + GROUND,
     "src/registry": ["http", "src/net"] + GROUND,
     "src/access": ["src/registry", "http", "src/net"] + GROUND,
-    "src/agent": ["src/access", "src/registry", "src/p2p", "src/p2p/swarm", "storage/blob", "http", "src/net"] + GROUND,
+    "src/agent": ["src/access", "src/registry", "src/ring", "src/p2p", "src/p2p/swarm", "storage/blob", "http", "src/net"] + GROUND,
     "src/admin": ["src/access", "http", "src/net", "src/metadata", "src/metadata/state", "consensus/group", "storage/kv", "src/blobs", "src/tasks", "src/remotes", "src/p2p"] + GROUND,
 }
 ROLE = ["src/blobs", "src/tasks", "src/registry", "src/metadata", "src/metadata/state", "src/ring", "src/p2p", "http", "src/net"] + GROUND
@@ -42,6 +42,7 @@ ANYTHING = ("src/node", "tools", "tests", "bench")
 
 # library header -> folders that may include it
 LIBRARIES = [
+    (re.compile(r"<boost/url"), ("http",)),
     (re.compile(r"<boost/beast"), ("http",)),
     (re.compile(r"<boost/asio/ssl|<openssl/ssl"), ("src/net",)),
     (re.compile(r"<openssl/"), ("src/core", "src/net")),

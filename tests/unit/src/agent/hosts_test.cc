@@ -5,6 +5,7 @@
 #include <condition_variable>
 #include <thread>
 
+#include "src/core/digest.h"
 #include "src/net/loop.h"
 
 namespace kraken::agent {
@@ -83,6 +84,19 @@ TEST(HostsThatFailed, AreAskedLastInEveryRoleAndForLongerEachTime) {
   }
   failures->add("b", now + 2min);
   EXPECT_FALSE(failures->has("b", now + 2min + 5s)) << "that was long ago";
+}
+
+TEST(TrackerChoice, IsThatOfUberKrakensAgent) {
+  Hosts trackers(std::vector<net::HostPort>{{"127.82.24.3", 15003}, {"127.82.24.1", 15003}, {"127.82.24.2", 15003}});
+  trackers.use_rendezvous_hashing();
+  net::Loops loops(1);
+  std::string chosen;
+  for (int i = 0; i < 12; ++i)
+    chosen += net::block_on(loops.at(0).executor(), trackers.in_order(Digest::of(fmt::format("blob {}", i)).prefix()))
+                  ->front()
+                  .host.back();
+  loops.stop();
+  EXPECT_EQ(chosen, "212213122132");  // recorded from that agent
 }
 
 }  // namespace
