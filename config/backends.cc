@@ -15,8 +15,7 @@ namespace {
 
 constexpr std::string_view kNoop = "__noop__";
 /// Stock's settings that mean nothing yet.
-constexpr std::array<std::string_view, 3> kKeysLater{"security.credsStore", "security.enableHTTPFallback",
-                                                     "security.basic.identitytoken"};
+constexpr std::array<std::string_view, 1> kKeysLater{"security.enableHTTPFallback"};
 /// Stock's settings of how its client does what ours does by itself.
 constexpr std::array<std::string_view, 10> kKeysWithoutMeaning{
     "download_part_size", "download_concurrency", "list_max_keys",        "buffer_guard", "download_backoff",
@@ -175,13 +174,21 @@ class Reader {
     if (tls.kind != Tree::Kind::kMap)
       wrong(tls, "has an invalid `tls`; expected a map of the file paths `ca`, `cert` and `key`");
   }
+  void check_plaintext_password() {
+    const auto* const redis = std::get_if<RedisBackend>(&out_.settings);
+    if (redis == nullptr || redis->tls || (redis->password.text.empty() && redis->password_file.empty())) return;
+    const auto is_local = [](const std::string& address) { return is_loopback(address.substr(0, address.rfind(':'))); };
+    if (!std::ranges::all_of(addresses_of(*redis), is_local))
+      out_.ignored.push_back(
+          fmt::format("{}: the Redis password is sent in plaintext; set `tls: true` beside it", entry_.where()));
+  }
   void check_tls() {
-    if (out_.tls == Backend::Tls()) return;
+    if (out_.tls == Backend::Tls()) return check_plaintext_password();
     if (!out_.tls.key.empty() && out_.tls.cert.empty()) wrong(entry_, "sets tls.key without tls.cert");
     const auto* const registry = std::get_if<RegistryBackend>(&out_.settings);
     if (registry != nullptr && !registry->certificate.empty() && !out_.tls.cert.empty())
       wrong(entry_, "sets a certificate in both `tls` and `security.tls.client`; remove one");
-    if (out_.type == "testfs" || out_.type.starts_with("redis"))
+    if (out_.type == "testfs")
       out_.ignored.push_back(
           fmt::format("{}: tls is ignored because the {} backend does not use TLS", entry_.where(), out_.type));
   }
@@ -220,6 +227,11 @@ class Reader {
       }
       if (!done) wrong(value, fmt::format("has an invalid {}: {}", key, done.error().detail));
     }
+    if (is_on && bandwidth.find("enable") != nullptr && out_.bandwidth == Backend::Bandwidth())
+      out_.ignored.push_back(
+          fmt::format("{}: bandwidth.enable has no effect without egress_bits_per_sec or ingress_bits_per_sec; Uber "
+                      "Kraken's default limits do not apply",
+                      bandwidth.where()));
     if (!is_on) out_.bandwidth = {};
   }
   static Result<> read_bits(const Tree& tree, std::uint64_t& bits) {

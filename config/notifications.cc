@@ -46,8 +46,20 @@ Result<> read_ignored(const Tree& tree, NotifiedEndpoint& out) {
   return {};
 }
 
+Result<> read_tls(const Tree& tree, OutboundTls& out) {
+  const auto invalid = fail(Code::kInvalidArgument, "must be a map of the file paths ca, cert and key");
+  if (tree.kind != Tree::Kind::kMap) return invalid;
+  for (const auto& [key, value] : tree.map) {
+    if (value.kind != Tree::Kind::kScalar || (key != "ca" && key != "cert" && key != "key")) return invalid;
+    (key == "ca" ? out.ca : key == "cert" ? out.cert : out.key) = value.scalar;
+  }
+  if (!out.key.empty() && out.cert.empty()) return fail(Code::kInvalidArgument, "has a key but no cert");
+  return {};
+}
+
 Result<> read(const std::string& key, const Tree& value, NotifiedEndpoint& out) {
   if (key == "name") {
+    if (value.scalar.contains('\n')) return fail(Code::kInvalidArgument, "must be a single line");
     out.name = value.scalar;
   } else if (key == "url") {
     if (!value.scalar.starts_with("http://") && !value.scalar.starts_with("https://"))
@@ -64,6 +76,8 @@ Result<> read(const std::string& key, const Tree& value, NotifiedEndpoint& out) 
     KR_TRY(out.backoff, parse_duration(value.scalar));
   } else if (key == "pulls") {
     KR_TRY(out.pulls, parse_boolean(value.scalar));
+  } else if (key == "tls") {
+    return read_tls(value, out.tls);
   } else if (key == "ignore") {
     return read_ignored(value, out);
   } else if (key == "repositories") {
@@ -72,9 +86,10 @@ Result<> read(const std::string& key, const Tree& value, NotifiedEndpoint& out) 
       if (const auto parsed = RepositoryPattern::parse(pattern); !parsed) return std::unexpected(parsed.error());
     }
   } else {
-    return fail(Code::kInvalidArgument,
-                "is an unknown key; valid keys are name, url, headers, timeout, threshold, backoff, pulls, ignore and "
-                "repositories");
+    return fail(
+        Code::kInvalidArgument,
+        "is an unknown key; valid keys are name, url, headers, tls, timeout, threshold, backoff, pulls, ignore and "
+        "repositories");
   }
   return {};
 }
@@ -124,6 +139,9 @@ Tree tree_of(const std::vector<NotifiedEndpoint>& endpoints) {
     entry.at_path("timeout") = Tree::text(format_duration(one.timeout));
     entry.at_path("threshold") = Tree::text(std::to_string(one.threshold));
     entry.at_path("backoff") = Tree::text(format_duration(one.backoff));
+    if (!one.tls.ca.empty()) entry.at_path("tls.ca") = Tree::text(one.tls.ca);
+    if (!one.tls.cert.empty()) entry.at_path("tls.cert") = Tree::text(one.tls.cert);
+    if (!one.tls.key.empty()) entry.at_path("tls.key") = Tree::text(one.tls.key);
     if (one.pulls) entry.at_path("pulls") = Tree::text("true");
     if (!one.repositories.empty()) entry.at_path("repositories") = Tree::texts(one.repositories);
     if (!one.ignored_media_types.empty()) entry.at_path("ignore.mediatypes") = Tree::texts(one.ignored_media_types);

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "config/backends/common.h"
 #include "src/base/clock.h"
 #include "src/base/error.h"
 
@@ -24,6 +25,7 @@ struct NotifiedEndpoint {
   std::vector<std::string> repositories;         // patterns: RepositoryPattern; none: all
   std::vector<std::string> ignored_media_types;  // YAML: ignore.mediatypes
   std::vector<std::string> ignored_actions;      // YAML: ignore.actions. push, pull, mount, delete
+  OutboundTls tls = {};
   friend bool operator==(const NotifiedEndpoint&, const NotifiedEndpoint&) = default;
 };
 

@@ -5,21 +5,24 @@
 #include <algorithm>
 #include <array>
 
+#include "config/host_list.h"
 #include "config/tree.h"
 #include "config/values.h"
 
 namespace kraken::config {
 namespace {
 
-struct TlsKey {
+struct TextKey {
   const char* path;
   std::string RegistryBackend::* value;
 };
-constexpr std::array<TlsKey, 5> kTlsKeys{{{"security.tls.ca", &RegistryBackend::ca},
-                                          {"security.tls.name", &RegistryBackend::tls_name},
-                                          {"security.tls.client.cert.path", &RegistryBackend::certificate},
-                                          {"security.tls.client.key.path", &RegistryBackend::key},
-                                          {"security.tls.client.passphrase.path", &RegistryBackend::passphrase}}};
+constexpr std::array<TextKey, 7> kTextKeys{{{"security.basic.password_file", &RegistryBackend::password_file},
+                                            {"security.credsStore", &RegistryBackend::credential_helper},
+                                            {"security.tls.ca", &RegistryBackend::ca},
+                                            {"security.tls.name", &RegistryBackend::tls_name},
+                                            {"security.tls.client.cert.path", &RegistryBackend::certificate},
+                                            {"security.tls.client.key.path", &RegistryBackend::key},
+                                            {"security.tls.client.passphrase.path", &RegistryBackend::passphrase}}};
 constexpr std::array<std::string_view, 3> kTypes{"kraken", "registry", "stock"};
 constexpr std::size_t kNameMax = 200;
 
@@ -46,6 +49,9 @@ class Reader {
       wrong(entry_, fmt::format("has the invalid type \"{}\"; use one of {}", out_.type, fmt::join(kTypes, ", ")));
     if (out_.type == "stock" && out_.deletes)
       wrong(entry_, "cannot have `deletes`: Uber Kraken does not support deleting tags");
+    for (const std::string& what : check_security(out_.server)) wrong(entry_, what);
+    if (const auto hosts = HostList::parse(out_.allow_redirect); !hosts)
+      wrong(entry_, "has an invalid allow_redirect: " + hosts.error().detail);
     return std::move(out_);
   }
 
@@ -71,6 +77,10 @@ class Reader {
       if (value.kind == Tree::Kind::kNull) continue;  // leaves the default
       if (path == "match") {
         read_match(value);
+      } else if (path == "security.realms" || path == "allow_redirect") {
+        if (value.kind != Tree::Kind::kList) wrong(value, fmt::format("must have a list for `{}`", path));
+        for (const Tree& item : value.list)
+          (path == "security.realms" ? out_.server.realms : out_.allow_redirect).push_back(item.scalar);
       } else if (value.kind == Tree::Kind::kMap) {
         read_keys(path + ".", value);
       } else if (value.kind == Tree::Kind::kList) {
@@ -93,7 +103,9 @@ class Reader {
       out_.server.username = text;
     } else if (path == "security.basic.password") {
       out_.server.password.text = text;
-    } else if (const auto* key = std::ranges::find(kTlsKeys, path, &TlsKey::path); key != kTlsKeys.end()) {
+    } else if (path == "security.basic.identitytoken") {
+      out_.server.identity_token.text = text;
+    } else if (const auto* key = std::ranges::find(kTextKeys, path, &TextKey::path); key != kTextKeys.end()) {
       out_.server.*key->value = text;
     } else if (path == "security.tls.client.disabled") {
       read_boolean(path, value, out_.server.plain);
@@ -134,9 +146,12 @@ Tree tree_of(const std::vector<Remote>& remotes) {
     entry.at_path("deletes") = yes_or_no(remote.deletes);
     if (!remote.server.username.empty()) {
       entry.at_path("security.basic.username") = Tree::text(remote.server.username);
-      entry.at_path("security.basic.password") = Tree::text("***");
+      if (remote.server.password_file.empty()) entry.at_path("security.basic.password") = Tree::text("***");
     }
-    for (const auto& [path, value] : kTlsKeys)
+    if (!remote.server.identity_token.text.empty()) entry.at_path("security.basic.identitytoken") = Tree::text("***");
+    if (!remote.server.realms.empty()) entry.at_path("security.realms") = Tree::texts(remote.server.realms);
+    if (!remote.allow_redirect.empty()) entry.at_path("allow_redirect") = Tree::texts(remote.allow_redirect);
+    for (const auto& [path, value] : kTextKeys)
       if (!(remote.server.*value).empty()) entry.at_path(path) = Tree::text(remote.server.*value);
     entry.at_path("security.tls.client.disabled") = yes_or_no(remote.server.plain);
     tree.map.emplace_back(remote.name, std::move(entry));

@@ -19,7 +19,8 @@ struct Remote {
   RegistryBackend server = {};     // where it is, and the login; its strip_prefix means nothing
   std::vector<std::string> match;  // regular expressions, found anywhere in repository:tag
   bool deletes = false;
-  std::vector<std::string> wrong;  // sentences; then it gets nothing
+  std::vector<std::string> wrong;                // sentences; then it gets nothing
+  std::vector<std::string> allow_redirect = {};  // as for a backend
   friend bool operator==(const Remote&, const Remote&) = default;
 };
 

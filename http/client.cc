@@ -7,7 +7,9 @@
 #include <utility>
 #include <vector>
 
+#include "config/host.h"
 #include "http/host_line.h"
+#include "http/proxy.h"
 #include "http/wire.h"
 #include "src/base/log.h"
 #include "src/base/metrics.h"
@@ -38,6 +40,7 @@ MonotonicTime steady_now() { return std::chrono::steady_clock::now().time_since_
 struct ClientConnection {
   explicit ClientConnection(net::Socket socket) : wire(std::move(socket)) {}
   Wire wire;
+  std::optional<Proxy> proxy;  // that takes its plain requests; none in a tunnel
   bool reused = false;
   MonotonicTime idle_since{};
 };
@@ -164,10 +167,11 @@ std::optional<std::uint64_t> length_of(const ClientRequest& request) {
   return std::get<BodySource>(request.body).length;
 }
 
-void write_request_head(std::string& out, const ClientRequest& request) {
+void write_request_head(std::string& out, const ClientRequest& request, const std::optional<Proxy>& proxy) {
   out.clear();
   out += name_of(request.method);
   out += ' ';
+  if (proxy) out += "http://" + host_line(request.host, request.port, false);
   out += request.target;
   out += " HTTP/1.1\r\nHost: ";
   out += host_line(request.host, request.port, request.tls != nullptr);
@@ -178,6 +182,7 @@ void write_request_head(std::string& out, const ClientRequest& request) {
       continue;
     append_header(out, line.name, line.value);
   }
+  if (proxy && !proxy->authorization.empty()) append_header(out, "Proxy-Authorization", proxy->authorization);
   if (!request.headers.has("User-Agent")) append_header(out, "User-Agent", "kraken");
   const auto length = length_of(request);
   if (!length) {
@@ -217,6 +222,12 @@ struct ClientImpl {
     return *pool;
   }
 
+  Result<std::optional<Proxy>> route(const ClientRequest& request) const {
+    if (limits.proxies == nullptr || request.bypasses_proxy) return std::nullopt;
+    return limits.proxies->route(request.tls != nullptr, request.host, request.port);
+  }
+
+  net::Task<void> open_tunnel(const ClientRequest& request, const Proxy& proxy, Lease& lease);
   net::Task<Lease> checkout(const ClientRequest& request, bool fresh_only);
   net::Task<void> connect(const ClientRequest& request, std::shared_ptr<const net::TlsClient> tls, Lease& lease);
   void sweep(LoopPool& pool) const;
@@ -266,7 +277,7 @@ net::Task<Lease> ClientImpl::checkout(const ClientRequest& request, bool fresh_o
   // Whoever trusts others gets no connection that these checked.
   const auto within = request.tls == nullptr && limits.certificates ? limits.certificates->client(request.servers) : nullptr;
   const auto tls = request.tls != nullptr ? request.tls : within;
-  auto& host = pool.hosts[fmt::format("{}:{} {}", request.host, request.port, fmt::ptr(tls.get()))];
+  auto& host = pool.hosts[fmt::format("{}:{} {} {}", request.host, request.port, fmt::ptr(tls.get()), request.bypasses_proxy)];
   while (!host.idle.empty()) {
     auto connection = std::move(host.idle.back());
     host.idle.pop_back();
@@ -289,12 +300,46 @@ net::Task<Lease> ClientImpl::checkout(const ClientRequest& request, bool fresh_o
   co_return lease;
 }
 
+net::Task<void> ClientImpl::open_tunnel(const ClientRequest& request, const Proxy& proxy, Lease& lease) {
+  auto& wire = lease.connection->wire;
+  wire.out = fmt::format("CONNECT {0} HTTP/1.1\r\nHost: {0}\r\nUser-Agent: kraken\r\n", config::host_with_port(request.host, request.port));
+  if (!proxy.authorization.empty()) append_header(wire.out, "Proxy-Authorization", proxy.authorization);
+  wire.out += "\r\n";
+  wire.watchdog.arm(request.timeout);
+  KR_CO_CHECK(co_await net::write_all(wire.stream, wire.out, &wire.watchdog));
+
+  ClientResponse::Impl response;
+  response.lease = std::move(lease);
+  bool anything_received = false;
+  const auto received = co_await receive_head(response, request.timeout, true, anything_received);
+  lease = std::move(response.lease);
+  KR_CO_CHECK(received);
+  const int status = response.parser->status();
+  if (status / 100 != 2)
+    co_return fail(status / 100 == 4 ? Code::kDenied : Code::kUnavailable, "CONNECT returned HTTP {}; check HTTPS_PROXY and NO_PROXY", status);
+  // They would be read as if they had come through TLS.
+  if (!wire.in.empty()) co_return fail(Code::kProtocol, "unexpected bytes after the response to CONNECT");
+  co_return Result<>{};
+}
+
 /// A new connection, past its handshake.
 net::Task<void> ClientImpl::connect(const ClientRequest& request, std::shared_ptr<const net::TlsClient> tls, Lease& lease) {
   dials.add();
-  KR_CO_TRY(auto socket, co_await net::dial(request.address.empty() ? request.host : request.address, request.port, request.dial_timeout));
-  lease.connection = std::make_unique<ClientConnection>(std::move(socket));
-  if (tls == nullptr) co_return Result<>{};
+  KR_CO_TRY(const auto proxy, route(request));
+  auto dialling = proxy                       ? net::dial(proxy->host, proxy->port, request.dial_timeout)
+                  : request.addresses.empty() ? net::dial(request.host, request.port, request.dial_timeout)
+                                              : net::dial(request.host, request.addresses, request.port, request.dial_timeout);
+  auto socket = co_await std::move(dialling);
+  if (!socket) co_return std::unexpected(proxy ? socket.error().within("proxy") : socket.error());
+  lease.connection = std::make_unique<ClientConnection>(*std::move(socket));
+  if (tls == nullptr) {
+    lease.connection->proxy = proxy;
+    co_return Result<>{};
+  }
+  if (proxy) {
+    const auto opened = co_await open_tunnel(request, *proxy, lease);
+    if (!opened) co_return std::unexpected(opened.error().within("proxy " + proxy->host));
+  }
   auto& wire = lease.connection->wire;
   wire.watchdog.arm(std::min(kHandshakeTimeout, request.timeout));
   co_return co_await wire.stream.secure(*tls, request.host, &wire.watchdog);
@@ -349,7 +394,7 @@ net::Task<void> ClientImpl::send_growing(const GrowingFile& file, ClientConnecti
 /// `early`: an answer came before all was sent; what is left is not sent, and the connection is of no more use.
 net::Task<void> ClientImpl::send_request(const ClientRequest& request, ClientConnection& connection, bool& early) {
   auto& wire = connection.wire;
-  write_request_head(wire.out, request);
+  write_request_head(wire.out, request, connection.proxy);
   wire.watchdog.expect(1, request.idle_timeout);
   if (request.expects_continue) {
     KR_CO_CHECK(co_await net::write_all(wire.stream, wire.out, &wire.watchdog));
@@ -511,6 +556,10 @@ net::Task<std::string> ClientResponse::read_all(std::size_t bytes_max) {
 
 Client::Client(net::FilePool& pool, ClientLimits limits) : impl_(std::make_shared<ClientImpl>(pool, limits)) {}
 Client::~Client() = default;
+
+ClientLimits outbound(std::shared_ptr<net::Pace> pace) { return {.pace = std::move(pace), .proxies = Proxies::system()}; }
+
+bool Client::is_proxied(const ClientRequest& request) const { return impl_->route(request).value_or(std::nullopt).has_value(); }
 
 net::Task<ClientResponse> Client::send(ClientRequest request) {
   auto impl = impl_;

@@ -28,6 +28,8 @@ class Pace;
 
 namespace kraken::http {
 
+class Proxies;
+
 /// A body that is made while it is sent: fills the span, 0 is the end. Without a length it goes out chunked. An error
 /// ends the request and the connection.
 struct BodySource {
@@ -54,7 +56,7 @@ struct GrowingFile {
 struct ClientRequest {
   Method method = Method::kGet;
   std::string host;  // address or name
-  std::string address = {};  // to dial; "": whatever `host` leads to
+  std::vector<boost::asio::ip::address> addresses = {};  // to dial; none: those of `host`
   std::uint16_t port = 0;
   std::shared_ptr<const net::TlsClient> tls = nullptr;  // null: plain, or as ClientLimits::certificates has it
   std::string target;  // path and query, escaped
@@ -66,6 +68,7 @@ struct ClientRequest {
   Duration timeout = std::chrono::seconds(60);       // from the end of the request's body to the answer's head
   Duration idle_timeout = std::chrono::seconds(30);  // without a byte, of either body
   net::Servers servers = net::Servers::kNamed;       // with ClientLimits::certificates
+  bool bypasses_proxy = false;                       // for metadata services
 };
 
 /// Movable; on the loop that sent. Dropping it before the body's end closes the connection; after it, the connection
@@ -101,7 +104,11 @@ struct ClientLimits {
   std::shared_ptr<net::Pace> pace = nullptr;  // of files that are sent; null: as fast as it goes
   /// Of one who speaks to the cluster alone: TLS with these, and plain where that is refused and allowed.
   std::shared_ptr<const net::Certificates> certificates = nullptr;
+  std::shared_ptr<const Proxies> proxies = nullptr;  // null: always dials directly
 };
+
+/// For a client of services outside the cluster: it uses the proxies in the environment.
+ClientLimits outbound(std::shared_ptr<net::Pace> pace = nullptr);
 
 class Client {
  public:
@@ -116,6 +123,8 @@ class Client {
   /// if nothing of the answer had come, the method is idempotent (not POST, PATCH) and the body can be sent again (not
   /// a BodySource). Where the fresh one fails too, the first error stands: the first try may have been carried out.
   net::Task<ClientResponse> send(ClientRequest request);
+  /// Whether a proxy would resolve and dial the request's host.
+  bool is_proxied(const ClientRequest& request) const;
 
  private:
   std::shared_ptr<struct ClientImpl> impl_;

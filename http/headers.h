@@ -75,6 +75,7 @@ struct RequestHead {
   // Set by the guard (guard.h):
   std::function<bool(Verb, std::string_view repository)> permits = nullptr;  // null: the caller is not restricted
   std::shared_ptr<AuditEntry> audit = nullptr;                               // null: the request is not logged
+  std::string subject = {};                                                  // the caller, as rules name it
 
   bool has_body() const { return chunked || content_length.value_or(0) > 0; }
   /// The first value of `key` in the query, decoded ('+' is a space); "" for a key without '='.

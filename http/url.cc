@@ -1,9 +1,5 @@
 #include "http/url.h"
 
-#include <algorithm>
-#include <charconv>
-
-
 namespace kraken::http {
 
 namespace {
@@ -108,75 +104,6 @@ std::vector<std::pair<std::string, std::string>> parse_query(std::string_view qu
     auto value = query_unescape(equals == std::string_view::npos ? std::string_view{} : pair.substr(equals + 1));
     if (key && value) out.emplace_back(*std::move(key), *std::move(value));
   }
-  return out;
-}
-
-Result<Url> parse_url(std::string_view text) {
-  Url out;
-  const auto scheme_end = text.find("://");
-  if (scheme_end == std::string_view::npos) return fail(Code::kInvalidArgument, "invalid URL \"{}\": missing http:// or https://", text);
-  out.scheme = std::string(text.substr(0, scheme_end));
-  if (out.scheme != "http" && out.scheme != "https")
-    return fail(Code::kInvalidArgument, "invalid URL \"{}\": the scheme must be http or https", text);
-  out.port = out.scheme == "http" ? 80 : 443;
-  auto rest = text.substr(scheme_end + 3);
-  const auto path = rest.find_first_of("/?");
-  auto authority = rest.substr(0, path);
-  if (path == std::string_view::npos)
-    out.target = "/";
-  else
-    out.target = (rest[path] == '?' ? "/" : "") + std::string(rest.substr(path));
-  if (authority.find('@') != std::string_view::npos)
-    return fail(Code::kInvalidArgument, "the URL must not contain a username or password");
-  const auto bracket = authority.rfind(']');
-  const auto colon = authority.find(':', bracket == std::string_view::npos ? 0 : bracket);
-  auto host = authority.substr(0, colon);
-  if (colon != std::string_view::npos) {
-    const auto digits = authority.substr(colon + 1);
-    const auto [end, ec] = std::from_chars(digits.data(), digits.data() + digits.size(), out.port);
-    if (ec != std::errc{} || end != digits.data() + digits.size())
-      return fail(Code::kInvalidArgument, "invalid port in \"{}\": expected a number up to 65535", text);
-  }
-  if (host.size() >= 2 && host.front() == '[' && host.back() == ']') host = host.substr(1, host.size() - 2);
-  if (host.empty()) return fail(Code::kInvalidArgument, "invalid URL \"{}\": missing host", text);
-  out.host = std::string(host);
-  return out;
-}
-
-namespace {
-
-/// Without "." and ".." among its parts. `path` begins with a slash.
-std::string without_dots(std::string_view path) {
-  std::string out;
-  while (!path.empty()) {
-    const auto end = std::min(path.find('/', 1), path.size());
-    const auto part = path.substr(0, end);
-    path.remove_prefix(end);
-    if (part == "/..") out.resize(out.empty() ? 0 : out.rfind('/'));
-    if (part != "/." && part != "/..")
-      out += part;
-    else if (path.empty())
-      out += '/';
-  }
-  return out;
-}
-
-}  // namespace
-
-Result<Url> resolve(const Url& base, std::string_view reference) {
-  reference = reference.substr(0, reference.find('#'));
-  const auto query = std::min(reference.find('?'), reference.size());
-  if (reference.substr(0, query).find("://") != std::string_view::npos) return parse_url(reference);
-  if (reference.starts_with("//")) return parse_url(fmt::format("{}:{}", base.scheme, reference));
-  Url out = base;
-  const std::string_view path = std::string_view(base.target).substr(0, base.target.find('?'));
-  if (reference.empty()) return out;
-  if (query == 0)
-    out.target = fmt::format("{}{}", path, reference);
-  else if (reference.front() == '/')
-    out.target = fmt::format("{}{}", without_dots(reference.substr(0, query)), reference.substr(query));
-  else
-    out.target = fmt::format("{}{}", without_dots(fmt::format("{}{}", path.substr(0, path.rfind('/') + 1), reference.substr(0, query))), reference.substr(query));
   return out;
 }
 

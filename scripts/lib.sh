@@ -6,13 +6,13 @@ KRAKEN_ROOT=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 # Everything comes from Debian 12. What each is for: docs/design/architecture.md, "Dependencies".
 KRAKEN_PACKAGES=(
   clang-19 lld-19 llvm-19 libclang-rt-19-dev cmake ninja-build ccache pkg-config git python3 python3-pip ca-certificates
-  libboost1.81-dev librocksdb-dev libsnappy-dev libbz2-dev liblz4-dev libzstd-dev zlib1g-dev libisal-dev libssl-dev
+  libboost1.81-dev libboost-url1.81-dev librocksdb-dev libsnappy-dev libbz2-dev liblz4-dev libzstd-dev zlib1g-dev libisal-dev libssl-dev
   nlohmann-json3-dev libxxhash-dev libmurmurhash-dev protobuf-compiler libprotobuf-dev libyaml-cpp-dev libpugixml-dev
   libspdlog-dev libfmt-dev libcli11-dev prometheus-cpp-dev libcivetweb-dev libre2-dev libpsl-dev libjemalloc-dev libgtest-dev libgmock-dev
   libmariadb-dev libsqlite3-dev
   curl skopeo zstd iproute2 redis-tools mariadb-server-core mariadb-client-core
 )
-KRAKEN_TEST_PACKAGES=(python3-pytest python3-pytest-timeout python3-pytest-xdist python3-markdown-it)
+KRAKEN_TEST_PACKAGES=(python3-pytest python3-pytest-timeout python3-pytest-xdist python3-markdown-it tinyproxy-bin libnss-wrapper)
 # For scripts/test --full: linters, and the tools that build and test packages.
 KRAKEN_CHECK_PACKAGES=(clang-format-19 clang-tidy-19 debhelper patchelf lintian systemd systemd-container dbus)
 

@@ -32,7 +32,7 @@ int check(const Words& words) {
   net::FilePool files(1, 64);
   bool all_good = loaded->doubts.empty();
   {
-    http::Client client(files);
+    http::Client client(files, http::outbound());
     const backend::Backends backends = backend::Backends::make(loaded->config, client, files);
     if (backends.empty())
       return report(Error{Code::kNotFound, words.file + " configures no usable backend"}), kExitNotFound;

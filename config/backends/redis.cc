@@ -6,15 +6,27 @@
 
 namespace kraken::config {
 
+std::vector<std::string> addresses_of(const RedisBackend& redis) {
+  if (!redis.redis_cluster.addrs.empty()) return redis.redis_cluster.addrs;
+  if (!redis.redis_sentinel.addrs.empty()) return redis.redis_sentinel.addrs;
+  return {redis.redis.addr};
+}
+
 BackendCheck check(RedisBackend& redis, const std::string& type) {
   constexpr std::uint64_t kRedisPartMax = 512 << 20;
   const bool is_cluster = !redis.redis_cluster.addrs.empty();
-  BackendCheck out{.name = fmt::format("redis:{}/{}", is_cluster ? redis.redis_cluster.addrs.front() : redis.redis.addr,
-                                       redis.root_directory),
-                   .wrong = {}};
-  if (is_cluster != redis.redis.addr.empty())
-    out.wrong.push_back(fmt::format(
-        "of type {} requires exactly one of `redis: {{addr: host:port}}` and `redis_cluster: {{addrs: [..]}}`", type));
+  const bool is_sentinel = !redis.redis_sentinel.addrs.empty();
+  std::string server = is_sentinel ? redis.redis_sentinel.master_name : addresses_of(redis).front();
+  if (redis.db != 0) server += fmt::format(":{}", redis.db);
+  BackendCheck out{.name = fmt::format("redis:{}/{}", server, redis.root_directory), .wrong = {}};
+  if (int{is_cluster} + int{is_sentinel} + int{!redis.redis.addr.empty()} != 1)
+    out.wrong.push_back(
+        fmt::format("of type {} requires exactly one of `redis: {{addr: host:port}}`, `redis_cluster: {{addrs: [..]}}` "
+                    "and `redis_sentinel: {{addrs: [..]}}`",
+                    type));
+  if (is_sentinel && redis.redis_sentinel.master_name.empty())
+    out.wrong.emplace_back("requires redis_sentinel.master_name");
+  if (is_cluster && redis.db != 0) out.wrong.emplace_back("sets `db`, but Redis Cluster has only database 0");
   const bool has_password = !redis.password.text.empty();
   if (!redis.username.empty() && !has_password && redis.password_file.empty())
     out.wrong.push_back(fmt::format("of type {} has a username but no password", type));

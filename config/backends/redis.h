@@ -4,7 +4,7 @@
 
 namespace kraken::config {
 
-/// redis_blob and redis_tag: one server, or a cluster.
+/// redis_blob and redis_tag: one server, a cluster, or a primary that Sentinel names.
 struct RedisBackend {
   struct Server {
     std::string addr;  // host:port
@@ -15,6 +15,13 @@ struct RedisBackend {
     std::uint32_t max_redirects = 3;
     friend bool operator==(const Cluster&, const Cluster&) = default;
   };
+  struct Sentinel {
+    std::vector<std::string> addrs;
+    std::string master_name;
+    std::string username;  // of the sentinels themselves
+    Secret password;
+    friend bool operator==(const Sentinel&, const Sentinel&) = default;
+  };
   Server redis;
   Cluster redis_cluster;
   std::string username;
@@ -24,6 +31,12 @@ struct RedisBackend {
   std::uint64_t part_size = 32 << 20;
   std::string root_directory;
   std::string name_path;  // `identity` costs least: with docker's folders, each deleted tag is a walk through all keys
+  Sentinel redis_sentinel = {};
+  std::uint32_t db = 0;
+  bool tls = false;             // implied by the entry's `tls`
+  std::string tls_name = {};    // that certificates must have; empty: the host that is dialled
+  bool assume_durable = false;  // with `durable: true`: never send INFO or CONFIG
+  std::uint32_t replicas = 1;   // with assume_durable: how many must acknowledge a write
   friend bool operator==(const RedisBackend&, const RedisBackend&) = default;
 };
 
@@ -38,8 +51,19 @@ void fields(Is<RedisBackend> auto& redis, const auto& each) {
   each("part_size", redis.part_size);
   each("root_directory", redis.root_directory);
   each("name_path", redis.name_path);
+  each("redis_sentinel.addrs", redis.redis_sentinel.addrs);
+  each("redis_sentinel.master_name", redis.redis_sentinel.master_name);
+  each("redis_sentinel.username", redis.redis_sentinel.username);
+  each("redis_sentinel.password", redis.redis_sentinel.password);
+  each("db", redis.db);
+  each("tls", redis.tls);
+  each("tls_name", redis.tls_name);
+  each("assume_durable", redis.assume_durable);
+  each("replicas", redis.replicas);
 }
 
+/// Those of the server, the cluster and the sentinels.
+std::vector<std::string> addresses_of(const RedisBackend& redis);
 BackendCheck check(RedisBackend& redis, const std::string& type);
 
 }  // namespace kraken::config

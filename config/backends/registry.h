@@ -6,7 +6,7 @@ namespace kraken::config {
 
 /// `registry_blob` and `registry_tag`: another registry, from which is read.
 struct RegistryBackend {
-  std::string address;  // host, host:port, or with its scheme
+  std::string address;  // [scheme://]host[:port][/repository prefix]
   Duration timeout{};   // without an answer; 0: 30 s
   std::string strip_prefix;
   std::vector<std::string> aliases;  // other hosts by which `?ns=` selects it
@@ -19,6 +19,10 @@ struct RegistryBackend {
   std::string certificate;     // ours, a file, as the two below
   std::string key;
   std::string passphrase;
+  std::string password_file = {};
+  Secret identity_token = {};
+  std::string credential_helper = {};
+  std::vector<std::string> realms = {};  // token servers in other domains that may get the credentials
   friend bool operator==(const RegistryBackend&, const RegistryBackend&) = default;
 };
 
@@ -29,6 +33,10 @@ void fields(Is<RegistryBackend> auto& registry, const auto& each) {
   each("aliases", registry.aliases);
   each("security.basic.username", registry.username);
   each("security.basic.password", registry.password);
+  each("security.basic.password_file", registry.password_file);
+  each("security.basic.identitytoken", registry.identity_token);
+  each("security.credsStore", registry.credential_helper);
+  each("security.realms", registry.realms);
   each("security.tls.ca", registry.ca);
   each("security.tls.cas", registry.cas);
   each("security.tls.name", registry.tls_name);
@@ -38,6 +46,8 @@ void fields(Is<RegistryBackend> auto& registry, const auto& each) {
   each("security.tls.client.passphrase.path", registry.passphrase);
 }
 
+/// The errors in `security`, which remotes have too.
+std::vector<std::string> check_security(const RegistryBackend& registry);
 BackendCheck check(RegistryBackend& registry, const std::string& type);
 
 }  // namespace kraken::config

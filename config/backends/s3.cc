@@ -10,11 +10,19 @@ BackendCheck check(S3Backend& s3, const std::string&) {
   BackendCheck out{.name = fmt::format("s3:{}/{}/{}", s3.endpoint.empty() ? "aws" : s3.endpoint, s3.bucket, root),
                    .wrong = {}};
   if (s3.bucket.empty()) out.wrong.emplace_back("of type s3 requires `bucket`");
-  out.choice("s3", "credentials", s3.credentials, {"static", "environment", "container", "web_identity", "instance"});
+  out.choice("s3", "credentials", s3.credentials,
+             {"static", "environment", "profile", "container", "web_identity", "instance"});
   const bool has_keys = !s3.aws_access_key_id.empty() || !s3.aws_secret_access_key.text.empty();
   if (has_keys && !s3.credentials.empty() && s3.credentials != "static")
     out.wrong.push_back(
         fmt::format("of type s3 sets both access keys and `credentials: {}`; remove one", s3.credentials));
+  out.choice("s3", "sse", s3.sse, {"AES256", "aws:kms", "aws:kms:dsse"});
+  if (!s3.sse_kms_key_id.empty() && s3.sse.empty()) s3.sse = "aws:kms";
+  if (!s3.sse_kms_key_id.empty() && s3.sse == "AES256")
+    out.wrong.emplace_back("sets sse_kms_key_id, which requires `sse: aws:kms`");
+  if (s3.storage_class == "GLACIER" || s3.storage_class == "DEEP_ARCHIVE")
+    out.wrong.push_back(
+        fmt::format("has the storage_class {}, whose objects cannot be read; use GLACIER_IR", s3.storage_class));
   // 0 is the default, as in stock.
   if (s3.upload_part_size == 0) s3.upload_part_size = S3Backend().upload_part_size;
   if (s3.upload_concurrency == 0) s3.upload_concurrency = S3Backend().upload_concurrency;

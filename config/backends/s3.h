@@ -15,10 +15,13 @@ struct S3Backend {
   std::uint64_t upload_part_size = 64 << 20;
   std::uint32_t upload_concurrency = 10;
   std::string name_path = {};
-  std::string credentials = {};        // "" and "static": the keys below; or who gives others (s3_login.h)
+  std::string credentials = {};        // their source (s3_login.h); "": the first that is set
   std::string aws_access_key_id = {};  // "": all three come from the environment
   Secret aws_secret_access_key = {};
   Secret aws_session_token = {};
+  std::string sse = {};
+  std::string sse_kms_key_id = {};
+  std::string storage_class = {};  // of blobs
   friend bool operator==(const S3Backend&, const S3Backend&) = default;
 };
 
@@ -37,6 +40,9 @@ void fields(Is<S3Backend> auto& s3, const auto& each) {
   each("aws_access_key_id", s3.aws_access_key_id);
   each("aws_secret_access_key", s3.aws_secret_access_key);
   each("aws_session_token", s3.aws_session_token);
+  each("sse", s3.sse);
+  each("sse_kms_key_id", s3.sse_kms_key_id);
+  each("storage_class", s3.storage_class);
 }
 
 BackendCheck check(S3Backend& s3, const std::string& type);

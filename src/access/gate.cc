@@ -56,6 +56,7 @@ Caller read_caller(const RequestHead& head) {
 }
 
 void restrict_to(RequestHead& head, std::shared_ptr<const Rules> rules, Caller caller) {
+  head.subject = caller.subject;
   head.permits = [rules = std::move(rules), caller = std::move(caller)](Verb verb, std::string_view repository) {
     const auto& token = caller.token;
     const bool is_in_scope = !token || (verb == Verb::kList && token->lists_catalog) || token->covers(verb, repository);

@@ -87,7 +87,7 @@ struct Issuers::Issuer {
 };
 
 Issuers::Issuers(net::FilePool& pool, std::vector<net::PemFile> authorities)
-    : pool_(pool), authorities_(std::move(authorities)), client_(pool), known_(kKnownMax) {}
+    : pool_(pool), authorities_(std::move(authorities)), client_(pool, http::outbound()), known_(kKnownMax) {}
 
 Issuers::~Issuers() = default;
 

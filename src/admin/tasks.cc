@@ -70,7 +70,7 @@ json json_of(const Shown& shown, const TaskDeps& deps) {
   if (!row.tag.str().empty()) out["tag"] = row.tag.str();
   const Digest& digest = row.digest == Digest() ? row.manifest : row.digest;
   if (digest != Digest()) out["digest"] = digest.str();
-  if (!row.target.empty()) out["target"] = row.target;
+  if (!row.target.empty()) out["target"] = row.target_name();
   if (!row.error.empty()) out["error"] = row.error;
   if (deps.backend_of)
     if (std::string name = deps.backend_of(row); !name.empty()) out["backend"] = std::move(name);

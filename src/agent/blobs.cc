@@ -249,7 +249,7 @@ net::Task<registry::PutOutcome> Blobs::put(registry::ManifestPut) {
   co_return fail(Code::kUnsupported, "agents only serve pulls; push to a cluster node");
 }
 
-net::Task<registry::RemoveOutcome> Blobs::remove(Repository, registry::Reference, registry::Precondition) {
+net::Task<registry::RemoveOutcome> Blobs::remove(Repository, registry::Reference, registry::Precondition, RequestInfo) {
   co_return fail(Code::kUnsupported, "agents only serve pulls; send the delete to a cluster node");
 }
 

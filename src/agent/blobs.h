@@ -57,7 +57,7 @@ class Blobs final : public registry::BlobReader, public registry::Manifests, pub
   net::Task<registry::ManifestContent> get_stale(Repository repository, TagName tag) override;
   net::Task<registry::PutOutcome> put(registry::ManifestPut put) override;
   net::Task<registry::RemoveOutcome> remove(Repository repository, registry::Reference reference,
-                                            registry::Precondition precondition) override;
+                                            registry::Precondition precondition, RequestInfo request) override;
   // registry::Tags
   net::Task<registry::Page> list(Repository repository, std::string after, std::size_t count) override;
   net::Task<registry::Page> catalog(std::string after, std::size_t count) override;

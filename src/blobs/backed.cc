@@ -9,8 +9,8 @@
 #include "src/blobs/proof.h"
 #include "src/blobs/refresh.h"
 #include "src/blobs/resumed.h"
+#include "src/blobs/stall_watch.h"
 #include "src/metadata/lost.h"
-#include "src/net/deadline.h"
 #include "storage/backend/backends.h"
 
 namespace kraken::blobs {
@@ -20,7 +20,6 @@ namespace {
 constexpr Duration kKeepFailure = std::chrono::seconds(6);
 constexpr Duration kKeepNotFound = std::chrono::seconds(15);
 constexpr Duration kKeepUnrestorable = std::chrono::minutes(10);
-constexpr Duration kProofTimeout = std::chrono::milliseconds(2800);
 constexpr std::size_t kLossesMax = 100;
 constexpr std::size_t kLocationsMax = 16;
 
@@ -223,12 +222,14 @@ net::Task<void> BackendCache::fetch(Location from, Digest digest, std::shared_pt
   const backend::Place* const place = from.place;
   KR_CO_TRY(const bool is_purged, co_await is_being_purged(*place, metadata_, digest));
   if (is_purged) co_return fail(Code::kNotFound, "blob {} not found", digest.str());
+  std::optional<StallWatch> watch(std::in_place, scope(), *place, run);
   // An upstream is asked in the repository's name, so there the download is the proof.
   if (const auto repository = Repository::parse(from.name); repository && place->is_written && metadata_.members_only())
-    KR_CO_CHECK(co_await net::with_deadline(kProofTimeout, prove(*place, metadata_, *repository, digest)));
+    KR_CO_CHECK(co_await prove(*place, metadata_, *repository, digest));
 
   const std::string key = place->layout.blob(from.name, digest);
   KR_CO_TRY(auto download, co_await place->backend->open(key, 0));
+  watch.reset();
   KR_CO_TRY(UploadHints hints, co_await hints_for(from.name, digest));
   hints.bytes = download->bytes;
   KR_CO_TRY(const UploadId id, co_await uploads_.start_upload(hints));

@@ -2,6 +2,7 @@
 
 #include "src/base/log.h"
 #include "src/blobs/proof.h"
+#include "src/blobs/stall_watch.h"
 #include "src/metadata/aliases.h"
 #include "src/metadata/client_ask.h"
 #include "src/net/deadline.h"
@@ -20,6 +21,9 @@ constexpr Duration kLookupTimeout = 2800ms;
 constexpr Duration kReadPatience = 300ms;  // agents wait less than a second for a tag
 /// Shorter than a tombstone outlives the backend's delete, so that a slow import cannot bring a tag back.
 constexpr Duration kImportTimeout = 20s;
+/// How long a lookup in a writable backend may run, and its result be used. Both count against the tombstone too.
+constexpr Duration kLateLookup = 15s;
+constexpr Duration kUpstreamLookupMax = 10min;  // its `timeout` normally ends it sooner
 constexpr Duration kScanTimeout = 1h;
 constexpr std::size_t kScanPage = 1000;
 constexpr std::size_t kImportsAtOnce = 8;
@@ -76,10 +80,32 @@ net::Task<TagFound> BackendImporter::tag(Repository repository, TagName tag, Tag
   co_return as_outage(committed.error());
 }
 
+net::Task<Digest> BackendImporter::look_up(const backend::Place& place, QualifiedTag name) {
+  if (const auto last = lookups_.find(name.str(), system_clock().wall()); last && last->is_late) co_return last->digest;
+  Runs::Work work = [this, &place, name](std::shared_ptr<Run> run) { return look_up_now(place, name, std::move(run)); };
+  const auto ended = co_await runs_.join(scope_, "lookup of " + name.str(), std::move(work), kLookupTimeout);
+  if (!ended && ended.error().code != Code::kPending) co_return std::unexpected(ended.error());
+  const auto last = lookups_.find(name.str(), system_clock().wall());
+  if (!ended || !last) co_return fail(Code::kDeadlineExceeded, "the lookup of {} timed out", name.str());
+  co_return last->digest;
+}
+
+net::Task<> BackendImporter::look_up_now(const backend::Place& place, QualifiedTag name, std::shared_ptr<Run> run) {
+  const StallWatch watch(scope_, place, std::move(run));
+  const MonotonicTime began = system_clock().monotonic();
+  auto digest = co_await net::with_deadline(place.is_written ? kLateLookup : kUpstreamLookupMax,
+                                            place.tag(name.repository, name.tag));
+  if (!digest && digest.error().code != Code::kNotFound) co_return std::unexpected(digest.error());
+  const WallTime now = system_clock().wall();
+  const Duration ttl = place.is_written ? kLateLookup : digest ? kFoundTtl : kMissingTtl;
+  lookups_.add(name.str(), {std::move(digest), system_clock().monotonic() - began >= kLookupTimeout}, now + ttl, now);
+  co_return Result<>();
+}
+
 net::Task<std::optional<Digest>> BackendImporter::resolve(const backend::Place& place, QualifiedTag name,
                                                           std::optional<Digest> current) {
   const WallTime now = system_clock().wall();
-  const auto answer = co_await net::with_deadline(kLookupTimeout, place.tag(name.repository, name.tag));
+  const auto answer = co_await look_up(place, name);
   if (!answer && answer.error().code == Code::kCancelled) co_return std::unexpected(answer.error());
   const bool is_absent = !answer && answer.error().code == Code::kNotFound;
   const auto protection = metadata_.protection(name.repository, name.tag);

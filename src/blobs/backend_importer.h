@@ -43,6 +43,13 @@ class BackendImporter final : public metadata::Importer {
   net::Task<> visit_tag(Repository repository, std::string name);
   net::Task<> visit_manifest(Repository repository, std::string hex);
 
+  struct Lookup {
+    Result<Digest> digest;
+    bool is_late = false;  // its first caller had given up, so it also answers later ones
+  };
+  /// The backend's value. Concurrent callers share one request, which continues after they time out.
+  net::Task<Digest> look_up(const backend::Place& place, QualifiedTag name);
+  net::Task<> look_up_now(const backend::Place& place, QualifiedTag name, std::shared_ptr<Run> run);
   /// What the tag should be now. `current` is what the catalog has.
   net::Task<std::optional<Digest>> resolve(const backend::Place& place, QualifiedTag name,
                                            std::optional<Digest> current);
@@ -62,6 +69,7 @@ class BackendImporter final : public metadata::Importer {
   Service& blobs_;
   const metadata::ManifestReader read_;
   Remembered<std::optional<Digest>> resolved_{10'000};  // by repository:tag
+  Remembered<Lookup> lookups_{10'000};                  // the same
   Remembered<bool> scanned_{10'000};                    // by backend and prefix
   Runs runs_;
   net::Scope scope_;  // last

@@ -133,6 +133,7 @@ net::Task<std::unique_ptr<Source>> BackendCache::open_coming_here(std::string na
       KR_CO_CHECK(run->result);
       co_return co_await reader_.open(digest, offset, length, std::move(in));
     }
+    KR_CO_CHECK(run->check_progress(refresh));
     const Duration left = deadline - system_clock().monotonic();
     if (left <= Duration::zero()) co_return fail(Code::kPending, "{} is still in progress", refresh);
     const auto waited = co_await run->changed.wait(seen, left);

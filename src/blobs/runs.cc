@@ -21,6 +21,7 @@ net::Task<void> Runs::join(net::Scope& scope, std::string name, Work work, Durat
   for (;;) {
     const std::uint64_t seen = joined->changed.version();
     if (joined->ended) co_return joined->result;
+    KR_CO_CHECK(joined->check_progress(name));
     const Duration left = deadline - system_clock().monotonic();
     if (left <= Duration::zero()) co_return fail(Code::kPending, "{} is still in progress", name);
     const auto waited = co_await joined->changed.wait(seen, left);

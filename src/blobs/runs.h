@@ -17,11 +17,17 @@ namespace kraken::blobs {
 struct Session;
 
 struct Run {
-  net::Event changed;  // one of the two flags
+  net::Event changed;  // one of the flags
   std::atomic<bool> ended{false};
   Result<> result;  // read once ended
   std::atomic<bool> fills{false};
-  std::shared_ptr<Session> upload;  // read once it fills one
+  std::shared_ptr<Session> upload;   // read once it fills one
+  std::atomic<bool> stalled{false};  // see stall_watch.h
+
+  Result<> check_progress(std::string_view name) const {
+    if (stalled) return fail(Code::kDeadlineExceeded, "{}: the backend request timed out", name);
+    return {};
+  }
 };
 
 class Runs {

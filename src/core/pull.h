@@ -7,6 +7,7 @@
 
 #include "src/core/digest.h"
 #include "src/core/names.h"
+#include "src/core/request_info.h"
 
 namespace kraken {
 
@@ -16,6 +17,7 @@ struct Pull {
   Digest digest;
   std::string media_type;
   std::uint64_t size = 0;
+  RequestInfo request = {};
 };
 
 }  // namespace kraken

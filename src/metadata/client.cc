@@ -157,12 +157,12 @@ Provenance Client::replicated_change(std::uint64_t time_ms) const {
 }
 
 template <class Delete>
-state::Command Client::deletion(Delete command, std::string reference) const {
+state::Command Client::deletion(Delete command, std::string reference, RequestInfo request) const {
   if (!options_.remotes || !keeps_versions()) return command;
   constexpr bool kIsTag = std::same_as<Delete, state::DeleteTag>;
   // With a manifest go its tags, whose names only the entry knows: whoever runs a task sees whether it is the remote's.
   const bool is_for_all = !kIsTag || names_subject(reference);
-  Change change{.repository = command.repository, .reference = std::move(reference), .has_subject = is_for_all, .is_delete = true};
+  Change change{.repository = command.repository, .reference = std::move(reference), .has_subject = is_for_all, .is_delete = true, .request = std::move(request)};
   state::ToldDelete told{.here = here(), .remotes = remotes_of(change)};
   if constexpr (kIsTag) {
     return state::DeleteTagTold{std::move(command), std::move(told)};
@@ -171,12 +171,12 @@ state::Command Client::deletion(Delete command, std::string reference) const {
   }
 }
 
-net::Task<TagWritten> Client::delete_tag(Repository repository, TagName tag, Expectation expect, bool tombstone) {
+net::Task<TagWritten> Client::delete_tag(Repository repository, TagName tag, Expectation expect, bool tombstone, RequestInfo request) {
   tombstone = tombstone || backing(repository, tag).hides;
   KR_CO_CHECK(co_await prepare_tag_change(*this, repository, tag));
   KR_CO_CHECK(co_await may_delete(*this, repository, tag));
   const std::string what = fmt::format("delete of tag {}:{}", repository.str(), tag.str());
-  state::Command command = deletion(state::DeleteTag{repository, tag, expect, tombstone, remembers()}, tag.str());
+  state::Command command = deletion(state::DeleteTag{repository, tag, expect, tombstone, remembers()}, tag.str(), std::move(request));
   KR_CO_TRY(auto outcome, co_await propose(std::move(command)));
   TagWritten written;
   if (outcome.refusal == state::Refusal::kRevision) {
@@ -279,7 +279,7 @@ net::Task<> Client::note_elsewhere(Repository repository, TagName tag, std::opti
   co_return std::unexpected(state::error_of(outcome, "caching of a backend's tag"));
 }
 
-net::Task<std::uint32_t> Client::delete_manifest(Repository repository, Digest manifest, bool tombstone) {
+net::Task<std::uint32_t> Client::delete_manifest(Repository repository, Digest manifest, bool tombstone, RequestInfo request) {
   tombstone = tombstone || backing(repository, std::nullopt).hides;
   const std::string what = fmt::format("delete of manifest {}@{}", repository.str(), manifest.str());
   KR_CO_CHECK(co_await prepare_manifest_delete(*this, repository, manifest));
@@ -290,7 +290,7 @@ net::Task<std::uint32_t> Client::delete_manifest(Repository repository, Digest m
     if (!seen.indexed) KR_CO_CHECK(co_await index_referrers(repository));
   }
   KR_CO_TRY(auto tags, co_await tags_that_may_go(*this, repository, manifest));
-  state::Command command = deletion(state::DeleteManifest{repository, manifest, false, tombstone, {.tags = std::move(tags), .remember = remembers()}, local_change()}, manifest.str());
+  state::Command command = deletion(state::DeleteManifest{repository, manifest, false, tombstone, {.tags = std::move(tags), .remember = remembers()}, local_change()}, manifest.str(), std::move(request));
   KR_CO_TRY(auto outcome, co_await propose(std::move(command)));
   if (outcome.refusal == state::Refusal::kReferenced)
     co_return fail(Code::kConflict, "index {} of this repository references the manifest; delete the index first", outcome.detail);

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "src/core/digest_name.h"
+#include "src/core/request_info.h"
 #include "src/metadata/port.h"
 #include "src/metadata/state/commands.h"
 #include "src/metadata/state/outcome.h"
@@ -41,6 +42,7 @@ struct Change {
   bool has_subject = false;  // a signature or the like: it goes where its subject went
   bool is_delete = false;
   std::string from = {};     // the id of the cluster that told us: it is not told again
+  RequestInfo request = {};
 };
 
 /// Manifests that an index names, and of which the cluster has no more than that. The index goes to this repository, under these references.
@@ -169,7 +171,7 @@ class Client {
   /// What some replica has, with or without a quorum.
   net::Task<StaleTag> get_tag_stale(Repository repository, TagName tag);
   /// `tombstone`: a backend matches, so leave a tombstone and a task that deletes there. kNotFound. kDenied: it is protected.
-  net::Task<TagWritten> delete_tag(Repository repository, TagName tag, Expectation expect = {}, bool tombstone = false);
+  net::Task<TagWritten> delete_tag(Repository repository, TagName tag, Expectation expect = {}, bool tombstone = false, RequestInfo request = {});
   /// The backend has the tag no more. Where the tombstone is not of this revision it stays.
   net::Task<> clear_tombstone(Repository repository, TagName tag, std::uint64_t revision);
   /// The first of those after `after`, up to `until`, that are deleted while a backend may have them.
@@ -220,7 +222,7 @@ class Client {
   /// Gives rows to those that were pushed before version 2, a thousand manifests at a time.
   net::Task<> index_referrers(Repository repository);
   /// Removes the manifest and the tags that name it; how many tags. kNotFound. kDenied: one of them is protected.
-  net::Task<std::uint32_t> delete_manifest(Repository repository, Digest manifest, bool tombstone = false);
+  net::Task<std::uint32_t> delete_manifest(Repository repository, Digest manifest, bool tombstone = false, RequestInfo request = {});
   /// Unless a tag names it, an index lists it, or its subject is there. Whether it went. Since version 2 of the cluster.
   net::Task<bool> delete_unneeded(Repository repository, Digest manifest);
 
@@ -318,7 +320,7 @@ class Client {
   net::Task<state::Outcome> submit(std::optional<ShardId> shard, const state::Command& command);
   /// The command, as one that other clusters hear of where there are any.
   template <class Delete>
-  state::Command deletion(Delete command, std::string reference) const;
+  state::Command deletion(Delete command, std::string reference, RequestInfo request = {}) const;
   friend class Available;  // src/metadata/available.h
   net::Task<BlobRow> propose_blob(state::Command command, std::string what);
   net::Task<BlobRow> renew(std::optional<Repository> in, Digest digest);

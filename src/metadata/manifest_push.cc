@@ -36,7 +36,7 @@ state::TagTasks tasks_of(const Client& client, const ManifestPush& push) {
   if (push.provenance && push.provenance->is_imported()) return {};
   state::TagTasks tasks = client.tasks_of(push.repository, push.tags);
   const auto add = [&](std::string reference, bool has_subject) {
-    for (std::string& remote : client.remotes_of({.repository = push.repository, .reference = std::move(reference), .has_subject = has_subject, .from = push.from}))
+    for (std::string& remote : client.remotes_of({.repository = push.repository, .reference = std::move(reference), .has_subject = has_subject, .from = push.from, .request = push.request}))
       if (std::ranges::find(tasks.replicate_to, remote) == tasks.replicate_to.end()) tasks.replicate_to.push_back(std::move(remote));
   };
   // Nodes of version 1 have no task for a manifest without tags.

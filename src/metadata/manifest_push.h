@@ -42,6 +42,7 @@ struct ManifestPush {
   std::string from = {};      // the id of the cluster that replicates it here; "": a client's push
   bool keep = false;          // for who may add tags and not move them: kDenied where one of `tags` names another manifest
   std::optional<Provenance> provenance = std::nullopt;  // none: a client's push, now
+  RequestInfo request = {};
 };
 
 struct [[nodiscard]] ManifestPushed {

@@ -114,12 +114,17 @@ Task<Socket> dial(std::string host, std::uint16_t port, Duration timeout) {
 
 Task<Socket> dial(Resolver& names, std::string host, std::uint16_t port, Duration timeout) {
   const auto deadline = now() + timeout;
-  const auto what = fmt::format("dial {}:{}", host, port);
   auto addresses = co_await names.addresses(host, timeout);
-  if (!addresses) co_return std::unexpected(std::move(addresses).error().within(what));
+  if (!addresses) co_return std::unexpected(std::move(addresses).error().within(fmt::format("dial {}:{}", host, port)));
+  co_return co_await dial(std::move(host), *std::move(addresses), port, deadline - now());
+}
+
+Task<Socket> dial(std::string host, Resolver::Addresses addresses, std::uint16_t port, Duration timeout) {
+  const auto deadline = now() + timeout;
+  const auto what = fmt::format("dial {}:{}", host, port);
   auto executor = co_await asio::this_coro::executor;
   const auto race = std::make_shared<Race>(executor);
-  const auto ended = co_await run(race, in_turn(*addresses), port, deadline);
+  const auto ended = co_await run(race, in_turn(addresses), port, deadline);
   race->close_others();
   if (!ended) co_return std::unexpected(Error(ended.error()).within(what));
   if (race->won == nullptr) {

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "src/net/task.h"
 
@@ -17,6 +18,8 @@ class Resolver;
 /// are so many that the last would come too late, or at once when one fails. The first that connects wins, the others are closed.
 Task<Socket> dial(std::string host, std::uint16_t port, Duration timeout);
 Task<Socket> dial(Resolver& names, std::string host, std::uint16_t port, Duration timeout);
+/// The same, to these addresses of `host` only.
+Task<Socket> dial(std::string host, std::vector<boost::asio::ip::address> addresses, std::uint16_t port, Duration timeout);
 
 /// What was written and is not acknowledged for so long ends the connection. Without it TCP repeats itself at ever longer
 /// intervals, so that after a partition of a minute a connection may rest for another one.

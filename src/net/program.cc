@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <signal.h>
 #include <spawn.h>
+#include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -46,17 +47,23 @@ class Child {
   pid_t pid_;
 };
 
-/// Both of its streams go to `output`. Its signals are as a shell would leave them, whatever this process does with its
+/// `input` may be -1. Its signals are as a shell would leave them, whatever this process does with its
 /// own.
-Result<pid_t> spawn(const std::vector<std::string>& words, int output) {
+Result<pid_t> spawn(const std::vector<std::string>& words, int input, int output) {
   std::vector<char*> arguments;
   for (const auto& word : words) arguments.push_back(const_cast<char*>(word.c_str()));
   arguments.push_back(nullptr);
   posix_spawn_file_actions_t files;
   posix_spawn_file_actions_init(&files);
-  posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
   posix_spawn_file_actions_adddup2(&files, output, STDOUT_FILENO);
-  posix_spawn_file_actions_adddup2(&files, output, STDERR_FILENO);
+  if (input < 0) {
+    posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
+    posix_spawn_file_actions_adddup2(&files, output, STDERR_FILENO);
+  } else {
+    posix_spawn_file_actions_adddup2(&files, input, STDIN_FILENO);
+    posix_spawn_file_actions_addopen(&files, STDERR_FILENO, "/dev/null", O_WRONLY, 0);
+  }
+  posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1);
   posix_spawnattr_t attributes;
   posix_spawnattr_init(&attributes);
   sigset_t none;
@@ -77,12 +84,14 @@ Result<pid_t> spawn(const std::vector<std::string>& words, int output) {
 
 }  // namespace
 
-Task<ProgramEnded> run_program(std::vector<std::string> words) {
+Task<ProgramEnded> run_program(std::vector<std::string> words, std::optional<std::string> input) {
+  const UniqueFd input_file(input ? ::memfd_create("kraken-input", MFD_CLOEXEC) : -1);
+  if (input) KR_CO_CHECK(file::write_at(input_file.get(), *input, 0));
   std::array<int, 2> ends{};
   if (::pipe2(ends.data(), O_CLOEXEC) != 0) co_return fail_errno(errno, "pipe");
   asio::posix::stream_descriptor reading(co_await asio::this_coro::executor, ends[0]);
   UniqueFd writing(ends[1]);
-  KR_CO_TRY(const pid_t pid, spawn(words, writing.get()));
+  KR_CO_TRY(const pid_t pid, spawn(words, input_file.get(), writing.get()));
   Child child(pid);
   writing.reset();
 

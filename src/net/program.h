@@ -1,6 +1,7 @@
 #pragma once
 // A program of this host, run and waited for without holding up a loop. Threads: any loop.
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -14,7 +15,7 @@ struct ProgramEnded {
 };
 
 /// words[0] is looked for in PATH; no shell sees any of them. kNotFound: there is no such program. Whoever cancels the
-/// task kills it.
-Task<ProgramEnded> run_program(std::vector<std::string> words);
+/// task kills it. With `input` the program is a filter: it reads that text, and its standard error is discarded.
+Task<ProgramEnded> run_program(std::vector<std::string> words, std::optional<std::string> input = std::nullopt);
 
 }  // namespace kraken::net

@@ -218,7 +218,7 @@ Result<void> Node::Impl::open_groups() {
   http::ClientLimits within;
   within.certificates = certificates_;
   client_ = std::make_unique<http::Client>(*pool_, std::move(within));
-  outside_ = std::make_unique<http::Client>(*pool_);
+  outside_ = std::make_unique<http::Client>(*pool_, http::outbound());
   if (auto backends = backend::Backends::make(config_, *outside_, *pool_); !backends.empty()) {
     backends_ = std::make_unique<const backend::Backends>(std::move(backends));
     for (const auto& place : backends_->places())
@@ -236,7 +236,7 @@ Result<void> Node::Impl::open_groups() {
   if (!remotes_->empty() || !endpoints_->empty()) {
     reads.remotes = [this](const metadata::Change& change) {
       std::vector<std::string> told = remotes_->of(change);
-      if (metadata_->keeps_versions()) std::ranges::move(endpoints_->of(change), std::back_inserter(told));
+      if (metadata_->keeps_versions()) std::ranges::move(endpoints_->of(change, metadata_->records_origins()), std::back_inserter(told));
       return told;
     };
   }

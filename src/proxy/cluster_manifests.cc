@@ -167,6 +167,7 @@ net::Task<registry::PutOutcome> ClusterManifests::put(registry::ManifestPut put)
   push.tags = std::move(put.tags);
   push.from = std::move(put.from);
   push.keep = put.keep;
+  push.request = std::move(put.request);
   if (!push.from.empty()) push.provenance = metadata_.replicated_change(put.pushed_ms);
 
   const bool tagged = !push.tags.empty();
@@ -219,18 +220,18 @@ net::Task<registry::PutOutcome> ClusterManifests::put_if(metadata::ManifestPush 
 }
 
 net::Task<registry::RemoveOutcome> ClusterManifests::remove(Repository repository, registry::Reference reference,
-                                                            registry::Precondition precondition) {
+                                                            registry::Precondition precondition, RequestInfo request) {
   if (const auto* digest = std::get_if<Digest>(&reference)) {
     if (precondition.any()) KR_CO_CHECK(co_await row_of(metadata_, repository, *digest, false));
     if (!precondition.holds(TagValue{*digest, 0})) co_return registry::RemoveOutcome::lost_to(TagValue{*digest, 0});
-    KR_CO_CHECK(co_await metadata_.delete_manifest(std::move(repository), *digest));
+    KR_CO_CHECK(co_await metadata_.delete_manifest(std::move(repository), *digest, false, request));
     co_return registry::RemoveOutcome{};
   }
   const auto& tag = std::get<TagName>(reference);
   auto removing = registry::write_if<registry::RemoveOutcome>(
       std::move(precondition), [&] { return tag_of(metadata_, repository, tag); },
       [&](const registry::Stands* still) -> net::Task<registry::RemoveOutcome> {
-        auto deleting = metadata_.delete_tag(repository, tag, expect(still));
+        auto deleting = metadata_.delete_tag(repository, tag, expect(still), false, request);
         KR_CO_TRY(const auto written, co_await std::move(deleting));
         co_return registry::RemoveOutcome{!written.done, value_of(written.row)};
       });

@@ -23,7 +23,7 @@ class ClusterManifests final : public registry::Manifests, public registry::Tags
   net::Task<bool> is_absent_locally(Repository repository, registry::Reference reference) override;
   net::Task<registry::PutOutcome> put(registry::ManifestPut put) override;
   net::Task<registry::RemoveOutcome> remove(Repository repository, registry::Reference reference,
-                                            registry::Precondition precondition) override;
+                                            registry::Precondition precondition, RequestInfo request) override;
   net::Task<registry::Page> list(Repository repository, std::string after, std::size_t count) override;
   net::Task<registry::Page> catalog(std::string after, std::size_t count) override;
 

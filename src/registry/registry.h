@@ -25,6 +25,7 @@
 #include "src/core/manifest.h"
 #include "src/core/names.h"
 #include "src/core/pull.h"
+#include "src/core/request_info.h"
 #include "src/core/tag_version.h"
 #include "src/net/task.h"
 
@@ -165,6 +166,7 @@ struct ManifestPut {
   std::string from = {};      // the id of the cluster that replicates it here; "": a client's push
   bool keep = false;          // for who may add tags and not move them: kDenied where one of `tags` names another manifest
   std::uint64_t pushed_ms = 0;  // with `from`: Unix time of the original push; 0: unknown
+  RequestInfo request = {};
 };
 
 struct PutOutcome {
@@ -195,7 +197,7 @@ class Manifests {
   /// After `get` failed: whether the cluster is known to lack it, so that only a backend failed to answer.
   virtual net::Task<bool> is_absent_locally(Repository /*repository*/, Reference /*reference*/) { co_return false; }
   virtual net::Task<PutOutcome> put(ManifestPut put) = 0;
-  virtual net::Task<RemoveOutcome> remove(Repository repository, Reference reference, Precondition precondition) = 0;
+  virtual net::Task<RemoveOutcome> remove(Repository repository, Reference reference, Precondition precondition, RequestInfo request) = 0;
 };
 
 /// Names in byte order. `more`: there are further ones after the last.

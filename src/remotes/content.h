@@ -33,6 +33,7 @@ class Content {
       : metadata_(metadata), blobs_(blobs), files_(files) {}
 
   metadata::Client& metadata() const { return metadata_; }
+  net::FilePool& files() const { return files_; }
   /// None: the repository has no such manifest. What a tag names as a plain blob has a row that is opaque.
   net::Task<std::optional<metadata::ManifestRow>> manifest(Repository repository, Digest digest) const;
   /// The manifest as a value, with the time of its push or delete. None: it is cached from an upstream.

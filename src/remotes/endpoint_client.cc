@@ -1,12 +1,13 @@
 #include "src/remotes/endpoint_client.h"
 
 #include "src/base/log.h"
+#include "src/net/deadline.h"
 #include "src/net/tls.h"
+#include "storage/backend/http_service.h"
+#include "storage/backend/tls_clients.h"
 
 namespace kraken::remotes {
 namespace {
-
-constexpr std::size_t kAnswerMax = 64 << 10;
 
 metrics::Counter* count_of(const Endpoint& endpoint, const char* result) {
   return &metrics::counter("kraken_notifications_total", "Webhook events, by endpoint and result",
@@ -26,13 +27,14 @@ EndpointClient::EndpointClient(const Endpoint& endpoint, http::Client& client, D
 Result<EndpointClient> EndpointClient::make(const Endpoint& endpoint, http::Client& client, Duration retry) {
   EndpointClient made(endpoint, client, retry);
   KR_TRY(made.url_, http::parse_url(endpoint.settings.url));
-  if (made.url_.scheme == "https") {
-    KR_TRY(made.tls_, net::TlsClient::make(net::TlsFiles(), true, ""));
-  }
   return made;
 }
 
 net::Task<void> EndpointClient::send(std::span<const Event> events, const std::string& address) {
+  if (url_.scheme == "https" && tls_ == nullptr) {  // here, so that a missing file is reported and retried
+    KR_CO_TRY(auto clients, backend::tls_clients(endpoint_->settings.tls, {}));
+    tls_ = std::move(clients.own);
+  }
   http::ClientRequest request;
   request.method = http::Method::kPost;
   request.host = url_.host;
@@ -44,7 +46,9 @@ net::Task<void> EndpointClient::send(std::span<const Event> events, const std::s
   request.body = envelope_of(events, address);
   request.timeout = endpoint_->settings.timeout;
   KR_CO_TRY(auto answer, co_await client_->send(std::move(request)));
-  KR_CO_CHECK(co_await answer.read_all(kAnswerMax));
+  // Only the status counts.
+  [[maybe_unused]] const auto read =
+      co_await net::with_deadline(std::chrono::milliseconds(200), backend::discard_body(answer));
   if (answer.status < 200 || answer.status >= 300)
     co_return fail(Code::kDenied, "the server returned HTTP {}", answer.status);
   if (std::exchange(failures_, 0) > 0)

@@ -26,7 +26,12 @@ struct Event {
   Digest digest;
   std::optional<std::string> media_type;  // none: it is not known, nor is the size
   std::uint64_t size = 0;
+  RequestInfo request = {};
 };
+
+/// What follows the endpoint in a task's target (docs/formats/metadata.md).
+std::string encode_request(const RequestInfo& request);
+RequestInfo decode_request(std::string_view target);
 
 /// The body of a request with these. `address`: of this node's registry, as a URL begins.
 std::string envelope_of(std::span<const Event> events, const std::string& address);

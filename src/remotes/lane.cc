@@ -37,7 +37,7 @@ Lane::Lane(Options options, const Remote& remote, const Content& content, http::
            backend::Registry::Options server)
     : options_(options),
       remote_(remote),
-      server_(client, std::move(server)),
+      server_(client, content.files(), std::move(server)),
       bytes_(metrics::counter("kraken_replication_sent_bytes_total", "Blob bytes replicated to a remote",
                               {{"remote", remote.name()}})),
       values_(metrics::counter("kraken_replication_sent_total", "Tags and manifests replicated to a remote",

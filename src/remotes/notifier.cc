@@ -106,7 +106,7 @@ net::Task<void> Notifier::Impl::tell(Lane& lane, ShardId shard) {
     more = page.more && !page.tasks.empty();
     if (more) query.after = page.tasks.back().key;
     for (const Task& task : page.tasks) {
-      if (task.row.target != lane.client.endpoint().target()) continue;
+      if (task.row.target_name() != lane.client.endpoint().target()) continue;
       const Duration age = std::max(page.now - task.row.created, Duration::zero());
       if (age > options.keep) {
         lane.client.dropped();
@@ -139,7 +139,8 @@ net::Task<void> Notifier::Impl::send(Lane& lane, ShardId shard, const Task& task
              .repository = row.repository,
              .tag = row.tag.str().empty() ? std::nullopt : std::optional(row.tag),
              .digest = is_push ? row.manifest : row.digest,
-             .media_type = {}};
+             .media_type = {},
+             .request = decode_request(row.target)};
   if (is_push) {
     KR_CO_TRY(const auto found, co_await metadata.get_manifest(row.repository, told.digest, metadata::Read::kLocal));
     if (found.row) {
@@ -165,7 +166,7 @@ net::Task<void> Notifier::Impl::drop_unknown() {
     for (const ShardId shard : shards) {
       const auto page = co_await metadata.list_tasks(shard, {.runnable = true, .kind = TaskKind::kNotify, .after = {}});
       for (const Task& task : page ? page->tasks : std::vector<Task>()) {
-        const auto names = [&](const Endpoint& endpoint) { return endpoint.target() == task.row.target; };
+        const auto names = [&](const Endpoint& endpoint) { return endpoint.target() == task.row.target_name(); };
         if (std::ranges::any_of(endpoints.all(), names) || page->now - task.row.created < kUnknownKeep) continue;
         const auto finished = co_await finish(shard, task);
         if (!finished) break;  // an hour later

@@ -42,7 +42,8 @@ void PullEvents::add(const Pull& pull) {
                 .tag = pull.tag,
                 .digest = pull.digest,
                 .media_type = pull.media_type,
-                .size = pull.size};
+                .size = pull.size,
+                .request = pull.request};
     const std::scoped_lock lock(lane->mutex);
     if (lane->waiting.size() < options_.waiting_max) {
       lane->waiting.push_back(std::move(event));

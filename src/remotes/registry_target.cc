@@ -15,14 +15,10 @@ constexpr std::size_t kBlobsAtOnce = 4;        // of one image
 constexpr int kDepthMax = 2 * kIndexDepthMax;  // indexes in indexes, and what is attached to what is attached
 constexpr std::size_t kAnswerBytesMax = 64 << 10;
 
-std::string manifest_target(const Repository& repository, const std::string& reference) {
-  return fmt::format("/v2/{}/manifests/{}", repository.str(), reference);
-}
-
 }  // namespace
 
 http::ClientRequest RegistryTarget::write(http::Method method, const Value& value) const {
-  auto request = request_of(method, manifest_target(value.repository, value.reference()));
+  auto request = request_of(method, server_.path(value.repository, "manifests/" + value.reference()));
   if (!is_kraken()) return request;
   request.headers.set(std::string(kClusterHeader), content_.metadata().here().cluster);
   if (value.version) request.headers.set(std::string(kTagVersionHeader), value.version->str());
@@ -50,7 +46,10 @@ net::Task<bool> RegistryTarget::meet() {
     co_return fail(Code::kInvalidArgument, "remote {} is this cluster; a cluster cannot replicate to itself",
                    server_.host());
   has_met_ = true;
-  if (is_one) remote_.learn_cluster(cluster);
+  if (is_one) {
+    remote_.learn_cluster(cluster);
+    uploads_.use_chunks();
+  }
   co_return is_one;
 }
 
@@ -78,9 +77,8 @@ net::Task<std::unique_ptr<backend::Download>> RegistryTarget::open(Repository re
 }
 
 net::Task<std::optional<Digest>> RegistryTarget::look_up(Repository repository, std::string reference) {
-  auto request = request_of(http::Method::kHead, manifest_target(repository, reference));
-  request.headers = {{"Accept", fmt::format("{}, {}, {}, {}", media_type::kOciManifest, media_type::kOciIndex,
-                                            media_type::kDockerManifest, media_type::kDockerList)}};
+  auto request = request_of(http::Method::kHead, server_.path(repository, "manifests/" + reference));
+  request.headers = backend::accepting_manifests();
   const auto found = co_await server_.ask_well(std::move(request), repository.str());
   if (!found && found.error().code == Code::kNotFound) co_return std::nullopt;
   if (!found) co_return std::unexpected(found.error());
@@ -118,7 +116,17 @@ net::Task<void> RegistryTarget::send_all(Value value, Seen& seen, int depth) {
     KR_CO_TRY(auto attached, co_await content_.attached(value.repository, part.digest));
     for (Value& one : attached) KR_CO_CHECK(co_await send_all(std::move(one), seen, depth + 1));
   }
-  if (value.tag) KR_CO_CHECK(co_await send_tag(value, image.manifests.front().row.media_type));
+  if (!value.tag) co_return Result<>();
+  const metadata::ManifestRow& root = image.manifests.front().row;
+  KR_CO_CHECK(co_await send_tag(value, root.media_type));
+  // A referrers tag that a client pushed here has replaced the remote's, and may lack newer referrers.
+  const auto subject = metadata::subject_of(value.tag->str());
+  if (!is_kraken() && subject && Manifest::is_index_type(root.media_type)) {
+    KR_CO_TRY(const auto attached, co_await content_.attached(value.repository, *subject));
+    Seen again;
+    for (const Value& one : attached)
+      if (!one.tag) KR_CO_CHECK(co_await send_all(one, again, depth + 1));
+  }
   co_return Result<>();
 }
 
@@ -132,6 +140,8 @@ net::Task<void> RegistryTarget::send_part(Repository repository, const metadata:
   KR_CO_TRY(const auto names, co_await content_.sha512_names(digest, row.media_type));
   const auto name_of = [&](const Digest& of) { return names.contains(of) ? names.at(of) : DigestName(of); };
   KR_CO_TRY(const auto there, co_await look_up(repository, name_of(digest).str()));
+  // An earlier attempt may have stopped between the manifest and the index.
+  if (there && row.subject) KR_CO_CHECK(co_await list_referrer(repository, digest, name_of(digest)));
   if (there && !renews) co_return Result<>();
 
   std::vector<net::Task<void>> blobs;
@@ -147,6 +157,12 @@ net::Task<void> RegistryTarget::send_part(Repository repository, const metadata:
   if (!itself || itself->is_deleted) co_return fail(Code::kPending, "{} was deleted during replication", digest.str());
   co_return co_await put(*std::move(itself), row.media_type,
                          names.contains(digest) ? std::optional(names.at(digest)) : std::nullopt);
+}
+
+net::Task<void> RegistryTarget::list_referrer(Repository repository, Digest digest, DigestName name) {
+  if (is_kraken()) co_return Result<>();
+  KR_CO_TRY(std::string body, co_await content_.text(digest));
+  co_return co_await referrers_.add(std::move(repository), name, std::move(body));
 }
 
 net::Task<void> RegistryTarget::send_tag(Value value, std::string media_type) {
@@ -165,11 +181,15 @@ net::Task<void> RegistryTarget::put(Value value, std::string media_type, std::op
   KR_CO_TRY(std::string text, co_await content_.text(*value.manifest));
   auto request = write(http::Method::kPut, value);
   if (sha512)
-    request.target = manifest_target(value.repository, sha512->str()) + (value.tag ? "?tag=" + value.tag->str() : "");
+    request.target =
+        server_.path(value.repository, "manifests/" + sha512->str()) + (value.tag ? "?tag=" + value.tag->str() : "");
   request.headers.set("Content-Type", std::move(media_type));
-  request.body = std::move(text);
+  request.body = text;
   KR_CO_TRY(auto answer, co_await server_.ask_well(std::move(request), value.repository.str()));
   KR_CO_CHECK(co_await answer.read_all(kAnswerBytesMax));
+  if (!is_kraken() && !value.tag && !answer.headers.has("OCI-Subject"))
+    KR_CO_CHECK(
+        co_await referrers_.add(value.repository, sha512.value_or(DigestName(*value.manifest)), std::move(text)));
   if (is_kraken() && value.tag && answer.status == 200)
     log::info("replication.later_there", "remote={} tag={} sent={} stands={}", remote_.name(), value.str(),
               value.manifest->str(), answer.headers.first("Docker-Content-Digest"));
@@ -178,8 +198,14 @@ net::Task<void> RegistryTarget::put(Value value, std::string media_type, std::op
 
 net::Task<bool> RegistryTarget::try_remove(Value value) {
   const bool may_be_kept = is_kraken() && !value.tag;
+  if (!is_kraken() && !value.tag) KR_CO_CHECK(co_await referrers_.remove(value.repository, *value.manifest));
   auto answer = co_await server_.ask(write(http::Method::kDelete, value), value.repository.str());
   if (answer && answer->status == 409 && may_be_kept) co_return false;
+  if (answer && !is_kraken() && (answer->status == 400 || answer->status == 405)) {
+    log::warn("replication.delete_unsupported", "remote={} value={} status={} what=\"the delete is not retried\"",
+              remote_.name(), value.str(), answer->status);
+    co_return true;
+  }
   if (answer) answer = co_await backend::accepted(*std::move(answer), server_.host());
   if (!answer && answer.error().code == Code::kNotFound) co_return true;
   if (!answer) co_return std::unexpected(std::move(answer).error());

@@ -6,6 +6,7 @@
 
 #include <set>
 
+#include "src/remotes/referrers_tag.h"
 #include "src/remotes/remotes.h"
 #include "src/remotes/upload.h"
 
@@ -41,12 +42,15 @@ class RegistryTarget final : public Target {
                             Seen& seen);
   net::Task<void> send_tag(Value value, std::string media_type);
   net::Task<void> put(Value value, std::string media_type, std::optional<DigestName> sha512);
+  /// Makes sure that the remote lists this manifest among its subject's referrers.
+  net::Task<void> list_referrer(Repository repository, Digest digest, DigestName name);
   net::Task<void> remove(Value value);
   /// False: the remote keeps the manifest, for a tag or an index.
   net::Task<bool> try_remove(Value value);
 
   const Remote& remote_;
   Server& server_;
+  ReferrersTags referrers_{server_};
   const Content& content_;
   Uploads uploads_;
   bool has_met_ = false;

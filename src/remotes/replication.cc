@@ -34,7 +34,9 @@ Replication::Replication(Lane::Options options, const Remotes& remotes, Content 
       unusable_.emplace(remote->name(), server.error().detail);
       continue;
     }
-    server->actions = "pull,push,delete";
+    server->actions = "pull,push";
+    server->dial_timeout = std::chrono::seconds(5);
+    server->elsewhere.allowed = config::HostList::parse(remote->settings().allow_redirect).value_or(config::HostList());
     lanes_.push_back(std::make_unique<Lane>(options_, *remote, content_, client, *std::move(server)));
   }
 }

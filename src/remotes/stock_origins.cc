@@ -25,12 +25,12 @@ bool may_differ(Code code) {
 }  // namespace
 
 net::Task<http::ClientResponse> StockOrigins::ask(net::HostPort at, http::ClientRequest request) {
-  KR_CO_TRY(request.address, co_await backend::address_outside(build_index_.host(), at.host, kDialTimeout));
   request.host = at.host;
   request.port = at.port;
   request.tls = build_index_.tls();
   request.dial_timeout = kDialTimeout;
   request.timeout = 15min;  // of a commit, in which stock copies the blob to its other origins
+  KR_CO_CHECK(co_await backend::restrict_egress(client_, build_index_.host(), request));
   co_return co_await client_.send(std::move(request));
 }
 

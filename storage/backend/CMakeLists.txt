@@ -1,10 +1,10 @@
 kraken_library(kraken_storage_backend
-  SOURCES backend.cc backends.cc circuit_breaker.cc dates.cc deferred.cc egress_policy.cc factory.cc health_probe.cc http_service.cc layout.cc redirect.cc slots.cc sorted_keys.cc tls_clients.cc trial.cc
+  SOURCES backend.cc backends.cc circuit_breaker.cc dates.cc deferred.cc egress_policy.cc factory.cc health_probe.cc http_service.cc layout.cc redirect.cc secret_file.cc slots.cc sorted_keys.cc tls_clients.cc trial.cc
     gcs/gcs.cc gcs/gcs_account.cc gcs/gcs_json.cc gcs/gcs_login.cc gcs/gcs_service.cc gcs/gcs_upload.cc
     hdfs/hdfs.cc hdfs/hdfs_json.cc hdfs/hdfs_service.cc
     http_files/http_files.cc
     redis/redis.cc redis/redis_cluster.cc redis/redis_nodes.cc redis/resp.cc
-    registry/challenge.cc registry/registry.cc
+    registry/challenge.cc registry/registry.cc registry/registry_client.cc registry/registry_credentials.cc
     s3/s3.cc s3/s3_bucket.cc s3/s3_login.cc s3/s3_service.cc s3/s3_sweep.cc s3/s3_upload.cc s3/s3_xml.cc s3/sigv4.cc
     shadow/shadow.cc
     sql/sql.cc sql/sql_mysql.cc sql/sql_sqlite.cc sql/sql_table.cc

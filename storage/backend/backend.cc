@@ -35,6 +35,19 @@ net::Task<std::string> Backend::read_small(std::string key, std::size_t bytes_ma
   co_return content;
 }
 
+net::Task<void> Backend::ping(std::string absent_key) {
+  const auto found = co_await stat(std::move(absent_key));
+  if (!found && found.error().code != Code::kNotFound) co_return std::unexpected(found.error());
+  co_return Result<>();
+}
+
+net::Task<void> Backend::check_login() { co_return Result<>(); }
+
+bool was_silent(const Error& error, Duration waited) {
+  if (error.code == Code::kCancelled) return waited >= std::chrono::milliseconds(1500);
+  return error.code == Code::kUnavailable || error.code == Code::kClosed || error.code == Code::kDeadlineExceeded;
+}
+
 Error of_change(Error error) {
   if (error.code == Code::kDeadlineExceeded || error.code == Code::kClosed) error.code = Code::kOutcomeUnknown;
   return error;

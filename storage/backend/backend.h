@@ -62,8 +62,14 @@ class Backend {
   virtual net::Task<void> put(std::string key, std::string value) = 0;
   /// Also where there is none.
   virtual net::Task<void> remove(std::string key) = 0;
+  /// The cheapest request that shows whether the service responds. By default a `stat`, which may find nothing.
+  virtual net::Task<void> ping(std::string absent_key);
+  /// Tries the credentials, for types where a lookup cannot tell wrong ones from a missing object.
+  virtual net::Task<void> check_login();
 };
 
+/// Whether a server gave no answer to a request that failed after `waited`. Callers often give up before a timeout.
+bool was_silent(const Error& error, Duration waited);
 /// What a request that changes something failed with: where no answer came, it may have happened.
 Error of_change(Error error);
 /// What is left of a small object. kTooLarge beyond.

@@ -90,8 +90,7 @@ Backends Backends::make(const config::NodeConfig& config, http::Client& client, 
       made.keeps_blobs = blobs && entry.keeps_blobs();
       made.keeps_tags = tags && entry.keeps_tags();
       const auto sends = pace_of(entry.bandwidth.egress_bits_per_sec, nodes);
-      if (sends != nullptr)
-        out.clients_.push_back(std::make_unique<http::Client>(files, http::ClientLimits{.pace = sends}));
+      if (sends != nullptr) out.clients_.push_back(std::make_unique<http::Client>(files, http::outbound(sends)));
       const Means means{.client = sends == nullptr ? client : *out.clients_.back(),
                         .files = files,
                         .writes = sends,

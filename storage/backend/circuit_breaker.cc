@@ -12,8 +12,8 @@ using namespace std::chrono_literals;
 constexpr int kSilentMax = 5;
 constexpr Duration kPauseMin = 1s;
 constexpr Duration kPauseMax = 5s;
-constexpr Duration kOpenMax = 2800ms;  // whoever waits for a blob hears soon that nobody answers
-constexpr Duration kPatience = 2s;     // whoever gives up after this much was not answered
+constexpr std::uint64_t kSmallBytes = 4 << 20;
+constexpr Duration kPatience = 2s;  // whoever gives up after this much was not answered
 
 /// A blob's bytes, with the slot that they take until the last one is here.
 class Transfer final : public Download {
@@ -84,11 +84,26 @@ net::Task<T> CircuitBreaker::ask(net::Task<T> request) {
 
 net::Task<Object> CircuitBreaker::stat(std::string key) { return ask(inner_->stat(std::move(key))); }
 
+net::Task<void> CircuitBreaker::ping(std::string absent_key) { return ask(inner_->ping(std::move(absent_key))); }
+net::Task<void> CircuitBreaker::check_login() { return inner_->check_login(); }
+
+net::Task<Slots::Slot> CircuitBreaker::download_slot(std::string key) {
+  if (auto slot = slots_->try_take()) co_return *std::move(slot);
+  {
+    KR_CO_TRY(Slots::Slot slot, co_await small_slots_.take());
+    const auto object = co_await net::with_deadline(kPatience, inner_->stat(std::move(key)));
+    if (!object && object.error().code == Code::kCancelled) co_return std::unexpected(object.error());
+    // A size of 0 may be unknown. A blob that a registry does not find is a manifest, or missing.
+    if (object ? object->bytes > 0 && object->bytes < kSmallBytes : object.error().code == Code::kNotFound)
+      co_return std::move(slot);
+  }
+  co_return co_await slots_->take();
+}
+
 net::Task<std::unique_ptr<Download>> CircuitBreaker::open(std::string key, std::uint64_t offset) {
   KR_CO_CHECK(check_answering());
-  KR_CO_TRY(Slots::Slot slot, co_await slots_->take());
-  auto opening = net::with_deadline(kOpenMax, inner_->open(std::move(key), offset), "backend request");
-  KR_CO_TRY(auto download, co_await ask(std::move(opening)));
+  KR_CO_TRY(Slots::Slot slot, co_await download_slot(key));
+  KR_CO_TRY(auto download, co_await ask(inner_->open(std::move(key), offset)));
   co_return std::make_unique<Transfer>(std::move(download), std::move(slot), reads_);
 }
 

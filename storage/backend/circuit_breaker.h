@@ -1,7 +1,6 @@
 #pragma once
-// CircuitBreaker: a backend whose silence costs nobody a wait. After some requests in a row without an answer one is
-// let through in a while, and all others hear at once what the last one failed with. Blobs come and go no faster, and
-// no more of them at once, than the entry allows; whoever waits for a slot waits for no answer. Threads: any loop.
+// Wraps a backend. After five unanswered requests in a row, requests fail at once, except for an occasional probe.
+// Also applies the entry's limits on concurrent transfers and download bandwidth. Threads: any loop.
 
 #include <memory>
 #include <mutex>
@@ -23,7 +22,6 @@ class CircuitBreaker final : public Backend {
       : inner_(std::move(inner)), slots_(std::move(slots)), reads_(std::move(reads)), clock_(clock) {}
 
   net::Task<Object> stat(std::string key) override;
-  /// kDeadlineExceeded: nothing came within three seconds.
   net::Task<std::unique_ptr<Download>> open(std::string key, std::uint64_t offset) override;
   net::Task<std::string> read_small(std::string key, std::size_t bytes_max) override;
   net::Task<std::vector<std::string>> list(std::string prefix, std::size_t limit) override;
@@ -31,10 +29,13 @@ class CircuitBreaker final : public Backend {
   net::Task<void> write(std::string key, File file) override;
   net::Task<void> put(std::string key, std::string value) override;
   net::Task<void> remove(std::string key) override;
+  net::Task<void> ping(std::string absent_key) override;
+  net::Task<void> check_login() override;
 
  private:
   template <class T>
   net::Task<T> ask(net::Task<T> request);
+  net::Task<Slots::Slot> download_slot(std::string key);
   /// kUnavailable: it is known not to answer, and it is not yet time to try it.
   Result<> check_answering() const;
   /// The same, and this is the request that tries it.
@@ -43,6 +44,7 @@ class CircuitBreaker final : public Backend {
 
   const std::unique_ptr<Backend> inner_;
   const std::shared_ptr<Slots> slots_;
+  Slots small_slots_{slots_->width()};  // for small downloads while `slots_` are all taken
   const std::shared_ptr<net::Pace> reads_;
   const Clock& clock_;
   mutable std::mutex mutex_;

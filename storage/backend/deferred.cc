@@ -52,4 +52,14 @@ net::Task<void> Deferred::remove(std::string key) {
   co_return co_await backend->remove(std::move(key));
 }
 
+net::Task<void> Deferred::ping(std::string absent_key) {
+  KR_CO_TRY(Backend* const backend, get());
+  co_return co_await backend->ping(std::move(absent_key));
+}
+
+net::Task<void> Deferred::check_login() {
+  KR_CO_TRY(Backend* const backend, get());
+  co_return co_await backend->check_login();
+}
+
 }  // namespace kraken::backend

@@ -26,6 +26,8 @@ class Deferred final : public Backend {
   net::Task<void> write(std::string key, File file) override;
   net::Task<void> put(std::string key, std::string value) override;
   net::Task<void> remove(std::string key) override;
+  net::Task<void> ping(std::string absent_key) override;
+  net::Task<void> check_login() override;
 
  private:
   const Setup setup_;

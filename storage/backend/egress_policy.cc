@@ -2,6 +2,8 @@
 
 #include <libpsl.h>
 
+#include <algorithm>
+
 #include "config/host.h"
 #include "src/net/resolver.h"
 
@@ -46,12 +48,21 @@ bool is_same_site(std::string_view host, std::string_view other) {
   return !site.empty() && site == site_of(two);
 }
 
-net::Task<std::string> address_outside(std::string from, std::string host, Duration timeout, config::HostList allowed) {
-  KR_CO_TRY(const auto named, co_await net::resolver().addresses(host, timeout));
-  KR_CO_TRY(const auto origin, co_await net::resolver().addresses(from, timeout));
-  for (const address& to : net::in_turn(named)) {
-    if (may_lead_to(origin.front(), to) || allowed.has(host, to.to_string())) co_return to.to_string();
-  }
+net::Task<void> restrict_egress(const http::Client& client, std::string from, http::ClientRequest& request,
+                                config::HostList allowed) {
+  const std::string& host = request.host;
+  request.addresses.clear();
+  if (client.is_proxied(request) && !config::is_address(host)) co_return Result<>();
+  KR_CO_TRY(request.addresses, co_await net::resolver().addresses(host, request.dial_timeout));
+  const auto is_restricted = [&](const address& to) { return is_private(to) && !allowed.has(host, to.to_string()); };
+  if (std::ranges::none_of(request.addresses, is_restricted)) co_return Result<>();
+
+  // A service whose name only the proxy resolves counts as public.
+  const auto origin = co_await net::resolver().addresses(from, request.dial_timeout);
+  if (!origin && origin.error().code == Code::kCancelled) co_return std::unexpected(origin.error());
+  std::erase_if(request.addresses,
+                [&](const address& to) { return is_restricted(to) && !(origin && may_lead_to(origin->front(), to)); });
+  if (!request.addresses.empty()) co_return Result<>();
   co_return fail(Code::kDenied,
                  "{} redirects to {}, which is in a private network; add it to `allow_redirect` to permit this", from,
                  host);

@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "config/host_list.h"
-#include "src/net/task.h"
+#include "http/client.h"
 
 namespace kraken::backend {
 
@@ -22,9 +22,9 @@ bool may_lead_to(const boost::asio::ip::address& from, const boost::asio::ip::ad
 /// Whether both are hosts of one owner: the same, or below the same domain that can be registered.
 bool is_same_site(std::string_view host, std::string_view other);
 
-/// An address of `host` to dial, which a service at `from` named. `allowed`: also into a private network. kDenied: it
-/// may not lead there.
-net::Task<std::string> address_outside(std::string from, std::string host, Duration timeout,
-                                       config::HostList allowed = {});
+/// Limits a request, whose host was named by the service at `from`, to the addresses that it may dial. kDenied if there
+/// is none. `allowed` may be private. Names that go through a proxy are not resolved here; its rules apply to them.
+net::Task<void> restrict_egress(const http::Client& client, std::string from, http::ClientRequest& request,
+                                config::HostList allowed = {});
 
 }  // namespace kraken::backend

@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "config/connection_string.h"
+#include "http/host_line.h"
 #include "src/base/file.h"
 #include "src/net/dial.h"
 #include "src/net/listen.h"
@@ -55,6 +56,12 @@ Result<std::unique_ptr<Backend>> make(const config::TestFsBackend& settings, con
   return std::make_unique<TestFs>(HttpService(means.client, std::move(address)));
 }
 
+/// "project/" for "/project" or "/v2/project". Docker's configuration files end some addresses in /v1/ or /v2/.
+std::string repository_prefix(std::string path) {
+  if (!path.ends_with('/')) path += '/';
+  return path.substr(path.starts_with("/v1/") || path.starts_with("/v2/") ? 4 : 1);
+}
+
 /// "index.docker.io", "registry.example.com:5000", "http://10.0.0.1:5000".
 Result<http::Url> address_of(const config::RegistryBackend& settings) {
   const bool has_scheme = settings.address.find("://") != std::string::npos;
@@ -69,7 +76,7 @@ Result<std::unique_ptr<Backend>> make(const config::RegistryBackend& settings, c
   KR_TRY(Registry::Options options, registry_options(settings, entry.tls));
   KR_TRY(options.elsewhere.allowed, config::HostList::parse(entry.allow_redirect));
 
-  return std::make_unique<Registry>(means.client, std::move(options));
+  return std::make_unique<Registry>(means.client, means.files, std::move(options));
 }
 
 Result<std::unique_ptr<Backend>> make(const config::S3Backend& settings, const config::Backend& entry,
@@ -96,17 +103,27 @@ Result<std::unique_ptr<Backend>> make(const config::RedisBackend& settings, cons
   servers.pace = means.writes;
   servers.is_cluster = !settings.redis_cluster.addrs.empty();
   servers.redirects_max = settings.redis_cluster.max_redirects;
-  for (const std::string& addr : servers.is_cluster ? settings.redis_cluster.addrs : std::vector{settings.redis.addr}) {
+  for (const std::string& addr : config::addresses_of(settings)) {
     KR_TRY(auto address, net::parse_host_port(addr));
     servers.addresses.push_back(std::move(address));
   }
-  servers.login = {.username = settings.username, .password = settings.password.text};
-  if (!settings.password_file.empty()) {
-    KR_TRY(servers.login.password, file::read_all(settings.password_file, kPasswordBytesMax));
-    while (servers.login.password.ends_with('\n')) servers.login.password.pop_back();
+  servers.login = {.username = settings.username,
+                   .password = settings.password.text,
+                   .password_file = settings.password_file,
+                   .db = settings.db};
+  if (!settings.password_file.empty()) KR_CHECK(file::read_all(settings.password_file, kPasswordBytesMax));
+  if (settings.tls || entry.tls != config::Backend::Tls()) {
+    KR_TRY(TlsClients clients, tls_clients(entry.tls, {.name = settings.tls_name}));
+    servers.login.tls = std::move(clients.own);
   }
-  const Redis::Options options{
+  if (const auto& sentinel = settings.redis_sentinel; !sentinel.addrs.empty()) {
+    servers.master_name = sentinel.master_name;
+    servers.sentinel_login = {
+        .username = sentinel.username, .password = sentinel.password.text, .tls = servers.login.tls};
+  }
+  Redis::Options options{
       .part_bytes = settings.part_size, .ttl = settings.ttl, .is_durable = entry.durable.value_or(false)};
+  if (settings.assume_durable) options.assumed_replicas = settings.replicas;
   return std::make_unique<Redis>(std::move(servers), options);
 }
 
@@ -148,11 +165,14 @@ Result<std::unique_ptr<Backend>> make(const config::HttpBackend& settings, const
                                       const Means& means) {
   HttpFiles::Options options;
   KR_TRY(options.elsewhere.allowed, config::HostList::parse(entry.allow_redirect));
-  auto url = http::parse_url(settings.download_url.text);
+  std::string escaped = settings.download_url.text;
+  if (const std::size_t mark = escaped.find("%s"); mark != std::string::npos) escaped.insert(mark + 1, "25");
+  auto url = http::parse_url(escaped);
   // Its own error would repeat the address, which may have a key in it.
-  if (!url || !url->target.contains("%s"))
+  if (!url || !url->target.contains("%25s"))
     return fail(Code::kInvalidArgument, "the http backend's download_url must have the form http://host/path/%s");
   options.url = *std::move(url);
+  options.url.target.erase(options.url.target.find("%25s") + 1, 2);
   if (settings.download_timeout > Duration::zero()) options.timeout = settings.download_timeout;
   KR_TRY(TlsClients clients, tls_clients(entry.tls, of(settings.ca)));
   options.tls = std::move(clients.own);
@@ -162,7 +182,9 @@ Result<std::unique_ptr<Backend>> make(const config::HttpBackend& settings, const
 
 /// What the entry says of connections is said for both.
 config::Backend side_of(const config::Backend& entry, config::Backend side) {
-  side.tls = entry.tls;
+  // The entry's files may be meant for the other side, so they do not turn on TLS for Redis.
+  const auto* const redis = std::get_if<config::RedisBackend>(&side.settings);
+  if (redis == nullptr || redis->tls) side.tls = entry.tls;
   side.allow_redirect = entry.allow_redirect;
   return side;
 }
@@ -211,11 +233,18 @@ Traits traits(const config::RegistryBackend& settings) {
 Result<Registry::Options> registry_options(const config::RegistryBackend& settings, const config::Backend::Tls& tls) {
   Registry::Options options;
   KR_TRY(options.address, address_of(settings));
-  options.username = settings.username;
-  options.password = settings.password.text;
+  const auto& [scheme, host, port, path] = options.address;
+  options.prefix = repository_prefix(path);
+  options.credentials = {.fixed = {settings.username, settings.password.text, settings.identity_token.text},
+                         .password_file = settings.password_file,
+                         .helper = settings.credential_helper,
+                         .server = canonical_host(host) == "docker.io"
+                                       ? "https://index.docker.io/v1/"
+                                       : http::host_line(host, port, scheme == "https")};
+  KR_TRY(options.realms, config::HostList::parse(settings.realms));
   if (settings.timeout > Duration::zero()) options.timeout = settings.timeout;
   const bool is_plain = options.address.scheme == "http";
-  if (is_plain && !options.username.empty() && !net::is_loopback(options.address.host))
+  if (is_plain && !options.credentials.empty() && !net::is_loopback(options.address.host))
     return fail(Code::kInvalidArgument, "refusing to send the password to {} without TLS", options.address.host);
   OfType files{.certificate = settings.certificate,
                .key = settings.key,

@@ -23,8 +23,11 @@ Code meaning_of(int status) {
       return Code::kNotFound;
     case 401:
     case 403:
+    case 407:
     case 507:
       return Code::kDenied;
+    case 413:
+      return Code::kTooLarge;
     case 405:
     case 501:
       return Code::kUnsupported;
@@ -36,6 +39,16 @@ Code meaning_of(int status) {
     default:
       return status >= 500 ? Code::kUnavailable : Code::kInvalidArgument;
   }
+}
+
+bool is_transient(const Result<http::ClientResponse>& response) {
+  if (!response) return response.error().code == Code::kClosed;
+  constexpr int kStatuses[] = {408, 425, 429, 500, 502, 503, 504};
+  return std::ranges::count(kStatuses, response->status) > 0 && !response->headers.has("Retry-After");
+}
+
+net::Task<void> sleep_up_to(Duration longest) {
+  return net::sleep_for(std::chrono::duration_cast<Duration>(longest * Rng(random_seed()).unit()));
 }
 
 class HttpDownload final : public Download {
@@ -81,20 +94,33 @@ net::Task<WholeAnswer> answer_to_change(Result<http::ClientResponse> response, s
 
 bool may_pass(const Error& error) { return error.retryable() || error.code == Code::kOutcomeUnknown; }
 
-net::Task<void> wait_after(int tries) {
-  Rng rng(random_seed());
-  const Duration longest = std::min(kWaitMin * (1 << tries), kWaitMax);
-  return net::sleep_for(std::chrono::duration_cast<Duration>(longest * rng.unit()));
+net::Task<void> wait_after(int tries) { return sleep_up_to(std::min(kWaitMin * (1 << tries), kWaitMax)); }
+
+net::Task<void> discard_body(http::ClientResponse& response) {
+  const auto body = co_await response.read_all(kErrorBytesMax);
+  if (!body && body.error().code == Code::kCancelled) co_return std::unexpected(body.error());
+  co_return Result<>();
 }
 
-net::Task<http::ClientResponse> HttpService::ask(http::ClientRequest request) const {
+net::Task<http::ClientResponse> send_with_retries(http::Client& client, http::ClientRequest request) {
+  if (request.method == http::Method::kGet || request.method == http::Method::kHead) {
+    for (const Duration pause : {100ms, 200ms, 400ms, 800ms}) {
+      if (auto response = co_await client.send(request); !is_transient(response)) co_return response;
+      KR_CO_CHECK(co_await sleep_up_to(pause));
+    }
+  }
+  co_return co_await client.send(std::move(request));
+}
+
+net::Task<http::ClientResponse> HttpService::ask(http::ClientRequest request, bool retries) const {
   request.host = address_.host;
   request.port = address_.port;
   // Times are for silence, never for length: a blob may take an hour.
   request.dial_timeout = 2s;
   request.timeout = 30s;
   request.idle_timeout = 30s;
-  KR_CO_TRY(auto response, co_await client_.send(std::move(request)));
+  auto sending = retries ? send_with_retries(client_, request) : client_.send(request);
+  KR_CO_TRY(auto response, co_await std::move(sending));
   co_return co_await accepted(std::move(response), address_.host);
 }
 

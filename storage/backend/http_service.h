@@ -13,6 +13,11 @@ namespace kraken::backend {
 
 /// The answer, if it is 2xx; any other is an error that says what `host` answered.
 net::Task<http::ClientResponse> accepted(http::ClientResponse response, std::string host);
+/// Reads a short body, so that the connection can be reused. Fails only if it is cancelled.
+net::Task<void> discard_body(http::ClientResponse& response);
+/// As Client::send, but tries a GET or HEAD up to five times after a reset or a transient status without Retry-After.
+/// The pauses add up to at most 1.5 seconds.
+net::Task<http::ClientResponse> send_with_retries(http::Client& client, http::ClientRequest request);
 /// Its body, without the first `skipped` bytes.
 net::Task<std::unique_ptr<Download>> body_of(http::ClientResponse response, std::uint64_t skipped);
 
@@ -37,7 +42,7 @@ class HttpService {
   HttpService(http::Client& client, net::HostPort address) : client_(client), address_(std::move(address)) {}
 
   /// An answer of 2xx; any other is an error. `request` needs neither host nor port nor times.
-  net::Task<http::ClientResponse> ask(http::ClientRequest request) const;
+  net::Task<http::ClientResponse> ask(http::ClientRequest request, bool retries = true) const;
   /// The same for what changes something: where no answer comes, it may have happened. The answer's body is dropped.
   net::Task<void> change(http::ClientRequest request) const;
   /// The answer's body, without its first `skipped` bytes.

@@ -6,6 +6,7 @@
 
 #include "config/host_list.h"
 #include "http/client.h"
+#include "http/url.h"
 
 namespace kraken::backend {
 
@@ -17,9 +18,16 @@ struct Elsewhere {
 
 bool is_redirect(const http::ClientResponse& answer);
 
-/// Where `answer`, which `request` got, leads in the end; itself, if it is no redirect. `Authorization` and our
-/// certificate are for the host and port of `request` alone. Without a body. `client` outlives it.
-net::Task<http::ClientResponse> follow(http::Client& client, http::ClientRequest request, http::ClientResponse answer,
+http::Url url_of(const http::ClientRequest& request);
+
+/// Points `request` at a URL that the service at `from` named. If that is another server, the request loses its
+/// Authorization header and client certificate.
+net::Task<void> retarget(const http::Client& client, std::string from, http::ClientRequest& request, http::Url to,
+                         Elsewhere elsewhere);
+
+/// Follows `answer`, the response to `request`, if it is a redirect. `request` ends as the last one that was sent.
+/// REQUIRES: its body can be sent again.
+net::Task<http::ClientResponse> follow(http::Client& client, http::ClientRequest& request, http::ClientResponse answer,
                                        Elsewhere elsewhere);
 
 }  // namespace kraken::backend

@@ -64,6 +64,7 @@ net::Task<bool> try_sample(Backend& backend, Sample sample) {
 
 /// It says "not found" of what is not there, or that nobody without a login may know.
 net::Task<std::string> try_upstream(const Place& place) {
+  KR_CO_CHECK(co_await place.backend->check_login());
   const auto found = co_await place.backend->stat(place.absent_key());
   if (found || found.error().code == Code::kNotFound) co_return "good; read-only";
   if (found.error().code == Code::kDenied)

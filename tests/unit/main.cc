@@ -11,6 +11,11 @@
 int main(int argc, char** argv) {
   ::testing::InitGoogleTest(&argc, argv);
   std::signal(SIGPIPE, SIG_IGN);
+  // No test may use this machine's cloud identity.
+  for (const char* name : {"AWS_PROFILE", "AWS_REGION", "AWS_DEFAULT_REGION", "AWS_WEB_IDENTITY_TOKEN_FILE", "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI",
+                           "AWS_CONTAINER_CREDENTIALS_FULL_URI", "GOOGLE_APPLICATION_CREDENTIALS"})
+    ::unsetenv(name);
+  ::setenv("AWS_SHARED_CREDENTIALS_FILE", "/dev/null", 1);
   if (std::getenv("KRAKEN_TEST_LOG") == nullptr)
     kraken::log::configure(kraken::log::Level::kWarn, kraken::log::Format::kConsole, "test");
   return RUN_ALL_TESTS();

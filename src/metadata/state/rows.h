@@ -376,6 +376,8 @@ struct TaskRow {
   std::uint32_t failures = 0;
   std::string error;  // of the last failure, at most kTaskErrorBytesMax
   std::optional<Claim> claim;
+  /// From version 3 on, the target of a kNotify may have a second line, which describes the client's request.
+  std::string_view target_name() const { return std::string_view(target).substr(0, kind == TaskKind::kNotify ? target.find('\n') : target.size()); }
   bool is_open() const { return kind == TaskKind::kWriteBackTag && tag_revision == kOpenRevision; }
   auto fields(this auto& s) {
     return std::tie(s.kind, s.digest, s.digests, s.repository, s.tag, s.manifest, s.push, s.target, s.tag_revision,

@@ -9,6 +9,8 @@
 #include "storage/backend/dates.h"
 #include "storage/backend/egress_policy.h"
 #include "storage/backend/gcs/gcs_json.h"
+#include "storage/backend/json_field.h"
+#include "storage/backend/secret_file.h"
 
 namespace kraken::backend {
 namespace {
@@ -54,29 +56,33 @@ http::ClientRequest form(std::initializer_list<std::pair<std::string_view, std::
 
 Result<GcsIdentity> GcsIdentity::parse(std::string_view text) {
   const auto json = nlohmann::json::parse(text, nullptr, false);
-  const auto value = [](const nlohmann::json& object, const char* name) {
-    const bool is_text = object.is_object() && object.contains(name) && object[name].is_string();
-    return is_text ? object[name].get<std::string>() : std::string();
-  };
-  if (value(json, "type") != "external_account")
+  if (string_field(json, "type") != "external_account")
     return fail(Code::kInvalidArgument,
                 "`credentials: web_identity` requires an external account JSON file; set `access_file` or the "
                 "environment variable GOOGLE_APPLICATION_CREDENTIALS");
   const nlohmann::json source = json.value("credential_source", nlohmann::json());
   const nlohmann::json format = source.is_object() ? source.value("format", nlohmann::json()) : nlohmann::json();
-  GcsIdentity identity{.audience = value(json, "audience"),
-                       .token_type = value(json, "subject_token_type"),
+  GcsIdentity identity{.audience = string_field(json, "audience"),
+                       .token_type = string_field(json, "subject_token_type"),
                        .token_server = {},
-                       .token_file = value(source, "file"),
-                       .token_field = value(format, "subject_token_field_name"),
+                       .token_file = string_field(source, "file"),
+                       .token_field = string_field(format, "subject_token_field_name"),
                        .impersonated = {}};
-  if (identity.token_file.empty())
-    return fail(Code::kInvalidArgument,
-                "the external account has no `file` credential source; other sources are not supported");
-  auto server = http::parse_url(value(json, "token_url"));
+  if (identity.token_file.empty()) {
+    auto url = http::parse_url(string_field(source, "url"));
+    if (!url || source.contains("environment_id"))
+      return fail(Code::kInvalidArgument,
+                  "the external account needs a `file` or `url` credential source; AWS and executable sources are not "
+                  "supported");
+    identity.token_source = *std::move(url);
+    const nlohmann::json headers = source.value("headers", nlohmann::json());
+    for (const auto& header : headers.items())
+      if (header.value().is_string()) identity.source_headers.add(header.key(), header.value().get<std::string>());
+  }
+  auto server = http::parse_url(string_field(json, "token_url"));
   if (!server) return fail(Code::kInvalidArgument, "the external account's `token_url` is not a valid URL");
   identity.token_server = *std::move(server);
-  if (const std::string url = value(json, "service_account_impersonation_url"); !url.empty()) {
+  if (const std::string url = string_field(json, "service_account_impersonation_url"); !url.empty()) {
     auto impersonated = http::parse_url(url);
     if (!impersonated)
       return fail(Code::kInvalidArgument,
@@ -96,11 +102,13 @@ Result<std::optional<GcsLogin::Who>> GcsLogin::who(const config::GcsBackend& set
   const bool is_identity = settings.credentials == "web_identity";
   std::string json = settings.access_blob.text;
   std::string file = settings.access_file;
-  if (is_identity && json.empty() && file.empty()) file = environment("GOOGLE_APPLICATION_CREDENTIALS").value_or("");
+  const bool is_emulator = settings.credentials.empty() && settings.endpoint.starts_with("http://");
+  if (!is_emulator && json.empty() && file.empty()) file = environment("GOOGLE_APPLICATION_CREDENTIALS").value_or("");
   if (!file.empty()) {
     KR_TRY(json, file::read_all(file, kFileBytesMax));
   }
-  if (is_identity) {
+  const std::string type = string_field(nlohmann::json::parse(json, nullptr, false), "type");
+  if (is_identity || (settings.credentials.empty() && type == "external_account")) {
     KR_TRY(GcsIdentity identity, GcsIdentity::parse(json));
     return identity;
   }
@@ -137,27 +145,33 @@ net::Task<GcsLogin::Given> GcsLogin::ask_instance(GcsInstance instance) {
   instance.server.target = kInstanceToken;
   http::ClientRequest request;
   request.headers.set("Metadata-Flavor", "Google");
+  request.bypasses_proxy = true;
   KR_CO_TRY(const std::string json, co_await answer_of(instance.server, Named::kBySettings, std::move(request)));
   co_return token_in(json);
 }
 
+net::Task<std::string> GcsLogin::subject_token(GcsIdentity identity) {
+  http::ClientRequest request;
+  request.headers = identity.source_headers;
+  // The source is usually local, so it counts as a configured address.
+  auto reading = identity.token_source ? answer_of(*identity.token_source, Named::kBySettings, std::move(request))
+                                       : read_secret(files_, identity.token_file);
+  KR_CO_TRY(std::string token, co_await std::move(reading));
+  if (identity.token_field.empty()) co_return token;
+  token = string_field(nlohmann::json::parse(token, nullptr, false), identity.token_field.c_str());
+  if (token.empty())
+    co_return fail(Code::kDenied, "the external account's credential source has no `{}`", identity.token_field);
+  co_return token;
+}
+
 net::Task<GcsLogin::Given> GcsLogin::exchange(GcsIdentity identity) {
-  auto theirs = co_await files_.run([&identity] { return file::read_all(identity.token_file, kFileBytesMax); });
-  if (!theirs) co_return fail(Code::kDenied, "cannot read the web identity token: {}", theirs.error().detail);
-  while (theirs->ends_with('\n')) theirs->pop_back();
-  if (!identity.token_field.empty()) {
-    const auto json = nlohmann::json::parse(*theirs, nullptr, false);
-    const bool has_it =
-        json.is_object() && json.contains(identity.token_field) && json[identity.token_field].is_string();
-    if (!has_it) co_return fail(Code::kDenied, "{} has no `{}`", identity.token_file, identity.token_field);
-    *theirs = json[identity.token_field].get<std::string>();
-  }
+  KR_CO_TRY(const std::string theirs, co_await subject_token(identity));
   auto request = form({{"grant_type", "urn:ietf:params:oauth:grant-type:token-exchange"},
                        {"requested_token_type", "urn:ietf:params:oauth:token-type:access_token"},
                        {"audience", identity.audience},
                        {"scope", identity.impersonated ? kScopeToImpersonate : kScope},
                        {"subject_token_type", identity.token_type},
-                       {"subject_token", *theirs}});
+                       {"subject_token", theirs}});
   KR_CO_TRY(const std::string json, co_await answer_of(identity.token_server, Named::kByFile, std::move(request)));
   KR_CO_TRY(Given given, token_in(json));
   if (!identity.impersonated) co_return given;
@@ -182,9 +196,7 @@ net::Task<std::string> GcsLogin::answer_of(http::Url server, Named named, http::
   if (server.scheme == "https") request.tls = elsewhere_.tls;
   request.dial_timeout = kDialTimeout;
   request.timeout = 30s;
-  if (named == Named::kByFile) {
-    KR_CO_TRY(request.address, co_await address_outside(storage_, server.host, kDialTimeout, elsewhere_.allowed));
-  }
+  if (named == Named::kByFile) KR_CO_CHECK(co_await restrict_egress(client_, storage_, request, elsewhere_.allowed));
   KR_CO_TRY(auto response, co_await client_.send(std::move(request)));
   KR_CO_TRY(std::string text, co_await response.read_all(kAnswerBytesMax));
   if (response.status == 200) co_return text;

@@ -1,7 +1,7 @@
 #pragma once
 // Who speaks to Google Cloud Storage, and the tokens that it is given: a service account by its key, the account of
-// this host, or somebody for whom another service vouches. Nobody is asked but whom the settings name by `credentials`.
-// Threads: any loop.
+// this host, or somebody for whom another service vouches. The metadata service is used only with `credentials:
+// instance`. Threads: any loop.
 
 #include <memory>
 #include <optional>
@@ -38,9 +38,11 @@ struct GcsIdentity {
   std::string audience;
   std::string token_type;
   http::Url token_server;
-  std::string token_file;                 // is replaced now and then
-  std::string token_field;                // of the file's JSON; "": the file is the token
-  std::optional<http::Url> impersonated;  // where that token gets one of a service account
+  std::string token_file;                      // is replaced now and then
+  std::string token_field;                     // of the file's JSON; "": the file is the token
+  std::optional<http::Url> impersonated;       // where that token gets one of a service account
+  std::optional<http::Url> token_source = {};  // serves the token, instead of `token_file`
+  http::Headers source_headers = {};
 };
 
 class GcsLogin {
@@ -65,6 +67,7 @@ class GcsLogin {
   net::Task<Given> ask();
   net::Task<Given> ask_for(GcsAccount account);
   net::Task<Given> ask_instance(GcsInstance instance);
+  net::Task<std::string> subject_token(GcsIdentity identity);
   net::Task<Given> exchange(GcsIdentity identity);
   /// A service account's token, for one that may speak for it.
   net::Task<Given> impersonate(http::Url server, std::string token);

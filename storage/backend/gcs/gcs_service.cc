@@ -105,7 +105,7 @@ net::Task<http::ClientResponse> GcsService::ask(GcsRequest request) {
       }
       token = *std::move(given);
     }
-    KR_CO_TRY(auto response, co_await client_.send(with_login(request, token)));
+    KR_CO_TRY(auto response, co_await send_with_retries(client_, with_login(request, token)));
     if (response.status / 100 == 2 || (request.is_in_session && response.status == kMoreWanted)) co_return response;
     if (response.status == 401 && is_first && login_ != nullptr) {
       login_->drop(token);

@@ -21,6 +21,7 @@ constexpr std::size_t kMessageShown = 200;
 constexpr std::uint64_t kTokenBytesMax = 4096;
 constexpr int kDataNodesMax = 3;  // that are tried for one file
 constexpr Duration kDialTimeout = 2s;
+constexpr Duration kFirstTimeout = 5s;  // of a read, before the other NameNodes are tried
 
 struct Meaning {
   std::string_view exception;
@@ -133,20 +134,28 @@ net::Task<http::ClientResponse> HdfsService::send(http::ClientRequest request) {
 net::Task<http::ClientResponse> HdfsService::ask_namenode(HdfsRequest request) {
   KR_CO_TRY(const std::string token, co_await this->token());
   const std::string target = target_of(request, access_.username, token);
-  const std::size_t first = active_;
+  const std::size_t count = access_.namenodes.size();
+  std::vector<std::size_t> order;
+  for (std::size_t next = active_; order.size() < count; ++next) order.push_back(next % count);
   Code code = Code::kUnavailable;
   std::vector<std::string> said;
-  for (std::size_t i = 0; i < access_.namenodes.size(); ++i) {
-    const std::size_t index = (first + i) % access_.namenodes.size();
+  for (std::size_t i = 0; i < order.size(); ++i) {
+    const std::size_t index = order[i];
     const net::HostPort& namenode = access_.namenodes[index];
     auto asking = request_to(namenode.host, namenode.port, request.method, target);
     asking.tls = access_.tls;
+    const bool is_hurried = count > 1 && i < count && request.method == http::Method::kGet;
+    if (is_hurried) asking.timeout = kFirstTimeout;
+    const MonotonicTime began = system_clock().monotonic();
     auto answer = co_await send(std::move(asking));
-    if (answer) {
+    if (answer || answer.error().code == Code::kNotFound) {
       active_ = index;
       co_return answer;
     }
+    if (std::size_t silent = index; was_silent(answer.error(), system_clock().monotonic() - began))
+      active_.compare_exchange_strong(silent, (index + 1) % count);
     if (!may_be_elsewhere(answer.error())) co_return answer;
+    if (is_hurried && answer.error().code == Code::kDeadlineExceeded) order.push_back(index);  // it may only be slow
     // That a request may have been carried out counts more than that the others could not.
     if (answer.error().code != Code::kUnavailable) code = answer.error().code;
     said.push_back(std::move(answer).error().detail);
@@ -207,7 +216,7 @@ net::Task<http::ClientResponse> HdfsService::ask_datanode(http::ClientResponse r
                    namenode, url->host, url->scheme);
   auto asking = request_to(url->host, url->port, method, std::move(url->target));
   asking.tls = access_.tls;
-  KR_CO_TRY(asking.address, co_await address_outside(namenode, url->host, kDialTimeout, access_.allowed));
+  KR_CO_CHECK(co_await restrict_egress(client_, namenode, asking, access_.allowed));
   asking.body = std::move(body);
   co_return co_await send(std::move(asking));
 }

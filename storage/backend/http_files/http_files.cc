@@ -37,8 +37,8 @@ net::Task<http::ClientResponse> HttpFiles::ask(http::Method method, std::string 
   request.target.replace(place, kPlace.size(), is_in_query ? http::query_escape(key) : http::path_escape(key));
   if (!range.empty()) request.headers.set("Range", std::move(range));
   request.timeout = options_.timeout;
-  KR_CO_TRY(auto answer, co_await client_.send(request));
-  co_return co_await follow(client_, std::move(request), std::move(answer), options_.elsewhere);
+  KR_CO_TRY(auto answer, co_await send_with_retries(client_, request));
+  co_return co_await follow(client_, request, std::move(answer), options_.elsewhere);
 }
 
 /// Some servers know no HEAD, or say with it that there is nothing: a GET decides.

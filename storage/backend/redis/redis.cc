@@ -89,14 +89,22 @@ net::Task<void> Redis::check_durable() {
     return fail(Code::kDenied, "the backend has `durable: true`, but {}; change one of the two settings", why);
   };
   if (options_.ttl != Duration::zero()) co_return refuse("it also has a ttl");
+  if (options_.assumed_replicas) co_return Result<>();
+  const auto unverified = [](Error error) {
+    if (error.detail.contains("NOPERM") || error.detail.contains("unknown command"))
+      error = {Code::kDenied, error.detail + "; `durable: true` needs INFO and CONFIG GET, or `assume_durable: true`"};
+    return std::unexpected(std::move(error));
+  };
   KR_CO_TRY(const auto masters, co_await servers_.masters());
   for (const net::HostPort& master : masters) {
-    KR_CO_TRY(const Reply info, co_await servers_.ask_node(master, {.words = {"INFO"}}));
-    if (!info.text.contains("maxmemory_policy:noeviction"))
+    const auto info = co_await servers_.ask_node(master, {.words = {"INFO"}});
+    if (!info) co_return unverified(info.error());
+    if (!info->text.contains("maxmemory_policy:noeviction"))
       co_return refuse(fmt::format("the maxmemory-policy of {}:{} is not noeviction", master.host, master.port));
-    if (info.text.contains("aof_enabled:1")) continue;
-    KR_CO_TRY(const Reply save, co_await servers_.ask_node(master, {.words = {"CONFIG", "GET", "save"}}));
-    if (save.items.size() != 2 || save.items[1].text.empty())
+    if (info->text.contains("aof_enabled:1")) continue;
+    const auto save = co_await servers_.ask_node(master, {.words = {"CONFIG", "GET", "save"}});
+    if (!save) co_return unverified(save.error());
+    if (save->items.size() != 2 || save->items[1].text.empty())
       co_return refuse(fmt::format("{}:{} has neither appendonly nor save enabled", master.host, master.port));
   }
   co_return Result<>();
@@ -280,7 +288,7 @@ net::Task<std::uint64_t> Redis::number(std::vector<std::string> words) {
 
 net::Task<void> Redis::change(RedisCommand command) {
   std::string key = command.words[1];
-  command.waits_for_replica = options_.is_durable;
+  if (options_.is_durable) command.replicas = options_.assumed_replicas;
   auto done = co_await servers_.ask(std::move(key), std::move(command));
   if (done) co_return Result<>();
   co_return std::unexpected(of_change(std::move(done).error()));

@@ -19,9 +19,10 @@ namespace kraken::backend {
 class Redis final : public Backend {
  public:
   struct Options {
-    std::uint64_t part_bytes = 32 << 20;  // at least 1, at most resp::kStringBytesMax
-    Duration ttl{};                       // of all that is written; 0: it stays
-    bool is_durable = false;              // as its entry says
+    std::uint64_t part_bytes = 32 << 20;                 // at least 1, at most resp::kStringBytesMax
+    Duration ttl{};                                      // of all that is written; 0: it stays
+    bool is_durable = false;                             // as its entry says
+    std::optional<std::uint32_t> assumed_replicas = {};  // set: the operator vouches for durability
   };
 
   Redis(RedisCluster::Options servers, Options options) : options_(options), servers_(std::move(servers)) {}

@@ -4,6 +4,9 @@
 #include <charconv>
 #include <utility>
 
+#include "src/net/deadline.h"
+#include "storage/backend/backend.h"
+
 namespace kraken::backend {
 namespace {
 
@@ -13,8 +16,15 @@ constexpr std::size_t kNodesMax = 1000;  // what Redis Cluster is made for
 // later.
 constexpr Duration kWaitFirst = std::chrono::milliseconds(200);
 constexpr Duration kWaitMax = std::chrono::milliseconds(1600);
+constexpr Duration kSourceTimeout = std::chrono::seconds(2);  // before the next node is asked for the map
+/// A primary that is cut off from the sentinels keeps answering, so only they can tell that it was replaced.
+constexpr Duration kSentinelInterval = std::chrono::seconds(2);
 
 bool same(const net::HostPort& a, const net::HostPort& b) { return a.port == b.port && a.host == b.host; }
+
+bool among(const std::vector<net::HostPort>& nodes, const net::HostPort& node) {
+  return std::ranges::any_of(nodes, [&](const net::HostPort& one) { return same(one, node); });
+}
 
 std::string_view first_word(std::string_view text) { return text.substr(0, text.find(' ')); }
 
@@ -84,6 +94,15 @@ Result<SlotMap> SlotMap::parse(const Reply& reply, const net::HostPort& asked) {
   return map;
 }
 
+Result<SlotMap> SlotMap::parse_primary(const Reply& reply, const net::HostPort& asked) {
+  if (reply.items.size() != 2)
+    return fail(Code::kUnavailable, "sentinel {}:{} does not know this `master_name`", asked.host, asked.port);
+  KR_TRY(auto primary, net::parse_host_port(fmt::format("[{}]:{}", reply.items[0].text, reply.items[1].text)));
+  SlotMap map;
+  map.owners_.fill(map.index_of(std::move(primary)));
+  return map;
+}
+
 std::uint16_t SlotMap::index_of(net::HostPort node) {
   const auto found = std::ranges::find_if(nodes_, [&](const net::HostPort& one) { return same(one, node); });
   const auto index = static_cast<std::uint16_t>(found - nodes_.begin() + 1);
@@ -119,7 +138,21 @@ Result<Redirect> Redirect::parse(std::string_view text, const net::HostPort& ask
 }
 
 RedisCluster::RedisCluster(Options options)
-    : options_(std::move(options)), nodes_(options_.addresses, options_.login, options_.files, options_.pace) {}
+    : options_(std::move(options)),
+      nodes_(options_.addresses, options_.login, options_.sentinel_login, options_.files, options_.pace),
+      sources_(options_.addresses) {}
+
+net::Task<Reply> RedisCluster::send(net::HostPort node, RedisCommand command, bool asking) {
+  const MonotonicTime began = system_clock().monotonic();
+  auto reply = co_await nodes_.ask(node, std::move(command), asking);
+  if (!reply && was_silent(reply.error(), system_clock().monotonic() - began)) {
+    const std::scoped_lock lock(mutex_);
+    if (map_ && among(map_->nodes(), node)) refresh_at_ = {};
+    const auto source = std::ranges::find_if(sources_, [&](const net::HostPort& one) { return same(one, node); });
+    if (source != sources_.end()) std::rotate(source, source + 1, sources_.end());
+  }
+  co_return reply;
+}
 
 net::Task<Reply> RedisCluster::ask(std::string key, RedisCommand command) {
   const std::uint16_t slot = redis_slot(key);
@@ -127,16 +160,15 @@ net::Task<Reply> RedisCluster::ask(std::string key, RedisCommand command) {
   bool asking = false;
   std::uint32_t redirects = 0;
   for (Duration wait = kWaitFirst;;) {
-    auto reply = co_await nodes_.ask(node, command, asking);
+    auto reply = co_await send(node, command, asking);
     asking = false;
     if (!reply) {
       // A replica may have taken over already.
-      if (!options_.is_cluster || reply.error().code != Code::kUnavailable || ++redirects > options_.redirects_max)
+      if (!has_map() || !was_silent(reply.error(), Duration::zero()) || ++redirects > options_.redirects_max)
         co_return reply;
-      KR_CO_CHECK(co_await refresh());
-      KR_CO_TRY(const net::HostPort now, co_await owner_of(slot));
-      if (same(now, node)) co_return reply;
-      node = now;
+      const auto owner = co_await owner_of(slot);
+      if (!owner || same(*owner, node)) co_return reply;
+      node = *owner;
       continue;
     }
     if (reply->kind != Reply::Kind::kError) co_return reply;
@@ -153,13 +185,13 @@ net::Task<Reply> RedisCluster::ask(std::string key, RedisCommand command) {
       if (!asking) {
         const std::scoped_lock lock(mutex_);
         if (map_) map_->move(redirect.slot, redirect.to);
-        is_map_old_ = true;  // others have moved as well, most likely
+        refresh_at_ = {};  // others have moved as well, most likely
       }
       node = redirect.to;
     } else if (is_passing(word) && wait <= kWaitMax) {
       KR_CO_CHECK(co_await net::sleep_for(wait));
       wait *= 2;
-      if (options_.is_cluster) KR_CO_CHECK(co_await refresh());
+      if (has_map()) KR_CO_CHECK(co_await refresh());
       KR_CO_TRY(node, co_await owner_of(slot));
     } else {
       co_return refused(node, reply->text);
@@ -168,57 +200,69 @@ net::Task<Reply> RedisCluster::ask(std::string key, RedisCommand command) {
 }
 
 net::Task<Reply> RedisCluster::ask_node(net::HostPort node, RedisCommand command) {
-  KR_CO_TRY(auto reply, co_await nodes_.ask(node, std::move(command)));
+  KR_CO_TRY(auto reply, co_await send(node, std::move(command), false));
   if (reply.kind == Reply::Kind::kError) co_return refused(node, reply.text);
   co_return reply;
 }
 
 net::Task<std::vector<net::HostPort>> RedisCluster::masters() {
-  if (!options_.is_cluster) co_return options_.addresses;
+  if (!options_.is_cluster) {
+    KR_CO_TRY(auto only, co_await owner_of(0));
+    co_return std::vector{std::move(only)};
+  }
   KR_CO_CHECK(co_await refresh());
   const std::scoped_lock lock(mutex_);
   co_return map_->nodes();
 }
 
 net::Task<net::HostPort> RedisCluster::owner_of(std::uint16_t slot) {
-  if (!options_.is_cluster) co_return options_.addresses.front();
+  if (!has_map()) co_return options_.addresses.front();
   bool is_old = false;
   {
+    const MonotonicTime now = system_clock().monotonic();
     const std::scoped_lock lock(mutex_);
-    is_old = is_map_old_;
+    is_old = !map_ || now >= refresh_at_;
+    if (is_old && options_.sentinel_login) refresh_at_ = now + kSentinelInterval;  // the others need not wait
   }
-  if (is_old) KR_CO_CHECK(co_await refresh());
+  Result<> refreshed;
+  if (is_old) refreshed = co_await refresh();
   const std::scoped_lock lock(mutex_);
+  // Without an answer, the last known owner is the best guess.
+  if (!refreshed && (!map_ || refreshed.error().code == Code::kCancelled)) co_return std::unexpected(refreshed.error());
   const net::HostPort* const owner = map_->owner(slot);
   // Where nobody has it, any node says so, and it may pass.
-  co_return owner == nullptr ? *told_by_ : *owner;
+  co_return owner == nullptr ? sources_.front() : *owner;
 }
 
 net::Task<void> RedisCluster::refresh() {
   KR_CO_TRY(SlotMap map, co_await ask_for_map());
   const std::scoped_lock lock(mutex_);
   map_ = std::move(map);
-  is_map_old_ = false;
+  refresh_at_ = options_.is_cluster ? MonotonicTime::max() : system_clock().monotonic() + kSentinelInterval;
+  if (!options_.is_cluster) co_return Result<>();
+  std::erase_if(sources_, [&](const net::HostPort& one) {
+    return !among(options_.addresses, one) && !among(map_->nodes(), one);
+  });
+  for (const net::HostPort& node : map_->nodes())
+    if (!among(sources_, node)) sources_.push_back(node);
   co_return Result<>();
 }
 
-/// From the first node that answers: the one that did the last time, a configured one, or one that was there then.
 net::Task<SlotMap> RedisCluster::ask_for_map() {
-  std::vector<net::HostPort> candidates = options_.addresses;
+  std::vector<net::HostPort> sources;
   {
     const std::scoped_lock lock(mutex_);
-    if (told_by_) candidates.insert(candidates.begin(), *told_by_);
-    if (map_) candidates.insert(candidates.end(), map_->nodes().begin(), map_->nodes().end());
+    sources = sources_;
   }
-  Error last{Code::kUnavailable, "redis: no node is available"};
-  for (const net::HostPort& node : candidates) {
-    auto reply = co_await ask_node(node, {.words = {"CLUSTER", "SLOTS"}});
-    if (reply) {
-      const std::scoped_lock lock(mutex_);
-      told_by_ = node;
-      co_return SlotMap::parse(*reply, node);
-    }
-    last = std::move(reply).error();
+  RedisCommand command{.words = {"CLUSTER", "SLOTS"}};
+  if (!options_.is_cluster) command.words = {"SENTINEL", "GET-MASTER-ADDR-BY-NAME", options_.master_name};
+  const auto parse = options_.is_cluster ? &SlotMap::parse : &SlotMap::parse_primary;
+  Error last;
+  for (const net::HostPort& node : sources) {
+    const auto reply = co_await net::with_deadline(kSourceTimeout, ask_node(node, command), "redis " + node.host);
+    auto map = reply ? parse(*reply, node) : std::unexpected(reply.error());
+    if (map) co_return map;
+    last = std::move(map).error();
     if (last.code == Code::kDenied || last.code == Code::kCancelled) break;
   }
   co_return std::unexpected(std::move(last));

@@ -1,6 +1,6 @@
 #pragma once
 // Which node of a Redis Cluster has which key, and how commands get there while slots move. A single server is a
-// cluster of one node here. Threads: any loop; SlotMap is a plain value.
+// cluster of one node here, and so is the primary that Sentinel names. Threads: any loop; SlotMap is a plain value.
 
 #include <array>
 #include <mutex>
@@ -22,6 +22,8 @@ class SlotMap {
  public:
   /// From what CLUSTER SLOTS says. `asked` said it: a node without a host is on the same one. kProtocol.
   static Result<SlotMap> parse(const resp::Reply& reply, const net::HostPort& asked);
+  /// From the reply to SENTINEL GET-MASTER-ADDR-BY-NAME: the primary has every slot.
+  static Result<SlotMap> parse_primary(const resp::Reply& reply, const net::HostPort& asked);
 
   /// Null: no node has it.
   const net::HostPort* owner(std::uint16_t slot) const;
@@ -52,6 +54,8 @@ class RedisCluster {
     std::uint32_t redirects_max = 3;  // of one command
     RedisLogin login = {};
     std::shared_ptr<net::Pace> pace = nullptr;  // of files that are sent
+    std::string master_name = {};
+    std::optional<RedisLogin> sentinel_login = {};  // set: `addresses` are sentinels
   };
 
   explicit RedisCluster(Options options);
@@ -65,6 +69,9 @@ class RedisCluster {
   net::Task<std::vector<net::HostPort>> masters();
 
  private:
+  bool has_map() const { return options_.is_cluster || options_.sentinel_login; }
+  /// As RedisNodes::ask. A node that does not answer expires the map, and is the last to be asked for a new one.
+  net::Task<resp::Reply> send(net::HostPort node, RedisCommand command, bool asking);
   net::Task<net::HostPort> owner_of(std::uint16_t slot);
   net::Task<void> refresh();
   net::Task<SlotMap> ask_for_map();
@@ -73,8 +80,8 @@ class RedisCluster {
   RedisNodes nodes_;
   std::mutex mutex_;  // of what follows
   std::optional<SlotMap> map_;
-  bool is_map_old_ = true;
-  std::optional<net::HostPort> told_by_;  // asked first the next time: those before it may be silent ones
+  MonotonicTime refresh_at_{};
+  std::vector<net::HostPort> sources_;  // of the map, in the order to ask them; never empty
 };
 
 }  // namespace kraken::backend

@@ -7,7 +7,9 @@
 
 #include "src/net/pace.h"
 #include "src/net/stream.h"
+#include "storage/backend/backend.h"
 #include "storage/backend/egress_policy.h"
+#include "storage/backend/secret_file.h"
 
 namespace kraken::backend {
 namespace {
@@ -16,6 +18,7 @@ constexpr Duration kDialTimeout = std::chrono::seconds(5);
 // Times are for silence, never for length.
 constexpr std::uint64_t kFlowBytes = 64 << 10;
 constexpr Duration kFlowWithin = std::chrono::seconds(30);
+constexpr Duration kReplyWithin = std::chrono::seconds(5);  // for commands that neither carry a file nor block
 constexpr std::size_t kBufferBytes = 64 << 10;
 constexpr std::size_t kBusyMax = 64;  // connections of one loop to one node
 constexpr std::size_t kIdleMax = 8;
@@ -29,6 +32,7 @@ struct RedisNodes::Connection {
 
   net::Stream stream;
   net::Watchdog watchdog;
+  std::uint64_t generation = 0;
 };
 
 /// One loop's connections to one node.
@@ -37,9 +41,13 @@ struct RedisNodes::Pool {
   std::size_t busy = 0;
 };
 
-RedisNodes::RedisNodes(std::vector<net::HostPort> addresses, RedisLogin login, net::FilePool& files,
-                       std::shared_ptr<net::Pace> pace)
-    : addresses_(std::move(addresses)), login_(std::move(login)), files_(files), pace_(std::move(pace)) {}
+RedisNodes::RedisNodes(std::vector<net::HostPort> addresses, RedisLogin login, std::optional<RedisLogin> sentinel_login,
+                       net::FilePool& files, std::shared_ptr<net::Pace> pace)
+    : addresses_(std::move(addresses)),
+      login_(std::move(login)),
+      sentinel_login_(std::move(sentinel_login)),
+      files_(files),
+      pace_(std::move(pace)) {}
 RedisNodes::~RedisNodes() = default;
 
 RedisNodes::Pool* RedisNodes::pool_of(const net::Executor& executor, const net::HostPort& node) {
@@ -68,7 +76,8 @@ net::Task<resp::Reply> RedisNodes::ask(net::HostPort node, RedisCommand command,
   for (bool is_second = false;; is_second = true) {
     std::unique_ptr<Connection> connection;
     while (!is_second && connection == nullptr && !pool.idle.empty()) {
-      if (pool.idle.back()->stream.pending() == net::Stream::Pending::kNothing)
+      if (pool.idle.back()->generation == generation_ &&
+          pool.idle.back()->stream.pending() == net::Stream::Pending::kNothing)
         connection = std::move(pool.idle.back());
       pool.idle.pop_back();
     }
@@ -76,9 +85,15 @@ net::Task<resp::Reply> RedisNodes::ask(net::HostPort node, RedisCommand command,
     if (!was_kept) {
       KR_CO_TRY(connection, co_await connect(node));
     }
+    const MonotonicTime began = system_clock().monotonic();
     auto reply = co_await exchange(*connection, command, asking);
-    if (reply && reply->kind != resp::Reply::Kind::kError && command.waits_for_replica) {
-      if (auto waited = co_await wait_for_replica(*connection); !waited) reply = std::unexpected(waited.error());
+    // The address may lead to a new primary by now.
+    if (reply ? reply->kind == resp::Reply::Kind::kError && reply->text.starts_with("READONLY")
+              : was_silent(reply.error(), system_clock().monotonic() - began))
+      ++generation_;
+    if (reply && reply->kind != resp::Reply::Kind::kError && command.replicas != 0U) {
+      if (auto waited = co_await wait_for_replicas(*connection, command.replicas); !waited)
+        reply = std::unexpected(waited.error());
     }
     if (reply) {
       if (pool.idle.size() < kIdleMax) pool.idle.push_back(std::move(connection));
@@ -91,28 +106,58 @@ net::Task<resp::Reply> RedisNodes::ask(net::HostPort node, RedisCommand command,
 }
 
 /// WAIT is about what its own connection has written. Without it, a replica that takes over may lack that.
-net::Task<void> RedisNodes::wait_for_replica(Connection& connection) {
-  KR_CO_TRY(const auto info, co_await exchange(connection, {.words = {"INFO", "replication"}}, false));
-  if (info.text.contains("connected_slaves:0")) co_return Result<>();
-  RedisCommand wait{.words = {"WAIT", "1", std::to_string(kReplicaPatience.count())}};
+net::Task<void> RedisNodes::wait_for_replicas(Connection& connection, std::optional<std::uint32_t> count) {
+  if (!count) {
+    KR_CO_TRY(const auto info, co_await exchange(connection, {.words = {"INFO", "replication"}}, false));
+    if (info.text.contains("connected_slaves:0")) co_return Result<>();
+    count = 1;
+  }
+  RedisCommand wait{.words = {"WAIT", std::to_string(*count), std::to_string(kReplicaPatience.count())}};
   KR_CO_TRY(const auto replicas, co_await exchange(connection, std::move(wait), false));
   if (replicas.kind == resp::Reply::Kind::kError) co_return fail(Code::kDenied, "WAIT: {}", replicas.text);
-  if (replicas.number > 0) co_return Result<>();
-  co_return fail(Code::kDeadlineExceeded, "no Redis replica acknowledged the write within {} ms",
-                 kReplicaPatience.count());
+  if (replicas.number >= *count) co_return Result<>();
+  co_return fail(Code::kDeadlineExceeded, "{} acknowledged the write within {} ms",
+                 replicas.number == 0 ? "no Redis replica" : "too few Redis replicas", kReplicaPatience.count());
 }
 
 net::Task<std::unique_ptr<RedisNodes::Connection>> RedisNodes::connect(net::HostPort node) {
   KR_CO_TRY(auto socket, co_await net::dial(node.host, node.port, kDialTimeout));
   KR_CO_CHECK(check_place(node, socket));
   auto connection = std::make_unique<Connection>(std::move(socket));
-  if (login_.password.empty()) co_return connection;
+  connection->generation = generation_;
   // A cluster has one login. It goes to nodes as well that only another node named, since that one has read it already.
-  RedisCommand login{.words = {"AUTH"}};
-  if (!login_.username.empty()) login.words.push_back(login_.username);
-  login.words.push_back(login_.password);
-  KR_CO_TRY(const auto reply, co_await exchange(*connection, std::move(login), false));
-  if (reply.kind != resp::Reply::Kind::kError) co_return connection;
+  const RedisLogin& login = sentinel_login_ && is_configured(node) ? *sentinel_login_ : login_;
+  if (login.tls != nullptr) {
+    connection->watchdog.arm(kDialTimeout);
+    const auto secured = co_await connection->stream.secure(*login.tls, node.host, &connection->watchdog);
+    if (!secured)
+      co_return std::unexpected(secured.error().within(fmt::format("TLS to redis {}:{}", node.host, node.port)));
+  }
+  KR_CO_CHECK(co_await log_in(*connection, node, login));
+  if (login.db != 0) {
+    KR_CO_TRY(const auto reply, co_await exchange(*connection, {.words = {"SELECT", std::to_string(login.db)}}, false));
+    if (reply.kind == resp::Reply::Kind::kError)
+      co_return fail(Code::kDenied, "redis {}:{}: cannot select db {}: {:.200}", node.host, node.port, login.db,
+                     reply.text);
+  }
+  co_return connection;
+}
+
+bool RedisNodes::is_configured(const net::HostPort& node) const {
+  return std::ranges::any_of(addresses_,
+                             [&](const net::HostPort& one) { return one.host == node.host && one.port == node.port; });
+}
+
+net::Task<void> RedisNodes::log_in(Connection& connection, net::HostPort node, RedisLogin login) {
+  if (!login.password_file.empty()) {
+    KR_CO_TRY(login.password, co_await read_secret(files_, login.password_file));
+  }
+  if (login.password.empty()) co_return Result<>();
+  RedisCommand auth{.words = {"AUTH"}};
+  if (!login.username.empty()) auth.words.push_back(login.username);
+  auth.words.push_back(login.password);
+  KR_CO_TRY(const auto reply, co_await exchange(connection, std::move(auth), false));
+  if (reply.kind != resp::Reply::Kind::kError) co_return Result<>();
   if (reply.text.starts_with("ERR max number of clients"))
     co_return fail(Code::kOverloaded, "redis {}:{} has reached its client limit (maxclients)", node.host, node.port);
   // Not in the server's own words: one that does not know AUTH repeats what it was sent.
@@ -124,10 +169,8 @@ Result<> RedisNodes::check_place(const net::HostPort& node, const net::Socket& s
   boost::system::error_code ec;
   const auto remote = socket.remote_endpoint(ec);
   if (ec) return std::unexpected(net::error_of(ec, "connect"));
-  const bool is_configured = std::ranges::any_of(
-      addresses_, [&](const net::HostPort& one) { return one.host == node.host && one.port == node.port; });
   if (!is_private(remote.address())) return {};
-  if (is_configured) are_inside_ = true;
+  if (is_configured(node)) are_inside_ = true;
   if (are_inside_) return {};
   return fail(Code::kDenied,
               "redis: refusing to use cluster node {}:{}: it is in a private network, unlike the configured addresses",
@@ -135,7 +178,8 @@ Result<> RedisNodes::check_place(const net::HostPort& node, const net::Socket& s
 }
 
 net::Task<resp::Reply> RedisNodes::exchange(Connection& connection, RedisCommand command, bool asking) {
-  connection.watchdog.expect(kFlowBytes, kFlowWithin);
+  connection.watchdog.expect(kFlowBytes,
+                             command.fd >= 0 || command.words.front() == "WAIT" ? kFlowWithin : kReplyWithin);
   std::string head;
   if (asking) head = resp::command(std::array<std::string, 1>{"ASKING"});
   if (command.fd < 0) {

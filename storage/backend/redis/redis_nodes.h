@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -17,13 +18,17 @@
 namespace kraken::net {
 class FilePool;
 class Pace;
+class TlsClient;
 }  // namespace kraken::net
 
 namespace kraken::backend {
 
 struct RedisLogin {
-  std::string username;  // may be empty where there is a password: then it is that of Redis's `default`
-  std::string password;  // empty: no login
+  std::string username;            // may be empty where there is a password: then it is that of Redis's `default`
+  std::string password;            // empty: no login
+  std::string password_file = {};  // instead of `password`; read for every new connection
+  std::uint32_t db = 0;
+  std::shared_ptr<const net::TlsClient> tls = nullptr;
 };
 
 struct RedisCommand {
@@ -32,15 +37,16 @@ struct RedisCommand {
   int fd = -1;
   std::uint64_t offset = 0;
   std::uint64_t bytes = 0;
-  bool waits_for_replica = false;  // it is done when a replica has it too, if the server has one
+  std::optional<std::uint32_t> replicas = 0;  // that must acknowledge it; none: one, if the server has any
 };
 
 class RedisNodes {
  public:
   /// `addresses`: the configured ones. Where others may be is judged by where these are. `files` outlives it: what is
   /// sent and not in memory is read there, so that no loop waits for a disk.
-  RedisNodes(std::vector<net::HostPort> addresses, RedisLogin login, net::FilePool& files,
-             std::shared_ptr<net::Pace> pace = nullptr);
+  /// With a `sentinel_login`, the configured addresses are sentinels.
+  RedisNodes(std::vector<net::HostPort> addresses, RedisLogin login, std::optional<RedisLogin> sentinel_login,
+             net::FilePool& files, std::shared_ptr<net::Pace> pace = nullptr);
   ~RedisNodes();
 
   const std::vector<net::HostPort>& addresses() const { return addresses_; }
@@ -56,13 +62,17 @@ class RedisNodes {
   /// Null: there are too many already.
   Pool* pool_of(const net::Executor& executor, const net::HostPort& node);
   net::Task<std::unique_ptr<Connection>> connect(net::HostPort node);
+  net::Task<void> log_in(Connection& connection, net::HostPort node, RedisLogin login);
+  bool is_configured(const net::HostPort& node) const;
   Result<> check_place(const net::HostPort& node, const net::Socket& socket);
   net::Task<resp::Reply> exchange(Connection& connection, RedisCommand command, bool asking);
-  net::Task<void> wait_for_replica(Connection& connection);
+  net::Task<void> wait_for_replicas(Connection& connection, std::optional<std::uint32_t> count);
 
   const std::vector<net::HostPort> addresses_;
   const RedisLogin login_;
-  std::atomic<bool> are_inside_ = false;  // a configured address leads into a network that is private
+  const std::optional<RedisLogin> sentinel_login_;
+  std::atomic<std::uint64_t> generation_ = 0;  // grows at any sign of a failover; older connections are not reused
+  std::atomic<bool> are_inside_ = false;       // a configured address leads into a network that is private
   net::FilePool& files_;
   const std::shared_ptr<net::Pace> pace_;  // of files that are sent
   std::mutex mutex_;                       // of the map; a pool itself belongs to its loop

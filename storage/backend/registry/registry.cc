@@ -3,11 +3,9 @@
 #include <algorithm>
 #include <cstring>
 #include <nlohmann/json.hpp>
-#include <ranges>
 
-#include "src/core/base64.h"
 #include "src/core/manifest.h"
-#include "storage/backend/egress_policy.h"
+#include "src/core/names.h"
 #include "storage/backend/http_service.h"
 #include "storage/backend/text_download.h"
 
@@ -16,21 +14,14 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr std::size_t kLoginsMax = 1000;
-constexpr std::size_t kTokenBytesMax = 64 << 10;
 constexpr std::size_t kListBytesMax = 8 << 20;
-constexpr int kListPagesMax = 100;
-constexpr Duration kDialTimeout = 2s;
-constexpr Duration kTokenLasts = 60s;   // where its server does not say
-constexpr Duration kTokenMargin = 10s;  // it is not used so shortly before its end
+constexpr int kListPagesMax = 1000;
+constexpr int kReferrerPagesMax = 100;
+constexpr std::size_t kTagsPerPage = 1000;
+constexpr std::size_t kTagsMax = 200'000;
+constexpr Duration kTagListTtl = 1min;
 
 constexpr std::string_view kManifests = "/manifests/";
-
-/// All in one line: a registry that reads only the first line would convert, or refuse.
-http::Headers accepting_manifests() {
-  return {{"Accept", fmt::format("{}, {}, {}, {}", media_type::kOciManifest, media_type::kOciIndex,
-                                 media_type::kDockerManifest, media_type::kDockerList)}};
-}
 
 /// "library/app" of "library/app/blobs/sha256:..".
 std::string repository_of(std::string_view key) {
@@ -45,113 +36,44 @@ std::string next_page(const std::string& key, const http::ClientResponse& respon
   return link.contains('?') ? key.substr(0, key.find('?')) + std::string(link.substr(link.find('?'))) : "";
 }
 
-/// The other repositories that a request reads, as scopes: a blob is mounted from one.
-std::vector<std::string> others_read(std::string_view scopes, const std::string& repository) {
-  std::vector<std::string> others;
-  for (const auto part : std::views::split(scopes, ' ')) {
-    const std::string_view scope(part);
-    const bool is_other = !scope.starts_with("repository:" + repository + ":");
-    if (is_other && scope.starts_with("repository:") && scope.ends_with(":pull")) others.emplace_back(scope);
-  }
-  return others;
+/// Docker Hub and Quay issue a token for a repository that they lack, and then reject it.
+bool hides_repository(const http::ClientResponse& response) {
+  if (response.status != 401) return false;
+  return std::ranges::any_of(
+      parse_challenges(response.headers.get("WWW-Authenticate").value_or("")),
+      [](const Challenge& one) { return one.scheme == "bearer" && one.value("error") != "invalid_token"; });
 }
 
 std::unexpected<Error> only_read() { return fail(Code::kUnsupported, "an upstream registry is read-only"); }
 
 }  // namespace
 
-http::ClientRequest Registry::request(http::Method method, const http::Url& url, http::Headers headers) const {
+net::Task<http::ClientResponse> Registry::get(http::Method method, std::string key, http::Headers headers) {
+  const Options& options = client_.options();
+  const std::string repository = repository_of(key);
   http::ClientRequest request;
   request.method = method;
-  request.host = url.host;
-  request.port = url.port;
-  request.target = url.target;
-  if (url.scheme == "https") request.tls = options_.tls;
+  request.target = "/v2/" + (key.empty() ? key : options.prefix + key);
   request.headers = std::move(headers);
-  request.dial_timeout = kDialTimeout;
-  request.timeout = options_.timeout;
-  return request;
+  request.timeout = options.timeout;
+  KR_CO_TRY(auto response, co_await client_.send(std::move(request), repository));
+  if (!key.empty() && hides_repository(response))
+    co_return fail(Code::kNotFound, "{} has no repository {}, or denies access to it", options.address.host,
+                   repository);
+  co_return co_await accepted(std::move(response), options.address.host);
 }
 
-net::Task<http::ClientResponse> Registry::get(http::Method method, std::string key, http::Headers headers) {
-  const std::string repository = repository_of(key);
-  http::Url url = options_.address;
-  url.target = "/v2/" + key;
-  std::string authorization;
-  {
-    const std::scoped_lock lock(mutex_);
-    const auto login = logins_.find(repository);
-    if (login != logins_.end() && login->second.until > system_clock().monotonic())
-      authorization = login->second.authorization;
-  }
-  for (bool is_first = true;; is_first = false) {
-    http::Headers with_login = headers;
-    if (!authorization.empty()) with_login.set("Authorization", authorization);
-    const http::ClientRequest asking = request(method, url, std::move(with_login));
-    KR_CO_TRY(auto response, co_await client_.send(asking));
-    if (is_redirect(response)) {
-      // To where the bytes are, often a signed address of a cloud's storage, which refuses a request with a login.
-      KR_CO_TRY(response, co_await follow(client_, asking, std::move(response), options_.elsewhere));
-      co_return co_await accepted(std::move(response), url.host);
-    }
-    // A token may have ended while it was in use: one more is asked for, and no third.
-    if (response.status != 401 || !is_first) co_return co_await accepted(std::move(response), url.host);
-    KR_CO_TRY(Login login, co_await log_in(response, repository));
-    authorization = login.authorization;
-    const std::scoped_lock lock(mutex_);
-    if (logins_.size() >= kLoginsMax) logins_.clear();
-    logins_.insert_or_assign(repository, std::move(login));
-  }
+net::Task<void> Registry::ping(std::string) {
+  KR_CO_CHECK(co_await client_.greet());
+  co_return Result<>();
 }
 
-net::Task<Registry::Login> Registry::log_in(const http::ClientResponse& refused, std::string repository) {
-  const auto challenges = parse_challenges(refused.headers.get("WWW-Authenticate").value_or(""));
-  const auto bearer = std::ranges::find(challenges, "bearer", &Challenge::scheme);
-  if (bearer != challenges.end()) co_return co_await ask_token(*bearer, std::move(repository));
-  if (options_.username.empty())
-    co_return fail(Code::kDenied, "{} requires a username and password", options_.address.host);
-  co_return Login{.authorization = "Basic " + base64(options_.username + ":" + options_.password),
-                  .until = MonotonicTime::max()};
-}
-
-net::Task<Registry::Login> Registry::ask_token(Challenge challenge, std::string repository) {
-  const std::string& host = options_.address.host;
-  auto realm = http::parse_url(challenge.value("realm"));
-  if (!realm) co_return fail(Code::kProtocol, "{} sent an authentication challenge without a valid realm", host);
-  if (options_.address.scheme == "https" && realm->scheme != "https")
-    co_return fail(Code::kDenied, "{} uses a token server without TLS, which is not allowed", host);
-  http::Headers headers;
-  if (!options_.username.empty()) {
-    if (!is_same_site(host, realm->host))
-      co_return fail(Code::kDenied,
-                     "refusing to send the password for {} to token server {}, which is in a different domain", host,
-                     realm->host);
-    headers.set("Authorization", "Basic " + base64(options_.username + ":" + options_.password));
-  }
-  realm->target += realm->target.find('?') == std::string::npos ? '?' : '&';
-  if (const std::string service = challenge.value("service"); !service.empty())
-    realm->target += "service=" + http::query_escape(service) + "&";
-  realm->target += "scope=" + http::query_escape("repository:" + repository + ":" + options_.actions);
-  for (const std::string& other : others_read(challenge.value("scope"), repository))
-    realm->target += "&scope=" + http::query_escape(other);
-  auto asking = request(http::Method::kGet, *realm, std::move(headers));
-  const bool is_registry = realm->host == host && realm->port == options_.address.port;
-  if (realm->scheme == "https" && !is_registry) asking.tls = options_.elsewhere.tls;
-  KR_CO_TRY(asking.address, co_await address_outside(host, realm->host, kDialTimeout, options_.elsewhere.allowed));
-  KR_CO_TRY(auto answered, co_await client_.send(std::move(asking)));
-  KR_CO_TRY(auto answer, co_await accepted(std::move(answered), realm->host));
-  KR_CO_TRY(const std::string body, co_await answer.read_all(kTokenBytesMax));
-  const auto json = nlohmann::json::parse(body, nullptr, false);
-  for (const char* name : {"token", "access_token"}) {
-    if (!json.is_object() || !json.contains(name) || !json[name].is_string()) continue;
-    const auto lasts =
-        json.contains("expires_in") && json["expires_in"].is_number_unsigned()
-            ? std::chrono::seconds(std::min<std::uint64_t>(json["expires_in"].get<std::uint64_t>(), 86400))
-            : kTokenLasts;
-    const auto until = system_clock().monotonic() + std::max<Duration>(lasts - kTokenMargin, Duration::zero());
-    co_return Login{.authorization = "Bearer " + json[name].get<std::string>(), .until = until};
-  }
-  co_return fail(Code::kProtocol, "{} returned no token", realm->host);
+net::Task<void> Registry::check_login() {
+  if (client_.options().credentials.empty()) co_return co_await ping("");
+  const auto response = co_await get(http::Method::kGet, "", {});
+  if (!response && response.error().code != Code::kNotFound)
+    co_return std::unexpected(response.error().within("login"));
+  co_return Result<>();
 }
 
 net::Task<Digest> Registry::tag(std::string key) {
@@ -161,7 +83,7 @@ net::Task<Digest> Registry::tag(std::string key) {
   KR_CO_TRY(auto whole, co_await get(http::Method::kGet, key, accepting_manifests()));
   KR_CO_TRY(const std::string body, co_await whole.read_all(kManifestBytesMax));
   if (!Manifest::parse(body, whole.headers.first("Content-Type")))
-    co_return fail(Code::kProtocol, "{} returned an invalid manifest", options_.address.host);
+    co_return fail(Code::kProtocol, "{} returned an invalid manifest", client_.options().address.host);
   co_return Digest::of(body);
 }
 
@@ -202,26 +124,52 @@ net::Task<std::vector<std::string>> Registry::names(std::string prefix, std::str
   co_return names;
 }
 
+// Registries differ in the order of tags and in the meaning of `last`, so the whole list is read. It is kept for the
+// caller's next pages, and so that an interrupted listing can continue.
 net::Task<std::vector<std::string>> Registry::tags(std::string prefix, std::string after, std::size_t limit) {
-  std::string key = fmt::format("{}list?n={}", prefix, limit);
-  if (!after.empty()) key += "&last=" + http::query_escape(after);
+  auto list = tag_lists_.find(prefix, system_clock().wall()).value_or(nullptr);
+  const bool is_partial = list != nullptr && !list->next.empty();
+  if (list == nullptr || is_partial || after.empty()) {
+    const auto fresh = std::make_shared<TagList>(
+        is_partial ? *list : TagList{.tags = {}, .next = fmt::format("{}list?n={}", prefix, kTagsPerPage)});
+    const int pages_before = fresh->pages;
+    const auto completed = co_await complete(*fresh);
+    const WallTime now = system_clock().wall();
+    if (fresh->pages > pages_before) tag_lists_.add(prefix, fresh, now + kTagListTtl, now);
+    KR_CO_CHECK(completed);
+    list = fresh;
+  }
   std::vector<std::string> names;
-  for (int page = 0; page < kListPagesMax && !key.empty() && names.size() < limit; ++page) {
+  for (auto at = list->tags.upper_bound(after); at != list->tags.end() && names.size() < limit; ++at)
+    names.push_back(*at);
+  co_return names;
+}
+
+net::Task<void> Registry::complete(TagList& list) {
+  const std::string& host = client_.options().address.host;
+  for (; !list.next.empty(); ++list.pages) {
+    if (list.pages == kListPagesMax || list.tags.size() > kTagsMax)
+      co_return fail(Code::kTooLarge, "{} lists too many tags", host);
+    const std::string key = list.next;
     KR_CO_TRY(auto response, co_await get(http::Method::kGet, key, {}));
     KR_CO_TRY(const std::string body, co_await response.read_all(kListBytesMax));
     const auto json = nlohmann::json::parse(body, nullptr, false);
     if (!json.is_object() || !json.contains("tags"))
-      co_return fail(Code::kProtocol, "{} returned an invalid tag list", options_.address.host);
+      co_return fail(Code::kProtocol, "{} returned an invalid tag list", host);
+    const std::size_t before = list.tags.size();
     for (const auto& tag : json["tags"])
-      if (tag.is_string() && tag.get_ref<const std::string&>() > after) names.push_back(tag.get<std::string>());
-    key = next_page(key, response);
+      if (tag.is_string() && TagName::parse(tag.get<std::string>())) list.tags.insert(tag.get<std::string>());
+    list.next = next_page(key, response);
+    // The Link header is optional.
+    if (list.next.empty() && list.tags.size() - before == kTagsPerPage && std::ranges::is_sorted(json["tags"]))
+      list.next = fmt::format("{}?n={}&last={}", key.substr(0, key.find('?')), kTagsPerPage, *list.tags.rbegin());
   }
-  co_return names;
+  co_return Result<>();
 }
 
 net::Task<std::vector<std::string>> Registry::referrers(std::string key) {
   std::vector<std::string> names;
-  for (int page = 0; page < kListPagesMax && !key.empty(); ++page) {
+  for (int page = 0; page < kReferrerPagesMax && !key.empty(); ++page) {
     KR_CO_TRY(auto response, co_await get(http::Method::kGet, key, {}));
     KR_CO_TRY(const std::string body, co_await response.read_all(kManifestBytesMax));
     KR_CO_TRY(const auto index, Manifest::parse(body, media_type::kOciIndex));

@@ -28,7 +28,10 @@ constexpr Duration kUploadAge = 24h;
 
 }  // namespace
 
-Result<S3::Options> S3::options_of(const config::S3Backend& settings, const config::Environment& environment) {
+Result<S3::Options> S3::options_of(config::S3Backend settings, const config::Environment& environment) {
+  // Another service's region has nothing to do with where this host runs.
+  if (settings.region.empty() && (settings.endpoint.empty() || settings.endpoint.contains(".amazonaws.com")))
+    settings.region = environment("AWS_REGION").value_or(environment("AWS_DEFAULT_REGION").value_or(""));
   Options options;
   KR_TRY(options.access.bucket, S3Bucket::of(settings));
   KR_TRY(options.access.who, S3Login::who(settings, environment));
@@ -36,6 +39,10 @@ Result<S3::Options> S3::options_of(const config::S3Backend& settings, const conf
   if (options.access.bucket.tls) options.access.tls = options.access.elsewhere.tls;
   options.part_bytes = settings.upload_part_size;
   options.parts_at_once = settings.upload_concurrency;
+  if (!settings.sse.empty()) options.encryption.set("x-amz-server-side-encryption", settings.sse);
+  if (!settings.sse_kms_key_id.empty())
+    options.encryption.set("x-amz-server-side-encryption-aws-kms-key-id", settings.sse_kms_key_id);
+  options.storage_class = settings.storage_class;
   return options;
 }
 
@@ -111,7 +118,9 @@ net::Task<void> S3::sweep(std::string key) {
 }
 
 net::Task<void> S3::send(std::string key, File file) {
-  const http::Headers headers{{std::string(kDigestHeader), file.digest.hex()}};
+  http::Headers headers = options_.encryption;
+  headers.set(std::string(kDigestHeader), file.digest.hex());
+  if (!options_.storage_class.empty()) headers.set("x-amz-storage-class", options_.storage_class);
   if (file.bytes > options_.single_bytes_max) {
     KR_CO_CHECK(co_await sweep(key));
     const std::uint64_t part_bytes = part_bytes_for(file.bytes, options_.part_bytes);
@@ -141,7 +150,7 @@ net::Task<void> S3::check_written(std::string key, File file, Duration patience)
 }
 
 net::Task<void> S3::put(std::string key, std::string value) {
-  S3Request request{.method = http::Method::kPut, .key = std::move(key)};
+  S3Request request{.method = http::Method::kPut, .key = std::move(key), .headers = options_.encryption};
   request.payload = Digest::of(value);
   request.body = std::move(value);
   KR_CO_CHECK(co_await service_.change(std::move(request)));

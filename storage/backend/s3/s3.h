@@ -22,10 +22,12 @@ class S3 final : public Backend {
     std::uint64_t single_bytes_max = 100'000'000;  // larger files go in parts
     std::uint64_t part_bytes = 64 << 20;
     std::size_t parts_at_once = 10;
+    http::Headers encryption = {};   // for every new object
+    std::string storage_class = {};  // for blobs
   };
 
   /// kInvalidArgument.
-  static Result<Options> options_of(const config::S3Backend& settings, const config::Environment& environment);
+  static Result<Options> options_of(config::S3Backend settings, const config::Environment& environment);
 
   /// Client, files and clock outlive it. `files` hashes what goes in parts.
   S3(http::Client& client, net::FilePool& files, Options options, const Clock& clock = system_clock());

@@ -2,13 +2,16 @@
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
+#include <sstream>
 
 #include "config/backends/s3.h"
 #include "config/host.h"
 #include "src/base/file.h"
 #include "src/net/file_pool.h"
 #include "storage/backend/dates.h"
+#include "storage/backend/json_field.h"
 #include "storage/backend/s3/s3_xml.h"
+#include "storage/backend/secret_file.h"
 
 namespace kraken::backend {
 namespace {
@@ -16,7 +19,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr std::size_t kAnswerBytesMax = 64 << 10;
-constexpr std::uint64_t kTokenBytesMax = 64 << 10;
+constexpr std::uint64_t kProfileBytesMax = 1 << 20;
 constexpr std::size_t kMessageShown = 200;
 constexpr Duration kLastsUnsaid = 15min;
 
@@ -46,7 +49,37 @@ Result<Who> fixed(const config::S3Backend& settings, const Variables& variables)
   if (!credentials.access_key_id.empty() && !credentials.secret_access_key.empty()) return credentials;
   return fail(Code::kInvalidArgument,
               "missing credentials; set `aws_access_key_id` and `aws_secret_access_key`, or the environment variables "
-              "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
+              "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or set `credentials: instance` to use this host's role");
+}
+
+Result<sigv4::Credentials> keys_of(const S3Profile& profile) {
+  const auto text = file::read_all(profile.file, kProfileBytesMax);
+  if (!text) return fail(Code::kDenied, "cannot read AWS's credentials file: {}", text.error().detail);
+  sigv4::Credentials keys;
+  std::istringstream lines(*text);
+  bool is_inside = false;
+  for (std::string line; std::getline(lines, line);) {
+    if (line.starts_with('[')) is_inside = line.starts_with("[" + profile.name + "]");
+    if (!is_inside || !line.contains('=')) continue;
+    line[line.find('=')] = ' ';
+    std::string key;
+    std::string value;
+    std::istringstream(line) >> key >> value;
+    if (key == "aws_access_key_id") keys.access_key_id = value;
+    if (key == "aws_secret_access_key") keys.secret_access_key = value;
+    if (key == "aws_session_token") keys.session_token = value;
+  }
+  if (keys.access_key_id.empty() || keys.secret_access_key.empty())
+    return fail(Code::kDenied, "{} has no access keys for profile {}", profile.file, profile.name);
+  return keys;
+}
+
+Result<Who> profile(const Variables& variables) {
+  S3Profile profile{.file = variables["AWS_SHARED_CREDENTIALS_FILE"], .name = variables["AWS_PROFILE"]};
+  if (profile.file.empty() && !variables["HOME"].empty()) profile.file = variables["HOME"] + "/.aws/credentials";
+  if (profile.name.empty()) profile.name = "default";
+  KR_CHECK(keys_of(profile));
+  return profile;
 }
 
 Result<Who> container(const Variables& variables) {
@@ -102,7 +135,16 @@ Result<Who> S3Login::who(const config::S3Backend& settings, const config::Enviro
   if (settings.credentials == "container") return container(variables);
   if (settings.credentials == "web_identity") return web_identity(settings, variables);
   if (settings.credentials == "instance") return instance(variables);
-  return fixed(settings, variables);
+  if (settings.credentials == "profile") return profile(variables);
+  auto keys = fixed(settings, variables);
+  const bool has_part = !settings.aws_access_key_id.empty() || !settings.aws_secret_access_key.text.empty();
+  if (keys || has_part || !settings.credentials.empty()) return keys;
+  if (!variables["AWS_WEB_IDENTITY_TOKEN_FILE"].empty()) return web_identity(settings, variables);
+  if (auto found = profile(variables); found || !variables["AWS_PROFILE"].empty()) return found;
+  if (!variables["AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"].empty() ||
+      !variables["AWS_CONTAINER_CREDENTIALS_FULL_URI"].empty())
+    return container(variables);
+  return keys;
 }
 
 S3Login::S3Login(http::Client& client, net::FilePool& files, Who who, std::shared_ptr<const net::TlsClient> tls,
@@ -128,13 +170,14 @@ bool S3Login::drop(const sigv4::Credentials& ended) {
 net::Task<S3Login::Given> S3Login::ask() {
   if (const auto* const container = std::get_if<S3Container>(&who_)) return ask_container(*container);
   if (const auto* const identity = std::get_if<S3Identity>(&who_)) return ask_sts(*identity);
+  if (const auto* const profile = std::get_if<S3Profile>(&who_)) return read_profile(*profile);
   return ask_instance(std::get<S3Instance>(who_));
 }
 
 net::Task<S3Login::Given> S3Login::ask_container(S3Container container) {
   http::Headers headers;
   if (!container.authorization_file.empty()) {
-    KR_CO_TRY(container.authorization, co_await word_in(container.authorization_file));
+    KR_CO_TRY(container.authorization, co_await read_secret(files_, container.authorization_file));
   }
   if (!container.authorization.empty()) headers.set("Authorization", container.authorization);
   KR_CO_TRY(const std::string json, co_await text_from(container.server, http::Method::kGet, std::move(headers), ""));
@@ -142,7 +185,7 @@ net::Task<S3Login::Given> S3Login::ask_container(S3Container container) {
 }
 
 net::Task<S3Login::Given> S3Login::ask_sts(S3Identity identity) {
-  KR_CO_TRY(const std::string token, co_await word_in(identity.token_file));
+  KR_CO_TRY(const std::string token, co_await read_secret(files_, identity.token_file));
   std::string body = fmt::format(
       "Action=AssumeRoleWithWebIdentity&Version=2011-06-15&RoleArn={}&RoleSessionName={}&WebIdentityToken={}",
       http::query_escape(identity.role), http::query_escape(identity.session), http::query_escape(token));
@@ -180,6 +223,7 @@ net::Task<std::string> S3Login::text_from(http::Url url, http::Method method, ht
   request.body = std::move(body);
   request.dial_timeout = 2s;
   request.timeout = 10s;
+  request.bypasses_proxy = !std::holds_alternative<S3Identity>(who_);
   KR_CO_TRY(auto response, co_await client_.send(std::move(request)));
   KR_CO_TRY(std::string text, co_await response.read_all(kAnswerBytesMax));
   if (response.status == 200) co_return text;
@@ -190,11 +234,9 @@ net::Task<std::string> S3Login::text_from(http::Url url, http::Method method, ht
                  said ? said->message : "", kMessageShown);
 }
 
-net::Task<std::string> S3Login::word_in(std::string file) {
-  auto text = co_await files_.run([&file] { return file::read_all(file, kTokenBytesMax); });
-  if (!text) co_return fail(Code::kDenied, "cannot read the token file for S3 credentials: {}", text.error().detail);
-  while (text->ends_with('\n')) text->pop_back();
-  co_return text;
+net::Task<S3Login::Given> S3Login::read_profile(S3Profile profile) {
+  KR_CO_TRY(auto keys, co_await files_.run([&profile] { return keys_of(profile); }));
+  co_return Given{.login = std::move(keys), .lasts = 2min};
 }
 
 Duration S3Login::until(const std::string& expiration) const {
@@ -204,12 +246,9 @@ Duration S3Login::until(const std::string& expiration) const {
 
 Result<S3Login::Given> S3Login::given_in(std::string_view text) const {
   const auto json = nlohmann::json::parse(text, nullptr, false);
-  const auto value = [&json](const char* name) {
-    const bool is_text = json.is_object() && json.contains(name) && json[name].is_string();
-    return is_text ? json[name].get<std::string>() : std::string();
-  };
-  Given given{.login = {value("AccessKeyId"), value("SecretAccessKey"), value("Token")},
-              .lasts = until(value("Expiration"))};
+  Given given{
+      .login = {string_field(json, "AccessKeyId"), string_field(json, "SecretAccessKey"), string_field(json, "Token")},
+      .lasts = until(string_field(json, "Expiration"))};
   if (given.login.access_key_id.empty() || given.login.secret_access_key.empty())
     return fail(Code::kProtocol, "the S3 credentials response has no access keys");
   return given;

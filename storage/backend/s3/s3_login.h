@@ -1,6 +1,6 @@
 #pragma once
-// Who speaks to S3: fixed keys, or credentials that end and that somebody gives to this container, to a token's owner
-// or to this host. Nobody is asked for them unless the settings say so by `credentials`. Threads: any loop.
+// Credentials for S3. Without `credentials`, the first source that the settings or the environment name is used, in the
+// order of AWS's SDKs. The instance metadata service is never tried automatically. Threads: any loop.
 
 #include <string>
 #include <variant>
@@ -38,10 +38,15 @@ struct S3Identity {
 struct S3Instance {
   http::Url server;
 };
+/// `credentials: profile`. Keys in AWS's shared credentials file, which may be rotated.
+struct S3Profile {
+  std::string file;
+  std::string name;
+};
 
 class S3Login {
  public:
-  using Who = std::variant<sigv4::Credentials, S3Container, S3Identity, S3Instance>;
+  using Who = std::variant<sigv4::Credentials, S3Container, S3Identity, S3Instance, S3Profile>;
   /// By the settings and the environment's variables, which are those of AWS's own SDKs. Nobody is asked.
   /// kInvalidArgument says what is missing.
   static Result<Who> who(const config::S3Backend& settings, const config::Environment& environment);
@@ -62,7 +67,7 @@ class S3Login {
   net::Task<Given> ask_sts(S3Identity identity);
   net::Task<Given> ask_instance(S3Instance instance);
   net::Task<std::string> text_from(http::Url url, http::Method method, http::Headers headers, std::string body);
-  net::Task<std::string> word_in(std::string file);
+  net::Task<Given> read_profile(S3Profile profile);
   Result<Given> given_in(std::string_view json) const;
   Duration until(const std::string& expiration) const;
 

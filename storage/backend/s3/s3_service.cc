@@ -6,7 +6,11 @@
 
 #include "http/host_line.h"
 #include "http/url.h"
+#include "src/base/file.h"
 #include "src/base/log.h"
+#include "src/core/base64.h"
+#include "src/core/md5.h"
+#include "src/net/file_pool.h"
 #include "storage/backend/dates.h"
 #include "storage/backend/egress_policy.h"
 #include "storage/backend/s3/s3_xml.h"
@@ -33,6 +37,7 @@ constexpr Meaning kMeanings[] = {
     {"SignatureDoesNotMatch", Code::kDenied, "`aws_secret_access_key` does not match the access key"},
     {"ExpiredToken", Code::kDenied, "`aws_session_token` has expired; configure new credentials"},
     {"InvalidToken", Code::kDenied, "`aws_session_token` does not match the access key"},
+    {"InvalidObjectState", Code::kDenied, "the object is archived; restore it, and exclude it from the lifecycle rule"},
     {"QuotaExceeded", Code::kDenied, "the bucket's storage quota is exceeded"},
     {"XAmzContentSHA256Mismatch", Code::kDigestMismatch, ""},
     {"BadDigest", Code::kDigestMismatch, ""},
@@ -88,10 +93,33 @@ std::string_view right_for(const S3Request& request) {
   }
 }
 
+net::Task<std::string> content_md5(net::FilePool& files, std::variant<std::string, http::FileBody> body) {
+  Md5 md5;
+  if (const auto* const text = std::get_if<std::string>(&body)) {
+    md5.update(*text);
+    co_return base64(md5.finish());
+  }
+  auto& left = std::get<http::FileBody>(body);
+  std::vector<char> buffer(1 << 20);
+  const auto step = [&]() -> Result<> {
+    KR_TRY(const std::size_t got,
+           file::read_at(left.fd, std::span(buffer).first(std::min<std::uint64_t>(buffer.size(), left.length)),
+                         left.offset));
+    if (got == 0) return fail(Code::kDigestMismatch, "the file is truncated");
+    md5.update({buffer.data(), got});
+    left.offset += got;
+    left.length -= got;
+    return {};
+  };
+  while (left.length > 0) KR_CO_CHECK(co_await files.run(step));
+  co_return base64(md5.finish());
+}
+
 }  // namespace
 
 S3Service::S3Service(http::Client& client, net::FilePool& files, S3Access access, const Clock& clock)
     : client_(client),
+      files_(files),
       access_(std::move(access)),
       clock_(clock),
       login_(client, files, access_.who, access_.elsewhere.tls, clock) {
@@ -109,7 +137,6 @@ http::ClientRequest S3Service::signed_request(const S3Request& request, const si
   out.method = request.method;
   out.host = server.host;
   out.port = server.port;
-  out.address = server.address;
   out.tls = access_.tls;
   out.target = sigv4::target_of(access_.bucket.path(request.key), request.query);
   std::visit([&out](const auto& body) { out.body = body; }, request.body);
@@ -133,21 +160,33 @@ http::ClientRequest S3Service::signed_request(const S3Request& request, const si
 net::Task<http::ClientResponse> S3Service::ask(S3Request request) {
   std::optional<Server> redirected;
   bool is_renewed = false;
+  const auto lacks_md5 = [&] { return request.method == http::Method::kPut && !request.headers.has("Content-MD5"); };
   for (int corrections = 0;; ++corrections) {
+    if (needs_md5_ && lacks_md5()) {
+      KR_CO_TRY(std::string md5, co_await content_md5(files_, request.body));
+      request.headers.set("Content-MD5", std::move(md5));
+    }
     KR_CO_TRY(const sigv4::Credentials credentials, co_await credentials_now());
     const Terms used = terms();
     const Server server =
         redirected.value_or(Server{.host = access_.bucket.host(used.region), .port = access_.bucket.port});
-    KR_CO_TRY(auto response, co_await client_.send(signed_request(request, credentials, used, server)));
+    http::ClientRequest sent = signed_request(request, credentials, used, server);
+    if (redirected)
+      KR_CO_CHECK(co_await restrict_egress(client_, access_.bucket.host(used.region), sent, access_.elsewhere.allowed));
+    KR_CO_TRY(auto response, co_await send_with_retries(client_, std::move(sent)));
     if (response.status / 100 == 2) co_return response;
     if (response.status == 307 && response.headers.has("Location") && !redirected) {
-      KR_CO_TRY(redirected, co_await follow(std::string(response.headers.first("Location")), server.host));
+      KR_CO_TRY(redirected, follow(response.headers.first("Location"), server.host));
       continue;
     }
     if (corrections < kCorrectionsMax && correct(response, used)) continue;
     const auto text = co_await response.read_all(kAnswerBytesMax);
     const std::string_view said = text ? std::string_view(*text) : std::string_view();
     const auto reason = s3_xml::parse_refusal(said);
+    if (reason && (reason->code == "InvalidRequest" || reason->code == "MissingContentMD5") && lacks_md5()) {
+      needs_md5_ = true;
+      continue;
+    }
     const bool has_ended = reason && reason->code == "ExpiredToken";
     if (has_ended && !std::exchange(is_renewed, true) && login_.drop(credentials)) continue;
     Error refused = refusal(request, response.status, said);
@@ -164,16 +203,13 @@ net::Task<sigv4::Credentials> S3Service::credentials_now() {
   co_return credentials;
 }
 
-net::Task<S3Service::Server> S3Service::follow(std::string location, std::string from) const {
-  constexpr Duration kLookupMax = 5s;
+Result<S3Service::Server> S3Service::follow(std::string_view location, const std::string& from) const {
   const auto url = http::parse_url(location);
   const std::string_view scheme = access_.tls == nullptr ? "http" : "https";
   if (!url || url->scheme != scheme || !is_same_site(from, url->host))
-    co_return fail(Code::kDenied,
-                   "refusing the redirect from {} to {}: the target must use {} and be in the same domain", from,
-                   url ? url->host : "an invalid URL", scheme);
-  KR_CO_TRY(std::string address, co_await address_outside(from, url->host, kLookupMax, access_.elsewhere.allowed));
-  co_return Server{.host = url->host, .port = url->port, .address = std::move(address)};
+    return fail(Code::kDenied, "refusing the redirect from {} to {}: the target must use {} and be in the same domain",
+                from, url ? url->host : "an invalid URL", scheme);
+  return Server{.host = url->host, .port = url->port};
 }
 
 net::Task<WholeAnswer> S3Service::change(S3Request request) {

@@ -5,6 +5,7 @@
 // region, and a clock that is off by more than S3 forgives. One redirect is followed, to a host of the same domain: a
 // new bucket's name takes a while to reach every server. Threads: any loop.
 
+#include <atomic>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -65,7 +66,6 @@ class S3Service {
   struct Server {
     std::string host;
     std::uint16_t port = 0;
-    std::string address = {};  // to dial; "": whatever `host` leads to
   };
 
   Terms terms();
@@ -73,14 +73,16 @@ class S3Service {
   http::ClientRequest signed_request(const S3Request& request, const sigv4::Credentials& credentials,
                                      const Terms& terms, const Server& server) const;
   /// Where a redirect leads.
-  net::Task<Server> follow(std::string location, std::string from) const;
+  Result<Server> follow(std::string_view location, const std::string& from) const;
   /// Whether the answer says what was wrong with the terms; they are right then.
   bool correct(const http::ClientResponse& response, const Terms& used);
 
   http::Client& client_;
+  net::FilePool& files_;
   const S3Access access_;
   const Clock& clock_;
   S3Login login_;
+  std::atomic<bool> needs_md5_ = false;  // Object Lock does; other buckets are spared the extra pass over each blob
   std::mutex mutex_;
   Terms terms_;  // by mutex_
 };

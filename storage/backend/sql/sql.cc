@@ -70,9 +70,13 @@ Sql::Answer Sql::answer(const Work& work) {
   };
   KR_TRY(auto client, connection());
   Answer first = patiently(*client);
-  if (!first && is_lost(first.error())) {
-    // The server may have closed it long ago, and is there all the same.
+  if (!first && (is_lost(first.error()) || client->is_read_only)) {
+    // The server was restarted or replaced, so the idle connections are stale too.
     client.reset();
+    {
+      const std::scoped_lock lock(mutex_);
+      idle_.clear();
+    }
     auto fresh = open_();
     Answer second = fresh ? patiently(**fresh) : std::unexpected(fresh.error());
     // Where nobody can tell any more, the first try may have been carried out.
@@ -80,7 +84,7 @@ Sql::Answer Sql::answer(const Work& work) {
     first = std::move(second);
     if (fresh && (first || !is_lost(first.error()))) client = *std::move(fresh);
   }
-  if (client) {
+  if (client && !client->is_read_only) {
     const std::scoped_lock lock(mutex_);
     idle_.push_back(std::move(client));
   }

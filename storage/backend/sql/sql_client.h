@@ -34,7 +34,8 @@ class SqlClient {
   /// What makes the table compare names by their bytes.
   virtual std::string_view cure() const = 0;
 
-  bool is_logged = false;  // each statement, never its values
+  bool is_logged = false;     // each statement, never its values
+  bool is_read_only = false;  // the server refused a write: a new connection may reach the new primary
 
  private:
   virtual Result<std::vector<Row>> execute(const std::string& statement, const std::vector<std::string>& values) = 0;

@@ -47,8 +47,14 @@ bool is_from_client(unsigned number) {
   return (number >= CR_MIN_ERROR && number <= CR_MAX_ERROR) || (number >= 5000 && number < 6000);
 }
 
+bool means_read_only(unsigned number) {
+  return number == ER_OPTION_PREVENTS_STATEMENT || number == ER_CANT_EXECUTE_IN_READ_ONLY_TRANSACTION ||
+         number == ER_READ_ONLY_MODE;
+}
+
 /// `lost`: what it means that the connection is gone.
 Code meaning_of(unsigned number, Code lost) {
+  if (means_read_only(number)) return Code::kDenied;
   switch (number) {
     case ER_LOCK_DEADLOCK:
     case ER_LOCK_WAIT_TIMEOUT:
@@ -66,7 +72,6 @@ Code meaning_of(unsigned number, Code lost) {
     case ER_COLUMNACCESS_DENIED_ERROR:
     case ER_HOST_NOT_PRIVILEGED:
     case ER_BAD_DB_ERROR:
-    case ER_OPTION_PREVENTS_STATEMENT:  // it is read-only
     case ER_RECORD_FILE_FULL:
     case ER_DISK_FULL:
     case CR_AUTH_PLUGIN_CANNOT_LOAD:
@@ -135,13 +140,14 @@ class Mysql final : public SqlClient {
     return rows_of(*prepared);
   }
 
-  std::unexpected<Error> failed(MYSQL_STMT& statement, Code lost) const {
+  std::unexpected<Error> failed(MYSQL_STMT& statement, Code lost) {
     const unsigned number = ::mysql_stmt_errno(&statement);
+    if (means_read_only(number)) is_read_only = true;
     return fail(meaning_of(number, lost), "mysql {}: {} ({})", host_, ::mysql_stmt_error(&statement), number);
   }
 
   /// A row is fetched for its lengths first, then each value.
-  Result<std::vector<Row>> rows_of(MYSQL_STMT& statement) const {
+  Result<std::vector<Row>> rows_of(MYSQL_STMT& statement) {
     std::vector<Row> rows;
     const unsigned columns = ::mysql_stmt_field_count(&statement);
     if (columns == 0) return rows;

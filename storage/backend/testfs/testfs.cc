@@ -53,16 +53,23 @@ net::Task<std::vector<std::string>> TestFs::list(std::string prefix, std::size_t
   while (prefix.ends_with('/')) prefix.pop_back();
   auto request = request_of(http::Method::kGet, target_of("list", prefix));
   std::vector<std::string> keys;
-  auto response = co_await service_.ask(std::move(request));
-  if (!response && response.error().code == Code::kNotFound) co_return keys;
+  // Uber Kraken's server returns 500 for a missing directory.
+  auto response = co_await service_.ask(std::move(request), /*retries=*/false);
+  if (!response && (response.error().code == Code::kNotFound || response.error().detail.contains("walk: lstat")))
+    co_return keys;
   if (!response) co_return std::unexpected(std::move(response).error());
   KR_CO_TRY(const std::string body, co_await response->read_all(kListBytesMax));
   const auto names = nlohmann::json::parse(body, nullptr, false);
   if (!names.is_array() && !names.is_null())
     co_return fail(Code::kProtocol, "the listing of {} is not a JSON array", prefix);
+  // It also lists whole keys, as plain text. Ours lists paths below the directory.
+  const bool may_be_whole = response->headers.first("Content-Type") != "application/json";
+  if (!prefix.empty()) prefix += '/';
   for (const auto& name : names) {
     if (keys.size() == limit) break;
-    if (name.is_string()) keys.push_back(prefix + "/" + name.get<std::string>());
+    if (!name.is_string()) continue;
+    const auto& path = name.get_ref<const std::string&>();
+    keys.push_back(may_be_whole && path.starts_with(prefix) ? path : prefix + path);
   }
   co_return keys;
 }

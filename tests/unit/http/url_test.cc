@@ -98,5 +98,29 @@ TEST(Errors, EveryCodeHasAStatusAndTheServersOwnComeBack) {
     EXPECT_EQ(code, code_of(status_of(code)));
 }
 
+TEST(Url, NoReferenceResolvesToAnUnsafeRequestLine) {
+  const Url base = parse_url("https://host/a/b?c").value();
+  const std::vector<std::string> parts{"", "http://", "//", "/", "..", ":", "[", "]", "::1", "v1.a", "%", "%41", "@", "?", "#", " ", "\n", "1.2.3.4", "99999"};
+  for (std::size_t choice = 0; choice < 19 * 19 * 19 * 19; ++choice) {
+    std::string text;
+    for (std::size_t left = choice; left > 0; left /= parts.size()) text += parts[left % parts.size()];
+    const auto url = resolve(base, text);
+    if (!url) continue;
+    ASSERT_TRUE(url->target.starts_with('/') && !url->host.empty()) << text;
+    ASSERT_EQ((url->host + url->target).find_first_of(" \n#"), std::string::npos) << text;
+  }
+}
+
+TEST(Url, EscapesAreKeptAndControlCharactersRejected) {
+  const Url base = parse_url("HTTPS://host/a%7eb//c?s=%2f+[1]|").value();
+  EXPECT_EQ("/a%7eb//c?s=%2f+%5B1%5D%7C", base.target);
+  EXPECT_EQ("/x%3a//y?z=%7e", resolve(base, "/x%3a//y?z=%7e")->target);
+  for (const auto* bad : {"http://h/a\r\nb: c", "http://a b/", "http://h/%zz?hidden", "http://h%00/", "http://[::1/", "http://u:hidden@h:x/"}) {
+    const auto url = parse_url(bad);
+    ASSERT_FALSE(url) << bad;
+    EXPECT_FALSE(url.error().detail.contains("hidden"));
+  }
+}
+
 }  // namespace
 }  // namespace kraken::http

@@ -229,7 +229,7 @@ class ScriptedManifests final : public Manifests, public Tags {
     last_put = std::move(put);
     co_return put_outcome;
   }
-  net::Task<RemoveOutcome> remove(Repository, Reference, Precondition precondition) override {
+  net::Task<RemoveOutcome> remove(Repository, Reference, Precondition precondition, RequestInfo) override {
     if (fails) co_return std::unexpected(*fails);
     last_precondition = precondition;
     co_return remove_outcome;

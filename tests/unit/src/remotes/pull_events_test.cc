@@ -137,5 +137,15 @@ TEST_F(PullEventsTest, OneThatHangsDelaysNoPullAndHearsOfAsManyAsFit) {
   EXPECT_EQ(together_, 40U);
 }
 
+// These bytes are stored in tasks.
+TEST(Event, TheRequestHasGoldenBytes) {
+  const RequestInfo request{"1f", "::1", "host:5000", "PUT", "a b&\n", "alice"};
+  const std::string bytes = "\nid=1f&addr=%3A%3A1&host=host%3A5000&method=PUT&useragent=a+b%26%0A&actor=alice";
+  EXPECT_EQ(encode_request(request), bytes);
+  EXPECT_EQ(decode_request("notify/hook" + bytes + "&later=1"), request);
+  EXPECT_EQ(encode_request({}), "");
+  EXPECT_EQ(decode_request("notify/id=1"), RequestInfo());
+}
+
 }  // namespace
 }  // namespace kraken::remotes

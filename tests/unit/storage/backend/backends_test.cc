@@ -98,7 +98,7 @@ TEST_F(BackendsTest, RedisBlobKeepsBlobsAndRedisTagTags) {
 
 TEST_F(BackendsTest, ARedisPrintsAsItWasWrittenAndNoPassword) {
   const auto redis =
-      entries("[{namespace: .*, backend: {redis_blob: {redis: {addr: 'a:1'}, password: word, ttl: 30d}}}]");
+      entries("[{namespace: .*, backend: {redis_blob: {redis: {addr: 'a:1'}, password: word, tls: true, ttl: 30d}}}]");
   EXPECT_TRUE(redis[0].wrong.empty());
   config::Tree tree;
   tree.at_path("backends") = config::tree_of(redis);

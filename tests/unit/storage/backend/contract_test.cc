@@ -116,12 +116,14 @@ class OnRegistry final : public OnlyRead {
   void speak_to(std::uint16_t port) {
     Registry::Options options;
     options.address = {.scheme = "http", .host = "127.0.0.1", .port = port, .target = "/"};
-    backend_ = std::make_unique<Registry>(client_, std::move(options));
+    backend_ = std::make_unique<Registry>(client_, pool_, std::move(options));
   }
 };
 
 class OnS3 final : public Service {
  public:
+  explicit OnS3(const config::S3Backend& settings = test::s3_settings())
+      : backend_(std::make_unique<S3>(client_, pool_, test::s3_options(settings))) {}
   Backend& backend() override { return *backend_; }
   /// The server goes on for other tests: this backend speaks to a port that is taken, and where nobody listens.
   void stop() override {
@@ -134,7 +136,7 @@ class OnS3 final : public Service {
   const test::ClosedPort closed_;
   net::FilePool pool_{1, 64};
   http::Client client_{pool_};
-  std::unique_ptr<Backend> backend_ = std::make_unique<S3>(client_, pool_, test::s3_options());
+  std::unique_ptr<Backend> backend_;
 };
 
 class OnGcs final : public Service {
@@ -249,6 +251,7 @@ using RedisKind = test::RedisServers::Kind;
 const Named kServices[] = {
     {"testfs", [] { return std::make_unique<TestFsService>(); }},
     {"s3", [] { return std::make_unique<OnS3>(); }},
+    {"s3_strict", [] { return std::make_unique<OnS3>(test::strict_s3_settings()); }},
     {"gcs", [] { return std::make_unique<OnGcs>(); }},
     {"hdfs", [] { return std::make_unique<OnHdfs>(); }, Keeps::kNoColons},
     {"redis", [] { return std::make_unique<RedisService>(RedisKind::kOne); }},

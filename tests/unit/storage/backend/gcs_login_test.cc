@@ -225,6 +225,9 @@ class GcsOthers : public ::testing::Test {
                  const bool is_ours = exchange.request().headers.first("Metadata-Flavor") == "Google";
                  return exchange.reply(is_ours ? 200 : 403, {}, R"({"access_token":"of-host","expires_in":3600})");
                });
+    router.add(http::Method::kGet, "/source", [](http::Exchange& exchange) {
+      return exchange.reply(exchange.request().headers.first("Metadata") == "True" ? 200 : 400, {}, "from-elsewhere");
+    });
     router.add(http::Method::kPost, "/exchange", exchange_token);
     router.add(http::Method::kPost, "/impersonate", [](http::Exchange& exchange) {
       const bool may = exchange.request().headers.first("Authorization") == "Bearer exchanged";
@@ -350,6 +353,17 @@ TEST(GcsSettings, SayWhatIsMissingOrNotInThisVersion) {
   EXPECT_THAT(wrong("bucket: b, access_file: f, credentials: instance"), HasSubstr("remove one"));
   EXPECT_THAT(wrong("bucket: b, credentials: x"), HasSubstr("use one of key, instance, web_identity"));
   EXPECT_THAT(wrong("bucket: b, access_file: f, key_style: s3"), HasSubstr("use docker or kraken"));
+}
+
+TEST_F(GcsOthers, TheEnvironmentNamesAKeyOrAnExternalAccountWithAUrlSource) {
+  const std::string file = folder_.path() / "account.json";
+  const std::string server = "http://" + address();
+  ASSERT_TRUE(file::replace(file, account(server + "/token")));
+  EXPECT_TRUE(std::holds_alternative<GcsAccount>(who("", {{"GOOGLE_APPLICATION_CREDENTIALS", file}}).value().value()));
+  auto json = nlohmann::json::parse(external_account(server, "", false));
+  json["credential_source"] = {{"url", server + "/source"}, {"headers", {{"Metadata", "True"}}}};
+  ASSERT_TRUE(file::replace(file, json.dump()));
+  EXPECT_EQ(token(who("", {{"GOOGLE_APPLICATION_CREDENTIALS", file}}).value().value()), "exchanged");
 }
 
 }  // namespace

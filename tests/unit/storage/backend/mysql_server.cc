@@ -74,6 +74,16 @@ MysqlServer::~MysqlServer() {
   stop();
 }
 
+void MysqlServer::set_read_only(bool is_on) const {
+  const std::string folder = folder_.path();
+  ::waitpid(spawn({"mariadb", "--no-defaults", "--socket=" + folder + "/socket", "--user=root", "-e",
+                   fmt::format("SET GLOBAL read_only = {}", is_on)},
+                  folder + "/log"),
+            nullptr, 0);
+}
+
+void MysqlServer::signal(int number) const { ::kill(process_, number); }
+
 void MysqlServer::start() {
   const std::string folder = folder_.path();
   std::vector<std::string> arguments{"mariadbd",

@@ -37,6 +37,8 @@ class MysqlServer {
 
   // An own server's.
   std::string certificate() const { return folder_.path() / "certificate.pem"; }
+  void set_read_only(bool is_on) const;
+  void signal(int number) const;
   void start();
   void stop();
 

@@ -60,7 +60,7 @@ class RedirectTest : public ::testing::Test {
   Result<std::string> fetch(http::ClientRequest request) {
     const auto all = [](http::Client& client, http::ClientRequest asked) -> net::Task<std::string> {
       KR_CO_TRY(auto first, co_await client.send(asked));
-      KR_CO_TRY(auto last, co_await follow(client, std::move(asked), std::move(first), {}));
+      KR_CO_TRY(auto last, co_await follow(client, asked, std::move(first), {}));
       co_return co_await last.read_all(1000);
     };
     return net::block_on(loops_.at(0).executor(), all(client_, std::move(request)));
@@ -118,8 +118,10 @@ TEST_F(RedirectTest, NobodyLeadsFromHttpsToHttp) {
 TEST_F(RedirectTest, IntoAPrivateNetworkOnlyFromThereOrWhereTheListHasIt) {
   const auto leads = [this](const char* from, const char* host, const std::vector<std::string>& allowed) {
     const auto list = config::HostList::parse(allowed).value();
-    const auto address = net::block_on(loops_.at(0).executor(), address_outside(from, host, 1s, list));
-    return address ? *address : address.error().detail;
+    http::ClientRequest request;
+    request.host = host;
+    const auto permitted = net::block_on(loops_.at(0).executor(), restrict_egress(client_, from, request, list));
+    return permitted ? request.addresses.front().to_string() : permitted.error().detail;
   };
   EXPECT_THAT(leads("192.0.2.1", "10.1.2.3", {}), HasSubstr("add it to `allow_redirect`"));
   EXPECT_EQ(leads("192.0.2.1", "10.1.2.3", {"10.1.0.0/16"}), "10.1.2.3");

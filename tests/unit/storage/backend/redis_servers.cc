@@ -57,7 +57,7 @@ RedisServers::RedisServers(Kind kind, std::vector<std::string> options) : kind_(
 
 RedisServers::RedisServers(net::HostPort foreign) : kind_(Kind::kOne), addresses_{std::move(foreign)} {
   is_foreign_ = true;
-  nodes_ = std::make_unique<RedisNodes>(addresses_, RedisLogin{}, *files_);
+  nodes_ = std::make_unique<RedisNodes>(addresses_, RedisLogin{}, std::nullopt, *files_);
 }
 
 void RedisServers::start(std::vector<std::string> options) {
@@ -87,7 +87,7 @@ void RedisServers::start(std::vector<std::string> options) {
     processes_.push_back(spawn(std::move(arguments)));
     addresses_.push_back({"127.0.0.1", port});
   }
-  nodes_ = std::make_unique<RedisNodes>(addresses_, RedisLogin{}, *files_);
+  nodes_ = std::make_unique<RedisNodes>(addresses_, RedisLogin{}, std::nullopt, *files_);
   for (std::size_t server = 0; server < addresses_.size(); ++server) {
     int tries = 0;
     while (say(server, {"PING"}).kind == resp::Reply::Kind::kNothing && ++tries < kTriesMax) {

@@ -11,6 +11,7 @@
 #include "src/net/file_pool.h"
 #include "src/net/loop.h"
 #include "storage/backend/egress_policy.h"
+#include "storage/backend/testfs/testfs.h"
 
 namespace kraken::backend {
 namespace {
@@ -74,10 +75,10 @@ class RegistryTest : public ::testing::Test {
   }
   Registry registry(std::string username = "") {
     return {client_,
+            pool_,
             {.address = {.scheme = "http", .host = "127.0.0.1", .port = port_, .target = "/"},
              .tls = nullptr,
-             .username = std::move(username),
-             .password = "pa55w0rd"}};
+             .credentials = {.fixed = {std::move(username), "pa55w0rd"}}}};
   }
   template <class T>
   Result<T> run(net::Task<T> task) {
@@ -175,6 +176,29 @@ TEST(Outside, ASiteIsWhatOneOwnerHasRegistered) {
   EXPECT_FALSE(is_same_site("registry.example.com", "example.org"));
   EXPECT_FALSE(is_same_site("a.co.uk", "b.co.uk"));
   EXPECT_FALSE(is_same_site("10.0.0.1", "10.0.0.2"));
+}
+
+TEST_F(RegistryTest, EveryPermittedAddressIsDialled) {
+  serve_all();
+  http::ClientRequest request;
+  request.host = "localhost";
+  request.port = port_;
+  request.target = "/token";
+  ASSERT_TRUE(run(restrict_egress(client_, "127.0.0.1", request)));
+  request.addresses.insert(request.addresses.begin(), boost::asio::ip::make_address("127.0.0.2"));
+  EXPECT_EQ(run(client_.send(request)).value().status, 200);
+}
+
+TEST_F(RegistryTest, UberKrakensTestfsListsWholeKeys) {
+  http::Router router;
+  router.add(http::Method::kGet, "/list/<folder>", [](http::Exchange& exchange) {
+    if (exchange.param(0) == "tags") return exchange.reply(200, {}, R"(["tags/v1/link", "tags/v2/link"])");
+    return exchange.reply(500, {}, "walk: lstat /data/none: no such file or directory");
+  });
+  storage_ = serve(std::move(router));
+  TestFs testfs(HttpService(client_, {"127.0.0.1", storage_->port()}));
+  EXPECT_THAT(run(testfs.names("tags/", "", 10)).value(), ::testing::ElementsAre("v1", "v2"));
+  EXPECT_THAT(run(testfs.names("none/", "", 10)).value(), ::testing::IsEmpty());
 }
 
 }  // namespace

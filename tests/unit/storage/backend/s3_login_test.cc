@@ -212,5 +212,43 @@ TEST_F(S3LoginTest, CredentialsThatTheServiceSaysHaveEndedAreReplacedAtOnce) {
   bucket.stop(10ms);
 }
 
+TEST_F(S3LoginTest, WithoutASettingTheEnvironmentSelectsTheSourceButNeverTheInstance) {
+  Variables all = variables();
+  all["AWS_SHARED_CREDENTIALS_FILE"] = folder_.path() / "credentials";
+  ASSERT_TRUE(
+      file::replace(all["AWS_SHARED_CREDENTIALS_FILE"], "[default]\naws_access_key_id=a\naws_secret_access_key=b"));
+  EXPECT_TRUE(std::holds_alternative<S3Identity>(who("", all).value()));
+  EXPECT_THAT(refused("static", all), HasSubstr("missing credentials"));
+  all.erase("AWS_WEB_IDENTITY_TOKEN_FILE");
+  EXPECT_TRUE(std::holds_alternative<S3Profile>(who("", all).value()));
+  all.erase("AWS_SHARED_CREDENTIALS_FILE");
+  EXPECT_TRUE(std::holds_alternative<S3Container>(who("", all).value()));
+  all.erase("AWS_CONTAINER_CREDENTIALS_FULL_URI");
+  EXPECT_THAT(refused("", all), HasSubstr("`credentials: instance`"));
+}
+
+TEST_F(S3LoginTest, AProfileIsReadAgain) {
+  const auto write = [&](const std::string& id) {
+    return file::replace(word_, "[ci]\r\naws_access_key_id = " + id +
+                                    "\r\naws_secret_access_key = s=\r\n[ci2]\naws_access_key_id = other\n");
+  };
+  ASSERT_TRUE(write("first"));
+  S3Login login(client_, pool_, who("", {{"AWS_SHARED_CREDENTIALS_FILE", word_}, {"AWS_PROFILE", "ci"}}).value(),
+                nullptr, clock_);
+  EXPECT_EQ(key(login), "first");
+  ASSERT_TRUE(write("second"));
+  clock_.ahead = 2min;
+  EXPECT_EQ(key(login), "second");
+  EXPECT_THAT(refused("", {{"AWS_SHARED_CREDENTIALS_FILE", word_}, {"AWS_PROFILE", "typo"}}),
+              HasSubstr("profile typo"));
+}
+
+TEST(S3Who, TheRegionMayComeFromTheEnvironment) {
+  const auto environment = [](const std::string& name) { return name == "AWS_REGION" ? "eu-west-3" : "x"; };
+  EXPECT_EQ(S3::options_of({.bucket = "b"}, environment).value().access.bucket.region, "eu-west-3");
+  EXPECT_EQ(S3::options_of({.bucket = "b", .endpoint = "127.0.0.1"}, environment).value().access.bucket.region,
+            "us-east-1");
+}
+
 }  // namespace
 }  // namespace kraken::backend

@@ -69,6 +69,21 @@ class ClosedPort {
   std::uint16_t port_ = 0;
 };
 
+inline config::S3Backend mock_s3_settings() {
+  static const S3Server server;
+  return server.settings();
+}
+
+/// For the mock's bucket with Object Lock, a KMS policy and transient errors.
+inline config::S3Backend strict_s3_settings() {
+  config::S3Backend settings = mock_s3_settings();
+  settings.bucket = "strict";
+  settings.sse = "aws:kms";
+  settings.sse_kms_key_id = "alias/images";
+  settings.storage_class = "STANDARD_IA";
+  return settings;
+}
+
 inline config::S3Backend s3_settings() {
   const auto named = [](const char* name) {
     const char* value = std::getenv(name);
@@ -80,8 +95,7 @@ inline config::S3Backend s3_settings() {
             .bucket = named("KRAKEN_TEST_S3_BUCKET"),
             .endpoint = endpoint,
             .disable_ssl = true};
-  static const S3Server server;
-  return server.settings();
+  return mock_s3_settings();
 }
 
 inline S3::Options s3_options(const config::S3Backend& settings = s3_settings()) {

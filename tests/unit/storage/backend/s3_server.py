@@ -8,10 +8,12 @@ boto3's own requests for "a:b".) What happens to S3 now and then happens here on
   interrupted  the completion of an upload answers 200, and then an error
   lost         the completion of an upload is carried out, and its answer lost
   moved        a request is redirected
+The bucket `strict` has Object Lock and a policy that demands a KMS key, and the first GET of each key there returns 500.
 
 FILE gets the endpoint, bucket, access key and secret, a line each, once all is ready. The server ends when its standard input does, so that
 it never outlives whoever started it. What it needs of PyPI it installs into the folder `build`, once for all builds."""
 
+import base64
 import datetime
 import fcntl
 import hashlib
@@ -76,6 +78,8 @@ class LikeS3:
         environ["wsgi.input"] = io.BytesIO(body)
         if refused := refusal(environ, body):
             return error(environ, answer, *refused)
+        if environ["REQUEST_METHOD"] == "GET" and self.happens("strict", environ):
+            return error(environ, answer, "500 Internal Server Error", "InternalError")
         is_completion = environ["REQUEST_METHOD"] == "POST" and "uploadId=" in environ["QUERY_STRING"]
         if self.happens("moved", environ):
             answer("307 Temporary Redirect", [("Location", f"http://{environ['HTTP_HOST']}{environ['RAW_URI']}"), ("Content-Length", "0")])
@@ -114,6 +118,16 @@ def refusal(environ: dict[str, Any], body: bytes) -> tuple[str, str] | None:
     signed = environ.get("HTTP_X_AMZ_CONTENT_SHA256", "")
     if len(signed) == 64 and signed != hashlib.sha256(body).hexdigest():
         return "400 Bad Request", "XAmzContentSHA256Mismatch"
+    return strict_refusal(environ, body) if environ["PATH_INFO"].startswith("/strict/") else None
+
+
+def strict_refusal(environ: dict[str, Any], body: bytes) -> tuple[str, str] | None:
+    creates = environ["REQUEST_METHOD"] in ("PUT", "POST") and "uploadId=" not in environ["QUERY_STRING"]
+    if creates != (environ.get("HTTP_X_AMZ_SERVER_SIDE_ENCRYPTION_AWS_KMS_KEY_ID") == "alias/images"):
+        return ("403 Forbidden", "AccessDenied") if creates else ("400 Bad Request", "InvalidArgument")
+    md5 = environ.get("HTTP_CONTENT_MD5")
+    if environ["REQUEST_METHOD"] == "PUT" and md5 != base64.b64encode(hashlib.md5(body).digest()).decode():
+        return "400 Bad Request", "BadDigest" if md5 else "InvalidRequest"
     return None
 
 
@@ -136,7 +150,8 @@ def make_bucket(endpoint: str) -> None:
     s3 = boto3.client(
         "s3", endpoint_url=endpoint, region_name=REGION, aws_access_key_id=KEY.access_key, aws_secret_access_key=KEY.secret_key, config=Config(proxies={})
     )
-    s3.create_bucket(Bucket=BUCKET, CreateBucketConfiguration={"LocationConstraint": REGION})
+    for bucket in (BUCKET, "strict"):
+        s3.create_bucket(Bucket=bucket, CreateBucketConfiguration={"LocationConstraint": REGION})
 
 
 def main() -> None:

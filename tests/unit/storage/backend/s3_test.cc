@@ -262,5 +262,28 @@ TEST(S3Parts, AreAsLargeAsConfiguredOrAsTheFileNeeds) {
   EXPECT_EQ(part_bytes_for(1'000'000 * kMiB + 1, 64 * kMiB), 101 * kMiB);
 }
 
+TEST_F(S3Test, PartsMeetObjectLockAndKmsAndKeepTheStorageClass) {
+  S3::Options options = test::s3_options(test::strict_s3_settings());
+  options.single_bytes_max = options.part_bytes = kPart;
+  S3 strict(client_, pool_, options);
+  ASSERT_EQ(failure(strict.write("parts", large_file())), "");
+  S3Service service(client_, pool_, options.access, system_clock());
+  const auto headers = run(service.ask({.method = http::Method::kHead, .key = "parts"})).value().headers;
+  EXPECT_EQ(headers.first("x-amz-storage-class"), "STANDARD_IA");
+  options.encryption = {};
+  S3 unencrypted(client_, pool_, options);
+  EXPECT_THAT(failure(unencrypted.put("tag", "x")), HasSubstr("AccessDenied"));
+}
+
+TEST_F(S3Test, AnArchivedObjectIsFoundButCannotBeOpened) {
+  S3::Options options = test::s3_options(test::mock_s3_settings());
+  options.storage_class = "GLACIER";
+  S3 archive(client_, pool_, options);
+  ASSERT_EQ(failure(archive.write("archived", large_file())), "");
+  const auto opened = run(archive.open("archived", 0));
+  ASSERT_FALSE(opened);
+  EXPECT_THAT(opened.error().detail, HasSubstr("the object is archived"));
+}
+
 }  // namespace
 }  // namespace kraken::backend

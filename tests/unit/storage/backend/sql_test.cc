@@ -4,6 +4,8 @@
 
 #include <gmock/gmock.h>
 
+#include <atomic>
+#include <csignal>
 #include <thread>
 
 #include "config/backends.h"
@@ -12,6 +14,7 @@
 #include "src/net/loop.h"
 #include "src/net/parallel.h"
 #include "storage/backend/factory.h"
+#include "storage/backend/sql/sql_mysql.h"
 #include "storage/backend/sql/sql_sqlite.h"
 #include "tests/unit/storage/backend/mysql_server.h"
 
@@ -220,6 +223,26 @@ TEST_F(SqlTest, OnlyTagsAreKept) {
        {"{}", "{dialect: mysql}", "{dialect: postgres, connection_string: x}",
         "{dialect: sqlite3, connection_string: ':memory:'}", "{dialect: sqlite3, connection_string: x, password: y}"})
     EXPECT_FALSE(entries(fmt::format("[{{namespace: .*, backend: {{sql: {}}}}}]", wrong))[0].wrong.empty()) << wrong;
+}
+
+TEST_F(SqlTest, ConnectionsLeaveAPrimaryThatIsDemotedOrHangs) {
+  const MysqlServer old;
+  const MysqlServer& promoted = MysqlServer::shared();
+  for (const bool hangs : {false, true}) {
+    promoted.empty();
+    std::atomic<const MysqlServer*> primary = &old;  // as a DNS name would lead
+    Sql sql([&] {
+      config::MysqlServer settings = primary.load()->settings();
+      if (primary == &old) settings.read_timeout = 3s;
+      return open_mysql(settings, {});
+    });
+    ASSERT_TRUE(run(sql.put("app:v1", "before")));
+    primary = &promoted;
+    hangs ? old.signal(SIGSTOP) : old.set_read_only(true);
+    EXPECT_TRUE(run(sql.put("app:v2", "after")));
+    hangs ? old.signal(SIGCONT) : old.set_read_only(false);
+    EXPECT_THAT(promoted.say("SELECT image_id FROM tags"), ElementsAre(ElementsAre("after")));
+  }
 }
 
 }  // namespace

@@ -1,0 +1,77 @@
+// parse_url and resolve of url.h. This is the only file that includes Boost.URL, which is slow to compile.
+
+#include <algorithm>
+#include <boost/url/parse.hpp>
+#include <boost/url/url_view.hpp>
+#include <charconv>
+#include <filesystem>
+
+#include "http/url.h"
+
+namespace kraken::http {
+namespace {
+
+namespace urls = boost::urls;
+
+/// Drops the fragment, and escapes the printable characters that RFC 3986 forbids but servers send and Go accepts.
+std::string tolerated(std::string_view text) {
+  text = text.substr(0, text.find('#'));
+  const std::size_t slashes = text.find("//");
+  const bool has_authority = slashes != std::string_view::npos && slashes == text.find_first_of("/?");
+  const std::size_t path = has_authority ? std::min(text.find_first_of("/?", slashes + 2), text.size()) : 0;
+  std::string out(text.substr(0, path));
+  for (const char c : text.substr(path)) {
+    const bool is_forbidden = static_cast<unsigned char>(c) >= 0x80 || std::string_view(" \"<>[\\]^`{|}").contains(c);
+    out += is_forbidden ? path_escape({&c, 1}) : std::string(1, c);
+  }
+  return out;
+}
+
+std::string text_of(urls::pct_string_view part) { return {part.data(), part.size()}; }
+std::string query_of(const urls::url_view& url) { return url.has_query() ? "?" + text_of(url.encoded_query()) : ""; }
+
+}  // namespace
+
+Result<Url> parse_url(std::string_view text) {
+  const auto invalid = [text](std::string_view why) {
+    const std::string_view shown = text.contains('@') ? "***" : text.substr(0, text.find('?'));
+    return fail(Code::kInvalidArgument, "invalid URL \"{}\": {}", shown, why);
+  };
+  if (!text.contains("://")) return invalid("missing http:// or https://");
+  const std::string escaped = tolerated(text);
+  const auto url = urls::parse_uri(escaped);
+  if (!url) return invalid("malformed host, port or escape sequence");
+  const bool is_https = url->scheme_id() == urls::scheme::https;
+  if (!is_https && url->scheme_id() != urls::scheme::http) return invalid("the scheme must be http or https");
+  if (url->has_userinfo()) return fail(Code::kInvalidArgument, "the URL must not contain a username or password");
+
+  Url out{.scheme = is_https ? "https" : "http",
+          .host = text_of(url->encoded_host_address()),
+          .port = static_cast<std::uint16_t>(is_https ? 443 : 80),
+          .target = (url->encoded_path().empty() ? "/" : text_of(url->encoded_path())) + query_of(*url)};
+  if (out.host.empty() || out.host.contains('%')) return invalid("missing or malformed host");
+  if (url->has_port()) {
+    const auto digits = url->port();
+    if (std::from_chars(digits.data(), digits.data() + digits.size(), out.port).ec != std::errc())
+      return invalid("the port must be a number up to 65535");
+  }
+  return out;
+}
+
+// Not urls::resolve, which normalizes escapes: a signed URL must be sent as it was received.
+Result<Url> resolve(const Url& base, std::string_view reference) {
+  const std::string escaped = tolerated(reference);
+  const auto url = urls::parse_uri_reference(escaped);
+  if (!url) return fail(Code::kInvalidArgument, "malformed URL reference");
+  if (url->has_scheme()) return parse_url(escaped);
+  if (url->has_authority()) return parse_url(base.scheme + ":" + escaped);
+  if (escaped.empty()) return base;
+
+  std::filesystem::path path = base.target.substr(0, base.target.find('?'));
+  if (!url->encoded_path().empty()) path.replace_filename(text_of(url->encoded_path()));
+  if (std::ranges::any_of(path, [](const auto& part) { return part == "." || part == ".."; }))
+    path = path.lexically_normal();
+  return Url{base.scheme, base.host, base.port, path.string() + query_of(*url)};
+}
+
+}  // namespace kraken::http

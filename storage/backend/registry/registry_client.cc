@@ -1,0 +1,240 @@
+#include "storage/backend/registry/registry_client.h"
+
+#include <algorithm>
+#include <charconv>
+#include <ranges>
+#include <set>
+
+#include "config/host.h"
+#include "src/core/manifest.h"
+#include "storage/backend/dates.h"
+#include "storage/backend/egress_policy.h"
+#include "storage/backend/http_service.h"
+#include "storage/backend/json_field.h"
+
+namespace kraken::backend {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr std::size_t kLoginsMax = 1000;
+constexpr std::size_t kTokenBytesMax = 64 << 10;
+constexpr Duration kDefaultLifetime = 60s;
+constexpr Duration kRetryAfterMax = 1h;
+constexpr const char* kForm = "application/x-www-form-urlencoded";
+
+/// The scope of `repository`, with our actions and the challenge's, followed by the challenge's read-only scopes.
+std::vector<std::string> scopes_for(const Challenge& challenge, const std::string& repository, std::string actions) {
+  const std::string own = "repository:" + repository + ":";
+  const std::string named = challenge.value("scope");
+  std::vector<std::string> scopes;
+  for (const auto part : std::views::split(named, ' ')) {
+    const std::string_view scope(part);
+    if (scope.starts_with(own)) {
+      for (const auto action : std::views::split(scope.substr(own.size()), ','))
+        if (!actions.contains(std::string_view(action))) actions += fmt::format(",{}", std::string_view(action));
+    } else if (scope.starts_with("repository:") && scope.ends_with(":pull")) {
+      scopes.emplace_back(scope);
+    }
+  }
+  if (!repository.empty()) scopes.insert(scopes.begin(), own + actions);
+  return scopes;
+}
+
+Duration retry_after(const http::ClientResponse& response) {
+  const std::string text(response.headers.first("Retry-After"));
+  if (const auto date = parse_time(text, kHttpDate)) return *date - system_clock().wall();
+  std::uint32_t seconds = 0;
+  std::from_chars(text.data(), text.data() + text.size(), seconds);
+  return std::chrono::seconds(seconds);
+}
+
+bool is_streamed(const http::ClientRequest& request) { return std::holds_alternative<http::BodySource>(request.body); }
+
+}  // namespace
+
+http::Headers accepting_manifests() {
+  return {{"Accept", fmt::format("{}, {}, {}, {}", media_type::kOciManifest, media_type::kOciIndex,
+                                 media_type::kDockerManifest, media_type::kDockerList)}};
+}
+
+void RegistryClient::address(http::ClientRequest& request) const {
+  request.host = options_.address.host;
+  request.port = options_.address.port;
+  request.tls = options_.address.scheme == "https" ? options_.tls : nullptr;
+  request.dial_timeout = options_.dial_timeout;
+}
+
+Result<> RegistryClient::check_rate_limit() const {
+  const Duration left = limited_until_.load() - system_clock().monotonic();
+  if (left <= Duration::zero()) return {};
+  return fail(Code::kOverloaded, "{} returned HTTP 429; requests resume in {} s", options_.address.host, left / 1s + 1);
+}
+
+void RegistryClient::note_rate_limit(const http::ClientResponse& response) {
+  if (response.status == 429 && response.headers.has("Retry-After"))
+    limited_until_ = system_clock().monotonic() + std::min(retry_after(response), kRetryAfterMax);
+}
+
+net::Task<http::ClientResponse> RegistryClient::exchange(http::ClientRequest& request) {
+  KR_CO_CHECK(check_rate_limit());
+  KR_CO_TRY(auto response, co_await send_with_retries(client_, request));
+  const bool is_read = request.method == http::Method::kGet || request.method == http::Method::kHead;
+  // A form contains credentials, which must not follow a redirect.
+  const bool is_form = request.headers.first("Content-Type") == kForm;
+  if (is_read || (response.status >= 307 && !is_streamed(request) && !is_form)) {
+    KR_CO_TRY(response, co_await follow(client_, request, std::move(response), options_.elsewhere));
+  }
+  note_rate_limit(response);
+  co_return std::move(response);
+}
+
+net::Task<http::ClientResponse> RegistryClient::greet() {
+  KR_CO_CHECK(check_rate_limit());
+  http::ClientRequest request;
+  address(request);
+  request.target = "/v2/";
+  request.timeout = options_.timeout;
+  KR_CO_TRY(auto response, co_await client_.send(std::move(request)));
+  note_rate_limit(response);
+  KR_CO_CHECK(co_await discard_body(response));
+  co_return std::move(response);
+}
+
+net::Task<http::ClientResponse> RegistryClient::send(http::ClientRequest request, std::string repository) {
+  address(request);
+  if (!request.target.starts_with('/')) {
+    KR_CO_TRY(http::Url url, http::parse_url(request.target));
+    if (is_own(url.host, url.port)) url.scheme = options_.address.scheme;  // it may be behind a TLS terminator
+    KR_CO_CHECK(co_await retarget(client_, options_.address.host, request, std::move(url), options_.elsewhere));
+  }
+  // A token for deletes is separate, because some registries refuse to issue it.
+  const std::string use = (request.method == http::Method::kDelete ? "delete " : "use ") + repository;
+  std::shared_ptr<Login> login = is_own(request.host, request.port) ? last_login(use) : nullptr;
+  // The registry, and a server that it redirects to, may each challenge once.
+  for (std::set<bool> answered;;) {
+    Authorization used;
+    if (login != nullptr) {
+      auto current = co_await login->get();
+      if (!current) {
+        const std::scoped_lock lock(mutex_);
+        last_.erase(use);  // the next request may get another challenge, or none
+        co_return std::unexpected(std::move(current).error());
+      }
+      used = *std::move(current);
+      request.headers.set("Authorization", used.header);
+    }
+    KR_CO_TRY(auto response, co_await exchange(request));
+    const bool is_registry = is_own(request.host, request.port);
+    // ECR returns 403 for an expired password.
+    const bool is_rejected = response.status == 401 || (response.status == 403 && used.header.starts_with("Basic "));
+    if (is_rejected && login != nullptr && request.headers.has("Authorization")) {
+      login->drop(used);
+      if (used.header.starts_with("Basic ")) credentials_.reject(used.credentials);
+    }
+    if (response.status != 401 || !answered.insert(is_registry).second) co_return std::move(response);
+    login = login_for(response, request, repository, is_registry ? use : "");
+    if (is_streamed(request)) co_return std::move(response);
+    KR_CO_CHECK(co_await discard_body(response));
+  }
+}
+
+std::shared_ptr<RegistryClient::Login> RegistryClient::last_login(const std::string& use) {
+  const std::scoped_lock lock(mutex_);
+  const auto found = last_.find(use);
+  return found == last_.end() ? nullptr : found->second;
+}
+
+std::shared_ptr<RegistryClient::Login> RegistryClient::login_for(const http::ClientResponse& refusal,
+                                                                 const http::ClientRequest& request,
+                                                                 const std::string& repository,
+                                                                 const std::string& use) {
+  const auto challenges = parse_challenges(refusal.headers.get("WWW-Authenticate").value_or(""));
+  const auto bearer = std::ranges::find(challenges, "bearer", &Challenge::scheme);
+  const Challenge challenge = bearer == challenges.end() ? Challenge() : *bearer;
+  const bool is_redirected = use.empty();
+  // The other server may have its own name for the repository.
+  const bool is_named = !repository.empty() && (!is_redirected || challenge.value("scope").empty());
+  const auto scopes = scopes_for(challenge, is_named ? options_.prefix + repository : "", options_.actions);
+  const std::string key = fmt::format("{}:{} {} {} {}", request.host, request.port, challenge.value("realm"),
+                                      challenge.value("service"), fmt::join(scopes, " "));
+
+  const std::scoped_lock lock(mutex_);
+  if (logins_.size() >= kLoginsMax) logins_.clear();
+  if (last_.size() >= kLoginsMax) last_.clear();
+  auto& login = logins_[key];
+  if (login == nullptr)
+    login = std::make_shared<Login>([=, this] { return log_in(challenge, scopes, is_redirected); }, system_clock());
+  if (!is_redirected) last_[use] = login;
+  return login;
+}
+
+net::Task<Lasting<RegistryClient::Authorization>> RegistryClient::log_in(Challenge challenge,
+                                                                         std::vector<std::string> scopes,
+                                                                         bool is_redirected) {
+  const std::string& host = options_.address.host;
+  RegistryCredentials::Value credentials;
+  if (!is_redirected) {
+    KR_CO_TRY(credentials, co_await credentials_.get());
+  }
+  if (challenge.scheme != "bearer") {
+    if (is_redirected) co_return fail(Code::kDenied, "{} redirected to a server that returned HTTP 401", host);
+    if (credentials.username.empty()) co_return fail(Code::kDenied, "{} requires a username and password", host);
+    co_return Lasting<Authorization>{{credentials.basic(), credentials, ++serial_}, kDefaultLifetime};
+  }
+
+  const auto realm = http::parse_url(challenge.value("realm"));
+  if (!realm) co_return fail(Code::kProtocol, "{} sent an authentication challenge without a valid realm", host);
+  if (realm->scheme != "https" &&
+      (options_.address.scheme == "https" || (!credentials.empty() && !config::is_loopback(realm->host))))
+    co_return fail(Code::kDenied, "{} uses a token server without TLS, which is not allowed", host);
+  if (!credentials.empty() && !is_same_site(host, realm->host) && !options_.realms.has(realm->host, realm->host))
+    co_return fail(Code::kDenied,
+                   "refusing to send the password for {} to token server {}, which is in a different domain; add it to "
+                   "`security.realms` to permit this",
+                   host, realm->host);
+  auto token = co_await fetch_token(*realm, challenge.value("service"), std::move(scopes), credentials);
+  if (!token && token.error().code == Code::kDenied) credentials_.reject(credentials);
+  if (!token) co_return std::unexpected(std::move(token).error());
+  co_return Lasting<Authorization>{{"Bearer " + token->login, credentials, ++serial_}, token->lasts};
+}
+
+net::Task<Lasting<std::string>> RegistryClient::fetch_token(http::Url realm, std::string service,
+                                                            std::vector<std::string> scopes,
+                                                            RegistryCredentials::Value credentials) {
+  http::ClientRequest request;
+  address(request);
+  request.timeout = options_.timeout;
+  KR_CO_CHECK(co_await retarget(client_, options_.address.host, request, realm, options_.elsewhere));
+  std::vector<std::string> fields;
+  const auto add = [&fields](std::string_view name, const std::string& value) {
+    if (!value.empty()) fields.push_back(fmt::format("{}={}", name, http::query_escape(value)));
+  };
+  add("service", service);
+  if (credentials.identity_token.empty()) {
+    for (const std::string& scope : scopes) add("scope", scope);
+    request.target += fmt::format("{}{}", request.target.contains('?') ? '&' : '?', fmt::join(fields, "&"));
+    if (!credentials.empty()) request.headers.set("Authorization", credentials.basic());
+  } else {
+    add("scope", fmt::to_string(fmt::join(scopes, " ")));
+    add("client_id", "kraken");
+    add("grant_type", "refresh_token");
+    add("refresh_token", credentials.identity_token);
+    request.method = http::Method::kPost;
+    request.headers.set("Content-Type", kForm);
+    request.body = fmt::to_string(fmt::join(fields, "&"));
+  }
+
+  KR_CO_TRY(auto answered, co_await exchange(request));
+  KR_CO_TRY(auto response, co_await accepted(std::move(answered), realm.host));
+  KR_CO_TRY(const std::string body, co_await response.read_all(kTokenBytesMax));
+  const auto json = nlohmann::json::parse(body, nullptr, false);
+  Lasting<std::string> token{string_field(json, "token"), kDefaultLifetime};
+  if (token.login.empty()) token.login = string_field(json, "access_token");
+  if (token.login.empty()) co_return fail(Code::kProtocol, "{} returned no token", realm.host);
+  if (const auto seconds = json.find("expires_in"); seconds != json.end() && seconds->is_number_unsigned())
+    token.lasts = std::chrono::seconds(std::min<std::uint64_t>(seconds->get<std::uint64_t>(), 24h / 1s));
+  co_return token;
+}
+
+}  // namespace kraken::backend

@@ -1,0 +1,83 @@
+#pragma once
+// Requests to another registry, for upstreams and replication: logins, redirects, retries and Retry-After.
+// Threads: any loop.
+
+#include <atomic>
+#include <map>
+#include <mutex>
+#include <string>
+
+#include "http/client.h"
+#include "http/url.h"
+#include "storage/backend/redirect.h"
+#include "storage/backend/registry/challenge.h"
+#include "storage/backend/registry/registry_credentials.h"
+
+namespace kraken::backend {
+
+/// All manifest types in one Accept line: some registries read only the first.
+http::Headers accepting_manifests();
+
+class RegistryClient {
+ public:
+  struct Options {
+    http::Url address;  // its target is unused
+    std::shared_ptr<const net::TlsClient> tls;
+    RegistryCredentials::Source credentials = {};
+    std::string prefix = {};                      // of every repository; empty, or ends in '/'
+    config::HostList realms = {};                 // token servers in other domains that may get the credentials
+    Duration timeout = std::chrono::seconds(30);  // until a response begins
+    Duration dial_timeout = std::chrono::seconds(2);
+    std::string actions = "pull";  // that every token is requested for
+    Elsewhere elsewhere = {};
+  };
+  /// `client` and `files` outlive it.
+  RegistryClient(http::Client& client, net::FilePool& files, Options options)
+      : client_(client), options_(std::move(options)), credentials_(options_.credentials, files) {}
+
+  const Options& options() const { return options_; }
+  /// Returns any status. `repository` is without the prefix, and may be empty. The request's target is a path, or a
+  /// URL that the registry named. A streamed body is sent once: after a 401, the next request has the new login.
+  /// kOverloaded until a 429's Retry-After has passed.
+  net::Task<http::ClientResponse> send(http::ClientRequest request, std::string repository);
+  /// GET /v2/ without credentials. The body is discarded.
+  net::Task<http::ClientResponse> greet();
+
+ private:
+  struct Authorization {
+    std::string header;
+    RegistryCredentials::Value credentials;  // that it was made from
+    std::uint64_t serial = 0;                // tells two logins apart that gave the same header
+    friend bool operator==(const Authorization&, const Authorization&) = default;
+  };
+  /// The answer to one challenge, shared by all requests that get it.
+  using Login = Renewed<Authorization>;
+
+  bool is_own(const std::string& host, std::uint16_t port) const {
+    return host == options_.address.host && port == options_.address.port;
+  }
+  void address(http::ClientRequest& request) const;
+  /// One attempt, with its redirects. `request` ends as the last one that was sent.
+  net::Task<http::ClientResponse> exchange(http::ClientRequest& request);
+  Result<> check_rate_limit() const;
+  void note_rate_limit(const http::ClientResponse& response);
+
+  std::shared_ptr<Login> last_login(const std::string& use);
+  /// `use` is empty for a server that the registry redirected to.
+  std::shared_ptr<Login> login_for(const http::ClientResponse& refusal, const http::ClientRequest& request,
+                                   const std::string& repository, const std::string& use);
+  net::Task<Lasting<Authorization>> log_in(Challenge challenge, std::vector<std::string> scopes, bool is_redirected);
+  net::Task<Lasting<std::string>> fetch_token(http::Url realm, std::string service, std::vector<std::string> scopes,
+                                              RegistryCredentials::Value credentials);
+
+  http::Client& client_;
+  const Options options_;
+  RegistryCredentials credentials_;
+  std::atomic<MonotonicTime> limited_until_ = MonotonicTime::zero();
+  std::atomic<std::uint64_t> serial_ = 0;
+  std::mutex mutex_;                                      // guards the maps, which are bounded
+  std::map<std::string, std::shared_ptr<Login>> logins_;  // by server, realm, service and scopes
+  std::map<std::string, std::shared_ptr<Login>> last_;    // by repository and kind of request
+};
+
+}  // namespace kraken::backend
