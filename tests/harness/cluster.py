@@ -11,6 +11,7 @@ from collections.abc import Sequence
 from typing import Self
 
 from tests.harness.client import UNREACHABLE
+from tests.harness.environment import isolated_environment
 from tests.harness.paths import ROOT
 from tests.harness.prerequisites import MissingPrerequisite
 from tests.harness.processes import Agent, Node, Process
@@ -76,7 +77,7 @@ class Cluster:
 
     def run(self, *arguments: str) -> subprocess.CompletedProcess[str]:
         """Runs a kraken command as an administrator, by default against the first node. `stdout` includes standard error."""
-        environment = {**os.environ, "KRAKEN_HOST": self.nodes[0].host if self.nodes else "", **self.cli_environment}
+        environment = {**isolated_environment(), "KRAKEN_HOST": self.nodes[0].host if self.nodes else "", **self.cli_environment}
         return subprocess.run([self.kraken, *arguments], env=environment, input="", stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
 
     def start(self) -> Self:

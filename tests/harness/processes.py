@@ -9,6 +9,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any, Self
 
 from tests.harness.client import UNREACHABLE, Answer, request
+from tests.harness.environment import isolated_environment
 from tests.harness.images import ACCEPT, OCI_MANIFEST, digest_of, image_manifest
 from tests.harness.waiting import SLACK
 
@@ -44,7 +45,7 @@ class Process:
                 stdin=subprocess.DEVNULL,
                 stdout=log,
                 stderr=log,
-                env=dict(os.environ, **self.environment),
+                env=isolated_environment() | self.environment,
             )
         return self
 

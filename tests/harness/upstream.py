@@ -120,7 +120,7 @@ class Upstream:
         if fault == "silent":
             time.sleep(20)
         if fault == "limited":
-            return self.reply(exchange, 429, b'{"errors":[{"code":"TOOMANYREQUESTS","message":"slow down"}]}', {"Retry-After": "3600"}, with_body)
+            return self.reply(exchange, 429, b'{"errors":[{"code":"TOOMANYREQUESTS","message":"slow down"}]}', {}, with_body)
         if fault == "login":
             return self.reply(
                 exchange, 401, b'{"errors":[{"code":"UNAUTHORIZED","message":"who are you"}]}', {"WWW-Authenticate": 'Basic realm="upstream"'}, with_body

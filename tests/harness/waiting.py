@@ -9,7 +9,7 @@ T = TypeVar("T")
 SLACK = float(os.environ.get("KRAKEN_TEST_SLACK", "1"))
 
 
-def wait_for(condition: Callable[[], T], seconds: float, what: str) -> T:
+def wait_for(condition: Callable[[], T], seconds: float, what: str, interval: float = 0.02) -> T:
     """Polls `condition` and returns its first true result."""
     end = time.monotonic() + seconds * SLACK
     while True:
@@ -18,4 +18,4 @@ def wait_for(condition: Callable[[], T], seconds: float, what: str) -> T:
             return value
         if time.monotonic() > end:
             raise AssertionError(f"not within {seconds * SLACK:.0f} s: {what}")
-        time.sleep(0.02)
+        time.sleep(interval)

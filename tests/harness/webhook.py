@@ -2,6 +2,7 @@
 
 import http.server
 import json
+import ssl
 import threading
 from typing import Any
 
@@ -14,8 +15,9 @@ MEDIA_TYPE = "application/vnd.docker.distribution.events.v2+json"
 class Listener:
     """Records events that carry the token "word". Set `status` to reject them."""
 
-    def __init__(self, host: str) -> None:
+    def __init__(self, host: str, tls: ssl.SSLContext | None = None) -> None:
         self.status = 200
+        self.response = b""
         self.refused = 0
         self.rejected_tags: set[str] = set()
         self.events: list[dict[str, Any]] = []
@@ -35,13 +37,16 @@ class Listener:
                 else:
                     listener.refused += 1
                 self.send_response(status)
-                self.send_header("Content-Length", "0")
+                self.send_header("Content-Length", str(len(listener.response)))
                 self.end_headers()
+                self.wfile.write(listener.response)
 
             def log_message(self, *args: object) -> None:
                 del args
 
         self.server = MockServer((host, PORT), Handler)
+        if tls:
+            self.server.socket = tls.wrap_socket(self.server.socket, server_side=True, do_handshake_on_connect=False)
         threading.Thread(target=self.server.serve_forever, daemon=True).start()
 
     def close(self) -> None:
