@@ -13,13 +13,18 @@ namespace {
 
 namespace urls = boost::urls;
 
+/// Boost 1.81 ends a host after anything that looks like an IPv4 address, as in 10.0.0.1.example.com.
+constexpr char kHostMark = '_';
+
 /// Drops the fragment, and escapes the printable characters that RFC 3986 forbids but servers send and Go accepts.
+/// Puts kHostMark before a host that is not in brackets.
 std::string tolerated(std::string_view text) {
   text = text.substr(0, text.find('#'));
   const std::size_t slashes = text.find("//");
   const bool has_authority = slashes != std::string_view::npos && slashes == text.find_first_of("/?");
   const std::size_t path = has_authority ? std::min(text.find_first_of("/?", slashes + 2), text.size()) : 0;
   std::string out(text.substr(0, path));
+  if (has_authority && !text.substr(slashes + 2).starts_with('[')) out.insert(slashes + 2, 1, kHostMark);
   for (const char c : text.substr(path)) {
     const bool is_forbidden = static_cast<unsigned char>(c) >= 0x80 || std::string_view(" \"<>[\\]^`{|}").contains(c);
     out += is_forbidden ? path_escape({&c, 1}) : std::string(1, c);
@@ -49,6 +54,8 @@ Result<Url> parse_url(std::string_view text) {
           .host = text_of(url->encoded_host_address()),
           .port = static_cast<std::uint16_t>(is_https ? 443 : 80),
           .target = (url->encoded_path().empty() ? "/" : text_of(url->encoded_path())) + query_of(*url)};
+  if (out.host.starts_with(kHostMark)) out.host.erase(0, 1);
+  if (!out.target.starts_with('/')) return invalid("malformed host or port");
   if (out.host.empty() || out.host.contains('%')) return invalid("missing or malformed host");
   if (url->has_port()) {
     const auto digits = url->port();
@@ -63,8 +70,8 @@ Result<Url> resolve(const Url& base, std::string_view reference) {
   const std::string escaped = tolerated(reference);
   const auto url = urls::parse_uri_reference(escaped);
   if (!url) return fail(Code::kInvalidArgument, "malformed URL reference");
-  if (url->has_scheme()) return parse_url(escaped);
-  if (url->has_authority()) return parse_url(base.scheme + ":" + escaped);
+  if (url->has_scheme()) return parse_url(reference);
+  if (url->has_authority()) return parse_url(fmt::format("{}:{}", base.scheme, reference));
   if (escaped.empty()) return base;
 
   std::filesystem::path path = base.target.substr(0, base.target.find('?'));

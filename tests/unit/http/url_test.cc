@@ -98,6 +98,14 @@ TEST(Errors, EveryCodeHasAStatusAndTheServersOwnComeBack) {
     EXPECT_EQ(code, code_of(status_of(code)));
 }
 
+TEST(Url, ANameMayBeginLikeAnAddress) {
+  const Url base = parse_url("https://host/").value();
+  for (const std::string host : {"10.0.0.1", "10.0.0.1.example.com", "10.0.0.1x", "123456789012.example.com", "_a"}) {
+    EXPECT_EQ(host, parse_url("http://" + host + ":5000/x").value().host);
+    EXPECT_EQ(host, resolve(base, "//" + host + ":5000").value().host);
+  }
+}
+
 TEST(Url, NoReferenceResolvesToAnUnsafeRequestLine) {
   const Url base = parse_url("https://host/a/b?c").value();
   const std::vector<std::string> parts{"", "http://", "//", "/", "..", ":", "[", "]", "::1", "v1.a", "%", "%41", "@", "?", "#", " ", "\n", "1.2.3.4", "99999"};
