@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "storage/backend/sql_mysql.h"
+#include "storage/backend/sql/sql_mysql.h"
 #include "tests/unit/src/net/tls_server.h"
 #include "tests/unit/temporary_folder.h"
 
@@ -37,6 +37,8 @@ class MysqlServer {
 
   // An own server's.
   std::string certificate() const { return folder_.path() / "certificate.pem"; }
+  void set_read_only(bool is_on) const;
+  void signal(int number) const;
   void start();
   void stop();
 

@@ -1,0 +1,188 @@
+#include "storage/backend/registry/registry.h"
+
+#include <algorithm>
+#include <cstring>
+#include <nlohmann/json.hpp>
+
+#include "src/core/manifest.h"
+#include "src/core/names.h"
+#include "storage/backend/http_service.h"
+#include "storage/backend/text_download.h"
+
+namespace kraken::backend {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr std::size_t kListBytesMax = 8 << 20;
+constexpr int kListPagesMax = 1000;
+constexpr int kReferrerPagesMax = 100;
+constexpr std::size_t kTagsPerPage = 1000;
+constexpr std::size_t kTagsMax = 200'000;
+constexpr Duration kTagListTtl = 1min;
+
+constexpr std::string_view kManifests = "/manifests/";
+
+/// "library/app" of "library/app/blobs/sha256:..".
+std::string repository_of(std::string_view key) {
+  key = key.substr(0, key.find('?'));
+  return std::string(key.substr(0, key.rfind('/', key.rfind('/') - 1)));
+}
+
+/// The key of a list's next page; empty after the last. Only the query of the Link header is used.
+std::string next_page(const std::string& key, const http::ClientResponse& response) {
+  std::string_view link = response.headers.first("Link");
+  link = link.substr(0, link.find('>'));
+  return link.contains('?') ? key.substr(0, key.find('?')) + std::string(link.substr(link.find('?'))) : "";
+}
+
+/// Docker Hub and Quay issue a token for a repository that they lack, and then reject it.
+bool hides_repository(const http::ClientResponse& response) {
+  if (response.status != 401) return false;
+  return std::ranges::any_of(
+      parse_challenges(response.headers.get("WWW-Authenticate").value_or("")),
+      [](const Challenge& one) { return one.scheme == "bearer" && one.value("error") != "invalid_token"; });
+}
+
+std::unexpected<Error> only_read() { return fail(Code::kUnsupported, "an upstream registry is read-only"); }
+
+}  // namespace
+
+net::Task<http::ClientResponse> Registry::get(http::Method method, std::string key, http::Headers headers) {
+  const Options& options = client_.options();
+  const std::string repository = repository_of(key);
+  http::ClientRequest request;
+  request.method = method;
+  request.target = "/v2/" + (key.empty() ? key : options.prefix + key);
+  request.headers = std::move(headers);
+  request.timeout = options.timeout;
+  KR_CO_TRY(auto response, co_await client_.send(std::move(request), repository));
+  if (!key.empty() && hides_repository(response))
+    co_return fail(Code::kNotFound, "{} has no repository {}, or denies access to it", options.address.host,
+                   repository);
+  co_return co_await accepted(std::move(response), options.address.host);
+}
+
+net::Task<void> Registry::ping(std::string) {
+  KR_CO_CHECK(co_await client_.greet());
+  co_return Result<>();
+}
+
+net::Task<void> Registry::check_login() {
+  if (client_.options().credentials.empty()) co_return co_await ping("");
+  const auto response = co_await get(http::Method::kGet, "", {});
+  if (!response && response.error().code != Code::kNotFound)
+    co_return std::unexpected(response.error().within("login"));
+  co_return Result<>();
+}
+
+net::Task<Digest> Registry::tag(std::string key) {
+  auto asked = co_await get(http::Method::kHead, key, accepting_manifests());
+  if (!asked) co_return std::unexpected(std::move(asked).error());
+  if (auto digest = Digest::parse(asked->headers.first("Docker-Content-Digest")); digest) co_return digest;
+  KR_CO_TRY(auto whole, co_await get(http::Method::kGet, key, accepting_manifests()));
+  KR_CO_TRY(const std::string body, co_await whole.read_all(kManifestBytesMax));
+  if (!Manifest::parse(body, whole.headers.first("Content-Type")))
+    co_return fail(Code::kProtocol, "{} returned an invalid manifest", client_.options().address.host);
+  co_return Digest::of(body);
+}
+
+net::Task<Object> Registry::stat(std::string key) {
+  const http::Headers accepted = key.find(kManifests) == std::string::npos ? http::Headers{} : accepting_manifests();
+  KR_CO_TRY(const auto response, co_await get(http::Method::kHead, std::move(key), accepted));
+  co_return Object{.bytes = response.content_length.value_or(0), .digest = std::nullopt};
+}
+
+net::Task<std::unique_ptr<Download>> Registry::open(std::string key, std::uint64_t offset) {
+  if (const auto at = key.rfind(kManifests); at != std::string::npos) {
+    KR_CO_TRY(const Digest digest, co_await tag(std::move(key)));
+    co_return std::make_unique<TextDownload>(digest.str());
+  }
+  http::Headers range;
+  if (offset > 0) range.set("Range", fmt::format("bytes={}-", offset));
+  auto response = co_await get(http::Method::kGet, key, range);
+  if (!response && response.error().code == Code::kNotFound) {
+    // A manifest: registries have those elsewhere.
+    const auto at = key.rfind("/blobs/");
+    key.replace(at, std::strlen("/blobs/"), kManifests);
+    range = accepting_manifests();
+    response = co_await get(http::Method::kGet, key, range);
+  }
+  if (!response) co_return std::unexpected(std::move(response).error());
+  const std::uint64_t skipped = response->status == 206 ? 0 : offset;
+  co_return co_await body_of(*std::move(response), skipped);
+}
+
+net::Task<std::vector<std::string>> Registry::names(std::string prefix, std::string after, std::size_t limit) {
+  auto listing =
+      prefix.ends_with("/tags/") ? tags(prefix, after, limit) : referrers(prefix.substr(0, prefix.size() - 1));
+  KR_CO_TRY(auto names, co_await std::move(listing));
+  std::erase_if(names, [&](const std::string& name) { return name <= after; });
+  std::ranges::sort(names);
+  names.erase(std::unique(names.begin(), names.end()), names.end());
+  if (names.size() > limit) names.resize(limit);
+  co_return names;
+}
+
+// Registries differ in the order of tags and in the meaning of `last`, so the whole list is read. It is kept for the
+// caller's next pages, and so that an interrupted listing can continue.
+net::Task<std::vector<std::string>> Registry::tags(std::string prefix, std::string after, std::size_t limit) {
+  auto list = tag_lists_.find(prefix, system_clock().wall()).value_or(nullptr);
+  const bool is_partial = list != nullptr && !list->next.empty();
+  if (list == nullptr || is_partial || after.empty()) {
+    const auto fresh = std::make_shared<TagList>(
+        is_partial ? *list : TagList{.tags = {}, .next = fmt::format("{}list?n={}", prefix, kTagsPerPage)});
+    const int pages_before = fresh->pages;
+    const auto completed = co_await complete(*fresh);
+    const WallTime now = system_clock().wall();
+    if (fresh->pages > pages_before) tag_lists_.add(prefix, fresh, now + kTagListTtl, now);
+    KR_CO_CHECK(completed);
+    list = fresh;
+  }
+  std::vector<std::string> names;
+  for (auto at = list->tags.upper_bound(after); at != list->tags.end() && names.size() < limit; ++at)
+    names.push_back(*at);
+  co_return names;
+}
+
+net::Task<void> Registry::complete(TagList& list) {
+  const std::string& host = client_.options().address.host;
+  for (; !list.next.empty(); ++list.pages) {
+    if (list.pages == kListPagesMax || list.tags.size() > kTagsMax)
+      co_return fail(Code::kTooLarge, "{} lists too many tags", host);
+    const std::string key = list.next;
+    KR_CO_TRY(auto response, co_await get(http::Method::kGet, key, {}));
+    KR_CO_TRY(const std::string body, co_await response.read_all(kListBytesMax));
+    const auto json = nlohmann::json::parse(body, nullptr, false);
+    if (!json.is_object() || !json.contains("tags"))
+      co_return fail(Code::kProtocol, "{} returned an invalid tag list", host);
+    const std::size_t before = list.tags.size();
+    for (const auto& tag : json["tags"])
+      if (tag.is_string() && TagName::parse(tag.get<std::string>())) list.tags.insert(tag.get<std::string>());
+    list.next = next_page(key, response);
+    // The Link header is optional.
+    if (list.next.empty() && list.tags.size() - before == kTagsPerPage && std::ranges::is_sorted(json["tags"]))
+      list.next = fmt::format("{}?n={}&last={}", key.substr(0, key.find('?')), kTagsPerPage, *list.tags.rbegin());
+  }
+  co_return Result<>();
+}
+
+net::Task<std::vector<std::string>> Registry::referrers(std::string key) {
+  std::vector<std::string> names;
+  for (int page = 0; page < kReferrerPagesMax && !key.empty(); ++page) {
+    KR_CO_TRY(auto response, co_await get(http::Method::kGet, key, {}));
+    KR_CO_TRY(const std::string body, co_await response.read_all(kManifestBytesMax));
+    KR_CO_TRY(const auto index, Manifest::parse(body, media_type::kOciIndex));
+    for (const Descriptor& referrer : index.references)
+      if (!referrer.sha512) names.push_back(referrer.digest.hex());
+    key = next_page(key, response);
+  }
+  co_return names;
+}
+
+net::Task<std::vector<std::string>> Registry::list(std::string, std::size_t) { co_return only_read(); }
+net::Task<void> Registry::write(std::string, File) { co_return only_read(); }
+net::Task<void> Registry::put(std::string, std::string) { co_return only_read(); }
+net::Task<void> Registry::remove(std::string) { co_return only_read(); }
+
+}  // namespace kraken::backend
