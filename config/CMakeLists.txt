@@ -1,4 +1,4 @@
 # Typed configuration. YAML is linked here and nowhere else.
 kraken_library(kraken_config
-  SOURCES access.cc backend_types.cc backends.cc connection_string.cc doubts.cc host.cc host_list.cc issuers.cc load.cc notifications.cc options.cc print.cc remotes.cc retention.cc shared_secret.cc stock.cc text.cc tls.cc tree.cc values.cc
+  SOURCES access.cc backend_types.cc backends.cc connection_string.cc doubts.cc host.cc host_list.cc issuers.cc load.cc notifications.cc options.cc print.cc remotes.cc retention.cc shared_secret.cc stock.cc text.cc tls.cc tree.cc values.cc yaml_merge.cc
   DEPS kraken_src_core kraken_src_base yaml-cpp PkgConfig::re2 nlohmann_json::nlohmann_json)

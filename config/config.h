@@ -49,6 +49,7 @@ struct Cluster {
 struct Log {
   std::string level = "info";
   std::string format = "console";
+  std::string file;
 };
 
 /// Threads of a process. Zero loops: one per core.
@@ -187,6 +188,9 @@ struct NodeConfig {
   struct Admin {
     std::uint16_t port = 14002;
   } admin;
+  struct Install {
+    std::string package;  // a digest
+  } install;
   std::vector<Backend> backends;
   std::vector<Remote> remotes;
   struct Origin {
@@ -258,6 +262,12 @@ struct AgentConfig {
   };
   Hosts tracker;
   Hosts build_index;
+  struct NodePorts {
+    std::uint16_t proxy = 15000;
+    std::uint16_t origin = 15002;
+    std::uint16_t tracker = 15003;
+    std::uint16_t build_index = 15004;
+  } node_ports;
   struct Store {
     std::string path = "/var/lib/kraken/agent";
     std::string download_dir;  // empty: `download` in path

@@ -330,6 +330,7 @@ void add_process(Table<C>& table) {
   KR_OPTION(tls.client.passphrase.path, path("File with the passphrase of an encrypted client key."));
   KR_OPTION(log.level, reloads(choice({"debug", "info", "warn", "error"}, "Minimum severity to log.", "troubleshooting; `debug` logs every request")));
   KR_OPTION(log.format, reloads(choice({"console", "json"}, "Log line format.")));
+  KR_OPTION(log.file, path("File that receives a copy of the log. At 16 MB it is renamed to `FILE.1`. The systemd services default to `node.log` and `agent.log` in `/var/log/kraken`; `/dev/null` disables that."));
   KR_OPTION(threads.loops, number(0, 256, "Number of event loop threads; 0 starts one per core that the affinity mask and the cgroup allow.", "the host is shared"));
   KR_OPTION(threads.files, number(0, 64, "Threads for file reads, writes and hashing; 0 starts one per allowed core, from 4 to 32.", "the host has many disks, or disks with deep queues"));
   KR_OPTION(threads.files_queue, number(1, 1'000'000, "Maximum queued file operations. Further requests get 503."));
@@ -347,8 +348,8 @@ std::vector<Option<NodeConfig>> make_node_options() {
   KR_OPTION(node.host, text("Address or host name that the node's ports bind, in addition to loopback. With 127.0.0.1, or a name that resolves only to loopback, the node also binds the local address that routes to the other nodes.", "the host has several networks; 0.0.0.0 binds every interface"));
   KR_OPTION(node.label, text("This node's label in `hashstate`. If empty, the entry that matches `node.host`, the host name or a local address."));
   KR_OPTION(node.tags, choice({"strict", "stale_without_quorum"}, "How tag pulls, tag lists and the catalog behave without a quorum. `strict` returns 503. `stale_without_quorum` responds within a second from the local replica, with its age in a Warning header.", "availability matters more than the newest tag"));
-  KR_OPTION(hashstate, {Kind::kHashstate, "Cluster membership, as a map of host to `{label, weight}`. The label is the node's permanent name; "
-                                          "the weight sets its share of blob storage. Must match on all nodes.", "a node is added, replaced or gets another disk"});
+  KR_OPTION(hashstate, reloads({Kind::kHashstate, "Cluster membership, as a map of host to `{label, weight}`. The label is the node's permanent name; "
+                                          "the weight sets its share of blob storage. Must match on all nodes.", "a node is added, replaced or gets another disk"}));
   KR_OPTION(cluster.hosts, list("Nodes through which clients find the cluster. Not needed on a node that has `hashstate`."));
   KR_OPTION(cluster.dns, text("DNS name that resolves to the nodes. Alternative to `cluster.hosts`."));
   table.add("cluster.static", [](auto& c) -> auto& { return c.cluster.members; },
@@ -418,6 +419,7 @@ std::vector<Option<NodeConfig>> make_node_options() {
   KR_OPTION(access.realm, text("URL where clients fetch bearer tokens. If empty, `/token` on the requested host.", "a proxy in front of the nodes terminates TLS; for example `https://registry.example.com/token`"));
   KR_OPTION(p2p.encryption, choice({"on", "off"}, "Require mutual [TLS](../guides/tls.md) for peer-to-peer transfers. Enable it on all agents before the nodes.", "the network is not trusted"));
   KR_OPTION(p2p.access, reloads(choice({"on", "off"}, "With authentication enabled, serve pieces only to peers that present a capability for the blob; see [authorization](../guides/authorization.md). With `off`, any peer can download private images. Agents apply a change within 30 seconds. Must match on all nodes.", "the swarm includes Uber Kraken agents, or older agents without capabilities")));
+  KR_OPTION(install.package, reloads(text("Digest of the Debian package in the repository `kraken/dist` that `GET /install` installs, and serves without authentication. The [deployment scripts](../start/ssh.md) set it. If empty, `/install` returns 404.")));
   KR_OPTION(admin.port, port("Port for health checks, metrics, status and the admin API."));
   KR_OPTION(backends, {Kind::kBackends, "[Storage backends](../guides/backends.md) that receive pushed content and supply content the cluster lacks. The first entry whose `namespace` matches the repository applies. Must match on all nodes.", "images must outlive the cluster, or you need a pull-through cache"});
   KR_OPTION(remotes, {Kind::kRemotes, "[Replication](../guides/replication.md) targets, as `name: {address, type, match, deletes, security}` or, in Uber Kraken's format, `host:port: [expression]`. Must match on all nodes.", "another site needs the same images"});
@@ -464,12 +466,16 @@ std::vector<Option<AgentConfig>> make_agent_options() {
   KR_OPTION(agent.direct_max, bytes(0, 1 * kGiB, "Maximum size of a blob that is fetched directly from a node over HTTP, bypassing the swarm."));
   KR_OPTION(p2p.encryption, choice({"on", "off"}, "Require mutual [TLS](../guides/tls.md) for peer-to-peer transfers. Enable it on all agents before the nodes.", "the network is not trusted"));
   KR_OPTION(p2p.grace, time(0, 365 * 24 * kHour, "How long this agent accepts an expired peer capability while no node is reachable. Capabilities expire one hour after they are issued."));
-  KR_OPTION(cluster.hosts, list("One or more nodes of the cluster, contacted on the default ports."));
+  KR_OPTION(cluster.hosts, list("One or more nodes of the cluster, contacted on `node_ports`."));
   KR_OPTION(cluster.dns, text("DNS name that resolves to the nodes. Alternative to `cluster.hosts`."));
   table.add("cluster.static", [](auto& c) -> auto& { return c.cluster.members; }, list("Uber Kraken's name for `cluster.hosts`. Ports are ignored."));
   KR_OPTION(cluster.token, {Kind::kSecret, "Not used by agents; accepted so that files can be shared."});
   KR_OPTION(tracker.hosts, list("Tracker addresses (host:port) to use instead of the cluster's."));
   KR_OPTION(build_index.hosts, list("Build-index addresses (host:port) to use instead of the cluster's."));
+  KR_OPTION(node_ports.proxy, number(1, 65535, "The nodes' `proxy.port`."));
+  KR_OPTION(node_ports.origin, number(1, 65535, "The nodes' `origin.port`."));
+  KR_OPTION(node_ports.tracker, number(1, 65535, "The nodes' `tracker.port`."));
+  KR_OPTION(node_ports.build_index, number(1, 65535, "The nodes' `build_index.port`."));
   KR_OPTION(store.path, path("Data directory of the agent."));
   KR_OPTION(store.download_dir, path("Directory of downloads in progress. If empty, `download` in `store.path`."));
   KR_OPTION(store.cache_dir, path("Directory of cached blobs, on the same file system as `store.download_dir`. If empty, `cache` in `store.path`."));

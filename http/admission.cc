@@ -14,9 +14,9 @@ constexpr std::string_view kRegistry = "/v2/";
 constexpr std::string_view kToken = "/token";  // changes nothing, and is asked by POST too
 constexpr std::string_view kJoin = "/join";    // where agents get the certificate that they would have to show
 
-/// For those who watch a port and know nothing of certificates.
-bool is_about_health(std::string_view path) {
-  static constexpr std::array<std::string_view, 4> kPaths = {"/health", "/readiness", "/livez", "/readyz"};
+/// For probes and new hosts, which do not have the CA.
+bool is_served_without_tls(std::string_view path) {
+  static constexpr std::array<std::string_view, 5> kPaths = {"/health", "/readiness", "/livez", "/readyz", "/install"};
   return std::ranges::find(kPaths, path) != kPaths.end();
 }
 
@@ -32,7 +32,7 @@ Result<> admit(const RequestHead& head, const Way& way, const Security& security
   if (security.certificates == nullptr) return {};
   if (!way.is_secure) {
     if (security.certificates->takes_plain() || config::is_loopback(head.remote_address) ||
-        is_about_health(head.path) || security.plain_from.has({}, head.remote_address))
+        is_served_without_tls(head.path) || security.plain_from.has({}, head.remote_address))
       return {};
     return fail(Code::kInvalidArgument, "this port speaks TLS: use https://{}", head.headers.first("Host"));
   }

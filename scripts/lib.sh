@@ -9,12 +9,15 @@ KRAKEN_PACKAGES=(
   libboost1.81-dev librocksdb-dev libsnappy-dev libbz2-dev liblz4-dev libzstd-dev zlib1g-dev libisal-dev libssl-dev
   nlohmann-json3-dev libxxhash-dev libmurmurhash-dev protobuf-compiler libprotobuf-dev libyaml-cpp-dev libpugixml-dev
   libspdlog-dev libfmt-dev libcli11-dev prometheus-cpp-dev libcivetweb-dev libre2-dev libpsl-dev libjemalloc-dev libgtest-dev libgmock-dev
-  libmariadb-dev libsqlite3-dev
+  libmariadb-dev libsqlite3-dev libtomlplusplus-dev
   curl skopeo zstd iproute2 redis-tools mariadb-server-core mariadb-client-core
 )
 KRAKEN_TEST_PACKAGES=(python3-pytest python3-pytest-timeout python3-pytest-xdist python3-markdown-it)
 # For scripts/test --full: linters, and the tools that build and test packages.
-KRAKEN_CHECK_PACKAGES=(clang-format-19 clang-tidy-19 debhelper patchelf lintian systemd systemd-container dbus)
+KRAKEN_CHECK_PACKAGES=(clang-format-19 clang-tidy-19 debhelper patchelf lintian systemd systemd-container dbus
+  shellcheck openssh-server sudo nginx libnginx-mod-stream)
+# For scripts/test --long: container runtimes, and the contents of stand-in images.
+KRAKEN_LONG_PACKAGES=(docker.io containerd podman runc containernetworking-plugins iptables busybox-static prometheus)
 
 say() { printf '%s\n' "$*" >&2; }
 die() {

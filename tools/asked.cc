@@ -141,6 +141,7 @@ Result<std::vector<Target>> places_to_ask(const std::string& host, Asked asked, 
     }
   }
   Ports ports;
+  if (agent) ports.proxy = agent->node_ports.proxy;
   if (node) ports = {.admin = node->admin.port, .proxy = node->proxy.port, .agent = ports.agent};
   if (agent) ports.agent = agent->agent.registry_port;
   if (agent) ports.agent_api = agent->agent.server_port;

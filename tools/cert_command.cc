@@ -118,7 +118,7 @@ void check_key(const net::PemFile& certificate, Shown& shown) {
   const path beside = path(certificate.path).replace_extension(".key");
   struct stat status{};
   if (::stat(beside.c_str(), &status) != 0) return;
-  if ((status.st_mode & 077) != 0)
+  if ((status.st_mode & 037) != 0)  // the group may read: that is how Kubernetes' fsGroup shares a key
     shown.wrong.push_back(fmt::format("{} is accessible to other users; run chmod 600 on it", beside.string()));
   const auto key = net::PemFile::read(beside);
   if (!key) return;  // another user's, as it should be
@@ -276,6 +276,7 @@ void add_cert(CLI::App& app, Invocation& invocation) {
     invocation.run = [words] { return outcome(issue(*words), "cert issue"); };
   });
 
+  add_cert_automation(*cert, invocation);
   add_cert_token(*cert, invocation);
   add_cert_revoke(*cert, invocation);
 

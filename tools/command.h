@@ -23,6 +23,7 @@ enum ExitCode : int {
   kExitUnavailable = 4,    // nothing answers there, or no quorum: trying again may help
   kExitNotFound = 5,       // what was asked for does not exist
   kExitDamaged = 6,        // data on the disk or from the network is not what it must be
+  kExitPartial = 8,        // done, except on the hosts that standard error names
   // 70 (kExitDisk of src/base/fatal.h): a node's disk failed while it ran; the last line says which file and why
   kExitClosedPipe = 141,   // it was not through when its output's reader went; what a shell says of others then, too
 };
@@ -69,6 +70,12 @@ void add_replicate(CLI::App& app, Invocation& invocation);
 void add_doctor(CLI::App& app, Invocation& invocation);
 void add_cert(CLI::App& app, Invocation& invocation);
 void add_cert_revoke(CLI::App& cert, Invocation& invocation);
+void add_cert_automation(CLI::App& cert, Invocation& invocation);
+void add_config_from_env(CLI::App& config, Invocation& invocation);
+void add_rollout_next(CLI::App& rollout, Invocation& invocation);
+void add_health(CLI::App& app, Invocation& invocation);
+void add_canary(CLI::App& app, Invocation& invocation);
+void add_runtime(CLI::App& app, Invocation& invocation);
 void add_login(CLI::App& app, Invocation& invocation);
 void add_user(CLI::App& app, Invocation& invocation);
 void add_group(CLI::App& app, Invocation& invocation);

@@ -8,6 +8,9 @@ void add_commands(CLI::App& app, Invocation& invocation) {
   add_node(app, invocation);
   add_agent(app, invocation);
   add_status(app, invocation);
+  add_health(app, invocation);
+  add_canary(app, invocation);
+  add_runtime(app, invocation);
   add_push(app, invocation);
   add_pull(app, invocation);
   add_inspect(app, invocation);

@@ -37,6 +37,9 @@ int load(Words words, bool print) {
     if (!loaded) return report(loaded.error()), kExitConfig;
     warnings = loaded->warnings;
     doubts = loaded->doubts;
+    const config::Tls& tls = loaded->config.tls;
+    const bool may_enroll = tls.server.cert.path.empty() && !std::filesystem::exists(tls.dir + "/agent.crt", ec);
+    if (const auto files = check_tls_files(tls, "agent"); !files && !may_enroll) doubts.push_back("tls: " + files.error().detail);
     text = config::print(loaded->config);
   } else {
     auto loaded = config::load_node(options);
@@ -48,6 +51,7 @@ int load(Words words, bool print) {
       if (const auto files = access::check_files(settings); !files) doubts.push_back(files.error().detail);
       if (const auto audit = access::check_audit_file(settings.audit.file); !audit) doubts.push_back("access.audit.file: " + audit.error().detail);
     }
+    if (const auto files = check_tls_files(loaded->config.tls, "node"); !files) doubts.push_back("tls: " + files.error().detail);
     is_empty = loaded->is_empty;
     text = config::print(loaded->config);
     const auto own = config::own_label(loaded->config, config::host_identity());
@@ -84,6 +88,7 @@ void add_config(CLI::App& app, Invocation& invocation) {
   print->footer("Example:\n  kraken config print --config node.yaml | less");
   options(print);
   print->callback([&invocation, words] { invocation.run = [words] { return load(*words, true); }; });
+  add_config_from_env(*config, invocation);
   CLI::App* schema = add_command(*config, "schema", "Print the JSON Schema of the configuration");
   schema->add_option("kind", words->kind, "Configuration type")->check(CLI::IsMember({"node", "agent"}))->required();
   schema->footer("Example:\n  kraken config schema node > node.schema.json");

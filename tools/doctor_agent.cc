@@ -13,7 +13,6 @@ namespace {
 constexpr Duration kAsk = std::chrono::seconds(3);
 constexpr Duration kReadiness = std::chrono::seconds(15);  // it asks its cluster first
 constexpr std::size_t kHostsAsked = 3;
-constexpr std::uint16_t kTrackerPort = 15003;
 
 /// True: it runs.
 bool ask(const config::AgentConfig& config, Caller& caller, Findings& findings) {
@@ -36,11 +35,11 @@ bool ask(const config::AgentConfig& config, Caller& caller, Findings& findings) 
 void check_cluster(const config::AgentConfig& config, Caller& caller, Findings& findings) {
   std::vector<Target> nodes;
   for (const std::string& text : config.tracker.hosts)
-    if (const auto target = parse_target(text, kTrackerPort)) nodes.push_back(*target);
+    if (const auto target = parse_target(text, config.node_ports.tracker)) nodes.push_back(*target);
   for (const auto* hosts : {&config.cluster.hosts, &config.cluster.members})
     for (const std::string& text : *hosts)
-      if (const auto target = parse_target(text, 0)) nodes.push_back({target->host, kTrackerPort});
-  if (!config.cluster.dns.empty()) nodes.push_back({config.cluster.dns, kTrackerPort});
+      if (const auto target = parse_target(text, 0)) nodes.push_back({target->host, config.node_ports.tracker});
+  if (!config.cluster.dns.empty()) nodes.push_back({config.cluster.dns, config.node_ports.tracker});
   if (nodes.empty())
     return findings.bad(
         "cluster.hosts",

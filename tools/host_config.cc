@@ -4,6 +4,7 @@
 #include <sstream>
 
 #include "src/base/file.h"
+#include "src/net/certificates.h"
 
 namespace kraken::tools {
 namespace {
@@ -50,6 +51,23 @@ Result<config::Loaded<config::AgentConfig>> load_enrolled_agent(const config::Lo
   config::LoadOptions enrolled = options;
   enrolled.overrides.emplace_back("tls.dir", kJoinedFolder);
   return config::load_agent(enrolled);
+}
+
+Result<> check_tls_files(const config::Tls& tls, const std::string& role) {
+  if (tls.server.disabled || !tls.has_certificate()) return {};
+  const config::Tls own = net::cluster_files(tls, role);
+  net::TlsFiles files;
+  for (const std::string& path : own.cas) {
+    KR_TRY(files.authorities.emplace_back(), net::PemFile::read(path));
+  }
+  for (const config::Tls::End* end : {&own.server, &own.client, &tls.server}) {
+    if (end->disabled || end->cert.path.empty()) continue;
+    KR_TRY(files.certificate, net::PemFile::read(end->cert.path));
+    KR_TRY(files.key, net::PemFile::read(end->key.path));
+    KR_TRY(files.passphrase, net::PemFile::read(end->passphrase.path));
+    KR_CHECK(net::TlsClient::make(files, false, ""));
+  }
+  return {};
 }
 
 }  // namespace kraken::tools

@@ -23,4 +23,7 @@ config::LoadOptions service_options(std::filesystem::path file);
 /// Like config::load_agent, with kJoinedFolder for this host's agent if it has enrolled there.
 Result<config::Loaded<config::AgentConfig>> load_enrolled_agent(const config::LoadOptions& options);
 
+/// Fails if the certificates, keys or CAs would prevent a start. `role` is "node" or "agent".
+Result<> check_tls_files(const config::Tls& tls, const std::string& role);
+
 }  // namespace kraken::tools

@@ -12,6 +12,7 @@
 #include <nlohmann/json.hpp>
 
 #include "http/url.h"
+#include "src/agent/program.h"
 #include "src/base/file.h"
 #include "src/core/digest.h"
 #include "src/core/manifest.h"
@@ -308,7 +309,29 @@ struct Words {
   std::string from;
   std::string to;
   std::string host;
+  std::string runtime;
 };
+
+/// Has the runtime pull the image, then renames it to its name without the registry.
+Result<Digest> load_image(const ImageName& image, const std::string& runtime) {
+  if (image.reference.contains(':')) return fail(Code::kInvalidArgument, "--load requires a tag, not a digest");
+  const std::string name = image.repository.str() + ":" + image.reference;
+  const std::string source = config::host_with_port(image.registry.host, image.registry.port) + "/" + name;
+  Caller caller(net::Servers::kNamedOrAgents);  // for an exit code that tells a missing image from a missing agent
+  KR_TRY(const Reply manifest, caller.call({.host = image.registry.host, .port = image.registry.port,
+                                            .target = "/v2/" + image.repository.str() + "/manifests/" + image.reference,
+                                            .headers = {{"Accept", kAccept}}, .body = {}}));
+  if (manifest.status != 200) return std::unexpected(error_of(manifest, name));
+  std::vector<std::vector<std::string>> commands{{runtime, "pull", source}, {runtime, "tag", source, name}, {runtime, "rmi", source}};
+  if (runtime == "podman" && config::is_loopback(image.registry.host)) commands.front().emplace_back("--tls-verify=false");
+  net::Loop loop("load");
+  for (const auto& command : commands) {
+    const auto ended = net::block_on(loop.executor(), agent::run_program(command));
+    if (!ended || ended->code != 0) return fail(Code::kIo, "`{}` failed: {}", fmt::join(command, " "), ended ? ended->output : ended.error().detail);
+    fmt::print(stderr, "{}", ended->output);
+  }
+  return Digest::of(manifest.body);
+}
 
 int told(const Result<Digest>& digest, const char* what) {
   if (!digest) return report(digest.error(), what);
@@ -339,13 +362,16 @@ void add_pull(CLI::App& app, Invocation& invocation) {
   auto words = std::make_shared<Words>();
   CLI::App* command = add_command(app, "pull", "Pull an image into an OCI image layout and verify its digests");
   command->add_option("image", words->from, "Source: HOST[:16000]/REPOSITORY:TAG or @DIGEST; omit HOST to use --host")->required();
-  command->add_option("layout", words->to, "Layout directory to create or add to")->required();
+  CLI::Option* layout = command->add_option("layout", words->to, "Layout directory to create or add to; required without --load");
+  command->add_option("--load", words->runtime, "Load the image into this runtime, named without its registry")->check(CLI::IsMember({"docker", "podman"}))->excludes(layout);
   add_host_option(*command, words->host, "Pull from this agent or node (HOST[:PORT]) if the image has no host");
   command->footer("Example:\n  kraken pull localhost/library/debian:12 /tmp/debian\n  kraken pull /library/debian:12 /tmp/debian\n\nPrints the manifest's digest. Blobs already in the layout are skipped.");
   command->callback([&invocation, words] {
+    if (words->to.empty() && words->runtime.empty()) throw CLI::RequiredError("layout");
     invocation.run = [words] {
       auto image = parse_image(words->from, words->host, Asked::kPull);
       if (!image) return refused(image.error());
+      if (!words->runtime.empty()) return told(load_image(*image, words->runtime), "pull");
       const auto pulled = Puller(*std::move(image), words->to).run();
       return told(pulled, "pull");
     };

@@ -31,6 +31,7 @@ Exit codes:
   4    server unreachable or no quorum; retry later
   5    not found
   6    corrupt data
+  8    some hosts were left out
   70   disk failure in a running node; the node can be restarted
   141  standard output was closed (broken pipe))";
 

@@ -19,6 +19,7 @@
 #include "src/agent/agent.h"
 #include "src/agent/joining.h"
 #include "src/base/log.h"
+#include "src/base/log_file.h"
 #include "src/net/file_pool.h"
 #include "src/net/loop.h"
 #include "src/net/scope.h"
@@ -27,6 +28,7 @@
 #include "tools/host_config.h"
 #include "tools/service_manager.h"
 #include "tools/signals.h"
+#include "tools/watchers.h"
 
 namespace kraken::tools {
 namespace {
@@ -39,6 +41,7 @@ struct Words {
   std::string join;
   std::string token;
   bool replace = false;
+  bool watches_config = false;
   std::vector<std::pair<std::string, std::string>> stock;  // key and value, by stock's options
   std::vector<std::string> ignored;                        // of these, with the reason
 };
@@ -100,6 +103,15 @@ log::Level level_of(const config::Log& log) {
 }
 
 log::Format format_of(const config::Log& log) { return log.format == "json" ? log::Format::kJson : log::Format::kConsole; }
+
+Result<> open_log_file(const config::Log& settings, const char* role) {
+  if (!settings.file.empty()) return log::open_file(settings.file);
+  const char* const directory = std::getenv("LOGS_DIRECTORY");  // set by systemd
+  if (directory == nullptr) return {};
+  if (const auto opened = log::open_file(fmt::format("{}/{}.log", directory, role)); !opened)
+    log::warn("log.file_unavailable", "error=\"{}\"", opened.error().detail);
+  return {};
+}
 
 template <class C>
 void warn_of(const config::Loaded<C>& loaded, const Words& words) {
@@ -191,6 +203,7 @@ class Narrator {
 int run_node(const Words& words) {
   block_stop_signals();
   block_reload_signal();
+  const std::jthread watcher = words.watches_config ? reload_on_change(words.file) : std::jthread();
   config::LoadOptions options = load_options(words, "node.host");
   auto loaded = config::load_node(options);
   if (!loaded) return report(loaded.error()), kExitConfig;
@@ -198,9 +211,11 @@ int run_node(const Words& words) {
   if (!label) return report(label.error()), kExitConfig;
   if (const auto secret = config::shared_secret(); !secret) return report(secret.error()), kExitConfig;
   if (const auto files = access::check_files(loaded->config.access); !files) return report(files.error()), kExitConfig;
+  if (const auto files = check_tls_files(loaded->config.tls, "node"); !files) return report(files.error(), "tls"), kExitConfig;
   config::NodeConfig running = loaded->config;
   const int refused = prefer_batches();
   log::configure(level_of(running.log), format_of(running.log), "node " + *label);
+  if (const auto file = open_log_file(running.log, "node"); !file) return report(file.error(), "log.file"), kExitConfig;
   if (refused != 0) log::warn("node.scheduler", "errno={} what=\"keeping the default scheduling policy\"", refused);
   warn_of(*loaded, words);
   raise_descriptor_limit();
@@ -210,16 +225,19 @@ int run_node(const Words& words) {
   if (auto started = node->start(); !started) return report(started.error(), "node " + *label);
   // Its ports listen. Not at the first quorum: the first node of a new cluster would wait for the others, and whoever starts them for it.
   tell_service_manager("READY=1");
+  const std::jthread watchdog = feed_watchdog(node->loops());
   {
     const Narrator narrator(*node);
     options.again = true;
-    const auto load_again = [&options]() -> Result<config::Loaded<config::NodeConfig>> {
+    const auto load_again = [&]() -> Result<config::Loaded<config::NodeConfig>> {
       KR_TRY(auto again, config::load_node(options));
       KR_CHECK(config::own_label(again.config, config::host_identity()));
+      if (again.config.hashstate != running.hashstate) KR_CHECK(node->set_hashstate(again.config));
       return again;
     };
     const auto apply = [&](const config::Reloaded& reloaded) {
       log::change(level_of(running.log), format_of(running.log));
+      node->set_install_package(running.install.package);
       if (reloaded.has_changed("origin.scheduler.") || reloaded.has_changed("access.") || reloaded.has_changed("p2p.")) node->reload(running);
     };
     const char* signal = wait_for_stop([&] {
@@ -237,7 +255,10 @@ int run_node(const Words& words) {
 /// An agent that joins needs no file: the node that it asks leads it to the others.
 config::LoadOptions agent_options(const Words& words) {
   config::LoadOptions options = load_options(words, "agent.host");
-  if (!words.file.empty()) return options;
+  std::error_code ec;
+  // The service always names its file.
+  const bool is_absent = words.file == kAgentFile && !words.join.empty() && !std::filesystem::exists(words.file, ec) && !ec;
+  if (!words.file.empty() && !is_absent) return options;
   options.file = "/dev/null";
   const auto node = net::parse_host_port(words.join);
   options.overrides.emplace_back("cluster.hosts", "[\"" + (node ? node->host : words.join) + "\"]");
@@ -283,6 +304,7 @@ int run_agent(const Words& words) {
   if (!loaded) return report(loaded.error()), kExitConfig;
   config::AgentConfig config = loaded->config;
   log::configure(level_of(config.log), format_of(config.log), "agent " + config.agent.host);
+  if (const auto file = open_log_file(config.log, "agent"); !file) return report(file.error(), "log.file"), kExitConfig;
   warn_of(*loaded, words);
   raise_descriptor_limit();
   net::Loops loops(config.threads.loop_count());
@@ -294,6 +316,7 @@ int run_agent(const Words& words) {
     if (const auto joined = net::block_on(loops.at(0).executor(), (*joining)->join()); !joined)
       return report(joined.error(), "the agent cannot join"), exit_code_of_joining(joined.error());
   }
+  if (const auto files = check_tls_files(config.tls, "agent"); !files) return report(files.error(), "tls"), kExitConfig;
   auto opened = agent::Agent::open(config, loops, pool);
   if (!opened) return report(opened.error(), "agent " + config.agent.host);
   const std::unique_ptr<agent::Agent> agent = *std::move(opened);
@@ -301,6 +324,7 @@ int run_agent(const Words& words) {
   log::info("agent.listening", "host={} registry={} peer={} server={}", config.agent.host, agent->ports().registry, agent->ports().peer,
             agent->ports().server);
   tell_service_manager("READY=1");
+  const std::jthread watchdog = feed_watchdog(loops);
   net::Scope keeping(loops.at(0).executor());
   if (*joining != nullptr) keeping.spawn("agent.certificate", (*joining)->keep([&agent] { agent->read_certificates(); }));
   options.again = true;
@@ -336,6 +360,7 @@ void add_node(CLI::App& app, Invocation& invocation) {
   CLI::App* command = add_daemon(app, invocation, "node", "Run a cluster node", words, run_node);
   command->add_option("--host", words->host, "Override node.host, so that one file serves several nodes");
   command->add_option("--label", words->label, "Override node.label");
+  command->add_flag("--watch-config", words->watches_config, "Reload whenever the configuration file changes, as a mounted ConfigMap does");
   add_stock_options(*command, kNodeOptions, words);
   command->add_flag("--replace", words->replace, "Replace this label's permanently lost metadata, starting from an empty directory");
   command->footer(

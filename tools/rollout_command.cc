@@ -92,8 +92,12 @@ void add_rollout(CLI::App& app, Invocation& invocation) {
       "  kraken rollout finish --host 10.0.0.1\n\n"
       "Nodes can be rolled back until `finish`; after it, older binaries are rejected.\n"
       "See docs/operations/upgrade.md.");
-  command->callback(
-      [&invocation, words] { invocation.run = [&invocation, words] { return run(*words, invocation.output); }; });
+  command->require_subcommand(0, 1);
+  add_rollout_next(*command, invocation);
+  command->callback([&invocation, words, command] {
+    if (!command->got_subcommand("next"))
+      invocation.run = [&invocation, words] { return run(*words, invocation.output); };
+  });
 }
 
 }  // namespace kraken::tools

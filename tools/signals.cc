@@ -47,6 +47,12 @@ void block_reload_signal() {
   pthread_sigmask(SIG_BLOCK, &set, nullptr);
 }
 
+bool stops_within(std::chrono::seconds timeout) {
+  const sigset_t set = stop_signals();
+  const timespec limit{.tv_sec = timeout.count(), .tv_nsec = 0};
+  return sigtimedwait(&set, nullptr, &limit) > 0;
+}
+
 const char* wait_for_stop(const std::function<void()>& reload) {
   sigset_t set = stop_signals();
   if (reload) sigaddset(&set, SIGHUP);

@@ -2,6 +2,7 @@
 // Signals as events to wait for: SIGTERM and SIGINT stop a process in order, SIGHUP makes it read its configuration
 // again.
 
+#include <chrono>
 #include <functional>
 
 namespace kraken::tools {
@@ -22,6 +23,9 @@ class StopEndsProcess {
 /// SIGHUP as well, for who will wait with a `reload`. Whoever does not keeps what its parent chose: an end with the
 /// terminal, or none (nohup).
 void block_reload_signal();
+
+/// Waits for SIGTERM or SIGINT, which must be blocked. False if neither came in time.
+bool stops_within(std::chrono::seconds timeout);
 
 /// Runs `reload` at each SIGHUP until one of the others comes; its name. A second one ends the process at once (exit
 /// code 130); SIGHUP ends nothing, whenever it comes.

@@ -1,7 +1,7 @@
 # Node configuration for a three-node cluster. Use the same file on every host: each node finds its label by host name.
 # `kraken config print --config node.yaml` shows every other setting with its default.
 node:
-  host: ${KRAKEN_HOST}            # host name or address to bind
+  host: ${KRAKEN_HOST:-127.0.0.1} # on a host with several networks, the address to bind
   tags: stale_without_quorum      # without a quorum, serve tags from the local replica; `strict` returns 503
 
 hashstate:                        # cluster membership; must match on all nodes

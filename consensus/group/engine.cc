@@ -37,7 +37,7 @@ Engine::Engine(NodeOptions options, StateMachine& machine, kv::Store& store, Ide
       local_(std::size_t{options_.shards} + 1), system_(std::move(loaded.system)), pledge_(loaded.pledge),
       recovery_epoch_(loaded.recovery_epoch), filling_(loaded.filling),
       known_(std::move(loaded.peers)), linked_(options_.members.size()), inbound_(options_.members.size()), up_since_(options_.members.size()),
-      members_(options_.members), reports_(options_.members.size()), started_(clock_.monotonic()),
+      members_(options_.members), reports_(options_.members.size()), hashstate_since_(clock_.monotonic()),
       tombstones_(std::size_t{options_.shards} + 1, 1), satisfied_(std::size_t{options_.shards} + 1),
       groups_(std::size_t{options_.shards} + 1), deadlines_(std::size_t{options_.shards} + 1, MonotonicTime::max()), peer_out_(options_.members.size()),
       disk_guard_({.folder = options_.folder, .reserve_bytes = options_.limits.disk_reserve_bytes, .ballast_bytes = options_.limits.ballast_bytes}),

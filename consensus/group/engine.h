@@ -122,6 +122,7 @@ class Engine {
   void report_satisfied(ShardId shard, std::uint64_t epoch);
   /// How many shards belong here, to vote in them, and how many of these have come.
   std::pair<std::size_t, std::size_t> belonging() const;
+  Result<> set_hashstate(std::vector<Member> members);
   void force_adoption() { adopt_force_until_ = clock_.monotonic() + std::chrono::seconds(30); }
   MembershipStatus membership() const;
   /// Lets a fenced replica serve again, however it differs. False if it is not fenced.
@@ -507,9 +508,10 @@ class Engine {
   kv::Store& store_;
   const Clock& clock_;
   const Identity identity_;
-  const std::uint64_t members_hash_;  // of the hashstate
+  const std::uint64_t members_hash_;  // of the hashstate at startup; compared only until the cluster has formed
 
   // Any thread.
+  std::atomic<std::size_t> hashstate_size_{options_.members.size()};
   std::vector<std::atomic<std::uint32_t>> local_;  // by shard
   std::mutex inbox_mutex_;
   std::vector<std::move_only_function<void()>> inbox_;
@@ -551,7 +553,8 @@ class Engine {
   MonotonicTime adopt_force_until_{};
   bool adopting_ = false;
   MonotonicTime next_replace_{};
-  MonotonicTime started_{};
+  std::vector<Member> hashstate_ = options_.members;
+  MonotonicTime hashstate_since_{};
 
   // Moves.
   std::vector<std::uint64_t> tombstones_;              // by shard: the least sequence that may come

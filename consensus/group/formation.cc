@@ -22,9 +22,9 @@ namespace kraken::group {
 std::size_t Engine::founder() const {
   std::vector<std::string> labels;
   if (options_.order) {
-    labels = options_.order(options_.members, "shard/sys");
+    labels = options_.order(hashstate_, "shard/sys");
   } else {
-    for (const Member& member : options_.members) labels.push_back(member.label);
+    for (const Member& member : hashstate_) labels.push_back(member.label);
     std::ranges::sort(labels);
   }
   const auto slot = slot_of(labels.front());
@@ -76,7 +76,7 @@ Result<> Engine::on_pledge(std::size_t peer, std::string_view payload) {
 void Engine::try_form() {
   if (system_ || forming_ || must_join_ || founder() != self_) return;
   std::vector<AdoptRing::Node> nodes;
-  for (const Member& member : options_.members) {
+  for (const Member& member : hashstate_) {
     AdoptRing::Node& node = nodes.emplace_back();
     node.node = {.label = member.label, .host = member.host, .port = member.port, .weight = member.weight};
     node.incarnation = identity_.incarnation;

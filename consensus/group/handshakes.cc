@@ -50,7 +50,7 @@ std::string Engine::objection(const std::string& label, const Incarnation& clust
                          label, self.incarnation.hex(), row->incarnation.hex(), label);
     }
     const RingNode* former = row ? nullptr : system_->member(label, self.incarnation);
-    const bool wished = std::ranges::find(options_.members, label, &Member::label) != options_.members.end();
+    const bool wished = std::ranges::find(hashstate_, label, &Member::label) != hashstate_.end();
     if (!row && !wished && !(former && former->state == NodeState::kLeaving))
       return fmt::format("{} is not in the ring, nor in the hashstate of {}; if it was removed, it is safe to stop", label, options_.label);
   }

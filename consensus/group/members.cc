@@ -52,13 +52,31 @@ void Engine::bind_members() {
     slot_by_member_.emplace(row.member, *slot);
     if (*slot == self_) continue;
     std::vector<Member> addresses{{.label = row.label, .host = row.host, .port = row.port, .weight = row.weight}};
-    const auto wished = std::ranges::find(options_.members, row.label, &Member::label);
-    if (wished != options_.members.end() && (wished->host != row.host || wished->port != row.port)) addresses.push_back(*wished);
+    const auto wished = std::ranges::find(hashstate_, row.label, &Member::label);
+    if (wished != hashstate_.end() && (wished->host != row.host || wished->port != row.port)) addresses.push_back(*wished);
     transport_->set_addresses(*slot, std::move(addresses));
   }
   targets_.clear();
   for (std::uint16_t shard = 0; shard <= options_.shards; ++shard) targets_.push_back(place(*system_, ShardId{shard}, options_.order));
   publish_ring();
+}
+
+Result<> Engine::set_hashstate(std::vector<Member> members) {
+  // The founder and the pledges to it follow from the hashstate.
+  if (!system_ && !must_join_) return fail(Code::kConflict, "the cluster has not formed yet; restart the node to change its hashstate");
+  const auto added = std::ranges::count_if(members, [this](const Member& member) { return !slot_of(member.label); });
+  if (members_.size() + static_cast<std::size_t>(added) > kSlotsMax)
+    return fail(Code::kTooLarge, "this node has seen more than {} labels; restart it to change its hashstate", kSlotsMax);
+  hashstate_ = std::move(members);
+  hashstate_size_ = hashstate_.size();
+  hashstate_since_ = clock_.monotonic();
+  for (const Member& member : hashstate_) {
+    const auto slot = slot_of(member.label);
+    if (!slot) add_slot(member);
+    if (slot && *slot != self_) transport_->set_addresses(*slot, {member});
+  }
+  if (system_) bind_members();
+  return {};
 }
 
 void Engine::publish_ring() {
@@ -140,7 +158,7 @@ bool Engine::live(std::size_t peer) const {
 
 Report Engine::own_report() const {
   Report report;
-  for (const Member& member : options_.members)
+  for (const Member& member : hashstate_)
     report.wish.push_back({.label = member.label, .host = member.host, .port = member.port, .weight = member.weight});
   for (std::size_t peer = 0; peer < members_.size(); ++peer)
     if (peer != self_ && transport_->up_both(peer)) report.hears.push_back(members_[peer].label);
@@ -186,7 +204,7 @@ void Engine::look_at_adoption() {
   AdoptionView view{.state = *system_, .leader = options_.label, .reports = {}, .system_voters = {},
                     .stable_for = options_.timings.adopt_after, .force = now_ < adopt_force_until_};
   for (const raft::ReplicaId id : system->core.conf().voters) view.system_voters.push_back(raft::member_of(id));
-  view.reports.push_back({.label = options_.label, .incarnation = identity_.incarnation, .wish = own_report().wish, .since = now_ - started_});
+  view.reports.push_back({.label = options_.label, .incarnation = identity_.incarnation, .wish = own_report().wish, .since = now_ - hashstate_since_});
   for (std::size_t peer = 0; peer < members_.size(); ++peer) {
     if (peer == self_ || !live(peer) || !inbound_[peer]) continue;
     view.reports.push_back({.label = members_[peer].label, .incarnation = *inbound_[peer], .wish = reports_[peer].said.wish,

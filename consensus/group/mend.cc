@@ -49,7 +49,7 @@ struct Engine::Piece {
 bool Engine::may_answer(const CheckedView& rows) {
   if (rows.whole()) return true;
   post([this] { look_for_damage(); });
-  return options_.members.size() == 1;  // nobody else has them: the answer says what is wrong
+  return hashstate_size_ == 1;  // nobody else has them: the answer says what is wrong
 }
 
 void Engine::look_for_damage() {

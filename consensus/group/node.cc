@@ -211,6 +211,15 @@ MembershipStatus Node::membership() const {
   return status;
 }
 
+Result<> Node::set_hashstate(std::vector<Member> members) {
+  NodeOptions changed = impl_->engine.options();
+  changed.members = members;
+  KR_CHECK(check(changed));
+  Result<> result = fail(Code::kCancelled, "this node is stopping");
+  impl_->engine.on_loop([&] { result = impl_->engine.set_hashstate(std::move(members)); });
+  return result;
+}
+
 void Node::force_adoption() {
   impl_->engine.on_loop([&] { impl_->engine.force_adoption(); });
 }

@@ -227,6 +227,8 @@ class Node {
   /// Puts the newest version into force that this binary knows, and gives its number; then no node can go back to an older binary.
   /// kConflict, with names, until every node of the ring knows it and is heard by this one.
   net::Task<std::uint32_t> finish_rollout();
+  /// Replaces NodeOptions::members, as a restart would. kConflict before the cluster has formed.
+  Result<> set_hashstate(std::vector<Member> members);
   /// For 30 s the next hashstate is adopted without waiting for it to be stable, for the ring before to be settled or for
   /// spare voters. To be called on every node, since any may lead group 0.
   void force_adoption();

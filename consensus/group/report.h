@@ -1,5 +1,5 @@
 #pragma once
-// What each node tells each other once a second: the hashstate it was started with, whom it hears, and what it holds. From
+// What each node tells each other once a second: its hashstate, whom it hears, and what it holds. From
 // these group 0's leader decides on a new ring, and leaders where there is room for another replica.
 // Format: docs/formats/node_frames.md. Threads: plain values.
 

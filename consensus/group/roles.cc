@@ -169,7 +169,7 @@ void Engine::lead_from_where_all_are_reached() {
       if (!peer.voter || !member || !transport_->up_both(*member) || aside_.contains(*member) || peer.state != raft::Core::Peer::State::kReplicate || peer.match < commit) continue;
       // Else it would be handed on again: a move ends with a leader that stays, and another ring is adopted by one that hears who comes.
       if (is_wanted && std::ranges::find(wanted, raft::member_of(peer.id)) == wanted.end()) continue;
-      if (group->shard == kSystemShard && std::ranges::find(options_.members, members_[*member].label, &Member::label) == options_.members.end()) continue;
+      if (group->shard == kSystemShard && std::ranges::find(hashstate_, members_[*member].label, &Member::label) == hashstate_.end()) continue;
       const std::size_t cut_off = links_.cut_off(members_[*member].label, others, {});
       if (cut_off >= least) continue;
       least = cut_off;

@@ -98,8 +98,7 @@ bool Engine::take_lost_rows() {
   bool all = true;
   for (const ShardId shard : lost_shards()) {
     Result<> taken = fail(Code::kUnavailable, "no other replica");
-    for (std::size_t turn = 0; !taken && turn < options_.members.size() && !closing_; ++turn)
-      taken = take_shard(shard, turn);
+    for (std::size_t turn = 0; !taken && turn < hashstate_size_ && !closing_; ++turn) taken = take_shard(shard, turn);
     if (taken) {
       counters().rows_taken.add();
     } else if (!closing_) {

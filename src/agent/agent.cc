@@ -54,10 +54,6 @@ net::OwnAddressOptions address_options(const config::AgentConfig& config) {
 
 namespace {
 
-constexpr std::uint16_t kTrackerPort = 15003;
-constexpr std::uint16_t kBuildIndexPort = 15004;
-constexpr std::uint16_t kOriginPort = 15002;
-
 constexpr Duration kPresence = 30s;          // how often the cluster is told that this agent runs: src/tracker/agents.h forgets it after three
 constexpr Duration kPreloadMax = 30min;
 
@@ -91,9 +87,9 @@ Result<ClusterHosts> cluster_hosts(const config::AgentConfig& config) {
   ClusterHosts hosts;
   hosts.known = std::make_shared<KnownNodes>(config);
   const auto failures = std::make_shared<Failures>();
-  KR_TRY(hosts.trackers, hosts_of(config.tracker, config.cluster, kTrackerPort, failures, hosts.known));
-  KR_TRY(hosts.build_indexes, hosts_of(config.build_index, config.cluster, kBuildIndexPort, failures, hosts.known));
-  KR_TRY(hosts.origins, hosts_of({}, config.cluster, kOriginPort, failures, hosts.known));
+  KR_TRY(hosts.trackers, hosts_of(config.tracker, config.cluster, config.node_ports.tracker, failures, hosts.known));
+  KR_TRY(hosts.build_indexes, hosts_of(config.build_index, config.cluster, config.node_ports.build_index, failures, hosts.known));
+  KR_TRY(hosts.origins, hosts_of({}, config.cluster, config.node_ports.origin, failures, hosts.known));
   if (hosts.trackers->empty() || hosts.build_indexes->empty())
     return fail(Code::kInvalidArgument, "no cluster is configured for the agent; set cluster.hosts to one or more nodes, for example [10.0.0.1, 10.0.0.2]");
   return hosts;

@@ -28,7 +28,6 @@ using std::filesystem::path;
 
 namespace {
 
-constexpr std::uint16_t kPort = 15000;
 constexpr Duration kTryMax = 40s;  // a node has a thousand agents wait for twenty seconds
 constexpr Duration kJoinMax = 10min;
 constexpr Duration kPauseMin = 1s;
@@ -299,10 +298,11 @@ net::Task<void> Joining::keep(std::function<void()> taken) {
 
 std::vector<net::HostPort> nodes_to_join(const config::AgentConfig& config, const std::string& named) {
   std::vector<net::HostPort> nodes;
-  const auto add = [&nodes](const std::string& text, bool has_own_port) {
+  const std::uint16_t port = config.node_ports.proxy;
+  const auto add = [&nodes, port](const std::string& text, bool has_own_port) {
     const auto parsed = net::parse_host_port(text);
-    nodes.push_back(parsed ? net::HostPort{parsed->host, has_own_port ? parsed->port : kPort}
-                           : net::HostPort{std::string(config::without_brackets(text)), kPort});
+    nodes.push_back(parsed ? net::HostPort{parsed->host, has_own_port ? parsed->port : port}
+                           : net::HostPort{std::string(config::without_brackets(text)), port});
   };
   for (const std::string& host : config.build_index.hosts) add(host, true);  // which answers here as well
   for (const auto* hosts : {&config.cluster.hosts, &config.cluster.members})
@@ -315,7 +315,7 @@ std::vector<net::HostPort> nodes_to_join(const config::AgentConfig& config, cons
     add(named, true);
     std::ranges::rotate(nodes, nodes.end() - 1);
   }
-  KnownNodes(config).append_to(nodes, kPort, random_seed());
+  KnownNodes(config).append_to(nodes, port, random_seed());
   return nodes;
 }
 

@@ -17,6 +17,7 @@
 #include <thread>
 #include <utility>
 
+#include "src/base/log_file.h"
 #include "src/base/metrics.h"
 #include "src/base/printable.h"
 
@@ -65,6 +66,7 @@ class Writer {
       lines.clear();
       std::swap(lines, waiting_);
       lock.unlock();
+      append_to_file(lines);
       const std::size_t lost = write_out(lines);
       if (lines.capacity() > kWaitingMax / 16) lines = {};
       lock.lock();

@@ -148,6 +148,12 @@ Task<HostView> OwnAddress::look_around() const {
     auto found = co_await resolve(options_.host, kLookup);
     if (!found && found.error().code == Code::kCancelled) co_return std::unexpected(found.error());
     if (found) view.host = *std::move(found);
+    // DNS may still have the previous address of this host's own name, as after a pod's restart. Treat it as
+    // unresolved.
+    const auto is_local = [&](const std::string& one) { return config::is_loopback(one) || has(view.interfaces, one); };
+    if (!view.interfaces.empty() && std::ranges::none_of(view.host, is_local) &&
+        config::is_this_host(options_.host, config::host_identity()))
+      view.host.clear();
   }
   bool all_known = true;
   bool has_debian_name = false;

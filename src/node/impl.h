@@ -31,6 +31,7 @@
 #include "src/net/loop.h"
 #include "src/net/own_address.h"
 #include "src/net/scope.h"
+#include "src/node/install.h"
 #include "src/node/mirrors.h"
 #include "src/node/node.h"
 #include "src/node/origin_pieces.h"
@@ -118,6 +119,9 @@ class Node::Impl {
   std::string takes_no_pushes() const;
   admin::Condition condition() const;
   void reload(const config::NodeConfig& config);
+  Result<> set_hashstate(const config::NodeConfig& config);
+  void set_install_package(std::string digest);
+  net::Loops& loops() { return *loops_; }
   void read_certificates();
   /// Gives the gate the cluster's own users and rights, whenever they change.
   net::Task<void> follow_rights();
@@ -149,6 +153,8 @@ class Node::Impl {
   ring::Addresses ways(std::uint16_t port) const;
   std::vector<admin::StatusMember> status_members() const;
   std::vector<std::string> node_addresses() const;
+  std::vector<config::Member> hashstate() const;
+  Result<Installer> installer() const;
   bool forget_left(const std::string& label) const;
   /// A disk below its reserve.
   struct FullDisk {
@@ -167,7 +173,9 @@ class Node::Impl {
   const http::Limits http_limits_ = http::limits_of(config_.http);  // one body budget for all ports
   std::string label_;
   std::string incarnation_;
+  mutable std::mutex reload_mutex_;  // guards the next two once the node is open
   std::vector<config::Member> members_;
+  std::string install_package_ = config_.install.package;
   ring::CurrentRing ring_;  // the configuration's, until group 0 says which was adopted
   mutable std::mutex left_mutex_;
   mutable std::map<std::string, ring::Member> left_;  // guarded by left_mutex_: taken out of the ring and perhaps not stopped yet

@@ -197,6 +197,7 @@ void Node::Impl::make_servers() {
   http::Router proxy_routes;
   proxy::add_routes(proxy_routes, proxy);
   http::add_health(proxy_routes, ready);
+  node::add_install_routes(proxy_routes, *registry_blobs_, [this] { return installer(); });
   proxy_routes.merge(index_routes);
   proxy_routes.merge(public_routes);
 

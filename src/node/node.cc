@@ -342,7 +342,7 @@ void Node::Impl::adopt(const group::AdoptedRing& adopted) {
   if (adopted.epoch == 0) return;
   std::set<std::string> labels;  // the hashstate adds those that are about to join
   for (const group::RingNode& node : adopted.nodes) labels.insert(node.label);
-  for (const config::Member& member : members_) labels.insert(member.label);
+  for (const config::Member& member : hashstate()) labels.insert(member.label);
   certificates_->trust().set_nodes(std::move(labels));
   std::vector<ring::Member> leaving;
   auto ring = ring_of(adopted, hash_of(config_), leaving);
@@ -513,7 +513,7 @@ std::vector<admin::StatusMember> Node::Impl::status_members() const {
 
 std::vector<std::string> Node::Impl::node_addresses() const {
   std::vector<std::string> addresses = own_address_->now().listen.own;
-  for (const config::Member& member : members_) addresses.push_back(member.host);
+  for (const config::Member& member : hashstate()) addresses.push_back(member.host);
   for (const admin::StatusMember& member : status_members()) addresses.push_back(member.host);
   return addresses;
 }
@@ -561,6 +561,46 @@ void Node::Impl::reload(const config::NodeConfig& config) {
   p2p::SchedulerOptions options;
   set_limits(options, config.origin.scheduler);
   watching_->spawn("node.reload", scheduler_->reconfigure(std::move(options)));
+}
+
+std::vector<config::Member> Node::Impl::hashstate() const {
+  const std::scoped_lock lock(reload_mutex_);
+  return members_;
+}
+
+Result<> Node::Impl::set_hashstate(const config::NodeConfig& config) {
+  KR_CHECK(ring_of(config));
+  KR_TRY(auto members, config::members(config));
+  const auto own = std::ranges::find(members, label_, &config::Member::label);
+  if (config.hashstate.empty() || own == members.end() || own->host != own_host())
+    return fail(Code::kInvalidArgument, "the hashstate no longer lists this node as {} at {}; that change requires a restart", label_, own_host());
+  auto wanted = group_members(config_, members);
+  const auto swap = [&] {
+    const std::scoped_lock lock(reload_mutex_);
+    members_.swap(members);
+  };
+  swap();  // first, because the groups call adopt(), which reads it
+  auto taken = groups_->set_hashstate(std::move(wanted));
+  if (!taken) swap();
+  return taken;
+}
+
+void Node::Impl::set_install_package(std::string digest) {
+  const std::scoped_lock lock(reload_mutex_);
+  install_package_ = std::move(digest);
+}
+
+Result<Installer> Node::Impl::installer() const {
+  Installer out{.config = &config_};
+  for (const admin::StatusMember& member : status_members())
+    if (!member.leaves) out.nodes.push_back(member.host);
+  if (certificates_->server() != nullptr) {
+    KR_TRY(out.ca, joining_->authority());
+  }
+  const std::scoped_lock lock(reload_mutex_);
+  if (install_package_.empty()) return fail(Code::kNotFound, "install.package is not set on this node; see docs/start/ssh.md");
+  KR_TRY(out.package, Digest::parse(install_package_));
+  return out;
 }
 
 void Node::Impl::stop() {
@@ -612,6 +652,9 @@ std::string Node::not_ready() const { return impl_->not_ready(); }
 std::string Node::takes_no_pushes() const { return impl_->takes_no_pushes(); }
 const std::string& Node::label() const { return impl_->label(); }
 void Node::reload(const config::NodeConfig& config) { impl_->reload(config); }
+Result<> Node::set_hashstate(const config::NodeConfig& config) { return impl_->set_hashstate(config); }
+void Node::set_install_package(std::string digest) { impl_->set_install_package(std::move(digest)); }
+net::Loops& Node::loops() { return impl_->loops(); }
 void Node::read_certificates() { impl_->read_certificates(); }
 void Node::stop() { impl_->stop(); }
 

@@ -14,6 +14,10 @@
 #include "config/load.h"
 #include "src/base/error.h"
 
+namespace kraken::net {
+class Loops;
+}
+
 namespace kraken::node {
 
 class Node {
@@ -32,6 +36,10 @@ class Node {
   const std::string& label() const;
   /// Takes over what may change while the node runs, of the options that reload (config/options.h). Between start and stop.
   void reload(const config::NodeConfig& config);
+  /// Takes the hashstate, unless it changes this node's label or address. An error changes nothing. Between start and stop.
+  Result<> set_hashstate(const config::NodeConfig& config);
+  void set_install_package(std::string digest);
+  net::Loops& loops();
   /// Looks at once whether the files of certificates have changed. Between start and stop.
   void read_certificates();
   /// Repeating it is harmless.

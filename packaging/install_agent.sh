@@ -1,0 +1,135 @@
+# Over plain HTTP this script can be tampered with. On an untrusted network, fetch it over HTTPS or use deploy_agent.sh.
+#
+# Makes this host a Kraken agent: curl -fsSL http://NODE:5000/install | bash [-s -- --dry-run | --uninstall | --no-runtime]
+# Reads KRAKEN_TOKEN or AUTH_SECRET, VM_IP, VM_ID, CACHE_SIZE, AGENT_{REGISTRY,PEER,SERVER}_PORT and MIRROR_REGISTRIES.
+# The body is one group, which Bash parses whole before it runs any of it.
+# shellcheck shell=bash disable=SC2154 # the node fills in the cluster's settings
+{
+  set -euo pipefail
+  # CLUSTER SETTINGS
+  config=/etc/kraken/agent.yaml
+  header="# Written by Kraken's install script."
+  ports=("${AGENT_REGISTRY_PORT:-16000}" "${AGENT_PEER_PORT:-16001}" "${AGENT_SERVER_PORT:-16002}")
+  token=${KRAKEN_TOKEN:-} secret=${AUTH_SECRET:-} dry_run='' uninstall='' runtime=yes restart='' steps=0
+
+  die() { echo "error: $1" >&2 && exit "${2:-1}"; }
+  as_root() { if [ "$EUID" = 0 ]; then "$@"; else sudo "$@"; fi; }
+  apt_get() { as_root env DEBIAN_FRONTEND=noninteractive apt-get -qq -y -o DPkg::Lock::Timeout=300 "$@" >/dev/null; }
+
+  # step DESCRIPTION COMMAND...
+  step() {
+    echo "$((++steps)). ${dry_run:+would }$1"
+    [ -n "$dry_run" ] || "${@:2}" </dev/null
+  }
+
+  check_host() {
+    local port
+    systemctl is-active --quiet kraken-agent && return
+    for port in "${ports[@]}"; do
+      ! grep -qsE "^ *[0-9]+: [0-9A-F]+:$(printf %04X "$port") [0-9A-F:]+ 0A" /proc/net/tcp{,6} || die "port $port is in use"
+    done
+  }
+
+  check_token() {
+    [ -n "$ca" ] || return 0
+    if [ -z "$token$secret$dry_run" ] && ! as_root test -e /var/lib/kraken/agent/tls/agent.crt; then
+      { printf 'Join token: ' >/dev/tty && read -rs token </dev/tty && echo && [ -n "$token" ]; } 2>/dev/null ||
+        die "set KRAKEN_TOKEN to a join token; create one on a node with: sudo kraken cert token --agents"
+    fi
+    [[ -z $token || $token = "K1.$(sed /-----/d <<<"$ca" | base64 -d | sha256sum | cut -c -64)."* ]] ||
+      die "the join token does not match this cluster's CA"
+  }
+
+  install_package() {
+    local registry from options=(install --reinstall --allow-downgrades --no-install-recommends "$work/kraken.deb")
+    echo "$ca" >"$work/ca.crt"
+    for registry in "${registries[@]}" ''; do
+      [ -n "$registry" ] || die "no node served the package with SHA-256 $sha256" 4
+      from=("http://$registry/install/package")
+      [ -z "$ca" ] || from=(--cacert "$work/ca.crt" --connect-to "::$registry" https://kraken/install/package)
+      curl -fsS --noproxy '*' --connect-timeout 5 --speed-time 30 -o "$work/kraken.deb" "${from[@]}" &&
+        sha256sum --check --status <<<"$sha256  $work/kraken.deb" && break
+    done
+    apt_get "${options[@]}" 2>/dev/null || { apt_get update && apt_get "${options[@]}"; } || die "the package was not installed"
+    as_root rm -f /etc/kraken/.agent.started
+    as_root tee /etc/kraken/.package <<<"$sha256" >/dev/null
+  }
+
+  write_config() {
+    kraken config check --kind agent "$work/agent.yaml" >/dev/null || die "check VM_IP, VM_ID, CACHE_SIZE and the ports"
+    as_root rm -f /etc/kraken/.agent.started
+    as_root install -m 644 "$work/agent.yaml" "$config"
+  }
+
+  start_agent() {
+    if [ -n "$token$secret" ]; then
+      as_root grep -sv "^\(KRAKEN_TOKEN${secret:+\|ENABLE_AUTH\|AUTH_SECRET}\)=" /etc/default/kraken >"$work/default" || true
+      [ -z "$token" ] || echo "KRAKEN_TOKEN=$token" >>"$work/default"
+      [ -z "$secret" ] || printf "ENABLE_AUTH=true\nAUTH_SECRET='%s'\n" "$secret" >>"$work/default"
+      as_root install -D -m 600 "$work/default" /etc/default/kraken
+    fi
+    as_root systemctl enable --quiet kraken-agent
+    if ! as_root systemctl restart kraken-agent; then
+      as_root journalctl --unit kraken-agent --lines 10 --output cat >&2
+      die "the agent did not start"
+    fi
+    as_root touch /etc/kraken/.agent.started
+  }
+
+  test_pull() {
+    as_root kraken health --agent --wait 60 >/dev/null
+    kraken pull "localhost:${ports[0]}/kraken/dist:latest" "$work/image" >/dev/null
+  }
+
+  for argument in "$@"; do
+    case $argument in
+      --dry-run) dry_run=yes ;;
+      --uninstall) uninstall=yes ;;
+      --no-runtime) runtime='' ;;
+      *) die "unknown option $argument; use --dry-run, --uninstall or --no-runtime" 2 ;;
+    esac
+  done
+  { command -v apt-get >/dev/null && [ -d /run/systemd/system ]; } || die "this script requires apt and systemd"
+  as_root true || die "run this script as root or with permission to use sudo"
+
+  if [ -n "$uninstall" ]; then
+    command -v kraken >/dev/null || die "Kraken is not installed"
+    step "restore the container runtimes' settings" as_root kraken runtime remove --yes
+    step "stop the agent" as_root systemctl disable --quiet --now kraken-agent
+    [ -e /etc/kraken/node.yaml ] || step "remove the package, keeping /var/lib/kraken" apt_get purge kraken
+    exit
+  fi
+
+  check_host
+  check_token
+  work=$(mktemp -d)
+  trap 'rm -rf "$work"' EXIT
+  cat >"$work/agent.yaml" <<END
+$header
+agent:
+  host: "${VM_IP:-127.0.0.1}"
+  label: "${VM_ID:-}"
+  tags: stale_without_quorum
+  registry_port: ${ports[0]}
+  peer_port: ${ports[1]}
+  server_port: ${ports[2]}
+store: {size: "${CACHE_SIZE:-0}"}
+$cluster_yaml
+END
+  if ! command -v kraken >/dev/null || ! as_root grep -qsx "$sha256" /etc/kraken/.package; then
+    step "install the package" install_package
+    restart=yes
+  fi
+  if [ ! -e "$config" ]; then
+    step "write $config" write_config
+  else
+    step "keep $config; delete it to have it written again" true
+  fi
+  if [ -n "$restart" ] || [ ! -e /etc/kraken/.agent.started ] || ! systemctl is-active --quiet kraken-agent; then
+    step "start the agent" start_agent
+  fi
+  step "pull a test image" test_pull
+  IFS=', ' read -ra mirrored <<<"${MIRROR_REGISTRIES:-}"
+  [ -z "$runtime" ] || step "configure the container runtimes" as_root kraken runtime configure --yes --registry "${registries[@]}" "${mirrored[@]}"
+  step "run kraken doctor" as_root kraken doctor
+}

@@ -1,0 +1,28 @@
+#pragma once
+// GET /install: packaging/install_agent.sh, filled in for this cluster. GET /install/package: the package that it
+// installs. Both are public. The configuration pins the package by digest, so permission to push to its repository is
+// not permission to run code on new hosts.
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "config/config.h"
+#include "src/registry/registry.h"
+
+namespace kraken::node {
+
+inline constexpr const char* kPackageRepository = "kraken/dist";
+
+struct Installer {
+  const config::NodeConfig* config = nullptr;
+  std::vector<std::string> nodes = {};
+  std::string ca = {};  // PEM; empty without TLS
+  Digest package = {};
+};
+
+/// `blobs` outlives the router. `installer` is called for each request, on any loop.
+void add_install_routes(http::Router& router, registry::BlobReader& blobs,
+                        const std::function<Result<Installer>()>& installer);
+
+}  // namespace kraken::node

@@ -1,0 +1,35 @@
+#pragma once
+// What the hosts should run: written by `config from-env` as goal.json, read by `rollout next`.
+
+#include <map>
+#include <nlohmann/json.hpp>
+#include <string>
+#include <vector>
+
+namespace kraken::tools::deploy {
+
+struct HostGoal {
+  std::string label;
+  std::string host;
+  std::string files;    // checksum of all its files
+  std::string started;  // checksum of the package and of the settings that need a restart
+  std::vector<int> ports;
+  bool has_own_settings = false;  // NODE_CONFIG or AGENT_CONFIG is set
+};
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(HostGoal, label, host, files, started, ports, has_own_settings)
+
+struct Goal {
+  std::string version;  // of the package
+  std::string architecture;
+  std::string package;                         // its SHA-256
+  std::string ca;                              // SHA-256 of ca.crt; empty without TLS
+  std::map<std::string, std::string> members;  // label to host, also of nodes that this run does not deploy
+  std::vector<HostGoal> nodes;
+  std::vector<HostGoal> agents;
+};
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Goal, version, architecture, package, ca, members, nodes, agents)
+
+/// Releases before 0.3.0 all have this version. They cannot reload a hashstate, and end at cluster version 2.
+inline bool is_early_release(std::string_view version) { return version.starts_with("0.1.0"); }
+
+}  // namespace kraken::tools::deploy
