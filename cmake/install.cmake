@@ -15,3 +15,9 @@ install(FILES ${written}/kraken DESTINATION share/bash-completion/completions)
 install(FILES packaging/systemd/kraken-node.service packaging/systemd/kraken-agent.service DESTINATION lib/systemd/system)
 install(FILES packaging/sysusers.conf DESTINATION lib/sysusers.d RENAME kraken.conf)
 install(FILES config/examples/node.yaml config/examples/agent.yaml DESTINATION ${CMAKE_INSTALL_DOCDIR}/examples)
+install(DIRECTORY docs DESTINATION ${CMAKE_INSTALL_DOCDIR})
+
+# Listed by name, because a checkout may also hold a site's .env and keys there.
+set(from examples/distributed)
+install(DIRECTORY ${from}/scripts ${from}/cluster ${from}/test DESTINATION share/kraken/distributed USE_SOURCE_PERMISSIONS)
+install(FILES ${from}/.env.template DESTINATION share/kraken/distributed)

@@ -71,6 +71,7 @@ def write_image(root: str, layout: Layout, tag: str, version: str, seconds: int)
             "Entrypoint": ["/usr/bin/kraken"],
             "Cmd": ["node", "--config", "/etc/kraken/node.yaml"],
             "Volumes": {f"/{OWNED}": {}},
+            "Healthcheck": {"Test": ["CMD", "/usr/bin/kraken", "health", "--local"]},
             "StopSignal": "SIGTERM",
             "Labels": {"org.opencontainers.image.title": "kraken", "org.opencontainers.image.version": version},
         },

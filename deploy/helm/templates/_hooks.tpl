@@ -1,0 +1,48 @@
+{{- define "kraken.hookMetadata" -}}
+name: {{ .name }}
+annotations:
+  helm.sh/hook: {{ .hook }}
+  helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+{{- end }}
+
+{{/* A Job that runs kraken with `args` and one RBAC `rule`. Also takes `root`, `name` and `hook`. */}}
+{{- define "kraken.hookJob" -}}
+apiVersion: v1
+kind: ServiceAccount
+metadata: {{- include "kraken.hookMetadata" . | nindent 2 }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata: {{- include "kraken.hookMetadata" . | nindent 2 }}
+rules:
+  - {{ .rule }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata: {{- include "kraken.hookMetadata" . | nindent 2 }}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ .name }}}
+subjects:
+  - {kind: ServiceAccount, name: {{ .name }}, namespace: {{ .root.Release.Namespace | quote }}}
+---
+apiVersion: batch/v1
+kind: Job
+metadata: {{- include "kraken.hookMetadata" . | nindent 2 }}
+    helm.sh/hook-weight: "1"
+spec:
+  template:
+    spec:
+      {{- include "kraken.unprivilegedPod" .root | nindent 6 }}
+      serviceAccountName: {{ .name }}
+      restartPolicy: OnFailure
+      nodeSelector: {{ toJson .root.Values.node.nodeSelector }}
+      tolerations: {{ toJson .root.Values.node.tolerations }}
+      containers:
+        - name: kraken
+          {{- include "kraken.helperContainer" .root | nindent 10 }}
+          args: {{ toJson .args }}
+          volumeMounts:
+            - {name: tmp, mountPath: /tmp}
+      volumes:
+        - name: tmp
+          emptyDir: {medium: Memory}
+{{- end }}

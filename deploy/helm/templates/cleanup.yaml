@@ -1,0 +1,29 @@
+{{- /* After an uninstallation, a DaemonSet restores the runtime's files on every worker, and a Job waits for it. */ -}}
+{{- if ne .Values.runtime.name "none" }}
+{{- $selector := include "kraken.selector" (list . "cleanup") | fromYaml | toJson -}}
+{{- $name := printf "%s-cleanup" .Release.Name -}}
+{{- $rule := printf "{apiGroups: [apps], resources: [daemonsets], resourceNames: [%s], verbs: [get]}" $name -}}
+{{- $hook := dict "root" . "name" $name "hook" "post-delete" "rule" $rule "args" (list "runtime" "wait" $name) -}}
+apiVersion: apps/v1
+kind: DaemonSet
+metadata: {{- include "kraken.hookMetadata" $hook | nindent 2 }}
+spec:
+  selector:
+    matchLabels: {{ $selector }}
+  template:
+    metadata:
+      labels: {{ $selector }}
+    spec:
+      {{- include "kraken.workerPod" . | nindent 6 }}
+      initContainers: # so that a ready pod has finished
+        - name: restore
+          {{- include "kraken.runtimeContainer" . | nindent 10 }}
+          args: [runtime, remove, --yes, --runtime={{ .Values.runtime.name }}]
+      containers:
+        - name: idle
+          {{- include "kraken.helperContainer" . | nindent 10 }}
+          args: [runtime, remove, --until-stopped]
+      volumes: {{- include "kraken.runtimeVolumes" . | nindent 8 }}
+---
+{{ include "kraken.hookJob" $hook }}
+{{- end }}

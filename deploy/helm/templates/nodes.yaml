@@ -1,0 +1,81 @@
+{{- $selector := include "kraken.selector" (list . "node") | fromYaml | toJson -}}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ .Release.Name }}
+  labels: {{ $selector }}
+spec:
+  serviceName: {{ .Release.Name }}-nodes
+  replicas: {{ .Values.node.replicas }}
+  podManagementPolicy: Parallel # no node is ready until all have started
+  selector:
+    matchLabels: {{ $selector }}
+  template:
+    metadata:
+      labels: {{ $selector }}
+      annotations:
+        kubectl.kubernetes.io/default-container: node
+        checksum/config: {{ include "kraken.nodeConfig" . | sha256sum }}
+    spec:
+      {{- include "kraken.unprivilegedPod" . | nindent 6 }}
+      automountServiceAccountToken: {{ not (empty (dig "access" "issuers" list .Values.node.config)) }}
+      terminationGracePeriodSeconds: 120
+      nodeSelector: {{ toJson .Values.node.nodeSelector }}
+      tolerations: {{ toJson .Values.node.tolerations }}
+      affinity:
+        podAntiAffinity:
+          {{- $term := printf "{topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: %s}}" $selector }}
+          {{- if eq .Values.node.antiAffinity "required" }}
+          requiredDuringSchedulingIgnoredDuringExecution: [{{ $term }}]
+          {{- else }}
+          preferredDuringSchedulingIgnoredDuringExecution: [{weight: 100, podAffinityTerm: {{ $term }}}]
+          {{- end }}
+      initContainers:
+        - name: issue-certificate
+          {{- include "kraken.nodeIssuer" . | nindent 10 }}
+      containers:
+        - name: node
+          {{- include "kraken.container" . | nindent 10 }}
+          args: [node, --config=/etc/kraken/node.yaml, --watch-config]
+          env:
+            - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            {{- include "kraken.joinSecret" . | nindent 12 }}
+          envFrom: {{ toJson .Values.node.envFrom }}
+          ports:
+            - {name: registry, containerPort: 5000}
+            - {name: admin, containerPort: 14002}
+          # Replaying a large log is slow, and an interrupted replay starts over.
+          startupProbe: {httpGet: {path: /livez, port: admin}, periodSeconds: 3, timeoutSeconds: 3, failureThreshold: 1200}
+          livenessProbe: {httpGet: {path: /livez, port: admin}, timeoutSeconds: 5, failureThreshold: 6}
+          readinessProbe: {httpGet: {path: /readyz, port: admin}, periodSeconds: 3, timeoutSeconds: 5}
+          resources: {{ toJson .Values.node.resources }}
+          volumeMounts:
+            - {name: config, mountPath: /etc/kraken}
+            - {name: tls, mountPath: /tls, readOnly: true}
+            - {name: data, mountPath: /var/lib/kraken}
+        - name: renew-certificate
+          {{- include "kraken.nodeIssuer" . | nindent 10 }}
+            - --watch
+      volumes:
+        - name: config
+          configMap: {name: {{ .Release.Name }}-node}
+        {{- include "kraken.certificateVolumes" . | nindent 8 }}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.node.storageClass }}
+        storageClassName: {{ . }}
+        {{- end }}
+        resources:
+          requests: {storage: {{ .Values.node.storage }}}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ .Release.Name }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {{ $selector }}

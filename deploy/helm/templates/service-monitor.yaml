@@ -1,0 +1,21 @@
+{{- if .Values.serviceMonitor.enabled }}
+{{- $secret := required "set serviceMonitor.credentialsSecret" .Values.serviceMonitor.credentialsSecret -}}
+apiVersion: monitoring.coreos.com/v1
+kind: ServiceMonitor
+metadata:
+  name: {{ .Release.Name }}
+  labels: {{ toJson .Values.serviceMonitor.labels }}
+spec:
+  selector:
+    matchLabels: {{- include "kraken.selector" (list . "node") | nindent 6 }}
+  endpoints:
+    - port: admin
+      scheme: https
+      tlsConfig:
+        serverName: kraken
+        ca:
+          secret: {name: {{ .Release.Name }}-pki, key: ca.crt}
+      basicAuth:
+        username: {name: {{ $secret }}, key: username}
+        password: {name: {{ $secret }}, key: password}
+{{- end }}

@@ -1,0 +1,23 @@
+{{- $selector := include "kraken.selector" (list . "node") | fromYaml | toJson -}}
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ .Release.Name }}
+  annotations: {{ toJson .Values.service.annotations }}
+spec:
+  type: {{ .Values.service.type }}
+  selector: {{ $selector }}
+  ports:
+    - {name: registry, port: 5000}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ .Release.Name }}-nodes
+  labels: {{ $selector }}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true # nodes must find each other to become ready
+  selector: {{ $selector }}
+  ports:
+    - {name: admin, port: 14002}

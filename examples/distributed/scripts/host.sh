@@ -1,0 +1,131 @@
+#!/usr/bin/env bash
+# usage: host.sh facts | install | start | restart | reload | admit:LABEL
+# rollout.sh runs this as root on a host, next to that host's files. Each action records its result last, in a hidden
+# file in /etc/kraken, so that an interrupted one is planned again.
+# shellcheck disable=SC2154 # set in ./settings
+set -euo pipefail
+trap '' HUP PIPE
+export LC_ALL=C DEBIAN_FRONTEND=noninteractive
+umask 022
+# shellcheck source=/dev/null
+source ./settings
+etc=/etc/kraken unit=kraken-$role
+
+die() { echo "$1" >&2 && exit 1; }
+checksum() { [ ! -e "$1" ] || sha256sum <"$1" | cut -c -64; }
+# shellcheck disable=SC2016 # dpkg's variables
+installed() { dpkg-query -W -f '${db:Status-Status} ${Version}' kraken | sed -n 's/^installed //p'; }
+
+facts() {
+  local address state uid own holder node tls=$etc/tls
+  [ "$role" = node ] || tls=/var/lib/kraken/agent/tls
+  set +e
+  echo "os=$(sed -n 's/^PRETTY_NAME=//p' /etc/os-release) on $(uname -m)"
+  echo "architecture=$(dpkg --print-architecture)"
+  echo "glibc=$(getconf GNU_LIBC_VERSION | cut -d ' ' -f 2)"
+  [ -d /run/systemd/system ] && echo systemd=yes
+  echo "free_mb=$(df -m --output=avail /var/lib /var/lib/kraken | tail -n 1)"
+  echo "unresolved=$(for node in "${nodes[@]}"; do getent ahosts "$node" >/dev/null || printf ' %s' "$node"; done)"
+  own=$(id -u kraken)
+  while read -r _ address _ state _ _ _ uid _; do
+    [[ $state = 0A && $uid != "$own" ]] || continue
+    holder=$(ss -Hltnp "sport = :$((16#${address#*:}))" | sed -n '1s/.*(("\([^"]*\)",pid=\([0-9]*\).*/\1 (pid \2)/p')
+    echo "port_$((16#${address#*:}))=${holder:-a process of user $uid}"
+  done < <(grep -h ' 0A ' /proc/net/tcp{,6})
+  echo "version=$(installed)"
+  echo "package=$(cat $etc/.package)"
+  echo "unit=$(systemctl is-active "$unit")"
+  echo "started=$(cat "$etc/.$role.started")"
+  echo "ca=$(checksum $tls/ca.crt)"
+  (cd $etc && sha256sum --check --status ".$role.files") && echo "files=$(checksum "$etc/.$role.files")"
+  [ -e "$etc/$role.yaml" ] && echo "config=$(grep -q "^# Written by Kraken's" "$etc/$role.yaml" && echo generated || echo manual)"
+  [ "$role" = node ] && echo "status=$(kraken status --host "127.0.0.1:$health_port" -o json | tr -d '\n')"
+  echo "time=$(date +%s)"
+}
+
+install_package() {
+  [[ $(installed 2>/dev/null) != "$version" || $(cat $etc/.package 2>/dev/null) != "$package" ]] || return 0
+  [ "$(checksum kraken.deb)" = "$package" ] || die "the package was corrupted in transit"
+  local apt=(apt-get -qq -y -o DPkg::Lock::Timeout=300) options=(install --reinstall --allow-downgrades --no-install-recommends ./kraken.deb)
+  rm -f $etc/.package "$etc/.$role.started"
+  { "${apt[@]}" "${options[@]}" || { dpkg --configure -a; "${apt[@]}" update; "${apt[@]}" "${options[@]}"; }; } &>apt.log || die "$(tail apt.log)"
+  echo "$package" >$etc/.package
+}
+
+# place SOURCE TARGET OWNER MODE
+place() { install -D -o "$3" -g kraken -m "$4" "$1" "$2.new" && sync "$2.new" && mv "$2.new" "$2"; }
+
+install_files() {
+  local name
+  (cd files && sha256sum --check --quiet ../SHA256SUMS)
+  rm -f "$etc/.$role.files"
+  while read -r _ name; do
+    case $name in
+      *.key | */users) place "files/$name" "$etc/$name" kraken 600 ;;
+      node.yaml) place "files/$name" "$etc/$name" root 640 ;; # may hold a backend's credentials
+      *) place "files/$name" "$etc/$name" root 644 ;;
+    esac
+  done <SHA256SUMS
+  grep -Esv '^(ENABLE_AUTH|AUTH_SECRET|KRAKEN_TOKEN)=' /etc/default/kraken >default || true
+  [ ! -s secret ] || printf "ENABLE_AUTH=true\nAUTH_SECRET='%s'\n" "$(<secret)" >>default
+  [[ -s secret || ! -s token ]] || echo "KRAKEN_TOKEN=$(<token)" >>default
+  place default /etc/default/kraken root 600
+}
+
+fail_with_log() {
+  journalctl --unit "$unit" --lines 10 --output cat >&2
+  die "$unit $1"
+}
+
+wait_until_ready() {
+  SECONDS=0
+  until (exec 3<>"/dev/tcp/127.0.0.1/$health_port" && printf 'GET /readyz HTTP/1.0\r\n\r\n' >&3 &&
+    read -rt 10 _ code _ <&3 && [ "$code" = 200 ]) 2>/dev/null; do
+    systemctl is-active --quiet "$unit" || fail_with_log "has exited"
+    ((SECONDS < 300)) || fail_with_log "is not ready after five minutes"
+    sleep 0.5
+  done
+}
+
+check_agent() {
+  local began=${EPOCHREALTIME/./}
+  kraken pull "127.0.0.1:$registry_port/kraken/dist:latest" image &>pull.log || die "$(tail -n 1 pull.log)"
+  echo "pulled the test image in $(((${EPOCHREALTIME/./} - began) / 1000)) ms"
+  [ -e files/mirrored-registries ] || return 0
+  xargs kraken runtime configure --yes --registry <files/mirrored-registries >runtime.log
+  grep 'to apply' runtime.log || true
+}
+
+# An action of an interrupted run may still be finishing.
+exec 9>/run/kraken-deploy.lock
+flock --wait 900 9 || die "another deployment holds /run/kraken-deploy.lock"
+
+case $1 in
+  facts) facts 2>/dev/null ;;
+  install) install_package ;;
+  start | restart)
+    rm -f "$etc/.$role.started"
+    install_package
+    install_files
+    systemctl enable --quiet "$unit"
+    systemctl restart "$unit" 2>/dev/null || fail_with_log "did not start"
+    [ "$1" = start ] || wait_until_ready
+    [ "$role" = node ] || check_agent
+    cp SHA256SUMS "$etc/.$role.files"
+    echo "$started" >"$etc/.$role.started"
+    ;;
+  reload)
+    install_files
+    systemctl reload "$unit"
+    [ "$role" = node ] || check_agent
+    cp SHA256SUMS "$etc/.$role.files"
+    ;;
+  admit:*) # the new node may have reached only some of the others so far
+    for _ in {1..15}; do
+      kraken repair replace "${1#*:}" --host "127.0.0.1:$health_port" &>admit.log && exit
+      sleep 2
+    done
+    die "$(<admit.log)"
+    ;;
+  *) die "unknown action $1" ;;
+esac

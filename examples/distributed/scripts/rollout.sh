@@ -1,0 +1,129 @@
+# Sourced by the deploying scripts: gathers facts, asks `kraken rollout next` for a step, and has host.sh run it.
+# shellcheck shell=bash source-path=SCRIPTDIR
+source "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+
+dry_run='' is_local='' steps=0 arguments=() left_out=0
+for argument in "$@"; do
+  case $argument in --dry-run) dry_run=yes ;; -*) usage 2 >&2 ;; *) arguments+=("$argument") ;; esac
+done
+umask 077
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+
+# prepare [OPTION...]: generates the hosts' files in $work. state/ does not change until a plan has been accepted.
+prepare() {
+  local file files=()
+  exec 9<"$top"
+  flock --wait 3 9 || die "another deployment is running in $top"
+  for file in "$top"/{.env,cluster_param.sh,agent_param.sh}; do [ ! -e "$file" ] || files+=("$file"); done
+  [ ! -d "$state/pki" ] || cp -RpL "$state/pki" "$work"
+  run_kraken config from-env "${files[@]}" --out "$work" --packages "$(realpath -m "$scripts/../../../dist")" "$@"
+  unset KRAKEN_CERT
+  load_site "$work"
+}
+
+save_state() {
+  mkdir -p "$state"
+  cp "$work"/{site.sh,nginx.conf} "$state"
+  if [ -d "$state/pki" ]; then
+    cp -Rpu "$work/pki/." "$state/pki/"
+  elif [ -d "$work/pki" ]; then
+    cp -RpT "$work/pki" "$state/pki.new" && sync -f "$state" && mv "$state/pki.new" "$state/pki"
+  fi
+  sync -f "$state"
+}
+
+# remote HOST COMMAND: runs a shell command, which must not contain single quotes, as root.
+remote() {
+  local options command="\$([ \$(id -u) = 0 ] || echo sudo -n) sh -ec '$2'"
+  [ -z "$is_local" ] || { sh -c "$command"; return; }
+  mapfile -t options < <(xargs -r printf '%s\n' <<<"$ssh_options")
+  ssh "${options[@]}" ${ssh_user:+-l "$ssh_user"} -o BatchMode=yes -o ConnectTimeout=10 -o ServerAliveInterval=10 \
+    -o ControlMaster=auto -o ControlPersist=20 -o ControlPath="$work/%C" "$1" "$command" 9<&-
+}
+
+# on_host ROLE HOST ACTION [PACKAGE]
+on_host() {
+  local sent=.
+  [ "$3" != facts ] || sent=settings
+  # shellcheck disable=SC2016 # expanded on the host
+  tar -chf - -C "$scripts" host.sh -C "$work/$1/$2" "$sent" ${4:+-C "$work" "$4"} |
+    remote "$2" 'd=$(mktemp -d); trap "rm -rf $d" EXIT; cd $d; tar -xmof -; bash host.sh '"$3"
+}
+
+gather() {
+  local facts=$work/facts/$1/$2
+  on_host "$1" "$2" facts >"$facts" 2>"$facts.log" || echo "error=$(grep -v ^tar: "$facts.log" | tail -n 1 | tr -d '\r')" >"$facts"
+  echo "local_time=$(date +%s)" >>"$facts"
+}
+
+act() {
+  local facts=$work/facts/$1/$2
+  {
+    if [ "$1 $3 $scheme" = "agent restart https" ]; then
+      "$KRAKEN" cert token --agents --replace --node "$registry" >"$work/$1/$2/token"
+    fi && on_host "$@"
+  } >"$facts.log" 2>&1 || echo "failed=$(tail -n 1 "$facts.log") ($3 failed)" >>"$facts"
+  sed "s/^/  $2  /" "$facts.log"
+  [ "$1" = node ] || grep -q ^failed= "$facts" || gather "$1" "$2"
+}
+
+# each FUNCTION ROLE "HOST..." [ARGUMENT...]: ten hosts at a time.
+each() {
+  local host count=0
+  for host in $3; do
+    "$1" "$2" "$host" "${@:4}" </dev/null &
+    ((++count % 10)) || wait
+  done
+  wait
+}
+
+# roll ROLE HOST...: returns when these hosts have reached the goal.
+roll() {
+  local role=$1 all=${*:2} line action hosts package text previous='' repeats=0 saved='' began
+  local next=(rollout next --goal "$work/goal.json" --facts "$work/facts/$1" --role "$1")
+  mkdir -p "$work/facts/$role"
+  each gather "$role" "$all"
+  [ -z "$dry_run" ] || { run_kraken "${next[@]}" --dry-run; return; }
+  echo "+ kraken ${next[*]}" >&2
+  while :; do
+    line=$("$KRAKEN" "${next[@]}" --done "$steps") || { left_out=$? && [ "$left_out" = 8 ]; } || exit "$left_out"
+    [ "$role$saved" != node ] || { save_state; saved=yes; }
+    IFS='|' read -r action hosts package text <<<"$line"
+    if [ "$action ${hosts:-$text}" = "$previous" ]; then repeats=$((repeats + 1)); else repeats=0 previous="$action ${hosts:-$text}"; fi
+    case $action in
+      done) return ;;
+      wait)
+        ((repeats % 30)) || echo "waiting: $text"
+        [ -z "$is_local" ] || ((repeats < 4)) || { echo "Run this script on the other nodes, with the same CLUSTER_NODE_n." && exit; }
+        sleep 2
+        ;;
+      *)
+        ((repeats < 3)) || die "$hosts keeps needing '$action'; see journalctl -u kraken-$role there"
+        echo "$text"
+        steps=$((steps + 1)) began=$SECONDS
+        each act "$role" "$hosts" "$action" "$package"
+        # shellcheck disable=SC2086 # a list
+        if ! (cd "$work/facts/$role" && grep -q ^failed= $hosts); then
+          echo "  ok, $((SECONDS - began)) s"
+        elif [ "$role" = node ]; then
+          die "stopped at $hosts. Fix the cause and run this again. To go back, restore the settings and run:
+  KRAKEN_VERSION=$(sed -n 's/^version=//p' "$work/facts/node/${hosts%% *}") $scripts/production_deploy.sh"
+        fi
+        ;;
+    esac
+    [ "$role" = agent ] || each gather node "$all"
+  done
+}
+
+# Stores the package in the cluster, for /install and for the agents' test pull.
+publish() {
+  local tag
+  for registry in "${registries[@]}"; do
+    for tag in "$package_tag" latest; do
+      "$KRAKEN" push "$work/package" "$registry/kraken/dist:$tag" &>"$work/push.log" || continue 2
+    done
+    return
+  done
+  die "no node accepted the package: $(tail -n 1 "$work/push.log")" 4
+}
