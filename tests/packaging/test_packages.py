@@ -10,6 +10,7 @@ import os
 import re
 import shutil
 import signal
+import ssl
 import subprocess
 import sys
 import tarfile
@@ -297,9 +298,13 @@ def test_the_image_is_one_and_runs(work: str) -> None:
         tar.extractall(folder, numeric_owner=True)
     root = Root(folder)
     write(root.path("etc/kraken/node.yaml"), CONFIG)  # as a mount would
+    assert read(root.path(ssl.get_default_verify_paths().openssl_cafile)).count("BEGIN CERTIFICATE") > 100
+    health_check = settings["Healthcheck"]["Test"][1:]
+    root.run(*health_check, code=4)
     with running(root, *settings["Entrypoint"], *settings["Cmd"], user=int(settings["User"].split(":")[0])):
         assert "origin0" in wait_ready(root, settings["Entrypoint"][0])
         push_and_pull(root, settings["Entrypoint"][0])
+        root.run(*health_check, "--wait", "30")
 
 
 def test_bash_completes_what_the_binary_takes(work: str) -> None:

@@ -1,0 +1,74 @@
+"""Empty Debian hosts with systemd and sshd. The user `deploy` has sudo; `guest` does not."""
+
+import shlex
+import sys
+
+from tests.packaging.empty_root import Packages, debian_root
+
+# What the packages' maintainer scripts and an administrator would have done.
+PREPARE = """
+cp /etc/pam.d/common-* base/etc/pam.d/
+sed -i /pam_systemd/d base/etc/pam.d/common-*
+cp /usr/share/openssh/sshd_config base/etc/ssh/
+for key in id base/etc/ssh/ssh_host_ed25519_key; do ssh-keygen -q -t ed25519 -N '' -f $key; done
+chroot base sh -ec 'pwconv; ln -s mawk /usr/bin/awk; useradd -r sshd; for user in deploy guest; do useradd -m -s /bin/bash -p "*" $user; done'
+for user in deploy guest; do install -D -m 644 id.pub base/home/$user/.ssh/authorized_keys; done
+echo 'deploy ALL=(ALL) NOPASSWD: ALL' >base/etc/sudoers.d/deploy
+systemctl --quiet --root "$PWD/base" enable ssh systemd-networkd
+echo "10.88.0.* $(cat base/etc/ssh/ssh_host_ed25519_key.pub)" >/etc/ssh/ssh_known_hosts
+printf '%s\\n' 'User deploy' "IdentityFile $PWD/id" 'BatchMode yes' 'UpdateHostKeys no' 'KexAlgorithms curve25519-sha256' >/etc/ssh/ssh_config
+"""
+BOOT = """
+mkdir -p $name/{upper,work,root}
+mount -t overlay -o lowerdir=base,upperdir=$name/upper,workdir=$name/work,volatile overlay $name/root
+printf '%032x\\n' $number >$name/root/etc/machine-id
+printf '127.0.0.1 localhost\\n127.0.1.1 %s\\n' $name >$name/root/etc/hosts
+printf '[Match]\\nName=host0\\n[Network]\\nAddress=10.88.0.%s/24\\nLinkLocalAddressing=no\\n' $number >$name/root/etc/systemd/network/10-lan.network
+for hierarchy in /sys/fs/cgroup/{.,systemd,unified}; do
+  if [ -e $hierarchy/cgroup.procs ]; then mkdir $hierarchy/$name && echo $$ >$hierarchy/$name/cgroup.procs; fi
+done
+exec systemd-nspawn --directory $name/root --machine $name --register=no --keep-unit --network-bridge=lan --boot
+"""
+
+
+class Host(str):
+    """Its address."""
+
+    def __new__(cls, sandbox, number):
+        host = super().__new__(cls, f"10.88.0.{number}")
+        host.sandbox, host.name = sandbox, f"host{number}"
+        host.init = f"$(pgrep --parent $(cat {host.name}.pid))"
+        sandbox.start(host.name, f"name={host.name} number={number}; source boot.sh")
+        return host
+
+    def run(self, script, **options):
+        return self.sandbox.run(f"ssh {self} {shlex.quote('set -eo pipefail; ' + script)}", **options)
+
+    def main_pid(self, role="node"):
+        return int(self.run(f"systemctl show -P MainPID kraken-{role}"))
+
+    def crash(self):
+        self.sandbox.run(f"kill -KILL {self.init}")
+
+
+def boot(sandbox, deb, count):
+    sandbox.run(f"unshare --mount {sys.executable} -B -m tests.deploy.hosts $PWD/base {deb}")
+    sandbox.run(PREPARE)
+    sandbox.write("boot.sh", BOOT)
+    sandbox.environment["PACKAGE_DIR"] = deb.parent
+    hosts = [Host(sandbox, 11 + i) for i in range(count)]
+    for host in hosts:
+        sandbox.wait(f"ssh {host} systemctl is-active multi-user.target")
+    return hosts
+
+
+def write_env(sandbox, nodes, agents=(), **more):
+    """Fills in the template."""
+    values = {f"CLUSTER_NODE_{i + 1}": node for i, node in enumerate(nodes)} | {"AGENT_HOSTS": " ".join(agents)} | more
+    template = (sandbox.directory / ".env.template").read_text().replace("\nCLUSTER_NODE_", "\n#CLUSTER_NODE_")
+    sandbox.write(".env", template + "".join(f'{name}="{value}"\n' for name, value in values.items()))
+
+
+if __name__ == "__main__":
+    installed = Packages()
+    debian_root(sys.argv[1], installed, ["apt", "systemd", "dbus", "openssh-server", "sudo", "iproute2", "mawk", "curl", *installed.depends_of(sys.argv[2])])

@@ -1,0 +1,69 @@
+"""kraken config from-env"""
+
+import json
+import subprocess
+
+import pytest
+
+
+@pytest.fixture
+def from_env(kraken, tmp_path):
+    def run(text, *arguments, code=0, **environment):
+        (tmp_path / ".env").write_bytes(text if isinstance(text, bytes) else text.encode())
+        command = [kraken, "config", "from-env", ".env", "--out", "out", *arguments]
+        result = subprocess.run(command, cwd=tmp_path, env={"ENABLE_TLS": "false", **environment}, capture_output=True, text=True, check=False)
+        assert result.returncode == code, result.stderr
+        return result.stderr if code else (list(json.loads((tmp_path / "out/goal.json").read_text())["members"].values()), result.stderr)
+
+    return run
+
+
+def test_files_work_as_people_save_them(from_env):
+    for text in (
+        "\ufeffCLUSTER_NODE_1=a\r\nCLUSTER_NODE_2=a2\r\n",
+        "CLUSTER_NODE_1='a'\rCLUSTER_NODE_2=\"a2\"",
+        "#!/bin/bash\n\n  export CLUSTER_NODE_1 = a  # it's first\nCLUSTER_NODE_2=${CLUSTER_NODE_1}2\t\nCLUSTER_NODE_3= # none\nexport CLUSTER_NODE_2\n",
+        'CLUSTER_NODE_1="${UNSET:-"a"}"\nCLUSTER_NODE_2=b\nCLUSTER_NODE_2=$CLUSTER_NODE_1\'2\'\nREDIS_PORT=14001\nBACKUP_SCHEDULE="0 2 * * *"',
+    ):
+        assert from_env(text)[0] == ["a", "a2"]
+
+
+def test_invalid_files_name_the_cause_and_write_nothing(from_env, tmp_path):
+    for line, cause in {
+        "CLUSTER_NOD_2=b": ".env:2: unknown variable CLUSTER_NOD_2; did you mean CLUSTER_NODE_2?",
+        "CLUSTER_NODE_2=A": "already another node's host",
+        "CLUSTER_NODE_2=10.0.1.300": "not a host name",
+        "AGENT_HOSTS=b,-oOption": "not a host name",
+        "CLUSTER_NODE_2=$(touch out)": "commands are not run",
+        'CLUSTER_NODE_2="b': 'closing " is missing',
+        "CLUSTER_NODE_2: b": "expected NAME=value",
+        "PROXY_PORT=70000": "from 1 to 65535",
+        "CACHE_SIZE=lots": "CACHE_SIZE",
+        "AUTH_SECRET=your-secret-key": "publicly documented",
+        "AUTH_SECRET=abc$hunter2": "single quotes",
+        "CERT_PATH=absent.crt": "does not exist",
+        "CERT_PATH=.env\nKEY_PATH=.env": "not a valid certificate",
+    }.items():
+        error = from_env(f"CLUSTER_NODE_1=a\n{line}\n", code=3, ENABLE_TLS="true")
+        assert cause in error and "hunter2" not in error
+    assert "UTF-8" in from_env("CLUSTER_NODE_1=a".encode("utf-16"), code=3)
+    assert not (tmp_path / "out").exists()
+
+
+def test_arguments_win_over_the_environment_over_earlier_files(from_env, tmp_path):
+    (tmp_path / "cluster_param.sh").write_text("CLUSTER_NODE_1=param\nCLUSTER_NODE_2=second\n")
+    nodes, warnings = from_env("CLUSTER_NODE_1=file", "cluster_param.sh")
+    assert nodes == ["file", "second"] and ".env:1 overrides cluster_param.sh:1" in warnings
+    assert from_env("CLUSTER_NODE_1=file", CLUSTER_NODE_1="variable")[0] == ["variable"]
+    assert from_env("CLUSTER_NODE_2=file", "--nodes", "argument", CLUSTER_NODE_1="variable")[0] == ["argument"]
+
+
+def test_own_settings_are_merged_and_validated(from_env, tmp_path):
+    text, secret = "CLUSTER_NODE_1=a\nNODE_CONFIG=own.yaml", "0123456789abcdefXYZ"
+    (tmp_path / "own.yaml").write_text("access: {rules: [{repositories: ['**'], to: [anyone], may: [pull]}]}")
+    from_env(text, ENABLE_TLS="true", AUTH_SECRET=secret)
+    merged = (tmp_path / "out/node/a/files/node.yaml").read_text()
+    assert "anyone" in merged and "user:admin" in merged and secret not in merged
+    for own, cause in {"blob: {path: /x}": "blobs", "hashstate: {b: {label: b}}": "contradicts", "a: &a [*a]": "nested", "a: [": "own.yaml"}.items():
+        (tmp_path / "own.yaml").write_text(own)
+        assert cause in from_env(text, code=3)

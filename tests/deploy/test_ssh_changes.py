@@ -1,0 +1,135 @@
+"""Changes to a deployed cluster while a client that retries once uses it, and the other ways to deploy one."""
+
+import contextlib
+import json
+import re
+import sys
+
+import pytest
+
+from tests.deploy.hosts import boot, write_env
+from tests.harness.released import LATEST, released_binary
+
+pytestmark = [pytest.mark.long, pytest.mark.timeout(1800), pytest.mark.needs("systemd-nspawn", "sshd", "sudo")]
+DEPLOY = "./scripts/production_deploy.sh"
+
+
+@contextlib.contextmanager
+def losing_no_request(sandbox, nodes):
+    sandbox.start("client", f"exec {sys.executable} -B -m tests.deploy.client {' '.join(nodes)}")
+    yield
+    output = sandbox.wait("touch stop; test ! -d /proc/$(cat client.pid); cat client.log")
+    assert re.fullmatch(r"verified \d\d+\n", output)
+
+
+def status(sandbox):
+    return json.loads(sandbox.attempt("./test/cluster_status.sh -o json 2>/dev/null").stdout)
+
+
+def add_released_package(sandbox, deb):
+    """Today's package with the released binary, which feeds no watchdog."""
+    version = f"0.1.0+git1.{LATEST}"
+    sandbox.run(f"""mkdir dist; cp {deb} dist; dpkg-deb -R {deb} old
+        mv {released_binary(str(sandbox.directory), LATEST)} old/usr/bin/kraken
+        sed -i /^WatchdogSec/d old/lib/systemd/system/*
+        sed -i 's/^Version: .*/Version: {version}/' old/DEBIAN/control
+        dpkg-deb -Zgzip -z1 -b old dist""")
+    sandbox.environment["PACKAGE_DIR"] = "dist"
+
+
+def test_upgrade_interruptions_and_rollback(sandbox, deb):
+    *nodes, agent = boot(sandbox, deb, 4)
+    add_released_package(sandbox, deb)
+    write_env(sandbox, nodes, [agent])
+
+    def old_nodes():
+        return [node["version"] for node in status(sandbox)["nodes"]].count("0.1.0")
+
+    sandbox.run(f"KRAKEN_VERSION={LATEST} timeout -s KILL 3 {DEPLOY}; exit", code=137)
+    sandbox.run(f"KRAKEN_VERSION={LATEST} {DEPLOY}")
+    assert old_nodes() == 3
+    with losing_no_request(sandbox, nodes):
+        assert "kraken rollout finish" in sandbox.run(DEPLOY)
+        assert old_nodes() == 0 and "0.1.0" not in agent.run("kraken version")
+        sandbox.run(f"KRAKEN_VERSION=0.1.0 {DEPLOY}")
+        assert old_nodes() == 3 and "0.1.0" in agent.run("kraken version")
+
+        interruptions = 0
+        while (result := sandbox.attempt(f"timeout -s KILL {0.5 * 1.3**interruptions} {DEPLOY} &>interrupted.log; exit")).returncode == 137:
+            interruptions += 1
+        print(f"killed {interruptions} times")
+        assert result.returncode == 0 and interruptions >= 3 and old_nodes() == 0
+
+        pids = [node.main_pid() for node in nodes[1:]]
+        sandbox.write("broken.yaml", "blobs: {path: /usr/read-only}\n")
+        output = sandbox.run(f"NODE_CONFIG=broken.yaml {DEPLOY}", code=1)
+        assert "/usr/read-only" in output and f"stopped at {nodes[0]}" in output
+        sandbox.run(DEPLOY)
+        assert [node.main_pid() for node in nodes[1:]] == pids
+    nodes[0].run("sudo kraken rollout finish")
+    assert "cannot go back" in sandbox.run(f"KRAKEN_VERSION=0.1.0 {DEPLOY}", code=1)
+
+
+def test_replace_add_and_remove_a_node_without_restarts(sandbox, deb):
+    *survivors, lost, replacement, fourth = boot(sandbox, deb, 5)
+    sandbox.run(f"MAX_REPLICA=2 ./scripts/deploy_cluster.sh {' '.join(survivors)} {lost}")
+    sandbox.run(f"./scripts/deploy_agent.sh {fourth}")
+    sandbox.run("./test/e2e_test.sh --failover --yes")
+    survivors[0].run("sudo kraken health --wait 120")
+    pids = [node.main_pid() for node in survivors]
+    with losing_no_request(sandbox, survivors):
+        write_env(sandbox, [*survivors, replacement])
+        assert "origin2 is still running" in sandbox.run(DEPLOY, code=1)
+        lost.crash()
+        for nodes in ([*survivors, replacement], [*survivors, replacement, fourth], [*survivors, replacement]):
+            write_env(sandbox, nodes, [fourth])
+            sandbox.run(DEPLOY)
+            assert [node["host"] for node in status(sandbox)["nodes"] if node.get("ready") and not node.get("leaves")] == nodes
+    assert [node.main_pid() for node in survivors] == pids
+
+
+def test_nodes_started_one_by_one_with_other_ports_and_a_shared_secret(sandbox, deb):
+    *nodes, agent = boot(sandbox, deb, 4)
+    secret = "a secret with spaces & signs"
+    ports = {"ORIGIN_PORT": 8080, "TRACKER_PORT": 8081, "BUILD_INDEX_PORT": 8082, "PROXY_PORT": 8083}
+    write_env(sandbox, nodes, AUTH_SECRET=secret, PACKAGE_DIR=".", **ports)
+
+    def start(number, host, **options):
+        return host.run(f"NODE_ID={number} NODE_IP={host} ./cluster/cluster_start_node.sh", **options)
+
+    def prepare(host):
+        sandbox.run(f"scp .env {deb} {host}:")
+        host.run("sudo dpkg -i kraken_*.deb >/dev/null; cp -r /usr/share/kraken/distributed/. .")
+
+    for node in nodes:
+        prepare(node)
+    assert "once these nodes have been reached" in start(1, nodes[0])
+    assert "copy state/pki from the first node" in start(2, nodes[1], code=3)
+    sandbox.run(f"scp -rp {nodes[0]}:state .; for host in {nodes[1]} {nodes[2]} {agent}; do scp -rp state scripts $host:; done")
+    start(2, nodes[1])
+    start(3, nodes[2])
+    agent.run(f"AUTH_SECRET='{secret}' AGENT_REGISTRY_PORT=8090 ./scripts/install_agent.sh {nodes[0]}:5000 {agent} vm-worker-01")
+    sandbox.run(f"./test/test_cluster.sh {nodes[1]}:8083 {agent}:8090")
+    sandbox.wait("./test/cluster_status.sh | grep vm-worker-01")
+
+    prepare(agent)
+    start(4, agent)
+    for number, node in enumerate(nodes, 1):
+        node.run(f"echo CLUSTER_NODE_4={agent} >>.env")
+        start(number, node)
+    agent.run("sudo kraken health --local --wait 300")
+
+
+def test_a_manual_cluster_is_adopted_with_its_settings(sandbox, deb):
+    node, agent = boot(sandbox, deb, 2)
+    sandbox.write("node.yaml", f"hashstate: {{{node}: {{label: origin0, weight: 7}}}}\ntls: {{server: {{disabled: true}}}}\nblobs: {{path: /var/lib/kraken/own}}\n")
+    sandbox.run(f"scp node.yaml {deb} {node}:")
+    node.run("sudo sh -ec 'dpkg -i kraken_*.deb; cp node.yaml /etc/kraken; systemctl start kraken-node; kraken health --wait 60'")
+    write_env(sandbox, [node])
+    output = sandbox.run(DEPLOY, code=1)
+    assert "set NODE_CONFIG" in output and "ENABLE_TLS differs" in output
+    write_env(sandbox, [node], NODE_CONFIG="node.yaml", ENABLE_TLS="false", ENABLE_AUTH="false")
+    sandbox.run(DEPLOY)
+    (row,) = status(sandbox)["nodes"]
+    assert (row["weight"], row["disk"]["blobs"]["path"]) == (7, "/var/lib/kraken/own")
+    agent.run(f"curl -fsSL http://{node}:5000/install | bash")
