@@ -24,6 +24,8 @@
 
   check_host() {
     local port
+    [[ ${CACHE_SIZE:-0} =~ ^[0-9.]+\ ?([KMGTkmgt]i?)?[Bb]?$ ]] || die "CACHE_SIZE must be a size such as 10GB"
+    [[ -z ${VM_IP:-} || " $(hostname -I) " = *" $VM_IP "* ]] || die "VM_IP $VM_IP is not an address of this host"
     systemctl is-active --quiet kraken-agent && return
     for port in "${ports[@]}"; do
       ! grep -qsE "^ *[0-9]+: [0-9A-F]+:$(printf %04X "$port") [0-9A-F:]+ 0A" /proc/net/tcp{,6} || die "port $port is in use"

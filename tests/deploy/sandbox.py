@@ -82,6 +82,8 @@ class Sandbox(contextlib.ExitStack):
         for group in self.groups:
             group.mkdir()
             self.callback(wait_for, lambda group=group: remove_cgroup(group), 60, f"{group} is empty")
+            if (group / "cpu.shares").exists():  # by default, all its hosts together would get the share of one thread
+                (group / "cpu.shares").write_text(str(int(8 * 1024 / 1.25 ** os.nice(0))))
             for limit in (group / "cpuset.cpus", group / "cpuset.mems"):
                 if limit.exists():
                     limit.write_text((group.parent / limit.name).read_text())

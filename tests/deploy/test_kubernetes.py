@@ -9,7 +9,7 @@ from tests.harness import ROOT
 pytestmark = [pytest.mark.long, pytest.mark.timeout(2400), pytest.mark.needs("containerd", "runc", "iptables", "busybox", "skopeo")]
 CHART = ROOT / "deploy/helm"
 REGISTRY = "kraken.default.svc.cluster.local:5000"
-STARTS = "kubectl get pod kraken-{0,1,2} -o jsonpath='{..startedAt}'"
+CONTAINERS = "kubectl get pod kraken-{0,1,2} -o jsonpath='{.items[*].status.containerStatuses[*].containerID}'"
 
 
 def test_install_grow_lose_a_volume_and_uninstall(sandbox, image):
@@ -41,10 +41,10 @@ def test_install_grow_lose_a_volume_and_uninstall(sandbox, image):
     start_pod("first")
     run("helm test kraken")
 
-    starts = run(STARTS)
+    containers = run(CONTAINERS)
     run(f"helm upgrade kraken {CHART} --reuse-values --set node.replicas=4 --wait")
     wait_until_redundant(4)
-    assert run(STARTS) == starts
+    assert run(CONTAINERS) == containers != ""
 
     run("kubectl delete pvc data-kraken-1 --wait=false; kubectl delete pod kraken-1")
     sandbox.wait("kubectl wait --for condition=Ready pod/kraken-1; kubectl logs kraken-1 | grep raft.joined", 400)

@@ -54,7 +54,7 @@ def test_the_default_cluster_is_secured_and_works(site):
 
 def test_a_second_run_only_renews_expiring_certificates(site):
     node = site.nodes[0]
-    served = f"kraken cert show {node}:5000 --ca state/pki/ca.crt | grep SHA-256"
+    served = f"kraken cert show {node}:5000 --ca state/pki/ca.crt | grep -m 1 SHA-256"
     before, pid = site.run(served), node.main_pid()
     site.run(f"kraken cert issue node --dir state/pki --label origin0 --host {node} --host localhost --host {ADDRESS} --days 20 --replace; cp state/pki/origin0/node.crt expiring")
     output = site.run(f"AGENT_HOSTS='{site.agent} {ADDRESS}' {DEPLOY}", code=8)
@@ -82,11 +82,13 @@ def test_the_install_script_makes_a_host_an_agent(site):
     token = site.nodes[0].run("sudo kraken cert token --agents").strip()
     assert "set KRAKEN_TOKEN" in host.run(f"{fetch} | bash", code=1)
     assert "does not match this cluster's CA" in host.run(f"{fetch} | KRAKEN_TOKEN=K1.{'0' * 64}{token[67:]} bash", code=1)
+    for variable, cause in {"VM_IP=10.88.0.99": "not an address", "CACHE_SIZE=lots": "must be a size", "AGENT_PEER_PORT=22": "port 22 is in use"}.items():
+        assert cause in host.run(f"{fetch} | {variable} bash", code=1)
     assert "would install" in host.run(f"{fetch} | bash -s -- --dry-run; test ! -e /etc/kraken; sudo mkdir /etc/containerd")
     host.run(f"{fetch} | KRAKEN_TOKEN={token} bash; grep 127.0.0.1:16000 /etc/containerd/certs.d/{site.nodes[0]}:5000/hosts.toml")
 
     pid = host.main_pid("agent")
-    site.run(f"scp -r scripts/ {host}:kraken-scripts/; scp state/pki/ca.crt {host}:")
+    site.run(f"scp -r scripts/ {host}:kraken-scripts; scp state/pki/ca.crt {host}:")
     host.run(f"cd kraken-scripts; KRAKEN_CA=~/ca.crt ./install_agent.sh {site.nodes[1]}:5000")
     assert host.main_pid("agent") == pid
     assert "agent ready" in host.run("kraken-scripts/deploy_agent.sh")

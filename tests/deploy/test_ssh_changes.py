@@ -14,6 +14,11 @@ pytestmark = [pytest.mark.long, pytest.mark.timeout(1800), pytest.mark.needs("sy
 DEPLOY = "./scripts/production_deploy.sh"
 
 
+@pytest.fixture(autouse=True)
+def quick_ring_changes(sandbox):
+    sandbox.write("quick.yaml", "raft: {shards: 16, adopt_after: 5s}\n")
+
+
 @contextlib.contextmanager
 def losing_no_request(sandbox, nodes):
     sandbox.start("client", f"exec {sys.executable} -B -m tests.deploy.client {' '.join(nodes)}")
@@ -55,7 +60,7 @@ def test_upgrade_interruptions_and_rollback(sandbox, deb):
         assert old_nodes() == 3 and "0.1.0" in agent.run("kraken version")
 
         interruptions = 0
-        while (result := sandbox.attempt(f"timeout -s KILL {0.5 * 1.3**interruptions} {DEPLOY} &>interrupted.log; exit")).returncode == 137:
+        while (result := sandbox.attempt(f"timeout -s KILL {0.5 * 1.5**interruptions} {DEPLOY} &>interrupted.log; exit")).returncode == 137:
             interruptions += 1
         print(f"killed {interruptions} times")
         assert result.returncode == 0 and interruptions >= 3 and old_nodes() == 0
@@ -72,6 +77,7 @@ def test_upgrade_interruptions_and_rollback(sandbox, deb):
 
 def test_replace_add_and_remove_a_node_without_restarts(sandbox, deb):
     *survivors, lost, replacement, fourth = boot(sandbox, deb, 5)
+    sandbox.environment["NODE_CONFIG"] = "quick.yaml"
     sandbox.run(f"MAX_REPLICA=2 ./scripts/deploy_cluster.sh {' '.join(survivors)} {lost}")
     sandbox.run(f"./scripts/deploy_agent.sh {fourth}")
     sandbox.run("./test/e2e_test.sh --failover --yes")
@@ -92,13 +98,13 @@ def test_nodes_started_one_by_one_with_other_ports_and_a_shared_secret(sandbox, 
     *nodes, agent = boot(sandbox, deb, 4)
     secret = "a secret with spaces & signs"
     ports = {"ORIGIN_PORT": 8080, "TRACKER_PORT": 8081, "BUILD_INDEX_PORT": 8082, "PROXY_PORT": 8083}
-    write_env(sandbox, nodes, AUTH_SECRET=secret, PACKAGE_DIR=".", **ports)
+    write_env(sandbox, nodes, AUTH_SECRET=secret, PACKAGE_DIR=".", NODE_CONFIG="quick.yaml", **ports)
 
     def start(number, host, **options):
         return host.run(f"NODE_ID={number} NODE_IP={host} ./cluster/cluster_start_node.sh", **options)
 
     def prepare(host):
-        sandbox.run(f"scp .env {deb} {host}:")
+        sandbox.run(f"scp .env quick.yaml {deb} {host}:")
         host.run("sudo dpkg -i kraken_*.deb >/dev/null; cp -r /usr/share/kraken/distributed/. .")
 
     for node in nodes:
@@ -133,3 +139,15 @@ def test_a_manual_cluster_is_adopted_with_its_settings(sandbox, deb):
     (row,) = status(sandbox)["nodes"]
     assert (row["weight"], row["disk"]["blobs"]["path"]) == (7, "/var/lib/kraken/own")
     agent.run(f"curl -fsSL http://{node}:5000/install | bash")
+
+
+def test_a_company_certificate_and_a_new_password(sandbox, deb):
+    (node,) = boot(sandbox, deb, 1)
+    sandbox.run(f"""echo {node} registry.test >>/etc/hosts
+        openssl req -x509 -newkey rsa:2048 -nodes -keyout own.key -out own.crt -subj /CN=own -addext subjectAltName=DNS:registry.test 2>/dev/null""")
+    write_env(sandbox, [node], CERT_PATH="own.crt", KEY_PATH="own.key", NODE_CONFIG="quick.yaml")
+    login = "curl -fsS -o /dev/null --cacert own.crt https://registry.test:5000/v2/ -u admin:"
+    sandbox.run(f"{DEPLOY}; cp state/pki/admin.password old; {login}$(cat old)")
+    pid = node.main_pid()
+    sandbox.run(f"rm state/pki/users; {DEPLOY}; {login}$(cat state/pki/admin.password)")
+    assert "401" in sandbox.run(f"{login}$(cat old)", code=22) and node.main_pid() == pid

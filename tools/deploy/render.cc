@@ -170,7 +170,8 @@ class Renderer {
   Result<> add_agent(const std::string& host) {
     json settings;
     std::string label = host == site_.text("VM_IP") && !site_.text("VM_ID").empty() ? site_.text("VM_ID") : host;
-    std::ranges::replace(label, ':', '-');
+    // In certificates from earlier releases, a dotted name would violate the agent CA's name constraint.
+    std::ranges::replace_if(label, [](char c) { return c == ':' || c == '.'; }, '-');
     settings["agent"] = {{"label", label},
                          {"tags", "stale_without_quorum"},
                          {"registry_port", site_.number("AGENT_REGISTRY_PORT")},

@@ -107,8 +107,9 @@ roll() {
         if ! (cd "$work/facts/$role" && grep -q ^failed= $hosts); then
           echo "  ok, $((SECONDS - began)) s"
         elif [ "$role" = node ]; then
-          die "stopped at $hosts. Fix the cause and run this again. To go back, restore the settings and run:
-  KRAKEN_VERSION=$(sed -n 's/^version=//p' "$work/facts/node/${hosts%% *}") $scripts/production_deploy.sh"
+          previous=$(sed -n 's/^version=//p' "$work/facts/node/${hosts%% *}")
+          die "stopped at $hosts. Fix the cause and run this again.${previous:+ To go back, restore the settings and run:
+  KRAKEN_VERSION=$previous $scripts/production_deploy.sh}"
         fi
         ;;
     esac
