@@ -22,7 +22,7 @@ def test_the_cli_reference_has_every_command_and_option_in_the_help(kraken: str)
         command = pending.pop()
         text = subprocess.check_output([kraken, *command, "--help"], text=True)
         subcommands = text.partition("\nSubcommands:\n")[2].partition("\n\n")[0]
-        pending += [[*command, name] for name in re.findall(r"^  (\w+)", subcommands, re.MULTILINE)]
+        pending += [[*command, name] for name in re.findall(r"^  (\w[\w-]*)", subcommands, re.MULTILINE)]
         if command:
             options = {name for names in re.findall(r"^  (-\S+)", text, re.MULTILINE) for name in names.split(",")}
             documented = set(re.findall(r"`(-[\w-]+)", sections.pop(" ".join(command))))

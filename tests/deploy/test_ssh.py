@@ -41,8 +41,9 @@ def test_the_default_cluster_is_secured_and_works(site):
     node = site.nodes[1]
     assert f"{site.agent}  pulled the test image" in site.output and "ok 1 - push" in site.output
     status = "curl -s -o /dev/null -w '%{http_code}' --cacert state/pki/ca.crt"
-    assert site.run(f"{status} http://{node}:5000/health") == "200"
-    assert site.run(f"{status} http://{node}:5000/v2/") == "400"
+    assert site.run(f"curl -fs http://{node}:{{5000,5003,15003}}/health") == "OK\n" * 3
+    assert site.run(f"curl -s http://{{{node}:15000,{site.agent}:16000}}/v2/").count("use https://") == 2
+    site.agent.run("curl -fs http://localhost:16000/v2/")
     assert site.run(f"{status} https://{node}:5000/v2/") == "401"
     assert site.run(f"{status} -u admin:$(cat state/pki/admin.password) https://{node}:14002/status") == "200"
     node.run("systemctl is-enabled kraken-node; test ! -e /etc/kraken/tls/ca.key; test ! -r /etc/kraken/tls/node.key; sudo kraken health --local")

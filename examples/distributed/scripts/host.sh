@@ -89,6 +89,8 @@ wait_until_ready() {
 
 check_agent() {
   local began=${EPOCHREALTIME/./}
+  # Releases before 0.3.0 cannot verify an enrolled agent. Without a CA they use plain HTTP, as the runtimes do.
+  [[ $version != 0.1.0* ]] || local -x KRAKEN_CA=/nonexistent
   kraken pull "127.0.0.1:$registry_port/kraken/dist:latest" image &>pull.log || die "$(tail -n 1 pull.log)"
   echo "pulled the test image in $(((${EPOCHREALTIME/./} - began) / 1000)) ms"
   [ -e files/mirrored-registries ] || return 0
