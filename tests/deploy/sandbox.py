@@ -104,7 +104,10 @@ class Sandbox(contextlib.ExitStack):
         variables = [f"{name}={value}" for name, value in {**self.environment, "PATH": ":".join(map(str, self.path))}.items()]
         command = self._in_cgroups("nsenter", "--target", self.init, *NAMESPACES, "env", "-i", "-C", self.directory, *variables,
                                    "timeout", str(timeout * SLACK), "bash", "-eo", "pipefail", "-c", script)
-        return subprocess.run(command, input="", stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False, start_new_session=True)
+        # Not subprocess.run, which kills nsenter when interrupted: its unreaped child would keep the sandbox from ending.
+        process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, start_new_session=True)
+        output, _ = process.communicate()
+        return subprocess.CompletedProcess(script, process.returncode, output)
 
     def run(self, script, code=0, timeout=400):
         """Returns both output streams."""
