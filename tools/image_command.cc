@@ -12,7 +12,6 @@
 #include <nlohmann/json.hpp>
 
 #include "http/url.h"
-#include "src/agent/program.h"
 #include "src/base/file.h"
 #include "src/core/digest.h"
 #include "src/core/manifest.h"
@@ -326,7 +325,7 @@ Result<Digest> load_image(const ImageName& image, const std::string& runtime) {
   if (runtime == "podman" && config::is_loopback(image.registry.host)) commands.front().emplace_back("--tls-verify=false");
   net::Loop loop("load");
   for (const auto& command : commands) {
-    const auto ended = net::block_on(loop.executor(), agent::run_program(command));
+    const auto ended = net::block_on(loop.executor(), net::run_program(command));
     if (!ended || ended->code != 0) return fail(Code::kIo, "`{}` failed: {}", fmt::join(command, " "), ended ? ended->output : ended.error().detail);
     fmt::print(stderr, "{}", ended->output);
   }
