@@ -16,6 +16,7 @@
 #include "src/core/digest.h"
 #include "src/core/manifest.h"
 #include "src/core/names.h"
+#include "src/net/program.h"
 #include "tools/asked.h"
 #include "tools/caller.h"
 #include "tools/command.h"
