@@ -128,7 +128,8 @@ def pushes(context: Context) -> Iterator[Figure]:
     with filled_cluster(context, context.kraken) as (cluster, manifests), ThreadPoolExecutor(1) as pool:
         before, memory = idle_median(cluster), MemoryGrowth(cluster)
         freeing = pool.submit(seconds_to_free, cluster, manifests)
-        median = statistics.median(push_latencies(cluster, freeing.done))
+        latencies = push_latencies(cluster, freeing.done)
+        median = statistics.median(latencies)
         seconds = freeing.result()
         yield memory.figure("collection/memory_under_pushes")
         wait_until_quiet(cluster)
@@ -137,4 +138,7 @@ def pushes(context: Context) -> Iterator[Figure]:
     yield Figure("collection/space_back_under_pushes", "s", [seconds], [idle_seconds], peer="idle")
     yield Figure("collection/slowdown", "x", [seconds / idle_seconds], target=2, at_most=True)
     yield Figure("collection/push_median_ms", "ms", [median], [baseline], peer="idle")
+    # More pushes fit into the pauses than between them, which favors the median.
+    yield Figure("collection/push_mean_ms", "ms", [statistics.mean(latencies)])
+    yield Figure("collection/push_p90_ms", "ms", [statistics.quantiles(latencies, n=10)[-1]])
     yield Figure("collection/push_median", "x", [median / baseline], target=1.5, at_most=True)

@@ -1,11 +1,13 @@
 #pragma once
-// Paces bulk deletion by how much it competes with pushes. After each step it pauses in proportion to the time that
-// pushes were active during that step, but never for longer than the step took, so pauses at most double the total.
+// Paces bulk deletion by how much it competes with pushes. Deletion pauses at the end of each period of the wall clock,
+// so all workers of all nodes pause together; otherwise each would use the capacity that the others leave for pushes.
+// The pause grows with the time that pushes were active, up to half the period, so it at most doubles the total.
 // Threads: one owner.
 
 #include <algorithm>
 #include <cstdint>
 #include <functional>
+#include <utility>
 
 #include "src/base/clock.h"
 
@@ -16,31 +18,40 @@ using PushLoad = std::function<Duration()>;
 
 class Throttle {
  public:
-  explicit Throttle(PushLoad load, const Clock& clock = system_clock()) : load_(std::move(load)), clock_(clock) {}
+  explicit Throttle(PushLoad load, const Clock& clock = system_clock())
+      : load_(std::move(load)), clock_(clock), sampled_at_(clock_.monotonic()), sampled_load_(load_()) {}
 
-  /// Returns the size of this step. Steps are smaller under contention, since a push may queue behind a whole one.
-  std::uint32_t begin(std::uint32_t full_size) {
-    began_ = clock_.monotonic();
-    load_before_ = load_();
-    return is_contended_ ? std::min(full_size, kContendedSize) : full_size;
+  /// Steps are smaller under contention, since a push may queue behind a whole one.
+  std::uint32_t step_size(std::uint32_t full_size) const {
+    return paused_share_ < kPausedShareMax ? full_size : std::min(full_size, kContendedSize);
   }
 
-  /// Returns how long to pause.
-  Duration end() {
-    const Duration limit = clock_.monotonic() - began_;
-    const Duration overlap = (load_() - load_before_) * kPushWeight;
-    is_contended_ = overlap > limit;
-    return std::min(overlap, limit);
+  /// How long to wait before the next step.
+  Duration pause() {
+    sample();
+    const Duration rest_of_period = kPeriod - clock_.wall().time_since_epoch() % kPeriod;
+    return rest_of_period < kPeriod * paused_share_ ? rest_of_period : Duration::zero();
   }
 
  private:
+  void sample() {
+    const MonotonicTime now = clock_.monotonic();
+    if (now - sampled_at_ < kPeriod) return;
+    const Duration load = load_();
+    const Duration pushing = load - std::exchange(sampled_load_, load);
+    const Duration elapsed = now - std::exchange(sampled_at_, now);
+    paused_share_ = std::min(kPushWeight * pushing / elapsed, kPausedShareMax);
+  }
+
+  static constexpr Duration kPeriod = std::chrono::seconds(2);  // long against one step and against clock skew
+  static constexpr double kPausedShareMax = 0.5;
+  static constexpr double kPushWeight = 4;  // a node sees only its own part of a push
   static constexpr std::uint32_t kContendedSize = 64;
-  static constexpr int kPushWeight = 4;  // a node sees only its own part of a push
   const PushLoad load_;
   const Clock& clock_;
-  MonotonicTime began_{};
-  Duration load_before_{};
-  bool is_contended_ = false;
+  MonotonicTime sampled_at_;
+  Duration sampled_load_;
+  double paused_share_ = 0;
 };
 
 }  // namespace kraken::tasks

@@ -280,24 +280,31 @@ TEST_F(RetentionTest, ARemovalEndsWithTheStepThatFails) {
   EXPECT_EQ(entries, 1 + 32);
 }
 
-TEST(Throttle, PausesInProportionToPushesForAtMostOneStep) {
+TEST(Throttle, PausesUntilTheEndOfEachPeriodInProportionToPushes) {
+  using std::chrono::milliseconds;
   struct : Clock {
-    MonotonicTime monotonic() const override { return time; }
-    WallTime wall() const override { return {}; }
-    MonotonicTime time{};
+    MonotonicTime monotonic() const override { return MonotonicTime(time + milliseconds(333)); }
+    WallTime wall() const override { return WallTime(time); }
+    Duration time{};
   } clock;
   Duration load{};
   Throttle throttle([&] { return load; }, clock);
-  const auto step = [&](int push_hours) {
-    const std::uint32_t size = throttle.begin(512);
-    clock.time += hours(10);
-    load += hours(push_hours);
-    return std::pair(size, static_cast<int>(throttle.end() / hours(1)));
+  // Returns the step size and the pause in the last of three periods.
+  const auto under_load = [&](int percent) {
+    Duration longest{};
+    for (int ms = 1; ms <= 6000; ++ms) {
+      clock.time += milliseconds(1);
+      load += std::chrono::microseconds(10) * percent;
+      const Duration pause = throttle.pause();
+      if (pause == Duration::zero()) continue;
+      EXPECT_EQ((clock.time + pause) % milliseconds(2000), Duration::zero());
+      if (ms > 4000) longest = std::max(longest, pause);
+    }
+    return std::pair(throttle.step_size(512), static_cast<int>(longest / milliseconds(1)));
   };
-  EXPECT_EQ(step(1), std::pair(512U, 4));
-  EXPECT_EQ(step(30), std::pair(512U, 10));
-  EXPECT_EQ(step(0), std::pair(64U, 0));
-  EXPECT_EQ(step(0), std::pair(512U, 0));
+  EXPECT_EQ(under_load(2), std::pair(512U, 159));
+  EXPECT_EQ(under_load(300), std::pair(64U, 999));
+  EXPECT_EQ(under_load(0), std::pair(512U, 0));
 }
 
 TEST_F(RetentionTest, AProtectedTagKeepsWhatItReaches) {
