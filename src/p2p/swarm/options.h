@@ -33,7 +33,7 @@ struct Options {
   /// service time) is asked for before all others. Without them a reader gets strict order.
   Duration urgent_after = 100ms;
   Duration hurry_after = 200ms;      // after this (and four service times) it is also requested from a busy neighbour
-  Duration reader_wait_max = 4s;     // caps both waits, however long pieces take
+  Duration reader_wait_max = 10s;    // caps both waits, however long pieces take
   Duration refused_pause = 1s;       // a peer that closed before its handshake
   Duration failed_pause = 30s;       // one that could not be reached, or broke the rules
   Duration lonely_pause = 2s;        // instead of failed_pause while nobody useful is connected

@@ -78,8 +78,9 @@ std::vector<std::uint32_t> PieceChoice::awaited(MonotonicTime now, Duration leas
 
 bool PieceChoice::leaves_to_another(MonotonicTime now, const Options& options, Duration usual_service,
                                     std::uint32_t piece) const {
-  if (is_in_fleet() || piece % turn_.of == turn_.place) return false;
-  const Duration patience = std::max(usual_service * 4, options.silence_min);
+  if (!is_in_fleet() && piece % turn_.of == turn_.place) return false;
+  const Duration patience = is_in_fleet() ? std::max(usual_service * 2, options.urgent_after)
+                                          : std::max(usual_service * 4, options.silence_min);
   return std::ranges::none_of(
       readers_, [&](const auto& one) { return one.second.head == piece && now - one.second.head_since >= patience; });
 }

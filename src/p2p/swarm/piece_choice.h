@@ -45,7 +45,7 @@ class PieceChoice {
 
   /// The pieces that readers have waited for so long.
   std::vector<std::uint32_t> awaited(MonotonicTime now, Duration least, const Bitfield& have);
-  /// Among a few hosts: it is another's turn to get this piece from the origins, and no reader has waited too long yet.
+  /// It is not this host's turn to get this piece from the origins, and no reader has waited too long yet.
   /// All wait for the same piece, and an origin that sent it to each would make the next one later still.
   bool leaves_to_another(MonotonicTime now, const Options& options, Duration usual_service, std::uint32_t piece) const;
   void set_turn(Turn turn) { turn_ = turn; }
