@@ -26,6 +26,9 @@ if(KRAKEN_CCACHE)
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env ${environment} ${KRAKEN_CCACHE})
 endif()
 
+# Keeps the checkout's path out of the binary. Not a target option: those go into the precompiled header's checksum.
+string(APPEND CMAKE_CXX_FLAGS_RELEASE " \"-ffile-prefix-map=${CMAKE_SOURCE_DIR}/=\"")
+
 find_package(Threads REQUIRED)
 find_package(PkgConfig REQUIRED)
 find_package(OpenSSL 3 REQUIRED)
