@@ -105,7 +105,9 @@ class Import final : public ShardImport {
     const std::unique_lock none_goes(damage_.tables(), std::try_to_lock);
     if (!none_goes) return fail(Code::kUnavailable, "import: a corrupt table is being removed");
     const std::shared_lock writing(damage_.writes());
-    const rocksdb::Status status = db_.IngestExternalFiles(tables);
+    // An ingest can overtake the flush that it depends on.
+    const rocksdb::Status status = with_retries([&] { return db_.IngestExternalFiles(tables); });
+    if (status.IsTryAgain()) return fail(Code::kUnavailable, "import: the store is busy");
     // Where the tables belong, RocksDB finds out by reading those that are there, and changes nothing if it cannot.
     if (status.IsCorruption()) {
       for (std::size_t i = 0; i < kFamilies; ++i) damage_.met(family_at(i));

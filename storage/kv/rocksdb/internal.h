@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <thread>
 
 #include <rocksdb/db.h>
 
@@ -18,6 +19,15 @@ inline rocksdb::Slice slice(std::string_view bytes) { return {bytes.data(), byte
 inline std::string_view view(const rocksdb::Slice& bytes) { return {bytes.data(), bytes.size()}; }
 
 Error error_of(const rocksdb::Status& status, std::string_view what);
+
+/// Repeats an operation for up to a second while RocksDB answers TryAgain, which means that it changed nothing.
+rocksdb::Status with_retries(const auto& operation) {
+  for (int retries = 100;; --retries) {
+    rocksdb::Status status = operation();
+    if (!status.IsTryAgain() || retries == 0) return status;
+    std::this_thread::sleep_for(std::chrono::milliseconds(10));
+  }
+}
 
 /// Logs an error and ends the process with code 70: what is on disk is not known, only a start finds out.
 [[noreturn]] void die(const rocksdb::Status& status, std::string_view what);

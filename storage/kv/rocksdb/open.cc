@@ -206,7 +206,7 @@ class RocksStore final : public Store {
   Result<> flush() override {
     if (read_only_) return {};
     std::vector<rocksdb::ColumnFamilyHandle*> all(database_->handles.begin(), database_->handles.end());
-    const rocksdb::Status status = database_->db->Flush(rocksdb::FlushOptions(), all);
+    const rocksdb::Status status = with_retries([&] { return database_->db->Flush(rocksdb::FlushOptions(), all); });
     if (!status.ok()) return std::unexpected(error_of(status, "flush"));
     return {};
   }
