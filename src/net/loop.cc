@@ -18,7 +18,7 @@ namespace kraken::net {
 namespace asio = boost::asio;
 
 struct Loop::Impl {
-  explicit Impl(std::string thread_name) : name(std::move(thread_name)), work(asio::make_work_guard(context)) {}
+  explicit Impl(std::string thread_name) : name(std::move(thread_name)), work(context.get_executor()) {}
 
   void run() noexcept {
     pthread_setname_np(pthread_self(), name.substr(0, 15).c_str());
@@ -30,8 +30,13 @@ struct Loop::Impl {
     }
   }
 
+  struct Context : asio::io_context {
+    using io_context::io_context;
+    using io_context::shutdown;  // destroys pending handlers
+  };
+
   std::string name;
-  asio::io_context context{1};
+  Context context{1};
   asio::executor_work_guard<asio::io_context::executor_type> work;
   std::thread thread;
 };
@@ -61,6 +66,11 @@ Loops::Loops(std::size_t count, const std::string& name) {
   KR_ASSERT(count >= 1);
   loops_.reserve(count);
   for (std::size_t i = 0; i < count; ++i) loops_.push_back(std::make_unique<Loop>(fmt::format("{}/{}", name, i)));
+}
+
+Loops::~Loops() {
+  stop();
+  for (auto& loop : loops_) loop->impl_->context.shutdown();
 }
 
 Loop& Loops::next() { return *loops_[turn_.fetch_add(1, std::memory_order_relaxed) % loops_.size()]; }

@@ -37,6 +37,7 @@ class Loop {
   void join();
 
  private:
+  friend class Loops;
   struct Impl;
   std::unique_ptr<Impl> impl_;
 };
@@ -45,6 +46,8 @@ class Loops {
  public:
   /// count >= 1. Threads are named "<name>/<number>".
   explicit Loops(std::size_t count, const std::string& name = "loop");
+  /// Frees no loop until all threads have ended and all pending work is destroyed: either may refer to another loop.
+  ~Loops();
   /// In turn. Any thread.
   Loop& next();
   Loop& at(std::size_t index) { return *loops_[index]; }

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <atomic>
+#include <boost/asio/executor_work_guard.hpp>
 #include <future>
 #include <thread>
 
@@ -132,6 +133,19 @@ TEST(On, CancellingTheCallerCancelsWhatRunsElsewhere) {
     ASSERT_FALSE(result);
     EXPECT_EQ(Code::kDeadlineExceeded, result.error().code);
   }
+}
+
+// AddressSanitizer checks that releasing the work does not touch a freed loop.
+TEST(Loops, PendingWorkMayReferToAnotherLoop) {
+  const auto token = std::make_shared<int>();
+  {
+    Loops loops(2);
+    loops.stop();
+    for (std::size_t i = 0; i < 2; ++i)
+      loops.at(i).post([token, work = boost::asio::make_work_guard(loops.at(1 - i).executor())] {});
+    EXPECT_EQ(3, token.use_count());
+  }
+  EXPECT_EQ(1, token.use_count());
 }
 
 Task<void> wait_until(Event& event, std::atomic<int>& value, int wanted) {
