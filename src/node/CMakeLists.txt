@@ -8,7 +8,9 @@ inline constexpr const char* kInstallScript = R"script(@script@)script";
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/packaging/install_agent.sh)
 
 kraken_library(kraken_src_node
-  SOURCES condition.cc install.cc listeners.cc node.cc origin_pieces.cc placement.cc shared_settings.cc
+  SOURCES
+    background_jobs.cc external_services.cc health.cc install.cc listeners.cc liveness.cc membership.cc metadata.cc node.cc
+    origin_pieces.cc placement.cc runtime.cc servers.cc shared_settings.cc storage.cc swarm.cc
   DEPS
     kraken_config kraken_src_access kraken_src_admin kraken_src_agent kraken_src_blobs kraken_src_build_index kraken_src_metadata kraken_src_net
     kraken_src_origin kraken_src_p2p kraken_src_proxy kraken_src_registry kraken_src_remotes kraken_src_ring kraken_src_tasks kraken_src_tracker

@@ -17,7 +17,7 @@ AGENT_PORTS = {"agent_registry": 16000, "agent_api": 16002}
 # Where servers are constructed.
 ENTRY_POINTS = {"src/node/listeners.cc": "make_servers", "src/agent/agent.cc": "start"}
 # Run-time conditions. The tables describe a process with authentication and the referrers API enabled.
-ASSUMED_TRUE = {"gate_", "interfaces.referrers != nullptr"}
+ASSUMED_TRUE = {"gate_", "runtime_.gate", "interfaces.referrers != nullptr"}
 # Handlers registered only to return a specific 4xx. Their routes are not part of the API.
 REJECTING_HANDLERS = {"not_here", "only_post", "pull_only", "refuse_here", "unknown"}
 PERMISSIONS = {"nothing": "none", "a_login": "token", "a_name": "authenticated", "a_monitor": "monitor", "an_agent": "agent", "a_node": "admin"}

@@ -1,0 +1,119 @@
+#include "src/node/background_jobs.h"
+
+#include "src/base/file.h"
+
+namespace kraken::node {
+
+template <class Visitor>
+void BackgroundJobs::for_each_job(const Visitor& visit) {
+  const auto each = [&](const auto&... job) { ((job ? visit(*job) : void()), ...); };
+  each(comparison, notifier, pull_events, retention, upgrade_walk, missing_images, executor, repair, scrubber, evictor,
+       backend_repair);
+}
+
+Result<> BackgroundJobs::open() {
+  KR_TRY(auto rules, tasks::RetentionRules::make(config_.retention));
+  retention = std::make_unique<tasks::Retention>(tasks::Retention::Options{}, std::move(rules), *metadata_.client,
+                                                 *runtime_.jobs_loop);
+  upgrade_walk = std::make_unique<tasks::UpgradeWalk>(tasks::UpgradeWalk::Options{}, *metadata_.client,
+                                                      storage_.manifest_reader(), *runtime_.jobs_loop);
+  executor = std::make_unique<tasks::Executor>(tasks::Options{.collects = !config_.gc.disabled}, *metadata_.client,
+                                               *storage_.blobs, *runtime_.jobs_loop);
+  purge =
+      std::make_unique<tasks::Purge>(tasks::WriteBack::Options{}.late_max, *metadata_.client, external_.backends.get());
+  purge->add_to(*executor);
+  if (external_.backends) {
+    const auto write_blob = [this](Digest digest, std::string backend) {
+      return write_back_blob(digest, std::move(backend));
+    };
+    write_back = std::make_unique<tasks::WriteBack>(tasks::WriteBack::Options{.read = storage_.manifest_reader()},
+                                                    *metadata_.client, write_blob, *external_.backends);
+    write_back->add_to(*executor);
+    backend_repair = std::make_unique<tasks::BackendRepair>(*metadata_.client, *external_.backends,
+                                                            storage_.manifest_reader(), runtime_.loops->next());
+  }
+  const remotes::Content content(*metadata_.client, *storage_.blobs, *runtime_.pool);
+  replication =
+      std::make_unique<remotes::Replication>(remotes::Lane::Options{}, *external_.remotes, content, *external_.client);
+  replication->add_to(*executor);
+  comparison =
+      std::make_unique<remotes::Comparison>(remotes::Comparison::Options{}, *replication, content, *runtime_.jobs_loop);
+  missing_images = std::make_unique<remotes::MissingImages>(remotes::MissingImages::Options{}, *replication,
+                                                            *storage_.blobs, *runtime_.jobs_loop);
+  metadata_.missing_images = missing_images.get();
+  const std::string address = fmt::format("{}://{}:{}", runtime_.certificates->server() == nullptr ? "http" : "https",
+                                          config_.node.host, config_.proxy.port);
+  notifier = std::make_unique<remotes::Notifier>(remotes::Notifier::Options{.address = address}, *external_.endpoints,
+                                                 *metadata_.client, *external_.client, *runtime_.jobs_loop);
+  pull_events = std::make_unique<remotes::PullEvents>(remotes::PullEvents::Options{.address = address},
+                                                      *external_.endpoints, *external_.client, *runtime_.jobs_loop);
+  pull_notes = std::make_unique<tasks::PullNotes>(tasks::PullNotes::Options{}, *metadata_.client, *runtime_.jobs_loop);
+  pulls = std::make_unique<Pulls>(*pull_notes, *pull_events);
+  make_repair();
+  return {};
+}
+
+void BackgroundJobs::make_repair() {
+  tasks::RepairOptions options;
+  options.copies_max = config_.repair.copies_max;
+  options.bytes_per_second = config_.repair.bytes_per_second;
+  options.records_per_second = config_.repair.records_per_second;
+  options.interval = config_.repair.interval;
+  repair = std::make_unique<tasks::Repair>(
+      options, *metadata_.client, *storage_.blobs, runtime_.loops->next(),
+      [this](kv::ShardId shard, std::uint64_t epoch) { return report_satisfied(shard, epoch); });
+  blobs::ScrubberOptions scrub;
+  scrub.interval = config_.blobs.scrub_interval;
+  scrub.records_per_second = config_.blobs.scrub_records_per_second;
+  scrub.orphans = [this] { return storage_.orphans(); };
+  scrub.returned = [this] { storage_.bind_blobs(); };
+  scrubber = std::make_unique<blobs::Scrubber>(std::move(scrub), *metadata_.client, *storage_.blobs, *storage_.files,
+                                               *runtime_.pool, runtime_.loops->next());
+  const auto& eviction = config_.blobs.eviction;
+  if (external_.backends == nullptr || eviction.disabled) return;
+  evictor = std::make_unique<blobs::Evictor>(
+      blobs::EvictorOptions{.above = eviction.above,
+                            .down_to = eviction.down_to,
+                            .idle = eviction.idle,
+                            .interval = eviction.interval,
+                            .space = [path = config_.blobs.path] { return file::disk_space(path); }},
+      *storage_.blobs, *storage_.files, *runtime_.pool, runtime_.loops->next());
+}
+
+void BackgroundJobs::start() {
+  pull_notes->start();
+  for_each_job([](auto& job) {
+    if constexpr (requires { job.start(); }) job.start();
+  });
+  metadata_.set_listener(this);
+}
+
+void BackgroundJobs::stop() {
+  metadata_.set_listener(nullptr);
+  for_each_job([](auto& job) { job.stop(); });
+}
+
+void BackgroundJobs::leadership(kv::ShardId shard, bool leads) {
+  for_each_job([&](auto& job) {
+    if constexpr (requires { job.leadership(shard, leads); }) job.leadership(shard, leads);
+  });
+}
+
+void BackgroundJobs::tasks_added(kv::ShardId shard) {
+  executor->wake(shard);
+  notifier->wake(shard);
+}
+
+net::Task<void> BackgroundJobs::write_back_blob(Digest digest, std::string backend) {
+  KR_CO_CHECK(co_await purge->claim(backend));
+  co_return co_await storage_.blobs->write_back(digest, std::move(backend));
+}
+
+net::Task<void> BackgroundJobs::report_satisfied(kv::ShardId shard, std::uint64_t epoch) {
+  const auto adopted = metadata_.groups->ring();
+  if (adopted->epoch != epoch || adopted->settled) co_return Result<>();
+  auto told = co_await metadata_.groups->report_satisfied(shard, epoch);
+  co_return told;
+}
+
+}  // namespace kraken::node

@@ -1,0 +1,65 @@
+#pragma once
+// Work that no request waits for: write-back, replication, repair, retention and garbage collection.
+
+#include <memory>
+
+#include "src/blobs/evictor.h"
+#include "src/node/pulls.h"
+#include "src/node/storage.h"
+#include "src/remotes/comparison.h"
+#include "src/tasks/backend_repair.h"
+#include "src/tasks/executor.h"
+#include "src/tasks/purge.h"
+#include "src/tasks/repair.h"
+#include "src/tasks/retention.h"
+#include "src/tasks/upgrade_walk.h"
+#include "src/tasks/write_back.h"
+
+namespace kraken::node {
+
+class BackgroundJobs final : private ShardListener {
+ public:
+  BackgroundJobs(Runtime& runtime, ExternalServices& external, Metadata& metadata, Storage& storage)
+      : runtime_(runtime), external_(external), metadata_(metadata), storage_(storage) {}
+  Result<> open();
+  void start();
+  /// Stops all but `pull_notes`, which must stop while the node can still write.
+  void stop();
+
+  std::unique_ptr<tasks::BackendRepair> backend_repair;  // null without backends
+  std::unique_ptr<tasks::Purge> purge;
+  std::unique_ptr<tasks::WriteBack> write_back;  // null without backends
+  std::unique_ptr<remotes::Replication> replication;
+  std::unique_ptr<tasks::Executor> executor;
+  std::unique_ptr<remotes::Comparison> comparison;
+  std::unique_ptr<remotes::MissingImages> missing_images;
+  std::unique_ptr<remotes::Notifier> notifier;
+  std::unique_ptr<remotes::PullEvents> pull_events;
+  std::unique_ptr<tasks::PullNotes> pull_notes;
+  std::unique_ptr<Pulls> pulls;
+  std::unique_ptr<tasks::Repair> repair;
+  std::unique_ptr<tasks::Retention> retention;
+  std::unique_ptr<tasks::UpgradeWalk> upgrade_walk;
+  std::unique_ptr<blobs::Scrubber> scrubber;
+  std::unique_ptr<blobs::Evictor> evictor;  // null without backends or eviction
+
+ private:
+  void make_repair();
+  /// Visits the jobs in the order in which they stop. Each has stop(), and may have start() and leadership().
+  template <class Visitor>
+  void for_each_job(const Visitor& visit);
+  net::Task<void> write_back_blob(Digest digest, std::string backend);
+  net::Task<void> report_satisfied(kv::ShardId shard, std::uint64_t epoch);
+
+  void leadership(kv::ShardId shard, bool leads) override;
+  void tasks_added(kv::ShardId shard) override;
+  void ring_changed() override { repair->ring_changed(); }
+
+  Runtime& runtime_;
+  ExternalServices& external_;
+  Metadata& metadata_;
+  Storage& storage_;
+  const config::NodeConfig& config_ = runtime_.config;
+};
+
+}  // namespace kraken::node

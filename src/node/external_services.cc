@@ -1,0 +1,15 @@
+#include "src/node/external_services.h"
+
+namespace kraken::node {
+
+ExternalServices::ExternalServices(Runtime& runtime)
+    : client(std::make_unique<http::Client>(*runtime.pool, http::outbound())),
+      remotes(std::make_unique<const remotes::Remotes>(runtime.config)),
+      endpoints(std::make_unique<const remotes::Endpoints>(runtime.config.notifications.endpoints)) {
+  auto configured = backend::Backends::make(runtime.config, *client, *runtime.pool);
+  if (configured.empty()) return;
+  backends = std::make_unique<const backend::Backends>(std::move(configured));
+  backend_health = std::make_unique<backend::HealthProbe>(*backends);
+}
+
+}  // namespace kraken::node

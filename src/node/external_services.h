@@ -1,0 +1,26 @@
+#pragma once
+// What a node contacts outside its cluster: backends, remote registries and notification endpoints.
+
+#include <memory>
+
+#include "src/node/runtime.h"
+#include "src/remotes/conflicts.h"
+#include "src/remotes/notifier.h"
+#include "src/remotes/remotes.h"
+#include "storage/backend/backends.h"
+#include "storage/backend/health_probe.h"
+
+namespace kraken::node {
+
+struct ExternalServices {
+  explicit ExternalServices(Runtime& runtime);
+
+  std::unique_ptr<http::Client> client;
+  std::unique_ptr<const backend::Backends> backends;     // null if none is configured
+  std::unique_ptr<backend::HealthProbe> backend_health;  // null without backends
+  std::unique_ptr<const remotes::Remotes> remotes;
+  std::unique_ptr<const remotes::Endpoints> endpoints;
+  remotes::Conflicts conflicts;
+};
+
+}  // namespace kraken::node

@@ -1,0 +1,53 @@
+#pragma once
+// A node's health, as /readyz, /status, systemd and the log report it. Threads: any.
+
+#include <atomic>
+#include <string>
+#include <vector>
+
+#include "src/admin/status.h"
+#include "src/node/background_jobs.h"
+
+namespace kraken::node {
+
+class Health {
+ public:
+  Health(Runtime& runtime, Membership& membership, ExternalServices& external, Metadata& metadata, Storage& storage,
+         BackgroundJobs& jobs)
+      : runtime_(runtime),
+        membership_(membership),
+        external_(external),
+        metadata_(metadata),
+        storage_(storage),
+        jobs_(jobs) {}
+
+  void set_listening() { listening_ = true; }
+  void set_stopping() { stopping_ = true; }
+  /// The reason, or empty if the node is ready.
+  std::string not_ready() const;
+  /// The reason, or empty if the node accepts pushes.
+  std::string takes_no_pushes() const;
+  admin::Condition condition() const;
+
+ private:
+  /// A disk below its reserve.
+  struct FullDisk {
+    std::string path;
+    const char* reserve;  // the setting
+    const char* instead;  // what the others do meanwhile
+    bool others_have_room;
+  };
+  std::vector<FullDisk> full_disks() const;
+
+  Runtime& runtime_;
+  Membership& membership_;
+  ExternalServices& external_;
+  Metadata& metadata_;
+  Storage& storage_;
+  BackgroundJobs& jobs_;
+  const config::NodeConfig& config_ = runtime_.config;
+  std::atomic<bool> listening_{false};
+  std::atomic<bool> stopping_{false};
+};
+
+}  // namespace kraken::node

@@ -1,0 +1,31 @@
+#pragma once
+// Which nodes respond, according to the Raft connections. Cached briefly, because every request asks. Threads: any.
+
+#include <map>
+#include <mutex>
+#include <string>
+
+#include "consensus/group/node.h"
+
+namespace kraken::node {
+
+class Liveness {
+ public:
+  Liveness(group::Node& groups, std::string self) : groups_(groups), self_(std::move(self)) {}
+  bool up(const std::string& label) { return seen(label) != Seen::kDown; }
+  /// Up, and heard from within a second. A node that has just frozen still has its connections.
+  bool answers(const std::string& label) { return seen(label) == Seen::kAnswers; }
+
+ private:
+  static constexpr Duration kKeep = std::chrono::milliseconds(100);
+  static constexpr Duration kSilence = std::chrono::seconds(1);
+  enum class Seen : std::uint8_t { kDown, kSilent, kAnswers };
+  Seen seen(const std::string& label);
+  group::Node& groups_;
+  const std::string self_;
+  std::mutex mutex_;
+  MonotonicTime looked_{-kKeep * 2};
+  std::map<std::string, Seen> seen_;
+};
+
+}  // namespace kraken::node

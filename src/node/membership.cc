@@ -1,0 +1,94 @@
+#include "src/node/membership.h"
+
+#include <algorithm>
+#include <set>
+
+#include "src/base/log.h"
+#include "src/node/placement.h"
+
+namespace kraken::node {
+
+Result<> Membership::open() {
+  KR_TRY(members_, config::members(config_));
+  KR_TRY(ring::Ring ring, ring_of(config_));
+  ring_.set(std::move(ring));
+  for (const config::Member& member : members_)
+    if (member.label == runtime_.label) ring_.found(runtime_.label, member.host);
+  return {};
+}
+
+bool Membership::adopt(const group::AdoptedRing& adopted) {
+  if (adopted.epoch == 0) return false;
+  std::set<std::string> labels;  // the hashstate adds those that are about to join
+  for (const group::RingNode& node : adopted.nodes) labels.insert(node.label);
+  for (const config::Member& member : hashstate()) labels.insert(member.label);
+  runtime_.certificates->trust().set_nodes(std::move(labels));
+  std::vector<ring::Member> leaving;
+  auto ring = ring_of(adopted, hash_of(config_), leaving);
+  if (!ring) {
+    log::error("node.ring_refused", "epoch={} error=\"{}\"", adopted.epoch, ring.error().detail);
+    return false;
+  }
+  const bool is_new = adopted.epoch != ring_.get()->epoch();
+  {
+    const std::scoped_lock lock(mutex_);
+    for (const ring::Member& member : leaving) left_.insert_or_assign(member.label, member);
+    for (const group::RingNode& node : adopted.nodes)
+      if (node.active()) left_.erase(node.label);
+  }
+  if (!ring_.set(*std::move(ring), leaving) || !is_new) return false;
+  log::info("node.ring", "epoch={} nodes={} settled={}", adopted.epoch, ring_.get()->size(), adopted.settled);
+  return true;
+}
+
+std::vector<config::Member> Membership::hashstate() const {
+  const std::scoped_lock lock(mutex_);
+  return members_;
+}
+
+Result<> Membership::set_hashstate(const config::NodeConfig& config, group::Node& groups) {
+  KR_CHECK(ring_of(config));
+  KR_TRY(auto members, config::members(config));
+  const auto own = std::ranges::find(members, runtime_.label, &config::Member::label);
+  if (config.hashstate.empty() || own == members.end() || own->host != own_host())
+    return fail(Code::kInvalidArgument,
+                "the hashstate no longer lists this node as {} at {}; that change requires a restart", runtime_.label,
+                own_host());
+  auto wanted = group_members(config_, members);
+  const auto swap = [&] {
+    const std::scoped_lock lock(mutex_);
+    members_.swap(members);
+  };
+  swap();  // first, because the groups call adopt(), which reads it
+  auto taken = groups.set_hashstate(std::move(wanted));
+  if (!taken) swap();
+  return taken;
+}
+
+std::vector<admin::StatusMember> Membership::status_members() const {
+  std::vector<admin::StatusMember> members;
+  const auto ring = ring_.get();
+  for (const ring::Member& member : ring->members())
+    members.push_back(
+        {.label = member.label, .host = ring_.host_of(member.label).value_or(member.host), .weight = member.weight});
+  const std::scoped_lock lock(mutex_);
+  for (const auto& [label, member] : left_)
+    members.push_back({.label = label, .host = member.host, .weight = member.weight, .leaves = true});
+  return members;
+}
+
+std::vector<std::string> Membership::node_addresses() const {
+  std::vector<std::string> addresses = runtime_.own_address->now().listen.own;
+  for (const config::Member& member : hashstate()) addresses.push_back(member.host);
+  for (const admin::StatusMember& member : status_members()) addresses.push_back(member.host);
+  return addresses;
+}
+
+bool Membership::forget_left(const std::string& label, const group::AdoptedRing& adopted) {
+  if (std::ranges::find(adopted.nodes, label, &group::RingNode::label) != adopted.nodes.end()) return false;
+  const std::scoped_lock lock(mutex_);
+  left_.erase(label);
+  return true;
+}
+
+}  // namespace kraken::node

@@ -1,0 +1,43 @@
+#pragma once
+// The nodes of the cluster: those in the configuration, those in the adopted ring, and those that are leaving.
+// Threads: any.
+
+#include <map>
+#include <mutex>
+#include <string>
+#include <vector>
+
+#include "consensus/group/node.h"
+#include "src/admin/status.h"
+#include "src/node/runtime.h"
+#include "src/ring/current.h"
+
+namespace kraken::node {
+
+class Membership {
+ public:
+  explicit Membership(Runtime& runtime) : runtime_(runtime) {}
+  Result<> open();
+
+  /// The configured ring, until group 0 has adopted one.
+  ring::CurrentRing& ring() { return ring_; }
+  /// Returns whether the ring has changed.
+  bool adopt(const group::AdoptedRing& adopted);
+  std::vector<config::Member> hashstate() const;
+  Result<> set_hashstate(const config::NodeConfig& config, group::Node& groups);
+  std::string own_host() const { return ring_.host_of(runtime_.label).value_or(config_.node.host); }
+  std::vector<admin::StatusMember> status_members() const;
+  std::vector<std::string> node_addresses() const;
+  /// Forgets a removed node that no longer responds. Returns false if `adopted` still needs it.
+  bool forget_left(const std::string& label, const group::AdoptedRing& adopted);
+
+ private:
+  Runtime& runtime_;
+  const config::NodeConfig& config_ = runtime_.config;
+  ring::CurrentRing ring_;
+  mutable std::mutex mutex_;  // guards the rest
+  std::vector<config::Member> members_;
+  std::map<std::string, ring::Member> left_;  // removed from the ring, but possibly still running
+};
+
+}  // namespace kraken::node

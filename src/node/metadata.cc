@@ -1,0 +1,217 @@
+#include "src/node/metadata.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "consensus/group/identity.h"
+#include "src/admin/inspect.h"
+#include "src/admin/rights.h"
+#include "src/base/file.h"
+#include "src/base/log.h"
+#include "src/core/repository_pattern.h"
+#include "src/node/placement.h"
+#include "src/tasks/protection.h"
+#include "src/tracker/cluster.h"
+#include "storage/kv/disk_guard.h"
+#include "storage/kv/rocksdb/open.h"
+
+namespace kraken::node {
+
+Result<> Metadata::open() {
+  KR_TRY(shards, metadata::Shards::make(config_.raft.shards));
+  KR_TRY(auto options, client_options());
+  KR_CHECK(open_store());
+  KR_CHECK(open_groups());
+  KR_TRY(incarnation, admin::node_incarnation(*store));
+  liveness = std::make_unique<Liveness>(*groups, runtime_.label);
+  port = std::make_unique<metadata::GroupPort>(*groups);
+  client = std::make_unique<metadata::Client>(*port, shards, std::move(options));
+  return {};
+}
+
+Result<void> Metadata::open_store() {
+  KR_CHECK(file::make_folders(config_.metadata.path));
+  kv::DiskGuard guard({.folder = config_.metadata.path,
+                       .reserve_bytes = config_.metadata.reserve,
+                       .ballast_bytes = config_.metadata.ballast});
+  KR_CHECK(guard.make_room());
+  kv::RocksOptions options;
+  options.block_cache_bytes = config_.metadata.block_cache;
+  options.check_tables = config_.metadata.check_tables;
+  options.write_buffers_bytes = config_.metadata.write_buffers;
+  auto opened = kv::open_rocksdb(config_.metadata.path, options);
+  if (!opened) return std::unexpected(std::move(opened).error());
+  store = *std::move(opened);
+  return {};
+}
+
+Result<void> Metadata::open_groups() {
+  peer_index = std::make_unique<tracker::PeerIndex>([this] {
+    tracker::PeerIndexOptions options = tracker::index_options(shards);
+    options.seed_ttl = config_.tracker.peerstore.local.ttl;
+    return options;
+  }());
+  peer_feed = std::make_unique<tracker::PeerFeed>(*peer_index);
+  machine = std::make_unique<metadata::Machine>(shards, static_cast<Observer*>(this));
+
+  group::NodeOptions options;
+  options.label = runtime_.label;
+  options.members = group_members(config_, membership_.hashstate());
+  options.shards = static_cast<std::uint16_t>(config_.raft.shards);
+  options.cluster_token = config_.cluster.token;
+  options.certificates = runtime_.certificates;
+  options.listen = &runtime_.own_address->listen();
+  options.listen_port = config_.raft.port;
+  options.folder = config_.metadata.path;
+  options.order = [hash = hash_of(config_)](std::span<const group::Member> members, std::string_view key) {
+    return order_members(members, key, hash);
+  };
+  options.records_follow = true;  // Repair reports its shards
+  options.timings.beat = config_.raft.beat;
+  options.timings.election_min = config_.raft.election_min;
+  options.timings.election_max = config_.raft.election_max;
+  options.timings.disk_stall = config_.raft.disk_stall;
+  options.timings.disk_dead = config_.raft.disk_dead;
+  options.timings.digests = config_.raft.digests;
+  options.timings.adopt_after = config_.raft.adopt_after;
+  options.replace = config_.raft.replace;
+  options.limits.disk_reserve_bytes = config_.metadata.reserve;
+  options.limits.ballast_bytes = config_.metadata.ballast;
+  options.limits.log_keep_bytes = config_.raft.log_keep_bytes;
+  options.limits.log_max_bytes = config_.raft.log_max_bytes;
+  options.limits.log_max_node_bytes = config_.raft.log_max_node_bytes;
+  options.limits.snapshot_rate = config_.raft.snapshot_rate;
+  auto opened = group::Node::open(std::move(options), *machine, *store);
+  if (!opened) return std::unexpected(std::move(opened).error());
+  groups = *std::move(opened);
+  groups->on_leadership([this](kv::ShardId shard, bool leads) {
+    if (ShardListener* listener = listener_; listener != nullptr && shard != group::kSystemShard)
+      listener->leadership(shard, leads);
+  });
+  groups->on_address(
+      [this](const std::string& label, const std::string& host) { membership_.ring().found(label, host); });
+  groups->on_ring([this](std::shared_ptr<const group::AdoptedRing> adopted) {
+    if (!membership_.adopt(*adopted)) return;
+    if (ShardListener* listener = listener_) listener->ring_changed();
+  });
+  membership_.adopt(*groups->ring());
+  return {};
+}
+
+Result<metadata::ClientOptions> Metadata::client_options() {
+  metadata::ClientOptions options;
+  options.version = [this] { return groups->ring()->version; };
+  options.members_only = config_.access.is_on();
+  options.hold = config_.gc.hold;
+  options.grace = config_.gc.grace;
+  options.clock = &system_clock();
+  options.references_lost = [this] {
+    const auto identity = group::load_identity(*store);
+    return !identity || identity->recovery_epoch > 0;
+  };
+  std::vector<RepositoryPattern> sparse;
+  for (const std::string& pattern : config_.registry.sparse_indexes) {
+    KR_TRY(auto parsed, RepositoryPattern::parse(pattern));
+    sparse.push_back(std::move(parsed));
+  }
+  options.sparse_indexes = [sparse = std::move(sparse)](const Repository& repository) {
+    return std::ranges::any_of(sparse, [&](const RepositoryPattern& pattern) { return pattern.matches(repository); });
+  };
+  KR_TRY(tasks::Protection protection, tasks::Protection::make(config_.protect));
+  if (!protection.empty()) {
+    options.protects = [protection = std::move(protection)](const Repository& repository,
+                                                            const std::optional<TagName>& tag) {
+      return protection.of(repository, tag);
+    };
+  }
+  if (external_.backends) {
+    for (const auto& place : external_.backends->places())
+      if (place->purges) options.purged_backends.push_back(place->name);
+    options.backing = [this](const Repository& repository, const std::optional<TagName>& tag) {
+      const backend::Place* const blobs = external_.backends->for_blobs(repository.str());
+      const backend::Place* const tags = tag ? external_.backends->for_tag(repository, *tag) : nullptr;
+      return metadata::ClientOptions::Backing{
+          .hides = blobs != nullptr || tags != nullptr,
+          .writes = (blobs != nullptr && blobs->is_written) || (tags != nullptr && tags->is_written),
+          .blobs = blobs == nullptr ? std::string_view() : blobs->name};
+    };
+  }
+  if (!external_.remotes->empty() || !external_.endpoints->empty()) {
+    options.remotes = [this](const metadata::Change& change) {
+      std::vector<std::string> told = external_.remotes->of(change);
+      if (client->keeps_versions())
+        std::ranges::move(external_.endpoints->of(change, client->records_origins()), std::back_inserter(told));
+      return told;
+    };
+  }
+  if (!external_.remotes->empty())
+    options.from_remotes = [this](metadata::MissingImages missing) { return missing_images->get(std::move(missing)); };
+  options.cluster = [this] { return cluster_id(); };
+  options.conflict = [this](std::string words) { external_.conflicts.add(std::move(words)); };
+  return options;
+}
+
+void Metadata::start() {
+  if (runtime_.gate) runtime_.watching->spawn("node.rights", follow_rights());
+}
+
+void Metadata::stop() {
+  if (std::exchange(stopped_, true) || !store) return;
+  if (groups) groups->stop();
+  if (auto flushed = store->flush(); !flushed) log::warn("node.flush_failed", "error=\"{}\"", flushed.error().detail);
+}
+
+void Metadata::set_listener(ShardListener* listener) {
+  listener_ = listener;
+  if (listener == nullptr) return;
+  for (const group::ShardStatus& status : groups->status())
+    if (status.shard != group::kSystemShard && status.serving) listener->leadership(status.shard, true);
+}
+
+std::string Metadata::cluster_id() const {
+  const std::scoped_lock lock(cluster_id_mutex_);
+  if (!cluster_id_.empty()) return cluster_id_;
+  if (const auto loaded = group::load_identity(*store); loaded && loaded->system)
+    cluster_id_ = loaded->system->cluster_id.hex();
+  return cluster_id_;
+}
+
+ring::Addresses Metadata::ways(std::uint16_t service_port) const {
+  return [this, direct = membership_.ring().addresses(service_port)](const std::string& label) {
+    auto address = direct(label);
+    const std::string third = address ? groups->way(label) : std::string();
+    if (auto way = third.empty() ? std::nullopt : direct(third)) {
+      address = std::move(way);
+      address->by_way = true;
+    }
+    return address;
+  };
+}
+
+net::Task<void> Metadata::follow_rights() {
+  constexpr Duration kAgain = std::chrono::seconds(1);  // while the store does not answer
+  constexpr Duration kLook = std::chrono::seconds(30);  // even if nothing seems to have changed
+  for (;;) {
+    const auto seen = settings.version();
+    const auto found = co_await admin::rights_settings(*client, metadata::Read::kLocal);
+    if (!found && found.error().code == Code::kCancelled) co_return std::unexpected(found.error());
+    if (found) runtime_.gate->share(access::Directory::of(*found));
+    const auto waited = co_await settings.wait(seen, found ? kLook : kAgain);
+    if (!waited && waited.error().code == Code::kCancelled) co_return waited;
+  }
+}
+
+void Metadata::peers_changed(metadata::ShardId shard, std::span<const metadata::state::NamedPeer> peers, Duration now) {
+  peer_feed->peers_changed(shard, peers, now);
+}
+
+void Metadata::tasks_added(metadata::ShardId shard) {
+  if (ShardListener* listener = listener_) listener->tasks_added(shard);
+}
+
+void Metadata::restored(metadata::ShardId shard, const kv::View& view) {
+  peer_feed->restored(shard, view);
+  if (shard == group::kSystemShard) settings.notify();
+}
+
+}  // namespace kraken::node

@@ -1,0 +1,83 @@
+#pragma once
+// The replicated metadata: its store, the Raft groups and the client that reads and writes through them.
+
+#include <atomic>
+#include <memory>
+#include <mutex>
+#include <string>
+
+#include "src/metadata/client.h"
+#include "src/metadata/group_port.h"
+#include "src/metadata/machine.h"
+#include "src/net/event.h"
+#include "src/node/external_services.h"
+#include "src/node/liveness.h"
+#include "src/node/membership.h"
+#include "src/remotes/missing_images.h"
+#include "src/tracker/batcher.h"
+#include "storage/kv/store.h"
+
+namespace kraken::node {
+
+/// Called on the threads of the Raft groups; must not block.
+class ShardListener {
+ public:
+  virtual ~ShardListener() = default;
+  virtual void leadership(kv::ShardId shard, bool leads) = 0;
+  virtual void tasks_added(kv::ShardId shard) = 0;
+  virtual void ring_changed() = 0;
+};
+
+class Metadata final : private metadata::state::Observer {
+ public:
+  Metadata(Runtime& runtime, Membership& membership, ExternalServices& external)
+      : runtime_(runtime), membership_(membership), external_(external) {}
+  ~Metadata() override { stop(); }
+  Result<> open();
+  void start();
+  /// Stops the groups and flushes the store.
+  void stop();
+
+  /// Also reports the shards that this node already leads. Null removes the listener, which must live until stop().
+  void set_listener(ShardListener* listener);
+  /// Empty until the cluster has formed.
+  std::string cluster_id() const;
+  /// Where to send a request for a node: to that node, or to a third one while the link is cut.
+  ring::Addresses ways(std::uint16_t service_port) const;
+
+  net::Event settings;  // notified when the cluster's settings change
+  metadata::Shards shards;
+  std::string incarnation;
+  std::unique_ptr<kv::Store> store;
+  std::unique_ptr<tracker::PeerIndex> peer_index;
+  std::unique_ptr<tracker::PeerFeed> peer_feed;
+  std::unique_ptr<metadata::Machine> machine;
+  std::unique_ptr<group::Node> groups;
+  std::unique_ptr<Liveness> liveness;
+  std::unique_ptr<metadata::GroupPort> port;
+  std::unique_ptr<metadata::Client> client;
+  remotes::MissingImages* missing_images = nullptr;  // set by BackgroundJobs before the first request
+
+ private:
+  Result<> open_store();
+  Result<> open_groups();
+  Result<metadata::ClientOptions> client_options();
+  /// Passes the replicated users and permissions to the gate whenever they change.
+  net::Task<void> follow_rights();
+
+  void peers_changed(metadata::ShardId shard, std::span<const metadata::state::NamedPeer> peers, Duration now) override;
+  void tasks_added(metadata::ShardId shard) override;
+  void settings_changed() override { settings.notify(); }
+  void restored(metadata::ShardId shard, const kv::View& view) override;
+
+  Runtime& runtime_;
+  Membership& membership_;
+  ExternalServices& external_;
+  const config::NodeConfig& config_ = runtime_.config;
+  std::atomic<ShardListener*> listener_{nullptr};
+  bool stopped_ = false;
+  mutable std::mutex cluster_id_mutex_;
+  mutable std::string cluster_id_;  // never changes once it is known
+};
+
+}  // namespace kraken::node

@@ -1,0 +1,44 @@
+#pragma once
+// What every part of a node uses: its configuration, threads, certificates, access control and HTTP client.
+
+#include <atomic>
+#include <memory>
+#include <string>
+
+#include "config/load.h"
+#include "http/client.h"
+#include "src/access/gate.h"
+#include "src/net/certificates.h"
+#include "src/net/file_pool.h"
+#include "src/net/loop.h"
+#include "src/net/own_address.h"
+#include "src/net/scope.h"
+
+namespace kraken::node {
+
+class Runtime {
+ public:
+  explicit Runtime(config::NodeConfig configuration) : config(std::move(configuration)) {}
+  Result<> open();
+  void reload(const config::NodeConfig& changed);
+  void read_certificates();
+
+  const config::NodeConfig config;  // as it was at startup
+  const MonotonicTime started = system_clock().monotonic();
+  std::string label;
+  std::unique_ptr<net::Loops> loops;
+  net::Loop* jobs_loop = nullptr;  // shared by the background jobs that call each other
+  std::unique_ptr<net::FilePool> pool;
+  std::shared_ptr<net::Certificates> certificates;
+  std::shared_ptr<access::Gate> gate;    // null without authentication
+  std::atomic<bool> checks_peers{true};  // p2p.access
+  std::unique_ptr<net::OwnAddress> own_address;
+  std::unique_ptr<net::Scope> watching;  // tasks that run until the node stops
+  std::unique_ptr<http::Client> client;  // for other nodes
+
+ private:
+  Result<> check_identity() const;
+  void set_peer_access(const config::NodeConfig& from);
+};
+
+}  // namespace kraken::node

@@ -1,0 +1,78 @@
+#pragma once
+// A node's HTTP servers and the adapters behind their routes. listeners.cc assigns the routes to ports.
+
+#include <memory>
+#include <mutex>
+#include <string>
+
+#include "http/server.h"
+#include "src/access/joining.h"
+#include "src/build_index/store.h"
+#include "src/node/health.h"
+#include "src/node/install.h"
+#include "src/node/mirrors.h"
+#include "src/node/shared_settings.h"
+#include "src/node/swarm.h"
+#include "src/proxy/cluster_aliases.h"
+#include "src/proxy/cluster_manifests.h"
+#include "src/proxy/cluster_referrers.h"
+#include "src/proxy/cluster_replicas.h"
+
+namespace kraken::node {
+
+class Servers {
+ public:
+  Servers(Runtime& runtime, Membership& membership, ExternalServices& external, Metadata& metadata, Storage& storage,
+          BackgroundJobs& jobs, Swarm& swarm, Health& health)
+      : runtime_(runtime),
+        membership_(membership),
+        external_(external),
+        metadata_(metadata),
+        storage_(storage),
+        jobs_(jobs),
+        swarm_(swarm),
+        health_(health) {}
+  Result<> open();
+  /// The admin port opens first and closes last, so that it can report on startup and shutdown.
+  Result<> start_admin();
+  Result<> start();
+  /// Gives running requests http.drain to finish.
+  void stop();
+  void stop_admin();
+  void set_install_package(std::string digest);
+
+ private:
+  void make_servers();
+  http::Router admin_router();
+  Result<Installer> installer() const;
+  std::unique_ptr<http::Server> server(http::Router router, const std::string& name, http::ErrorWriter writer,
+                                       http::Writers writers);
+
+  Runtime& runtime_;
+  Membership& membership_;
+  ExternalServices& external_;
+  Metadata& metadata_;
+  Storage& storage_;
+  BackgroundJobs& jobs_;
+  Swarm& swarm_;
+  Health& health_;
+  const config::NodeConfig& config_ = runtime_.config;
+  const http::Limits http_limits_ = http::limits_of(config_.http);  // one body budget for all ports
+  mutable std::mutex install_mutex_;
+  std::string install_package_ = config_.install.package;
+  std::unique_ptr<SharedSettings> shared_settings_;
+  std::unique_ptr<access::Joining> joining_;
+  std::unique_ptr<proxy::ClusterManifests> registry_manifests_;
+  std::unique_ptr<proxy::ClusterReferrers> registry_referrers_;
+  std::unique_ptr<proxy::ClusterAliases> registry_aliases_;
+  std::unique_ptr<proxy::ClusterReplicas> registry_replicas_;
+  std::unique_ptr<Mirrors> mirrors_;
+  std::unique_ptr<build_index::ClusterTags> tags_;
+  std::unique_ptr<http::Server> admin_server_;
+  std::unique_ptr<http::Server> proxy_server_;
+  std::unique_ptr<http::Server> origin_server_;
+  std::unique_ptr<http::Server> tracker_server_;
+  std::unique_ptr<http::Server> build_index_server_;
+};
+
+}  // namespace kraken::node

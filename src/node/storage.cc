@@ -1,0 +1,101 @@
+#include "src/node/storage.h"
+
+#include "consensus/group/identity.h"
+#include "src/base/file.h"
+#include "src/base/log.h"
+
+namespace kraken::node {
+
+namespace {
+
+constexpr const char* kOwnerFile = "cluster_id";  // in blobs.path
+
+}  // namespace
+
+Result<void> Storage::open() {
+  blob::Options store;
+  store.path = config_.blobs.path;
+  store.uploads_path = config_.uploads_path();
+  store.reserve_bytes = config_.blobs.reserve;
+  store.sync = config_.blobs.sync;
+  auto opened = blob::Store::open(std::move(store));
+  if (!opened) return std::unexpected(std::move(opened).error());
+  files = *std::move(opened);
+
+  peers = std::make_unique<blobs::HttpPeers>(*runtime_.client, metadata_.ways(config_.origin.port));
+  blobs::Options options;
+  options.self = runtime_.label;
+  options.max_replica = config_.hashring.max_replica;
+  KR_TRY(options.piece_lengths, PieceLengths::make(config_.metainfogen.piece_lengths));
+  if (config_.metainfogen.piece_lengths == config::NodeConfig().metainfogen.piece_lengths) {
+    constexpr std::uint64_t kMiB = 1 << 20, kGiB = 1 << 30;
+    KR_TRY(const auto version_2,
+           PieceLengths::make({{0, 4 * kMiB}, {16 * kMiB, kMiB}, {4 * kGiB, 4 * kMiB}, {20 * kGiB, 32 * kMiB}}));
+    options.earlier_piece_lengths = {PieceLengths(), version_2};
+  }
+  options.uploads_max = config_.blobs.uploads_max;
+  options.backends = external_.backends.get();
+  options.upload_ttl = config_.blobs.upload_ttl;
+  blobs = std::make_unique<blobs::Service>(std::move(options), membership_.ring(), *files, *metadata_.client, *peers,
+                                           *runtime_.loops);
+  registry_blobs = std::make_unique<proxy::ClusterBlobs>(*blobs, *runtime_.client, runtime_.label,
+                                                         metadata_.ways(config_.proxy.port));
+  if (external_.backends) {
+    backend_names = std::make_unique<blobs::BackendNames>(*external_.backends, *metadata_.client,
+                                                          config_.build_index.write_through);
+    importer = std::make_unique<blobs::BackendImporter>(*external_.backends, *metadata_.client, *blobs,
+                                                        manifest_reader(), *runtime_.jobs_loop);
+    metadata_.client->set_importer(importer.get());
+  }
+  return {};
+}
+
+void Storage::start() {
+  if (importer) importer->start();
+  if (external_.backend_health) runtime_.watching->spawn("node.backends", external_.backend_health->run());
+}
+
+void Storage::stop() {
+  if (importer) importer->stop();
+  blobs->stop();
+}
+
+metadata::ManifestReader Storage::manifest_reader() {
+  return [this](Repository repository, Digest digest) {
+    return registry_blobs->read(std::move(repository), digest, kManifestBytesMax);
+  };
+}
+
+/// The owner file names the cluster and its number of quorum recoveries at the last full check. It keeps new or
+/// rolled-back metadata from deleting blobs that it has no record of.
+std::string Storage::owner_of_blobs() const {
+  const auto loaded = group::load_identity(*metadata_.store);
+  if (!loaded || !loaded->system) return {};
+  const std::string cluster = loaded->system->cluster_id.hex();
+  return loaded->recovery_epoch == 0 ? cluster : fmt::format("{} {}", cluster, loaded->recovery_epoch);
+}
+
+blobs::Orphans Storage::orphans() const {
+  const std::string mine = owner_of_blobs();
+  if (mine.empty()) return blobs::Orphans::kStay;
+  const std::filesystem::path path = std::filesystem::path(config_.blobs.path) / kOwnerFile;
+  const std::string cluster = mine.substr(0, mine.find(' '));
+  std::error_code ec;
+  const bool is_new = !std::filesystem::exists(path, ec);  // its blobs may predate a recovery
+  if (ec || (is_new && !file::replace(path, cluster))) return blobs::Orphans::kStay;
+  const auto bound = file::read_all(path, 1024);
+  if (bound && *bound == mine) return blobs::Orphans::kGo;
+  if (bound && bound->substr(0, bound->find(' ')) == cluster) return blobs::Orphans::kReturn;
+  log::error("node.blobs_of_another_cluster",
+             "path={} what=\"the blob store belongs to another cluster, so files without a record are kept; "
+             "remove this file to allow their deletion\"",
+             path.string());
+  return blobs::Orphans::kStay;
+}
+
+void Storage::bind_blobs() const {
+  const auto bound = file::replace(std::filesystem::path(config_.blobs.path) / kOwnerFile, owner_of_blobs());
+  if (!bound) log::warn("node.bind_blobs", "error=\"{}\"", bound.error().to_string());  // the next round does it again
+}
+
+}  // namespace kraken::node

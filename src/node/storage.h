@@ -1,0 +1,49 @@
+#pragma once
+// This node's blob files, and the service that stores and finds blobs across nodes and backends.
+
+#include <memory>
+#include <string>
+
+#include "src/blobs/backend_importer.h"
+#include "src/blobs/backend_names.h"
+#include "src/blobs/http_peers.h"
+#include "src/blobs/scrubber.h"
+#include "src/blobs/service.h"
+#include "src/node/metadata.h"
+#include "src/proxy/cluster_blobs.h"
+#include "storage/blob/store.h"
+
+namespace kraken::node {
+
+class Storage {
+ public:
+  Storage(Runtime& runtime, Membership& membership, ExternalServices& external, Metadata& metadata)
+      : runtime_(runtime), membership_(membership), external_(external), metadata_(metadata) {}
+  Result<> open();
+  void start();
+  void stop();
+
+  metadata::ManifestReader manifest_reader();
+  /// What the scrubber may do with files that have no record.
+  blobs::Orphans orphans() const;
+  /// Records that every file has been checked against the current metadata.
+  void bind_blobs() const;
+
+  std::unique_ptr<blob::Store> files;
+  std::unique_ptr<blobs::HttpPeers> peers;
+  std::unique_ptr<blobs::Service> blobs;
+  std::unique_ptr<proxy::ClusterBlobs> registry_blobs;
+  std::unique_ptr<blobs::BackendNames> backend_names;  // null without backends
+  std::unique_ptr<blobs::BackendImporter> importer;    // null without backends
+
+ private:
+  std::string owner_of_blobs() const;
+
+  Runtime& runtime_;
+  Membership& membership_;
+  ExternalServices& external_;
+  Metadata& metadata_;
+  const config::NodeConfig& config_ = runtime_.config;
+};
+
+}  // namespace kraken::node

@@ -1,0 +1,71 @@
+#include "src/node/swarm.h"
+
+namespace kraken::node {
+
+namespace {
+
+/// What may change while the node runs.
+void set_limits(p2p::SchedulerOptions& options, const config::Scheduler& scheduler) {
+  options.handshake_timeout = scheduler.conn.handshake_timeout;
+  options.seeder_tti = scheduler.seeder_tti;
+  options.swarm.connections_max = scheduler.connstate.max_open_conn;
+  if (!scheduler.conn.bandwidth.enable) return;
+  options.egress_bytes_per_second = scheduler.conn.bandwidth.egress_bits_per_sec / 8;
+  options.ingress_bytes_per_second = scheduler.conn.bandwidth.ingress_bits_per_sec / 8;
+  options.torrent_egress_bytes_per_second = scheduler.conn.bandwidth.torrent_egress_bits_per_sec / 8;
+  options.torrent_ingress_bytes_per_second = scheduler.conn.bandwidth.torrent_ingress_bits_per_sec / 8;
+}
+
+}  // namespace
+
+Swarm::Swarm(Runtime& runtime, Membership& membership, Metadata& metadata, Storage& storage) {
+  const config::NodeConfig& config = runtime.config;
+  tracker::ClusterHolders::Options placement;
+  placement.max_replica = config.hashring.max_replica;
+  holders = std::make_unique<tracker::ClusterHolders>(
+      placement, membership.ring(), membership.ring().addresses(config.origin.peer_port), *metadata.client,
+      [&metadata](const std::string& label) { return metadata.liveness->answers(label); });
+  metainfo = std::make_unique<tracker::ClusterMetaInfo>(*storage.blobs);
+  batcher = std::make_unique<tracker::Batcher>(tracker::BatcherOptions{}, *metadata.peer_index, *metadata.peer_feed,
+                                               *metadata.client, runtime.loops->next().executor());
+
+  pieces = std::make_unique<OriginPieces>(*storage.blobs, *storage.files, *runtime.pool);
+  p2p::SchedulerOptions options;
+  options.host = membership.own_host();
+  options.listen = &runtime.own_address->listen();
+  options.port = config.origin.peer_port;
+  options.peer_id = peer_id_of_address(membership.own_host(), config.origin.peer_port);
+  options.origin = true;
+  options.loops = runtime.loops.get();
+  options.encryption = {.certificates = runtime.certificates, .is_on = config.p2p.encryption == "on"};
+  set_limits(options, config.origin.scheduler);
+  if (runtime.gate) {
+    grants = std::make_unique<tracker::Grants>(
+        *runtime.gate, *metainfo, runtime.certificates, [&runtime] { return runtime.checks_peers.load(); },
+        [&storage](Digest digest) { return storage.registry_blobs->members(digest); });
+    admission = std::make_unique<p2p::Admission>(
+        runtime.certificates, [&runtime] { return p2p::Admission::Rule{.is_on = runtime.checks_peers}; });
+    options.admission = admission.get();
+  }
+  scheduler =
+      std::make_unique<p2p::Scheduler>(runtime.loops->next(), *runtime.pool, std::move(options), *pieces, nullptr);
+}
+
+Result<> Swarm::start() {
+  KR_CHECK(scheduler->start());
+  batcher->start();
+  return {};
+}
+
+void Swarm::stop() {
+  scheduler->stop();
+  batcher->stop();
+}
+
+net::Task<void> Swarm::reload(const config::NodeConfig& config) {
+  p2p::SchedulerOptions options;
+  set_limits(options, config.origin.scheduler);
+  return scheduler->reconfigure(std::move(options));
+}
+
+}  // namespace kraken::node

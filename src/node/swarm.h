@@ -1,0 +1,31 @@
+#pragma once
+// A node's part in the swarm: the tracker, and the peer that seeds this node's blobs.
+
+#include <memory>
+
+#include "src/node/origin_pieces.h"
+#include "src/node/storage.h"
+#include "src/p2p/scheduler.h"
+#include "src/tracker/agents.h"
+#include "src/tracker/cluster.h"
+#include "src/tracker/grants.h"
+
+namespace kraken::node {
+
+struct Swarm {
+  Swarm(Runtime& runtime, Membership& membership, Metadata& metadata, Storage& storage);
+  Result<> start();
+  void stop();
+  net::Task<void> reload(const config::NodeConfig& config);
+
+  tracker::Agents agents;
+  std::unique_ptr<tracker::ClusterHolders> holders;
+  std::unique_ptr<tracker::ClusterMetaInfo> metainfo;
+  std::unique_ptr<tracker::Grants> grants;    // null without authentication
+  std::unique_ptr<p2p::Admission> admission;  // null without authentication
+  std::unique_ptr<tracker::Batcher> batcher;
+  std::unique_ptr<OriginPieces> pieces;
+  std::unique_ptr<p2p::Scheduler> scheduler;
+};
+
+}  // namespace kraken::node
