@@ -6,11 +6,13 @@
 // kSynced one that returned is in it. So one synced write makes all buffered writes before it durable too.
 // Threads: any; writes of several threads are ordered by the store.
 
+#include <filesystem>
 #include <functional>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "src/base/error.h"
 #include "storage/kv/batch.h"
@@ -29,6 +31,16 @@ struct Gap {
   Family family{};
   std::string from, to;
   std::string table;  // the damaged file
+};
+
+/// A table file. What could not be read is absent.
+struct Table {
+  std::string file;
+  std::uint64_t bytes = 0;
+  std::optional<std::string> family = {};
+  std::optional<int> level = {};
+  std::optional<std::uint64_t> entries = {}, deletions = {};
+  std::optional<std::string> damage = {};
 };
 
 /// Replaces everything that the store holds of one shard, in all families but kRaft, by what is added, together with
@@ -68,6 +80,11 @@ class Store : public View {
 
   /// Writes memtables out. For a clean stop and for tests.
   virtual Result<> flush() = 0;
+
+  /// The table files in use. Their rows are not read.
+  virtual std::vector<Table> tables() const { return {}; }
+  /// Writes a consistent copy to a new directory, given as an absolute path. Tables are hard-linked where possible.
+  virtual Result<> checkpoint(const std::filesystem::path&) { return fail(Code::kUnsupported, "this store has no files"); }
 
   struct Statistics {
     std::uint64_t syncs = 0;        // of the write-ahead log

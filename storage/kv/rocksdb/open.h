@@ -17,6 +17,7 @@ struct RocksOptions {
   bool read_only = false;                                       // for `kraken inspect`; nothing on disk is changed
   bool check_wal = true;
   bool check_tables = true;  // unless read_only: reads all of them, about a second for 300 MB
+  bool skip_corrupt_records = false;  // of the write-ahead log; only with read_only
 };
 
 /// Opens, or creates (mode 0700), the store in `folder`. Before RocksDB touches it every log is walked strictly
