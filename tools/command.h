@@ -24,6 +24,7 @@ enum ExitCode : int {
   kExitNotFound = 5,       // what was asked for does not exist
   kExitDamaged = 6,        // data on the disk or from the network is not what it must be
   kExitPartial = 8,        // done, except on the hosts that standard error names
+  kExitChanged = 9,        // a conditional write lost against another change
   // 70 (kExitDisk of src/base/fatal.h): a node's disk failed while it ran; the last line says which file and why
   kExitClosedPipe = 141,   // it was not through when its output's reader went; what a shell says of others then, too
 };
@@ -66,6 +67,9 @@ void add_swarm(CLI::App& app, Invocation& invocation);
 void add_gc(CLI::App& app, Invocation& invocation);
 void add_retention(CLI::App& app, Invocation& invocation);
 void add_repo(CLI::App& app, Invocation& invocation);
+void add_repo_list(CLI::App& repo, Invocation& invocation);
+void add_tag(CLI::App& app, Invocation& invocation);
+void add_preheat(CLI::App& app, Invocation& invocation);
 void add_replicate(CLI::App& app, Invocation& invocation);
 void add_doctor(CLI::App& app, Invocation& invocation);
 void add_cert(CLI::App& app, Invocation& invocation);

@@ -32,6 +32,7 @@ Exit codes:
   5    not found
   6    corrupt data
   8    some hosts were left out
+  9    a conditional write lost against another change
   70   disk failure in a running node; the node can be restarted
   141  standard output was closed (broken pipe))";
 

@@ -125,8 +125,9 @@ CLI::App* add_verb(CLI::App& repo, Invocation& invocation, const std::shared_ptr
 }  // namespace
 
 void add_repo(CLI::App& app, Invocation& invocation) {
-  CLI::App* repo = add_command(app, "repo", "Delete repositories and restore deleted images");
+  CLI::App* repo = add_command(app, "repo", "List and delete repositories, and restore deleted images");
   repo->require_subcommand(1);
+  add_repo_list(*repo, invocation);
   auto words = std::make_shared<Words>();
   CLI::App* rm = add_verb(*repo, invocation, words, "rm", "Delete all tags and manifests of a repository", remove);
   rm->add_option("name", words->name, "Repository name, such as team/app")->required();

@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "http/request_info.h"
 #include "src/metadata/undelete.h"
 #include "src/tasks/repository_removal.h"
 
@@ -34,8 +35,8 @@ net::Task<void> show(http::Exchange& exchange, metadata::Client& metadata) {
 
 net::Task<void> remove(http::Exchange& exchange, metadata::Client& metadata, tasks::PushLoad push_load) {
   KR_CO_TRY(Repository repository, named(metadata, exchange));
-  KR_CO_TRY(const auto removal,
-            co_await tasks::remove_repository(metadata, std::move(push_load), std::move(repository)));
+  KR_CO_TRY(const auto removal, co_await tasks::remove_repository(metadata, std::move(push_load), std::move(repository),
+                                                                  http::info_of(exchange.request())));
   co_return co_await reply(
       exchange,
       {{"manifests", removal.manifests}, {"tags", removal.tags}, {"left", removal.left}, {"more", removal.more}});
@@ -66,8 +67,8 @@ net::Task<void> undelete(http::Exchange& exchange, metadata::Client& metadata, m
     KR_CO_TRY(repository, Repository::parse(name.substr(0, at)));
     KR_CO_TRY(what, Digest::parse(name.substr(at + 1)));
   }
-  KR_CO_TRY(const auto back,
-            co_await metadata::undelete(metadata, std::move(read), std::move(repository), std::move(what)));
+  KR_CO_TRY(const auto back, co_await metadata::undelete(metadata, std::move(read), std::move(repository),
+                                                         std::move(what), http::actor_of(exchange.request())));
   json tags = json::array();
   for (const TagName& tag : back.tags) tags.push_back(tag.str());
   co_return co_await reply(exchange, {{"manifest", back.manifest.str()}, {"tags", std::move(tags)}});

@@ -132,7 +132,9 @@ net::Task<> BackendImporter::commit_tag(QualifiedTag name, std::optional<Digest>
     co_return Result<>();
   }
   if (!digest) {
-    KR_CO_CHECK(co_await metadata_.propose(metadata::state::DeleteTag{repository, tag, expect}));
+    const metadata::state::DeleteTag deletion{
+        .repository = repository, .tag = tag, .expect = expect, .change = metadata_.tag_change(TagAction::kImport)};
+    KR_CO_CHECK(co_await metadata_.propose(deletion));
     co_return Result<>();
   }
   KR_CO_TRY(const auto found, co_await metadata::find_manifest(metadata_, repository, *digest, Intent::kChange, true));
@@ -146,7 +148,8 @@ net::Task<> BackendImporter::commit_tag(QualifiedTag name, std::optional<Digest>
                                        .tasks = {},
                                        .opaque = true,
                                        .provenance = imported_from(backends_.for_tag(repository, tag)),
-                                       .pushed_as = sha512 ? sha512->str() : ""};
+                                       .pushed_as = sha512 ? sha512->str() : "",
+                                       .change = metadata_.tag_change(TagAction::kImport)};
   KR_CO_CHECK(co_await metadata_.propose(command));
   co_return Result<>();
 }

@@ -5,6 +5,7 @@
 
 #include "http/errors.h"
 #include "http/exchange.h"
+#include "http/request_info.h"
 #include "http/router.h"
 #include "http/url.h"
 #include "src/build_index/listing.h"
@@ -168,7 +169,7 @@ net::Task<> Handlers::put_tag(http::Exchange& exchange) {
     co_return co_await take_tag(exchange, *std::move(tag), *digest, **told);
   const auto precondition = registry::parse_precondition(exchange.request().headers);
   if (!precondition) co_return co_await refuse(exchange, precondition.error());
-  auto putting = deps_.tags->put(std::move(*tag), *digest, *precondition);
+  auto putting = deps_.tags->put(std::move(*tag), *digest, *precondition, http::actor_of(exchange.request()));
   auto outcome = co_await std::move(putting);
   co_return co_await answer_put(exchange, *precondition, std::move(outcome));
 }
@@ -190,7 +191,7 @@ net::Task<> Handlers::delete_tag(http::Exchange& exchange) {
   if (!tag) co_return co_await refuse(exchange, tag.error());
   const auto precondition = registry::parse_precondition(exchange.request().headers);
   if (!precondition) co_return co_await refuse(exchange, precondition.error());
-  auto removing = deps_.tags->remove(std::move(*tag), *precondition);
+  auto removing = deps_.tags->remove(std::move(*tag), *precondition, http::actor_of(exchange.request()));
   const auto outcome = co_await std::move(removing);
   if (!outcome) co_return co_await refuse(exchange, outcome.error());
   if (outcome->conflict) co_return co_await answer_conflict(exchange, *precondition, outcome->winner);
@@ -286,7 +287,7 @@ net::Task<> Handlers::duplicate_put(http::Exchange& exchange) {
   if (!stands) co_return co_await refuse(exchange, stands.error());
   if (stands->value && stands->value->digest == *digest) co_return co_await exchange.reply(200);
   const Precondition none;
-  auto putting = deps_.tags->put(std::move(*tag), *digest, none);
+  auto putting = deps_.tags->put(std::move(*tag), *digest, none, http::actor_of(exchange.request()));
   auto outcome = co_await std::move(putting);
   // A neighbour sends its duplicate again after 429, 502, 503 and 504, and not after the 500 that says the same to whoever puts a tag
   // (uber/kraken build-index/tagclient/client.go DuplicatePut, utils/httputil/httputil.go retryableCodes).

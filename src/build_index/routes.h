@@ -36,12 +36,12 @@ class TagStore {
   virtual net::Task<Seen> get(QualifiedTag tag, Reads reads) = 0;
   /// Points the tag at a manifest that the cluster has, with its references (design §6 "Manifest push").
   /// kNotFound: the cluster has no such blob. kInvalidArgument: it is no manifest.
-  virtual net::Task<registry::PutOutcome> put(QualifiedTag tag, Digest digest, registry::Precondition precondition) = 0;
+  virtual net::Task<registry::PutOutcome> put(QualifiedTag tag, Digest digest, registry::Precondition precondition, std::string actor) = 0;
   /// As `put`, of the image alone, for another cluster: its tag is decided by versions (registry::Replicas).
   virtual net::Task<registry::PutOutcome> bring(Repository /*repository*/, Digest /*digest*/, std::string /*from*/) {
     co_return fail(Code::kUnsupported, "replication from other clusters is not supported by this server");
   }
-  virtual net::Task<registry::RemoveOutcome> remove(QualifiedTag tag, registry::Precondition precondition) = 0;
+  virtual net::Task<registry::RemoveOutcome> remove(QualifiedTag tag, registry::Precondition precondition, std::string actor) = 0;
   /// Tags of one repository behind `after`, at most `count`, in order; an empty page where the repository is not known, unless a
   /// replica says so: kUnavailable. Not kReplica.
   virtual net::Task<registry::Page> tags(Repository repository, std::string after, std::size_t count, Reads reads) = 0;

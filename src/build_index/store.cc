@@ -94,9 +94,9 @@ net::Task<TagStore::Seen> ClusterTags::get(QualifiedTag tag, Reads reads) {
   co_return Seen{value_of(found), stale_of(now.stale())};
 }
 
-net::Task<PutOutcome> ClusterTags::put(QualifiedTag tag, Digest digest, Precondition precondition) {
+net::Task<PutOutcome> ClusterTags::put(QualifiedTag tag, Digest digest, Precondition precondition, std::string actor) {
   const auto read = [&] { return stands(metadata_, tag); };
-  const auto write = [&](const registry::Stands* still) { return put_if(tag, digest, expect(still)); };
+  const auto write = [&](const registry::Stands* still) { return put_if(tag, digest, expect(still), actor); };
   auto writing = precondition.any() ? registry::write_if<PutOutcome>(std::move(precondition), read, write) : write(nullptr);
   KR_CO_TRY(PutOutcome outcome, co_await std::move(writing));
   if (elsewhere_ != nullptr && outcome.what == PutOutcome::What::kStored) {
@@ -105,12 +105,13 @@ net::Task<PutOutcome> ClusterTags::put(QualifiedTag tag, Digest digest, Precondi
   co_return outcome;
 }
 
-net::Task<PutOutcome> ClusterTags::put_if(QualifiedTag tag, Digest digest, Expectation expect) {
+net::Task<PutOutcome> ClusterTags::put_if(QualifiedTag tag, Digest digest, Expectation expect, std::string actor) {
   metadata::ManifestPush push;
   push.repository = tag.repository;
   push.manifest = digest;
   push.tags = {tag.tag};
   push.expect = expect;
+  push.request.actor = std::move(actor);
   KR_CO_TRY(auto tagged, co_await metadata::tag_image(metadata_, images_, push));
   if (tagged) co_return outcome_of(*std::move(tagged));
   co_return co_await push_read(std::move(push));
@@ -145,16 +146,17 @@ net::Task<PutOutcome> ClusterTags::push_read(metadata::ManifestPush push) {
       metadata::push_of(std::move(push.repository), push.manifest, body->size(), *std::move(manifest));
   whole.tags = std::move(push.tags);
   whole.expect = push.expect;
+  whole.request = std::move(push.request);
   whole.from = std::move(push.from);
   KR_CO_TRY(auto pushed, co_await metadata::push_manifest(metadata_, std::move(whole), std::move(read)));
   co_return outcome_of(std::move(pushed));
 }
 
-net::Task<registry::RemoveOutcome> ClusterTags::remove(QualifiedTag tag, Precondition precondition) {
+net::Task<registry::RemoveOutcome> ClusterTags::remove(QualifiedTag tag, Precondition precondition, std::string actor) {
   auto removing = registry::write_if<registry::RemoveOutcome>(
       std::move(precondition), [&] { return stands(metadata_, tag); },
       [&](const registry::Stands* still) -> net::Task<registry::RemoveOutcome> {
-        KR_CO_TRY(const auto written, co_await metadata_.delete_tag(tag.repository, tag.tag, expect(still)));
+        KR_CO_TRY(const auto written, co_await metadata_.delete_tag(tag.repository, tag.tag, expect(still), false, {.actor = actor}));
         co_return registry::RemoveOutcome{!written.done, value_of(written.row)};
       });
   KR_CO_TRY(auto outcome, co_await std::move(removing));

@@ -16,14 +16,14 @@ class ClusterTags final : public TagStore {
   ClusterTags(metadata::Client& metadata, registry::BlobReader& blobs, blobs::BackendNames* elsewhere = nullptr)
       : metadata_(metadata), blobs_(blobs), elsewhere_(elsewhere) {}
   net::Task<Seen> get(QualifiedTag tag, Reads reads) override;
-  net::Task<registry::PutOutcome> put(QualifiedTag tag, Digest digest, registry::Precondition precondition) override;
+  net::Task<registry::PutOutcome> put(QualifiedTag tag, Digest digest, registry::Precondition precondition, std::string actor) override;
   net::Task<registry::PutOutcome> bring(Repository repository, Digest digest, std::string from) override;
-  net::Task<registry::RemoveOutcome> remove(QualifiedTag tag, registry::Precondition precondition) override;
+  net::Task<registry::RemoveOutcome> remove(QualifiedTag tag, registry::Precondition precondition, std::string actor) override;
   net::Task<registry::Page> tags(Repository repository, std::string after, std::size_t count, Reads reads) override;
   net::Task<registry::Page> repositories(std::string after, std::size_t count, Reads reads) override;
 
  private:
-  net::Task<registry::PutOutcome> put_if(QualifiedTag tag, Digest digest, metadata::Expectation expect);
+  net::Task<registry::PutOutcome> put_if(QualifiedTag tag, Digest digest, metadata::Expectation expect, std::string actor);
   /// `push` with what its manifest says of itself.
   net::Task<registry::PutOutcome> push_read(metadata::ManifestPush push);
 

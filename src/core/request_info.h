@@ -1,9 +1,24 @@
 #pragma once
-// The client request behind a push, pull or delete, as webhooks report it. Empty for the cluster's own changes.
+// The client request behind a push, pull or delete, as webhooks and tag history report it.
 
+#include <cstdint>
 #include <string>
 
 namespace kraken {
+
+/// Why a tag changed. Persisted: do not renumber.
+enum class TagAction : std::uint8_t {
+  kUnknown = 0,
+  kPush = 1,
+  kDelete = 2,
+  kSet = 3,
+  kRevert = 4,
+  kUndelete = 5,
+  kRetention = 6,
+  kReplication = 7,
+  kImport = 8,   // follows a backend
+  kRestore = 9,  // from a backup
+};
 
 struct RequestInfo {
   std::string id = {};
@@ -12,6 +27,7 @@ struct RequestInfo {
   std::string method = {};
   std::string user_agent = {};
   std::string actor = {};  // empty: anonymous
+  TagAction action = {};   // set unless it is an ordinary push or delete
   friend bool operator==(const RequestInfo&, const RequestInfo&) = default;
 };
 

@@ -156,8 +156,15 @@ Provenance Client::replicated_change(std::uint64_t time_ms) const {
   return {Origin::kReplicated, time_ms > PushStamp::kUnknownTime ? time_ms : 0};
 }
 
+state::TagChange Client::tag_change(TagAction usual, const RequestInfo& request) const {
+  const Provenance now = local_change();
+  if (!now.is_recorded()) return {};
+  return {.action = request.action == TagAction::kUnknown ? usual : request.action, .time_ms = now.time_ms, .actor = request.actor};
+}
+
 template <class Delete>
 state::Command Client::deletion(Delete command, std::string reference, RequestInfo request) const {
+  command.change = tag_change(TagAction::kDelete, request);
   if (!options_.remotes || !keeps_versions()) return command;
   constexpr bool kIsTag = std::same_as<Delete, state::DeleteTag>;
   // With a manifest go its tags, whose names only the entry knows: whoever runs a task sees whether it is the remote's.

@@ -203,6 +203,8 @@ class Client {
   Provenance local_change() const;
   /// For one that another cluster made at `time_ms`. Empty before version 3.
   Provenance replicated_change(std::uint64_t time_ms) const;
+  /// For the history of a tag that changes now. `usual` applies unless the request has an action. Empty before version 3.
+  state::TagChange tag_change(TagAction usual, const RequestInfo& request = {}) const;
   bool references_lost() const { return options_.references_lost && options_.references_lost(); }
   /// Whether referrers have rows and lists: since version 2 of the cluster.
   bool lists_referrers() const { return supports(state::PutReferrer::kWire); }

@@ -50,6 +50,7 @@ state::TagTasks tasks_of(const Client& client, const ManifestPush& push) {
 net::Task<Tagged> tag_what_is_there(Client& client, const ManifestPush& push) {
   state::Retag command{push.repository, push.tags, push.manifest, push.expect, tasks_of(client, push), push.media_type.empty(), kept_tags(client, push),
                        provenance_of(client, push)};
+  command.change = client.tag_change(TagAction::kPush, push.request);
   // Renewing the push time is not an event for webhooks.
   if (push.tags.empty()) std::erase_if(command.tasks.replicate_to, [](const std::string& to) { return to.starts_with(state::kNotified); });
   KR_CO_TRY(auto outcome, co_await client.propose(std::move(command)));
@@ -141,6 +142,7 @@ net::Task<state::Outcome> put(Client& client, const ManifestPush& push, PushId i
   state::PutManifest command{push.repository, push.manifest, id,        push.media_type, push.size,
                              push.references, push.subject,  push.tags, push.expect,     tasks_of(client, push), kept_tags(client, push),
                        provenance_of(client, push)};
+  command.change = client.tag_change(TagAction::kPush, push.request);
   state::Command proposal = std::move(command);
   if ((push.subject || Manifest::is_index_type(push.media_type)) && client.lists_referrers()) proposal = referrer_of(std::get<state::PutManifest>(std::move(proposal)), push);
   return client.propose(std::move(proposal));

@@ -59,7 +59,8 @@ net::Task<std::optional<TagRow>> take_tag(Client& client, Told told) {
                          .tasks = std::move(tasks),
                          .keep = is_delete ? protection.from_delete : protection.from_overwrite,
                          .provenance = client.replicated_change(told.version.push.time_ms),
-                         .remember = is_delete && client.records_origins() ? client.remembers() : Duration::zero()};
+                         .remember = is_delete && client.records_origins() ? client.remembers() : Duration::zero(),
+                         .change = client.tag_change(TagAction::kReplication, {.actor = told.from})};
   KR_CO_TRY(auto outcome, co_await client.propose(std::move(command)));
   if (outcome.refusal == state::Refusal::kExists)
     co_return std::unexpected(is_protected(told.repository, told.tag.str()));

@@ -64,7 +64,7 @@ net::Task<bool> deleted_since(Client& client, Repository repository, DeletedTag 
 
 /// Restores the attachments that were deleted after their image.
 net::Task<> restore_attachments(Client& client, ManifestReader read, Repository repository, Digest image,
-                                ManifestRow tombstone) {
+                                ManifestRow tombstone, std::string actor) {
   KR_CO_TRY(const ImageParts parts, co_await parts_of(client, repository, image));
   KR_CO_TRY(const auto tags, co_await all_deleted(client, repository));
   std::vector<std::variant<TagName, Digest>> attachments;
@@ -82,7 +82,7 @@ net::Task<> restore_attachments(Client& client, ManifestReader read, Repository 
     } while (question.after);
   }
   for (const auto& attachment : attachments) {
-    const auto restored = co_await undelete(client, read, repository, attachment);
+    const auto restored = co_await undelete(client, read, repository, attachment, actor);
     if (!restored && restored.error().code != Code::kConflict) co_return std::unexpected(restored.error());
   }
   co_return Result<>();
@@ -101,7 +101,7 @@ net::Task<std::vector<DeletedTag>> deleted_tags(Client& client, Repository repos
 }
 
 net::Task<Undeleted> undelete(Client& client, ManifestReader read, Repository repository,
-                              std::variant<TagName, Digest> what) {
+                              std::variant<TagName, Digest> what, std::string actor) {
   Undeleted back;
   std::vector<TagName> tags;
   const auto* tag = std::get_if<TagName>(&what);
@@ -128,6 +128,7 @@ net::Task<Undeleted> undelete(Client& client, ManifestReader read, Repository re
     }
   }
   KR_CO_TRY(ManifestPush push, co_await push_again(client, read, repository, back.manifest));
+  push.request = {.actor = actor, .action = TagAction::kUndelete};
   push.expect = state::mutant(state::Mutant::kUndeleteMovesTags) ? Expectation::any() : Expectation::absent();
   // By itself first, so that a tag that was taken since does not keep the manifest away.
   if (tag == nullptr) KR_CO_CHECK(co_await put(client, push, read));
@@ -144,8 +145,25 @@ net::Task<Undeleted> undelete(Client& client, ManifestReader read, Repository re
   push.tags = back.tags;
   if (client.local_change().is_recorded()) KR_CO_CHECK(co_await restore_name(client, read, push));
   if (before.tombstone && before.tombstone->provenance.time_ms != 0)
-    KR_CO_CHECK(co_await restore_attachments(client, read, repository, back.manifest, *before.tombstone));
+    KR_CO_CHECK(co_await restore_attachments(client, read, repository, back.manifest, *before.tombstone, actor));
   co_return back;
+}
+
+net::Task<TagWritten> assign_tag(Client& client, ManifestReader read, TagAssignment assignment) {
+  const Repository& repository = assignment.name.repository;
+  KR_CO_TRY(const auto before, co_await client.get_manifest(repository, assignment.manifest));
+  KR_CO_TRY(ManifestPush push, co_await push_again(client, read, repository, assignment.manifest));
+  push.tags = {assignment.name.tag};
+  push.expect = assignment.expect;
+  push.keep = assignment.keep;
+  push.request = std::move(assignment.request);
+  KR_CO_TRY(const auto pushed, co_await put(client, push, read));
+  if (pushed.what != ManifestPushed::What::kStored) co_return TagWritten{false, pushed.tag};
+  if (client.knows_sha512()) KR_CO_CHECK(co_await restore_name(client, read, push));
+  if (before.tombstone && before.tombstone->provenance.time_ms != 0)
+    KR_CO_CHECK(
+        co_await restore_attachments(client, read, repository, push.manifest, *before.tombstone, push.request.actor));
+  co_return TagWritten{true, pushed.tag};
 }
 
 }  // namespace kraken::metadata

@@ -21,7 +21,18 @@ struct Undeleted {
 /// Tags that have been pushed again stay as they are. kNotFound: nobody deleted it lately, or what it needs has gone.
 /// kConflict: the tag names something.
 net::Task<Undeleted> undelete(Client& client, ManifestReader read, Repository repository,
-                              std::variant<TagName, Digest> what);
+                              std::variant<TagName, Digest> what, std::string actor = {});
+
+struct TagAssignment {
+  QualifiedTag name;
+  Digest manifest;
+  Expectation expect;
+  bool keep = false;  // as ManifestPush has it
+  RequestInfo request;
+};
+/// Points a tag at a manifest of its repository, and restores that with its attachments if it was deleted.
+/// kNotFound: it has been garbage-collected.
+net::Task<TagWritten> assign_tag(Client& client, ManifestReader read, TagAssignment assignment);
 
 /// Those of the repository that are deleted now and can be had back, in byte order.
 net::Task<std::vector<state::DeletedTag>> deleted_tags(Client& client, Repository repository);

@@ -7,6 +7,7 @@
 #include "src/access/join_routes.h"
 #include "src/access/review_routes.h"
 #include "src/access/token_route.h"
+#include "src/admin/catalog.h"
 #include "src/admin/collection.h"
 #include "src/admin/inspect.h"
 #include "src/admin/node_status.h"
@@ -103,6 +104,7 @@ http::Router Servers::admin_router() {
   admin::add_task_routes(router, std::move(tasks));
   admin::add_collection_routes(router, {.metadata = metadata_.client.get(), .blobs = storage_.blobs.get(), .is_disabled = config_.gc.disabled});
   admin::add_repository_routes(router, *metadata_.client, storage_.manifest_reader(), [this] { return storage_.blobs->push_load(); });
+  admin::add_catalog_routes(router, *metadata_.client, storage_.manifest_reader());
   admin::add_retention_routes(router, *metadata_.client, *jobs_.retention);
   admin::add_rights_routes(router, {.metadata = metadata_.client.get(),
                                     .gate = runtime_.gate.get(),

@@ -2,6 +2,7 @@
 #include <nlohmann/json.hpp>
 
 #include "http/guard.h"
+#include "http/request_info.h"
 #include "http/url.h"
 #include "src/core/json_shape.h"
 #include "src/core/manifest_json.h"
@@ -19,17 +20,6 @@ http::Headers manifest_headers(const Repository& repository, const DigestName& d
   headers.add("Docker-Content-Digest", digest.str());
   if (revision != 0) headers.add("Kraken-Tag-Revision", std::to_string(revision));
   return headers;
-}
-
-RequestInfo info_of(const http::RequestHead& head) {
-  constexpr std::string_view kUser = "user:";
-  const auto bounded = [](std::string_view text) { return std::string(text.substr(0, 256)); };
-  return {.id = head.trace_id,
-          .address = head.remote_address,
-          .host = bounded(head.headers.first("Host")),
-          .method = head.method_name,
-          .user_agent = bounded(head.headers.first("User-Agent")),
-          .actor = bounded(std::string_view(head.subject).substr(head.subject.starts_with(kUser) ? kUser.size() : 0))};
 }
 
 /// "application/json; charset=utf-8" -> "application/json".
@@ -114,7 +104,7 @@ net::Task<> Handlers::get_manifest(http::Exchange& exchange, Repository reposito
   // Also what the client has already: it is in use.
   if (interfaces_.pulls != nullptr && exchange.request().method == http::Method::kGet && status != 412)
     interfaces_.pulls->pulled({.repository = repository, .tag = tag == nullptr ? std::nullopt : std::optional(*tag), .digest = content->digest,
-                               .media_type = content->media_type, .size = content->body.size(), .request = info_of(exchange.request())});
+                               .media_type = content->media_type, .size = content->body.size(), .request = http::info_of(exchange.request())});
   if (interfaces_.pulls != nullptr && is_head && exchange.request().headers.has(kPullHeader)) interfaces_.pulls->served(repository, content->digest);
   if (status != 200) co_return co_await exchange.reply(status, std::move(headers), "");
   co_return co_await exchange.reply(200, std::move(headers), std::move(content->body));
@@ -130,7 +120,7 @@ net::Task<> Handlers::put_manifest(http::Exchange& exchange, Repository reposito
 
   ManifestPut put;
   put.repository = repository;
-  put.request = info_of(request);
+  put.request = http::info_of(request);
   if (*told) put.from = (*told)->from;
   if (*told && (*told)->version) put.pushed_ms = (*told)->version->push.time_ms;
   put.precondition = *precondition;
@@ -211,7 +201,7 @@ net::Task<> Handlers::delete_manifest(http::Exchange& exchange, Repository repos
   const auto told = replicated(exchange.request());
   if (!told) co_return co_await send(exchange, refuse(400, "UNSUPPORTED", told.error().detail));
   if (*told) co_return co_await take_delete(exchange, std::move(repository), std::move(reference), **told);
-  const auto outcome = co_await interfaces_.manifests->remove(repository, reference, *precondition, info_of(exchange.request()));
+  const auto outcome = co_await interfaces_.manifests->remove(repository, reference, *precondition, http::info_of(exchange.request()));
   if (!outcome) {
     if (outcome.error().code == Code::kNotFound)
       co_return co_await send(exchange, manifest_unknown(repository.str(), exchange.param(1)));

@@ -33,11 +33,12 @@ net::Task<std::vector<UntaggedManifest>> next_untagged(metadata::Client& metadat
 /// One look at all of it. `left` counts anew.
 class Pass {
  public:
-  Pass(metadata::Client& metadata, const PushLoad& push_load, Repository repository, Duration began,
-       MonotonicTime until, Removal& removal)
+  Pass(metadata::Client& metadata, const PushLoad& push_load, Repository repository, const RequestInfo& request,
+       Duration began, MonotonicTime until, Removal& removal)
       : metadata_(metadata),
         throttle_(push_load),
         repository_(std::move(repository)),
+        request_(request),
         began_(began),
         removal_(removal),
         until_(until) {
@@ -90,7 +91,7 @@ class Pass {
   }
 
   net::Task<void> remove(Digest manifest) {
-    const auto tags = co_await metadata_.delete_manifest(repository_, manifest);
+    const auto tags = co_await metadata_.delete_manifest(repository_, manifest, false, request_);
     if (tags) {
       ++removal_.manifests;
       removal_.tags += *tags;
@@ -124,6 +125,7 @@ class Pass {
   metadata::Client& metadata_;
   Throttle throttle_;
   const Repository repository_;
+  const RequestInfo& request_;
   const Duration began_;
   Removal& removal_;
   const MonotonicTime until_;
@@ -150,7 +152,8 @@ net::Task<RepositoryContent> content_of(metadata::Client& metadata, Repository r
   co_return content;
 }
 
-net::Task<Removal> remove_repository(metadata::Client& metadata, PushLoad push_load, Repository repository) {
+net::Task<Removal> remove_repository(metadata::Client& metadata, PushLoad push_load, Repository repository,
+                                     RequestInfo request) {
   Removal removal;
   const auto imported = co_await metadata::import_repository(metadata, repository);
   removal.more = !imported && imported.error().code == Code::kPending;
@@ -159,7 +162,7 @@ net::Task<Removal> remove_repository(metadata::Client& metadata, PushLoad push_l
   const MonotonicTime until = system_clock().monotonic() + kWorkMax;
   for (std::uint64_t before = UINT64_MAX; before != removal.manifests && !removal.more;) {
     before = removal.manifests;
-    Pass pass(metadata, push_load, repository, began, until, removal);
+    Pass pass(metadata, push_load, repository, request, began, until, removal);
     KR_CO_CHECK(co_await pass.run());
   }
   if (!imported && !removal.more)

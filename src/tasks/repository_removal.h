@@ -24,6 +24,7 @@ struct Removal {
   bool more = false;       // the time was over first: call it again
 };
 /// Works for half a minute at most, in steps that give way to pushes.
-net::Task<Removal> remove_repository(metadata::Client& metadata, PushLoad push_load, Repository repository);
+net::Task<Removal> remove_repository(metadata::Client& metadata, PushLoad push_load, Repository repository,
+                                     RequestInfo request = {});
 
 }  // namespace kraken::tasks

@@ -7,6 +7,7 @@
 #include "src/metadata/catalog.h"
 #include "src/metadata/client_ask.h"
 #include "src/metadata/image.h"
+#include "src/metadata/tag_history.h"
 #include "src/tasks/pull_notes.h"
 #include "src/tasks/untagged.h"
 
@@ -75,7 +76,6 @@ net::Task<void> Retention::run() {
   removed("manifest");
   for (Duration wait = options_.first;; wait = options_.interval) {
     KR_CO_CHECK(co_await net::sleep_for(wait));
-    if (!why_off().empty()) continue;
     for (std::uint32_t i = 0; i < metadata_.shards().count(); ++i) {
       const ShardId shard = metadata_.shards().at(i);
       {
@@ -90,6 +90,8 @@ net::Task<void> Retention::run() {
 }
 
 net::Task<void> Retention::look_at(ShardId shard) {
+  KR_CO_CHECK(co_await metadata::expire_tag_history(metadata_, shard));
+  if (!why_off().empty()) co_return Result<>{};
   KR_CO_TRY(const RetentionPlan found, co_await plan(shard));
   for (const auto& held : found.held)
     log::warn("retention.held",
@@ -212,7 +214,8 @@ net::Task<bool> Retention::remove(const Going& going) const {
   bool has_gone = !going.tag;
   for (const NamedTag& tag : tags) {
     const auto expect = metadata::Expectation::at(tag.row.revision);
-    const auto deleted = co_await metadata_.delete_tag(going.repository, tag.tag, expect);
+    const auto deleted =
+        co_await metadata_.delete_tag(going.repository, tag.tag, expect, false, {.action = TagAction::kRetention});
     const Code code = deleted ? Code::kInternal : deleted.error().code;
     if (!deleted && code != Code::kNotFound && code != Code::kDenied) co_return std::unexpected(deleted.error());
     if (!deleted || !deleted->done) continue;

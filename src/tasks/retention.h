@@ -1,7 +1,7 @@
 #pragma once
 // Deletes what the rules of the configuration let go (docs/guides/retention.md): first a plan of one shard, then
 // each step of it by an entry that looks again whether something needs what goes. The leader of a shard does it every
-// few hours; `kraken retention run` has any node do it at once.
+// few hours; `kraken retention run` has any node do it at once. The periodic run also expires tag history.
 //
 // Threads: plan and remove any loop; start and stop from any. Lifetime: stop() before the references go.
 

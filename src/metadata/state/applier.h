@@ -67,6 +67,7 @@ class Applier {
   void on(const DeleteManifestTold& command);
   void on(const ForgetVersion& command);
   void on(const NotePulled& command);
+  void on(const ExpireHistory& command);
   // Shard 0.
   void on(const PutSetting& command);
   // Any shard.
@@ -144,18 +145,25 @@ class Applier {
   bool may_name(const Repository& repository, const std::vector<TagName>& keep, const Digest& manifest);
   /// `old` is the tag's live row as it stands.
   TagRow write_tag(const Repository& repository, const TagName& tag, const std::optional<TagRow>& old, const Digest& manifest,
-                   const TagTasks& tasks, const Provenance& provenance);
+                   const TagTasks& tasks, const Provenance& provenance, const TagChange& change);
   bool check_sha512(const std::string& text);
   void name_push(const NamedPush& push, const Digest& manifest);
   /// The manifest was pushed with that tag by another name than its SHA-256.
   bool is_named(const Repository& repository, const Digest& manifest, const TagName& tag) const;
   void write_tags(const Repository& repository, const std::vector<TagName>& tags, const Digest& manifest, const TagTasks& tasks,
-                  const Provenance& provenance);
+                  const Provenance& provenance, const TagChange& change);
   void note_elsewhere(const Repository& repository, const TagName& tag, const std::optional<Digest>& names);
   /// What the tag named can be had back for so long; zero: not at all, as in entries of version 1.
   void remember_tag(const Repository& repository, const TagName& tag, const TagRow& row, Duration lasts, bool with_manifest);
-  std::optional<TagRow> remove_tag(const Repository& repository, const TagName& tag, const TagRow& row, bool tombstone);
+  std::optional<TagRow> remove_tag(const Repository& repository, const TagName& tag, const TagRow& row, bool tombstone, const TagChange& change);
   void add_remove_refs(const Repository& repository, const Digest& manifest, const ManifestRow& row);
+
+  // History (apply_history.cc).
+  /// Archives `old` if the digest changes. Returns the new row's move.
+  TagMove record_move(const Repository& repository, const TagName& tag, const std::optional<TagRow>& old, const Digest& manifest,
+                      const TagChange& change);
+  /// Returns the history row's sequence.
+  std::uint64_t archive(const Repository& repository, const TagName& tag, const TagRow& row, std::optional<TagChange> deletion);
 
   // Provenance (apply_provenance.cc).
   /// Refuses unless each tag is absent or was itself imported.

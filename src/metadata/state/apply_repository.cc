@@ -75,7 +75,7 @@ bool Applier::may_name(const Repository& repository, const std::vector<TagName>&
 }
 
 TagRow Applier::write_tag(const Repository& repository, const TagName& tag, const std::optional<TagRow>& old,
-                          const Digest& manifest, const TagTasks& tasks, const Provenance& provenance) {
+                          const Digest& manifest, const TagTasks& tasks, const Provenance& provenance, const TagChange& change) {
   const bool moves = !old || old->digest != manifest;
   if (old && moves) rows_.erase(Family::kTag, keys::tag_by_manifest(at_.shard, repository, old->digest, tag));
   TagRow row;
@@ -83,6 +83,7 @@ TagRow Applier::write_tag(const Repository& repository, const TagName& tag, cons
   row.revision = at_.index;
   row.time = at_.now;
   row.provenance = provenance;
+  row.move = record_move(repository, tag, old, manifest, change);
   if (provenance.is_imported()) note_elsewhere(repository, tag, std::nullopt);
   rows_.put(Family::kTag, keys::tag(at_.shard, repository, tag), encode(row));
   if (moves || is_named(repository, manifest, tag))
@@ -114,7 +115,8 @@ void Applier::on(const NoteElsewhere& command) { note_elsewhere(command.reposito
 
 // What is left of it: nothing, or the tombstone.
 std::optional<TagRow> Applier::remove_tag(const Repository& repository, const TagName& tag, const TagRow& row,
-                                          bool tombstone) {
+                                          bool tombstone, const TagChange& change) {
+  if (change.is_recorded() || row.move.is_recorded()) archive(repository, tag, row, change);
   if (told_ != nullptr) {
     const TagVersion deleted = version_of(row, version_row(repository, tag), told_->here);
     keep_deleted(repository, tag,
@@ -159,9 +161,9 @@ void Applier::remember_tag(const Repository& repository, const TagName& tag, con
 
 /// Finds the first tag's row in the outcome, where the expectation was held against it, and leaves the new one there.
 void Applier::write_tags(const Repository& repository, const std::vector<TagName>& tags, const Digest& manifest,
-                         const TagTasks& tasks, const Provenance& provenance) {
+                         const TagTasks& tasks, const Provenance& provenance, const TagChange& change) {
   for (std::size_t i = 0; i < tags.size(); ++i) {
-    const TagRow row = write_tag(repository, tags[i], i == 0 ? out_.tag : live_tag(repository, tags[i]), manifest, tasks, provenance);
+    const TagRow row = write_tag(repository, tags[i], i == 0 ? out_.tag : live_tag(repository, tags[i]), manifest, tasks, provenance, change);
     if (i == 0) out_.tag = row;
   }
 }
@@ -202,14 +204,14 @@ void Applier::push(const PutManifest& command) {
   if (!command.tags.empty()) {
     out_.tag = live_tag(command.repository, command.tags.front());
     if (!meets(command.expect, out_.tag)) {
-      if (mutant(Mutant::kRefusedWrites)) write_tag(command.repository, command.tags.front(), out_.tag, command.manifest, {}, {});
+      if (mutant(Mutant::kRefusedWrites)) write_tag(command.repository, command.tags.front(), out_.tag, command.manifest, {}, {}, {});
       return refuse(Refusal::kRevision);
     }
     if (!may_name(command.repository, command.keep, command.manifest)) return;
   }
 
   put_manifest(command);
-  write_tags(command.repository, command.tags, command.manifest, command.tasks, command.provenance);
+  write_tags(command.repository, command.tags, command.manifest, command.tasks, command.provenance, command.change);
   if (command.tags.empty()) return add_manifest_tasks(command.repository, command.manifest, command.tasks);
   // The tags may move or be deleted before their tasks run.
   if (command.tasks.write_back && command.provenance.is_recorded())
@@ -343,7 +345,7 @@ void Applier::on(const Retag& command) {
   out_.tag = live_tag(command.repository, command.tags.front());
   if (!meets(command.expect, out_.tag)) return refuse(Refusal::kRevision);
   if (!may_name(command.repository, command.keep, command.manifest)) return;
-  write_tags(command.repository, command.tags, command.manifest, command.tasks, command.provenance);
+  write_tags(command.repository, command.tags, command.manifest, command.tasks, command.provenance, command.change);
   if (!command.pushed_as.empty()) name_push({command.repository, command.tags, command.pushed_as}, command.manifest);
   if (there) renew_manifest(command, *row);
 }
@@ -382,7 +384,7 @@ void Applier::on(const DeleteManifest& command) {
   for (const TagName& tag : tags) {
     const auto tag_row = live_tag(command.repository, tag);
     if (!tag_row || tag_row->digest != command.manifest) continue;
-    remove_tag(command.repository, tag, *tag_row, command.tombstone);
+    remove_tag(command.repository, tag, *tag_row, command.tombstone, command.change);
     remember_tag(command.repository, tag, *tag_row, command.only.remember, true);
     ++out_.removed;
   }
@@ -407,7 +409,7 @@ void Applier::on(const DeleteTag& command) {
   out_.tag = row;
   if (!row) return refuse(Refusal::kNoTag);
   if (!meets(command.expect, row)) return refuse(Refusal::kRevision);
-  out_.tag = remove_tag(command.repository, command.tag, *row, command.tombstone);
+  out_.tag = remove_tag(command.repository, command.tag, *row, command.tombstone, command.change);
   remember_tag(command.repository, command.tag, *row, command.remember, false);
 }
 

@@ -85,12 +85,13 @@ void Applier::on(const TakeTag& command) {
     return refuse(Refusal::kExists);
   }
   if (!command.manifest) {
-    if (stands) out_.tag = remove_tag(command.repository, command.tag, *stands, command.tombstone);
+    if (stands) out_.tag = remove_tag(command.repository, command.tag, *stands, command.tombstone, command.change);
     if (stands) remember_tag(command.repository, command.tag, *stands, command.remember, false);
     return keep_deleted(command.repository, command.tag, command.version, digest, command.tasks.replicate_to);
   }
   // Also where the digest is the same: whoever is told of it next needs the later version.
-  out_.tag = write_tag(command.repository, command.tag, stands, *command.manifest, command.tasks, command.provenance);
+  out_.tag = write_tag(command.repository, command.tag, stands, *command.manifest, command.tasks, command.provenance,
+                       command.change);
   put_version(command.repository, command.tag, {.version = command.version, .revision = at_.index});
 }
 

@@ -11,6 +11,8 @@ bool valid(TaskKind kind) {
 
 bool valid(Origin origin) { return origin <= Origin::kCached; }
 
+bool valid(TagAction action) { return action <= TagAction::kRestore; }
+
 bool valid(WalkStage stage) { return stage >= WalkStage::kIndexes && stage <= WalkStage::kDone; }
 
 bool valid(Expectation::Kind kind) { return kind <= Expectation::Kind::kDigest; }

@@ -29,7 +29,7 @@ namespace kraken::metadata::state::codec {
 
 /// The first byte of an encoding is this plus the number of extensions that it includes (wire.h).
 inline constexpr std::uint8_t kVersion = 1;
-inline constexpr std::size_t kUsualBytes = 128;  // most rows, commands and outcomes take less
+inline constexpr std::size_t kUsualBytes = 192;  // most rows, commands and outcomes take less
 
 /// No time or duration is longer: 100 years, so that the sum of two still fits.
 inline constexpr Duration kDurationMax = std::chrono::hours(24 * 365 * 100);
@@ -37,6 +37,7 @@ inline constexpr Duration kDurationMax = std::chrono::hours(24 * 365 * 100);
 bool valid(BlobState state);
 bool valid(TaskKind kind);
 bool valid(Origin origin);
+bool valid(TagAction action);
 bool valid(WalkStage stage);
 bool valid(Expectation::Kind kind);
 bool valid(Refusal refusal);
@@ -97,8 +98,11 @@ class Put {
   template <class Row>
   void put(RowFlags<Row> flags) {
     const bool has_provenance = flags.row.provenance.is_recorded();
-    out_.u8(static_cast<std::uint8_t>((flags.row.tombstone ? 1 : 0) | (has_provenance ? 2 : 0)));
+    const TagMove* move = nullptr;
+    if constexpr (Is<Row, TagRow>) move = flags.row.move.is_recorded() ? &flags.row.move : nullptr;
+    out_.u8(static_cast<std::uint8_t>((flags.row.tombstone ? 1 : 0) | (has_provenance ? 2 : 0) | (move != nullptr ? 4 : 0)));
     if (has_provenance) put(flags.row.provenance);
+    if (move != nullptr) put(*move);
   }
   template <Struct S>
   void put(const S& value) {
@@ -181,9 +185,14 @@ class Get {
   void get(RowFlags<Row> flags) {
     const std::uint8_t bits = in_.u8();
     flags.row.tombstone = (bits & 1) != 0;
-    if (bits < 2) return;
-    get(flags.row.provenance);
-    if (bits > 3 || !flags.row.provenance.is_recorded()) in_.reject();
+    if (bits > (Is<Row, TagRow> ? 7 : 3)) in_.reject();
+    const auto get_if = [&](int bit, auto& field) {
+      if ((bits & bit) == 0) return;
+      get(field);
+      if (!field.is_recorded()) in_.reject();
+    };
+    get_if(2, flags.row.provenance);
+    if constexpr (Is<Row, TagRow>) get_if(4, flags.row.move);
   }
   template <Struct S>
   void get(S& value) {

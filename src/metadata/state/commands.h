@@ -344,12 +344,14 @@ struct PutManifest {
   std::vector<TagName> keep = {};
   /// Of the manifest and its tags. An import is refused where it would replace a row or a tombstone.
   Provenance provenance = {};
+  TagChange change = {};
   auto fields(this auto& s) {
     return std::tie(s.repository, s.manifest, s.push, s.media_type, s.size, s.references, s.subject, s.tags, s.expect,
                     s.tasks);
   }
   auto extensions(this auto& s) {
-    return std::tuple(Extension{.field = s.keep, .since = 2}, Extension{.field = s.provenance, .since = 3});
+    return std::tuple(Extension{.field = s.keep, .since = 2}, Extension{.field = s.provenance, .since = 3},
+                      Extension{.field = s.change, .since = 3});
   }
   ShardKey shard_key() const { return repository; }
   friend bool operator==(const PutManifest&, const PutManifest&) = default;
@@ -367,7 +369,8 @@ struct PutReferrer : PutManifest {
                     s.tasks, s.described, s.artifact_type, s.annotations);
   }
   auto extensions(this auto& s) {
-    return std::tuple(Extension{.field = s.keep, .since = 2}, Extension{.field = s.provenance, .since = 3});
+    return std::tuple(Extension{.field = s.keep, .since = 2}, Extension{.field = s.provenance, .since = 3},
+                      Extension{.field = s.change, .since = 3});
   }
   ShardKey shard_key() const { return repository; }
   friend bool operator==(const PutReferrer&, const PutReferrer&) = default;
@@ -430,10 +433,11 @@ struct Retag {
   /// Of the tags. A push also renews the manifest's push time. An import replaces only imported tags.
   Provenance provenance = {};
   std::string pushed_as = {};  // a SHA-512 name that the tags answer with
+  TagChange change = {};
   auto fields(this auto& s) { return std::tie(s.repository, s.tags, s.manifest, s.expect, s.tasks, s.opaque); }
   auto extensions(this auto& s) {
     return std::tuple(Extension{.field = s.keep, .since = 2}, Extension{.field = s.provenance, .since = 3},
-                      Extension{.field = s.pushed_as, .since = 3});
+                      Extension{.field = s.pushed_as, .since = 3}, Extension{.field = s.change, .since = 3});
   }
   ShardKey shard_key() const { return repository; }
   friend bool operator==(const Retag&, const Retag&) = default;
@@ -459,9 +463,11 @@ struct DeleteManifest {
   DeleteLimits only = {};      // since version 2 of the cluster
   /// Where and when the delete was made. A replicated one is refused if the manifest was pushed later.
   Provenance provenance = {};
+  TagChange change = {};
   auto fields(this auto& s) { return std::tie(s.repository, s.manifest, s.only_untagged, s.tombstone); }
   auto extensions(this auto& s) {
-    return std::tuple(Extension{.field = s.only, .since = 2}, Extension{.field = s.provenance, .since = 3});
+    return std::tuple(Extension{.field = s.only, .since = 2}, Extension{.field = s.provenance, .since = 3},
+                      Extension{.field = s.change, .since = 3});
   }
   ShardKey shard_key() const { return repository; }
   friend bool operator==(const DeleteManifest&, const DeleteManifest&) = default;
@@ -474,8 +480,11 @@ struct DeleteTag {
   Expectation expect;
   bool tombstone = false;
   Duration remember{};  // since version 2 of the cluster: for so long the tag can be had back
+  TagChange change = {};
   auto fields(this auto& s) { return std::tie(s.repository, s.tag, s.expect, s.tombstone); }
-  auto extensions(this auto& s) { return std::tuple(Extension{.field = s.remember, .since = 2}); }
+  auto extensions(this auto& s) {
+    return std::tuple(Extension{.field = s.remember, .since = 2}, Extension{.field = s.change, .since = 3});
+  }
   ShardKey shard_key() const { return repository; }
   friend bool operator==(const DeleteTag&, const DeleteTag&) = default;
 };
@@ -524,12 +533,13 @@ struct TakeTag {
   bool keep = false;  // refused where the tag would move or go: it is protected here
   Provenance provenance = {};
   Duration remember{};  // as DeleteTag's
+  TagChange change = {};
   auto fields(this auto& s) {
     return std::tie(s.repository, s.tag, s.manifest, s.version, s.here, s.tombstone, s.tasks);
   }
   auto extensions(this auto& s) {
     return std::tuple(Extension{.field = s.keep, .since = 2}, Extension{.field = s.provenance, .since = 3},
-                      Extension{.field = s.remember, .since = 3});
+                      Extension{.field = s.remember, .since = 3}, Extension{.field = s.change, .since = 3});
   }
   ShardKey shard_key() const { return repository; }
   friend bool operator==(const TakeTag&, const TakeTag&) = default;
@@ -546,7 +556,9 @@ struct DeleteTagTold : DeleteTag {
   static constexpr Wire kWire{.type = 42, .name = "delete_tag_told", .since = 2};
   ToldDelete told;
   auto fields(this auto& s) { return std::tie(s.repository, s.tag, s.expect, s.tombstone, s.told); }
-  auto extensions(this auto& s) { return std::tuple(Extension{.field = s.remember, .since = 2}); }
+  auto extensions(this auto& s) {
+    return std::tuple(Extension{.field = s.remember, .since = 2}, Extension{.field = s.change, .since = 3});
+  }
   ShardKey shard_key() const { return repository; }
   friend bool operator==(const DeleteTagTold&, const DeleteTagTold&) = default;
 };
@@ -555,7 +567,8 @@ struct DeleteManifestTold : DeleteManifest {
   ToldDelete told;
   auto fields(this auto& s) { return std::tie(s.repository, s.manifest, s.only_untagged, s.tombstone, s.told); }
   auto extensions(this auto& s) {
-    return std::tuple(Extension{.field = s.only, .since = 2}, Extension{.field = s.provenance, .since = 3});
+    return std::tuple(Extension{.field = s.only, .since = 2}, Extension{.field = s.provenance, .since = 3},
+                      Extension{.field = s.change, .since = 3});
   }
   ShardKey shard_key() const { return repository; }
   friend bool operator==(const DeleteManifestTold&, const DeleteManifestTold&) = default;
@@ -587,6 +600,18 @@ struct NotePulled {
   friend bool operator==(const NotePulled&, const NotePulled&) = default;
 };
 inline constexpr std::size_t kPulledMax = 1000;
+
+/// Of the shard's next kHistoryScanMax history rows, erases those that ended at least `keep` ago. Outcome::detail is
+/// the next command's `from`, or empty after the last row.
+struct ExpireHistory {
+  static constexpr Wire kWire{.type = 51, .name = "expire_history", .since = 3};
+  std::string from;
+  Duration keep{};
+  auto fields(this auto& s) { return std::tie(s.from, s.keep); }
+  ShardKey shard_key() const { return ShardKey::any(); }
+  friend bool operator==(const ExpireHistory&, const ExpireHistory&) = default;
+};
+inline constexpr std::size_t kHistoryScanMax = 500;
 
 // ---- in shard 0
 
@@ -682,7 +707,7 @@ using Command = std::variant<Arrive, Commit, Renew, Expire, AddRef, RemoveRef, V
                              ClearTombstone, Tick, PeerBatch, AddTask, ClaimTask, FinishTask, PostponeTask, PutReferrer,
                              IndexReferrers, ArriveIn, Mount, DeleteIn, Collect, PutAlias, Unbacked, NoteElsewhere,
                              StampTag, TakeTag, DeleteTagTold, DeleteManifestTold, ForgetVersion, Unref, Enlist,
-                             PutSetting, NotePulled, Evict>;
+                             PutSetting, NotePulled, Evict, ExpireHistory>;
 
 /// "put_manifest"; for logs, metrics and `kraken inspect`.
 std::string_view name(const Command& command);

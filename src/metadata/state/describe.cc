@@ -55,9 +55,18 @@ std::string suffix(const Provenance& provenance) {
   return provenance.is_recorded() ? fmt::format(" origin={} unix_ms={}", name(provenance.origin), provenance.time_ms) : "";
 }
 
+std::string suffix(const TagChange& change) {
+  return change.is_recorded() ? fmt::format(" {}={}@{}", name(change.action), in_quotes(change.actor), change.time_ms) : "";
+}
+
+std::string line(const TagHistoryRow& row) {
+  return fmt::format("sequence={} digest={} revision={}{} ended={} end_revision={}{}", row.sequence, row.digest.str(), row.revision,
+                     suffix(row.change), seconds(row.ended), row.end_revision, row.deletion ? suffix(*row.deletion) : "");
+}
+
 std::string line(const TagRow& row) {
   return fmt::format("digest={} revision={} time={}{}", row.digest.str(), row.revision, seconds(row.time),
-                     row.tombstone ? " tombstone" : "") + suffix(row.provenance);
+                     row.tombstone ? " tombstone" : "") + suffix(row.provenance) + suffix(row.move.change);
 }
 
 std::string line(const ManifestRow& row) {
@@ -234,6 +243,10 @@ Described describe(kv::Family family, std::string_view key, std::string_view val
   if (kind == keys::kOpenTask && family == Family::kTag) {
     if (const auto parts = keys::parse_open_task(key))
       return {fmt::format("{} {}:{} has a pending write-back task", front, parts->repository.str(), parts->tag.str()), ""};
+  }
+  if (kind == keys::kTagHistory && family == Family::kTag) {
+    if (const auto parts = keys::parse_tag_history(key))
+      return {fmt::format("{} {}:{} history", front, parts->repository.str(), parts->tag.str()), value_line<TagHistoryRow>(value)};
   }
   if (kind == keys::kSetting && family == Family::kTag) {
     if (const auto name = keys::parse_setting(key)) return {fmt::format("{} setting={}", front, in_quotes(*name)), value_line<SettingRow>(value)};

@@ -144,6 +144,17 @@ std::string open_task(ShardId shard, const Repository& repository, const TagName
   return of_tag(shard, kOpenTask, repository, tag);
 }
 
+std::string tag_history(ShardId shard, const Repository& repository, const TagName& tag, std::uint64_t sequence) {
+  return of_tag(shard, kTagHistory, repository, tag) + '\0' + static_cast<char>(sequence % kTagHistoryMax);
+}
+
+Range tag_history(ShardId shard, const Repository& repository, const TagName& tag) {
+  const std::string prefix = of_tag(shard, kTagHistory, repository, tag);
+  return {prefix + '\0', prefix + '\1'};
+}
+
+Range tag_history(ShardId shard) { return all_behind(begin(shard, kTagHistory)); }
+
 std::string setting(std::string_view name) { return std::move(begin(kSystemShard, kSetting).raw(name)).take(); }
 
 Range settings(std::string_view prefix) {
@@ -315,6 +326,11 @@ std::optional<TagParts> parse_deleted_tag(std::string_view key) { return named_t
 std::optional<TagParts> parse_pulled(std::string_view key) { return named_tag(key, kPulled); }
 
 std::optional<TagParts> parse_open_task(std::string_view key) { return named_tag(key, kOpenTask); }
+
+std::optional<TagParts> parse_tag_history(std::string_view key) {
+  if (key.size() < 2 || key[key.size() - 2] != '\0') return std::nullopt;
+  return named_tag(key.substr(0, key.size() - 2), kTagHistory);
+}
 
 std::optional<std::string> parse_setting(std::string_view key) {
   Reader in = open(key, kSetting);

@@ -11,6 +11,7 @@
 //             [shard:2][06][repository][00][tag]                                     -> PulledRow
 //             [0000][07][name]                                                       -> SettingRow
 //             [shard:2][08][repository][00][tag]                                     -> (empty): it has an open task
+//             [shard:2][09][repository][00][tag][00][slot:1]                         -> TagHistoryRow
 //   manifest  [shard:2][01][repository][00][manifest:32]                             -> ManifestRow
 //             [shard:2][02][repository][00][subject as text][00][referrer:32]        -> ReferrerRow
 //             [shard:2][03][repository][00][image:32][index:32]                      -> (empty): which indexes list it
@@ -60,6 +61,7 @@ inline constexpr std::uint8_t kPurge = 0x07;
 inline constexpr std::uint8_t kPulled = 0x06;
 inline constexpr std::uint8_t kSetting = 0x07;
 inline constexpr std::uint8_t kOpenTask = 0x08;
+inline constexpr std::uint8_t kTagHistory = 0x09;
 
 /// Where settings are.
 inline constexpr ShardId kSystemShard{0};
@@ -92,6 +94,10 @@ std::string pulled(ShardId shard, const Repository& repository, const TagName& t
 Range pulled(ShardId shard, const Repository& repository);
 
 std::string open_task(ShardId shard, const Repository& repository, const TagName& tag);
+
+std::string tag_history(ShardId shard, const Repository& repository, const TagName& tag, std::uint64_t sequence);
+Range tag_history(ShardId shard, const Repository& repository, const TagName& tag);
+Range tag_history(ShardId shard);
 
 std::string setting(std::string_view name);
 /// Of all whose names begin so.
@@ -184,6 +190,7 @@ std::optional<TagParts> parse_elsewhere(std::string_view key);
 std::optional<TagParts> parse_deleted_tag(std::string_view key);
 std::optional<TagParts> parse_pulled(std::string_view key);
 std::optional<TagParts> parse_open_task(std::string_view key);
+std::optional<TagParts> parse_tag_history(std::string_view key);
 /// Its name.
 std::optional<std::string> parse_setting(std::string_view key);
 std::optional<TagByManifestParts> parse_tag_by_manifest(std::string_view key);

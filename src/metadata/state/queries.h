@@ -649,6 +649,23 @@ struct ListDeletedReferrers {
   friend bool operator==(const ListDeletedReferrers&, const ListDeletedReferrers&) = default;
 };
 
+struct TagHistoryAnswer : TagAnswer {
+  static constexpr Wire kWire{.type = 39, .name = "tag_history", .since = 3};
+  std::vector<TagHistoryRow> history;  // newest first
+  auto fields(this auto& s) { return std::tie(s.now, s.row, s.history); }
+  friend bool operator==(const TagHistoryAnswer&, const TagHistoryAnswer&) = default;
+};
+/// GetTag, with the tag's earlier values.
+struct GetTagHistory {
+  static constexpr Wire kWire{.type = 39, .name = "get_tag_history", .since = 3};
+  using Answer = TagHistoryAnswer;
+  Repository repository;
+  TagName tag;
+  auto fields(this auto& s) { return std::tie(s.repository, s.tag); }
+  ShardKey shard_key() const { return repository; }
+  friend bool operator==(const GetTagHistory&, const GetTagHistory&) = default;
+};
+
 /// The query was malformed or belongs to another shard, or a row could not be read.
 struct ErrorAnswer : AnswerBase {
   static constexpr Wire kWire{.type = 255, .name = "error", .since = 1};
@@ -662,13 +679,13 @@ using Query = std::variant<GetTag, ListTags, ListRepositories, GetManifest, GetB
                            ListPeers, GetTime, ListReferrers, GetBlobIn, GetAlias, GetPushedTag, GetElsewhere,
                            ListTombstones, GetTagVersion, ListUntagged, ListUnneeded, GetNeeds, GetNames, GetWalk,
                            ListIndexes, ListDeletedTags, GetMembers, ListSettings, ListPulled, GetPurge, GetBlobUsers,
-                           ListElsewhere, ListDeletedReferrers>;
+                           ListElsewhere, ListDeletedReferrers, GetTagHistory>;
 using Answer = std::variant<TagAnswer, TagsAnswer, RepositoriesAnswer, ManifestAnswer, BlobAnswer, MetainfoAnswer,
                             BlobsAnswer, TasksAnswer, PeersAnswer, TimeAnswer, ErrorAnswer, ReferrersAnswer, AliasAnswer,
                             PushedTagAnswer, ElsewhereAnswer, TagVersionAnswer, UntaggedAnswer, UnneededAnswer, NeedsAnswer,
                             NamesAnswer, WalkAnswer, IndexesAnswer, DeletedTagsAnswer, MembersAnswer,
                             SettingsAnswer, PulledAnswer, PurgeAnswer, BlobUsersAnswer, ElsewhereTagsAnswer,
-                            DeletedReferrersAnswer>;
+                            DeletedReferrersAnswer, TagHistoryAnswer>;
 
 std::string encode(const Query& query);
 Result<Query> decode_query(std::string_view bytes);

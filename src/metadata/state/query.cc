@@ -36,6 +36,7 @@ class Reading {
   Result<Answer> on(const GetElsewhere& query) const;
   Result<Answer> on(const ListTombstones& query) const;
   Result<Answer> on(const GetTagVersion& query) const;
+  Result<Answer> on(const GetTagHistory& query) const;
   Result<Answer> on(const ListUntagged& query) const;
   Result<Answer> on(const ListUnneeded& query) const;
   Result<Answer> on(const GetNeeds& query) const;
@@ -152,6 +153,19 @@ Result<Answer> Reading::on(const GetTagVersion& query) const {
   KR_TRY(answer.row, read<TagRow>(Family::kTag, keys::tag(shard_, query.repository, query.tag)));
   KR_TRY(answer.version,
          read<TagVersionRow>(Family::kTag, keys::tag_version(shard_, query.repository, query.tag)));
+  return answer;
+}
+
+Result<Answer> Reading::on(const GetTagHistory& query) const {
+  TagHistoryAnswer answer;
+  answer.now = now_;
+  KR_TRY(answer.row, read<TagRow>(Family::kTag, keys::tag(shard_, query.repository, query.tag)));
+  const keys::Range range = keys::tag_history(shard_, query.repository, query.tag);
+  KR_CHECK(each_row<TagHistoryRow>(Family::kTag, range.from, range.to, [&](std::string_view, TagHistoryRow row) -> Result<bool> {
+    answer.history.push_back(std::move(row));
+    return true;
+  }));
+  std::ranges::sort(answer.history, std::greater(), &TagHistoryRow::sequence);
   return answer;
 }
 

@@ -63,6 +63,36 @@ std::string_view name(BlobState state) {
   return "?";
 }
 
+std::string_view name(TagAction action) {
+  switch (action) {
+    case TagAction::kUnknown:
+      return "unknown";
+    case TagAction::kPush:
+      return "push";
+    case TagAction::kDelete:
+      return "delete";
+    case TagAction::kSet:
+      return "set";
+    case TagAction::kRevert:
+      return "revert";
+    case TagAction::kUndelete:
+      return "undelete";
+    case TagAction::kRetention:
+      return "retention";
+    case TagAction::kReplication:
+      return "replication";
+    case TagAction::kImport:
+      return "import";
+    case TagAction::kRestore:
+      return "restore";
+  }
+  return "?";
+}
+
+TagMove TagRow::last_move() const {
+  return move.is_recorded() ? move : TagMove{.change = {.time_ms = provenance.time_ms}, .revision = revision};
+}
+
 std::string_view name(TaskKind kind) {
   switch (kind) {
     case TaskKind::kCopy:
@@ -114,6 +144,7 @@ std::string encode(const PushedAs& row) { return codec::encode_struct(row); }
 std::string encode(const TagVersionRow& row) { return codec::encode_struct(row); }
 std::string encode(const WalkRow& row) { return codec::encode_struct(row); }
 std::string encode(const DeletedTagRow& row) { return codec::encode_struct(row); }
+std::string encode(const TagHistoryRow& row) { return codec::encode_struct(row); }
 std::string encode(const PulledRow& row) { return codec::encode_struct(row); }
 std::string encode(const SettingRow& row) { return codec::encode_struct(row); }
 std::string encode(const AliasRow& row) { return codec::encode_struct(row); }
@@ -188,6 +219,10 @@ Result<WalkRow> decode<WalkRow>(std::string_view bytes) {
 template <>
 Result<DeletedTagRow> decode<DeletedTagRow>(std::string_view bytes) {
   return codec::decode_struct<DeletedTagRow>(bytes, "row of a deleted tag");
+}
+template <>
+Result<TagHistoryRow> decode<TagHistoryRow>(std::string_view bytes) {
+  return codec::decode_struct<TagHistoryRow>(bytes, "tag history row");
 }
 template <>
 Result<PulledRow> decode<PulledRow>(std::string_view bytes) {

@@ -19,6 +19,7 @@
 #include "src/core/metainfo.h"
 #include "src/core/names.h"
 #include "src/core/peer.h"
+#include "src/core/request_info.h"
 #include "src/core/store_id.h"
 #include "src/core/tag_version.h"
 
@@ -170,8 +171,32 @@ struct Provenance {
   friend bool operator==(const Provenance&, const Provenance&) = default;
 };
 
-/// Encodes a row's tombstone flag (bit 0) and whether its provenance follows (bit 1). A row without provenance keeps
-/// the bytes of version 1, also inside answers and outcomes.
+std::string_view name(TagAction action);
+
+/// Who changed a tag, when and why. Empty before version 3.
+struct TagChange {
+  TagAction action = TagAction::kUnknown;
+  std::uint64_t time_ms = 0;  // Unix time on the node that proposed it
+  std::string actor = {};     // a user, or the id of a replicating cluster; empty: anonymous, or this cluster
+
+  bool is_recorded() const { return action != TagAction::kUnknown; }
+  auto fields(this auto& s) { return std::tie(s.action, s.time_ms, s.actor); }
+  friend bool operator==(const TagChange&, const TagChange&) = default;
+};
+
+/// The change that gave a tag its digest. Pushing the same digest again leaves it as it is.
+struct TagMove {
+  TagChange change = {};
+  std::uint64_t revision = 0;
+  std::uint64_t archived = 0;  // sequence of the tag's newest history row; 0: not looked up yet
+
+  bool is_recorded() const { return revision != 0; }
+  auto fields(this auto& s) { return std::tie(s.change, s.revision, s.archived); }
+  friend bool operator==(const TagMove&, const TagMove&) = default;
+};
+
+/// Encodes a row's tombstone flag (bit 0), and whether its provenance (bit 1) and a tag's move (bit 2) follow. A row
+/// with neither keeps the bytes of version 1, also inside answers and outcomes.
 template <class Row>
 struct RowFlags {
   Row& row;
@@ -184,9 +209,27 @@ struct TagRow {
   Duration time{};
   bool tombstone = false;  // deleted, and a backend may still have it: 404, and never read through
   Provenance provenance = {};
+  TagMove move = {};
+  /// `move`, or what is known about a row that has none.
+  TagMove last_move() const;
   auto fields(this auto& s) { return std::tuple_cat(std::tie(s.digest, s.revision, s.time), std::tuple(RowFlags{s})); }
   friend bool operator==(const TagRow&, const TagRow&) = default;
 };
+
+/// Family `tag`: a value that a tag had until it was moved or deleted. Does not keep the manifest.
+struct TagHistoryRow {
+  std::uint64_t sequence = 0;  // from 1, per tag; selects one of kTagHistoryMax slots
+  Digest digest;
+  std::uint64_t revision = 0;
+  TagChange change;
+  Duration ended{};
+  std::uint64_t end_revision = 0;
+  std::optional<TagChange> deletion;  // none: the tag was moved
+  auto fields(this auto& s) { return std::tie(s.sequence, s.digest, s.revision, s.change, s.ended, s.end_revision, s.deletion); }
+  friend bool operator==(const TagHistoryRow&, const TagHistoryRow&) = default;
+};
+/// Part of the key format.
+inline constexpr std::uint64_t kTagHistoryMax = 100;
 
 /// Family `manifest`. A tag of stock's build-index may name any blob: then the row is `opaque`, media_type is empty and
 /// nothing is referenced but the blob itself.
@@ -408,6 +451,7 @@ std::string encode(const DeletedTagRow& row);
 std::string encode(const PulledRow& row);
 std::string encode(const SettingRow& row);
 std::string encode(const TagRow& row);
+std::string encode(const TagHistoryRow& row);
 std::string encode(const ManifestRow& row);
 std::string encode(const ReferrerRow& row);
 std::string encode(const ReferrersIndexed& row);
@@ -445,6 +489,8 @@ template <>
 Result<SettingRow> decode(std::string_view bytes);
 template <>
 Result<TagRow> decode(std::string_view bytes);
+template <>
+Result<TagHistoryRow> decode(std::string_view bytes);
 template <>
 Result<ManifestRow> decode(std::string_view bytes);
 template <>

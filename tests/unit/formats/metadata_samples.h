@@ -24,7 +24,10 @@ KR_SAMPLE(PurgeRow, s.task);
 KR_SAMPLE(WalkRow, s.stage, s.repository, s.last);
 KR_SAMPLE(Provenance, s.origin, s.time_ms);
 KR_SAMPLE(BlobUser, s.repository, s.has_pushed);
-KR_SAMPLE(TagRow, s.digest, s.revision, s.time, s.tombstone, Later{s.provenance});
+KR_SAMPLE(TagChange, s.action, s.time_ms, s.actor);
+KR_SAMPLE(TagMove, s.change, s.revision, s.archived);
+KR_SAMPLE(TagHistoryRow, s.sequence, s.digest, s.revision, s.change, s.ended, s.end_revision, s.deletion);
+KR_SAMPLE(TagRow, s.digest, s.revision, s.time, s.tombstone, Later{s.provenance}, Later{s.move});
 KR_SAMPLE(ManifestRow, s.media_type, s.size, s.references, s.subject, s.push, s.revision, s.time, s.tombstone,
           Later{s.provenance});
 KR_SAMPLE(ReferrerRow, s.media_type, s.size, s.described, s.artifact_type, s.annotations, Later{s.pushed_as});
@@ -71,28 +74,31 @@ KR_SAMPLE(Unbacked, s.digest, s.backend);
 KR_SAMPLE(Expectation, s.kind, s.revision, s.digest);
 KR_SAMPLE(TagTasks, s.write_back, s.replicate_to);
 KR_SAMPLE(PutManifest, s.repository, s.manifest, s.push, s.media_type, s.size, s.references, s.subject, s.tags,
-          s.expect, s.tasks, Later{s.keep}, Later{s.provenance});
+          s.expect, s.tasks, Later{s.keep}, Later{s.provenance}, Later{s.change});
 KR_SAMPLE(PutReferrer, s.repository, s.manifest, s.push, s.media_type, s.size, s.references, s.subject, s.tags,
-          s.expect, s.tasks, s.described, s.artifact_type, s.annotations, Later{s.keep}, Later{s.provenance});
+          s.expect, s.tasks, s.described, s.artifact_type, s.annotations, Later{s.keep}, Later{s.provenance},
+          Later{s.change});
 KR_SAMPLE(IndexReferrers, s.repository);
 KR_SAMPLE(NamedPush, s.repository, s.tags, s.name);
 KR_SAMPLE(NoteElsewhere, s.repository, s.tag, s.names);
 KR_SAMPLE(PutAlias, s.digest, s.content, s.pushed);
 KR_SAMPLE(Retag, s.repository, s.tags, s.manifest, s.expect, s.tasks, s.opaque, Later{s.keep}, Later{s.provenance},
-          Later{s.pushed_as});
+          Later{s.pushed_as}, Later{s.change});
 KR_SAMPLE(DeleteLimits, s.tags, s.is_detached, s.remember);
-KR_SAMPLE(DeleteManifest, s.repository, s.manifest, s.only_untagged, s.tombstone, Later{s.only}, Later{s.provenance});
-KR_SAMPLE(DeleteTag, s.repository, s.tag, s.expect, s.tombstone, Later{s.remember});
+KR_SAMPLE(DeleteManifest, s.repository, s.manifest, s.only_untagged, s.tombstone, Later{s.only}, Later{s.provenance},
+          Later{s.change});
+KR_SAMPLE(DeleteTag, s.repository, s.tag, s.expect, s.tombstone, Later{s.remember}, Later{s.change});
 KR_SAMPLE(ClearTombstone, s.repository, s.tag, s.manifest, s.revision);
 KR_SAMPLE(StampTag, s.repository, s.tag, s.revision, s.here);
 KR_SAMPLE(TakeTag, s.repository, s.tag, s.manifest, s.version, s.here, s.tombstone, s.tasks, Later{s.keep},
-          Later{s.provenance}, Later{s.remember});
+          Later{s.provenance}, Later{s.remember}, Later{s.change});
 KR_SAMPLE(ToldDelete, s.here, s.remotes);
-KR_SAMPLE(DeleteTagTold, s.repository, s.tag, s.expect, s.tombstone, s.told, Later{s.remember});
+KR_SAMPLE(DeleteTagTold, s.repository, s.tag, s.expect, s.tombstone, s.told, Later{s.remember}, Later{s.change});
 KR_SAMPLE(DeleteManifestTold, s.repository, s.manifest, s.only_untagged, s.tombstone, s.told, Later{s.only},
-          Later{s.provenance});
+          Later{s.provenance}, Later{s.change});
 KR_SAMPLE(ForgetVersion, s.repository, s.tag, s.revision);
 KR_SAMPLE(PulledTag, s.repository, s.tag);
+KR_SAMPLE(ExpireHistory, s.from, s.keep);
 KR_SAMPLE(NotePulled, s.tags);
 KR_SAMPLE(PutSetting, s.name, s.value, s.revision);
 KR_SAMPLE(Tick);
@@ -129,6 +135,8 @@ KR_SAMPLE(ElsewhereAnswer, s.now, s.row);
 KR_SAMPLE(GetElsewhere, s.repository, s.tag);
 KR_SAMPLE(TagVersionAnswer, s.now, s.row, s.version);
 KR_SAMPLE(GetTagVersion, s.repository, s.tag);
+KR_SAMPLE(TagHistoryAnswer, s.now, s.row, s.history);
+KR_SAMPLE(GetTagHistory, s.repository, s.tag);
 KR_SAMPLE(NamedManifest, s.repository, s.manifest);
 KR_SAMPLE(UntaggedManifest, s.repository, s.manifest, s.time, s.size, s.is_attached);
 KR_SAMPLE(UntaggedAnswer, s.now, s.manifests, s.last);

@@ -135,7 +135,7 @@ TEST(MetadataFormat, Rows) {
   GoldenFile file("metadata_rows.txt");
   check_rows<BlobRow, MarkRow, GoneRow, MemberRow, CollectionRow, PurgeRow, WalkRow, DeletedTagRow, PulledRow,
              SettingRow, TagRow, ManifestRow, ReferrerRow, ReferrersIndexed, PushedAs, TagVersionRow, AliasRow,
-             ElsewhereRow, MetainfoRow, RefRow, TaskRow, PeerRow>(file);
+             ElsewhereRow, MetainfoRow, RefRow, TaskRow, PeerRow, TagHistoryRow>(file);
   EXPECT_GT(file.expect_declared("src/metadata/state/rows.h", "std::string encode(const ", "&"), 0);
 }
 
@@ -151,6 +151,11 @@ TEST(MetadataFormat, Enums) {
   {
     using enum Origin;
     file.expect_bytes("Origin", bytes_of({kPushed, kReplicated, kAdopted, kCached}));
+  }
+  {
+    using enum TagAction;
+    file.expect_bytes("TagAction", bytes_of({kUnknown, kPush, kDelete, kSet, kRevert, kUndelete, kRetention,
+                                             kReplication, kImport, kRestore}));
   }
   {
     using enum BlobState;
@@ -228,6 +233,7 @@ TEST(MetadataFormat, Keys) {
   EXPECT_TRUE(is_tag(keys::parse_tag_version(KR_KEY(tag_version, shard, repository, tag))));
   EXPECT_TRUE(is_tag(keys::parse_pulled(KR_KEY(pulled, shard, repository, tag))));
   EXPECT_TRUE(is_tag(keys::parse_open_task(KR_KEY(open_task, shard, repository, tag))));
+  EXPECT_TRUE(is_tag(keys::parse_tag_history(KR_KEY(tag_history, shard, repository, tag, 107))));
   EXPECT_TRUE(is_blob_in(keys::parse_gone(KR_KEY(gone, shard, digest, repository))));
   EXPECT_TRUE(is_blob_in(keys::parse_member(KR_KEY(member, shard, digest, repository))));
   EXPECT_TRUE(keys::parse_setting(KR_KEY(setting, text)) == text);

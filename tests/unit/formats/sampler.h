@@ -55,6 +55,7 @@ class Sampler {
   void fill(TagName& value) { set(value, TagName::parse(text("t")).value()); }
   void fill(BlobState& value) { set(value, BlobState::kCondemned); }
   void fill(Origin& value) { set(value, Origin::kAdopted); }
+  void fill(TagAction& value) { set(value, TagAction::kRevert); }
   void fill(WalkStage& value) { set(value, WalkStage::kBlobs); }
   void fill(TaskKind& value) { set(value, TaskKind::kReplicateTag); }
   void fill(Expectation::Kind& value) { set(value, Expectation::Kind::kRevision); }

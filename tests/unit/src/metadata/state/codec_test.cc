@@ -217,6 +217,8 @@ class Some {
         return NotePulled{list([this] { return PulledTag{repository(), tag()}; })};
       case 44:
         return Evict{digest(), store(), number(), users(), list([this] { return text(); })};
+      case 45:
+        return ExpireHistory{text(), std::chrono::hours(1)};
       default:
         return PutAlias{digest(), digest(), maybe([this] { return NamedPush{repository(), tags(), text()}; })};
     }
@@ -298,6 +300,8 @@ class Some {
         return ListElsewhere{maybe([this] { return PulledTag{repository(), tag()}; })};
       case 30:
         return ListDeletedReferrers{repository(), digest(), number(), maybe([this] { return digest(); })};
+      case 31:
+        return GetTagHistory{repository(), tag()};
       default:
         return GetPushedTag{repository(), tag()};
     }
@@ -369,6 +373,8 @@ class Some {
         return ElsewhereTagsAnswer{base, list([this] { return PulledTag{repository(), tag()}; })};
       case 29:
         return DeletedReferrersAnswer{base, digests(), maybe([this] { return digest(); })};
+      case 30:
+        return TagHistoryAnswer{{base, tag_row()}, {{number(), digest(), number(), {TagAction::kSet, number(), text()}, {}, number(), {}}}};
       default:
         return PushedTagAnswer{{base, maybe([this] { return tag_row(); })}, text()};
     }

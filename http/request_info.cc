@@ -1,0 +1,25 @@
+#include "http/request_info.h"
+
+namespace kraken::http {
+namespace {
+
+std::string bounded_field(std::string_view text) { return std::string(text.substr(0, 256)); }
+
+}  // namespace
+
+std::string actor_of(const RequestHead& head) {
+  constexpr std::string_view kUser = "user:";
+  return bounded_field(std::string_view(head.subject).substr(head.subject.starts_with(kUser) ? kUser.size() : 0));
+}
+
+RequestInfo info_of(const RequestHead& head, TagAction action) {
+  return {.id = head.trace_id,
+          .address = head.remote_address,
+          .host = bounded_field(head.headers.first("Host")),
+          .method = head.method_name,
+          .user_agent = bounded_field(head.headers.first("User-Agent")),
+          .actor = actor_of(head),
+          .action = action};
+}
+
+}  // namespace kraken::http

@@ -1,0 +1,36 @@
+#include "src/metadata/tag_history.h"
+
+#include "src/metadata/client_ask.h"
+
+namespace kraken::metadata {
+
+net::Task<TagHistory> tag_history(Client& client, QualifiedTag name) {
+  KR_CO_CHECK(client.require_version(state::GetTagHistory::kWire.since, "tag history"));
+  const state::GetTagHistory query{name.repository, name.tag};
+  KR_CO_TRY(const auto found, co_await ask(client, client.shards().of(name.repository), query, Read::kLinearizable));
+  TagHistory history;
+  if (found.row && !found.row->tombstone) {
+    const state::TagMove move = found.row->last_move();
+    history.current = found.row;
+    history.events.push_back({move.revision, found.row->digest, move.change});
+  }
+  for (const state::TagHistoryRow& row : found.history) {
+    if (row.deletion) history.events.push_back({row.end_revision, std::nullopt, *row.deletion});
+    history.events.push_back({row.revision, row.digest, row.change});
+  }
+  if (history.events.empty()) co_return fail(Code::kNotFound, "tag {} has no history", name.str());
+  co_return history;
+}
+
+net::Task<> expire_tag_history(Client& client, ShardId shard) {
+  if (!client.supports(state::ExpireHistory::kWire)) co_return Result<>();
+  state::ExpireHistory command{.from = {}, .keep = kTagHistoryKeep};
+  do {
+    KR_CO_TRY(auto outcome, co_await client.propose_to(shard, command));
+    if (!outcome.done()) co_return std::unexpected(state::error_of(outcome, "expiry of tag history"));
+    command.from = std::move(outcome.detail);
+  } while (!command.from.empty());
+  co_return Result<>();
+}
+
+}  // namespace kraken::metadata

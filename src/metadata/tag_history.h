@@ -1,0 +1,28 @@
+#pragma once
+// Who changed a tag, and when (docs/guides/tags.md). Threads: any loop. The client outlives each call.
+
+#include "src/metadata/client.h"
+
+namespace kraken::metadata {
+
+/// How long a value stays in the history after it was replaced or deleted.
+inline constexpr Duration kTagHistoryKeep = std::chrono::days(90);
+
+struct TagEvent {
+  std::uint64_t revision = 0;
+  std::optional<Digest> digest;  // none: the tag was deleted
+  state::TagChange change;
+};
+
+struct TagHistory {
+  std::optional<TagRow> current;
+  std::vector<TagEvent> events;  // newest first; never empty
+};
+
+/// kNotFound: the tag neither exists nor has a history. kUnavailable before cluster version 3.
+net::Task<TagHistory> tag_history(Client& client, QualifiedTag name);
+
+/// Erases the shard's values that are older than kTagHistoryKeep.
+net::Task<> expire_tag_history(Client& client, ShardId shard);
+
+}  // namespace kraken::metadata

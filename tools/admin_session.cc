@@ -1,0 +1,65 @@
+#include "tools/admin_session.h"
+
+#include <fmt/chrono.h>
+
+#include <CLI/CLI.hpp>
+#include <nlohmann/json.hpp>
+
+#include "tools/asked.h"
+
+namespace kraken::tools {
+
+Result<nlohmann::ordered_json> AdminSession::call(http::Method method, std::string target, std::string body) const {
+  http::ClientRequest request;
+  request.method = method;
+  request.host = node.host;
+  request.port = node.port;
+  request.target = std::move(target);
+  request.body = std::move(body);
+  request.timeout = std::chrono::minutes(2);
+  KR_TRY(const Reply reply, caller.call(std::move(request)));
+  if (reply.status == 412) return fail(Code::kConflict, "{}", reply.body);
+  if (reply.status == 404 && reply.body.starts_with("404 page not found"))
+    return fail(Code::kUnsupported, "{} does not support this command; use --host to choose an upgraded node",
+                node.host);
+  if (reply.status != 200) return std::unexpected(error_of(reply, node.host));
+  auto result = nlohmann::ordered_json::parse(reply.body, nullptr, false);
+  if (!result.is_object()) return fail(Code::kProtocol, "{} returned invalid JSON; check --host", node.host);
+  return result;
+}
+
+void AdminSession::print(std::string_view schema, const nlohmann::ordered_json& result, std::string_view text) const {
+  if (output != Output::kJson) return fmt::print("{}", text);
+  const std::string now = fmt::format("{:%FT%TZ}", fmt::gmtime(std::time(nullptr)));
+  nlohmann::ordered_json document{{"schema", fmt::format("kraken.{}/1", schema)},
+                                  {"asked", {{"node", node.host}, {"at", now}}}};
+  document.update(result);
+  document["problems"] = nlohmann::ordered_json::array();
+  fmt::print("{}\n", document.dump(2));
+}
+
+CLI::App* add_admin_command(CLI::App& above, Invocation& invocation, const std::string& name, const std::string& help,
+                            std::function<Result<int>(const AdminSession&)> run) {
+  CLI::App* command = add_command(above, name, help);
+  const auto host = std::make_shared<std::string>();
+  add_host_option(*command, *host);
+  add_output_option(*command, invocation);
+  const auto execute = [&invocation, host, run = std::move(run)] {
+    Caller caller;
+    const auto node = find_asked(caller, *host);
+    const Result<int> code = node ? run({caller, *node, invocation.output}) : std::unexpected(node.error());
+    if (code) return *code;
+    const int usual = refused(code.error());
+    return code.error().code == Code::kConflict ? int{kExitChanged} : usual;
+  };
+  command->callback([&invocation, execute] { invocation.run = execute; });
+  return command;
+}
+
+std::string table_cell(const nlohmann::ordered_json& object, const char* key) {
+  const auto found = object.find(key);
+  if (found == object.end() || found->is_null()) return "-";
+  return found->is_string() ? found->get<std::string>() : found->dump();
+}
+
+}  // namespace kraken::tools

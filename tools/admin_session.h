@@ -1,0 +1,29 @@
+#pragma once
+// For subcommands that only exchange JSON with a node's admin port. Threads: main's alone.
+
+#include <nlohmann/json_fwd.hpp>
+
+#include "tools/caller.h"
+#include "tools/command.h"
+
+namespace kraken::tools {
+
+struct AdminSession {
+  Caller& caller;
+  Target node;
+  Output output;
+
+  /// A status other than 200 is an error; 412 is kConflict.
+  Result<nlohmann::ordered_json> call(http::Method method, std::string target, std::string body = {}) const;
+  /// Prints `text`, or with `-o json` the result under the schema `kraken.<schema>/1`.
+  void print(std::string_view schema, const nlohmann::ordered_json& result, std::string_view text) const;
+};
+
+/// Adds a subcommand with --host and --output. `run` returns the exit code, or an error to report.
+CLI::App* add_admin_command(CLI::App& above, Invocation& invocation, const std::string& name, const std::string& help,
+                            std::function<Result<int>(const AdminSession&)> run);
+
+/// A field as a table cell; "-" if it is null or missing.
+std::string table_cell(const nlohmann::ordered_json& object, const char* key);
+
+}  // namespace kraken::tools
