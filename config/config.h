@@ -13,6 +13,7 @@
 #include "src/base/cores.h"
 #include "config/access.h"
 #include "config/backends.h"
+#include "config/backup.h"
 #include "config/notifications.h"
 #include "config/remotes.h"
 #include "config/retention.h"
@@ -176,6 +177,7 @@ struct NodeConfig {
     std::uint32_t records_per_second = 20'000;
     Duration interval = 10min;
   } repair;
+  Backup backup;
   Tls tls;
   Access access;
   struct P2p {

@@ -327,6 +327,7 @@ Result<> check(const NodeConfig& config) {
   KR_CHECK(check_access(config.access, config.tls));
   KR_CHECK(check_networks("http.trusted_proxies", config.http.trusted_proxies));
   KR_CHECK(check_hashstate(config.hashstate));
+  KR_CHECK(check_backup(config));
   KR_CHECK(check_ports({{"proxy.port", config.proxy.port},
                         {"proxy.balanced_port", config.proxy.balanced_port},
                         {"origin.port", config.origin.port},

@@ -208,6 +208,8 @@ Result<> set_value(const Said& said, T& out, const Tree& tree) {
     KR_TRY(out, protect_of(tree));
   } else if constexpr (std::is_same_v<T, std::vector<NotifiedEndpoint>>) {
     KR_TRY(out, notified_endpoints_of(tree));
+  } else if constexpr (std::is_same_v<T, BackupLocation>) {
+    KR_TRY(out, backup_location_of(tree));
   } else {
     KR_TRY(const std::string value, scalar_of(tree));
     if constexpr (std::is_same_v<T, bool>) {
@@ -244,7 +246,7 @@ Tree get_value(const Said& said, const T& value) {
     return get_piece_lengths(value);
   } else if constexpr (std::is_same_v<T, std::vector<Backend>> || std::is_same_v<T, std::vector<Remote>> ||
                        std::is_same_v<T, std::vector<AccessRule>> || std::is_same_v<T, std::vector<Issuer>> || std::is_same_v<T, std::vector<RetentionRule>> || std::is_same_v<T, std::vector<ProtectRule>> ||
-                       std::is_same_v<T, std::vector<NotifiedEndpoint>>) {
+                       std::is_same_v<T, std::vector<NotifiedEndpoint>> || std::is_same_v<T, BackupLocation>) {
     return tree_of(value);
   } else if constexpr (std::is_same_v<T, bool>) {
     return Tree::text(value ? "true" : "false");
@@ -401,6 +403,14 @@ std::vector<Option<NodeConfig>> make_node_options() {
   KR_OPTION(notifications.endpoints, {Kind::kRules, "[Webhook](../guides/webhooks.md) endpoints for push, delete and pull events, as `{name, url, ...}`. Must match on all nodes."});
   KR_OPTION(protect, {Kind::kRules, "Rules for protected (immutable) tags, as `{repositories, tags, from: [overwrite, delete]}`; see "
                                     "[retention](../guides/retention.md). Must match on all nodes.", "published releases must not change"});
+  KR_OPTION(backup.to, {Kind::kLocation, "Where [backups](../operations/backup.md) are stored: a directory that all nodes mount, or `{backend: {s3: ...}}` as in `backends`. Must match on all nodes."});
+  KR_OPTION(backup.schedule, text("When the cluster takes a backup, as five cron fields in UTC; empty is never. Must match on all nodes."));
+  KR_OPTION(backup.keep_last, number(1, 100'000, "Number of newest backups that pruning keeps, whatever their age."));
+  KR_OPTION(backup.keep_days, number(0, 36'500, "Age in days up to which pruning keeps every backup."));
+  KR_OPTION(backup.bytes_per_second, bytes(0, kAny, "Limit on bytes per second for creating and verifying backups; 0 is unlimited.", "backups slow down pulls"));
+  KR_OPTION(backup.with_cached, boolean("Also back up images that are cached from an upstream registry.", "an upstream deletes tags"));
+  KR_OPTION(backup.registry_links, boolean("Write a link file for each tag, manifest and layer, so that a Docker registry can serve the newest backup."));
+  KR_OPTION(backup.timeout, time(kSecond, kHour, "Time after which an operation on a backup directory counts as hung."));
   KR_OPTION(repair.copies_max, number(1, 1000, "Maximum concurrent blob copies for the shards that this node leads."));
   KR_OPTION(repair.bytes_per_second, bytes(0, kAny, "Limit on bytes per second for the repair copies that this node starts; 0 is unlimited.", "rebalancing slows down pulls"));
   KR_OPTION(repair.records_per_second, number(1, 10'000'000, "Limit on blob records that repair scans per second."));
@@ -519,6 +529,7 @@ std::string_view kind_name(Kind kind) {
     case Kind::kRemotes: return "map of remotes";
     case Kind::kAccessRules: return "list of rules";
     case Kind::kIssuers: return "list of issuers";
+    case Kind::kLocation: return "path or backend";
     case Kind::kRules: return "list of rules";
   }
   return "text";

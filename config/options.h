@@ -35,6 +35,7 @@ enum class Kind {
   kAccessRules,
   kIssuers,
   kRules,
+  kLocation,
 };
 
 /// "size", "time", ... as the reference page says it.

@@ -89,6 +89,7 @@ nlohmann::ordered_json schema_of(Kind kind, std::uint64_t least, std::uint64_t m
                          {"additionalProperties", false}}}};
     case Kind::kIssuers:
     case Kind::kRules: return {{"type", "array"}, {"items", {{"type", "object"}}}};
+    case Kind::kLocation: return {{"type", json::array({"string", "object"})}};
     case Kind::kBackends:
       return {{"type", "array"},
               {"items", {{"type", "object"},

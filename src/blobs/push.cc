@@ -160,7 +160,7 @@ net::Task<bool> Uploads::push(std::shared_ptr<Session> session, Digest digest) {
   session->complete = true;
   session->grown.notify();
   MetaInfo metainfo{.digest = digest, .length = upload->bytes(), .piece_length = 0, .piece_sums = {}};
-  metainfo.piece_length = piece_lengths().of(metainfo.length);
+  metainfo.piece_length = session->hints.piece_length.value_or(piece_lengths().of(metainfo.length));
   metainfo.piece_sums = upload->piece_sums(metainfo.piece_length);
   KR_CO_CHECK(metainfo.check());
 

@@ -106,6 +106,7 @@ struct UploadHints {
   std::optional<Repository> repository = std::nullopt;  // that the push is for, and that has the blob from then on; none: all have
   bool is_kept = false;                // also where no manifest will name it; so is what is for no repository
   bool sha512 = false;                 // it will be committed by its SHA-512: hashed while it comes
+  std::optional<std::uint64_t> piece_length = std::nullopt;  // of a restored blob, to keep its infohash
 };
 
 /// Where there is room for what is uploaded to this node.

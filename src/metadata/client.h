@@ -64,6 +64,12 @@ struct ClientOptions {
   /// Whether a quorum was lost for good, so that references may be gone whose manifests are there: then nothing is deleted because nothing
   /// refers to it. Empty: no.
   std::function<bool()> references_lost = {};
+  /// Background work that a restore or backup holds back. Empty: none.
+  struct Pauses {
+    bool deletion = false;  // garbage collection and retention
+    bool outbound = false;  // write-back and replication
+  };
+  std::function<Pauses()> pauses = {};
   /// Whether a repository reads, and its manifests name, only blobs that it has (state/members.h). Else all that the cluster has.
   bool members_only = false;
   /// How long a blob that nothing needs any more, or not yet, is left alone.
@@ -206,6 +212,7 @@ class Client {
   /// For the history of a tag that changes now. `usual` applies unless the request has an action. Empty before version 3.
   state::TagChange tag_change(TagAction usual, const RequestInfo& request = {}) const;
   bool references_lost() const { return options_.references_lost && options_.references_lost(); }
+  ClientOptions::Pauses pauses() const { return options_.pauses ? options_.pauses() : ClientOptions::Pauses{}; }
   /// Whether referrers have rows and lists: since version 2 of the cluster.
   bool lists_referrers() const { return supports(state::PutReferrer::kWire); }
   /// Whether blobs' records name backends: the same.

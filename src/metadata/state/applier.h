@@ -60,6 +60,7 @@ class Applier {
   void on(const DeleteManifest& command);
   void on(const DeleteTag& command);
   void on(const ClearTombstone& command);
+  void on(const PutTombstone& command);
   void on(const NoteElsewhere& command);
   void on(const StampTag& command);
   void on(const TakeTag& command);
@@ -73,6 +74,7 @@ class Applier {
   // Any shard.
   void on(const Tick& command);
   void on(const PeerBatch& command);
+  void on(const RaiseRevisions& command);
   void on(const AddTask& command);
   void on(const ClaimTask& command);
   void on(const FinishTask& command);
@@ -196,7 +198,7 @@ class Applier {
   void moved(const TaskRow& task, const TaskKey& from, std::optional<TaskKey> to);
   void sweep_peers(std::size_t rows_max);
 
-  const ApplyContext& at_;
+  ApplyContext at_;  // its index includes the shard's revision base
   kv::Overlay& rows_;
   const Rules& rules_;
   Outcome out_;

@@ -8,6 +8,7 @@ void unreadable(kv::Family family, std::string_view key, const Error& error) {
 }
 
 Outcome Applier::run(const Command& command, std::size_t command_bytes) {
+  if (const auto row = read<RevisionBaseRow>(kv::Family::kTag, keys::revision_base(at_.shard))) at_.index += row->base;
   out_ = {};
   out_.index = at_.index;
   out_.now = at_.now;

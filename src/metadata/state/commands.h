@@ -585,6 +585,20 @@ struct ForgetVersion {
   friend bool operator==(const ForgetVersion&, const ForgetVersion&) = default;
 };
 
+/// Restores the tombstone of a tag, or without one of the manifest. Refused if there is any row. Adds no task.
+struct PutTombstone {
+  static constexpr Wire kWire{.type = 61, .name = "put_tombstone", .since = 3};
+  Repository repository;
+  std::optional<TagName> tag;
+  Digest manifest;
+  Provenance provenance;
+  std::string media_type = {};
+  std::optional<Digest> subject = {};
+  auto fields(this auto& s) { return std::tie(s.repository, s.tag, s.manifest, s.provenance, s.media_type, s.subject); }
+  ShardKey shard_key() const { return repository; }
+  friend bool operator==(const PutTombstone&, const PutTombstone&) = default;
+};
+
 struct PulledTag {
   Repository repository;
   TagName tag;
@@ -635,6 +649,17 @@ struct Tick {
   ShardKey shard_key() const { return ShardKey::any(); }
   friend bool operator==(const Tick&, const Tick&) = default;
 };
+
+/// Raises the shard's RevisionBaseRow. A lower value changes nothing.
+struct RaiseRevisions {
+  static constexpr Wire kWire{.type = 80, .name = "raise_revisions", .since = 3};
+  std::uint64_t base = 0;
+  auto fields(this auto& s) { return std::tie(s.base); }
+  ShardKey shard_key() const { return ShardKey::any(); }
+  friend bool operator==(const RaiseRevisions&, const RaiseRevisions&) = default;
+};
+/// Keeps revisions exact as JSON numbers.
+inline constexpr std::uint64_t kRevisionBaseMax = std::uint64_t{1} << 52;
 
 struct PeerRecord {
   InfoHash infohash;
@@ -707,7 +732,7 @@ using Command = std::variant<Arrive, Commit, Renew, Expire, AddRef, RemoveRef, V
                              ClearTombstone, Tick, PeerBatch, AddTask, ClaimTask, FinishTask, PostponeTask, PutReferrer,
                              IndexReferrers, ArriveIn, Mount, DeleteIn, Collect, PutAlias, Unbacked, NoteElsewhere,
                              StampTag, TakeTag, DeleteTagTold, DeleteManifestTold, ForgetVersion, Unref, Enlist,
-                             PutSetting, NotePulled, Evict, ExpireHistory>;
+                             PutSetting, NotePulled, Evict, ExpireHistory, PutTombstone, RaiseRevisions>;
 
 /// "put_manifest"; for logs, metrics and `kraken inspect`.
 std::string_view name(const Command& command);

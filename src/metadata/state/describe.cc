@@ -119,6 +119,8 @@ std::string line(const CollectionRow& row) {
 
 std::string line(const PurgeRow& row) { return fmt::format("task {} due {}", row.task.id(), seconds(row.task.due)); }
 
+std::string line(const RevisionBaseRow& row) { return std::to_string(row.base); }
+
 std::string line(const WalkRow& row) {
   if (row.stage == WalkStage::kDone) return "done";
   if (row.stage == WalkStage::kIndexed) return "waits for the indexes of other shards";
@@ -292,6 +294,7 @@ Described describe(kv::Family family, std::string_view key, std::string_view val
     if (const auto parts = keys::parse_purge(key))
       return {fmt::format("{} {} being deleted from {}", front, parts->digest.str(), parts->backend), value_line<PurgeRow>(value)};
   }
+  if (kind == keys::kRevisionBase && family == Family::kTag) return {front + " revision base", value_line<RevisionBaseRow>(value)};
   if (kind == keys::kWalk && family == Family::kBlob)
     return {front + " upgrade scan of version 1 data", value_line<WalkRow>(value)};
   if (kind == keys::kSecond && family == Family::kPeer && key.size() == 3)

@@ -251,6 +251,12 @@ std::string purge(ShardId shard, const Digest& digest, std::string_view backend)
 
 std::string walk(ShardId shard) { return begin(shard, kWalk).take(); }
 
+std::string revision_base(ShardId shard) { return begin(shard, kRevisionBase).take(); }
+
+Range tag_versions(ShardId shard) { return all_behind(begin(shard, kVersions)); }
+
+Range aliases(ShardId shard) { return all_behind(begin(shard, kSecond)); }
+
 std::string metainfo(ShardId shard, const Digest& digest) { return blob(shard, digest); }
 
 std::string alias(ShardId shard, const Digest& name_key) {

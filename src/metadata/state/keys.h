@@ -12,6 +12,7 @@
 //             [0000][07][name]                                                       -> SettingRow
 //             [shard:2][08][repository][00][tag]                                     -> (empty): it has an open task
 //             [shard:2][09][repository][00][tag][00][slot:1]                         -> TagHistoryRow
+//             [shard:2][13]                                                          -> RevisionBaseRow
 //   manifest  [shard:2][01][repository][00][manifest:32]                             -> ManifestRow
 //             [shard:2][02][repository][00][subject as text][00][referrer:32]        -> ReferrerRow
 //             [shard:2][03][repository][00][image:32][index:32]                      -> (empty): which indexes list it
@@ -58,6 +59,7 @@ inline constexpr std::uint8_t kDeletedTag = 0x05;
 inline constexpr std::uint8_t kWalk = 0x05;
 inline constexpr std::uint8_t kMember = 0x06;
 inline constexpr std::uint8_t kPurge = 0x07;
+inline constexpr std::uint8_t kRevisionBase = 0x13;
 inline constexpr std::uint8_t kPulled = 0x06;
 inline constexpr std::uint8_t kSetting = 0x07;
 inline constexpr std::uint8_t kOpenTask = 0x08;
@@ -88,6 +90,7 @@ Range tags_by_manifest(ShardId shard, const Repository& repository, const Digest
 std::string deleted_tag(ShardId shard, const Repository& repository, const TagName& tag);
 Range deleted_tags(ShardId shard, const Repository& repository);
 
+Range tag_versions(ShardId shard);
 std::string tag_version(ShardId shard, const Repository& repository, const TagName& tag);
 
 std::string pulled(ShardId shard, const Repository& repository, const TagName& tag);
@@ -125,9 +128,11 @@ std::string collection(ShardId shard, const Digest& digest);
 Range collections(ShardId shard);
 std::string purge(ShardId shard, const Digest& digest, std::string_view backend);
 std::string walk(ShardId shard);
+std::string revision_base(ShardId shard);
 
 std::string metainfo(ShardId shard, const Digest& digest);
 std::string alias(ShardId shard, const Digest& name_key);
+Range aliases(ShardId shard);
 
 std::string ref(ShardId shard, const Digest& digest, const RefName& name);
 Range refs(ShardId shard, const Digest& digest);

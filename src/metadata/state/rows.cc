@@ -29,7 +29,7 @@ bool BlobRow::has_durable_backend() const {
 bool BlobRow::is_cached() const { return std::ranges::find(backends, kCacheMarker) != backends.end(); }
 
 std::string_view name(Origin origin) {
-  constexpr std::string_view kNames[] = {"pushed", "replicated", "adopted", "cached"};
+  constexpr std::string_view kNames[] = {"pushed", "replicated", "adopted", "cached", "restored"};
   return kNames[static_cast<std::size_t>(origin)];
 }
 
@@ -142,6 +142,7 @@ std::string encode(const ReferrerRow& row) {
 std::string encode(const ReferrersIndexed& row) { return codec::encode_struct(row); }
 std::string encode(const PushedAs& row) { return codec::encode_struct(row); }
 std::string encode(const TagVersionRow& row) { return codec::encode_struct(row); }
+std::string encode(const RevisionBaseRow& row) { return codec::encode_struct(row); }
 std::string encode(const WalkRow& row) { return codec::encode_struct(row); }
 std::string encode(const DeletedTagRow& row) { return codec::encode_struct(row); }
 std::string encode(const TagHistoryRow& row) { return codec::encode_struct(row); }
@@ -211,6 +212,10 @@ Result<ElsewhereRow> decode<ElsewhereRow>(std::string_view bytes) {
 template <>
 Result<TagVersionRow> decode<TagVersionRow>(std::string_view bytes) {
   return codec::decode_struct<TagVersionRow>(bytes, "row of a tag's version");
+}
+template <>
+Result<RevisionBaseRow> decode<RevisionBaseRow>(std::string_view bytes) {
+  return codec::decode_struct<RevisionBaseRow>(bytes, "revision base row");
 }
 template <>
 Result<WalkRow> decode<WalkRow>(std::string_view bytes) {

@@ -150,12 +150,21 @@ struct WalkRow {
   friend auto operator<=>(const WalkRow&, const WalkRow&) = default;
 };
 
+/// Family `tag`, one per shard of a restored cluster. Apply adds it to every log index, so that no revision equals
+/// one of the cluster that was backed up.
+struct RevisionBaseRow {
+  std::uint64_t base = 0;
+  auto fields(this auto& s) { return std::tie(s.base); }
+  friend bool operator==(const RevisionBaseRow&, const RevisionBaseRow&) = default;
+};
+
 /// How a tag or manifest entered the catalog. Persisted: do not renumber.
 enum class Origin : std::uint8_t {
   kPushed = 0,
   kReplicated = 1,
   kAdopted = 2,  // from a backend that the cluster writes to
   kCached = 3,   // from an upstream
+  kRestored = 4,  // from a backup
 };
 std::string_view name(Origin origin);
 
@@ -463,6 +472,7 @@ std::string encode(const MetainfoRow& row);
 std::string encode(const RefRow& row);
 std::string encode(const TaskRow& row);
 std::string encode(const PeerRow& row);
+std::string encode(const RevisionBaseRow& row);
 
 /// decode<BlobRow>(bytes); kCorrupt says which row. Of the rows above only.
 template <class Row>
@@ -513,5 +523,7 @@ template <>
 Result<TaskRow> decode(std::string_view bytes);
 template <>
 Result<PeerRow> decode(std::string_view bytes);
+template <>
+Result<RevisionBaseRow> decode(std::string_view bytes);
 
 }  // namespace kraken::metadata::state

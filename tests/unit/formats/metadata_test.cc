@@ -135,7 +135,7 @@ TEST(MetadataFormat, Rows) {
   GoldenFile file("metadata_rows.txt");
   check_rows<BlobRow, MarkRow, GoneRow, MemberRow, CollectionRow, PurgeRow, WalkRow, DeletedTagRow, PulledRow,
              SettingRow, TagRow, ManifestRow, ReferrerRow, ReferrersIndexed, PushedAs, TagVersionRow, AliasRow,
-             ElsewhereRow, MetainfoRow, RefRow, TaskRow, PeerRow, TagHistoryRow>(file);
+             ElsewhereRow, MetainfoRow, RefRow, TaskRow, PeerRow, RevisionBaseRow, TagHistoryRow>(file);
   EXPECT_GT(file.expect_declared("src/metadata/state/rows.h", "std::string encode(const ", "&"), 0);
 }
 
@@ -151,6 +151,7 @@ TEST(MetadataFormat, Enums) {
   {
     using enum Origin;
     file.expect_bytes("Origin", bytes_of({kPushed, kReplicated, kAdopted, kCached}));
+    file.expect_bytes("Origin::kRestored", bytes_of({kRestored}));
   }
   {
     using enum TagAction;
@@ -265,6 +266,7 @@ TEST(MetadataFormat, Keys) {
   KR_KEY(repository_after, shard, text);
   KR_KEY(referrers_indexed, shard, repository);
   KR_KEY(walk, shard);
+  KR_KEY(revision_base, shard);
   KR_KEY(peer_sweep, shard);
 #undef KR_KEY
   EXPECT_GT(file.expect_declared("src/metadata/state/keys.h", "std::string ", "("), 0);

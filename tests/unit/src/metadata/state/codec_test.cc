@@ -219,6 +219,10 @@ class Some {
         return Evict{digest(), store(), number(), users(), list([this] { return text(); })};
       case 45:
         return ExpireHistory{text(), std::chrono::hours(1)};
+      case 46:
+        return PutTombstone{repository(), maybe([this] { return tag(); }), digest(), {Origin::kRestored, number()}, text(), digest()};
+      case 47:
+        return RaiseRevisions{number()};
       default:
         return PutAlias{digest(), digest(), maybe([this] { return NamedPush{repository(), tags(), text()}; })};
     }

@@ -1,0 +1,87 @@
+#include "config/backup.h"
+
+#include <algorithm>
+
+#include "config/config.h"
+#include "config/cron.h"
+#include "config/tree.h"
+
+namespace kraken::config {
+namespace {
+
+std::string normal_directory(const std::filesystem::path& path) {
+  std::string text = path.lexically_normal();
+  while (text.size() > 1 && text.ends_with('/')) text.pop_back();
+  return text;
+}
+
+/// The service and root of a backend, whatever `name` it was given.
+std::string storage_root(Backend backend) {
+  const auto name = [&](auto& settings) -> std::string {
+    if constexpr (requires { check(settings, backend.type); }) return check(settings, backend.type).name;
+    return {};
+  };
+  return normal_directory(std::visit(name, backend.settings));
+}
+
+bool uses_root(const Backend& backend, const std::string& root) {
+  if (const auto* shadow = std::get_if<ShadowBackend>(&backend.settings))
+    return std::ranges::any_of(shadow->sides, [&](const Backend& side) { return uses_root(side, root); });
+  return storage_root(backend) == root;
+}
+
+}  // namespace
+
+Result<BackupLocation> backup_location_of(const Tree& tree) {
+  if (tree.kind == Tree::Kind::kScalar) return BackupLocation{.directory = normal_directory(tree.scalar)};
+  if (tree.find("backend") == nullptr)
+    return fail(Code::kInvalidArgument, "must be a directory, or a map such as {{backend: {{s3: {{bucket: NAME}}}}}}");
+  Tree entries;
+  entries.kind = Tree::Kind::kList;
+  entries.list.emplace_back(tree).at_path("namespace") = Tree::text(".*");
+  Backend backend = backends_of(entries).front();
+  if (!backend.wrong.empty()) return fail(Code::kInvalidArgument, "is invalid: {}", backend.wrong.front());
+  if (backend.type != "s3" && backend.type != "gcs" && backend.type != "hdfs" && backend.type != "testfs")
+    return fail(Code::kInvalidArgument, "has the backend type {}; use s3, gcs, hdfs or testfs", backend.type);
+  return BackupLocation{.backend = std::move(backend)};
+}
+
+Tree tree_of(const BackupLocation& location) {
+  if (!location.backend) return Tree::text(location.directory);
+  Tree entry = tree_of(std::vector{*location.backend}).list.front();
+  std::erase_if(entry.map, [](const auto& field) { return field.first == "namespace"; });
+  return entry;
+}
+
+Result<> check_backup_location(const BackupLocation& location, const NodeConfig& node) {
+  if (location.backend) {
+    const std::string root = storage_root(*location.backend);
+    for (const auto* list : {&node.backends, &node.origin.backends, &node.build_index.backends})
+      if (std::ranges::any_of(*list, [&](const Backend& backend) { return uses_root(backend, root); }))
+        return fail(Code::kInvalidArgument,
+                    "{} is also a storage backend, and each would delete the other's blobs; give backups another root",
+                    root);
+    return {};
+  }
+  if (!location.directory.starts_with('/') || location.directory.contains('\0'))
+    return fail(Code::kInvalidArgument, "\"{}\" is not an absolute path", location.directory);
+  for (const std::string& data : {node.blobs.path, node.metadata.path, node.uploads_path()})
+    if ((location.directory + "/").starts_with(normal_directory(data) + "/"))
+      return fail(Code::kInvalidArgument, "{} is inside the node's data directory {}", location.directory, data);
+  return {};
+}
+
+Result<> check_backup(const NodeConfig& node) {
+  const Backup& backup = node.backup;
+  if (backup.to.name().empty()) {
+    if (backup.schedule.empty()) return {};
+    return fail(Code::kInvalidArgument, "backup.schedule requires backup.to");
+  }
+  if (const auto valid = check_backup_location(backup.to, node); !valid)
+    return std::unexpected(valid.error().within("backup.to"));
+  if (const auto cron = Cron::parse(backup.schedule); !cron && !backup.schedule.empty())
+    return std::unexpected(cron.error().within("backup.schedule"));
+  return {};
+}
+
+}  // namespace kraken::config
