@@ -528,7 +528,7 @@ TEST(Codec, CommandsOfTheFutureAreToldFromMalformedOnes) {
     EXPECT_EQ(unknown_command(known), "");
   EXPECT_EQ(unknown_command("\1\x63 and whatever it needs"), "a command of type 99");
   EXPECT_EQ(unknown_command("\2" + tick.substr(1)), "a command of version 2, known is 1");
-  EXPECT_EQ(unknown_command("\5" + encode(Command(Retag())).substr(1)), "a command of version 5, known is 4");
+  EXPECT_EQ(unknown_command("\6" + encode(Command(Retag())).substr(1)), "a command of version 6, known is 5");
 }
 
 TEST(Codec, RowsAndCommandsHaveTheseBytes) {
