@@ -20,9 +20,15 @@ bool is_served_without_tls(std::string_view path) {
   return std::ranges::find(kPaths, path) != kPaths.end();
 }
 
+/// Harbor and Distribution cannot present a client certificate. A preheat does no more than a pull.
+bool is_notification(std::string_view path) {
+  return path == "/registry/notifications" || path.starts_with("/preheat/");
+}
+
 bool needs_certificate(const RequestHead& head, Writers writers) {
   if (writers == Writers::kAnybody || head.method == Method::kGet || head.method == Method::kHead) return false;
-  if (writers == Writers::kCertifiedBesidesRegistry && head.path.starts_with(kRegistry)) return false;
+  if (writers == Writers::kCertifiedBesidesRegistry && (head.path.starts_with(kRegistry) || is_notification(head.path)))
+    return false;
   return head.remote_address != "127.0.0.1" || is_proxied(head.headers);
 }
 

@@ -6,7 +6,7 @@ kraken_library(kraken_tools
     status_command.cc swarm_command.cc task_command.cc testfs.cc testfs_command.cc user_command.cc watchers.cc words.cc
     canary_command.cc health_command.cc kubernetes.cc
     deploy/cert_commands.cc deploy/env_file.cc deploy/facts.cc deploy/pki.cc deploy/plan.cc deploy/render.cc deploy/site.cc deploy/site_commands.cc
-    admin_session.cc catalog_command.cc
+    admin_session.cc catalog_command.cc preheat_command.cc
     runtime/edits.cc runtime/host_files.cc runtime/runtime_command.cc
   DEPS
     kraken_src_node kraken_src_access kraken_src_agent kraken_src_admin kraken_storage_kv_rocksdb kraken_http kraken_src_net kraken_config kraken_src_core kraken_src_ring kraken_src_metadata kraken_storage_backend kraken_storage_blob

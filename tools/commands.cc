@@ -25,6 +25,7 @@ void add_commands(CLI::App& app, Invocation& invocation) {
   add_retention(app, invocation);
   add_repo(app, invocation);
   add_tag(app, invocation);
+  add_preheat(app, invocation);
   add_replicate(app, invocation);
   add_doctor(app, invocation);
   add_cert(app, invocation);

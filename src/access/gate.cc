@@ -31,7 +31,8 @@ bool is_read(const RequestHead& head) {
 
 /// Logins, announces, heartbeats and copies between nodes change nothing that is worth a line.
 bool is_audited(const RequestHead& head, const Need& need, bool by_node) {
-  if (is_read(head) || need == Need::a_name() || need == Need::an_agent()) return false;
+  if (is_read(head) || need == Need::an_agent()) return false;
+  if (need == Need::a_name()) return head.path.starts_with("/preheat");
   if (need == Need::nothing()) return head.path != "/token";
   const bool is_internal =
       head.path.starts_with("/internal/v1/") || (head.path.starts_with("/via/") && head.path.contains("/internal/v1/"));

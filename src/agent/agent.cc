@@ -18,6 +18,7 @@
 #include "src/agent/mirrors.h"
 #include "src/agent/neighbours.h"
 #include "src/agent/peer_access.h"
+#include "src/agent/preheater.h"
 #include "src/agent/preload.h"
 #include "src/agent/referrers.h"
 #include "src/agent/scheduler_config.h"
@@ -189,6 +190,7 @@ class Running final : public Agent {
     scope_.spawn("agent.clean", clean_loop());
     scope_.spawn("agent.certificates", certificates_->watch(pool_));
     scope_.spawn("agent.trust", trust_follower_.run(peer_access_));
+    preheater_.start(scope_);
     scope_.spawn("agent.presence", presence_loop());
     const Ports bound = ports();
     log::info("agent.started", "host={} told={} registry={} peer={} server={} peer_id={}", config_.agent.host, options_.host.empty() ? "unknown" : options_.host,
@@ -256,9 +258,11 @@ class Running final : public Agent {
     }
   }
 
+  std::string name() const { return config_.agent.label.empty() ? config::host_identity().hostname : config_.agent.label; }
+
   /// For `kraken status`.
   std::string presence(const std::string& address, const std::string& problem, bool leaves) const {
-    nlohmann::json said{{"name", config_.agent.label.empty() ? config::host_identity().hostname : config_.agent.label}, {"address", address}};
+    nlohmann::json said{{"name", name()}, {"address", address}};
     said["port"] = config_.agent.server_port;
     if (!problem.empty()) said["problem"] = problem;
     if (leaves) said["leaves"] = true;
@@ -288,6 +292,7 @@ class Running final : public Agent {
       auto response = nlohmann::json::parse(told.value_or(""), nullptr, false);
       if (!response.is_object()) response = nlohmann::json::object();
       if (response["agents"].is_number_unsigned()) seeding_.set_fleet_size(response["agents"].get<std::size_t>());
+      if (response["preheat"] == true) preheater_.wake(name(), address);
       const bool is_outdated = is_cluster_ready && response["ready"] != true;  // what was just reported
       is_cluster_ready = response["ready"] == true && seen.not_ready.empty();
       const bool is_reachable = told || told.error().code != Code::kUnavailable;
@@ -324,6 +329,7 @@ class Running final : public Agent {
   NamedBlobs named_blobs_;
   Blobs blobs_;
   Condition condition_;
+  Preheater preheater_{cluster_, blobs_, aliases_, scheduler_};
   std::string listed_as_;  // the address under which the cluster has this agent; on the loop of scope_, and after it has ended
   std::unique_ptr<http::Server> registry_;
   std::unique_ptr<http::Server> api_;

@@ -134,6 +134,14 @@ net::Task<std::unique_ptr<registry::BlobSource>> Blobs::fetch(std::string ns, Di
   }
 }
 
+net::Task<void> Blobs::cache(std::string ns, Digest digest) {
+  if (!storage_.cached_bytes(digest)) KR_CO_CHECK(co_await cluster_.metainfo(ns, digest));  // waits for a backend
+  KR_CO_CHECK(co_await fetch(std::move(ns), digest));
+  KR_CO_CHECK(co_await small_.wait_kept(digest));
+  if (!storage_.cached_bytes(digest)) co_return fail(Code::kDiskFull, "blob {} does not fit in the agent's cache", digest.str());
+  co_return Result<>{};
+}
+
 net::Task<void> Blobs::check_holders(std::string ns, Digest digest) {
   if (!cluster_.knows_origins()) co_return Result<>{};
   const MonotonicTime heard = cluster_.heard();

@@ -41,6 +41,8 @@ class Blobs final : public registry::BlobReader, public registry::Manifests, pub
   net::Task<void> check_name(std::string ns, Digest digest) { return named_.check(std::move(ns), digest); }
   /// Waits until all of it is here, unless the disk has no room for it; a blob that came out wrong is fetched once more.
   net::Task<std::unique_ptr<registry::BlobSource>> fetch(std::string ns, Digest digest, Duration patience = std::chrono::hours(24));
+  /// Waits until the blob is verified and in the cache. kDiskFull if it does not fit.
+  net::Task<void> cache(std::string ns, Digest digest);
   /// After neighbours gave nothing of it for a while: kUnavailable if nodes answer, and have it no more.
   net::Task<void> check_holders(std::string ns, Digest digest);
   Storage& storage() { return storage_; }

@@ -175,7 +175,7 @@ net::Task<std::string> Cluster::tell(std::string presence, std::size_t key) {
   co_return std::move(answer.body);
 }
 
-net::Task<std::string> Cluster::post_access(std::string path, std::string body, Duration each, Duration all, std::size_t key) {
+net::Task<std::string> Cluster::post_tracker(std::string path, std::string body, Duration each, Duration all, std::size_t key) {
   Ask question{.method = http::Method::kPost, .target = path, .body = std::move(body), .key = key, .bytes_max = 16 << 20, .each = each, .all = all};
   KR_CO_TRY(auto answer, co_await ask(*hosts_.trackers, std::move(question)));
   if (answer.status != 200) co_return std::unexpected(http::error_from(answer.status, answer.body, path));

@@ -102,8 +102,8 @@ class Cluster final : public p2p::Announcer {
   /// Says to one node, the same one while it answers, that this agent runs, and gives its answer (src/tracker/agents.h). kNotFound: one of an
   /// earlier release does not listen.
   net::Task<std::string> tell(std::string presence, std::size_t key);
-  /// One of src/access/review.h. kNotFound: the node has no access control, or runs an earlier release.
-  net::Task<std::string> post_access(std::string path, std::string body, Duration each, Duration all, std::size_t key);
+  /// A request of src/access/review.h or src/preheat/protocol.h. kNotFound: the node does not serve that path.
+  net::Task<std::string> post_tracker(std::string path, std::string body, Duration each, Duration all, std::size_t key);
   /// To all of them, within a second: it may have been another one before.
   net::Task<void> tell_all(std::string presence);
 

@@ -34,7 +34,7 @@ net::Task<access::ReviewResult> Reviewer::review(access::Review request) {
   const bool has_credentials = request.head.headers.has("Authorization") || !request.form.empty();
   // The time must not depend on whether the credentials were approved, and a node may have to hash a password.
   const Duration each = has_credentials ? 2s : 1s;
-  const auto response = co_await cluster_.post_access("/access/review", request.encode(), each, 3 * each, node_);
+  const auto response = co_await cluster_.post_tracker("/access/review", request.encode(), each, 3 * each, node_);
 
   if (!response && response.error().code == Code::kUnavailable) {
     const std::string& address = request.head.remote_address;

@@ -29,7 +29,7 @@ Result<> TrustFollower::apply(const std::string& text) {
 }
 
 net::Task<void> TrustFollower::poll() {
-  KR_CO_TRY(const std::string text, co_await cluster_.post_access("/access/trust", applied_, 2s, 6s, polls_++));
+  KR_CO_TRY(const std::string text, co_await cluster_.post_tracker("/access/trust", applied_, 2s, 6s, polls_++));
   if (text.empty()) co_return Result<>{};
   KR_CO_CHECK(apply(text));
   co_return co_await pool_.run([&] { return file::replace(file_, text); });

@@ -28,6 +28,7 @@
 #include "src/net/deadline.h"
 #include "src/node/servers.h"
 #include "src/origin/routes.h"
+#include "src/preheat/fetch.h"
 #include "src/proxy/routes.h"
 #include "src/registry/answers.h"
 #include "src/remotes/routes.h"
@@ -118,6 +119,7 @@ http::Router Servers::admin_router() {
                                         },
                                     .addresses = metadata_.ways(config_.admin.port)});
   admin::add_inspect_routes(router, *metadata_.store, *runtime_.pool);
+  preheat::add_job_routes(router, *preheat_);
   remotes::add_routes(router, *jobs_.comparison);
   blobs::add_passing_on(router, *runtime_.client, membership_.ring().addresses(config_.admin.port));
   return router;
@@ -155,6 +157,7 @@ void Servers::make_servers() {
   proxy::Deps proxy;
   proxy.registry = {storage_.registry_blobs.get(), storage_.registry_blobs.get(), registry_manifests_.get(), registry_manifests_.get(), registry_referrers_.get(),
                     registry_aliases_.get(), registry_replicas_.get(), runtime_.gate.get(), jobs_.pulls.get(), mirrors_.get()};
+  proxy.ensure = std::bind_front(preheat::begin_fetch, std::ref(*storage_.blobs));
   proxy.prefetch_bytes_min = config_.proxy.server.prefetch_min_blob_size;
   proxy.prefetch_bytes_max = config_.proxy.server.prefetch_max_blob_size;
 
@@ -189,15 +192,18 @@ void Servers::make_servers() {
   tracker::add_agents_route(tracker_routes, swarm_.agents, [this](const http::RequestHead& head) {
     if (head.certificate) joining_->observe(*head.certificate);
     tracker::ClusterInfo info;
+    info.has_preheat = preheat_->has_work();
     info.is_ready = health_.not_ready().empty();
     const auto ring = membership_.ring().get();
     for (const auto& member : ring->members()) info.nodes.push_back(membership_.ring().host_of(member.label).value_or(member.host));
     if (runtime_.gate) info.peer_access = runtime_.checks_peers ? "on" : "off";
     return info;
   });
+  preheat::add_work_route(tracker_routes, *preheat_);
   http::add_health(tracker_routes, ready);
   http::Router proxy_routes;
   proxy::add_routes(proxy_routes, proxy);
+  preheat::add_notification_routes(proxy_routes, *preheat_);
   http::add_health(proxy_routes, ready);
   node::add_install_routes(proxy_routes, *storage_.registry_blobs, [this] { return installer(); });
   proxy_routes.merge(index_routes);

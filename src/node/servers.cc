@@ -25,6 +25,17 @@ Result<> Servers::open() {
                                                                   config_.node.tags == registry::kTagsWithoutQuorum);
   tags_ = std::make_unique<build_index::ClusterTags>(*metadata_.client, *storage_.registry_blobs,
                                                      storage_.backend_names.get());
+  preheat_ = std::make_unique<preheat::Service>(
+      preheat::Deps{.metadata = *metadata_.client,
+                    .settings_changed = metadata_.settings,
+                    .leads = [this] { return metadata_.groups->status(group::kSystemShard).serving; },
+                    .blobs = *storage_.blobs,
+                    .images = {.manifests = registry_manifests_.get(), .aliases = registry_aliases_.get()},
+                    .agents = swarm_.agents,
+                    .ring = membership_.ring(),
+                    .client = *runtime_.client,
+                    .admin_addresses = metadata_.ways(config_.admin.port),
+                    .executor = runtime_.jobs_loop->executor()});
   make_servers();
   return {};
 }
@@ -35,6 +46,7 @@ Result<> Servers::start_admin() {
 }
 
 Result<> Servers::start() {
+  preheat_->start();
   net::ListenAddresses& host = runtime_.own_address->listen();
   KR_CHECK(origin_server_->listen(host, config_.origin.port));
   KR_CHECK(tracker_server_->listen(host, config_.tracker.port));
@@ -48,6 +60,7 @@ Result<> Servers::start() {
 }
 
 void Servers::stop() {
+  preheat_->stop();
   std::vector<std::thread> stopping;
   for (http::Server* server :
        {proxy_server_.get(), build_index_server_.get(), tracker_server_.get(), origin_server_.get()}) {

@@ -13,6 +13,7 @@
 #include "src/node/mirrors.h"
 #include "src/node/shared_settings.h"
 #include "src/node/swarm.h"
+#include "src/preheat/routes.h"
 #include "src/proxy/cluster_aliases.h"
 #include "src/proxy/cluster_manifests.h"
 #include "src/proxy/cluster_referrers.h"
@@ -68,6 +69,7 @@ class Servers {
   std::unique_ptr<proxy::ClusterReplicas> registry_replicas_;
   std::unique_ptr<Mirrors> mirrors_;
   std::unique_ptr<build_index::ClusterTags> tags_;
+  std::unique_ptr<preheat::Service> preheat_;
   std::unique_ptr<http::Server> admin_server_;
   std::unique_ptr<http::Server> proxy_server_;
   std::unique_ptr<http::Server> origin_server_;

@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "http/errors.h"
+#include "src/registry/image_blobs.h"
 
 namespace kraken::proxy {
 
@@ -51,25 +52,9 @@ net::Task<> Prefetch::blob(Repository repository, Digest digest, std::uint64_t b
   co_return Result<>{};
 }
 
-net::Task<> Prefetch::image(Repository repository, registry::Reference reference, int depth) {
-  auto reading = deps_.registry.manifests->get(repository, std::move(reference));
-  KR_CO_TRY(const auto content, co_await std::move(reading));
-  KR_CO_TRY(const auto manifest, Manifest::parse(content.body, content.media_type));
-  for (auto descriptor : manifest.references) {
-    if (descriptor.sha512 && deps_.registry.aliases != nullptr) {
-      const auto stored = co_await deps_.registry.aliases->find(*descriptor.sha512);
-      if (!stored && stored.error().code == Code::kNotFound && descriptor.is_child()) continue;  // left out, as below
-      if (!stored) co_return std::unexpected(stored.error());
-      descriptor.digest = *stored;
-    }
-    if (descriptor.is_child() && depth < kIndexDepthMax) {
-      const auto fetched = co_await image(repository, registry::Reference(descriptor.digest), depth + 1);
-      // A platform that was left out on purpose (registry.sparse_indexes).
-      if (!fetched && fetched.error().code != Code::kNotFound) co_return fetched;
-    } else {
-      KR_CO_CHECK(co_await blob(repository, descriptor.digest, descriptor.size));
-    }
-  }
+net::Task<> Prefetch::image(Repository repository, registry::Reference reference) {
+  KR_CO_TRY(const auto blobs, co_await registry::image_blobs(deps_.registry, repository, std::move(reference), std::string(registry::kAllPlatforms)));
+  for (const auto& [digest, bytes] : blobs) KR_CO_CHECK(co_await blob(repository, digest, bytes));
   co_return Result<>{};
 }
 
@@ -82,7 +67,7 @@ net::Task<> Prefetch::handle(http::Exchange& exchange) {
   const auto trace_id = text_of(json, "trace_id");
   auto tag = parse_tag(text);
   if (!tag) co_return co_await failure(exchange, 400, tag.error().detail, trace_id);
-  auto fetching = image(std::move(tag->repository), registry::Reference(std::move(tag->tag)), 0);
+  auto fetching = image(std::move(tag->repository), registry::Reference(std::move(tag->tag)));
   const auto done = co_await std::move(fetching);
   if (!done) co_return co_await failure(exchange, 500, "tag: " + text + ": " + done.error().detail, trace_id);
   nlohmann::ordered_json answer;

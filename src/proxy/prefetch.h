@@ -15,7 +15,7 @@ class Prefetch {
   net::Task<> handle(http::Exchange& exchange);
 
  private:
-  net::Task<> image(Repository repository, registry::Reference reference, int depth);
+  net::Task<> image(Repository repository, registry::Reference reference);
   net::Task<> blob(Repository repository, Digest digest, std::uint64_t bytes);
   const Deps deps_;
 };

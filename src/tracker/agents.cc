@@ -27,6 +27,7 @@ net::Task<void> take(http::Exchange& exchange, Agents& agents, ClusterInfo info)
   KR_CO_TRY(const std::string body, co_await exchange.read_all(kBodyBytes));
   KR_CO_CHECK(agents.hear(body));
   nlohmann::json response{{"nodes", info.nodes}, {"ready", info.is_ready}, {"agents", agents.size()}};
+  if (info.has_preheat) response["preheat"] = true;
   if (!info.peer_access.empty()) response["p2p"]["access"] = info.peer_access;
   co_return co_await exchange.reply(200, {{"Content-Type", "application/json"}}, response.dump() + "\n");
 }

@@ -1,6 +1,6 @@
 #pragma once
-// Which agents run: each says so twice a minute to one node, and when it stops. For `kraken status`; nothing is decided
-// by it.
+// Which agents run: each says so twice a minute to one node, and when it stops. For `kraken status`, and to select
+// agents for preheat.
 //
 //   POST /agents   {"name", "address", "port"?, "problem"?}   here I am with my API, and what I wait for
 //                  {"name", "address", "leaves": true}   I stop
@@ -68,6 +68,7 @@ struct ClusterInfo {
   std::vector<std::string> nodes;  // the ring's hosts
   std::string peer_access;         // p2p.access; empty if authentication is disabled
   bool is_ready = false;           // as /readiness would answer
+  bool has_preheat = false;        // "preheat": some agent has a job (src/preheat/protocol.h)
 };
 
 /// `info` is called for each request, on any loop.

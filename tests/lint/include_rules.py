@@ -32,12 +32,13 @@ EDGES = {
     "src/p2p": ["src/p2p/swarm", "storage/blob", "src/net"] + GROUND,
     "src/registry": ["http", "src/net"] + GROUND,
     "src/access": ["src/registry", "http", "src/net"] + GROUND,
-    "src/agent": ["src/access", "src/registry", "src/ring", "src/p2p", "src/p2p/swarm", "storage/blob", "http", "src/net"] + GROUND,
+    "src/agent": ["src/preheat/protocol.h", "src/access", "src/registry", "src/ring", "src/p2p", "src/p2p/swarm", "storage/blob", "http", "src/net"] + GROUND,
     "src/admin": ["src/access", "http", "src/net", "src/metadata", "src/metadata/state", "consensus/group", "storage/kv", "src/blobs", "src/tasks", "src/remotes", "src/p2p"] + GROUND,
 }
 ROLE = ["src/blobs", "src/tasks", "src/registry", "src/metadata", "src/metadata/state", "src/ring", "src/p2p", "http", "src/net"] + GROUND
 for role in ("src/proxy", "src/origin", "src/tracker", "src/build_index"):
     EDGES[role] = ROLE
+EDGES["src/preheat"] = ROLE + ["src/admin/ask_node.h", "src/tracker/agents.h"]
 ANYTHING = ("src/node", "tools", "tests", "bench")
 
 # library header -> folders that may include it

@@ -104,7 +104,7 @@ def test_buffered_bodies_share_one_budget(site: Site) -> None:
     before = site.node.resident_bytes(peak=True)
     assert put(expands) == 413
     site.node.put_tag("team-a/app:blob", digest)  # parses the blob, to see whether it is a manifest
-    assert site.node.registry("POST", "/registry/notifications", body=expands).status == 200
+    assert site.node.registry("POST", "/registry/notifications", body=expands).status == 413
     assert site.node.resident_bytes(peak=True) - before < 40 << 20
 
 

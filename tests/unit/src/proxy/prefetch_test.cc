@@ -44,12 +44,5 @@ TEST_F(PrefetchCalls, AnUnknownImageFails) {
   EXPECT_EQ(json::parse(reply.body)["status"], "failure");
 }
 
-TEST_F(PrefetchCalls, NotificationsAreTaken) {
-  EXPECT_EQ(http_->post("/registry/notifications", "{\"events\":[]}").status, 200);
-  EXPECT_EQ(http_->post("/registry/notifications", "nonsense").status, 400);
-  EXPECT_EQ(http_->get("/health").body, "OK\n");
-  EXPECT_EQ(http_->get("/readiness").body, "OK\n");
-}
-
 }  // namespace
 }  // namespace kraken::proxy::test

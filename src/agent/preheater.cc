@@ -1,0 +1,137 @@
+#include "src/agent/preheater.h"
+
+#include <sys/utsname.h>
+
+#include <algorithm>
+
+#include "src/base/log.h"
+#include "src/registry/image_blobs.h"
+
+namespace kraken::agent {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr int kPreheatAttempts = 5;
+constexpr Duration kYieldMax = 30s;  // per blob, so that a busy host still finishes
+
+std::string host_platform() {
+  utsname host{};
+  ::uname(&host);
+  const std::string machine = host.machine;
+  return "linux/" + (machine == "x86_64" ? "amd64" : machine == "aarch64" ? "arm64" : machine);
+}
+
+}  // namespace
+
+void Preheater::start(net::Scope& scope) {
+  scope.spawn("agent.preheat_poll", poll_loop());
+  scope.spawn("agent.preheat", download_loop());
+}
+
+void Preheater::wake(std::string name, std::string address) {
+  name_ = std::move(name);
+  address_ = std::move(address);
+  poll_now_.notify();
+}
+
+net::Task<> Preheater::poll_loop() {
+  Duration interval = 1s;
+  for (std::uint64_t seen = 0;;) {
+    const auto woken = co_await poll_now_.wait(seen, jobs_.empty() ? 1h : interval);
+    if (!woken && woken.error().code == Code::kCancelled) co_return woken;
+    if (!woken && jobs_.empty()) continue;
+    seen = poll_now_.version();
+    const auto polled = co_await poll();
+    if (!polled) log::debug("agent.preheat_poll_failed", "error=\"{}\"", polled.error().detail);
+    interval = std::clamp<Duration>(polled.value_or(2 * interval), 1s, 30s);
+  }
+}
+
+net::Task<Duration> Preheater::poll() {
+  preheat::Report report{name_, address_, {}};
+  for (const auto& job : jobs_) {
+    preheat::Progress& progress = report.jobs[job->assignment.id] = job->progress;
+    if (!job->downloading) continue;
+    KR_CO_TRY(const auto torrents, co_await scheduler_.torrents(job->downloading));
+    for (const p2p::TorrentStatus& torrent : torrents) progress.done_bytes += torrent.bytes_here;
+  }
+  const std::size_t node = std::hash<std::string>{}(address_);  // that of the heartbeat
+  KR_CO_TRY(const std::string response,
+            co_await cluster_.post_tracker("/preheat/work", preheat::encode(report), 2s, 6s, node));
+  KR_CO_TRY(auto work, preheat::decode<preheat::Work>(response));
+
+  const auto before = std::exchange(jobs_, {});
+  for (const auto& job : before) job->is_withdrawn = true;
+  for (preheat::Assignment& assignment : work.jobs) {
+    const auto known =
+        std::ranges::find_if(before, [&](const auto& job) { return job->assignment.id == assignment.id; });
+    Job& job = *jobs_.emplace_back(known != before.end() ? *known : std::make_shared<Job>());
+    job.assignment = std::move(assignment);
+    job.is_withdrawn = false;
+  }
+  assigned_.notify();
+  co_return std::chrono::seconds(work.poll_seconds);
+}
+
+net::Task<> Preheater::download_loop() {
+  for (;;) {
+    const auto next =
+        std::ranges::find_if(jobs_, [](const auto& job) { return job->assignment.ready && !job->progress.finished; });
+    if (next == jobs_.end()) {
+      const auto woken = co_await assigned_.wait(assigned_.version(), 1h);
+      if (!woken && woken.error().code == Code::kCancelled) co_return woken;
+      continue;
+    }
+    const std::shared_ptr<Job> job = *next;
+    Result<> result = co_await download(*job);
+    for (int attempt = 1; attempt < kPreheatAttempts && !result && result.error().retryable() &&
+                          result.error().code != Code::kDiskFull && !job->is_withdrawn;
+         ++attempt) {
+      KR_CO_CHECK(co_await net::sleep_for(attempt * 2s));
+      result = co_await download(*job);
+    }
+    job->progress.finished = true;
+    if (!result) job->progress.error = result.error().to_string().substr(0, preheat::kErrorBytesMax);
+    log::info("agent.preheat_ended", "id={} bytes={} error=\"{}\"", job->assignment.id, job->progress.done_bytes,
+              job->progress.error);
+    // An agent that is stopping must not report that as the job's failure.
+    if (result || result.error().code != Code::kCancelled) poll_now_.notify();
+  }
+}
+
+net::Task<> Preheater::download(Job& job) {
+  KR_CO_TRY(const auto repository, Repository::parse(job.assignment.repository));
+  KR_CO_TRY(const auto manifest, Digest::parse(job.assignment.digest));
+  const std::string platform = job.assignment.platform.empty() ? host_platform() : job.assignment.platform;
+  const registry::Interfaces source{.manifests = &blobs_, .aliases = &aliases_};
+  KR_CO_TRY(const auto parts, co_await registry::image_blobs(source, repository, manifest, platform));
+  job.progress = {};
+  for (const auto& [digest, bytes] : parts) job.progress.total_bytes += bytes;
+
+  for (const auto& [digest, bytes] : parts) {
+    if (!blobs_.storage().cached_bytes(digest)) KR_CO_CHECK(co_await yield_to_pulls());
+    if (job.is_withdrawn) co_return fail(Code::kCancelled, "the job has ended");
+    job.downloading = digest;
+    const auto cached = co_await blobs_.cache(repository.str(), digest);
+    job.downloading.reset();
+    KR_CO_CHECK(cached);
+    job.progress.done_bytes += bytes;
+  }
+  // A later layer may have evicted an earlier one.
+  for (const auto& [digest, bytes] : parts)
+    if (!blobs_.storage().cached_bytes(digest))
+      co_return fail(Code::kDiskFull, "the image does not fit in the agent's cache");
+  co_return Result<>();
+}
+
+net::Task<> Preheater::yield_to_pulls() {
+  for (Duration waited{}; waited < kYieldMax; waited += 1s) {
+    KR_CO_TRY(const auto torrents, co_await scheduler_.torrents());
+    if (std::ranges::all_of(torrents, &p2p::TorrentStatus::is_complete)) break;
+    KR_CO_CHECK(co_await net::sleep_for(1s));
+  }
+  co_return Result<>();
+}
+
+}  // namespace kraken::agent

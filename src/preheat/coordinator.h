@@ -1,0 +1,50 @@
+#pragma once
+// Advances preheat jobs while this node leads the system group: fetches each image to the nodes, then sums up what the
+// agents report. Threads: start and stop from any but a loop; the rest runs on one loop.
+
+#include "src/blobs/service.h"
+#include "src/net/scope.h"
+#include "src/preheat/fleet.h"
+#include "src/registry/registry.h"
+
+namespace kraken::preheat {
+
+class Coordinator {
+ public:
+  /// The references and interfaces live until stop().
+  Coordinator(Jobs& jobs, Fleet& fleet, blobs::Service& blobs, registry::Interfaces images, std::function<bool()> leads,
+              net::Executor executor)
+      : jobs_(jobs),
+        fleet_(fleet),
+        blobs_(blobs),
+        images_(images),
+        leads_(std::move(leads)),
+        scope_(std::move(executor)) {}
+  void start();
+  void stop() { scope_.stop_and_wait(); }
+
+ private:
+  /// A job's state in memory. The next leader rebuilds it.
+  struct Run {
+    const MonotonicTime began = system_clock().monotonic();
+    std::optional<Progress> nodes;  // none: waits for its turn
+    Sightings agents;
+    bool is_abandoned = false;
+  };
+
+  net::Task<> loop();
+  net::Task<> advance(Job job, std::shared_ptr<Run> run);
+  net::Task<> fetch(Job job, std::shared_ptr<Run> run);
+  net::Task<> try_fetch(const Job& job, Run& run);
+  static Summary summarize(const Job& job, const Run& run);
+
+  Jobs& jobs_;
+  Fleet& fleet_;
+  blobs::Service& blobs_;
+  const registry::Interfaces images_;
+  const std::function<bool()> leads_;
+  std::size_t fetching_ = 0;  // jobs
+  net::Scope scope_;          // last
+};
+
+}  // namespace kraken::preheat

@@ -1,0 +1,136 @@
+#include "src/preheat/jobs.h"
+
+#include <algorithm>
+#include <sstream>
+
+#include "src/base/rng.h"
+#include "src/metadata/settings.h"
+
+namespace kraken::preheat {
+
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Job, id, image, repository, digest, platform, by, warning, created_ms,
+                                                timeout_seconds, agent_count, summary)
+
+namespace {
+
+constexpr const char* kJobRows = "preheat/jobs/";
+constexpr const char* kAgentRows = "preheat/agents/";
+constexpr auto kKeep = std::chrono::days(7);
+constexpr std::size_t kJobsMax = 1000;
+
+std::int64_t unix_ms() { return system_clock().wall().time_since_epoch() / std::chrono::milliseconds(1); }
+
+std::string agent_rows_of(const std::string& id) { return kAgentRows + id + "/"; }
+
+}  // namespace
+
+std::chrono::milliseconds Job::age() const { return std::chrono::milliseconds(unix_ms() - created_ms); }
+
+Jobs::List Jobs::local() const {
+  const std::scoped_lock lock(mutex_);
+  return local_;
+}
+
+net::Task<> Jobs::follow() {
+  for (;;) {
+    const std::uint64_t seen = changed_.version();
+    const auto loaded = co_await load(metadata::Read::kLocal);
+    if (loaded) {
+      const std::scoped_lock lock(mutex_);
+      local_ = *loaded;
+    }
+    KR_CO_CHECK(co_await net::sleep_for(std::chrono::milliseconds(200)));  // one load for a burst of changes
+    const auto waited = co_await changed_.wait(seen, std::chrono::seconds(loaded ? 60 : 1));
+    if (!waited && waited.error().code == Code::kCancelled) co_return waited;
+  }
+}
+
+net::Task<Jobs::List> Jobs::load(metadata::Read read) {
+  KR_CO_CHECK(client_.require_version(kClusterVersion, "preheat"));
+  KR_CO_TRY(const auto rows, co_await metadata::list_settings(client_, kJobRows, read));
+  const List before = local();
+  std::map<std::string, const Job*> known;
+  for (const Job& job : *before) known.emplace(kJobRows + job.id, &job);
+
+  auto jobs = std::make_shared<std::vector<Job>>();
+  for (const auto& [name, row] : rows) {
+    const Job* const old = known[name];
+    KR_CO_TRY(Job job, old != nullptr && old->revision == row.revision ? Result<Job>(*old) : decode<Job>(row.value));
+    job.revision = row.revision;
+    if (job.is_active() && old != nullptr) job.agents = old->agents;
+    if (job.is_active() && !job.agents) {
+      KR_CO_TRY(const auto parts, co_await metadata::list_settings(client_, agent_rows_of(job.id), read));
+      Targets agents;
+      for (const auto& part : parts) {
+        std::istringstream lines(part.row.value);
+        for (std::string line; std::getline(lines, line);) agents.insert(line);
+      }
+      if (agents.size() == job.agent_count) job.agents = std::make_shared<Targets>(std::move(agents));
+    }
+    jobs->push_back(std::move(job));
+  }
+  std::ranges::sort(*jobs, {}, &Job::created_ms);
+  co_return jobs;
+}
+
+net::Task<Job> Jobs::create(Job job, Targets agents) {
+  KR_CO_TRY(const List jobs, co_await read());
+  for (const Job& other : *jobs) {
+    const bool is_same_image =
+        other.repository == job.repository && other.digest == job.digest && other.platform == job.platform;
+    if (other.id == job.id && !is_same_image)
+      co_return fail(Code::kInvalidArgument, "another job has the id {}", job.id);
+    if (other.id == job.id || (job.id.empty() && is_same_image && other.agents && *other.agents == agents))
+      co_return other;
+  }
+  if (std::cmp_greater_equal(std::ranges::count_if(*jobs, &Job::is_active), kActiveMax))
+    co_return fail(Code::kOverloaded, "{} preheat jobs are active; try again later", kActiveMax);
+
+  if (job.id.empty()) job.id = fmt::format("{:016x}", random_seed());
+  job.created_ms = unix_ms();
+  job.agent_count = agents.size();
+  KR_CO_CHECK(co_await update(job));  // first, or prune() could erase the agents
+  KR_CO_CHECK(co_await store_agents(job.id, agents));
+  co_return job;
+}
+
+net::Task<> Jobs::store_agents(std::string id, const Targets& agents) {
+  int part = 0;
+  for (auto next = agents.begin(); next != agents.end(); ++part) {
+    std::string lines;
+    while (next != agents.end() && lines.size() + next->size() < metadata::state::kSettingBytesMax)
+      lines += *next++ + "\n";
+    KR_CO_CHECK(
+        co_await metadata::put_setting(client_, {agent_rows_of(id) + std::to_string(part), lines, std::nullopt}));
+  }
+  co_return Result<>();
+}
+
+net::Task<> Jobs::update(Job job) {
+  KR_CO_TRY(const auto revision,
+            co_await metadata::put_setting(client_, {kJobRows + job.id, encode(job), job.revision}));
+  if (!revision) co_return fail(Code::kConflict, "preheat job {} has just changed; try again", job.id);
+  co_return Result<>();
+}
+
+net::Task<> Jobs::prune() {
+  // In this order, the job of every part is seen.
+  KR_CO_TRY(const auto parts, co_await metadata::list_settings(client_, kAgentRows, metadata::Read::kLocal));
+  KR_CO_TRY(const List jobs, co_await read());
+  for (const auto& part : parts) {
+    const auto needs_it = [&](const Job& job) {
+      return job.is_active() && part.name.starts_with(agent_rows_of(job.id));
+    };
+    if (std::ranges::none_of(*jobs, needs_it))
+      KR_CO_CHECK(co_await metadata::put_setting(client_, {part.name, std::nullopt, part.row.revision}));
+  }
+  std::size_t left = jobs->size();
+  for (const Job& job : *jobs) {
+    if (job.is_active() || (left <= kJobsMax && job.age() < kKeep)) continue;
+    KR_CO_CHECK(co_await metadata::put_setting(client_, {kJobRows + job.id, std::nullopt, job.revision}));
+    --left;
+  }
+  co_return Result<>();
+}
+
+}  // namespace kraken::preheat

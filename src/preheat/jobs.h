@@ -1,0 +1,93 @@
+#pragma once
+// Preheat jobs, stored as settings so that every node has them (docs/formats/metadata.md). Threads: any loop.
+
+#include <memory>
+#include <mutex>
+#include <set>
+
+#include "src/metadata/client.h"
+#include "src/net/event.h"
+#include "src/preheat/protocol.h"
+
+namespace kraken::preheat {
+
+inline constexpr std::uint32_t kClusterVersion = 3;
+
+enum class State : std::uint8_t { kPending, kRunning, kSuccess, kFail, kCancelled };
+NLOHMANN_JSON_SERIALIZE_ENUM(State, {{State::kPending, "PENDING"},
+                                     {State::kRunning, "RUNNING"},
+                                     {State::kSuccess, "SUCCESS"},
+                                     {State::kFail, "FAIL"},
+                                     {State::kCancelled, "CANCELLED"}})
+
+/// The targets are the nodes, counted as one, and each agent.
+struct Summary {
+  State state = State::kPending;
+  bool on_nodes = false;
+  std::uint64_t node_bytes = 0;
+  std::uint64_t done = 0;
+  std::uint64_t failed = 0;
+  std::uint64_t done_bytes = 0;
+  std::uint64_t total_bytes = 0;
+  std::map<std::string, std::string> failures;  // the first few, by target
+  friend bool operator==(const Summary&, const Summary&) = default;
+};
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Summary, state, on_nodes, node_bytes, done, failed, done_bytes,
+                                                total_bytes, failures)
+
+using Targets = std::set<std::string>;
+
+struct Job {
+  std::string id;
+  std::string image;  // as it was requested
+  std::string repository;
+  std::string digest;
+  std::string platform;
+  std::string by;
+  std::string warning;
+  std::int64_t created_ms = 0;  // Unix time
+  std::int64_t timeout_seconds = 0;
+  std::uint64_t agent_count = 0;
+  Summary summary;
+
+  // Not in the job's row:
+  std::uint64_t revision = 0;
+  std::shared_ptr<const Targets> agents;  // null until all are stored, and once the job has ended
+
+  bool is_active() const { return summary.state <= State::kRunning; }
+  std::chrono::milliseconds age() const;
+};
+
+class Jobs {
+ public:
+  static constexpr std::size_t kActiveMax = 256;
+  using List = std::shared_ptr<const std::vector<Job>>;  // oldest first
+
+  /// `changed` is notified when a setting changes. Both outlive this.
+  Jobs(metadata::Client& client, net::Event& changed) : client_(client), changed_(changed) {}
+
+  /// Keeps local() current until cancelled.
+  net::Task<> follow();
+  List local() const;
+  /// Linearizable.
+  net::Task<List> read() { return load(metadata::Read::kLinearizable); }
+
+  /// Returns an existing job with the same id or, if the id is empty, an active one with the same image and agents.
+  /// kOverloaded with kActiveMax active jobs.
+  net::Task<Job> create(Job job, Targets agents);
+  /// kConflict if the job has changed since it was read.
+  net::Task<> update(Job job);
+  /// Erases old jobs, and the targets of those that have ended.
+  net::Task<> prune();
+
+ private:
+  net::Task<List> load(metadata::Read read);
+  net::Task<> store_agents(std::string id, const Targets& agents);
+
+  metadata::Client& client_;
+  net::Event& changed_;
+  mutable std::mutex mutex_;
+  List local_ = std::make_shared<std::vector<Job>>();
+};
+
+}  // namespace kraken::preheat

@@ -1,0 +1,250 @@
+#include "src/preheat/routes.h"
+
+#include <fmt/chrono.h>
+
+#include <algorithm>
+#include <sstream>
+
+#include "http/guard.h"
+#include "http/request_info.h"
+#include "src/base/log.h"
+#include "src/core/json_shape.h"
+#include "src/preheat/coordinator.h"
+#include "src/registry/image_blobs.h"
+
+namespace kraken::preheat {
+namespace {
+
+using http::Exchange;
+using http::RequestHead;
+using nlohmann::json;
+
+constexpr std::size_t kBodyBytesMax = 4 << 20;
+constexpr std::size_t kBodyValuesMax = 100'000;
+constexpr std::size_t kBodyDepthMax = 32;
+constexpr std::int64_t kTimeoutSecondsMax = 24 * 3600;
+constexpr int kCancelAttempts = 5;  // the coordinator updates the job too
+
+struct StartRequest {
+  std::string image;  // REPOSITORY:TAG or REPOSITORY@DIGEST
+  std::vector<std::string> agents;
+  std::string platform = {};
+  std::int64_t timeout_seconds = 3600;
+};
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(StartRequest, image, agents, platform, timeout_seconds)
+
+net::Task<std::string> read_json(Exchange& exchange) {
+  KR_CO_TRY(std::string body, co_await exchange.read_all(kBodyBytesMax));
+  const JsonShape shape = json_shape(body);
+  if (shape.values > kBodyValuesMax || shape.depth > kBodyDepthMax)
+    co_return fail(Code::kTooLarge, "the body exceeds {} JSON values or {} levels", kBodyValuesMax, kBodyDepthMax);
+  co_return body;
+}
+
+net::Task<> respond(Exchange& exchange, std::string body) {
+  return exchange.reply(200, {{"Content-Type", "application/json"}, {"Cache-Control", "no-store"}}, std::move(body));
+}
+
+bool may(const RequestHead& head, http::Verb verb, std::string_view repository) {
+  return !head.permits || head.permits(verb, repository);
+}
+
+bool is_word(std::string_view text, std::string_view punctuation) {
+  return text.size() <= 64 && std::ranges::all_of(text, [&](char c) {
+           return std::isalnum(static_cast<unsigned char>(c)) != 0 || punctuation.contains(c);
+         });
+}
+
+json describe(const Job& job) {
+  const auto or_null = [](const std::string& text) { return text.empty() ? json() : json(text); };
+  const Summary& summary = job.summary;
+  return {{"id", job.id},
+          {"image", job.image},
+          {"digest", job.digest},
+          {"platform", or_null(job.platform)},
+          {"by", or_null(job.by)},
+          {"created", fmt::format("{:%FT%TZ}", fmt::gmtime(std::time_t{job.created_ms / 1000}))},
+          {"state", summary.state},
+          {"done", summary.done},
+          {"of", job.agent_count + 1},
+          {"failed", summary.failed},
+          {"done_bytes", summary.done_bytes},
+          {"total_bytes", summary.total_bytes == 0 ? json() : json(summary.total_bytes)},
+          {"failures", summary.failures},
+          {"warning", or_null(job.warning)}};
+}
+
+/// A digest is not looked up here, so that a notification never waits for its sender's registry.
+net::Task<Digest> resolve(const registry::Interfaces& images, Repository repository, std::string suffix) {
+  if (suffix.starts_with('@')) {
+    KR_CO_TRY(const auto name, DigestName::parse(suffix.substr(1)));
+    if (const auto digest = name.sha256()) co_return *digest;
+    co_return co_await images.aliases->find(name);
+  }
+  KR_CO_TRY(const auto tag, TagName::parse(suffix.empty() ? "latest" : suffix.substr(1)));
+  KR_CO_TRY(const auto manifest, co_await images.manifests->get(std::move(repository), tag));
+  co_return manifest.digest;
+}
+
+/// An empty `id` is generated.
+net::Task<Job> start_job(Service& service, const RequestHead& head, StartRequest request, std::string id) {
+  KR_CO_CHECK(service.deps.metadata.require_version(kClusterVersion, "preheat"));
+  KR_CO_TRY(const auto repository, Repository::parse(request.image.substr(0, request.image.find_first_of(":@"))));
+  if (!may(head, http::Verb::kPull, repository.str()))
+    co_return fail(Code::kDenied, "preheat requires pull permission on {}", repository.str());
+  const std::string& platform = request.platform;
+  if (!is_word(platform, "/._") || !(platform.empty() || platform == registry::kAllPlatforms || platform.contains('/')))
+    co_return fail(Code::kInvalidArgument, "invalid platform: expected OS/ARCH[/VARIANT] or all");
+  if (request.timeout_seconds < 1 || request.timeout_seconds > kTimeoutSecondsMax)
+    co_return fail(Code::kInvalidArgument, "the timeout must be from 1 to {} seconds", kTimeoutSecondsMax);
+  KR_CO_TRY(const Digest digest,
+            co_await resolve(service.deps.images, repository, request.image.substr(repository.str().size())));
+  KR_CO_TRY(auto selection, co_await service.fleet->select(std::move(request.agents)));
+  if (head.audit) head.audit->note("image", request.image);
+
+  Job job;
+  job.id = std::move(id);
+  job.image = request.image;
+  job.repository = repository.str();
+  job.digest = digest.str();
+  job.platform = platform;
+  job.by = http::actor_of(head);
+  job.warning = selection.warning;
+  job.timeout_seconds = request.timeout_seconds;
+  co_return co_await service.jobs->create(std::move(job), std::move(selection.agents));
+}
+
+net::Task<> put_job(Exchange& exchange, Service& service) {
+  KR_CO_TRY(const std::string body, co_await read_json(exchange));
+  KR_CO_TRY(auto request, decode<StartRequest>(body));
+  KR_CO_TRY(const Job job, co_await start_job(service, exchange.request(), std::move(request), ""));
+  co_return co_await respond(exchange, encode(describe(job)));
+}
+
+net::Task<> list_jobs(Exchange& exchange, Service& service) {
+  KR_CO_TRY(const auto jobs, co_await service.jobs->read());
+  json visible = json::array();
+  for (const Job& job : *jobs)
+    if (may(exchange.request(), http::Verb::kPull, job.repository)) visible.push_back(describe(job));
+  co_return co_await respond(exchange, encode({{"jobs", std::move(visible)}}));
+}
+
+net::Task<Job> find_job(Exchange& exchange, Service& service) {
+  KR_CO_TRY(const auto jobs, co_await service.jobs->read());
+  for (const Job& job : *jobs)
+    if (job.id == exchange.param(0) && may(exchange.request(), http::Verb::kPull, job.repository)) co_return job;
+  co_return fail(Code::kNotFound, "preheat job not found; see `kraken preheat ls`");
+}
+
+net::Task<> get_job(Exchange& exchange, Service& service) {
+  KR_CO_TRY(const Job job, co_await find_job(exchange, service));
+  co_return co_await respond(exchange, encode(describe(job)));
+}
+
+net::Task<> cancel_job(Exchange& exchange, Service& service) {
+  const RequestHead& head = exchange.request();
+  for (int attempt = 1;; ++attempt) {
+    KR_CO_TRY(Job job, co_await find_job(exchange, service));
+    if (job.by != http::actor_of(head) && !may(head, http::Verb::kAdmin, job.repository))
+      co_return fail(Code::kDenied, "only the user who started a job, or an administrator, may cancel it");
+    if (job.is_active()) {
+      job.summary.state = State::kCancelled;
+      const auto updated = co_await service.jobs->update(job);
+      if (!updated && updated.error().code == Code::kConflict && attempt < kCancelAttempts) continue;
+      KR_CO_CHECK(updated);
+    }
+    co_return co_await respond(exchange, encode(describe(job)));
+  }
+}
+
+net::Task<> hand_out_work(Exchange& exchange, Service& service) {
+  KR_CO_TRY(const std::string body, co_await read_json(exchange));
+  KR_CO_TRY(Report report, decode<Report>(body));
+  co_return co_await respond(exchange, encode(service.fleet->exchange(std::move(report), exchange.request())));
+}
+
+/// Ignores case, as Go does: senders differ. Null if it is missing.
+const json& member(const json& object, std::string_view key) {
+  static const json kMissing;
+  if (!object.is_object()) return kMissing;
+  for (auto item = object.begin(); item != object.end(); ++item)
+    if (http::equal_ignoring_case(item.key(), key)) return *item;
+  return kMissing;
+}
+
+std::string member_text(const json& object, std::string_view key) {
+  const json& value = member(object, key);
+  return value.is_string() ? value.get<std::string>() : "";
+}
+
+/// Distribution repeats a refused notification forever, so an event that can never succeed is logged and skipped.
+net::Task<> take_notification(Exchange& exchange, Service& service, std::string selectors) {
+  const RequestHead& head = exchange.request();
+  if (head.headers.has("Origin")) co_return fail(Code::kDenied, "browsers may not send notifications");
+  KR_CO_TRY(const std::string body, co_await read_json(exchange));
+  const json envelope = json::parse(body, nullptr, false);
+  if (!envelope.is_object()) co_return fail(Code::kInvalidArgument, "decode body: not a JSON object");
+  std::vector<std::string> agents;
+  std::istringstream list(selectors);
+  for (std::string selector; std::getline(list, selector, ',');) agents.push_back(selector);
+  KR_CO_CHECK(co_await service.fleet->select(agents));  // a wrong endpoint is the sender's to fix
+
+  for (const json& event : member(envelope, "events")) {
+    const json& target = member(event, "target");
+    if (member_text(event, "action") != "push" || !Manifest::known(member_text(target, "mediaType"))) continue;
+    const std::string id = member_text(event, "id");
+    const StartRequest request{.image = member_text(target, "repository") + "@" + member_text(target, "digest"),
+                               .agents = agents};
+    const auto job = co_await start_job(service, head, request, is_word(id, "-_") ? id : "");
+    if (job) continue;
+    if (job.error().code != Code::kInvalidArgument && service.deps.metadata.knows(kClusterVersion))
+      co_return std::unexpected(job.error());
+    log::warn("preheat.event_skipped", "error=\"{}\"", job.error().detail);
+  }
+  co_return co_await exchange.reply(200);
+}
+
+}  // namespace
+
+Service::Service(Deps dependencies)
+    : deps(std::move(dependencies)),
+      jobs(std::make_unique<Jobs>(deps.metadata, deps.settings_changed)),
+      fleet(std::make_unique<Fleet>(*jobs, deps.agents, deps.ring, deps.client, deps.admin_addresses)),
+      coordinator(std::make_unique<Coordinator>(*jobs, *fleet, deps.blobs, deps.images, deps.leads, deps.executor)) {}
+
+Service::~Service() = default;
+void Service::start() { coordinator->start(); }
+void Service::stop() { coordinator->stop(); }
+bool Service::has_work() const { return fleet->has_work(); }
+
+void add_job_routes(http::Router& router, Service& service) {
+  router.add(http::Method::kGet, "/preheat", http::Need::a_name(),
+             [&](Exchange& exchange) { return list_jobs(exchange, service); });
+  router.add(http::Method::kPut, "/preheat", http::Need::a_name(),
+             [&](Exchange& exchange) { return put_job(exchange, service); });
+  router.add(http::Method::kGet, "/preheat/<id>", http::Need::a_name(),
+             [&](Exchange& exchange) { return get_job(exchange, service); });
+  router.add(http::Method::kDelete, "/preheat/<id>", http::Need::a_name(),
+             [&](Exchange& exchange) { return cancel_job(exchange, service); });
+  router.add(http::Method::kGet, "/internal/v1/preheat/agents", http::Need::a_node(),
+             [&](Exchange& exchange) { return respond(exchange, service.fleet->local_agents()); });
+  router.add(http::Method::kGet, "/internal/v1/preheat/progress/<id>", http::Need::a_node(),
+             [&](Exchange& exchange) { return respond(exchange, service.fleet->local_progress(exchange.param(0))); });
+}
+
+void add_work_route(http::Router& router, Service& service) {
+  router.add(http::Method::kPost, "/preheat/work", http::Need::an_agent(),
+             [&](Exchange& exchange) { return hand_out_work(exchange, service); });
+}
+
+void add_notification_routes(http::Router& router, Service& service) {
+  router.add(http::Method::kPost, "/registry/notifications", http::Need::a_name(),
+             [&](Exchange& exchange) { return take_notification(exchange, service, ""); });
+  // Harbor appends these two paths to the endpoint that it is given, which is the only place to name agents.
+  router.add(http::Method::kPost, "/preheat/<agents>/registry/notifications", http::Need::a_name(),
+             [&](Exchange& exchange) { return take_notification(exchange, service, exchange.param(0)); });
+  router.add(http::Method::kGet, "/preheat/<agents>/health", http::Need::nothing(),
+             [](Exchange& exchange) { return exchange.reply(200); });
+}
+
+}  // namespace kraken::preheat

@@ -1,0 +1,53 @@
+#pragma once
+// Preheat on a node, and its routes (docs/reference/http-api.md). Threads: handlers run on any loop.
+
+#include <functional>
+#include <memory>
+
+#include "http/router.h"
+#include "src/blobs/forward.h"
+#include "src/blobs/service.h"
+#include "src/net/event.h"
+#include "src/registry/registry.h"
+#include "src/tracker/agents.h"
+
+namespace kraken::preheat {
+
+class Jobs;
+class Fleet;
+class Coordinator;
+
+/// All of it outlives the service.
+struct Deps {
+  metadata::Client& metadata;
+  net::Event& settings_changed;
+  std::function<bool()> leads;  // the system group
+  blobs::Service& blobs;
+  registry::Interfaces images;  // `manifests` and `aliases`
+  const tracker::Agents& agents;
+  const ring::CurrentRing& ring;
+  http::Client& client;
+  ring::Addresses admin_addresses;
+  net::Executor executor;
+};
+
+struct Service {
+  explicit Service(Deps dependencies);
+  ~Service();
+  void start();
+  /// Not on a loop. Repeating it is harmless.
+  void stop();
+  /// For heartbeat responses: whether some agent has a job.
+  bool has_work() const;
+
+  const Deps deps;
+  const std::unique_ptr<Jobs> jobs;
+  const std::unique_ptr<Fleet> fleet;
+  const std::unique_ptr<Coordinator> coordinator;
+};
+
+void add_job_routes(http::Router& router, Service& service);
+void add_work_route(http::Router& router, Service& service);
+void add_notification_routes(http::Router& router, Service& service);
+
+}  // namespace kraken::preheat

@@ -1,0 +1,74 @@
+#include "src/registry/image_blobs.h"
+
+#include <set>
+
+#include "src/core/json_shape.h"
+#include "src/core/json_text.h"
+#include "src/core/manifest_json.h"
+
+namespace kraken::registry {
+namespace {
+
+/// The digests that an index lists for the platform or for none. REQUIRES: Manifest::parse accepts it.
+Result<std::set<std::string>> entries_for(const std::string& index, const std::string& platform) {
+  if (json_shape(index).values > kManifestValuesMax) return fail(Code::kTooLarge, "the index is too large");
+  auto document = nlohmann::json::parse(index, nullptr, false);
+  std::set<std::string> digests;
+  for (const auto& entry : document["manifests"]) {
+    const auto own = entry.find("platform");
+    if (own == entry.end() || !own->is_object() ||
+        fmt::format("{}/{}/{}/", text_at(*own, "os"), text_at(*own, "architecture"), text_at(*own, "variant"))
+            .starts_with(platform + "/"))
+      digests.insert(text_at(entry, "digest"));
+  }
+  return digests;
+}
+
+struct ImageWalk {
+  Interfaces source;
+  Repository repository;
+  std::string platform;
+  std::set<Digest> seen = {};
+  std::map<Digest, std::uint64_t> blobs = {};
+
+  net::Task<> visit_manifest(Reference reference, int depth) {
+    KR_CO_TRY(const auto content, co_await source.manifests->get(repository, std::move(reference)));
+    KR_CO_TRY(auto manifest, Manifest::parse(content.body, content.media_type));
+    if (manifest.is_index && platform != kAllPlatforms) {
+      KR_CO_TRY(const auto wanted, entries_for(content.body, platform));
+      std::erase_if(manifest.references, [&](const Descriptor& entry) {
+        return !wanted.contains(entry.sha512 ? entry.sha512->str() : entry.digest.str());
+      });
+    }
+    for (const Descriptor& entry : manifest.references) {
+      const auto visited = co_await visit(entry, depth);
+      // A sparse index lacks some of its images.
+      if (!visited && !(entry.is_child() && visited.error().code == Code::kNotFound)) co_return visited;
+    }
+    co_return Result<>();
+  }
+
+  net::Task<> visit(Descriptor entry, int depth) {
+    if (!seen.insert(entry.digest).second) co_return Result<>();
+    if (seen.size() > 2 * kManifestReferencesMax) co_return fail(Code::kTooLarge, "the image has too many parts");
+    if (entry.sha512 && source.aliases != nullptr) {
+      KR_CO_TRY(entry.digest, co_await source.aliases->find(*entry.sha512));
+    }
+    if (entry.is_child() && depth < kIndexDepthMax) co_return co_await visit_manifest(entry.digest, depth + 1);
+    blobs.emplace(entry.digest, entry.size);
+    co_return Result<>();
+  }
+};
+
+}  // namespace
+
+net::Task<std::map<Digest, std::uint64_t>> image_blobs(Interfaces source, Repository repository, Reference reference,
+                                                       std::string platform) {
+  ImageWalk walk{source, std::move(repository), platform};
+  KR_CO_CHECK(co_await walk.visit_manifest(std::move(reference), 0));
+  if (walk.blobs.empty() && platform != kAllPlatforms)
+    co_return fail(Code::kNotFound, "the index has no image for {}", platform);
+  co_return std::move(walk.blobs);
+}
+
+}  // namespace kraken::registry

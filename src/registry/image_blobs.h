@@ -1,0 +1,17 @@
+#pragma once
+// The blobs that a pull of an image downloads. Threads: any loop. The interfaces outlive the call.
+
+#include <map>
+
+#include "src/registry/registry.h"
+
+namespace kraken::registry {
+
+inline constexpr std::string_view kAllPlatforms = "all";
+
+/// Reads the image's manifests and returns the size of each configuration and layer. `platform` is OS/ARCH[/VARIANT]
+/// or kAllPlatforms; kNotFound if an index has no image for it. Uses `manifests` and `aliases`.
+net::Task<std::map<Digest, std::uint64_t>> image_blobs(Interfaces source, Repository repository, Reference reference,
+                                                       std::string platform);
+
+}  // namespace kraken::registry
