@@ -101,6 +101,16 @@ def test_the_data_of_each_release_opens(kraken, release):
         manifest, _ = nodes[0].push_image("library/new", "v1", [b"written after the upgrade"])
         check_pull(nodes[2], "library/new", "v1", manifest, [b"written after the upgrade"])
 
+        # A tag that the release wrote can be reverted to, once history is recorded.
+        name, before = next((name, tag["digest"]) for name, tag in kept["tags"].items() if name.startswith("library/"))
+        for command in (["tag", "history", name], ["preheat", "start", name]):
+            assert "requires cluster version 3" in cluster.run(*command).stdout
+        assert before in cluster.run("tag", "ls", name.split(":")[0]).stdout
+        wait_for(lambda: rollout(kraken, nodes[0], "finish")[0] == 0 and cluster.run("tag", "history", name).returncode == 0, 60, "version 3")
+        nodes[0].push_image(*name.split(":"), [b"a mistake"])
+        assert cluster.run("tag", "revert", name).returncode == 0
+        assert nodes[1].get_tag(name).body.decode() == before
+
 
 def test_the_data_of_the_latest_release_survives_upgrade_and_rollback(kraken, tmp_path):
     old = released_binary(str(tmp_path), LATEST)
