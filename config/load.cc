@@ -11,6 +11,7 @@
 #include "config/doubts.h"
 #include "config/host_list.h"
 #include "config/options.h"
+#include "config/pitfalls.h"
 #include "config/stock.h"
 #include "config/values.h"
 #include "src/core/repository_pattern.h"
@@ -194,6 +195,7 @@ Result<Loaded<C>> load(const LoadOptions& options, const std::vector<Option<C>>&
     if (!loaded.doubts.empty()) return fail(Code::kInvalidArgument, "{}", fmt::join(loaded.doubts, "\n"));
     return std::unexpected(std::move(ok).error().within(options.file.string()));
   }
+  if constexpr (std::is_same_v<C, NodeConfig>) add(setter.warnings_, find_pitfalls(tree, loaded.config));
   loaded.warnings = std::move(setter.warnings_);
   return loaded;
 }

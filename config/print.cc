@@ -1,9 +1,13 @@
+#include <algorithm>
+#include <array>
 #include <string>
 
 #include <nlohmann/json.hpp>
 
 #include "config/load.h"
 #include "config/options.h"
+#include "config/shared.h"
+#include "src/core/digest.h"
 
 namespace kraken::config {
 namespace {
@@ -139,6 +143,25 @@ std::string schema(const std::string& title, const std::vector<Option<C>>& optio
 std::string print(const NodeConfig& config) { return print_all(config, node_options()); }
 
 std::string print(const AgentConfig& config) { return print_all(config, agent_options()); }
+
+std::map<std::string, std::string> shared_values(const NodeConfig& config) {
+  static constexpr std::array kSharedKeys{"access.issuers", "access.rules", "backends", "backup.schedule", "build_index.backends", "build_index.remotes",
+                                          "gc.hold", "hashring.hash", "hashring.max_replica", "metainfogen.piece_lengths", "notifications.endpoints",
+                                          "origin.backends", "p2p.access", "protect", "registry.sparse_indexes", "remotes", "retention"};
+  std::map<std::string, std::string> values{{"access", config.access.is_on() ? "on" : "off"}};
+  for (const Option<NodeConfig>& option : node_options()) {
+    if (std::find(kSharedKeys.begin(), kSharedKeys.end(), option.path) == kSharedKeys.end()) continue;
+    const Tree value = option.get(config);
+    if (value.kind == Tree::Kind::kScalar) {
+      values[option.path] = value.scalar;
+    } else if (!value.list.empty() || !value.map.empty()) {
+      Tree document;
+      document.at_path(option.path) = value;
+      values[option.path] = "checksum " + Digest::of(to_yaml(document)).hex().substr(0, 8);
+    }
+  }
+  return values;
+}
 
 std::string reference_page() {
   std::string out =

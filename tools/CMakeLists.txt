@@ -7,6 +7,8 @@ kraken_library(kraken_tools
     canary_command.cc health_command.cc kubernetes.cc
     deploy/cert_commands.cc deploy/env_file.cc deploy/facts.cc deploy/pki.cc deploy/plan.cc deploy/render.cc deploy/site.cc deploy/site_commands.cc
     admin_session.cc catalog_command.cc preheat_command.cc
+    diagnose/bundle_command.cc diagnose/cluster_view.cc diagnose/events_command.cc diagnose/explain_pull_command.cc diagnose/heal_command.cc diagnose/help_command.cc
+    diagnose/redactor.cc diagnose/top_command.cc diagnose/tune_command.cc doctor_runtime.cc
     runtime/edits.cc runtime/host_files.cc runtime/runtime_command.cc
   DEPS
     kraken_src_node kraken_src_access kraken_src_agent kraken_src_admin kraken_storage_kv_rocksdb kraken_http kraken_src_net kraken_config kraken_src_core kraken_src_ring kraken_src_metadata kraken_storage_backend kraken_storage_blob

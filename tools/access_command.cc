@@ -7,6 +7,7 @@
 #include "http/url.h"
 #include "src/access/explain.h"
 #include "tools/command.h"
+#include "tools/diagnose/commands.h"
 #include "tools/host_config.h"
 #include "tools/rights.h"
 
@@ -62,8 +63,9 @@ int explain_access(Words words) {
 }  // namespace
 
 void add_explain(CLI::App& app, Invocation& invocation) {
-  CLI::App* explain = add_command(app, "explain", "Explain an access decision");
+  CLI::App* explain = add_command(app, "explain", "Explain an access decision or a slow pull");
   explain->require_subcommand(1);
+  add_explain_pull(*explain, invocation);
   auto words = std::make_shared<Words>();
   CLI::App* command =
       add_command(*explain, "access", "Show the rule that allows an action, or the closest rule if it is denied");

@@ -1,7 +1,5 @@
 #include "tools/admin_session.h"
 
-#include <fmt/chrono.h>
-
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
 
@@ -16,7 +14,7 @@ Result<nlohmann::ordered_json> AdminSession::call(http::Method method, std::stri
   request.port = node.port;
   request.target = std::move(target);
   request.body = std::move(body);
-  request.timeout = std::chrono::minutes(2);
+  request.timeout = timeout;
   KR_TRY(const Reply reply, caller.call(std::move(request)));
   if (reply.status == 412) return fail(Code::kConflict, "{}", reply.body);
   if (reply.status == 404 && reply.body.starts_with("404 page not found"))
@@ -28,14 +26,17 @@ Result<nlohmann::ordered_json> AdminSession::call(http::Method method, std::stri
   return result;
 }
 
+nlohmann::ordered_json AdminSession::document(std::string_view schema, const nlohmann::ordered_json& result) const {
+  nlohmann::ordered_json out{{"schema", fmt::format("kraken.{}/1", schema)},
+                             {"asked", {{"node", node.host}, {"at", to_rfc3339(system_clock().wall())}}}};
+  out.update(result);
+  if (!out.contains("problems")) out["problems"] = nlohmann::ordered_json::array();
+  return out;
+}
+
 void AdminSession::print(std::string_view schema, const nlohmann::ordered_json& result, std::string_view text) const {
   if (output != Output::kJson) return fmt::print("{}", text);
-  const std::string now = fmt::format("{:%FT%TZ}", fmt::gmtime(std::time(nullptr)));
-  nlohmann::ordered_json document{{"schema", fmt::format("kraken.{}/1", schema)},
-                                  {"asked", {{"node", node.host}, {"at", now}}}};
-  document.update(result);
-  document["problems"] = nlohmann::ordered_json::array();
-  fmt::print("{}\n", document.dump(2));
+  fmt::print("{}\n", document(schema, result).dump(2));
 }
 
 CLI::App* add_admin_command(CLI::App& above, Invocation& invocation, const std::string& name, const std::string& help,

@@ -12,10 +12,13 @@ struct AdminSession {
   Caller& caller;
   Target node;
   Output output;
+  Duration timeout = std::chrono::minutes(2);
 
   /// A status other than 200 is an error; 412 is kConflict.
   Result<nlohmann::ordered_json> call(http::Method method, std::string target, std::string body = {}) const;
-  /// Prints `text`, or with `-o json` the result under the schema `kraken.<schema>/1`.
+  /// The result under the schema `kraken.<schema>/1`.
+  nlohmann::ordered_json document(std::string_view schema, const nlohmann::ordered_json& result) const;
+  /// Prints `text`, or with `-o json` the document.
   void print(std::string_view schema, const nlohmann::ordered_json& result, std::string_view text) const;
 };
 

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "src/base/error.h"
+#include "src/base/human.h"
 
 namespace CLI {
 class App;
@@ -104,10 +105,5 @@ std::vector<std::string> repair_words(std::vector<std::string> words);
 
 /// Rows of text with columns aligned; the first row is the head.
 std::string format_table(const std::vector<std::vector<std::string>>& rows);
-
-/// "1.4 GB", "512 B"; powers of 1024 as in the configuration.
-std::string human_bytes(double bytes);
-/// "3d 4h", "2.5 s", "14 ms".
-std::string human_duration(double seconds);
 
 }  // namespace kraken::tools

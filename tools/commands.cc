@@ -1,6 +1,7 @@
 #include <CLI/CLI.hpp>
 
 #include "tools/command.h"
+#include "tools/diagnose/commands.h"
 
 namespace kraken::tools {
 
@@ -28,6 +29,12 @@ void add_commands(CLI::App& app, Invocation& invocation) {
   add_preheat(app, invocation);
   add_replicate(app, invocation);
   add_doctor(app, invocation);
+  add_events(app, invocation);
+  add_top(app, invocation);
+  add_heal(app, invocation);
+  add_tune(app, invocation);
+  add_debug(app, invocation);
+  add_help(app, invocation);
   add_cert(app, invocation);
   add_login(app, invocation);
   add_user(app, invocation);

@@ -1,14 +1,20 @@
 #include "tools/doctor.h"
 
+#include <linux/magic.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
+#include <map>
+#include <sstream>
 
 #include "config/host.h"
+#include "src/base/build_info.h"
 #include "src/base/log.h"
+#include "src/base/printable.h"
 #include "src/net/certificates.h"
 #include "src/net/listen.h"
 #include "src/net/loop.h"
@@ -34,7 +40,57 @@ void check_ports(net::ListenAddresses& addresses, const std::vector<std::uint16_
   if (all) findings.good("ports", fmt::format("all are free on {}", names));
 }
 
+std::string usual_id(const std::string& what) {
+  static const std::map<std::string, std::string> ids{
+      {"access", "D01"},  {"p2p.access", "D01"},    {"configuration", "D02"}, {"hashstate", "D03"},
+      {"label", "D03"},   {"store", "D05"},         {"node.host", "D10"},     {"agent.host", "D10"},
+      {"ports", "D11"},   {"cluster.hosts", "D12"}, {"tls", "D21"},           {"descriptors", "D33"},
+      {"runtime", "D40"}, {"binary", "D50"},        {"node", "D60"},          {"agent", "D60"},
+      {"cluster", "D60"}};
+  if (const auto found = ids.find(what); found != ids.end()) return found->second;
+  return what.starts_with("node ") ? "D12" : "D30";  // the rest are directories
+}
+
+void check_file_system(const std::string& key, const fs::path& path, Findings& findings) {
+  struct statfs system{};
+  if (::statfs(path.c_str(), &system) != 0) return;
+  if (system.f_type == TMPFS_MAGIC)
+    findings.note(key, path.string() + " is on tmpfs, so a reboot empties it; use a disk");
+  if (system.f_ffree < system.f_files / 20)
+    findings.note(key, fmt::format("only {} of {} inodes are free at {}; delete files or grow the file system",
+                                   system.f_ffree, system.f_files, path.string()));
+}
+
 }  // namespace
+
+void Findings::add(Finding finding) {
+  if (finding.id.empty()) finding.id = usual_id(finding.what);
+  all_.push_back(std::move(finding));
+}
+
+void Findings::skipped(std::string what, const std::string& why) {
+  add({.kind = Finding::Kind::kNote,
+       .what = std::move(what),
+       .text = "not checked: " + why + (::geteuid() == 0 ? "" : "; run `sudo kraken doctor`"),
+       .is_skipped = true});
+}
+
+const char* kind_word(Finding::Kind kind) {
+  return kind == Finding::Kind::kGood ? "good" : kind == Finding::Kind::kNote ? "note" : "BAD";
+}
+
+std::string format_findings(const Findings& findings) {
+  const std::vector<Finding>& all = findings.all();
+  std::string text;
+  for (const Finding& one : all) {
+    text += fmt::format("{:<5} {:<18} {} [{}]\n", kind_word(one.kind), one.what, printable(one.text), one.id);
+    if (!one.next.empty()) text += fmt::format("{:25}next: {}\n", "", one.next);
+  }
+  const auto skipped = std::ranges::count_if(all, &Finding::is_skipped);
+  return text + fmt::format("{} checks: {} bad, {} to note, {} skipped\n", all.size(),
+                            std::ranges::count(all, Finding::Kind::kBad, &Finding::kind),
+                            std::ranges::count(all, Finding::Kind::kNote, &Finding::kind) - skipped, skipped);
+}
 
 fs::path visible(fs::path path) {
   struct stat there{};
@@ -45,6 +101,7 @@ fs::path visible(fs::path path) {
 
 void check_folder(const std::string& key, const std::string& path, Findings& findings) {
   const fs::path there = visible(path);
+  check_file_system(key, there, findings);
   if (::access(there.c_str(), W_OK | X_OK) == 0) return findings.good(key, path + " is writable");
   struct stat folder{};
   if (there == path && ::stat(there.c_str(), &folder) == 0 && folder.st_uid == ::geteuid())
@@ -65,21 +122,33 @@ void check_room(const Room& room, Findings& findings) {
                                      text(room.needed), text(room.needed - space->available_bytes), room.reserve));
 }
 
-void check_descriptors(Findings& findings) {
-  rlimit limit{};
-  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
-  if (limit.rlim_max >= kDescriptorsWanted)
-    return findings.good("descriptors", fmt::format("up to {} open files", limit.rlim_max));
-  findings.note("descriptors", fmt::format("this user is limited to {} open files; raise the limit to {} (systemd: "
+std::optional<double> metric_sum(const std::string& metrics, std::string_view name) {
+  std::optional<double> sum;
+  std::istringstream lines(metrics);
+  for (std::string line; std::getline(lines, line);)
+    if (line.substr(0, line.find_first_of("{ ")) == name)
+      sum = sum.value_or(0) + std::strtod(line.substr(line.rfind(' ') + 1).c_str(), nullptr);
+  return sum;
+}
+
+void check_process(const std::string& metrics, Findings& findings) {
+  if (!metrics.empty() && !metrics.contains(fmt::format("commit=\"{}\"", build_commit())))
+    findings.note("binary", "the service runs a different build than this command; restart it to finish an upgrade");
+  rlimit own{};
+  if (::getrlimit(RLIMIT_NOFILE, &own) != 0) return;
+  const auto of_service = metric_sum(metrics, "process_max_fds");
+  const double limit = of_service.value_or(static_cast<double>(own.rlim_max));
+  if (limit >= kDescriptorsWanted) return findings.good("descriptors", fmt::format("up to {:.0f} open files", limit));
+  findings.note("descriptors", fmt::format("{} is limited to {:.0f} open files; raise the limit to {} (systemd: "
                                            "LimitNOFILE) to serve thousands of clients",
-                                           limit.rlim_max, kDescriptorsWanted));
+                                           of_service ? "the service" : "this user", limit, kDescriptorsWanted));
 }
 
 void check_certificates(const config::Tls& tls, const std::string& role, Findings& findings) {
   if (!tls.has_certificate()) return;
   const std::string key = tls.with_files_of(role).server.key.path;
   if (::access(key.c_str(), R_OK) != 0 && errno == EACCES)
-    return findings.note("tls", fmt::format("not checked: this user cannot read {}; run `sudo kraken doctor`", key));
+    return findings.skipped("tls", "this user cannot read " + key);
   log::configure(log::Level::kError, log::Format::kConsole, "doctor");
   config::Tls needed = tls;
   needed.server.disabled = false;  // or a certificate that cannot be used would do

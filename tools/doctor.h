@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <filesystem>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -21,27 +22,40 @@ namespace kraken::tools::doctor {
 struct Finding {
   enum class Kind : std::uint8_t { kGood, kNote, kBad };
   Kind kind = Kind::kGood;
-  std::string what;  // the key of the configuration, where there is one
-  std::string text;  // of what is not good: a sentence that ends with what to do
+  std::string what;       // the key of the configuration, where there is one
+  std::string text;       // of what is not good: a sentence that ends with what to do, unless `next` says it
+  std::string id = {};    // of the check; empty: the usual one for `what`
+  std::string next = {};  // a command
+  bool is_skipped = false;
 };
 
 class Findings {
  public:
-  void good(std::string what, std::string text) { add(Finding::Kind::kGood, std::move(what), std::move(text)); }
-  void note(std::string what, std::string text) { add(Finding::Kind::kNote, std::move(what), std::move(text)); }
-  void bad(std::string what, std::string text) { add(Finding::Kind::kBad, std::move(what), std::move(text)); }
+  void add(Finding finding);
+  void good(std::string what, std::string text) { add({Finding::Kind::kGood, std::move(what), std::move(text)}); }
+  void note(std::string what, std::string text) { add({Finding::Kind::kNote, std::move(what), std::move(text)}); }
+  void bad(std::string what, std::string text) { add({Finding::Kind::kBad, std::move(what), std::move(text)}); }
+  void skipped(std::string what, const std::string& why);
   const std::vector<Finding>& all() const { return all_; }
 
  private:
-  void add(Finding::Kind kind, std::string what, std::string text) {
-    all_.push_back({kind, std::move(what), std::move(text)});
-  }
   std::vector<Finding> all_;
 };
 
+const char* kind_word(Finding::Kind kind);
+/// One line each, and a summary.
+std::string format_findings(const Findings& findings);
+
 /// `host`: where the node is asked, if not where the configuration says.
 void examine(const config::NodeConfig& config, const std::string& host, Findings& findings);
-void examine(const config::AgentConfig& config, Findings& findings);
+/// `root`: where the container runtimes' files are found.
+void examine(const config::AgentConfig& config, const std::filesystem::path& root, Findings& findings);
+
+Result<std::string> agent_metrics(const config::AgentConfig& config);
+/// `port`: the agent's registry port.
+void check_runtimes(const std::filesystem::path& root, std::uint16_t port, Findings& findings);
+/// Whether containerd has pulled while the agent with these metrics served nothing.
+void check_bypass(const std::filesystem::path& root, const std::string& metrics, Findings& findings);
 
 // For both.
 
@@ -60,7 +74,11 @@ struct Room {
 };
 void check_room(const Room& room, Findings& findings);
 
-void check_descriptors(Findings& findings);
+/// Of all series of that name in a /metrics response; none if there are none.
+std::optional<double> metric_sum(const std::string& metrics, std::string_view name);
+
+/// The limits and the build of the process with these metrics; without any, this user's limits.
+void check_process(const std::string& metrics, Findings& findings);
 
 /// The files of `tls`, as a process of this role would read them.
 void check_certificates(const config::Tls& tls, const std::string& role, Findings& findings);

@@ -14,9 +14,13 @@ constexpr Duration kAsk = std::chrono::seconds(3);
 constexpr Duration kReadiness = std::chrono::seconds(15);  // it asks its cluster first
 constexpr std::size_t kHostsAsked = 3;
 
+std::string own_host(const config::AgentConfig& config) {
+  return config::is_every_address(config.agent.host) ? "127.0.0.1" : config.agent.host;
+}
+
 /// True: it runs.
 bool ask(const config::AgentConfig& config, Caller& caller, Findings& findings) {
-  const std::string& host = config::is_every_address(config.agent.host) ? "127.0.0.1" : config.agent.host;
+  const std::string host = own_host(config);
   if (const auto there = caller.accepts({host, config.agent.server_port}, kAsk); !there) {
     findings.note("agent", "not running or unreachable: " + there.error().detail);
     return false;
@@ -57,7 +61,11 @@ void check_cluster(const config::AgentConfig& config, Caller& caller, Findings& 
 
 }  // namespace
 
-void examine(const config::AgentConfig& config, Findings& findings) {
+Result<std::string> agent_metrics(const config::AgentConfig& config) {
+  return Caller(net::Servers::kNamedOrAgents).get(own_host(config), config.agent.server_port, "/metrics", kAsk);
+}
+
+void examine(const config::AgentConfig& config, const std::filesystem::path& root, Findings& findings) {
   Caller caller(net::Servers::kNamedOrAgents);
   const bool running = ask(config, caller, findings);
   check_folder("store.path", config.cache_dir(), findings);
@@ -74,7 +82,8 @@ void examine(const config::AgentConfig& config, Findings& findings) {
     findings.bad("store.download_dir", fmt::format("{} is on a different file system than {}; put both on the same "
                                                    "one, because finished downloads are moved by rename",
                                                    config.download_dir(), config.cache_dir()));
-  check_descriptors(findings);
+  const std::string metrics = running ? agent_metrics(config).value_or("") : "";
+  check_process(metrics, findings);
   check_certificates(config.tls, "agent", findings);
   const net::OwnAddressOptions addresses = agent::address_options(config);
   check_addresses({.key = "agent.host",
@@ -85,6 +94,8 @@ void examine(const config::AgentConfig& config, Findings& findings) {
                    .who = "other agents"},
                   findings);
   check_cluster(config, caller, findings);
+  check_runtimes(root, config.agent.registry_port, findings);
+  check_bypass(root, metrics, findings);
 }
 
 }  // namespace kraken::tools::doctor

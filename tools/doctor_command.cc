@@ -8,7 +8,6 @@
 #include <nlohmann/json.hpp>
 
 #include "config/load.h"
-#include "src/base/printable.h"
 #include "tools/asked.h"
 #include "tools/command.h"
 #include "tools/doctor.h"
@@ -24,6 +23,7 @@ using doctor::Findings;
 struct Words {
   std::string file;
   std::string host;
+  std::string root = "/";
 };
 
 template <class C>
@@ -32,31 +32,31 @@ void add_doubts(const config::Loaded<C>& loaded, Findings& findings) {
     for (const std::string& note : *notes) findings.note("configuration", note);
 }
 
-Result<> examine(const std::string& file, const std::string& host, Findings& findings) {
+Result<> examine(const std::string& file, const Words& words, Findings& findings) {
   config::LoadOptions options = service_options(file);
   if (is_agents_file(options)) {
     KR_TRY(const auto loaded, load_enrolled_agent(options));
-    doctor::examine(loaded.config, findings);
+    doctor::examine(loaded.config, words.root, findings);
     add_doubts(loaded, findings);
   } else {
     KR_TRY(const auto loaded, config::load_node(options));
-    doctor::examine(loaded.config, host, findings);
+    doctor::examine(loaded.config, words.host, findings);
     add_doubts(loaded, findings);
   }
   return {};
 }
 
 /// What this host has in its usual place.
-Result<> examine_host(const std::string& host, Findings& findings) {
+Result<> examine_host(const Words& words, Findings& findings) {
   bool any = false;
   for (const char* file : {kNodeFile, kAgentFile}) {
     if (::access(file, F_OK) != 0) continue;
     any = true;
     if (::access(file, R_OK) != 0) {
-      findings.note("configuration", fmt::format("not checked: this user cannot read {}; run `sudo kraken doctor`", file));
+      findings.skipped("configuration", fmt::format("this user cannot read {}", file));
       continue;
     }
-    KR_CHECK(examine(file, host, findings));
+    KR_CHECK(examine(file, words, findings));
   }
   if (any) return {};
   return fail(Code::kNotFound, "neither {} nor {} exists; specify a file with --config", kNodeFile, kAgentFile);
@@ -64,22 +64,16 @@ Result<> examine_host(const std::string& host, Findings& findings) {
 
 int run(const Words& words, Output output) {
   Findings findings;
-  const auto done = words.file.empty() ? examine_host(words.host, findings) : examine(words.file, words.host, findings);
+  const auto done = words.file.empty() ? examine_host(words, findings) : examine(words.file, words, findings);
   if (!done) return report(done.error()), kExitConfig;
   bool sick = false;
   nlohmann::ordered_json rows = nlohmann::ordered_json::array();
   for (const Finding& finding : findings.all()) {
     sick = sick || finding.kind == Finding::Kind::kBad;
-    const char* const word = finding.kind == Finding::Kind::kGood   ? "good"
-                             : finding.kind == Finding::Kind::kNote ? "note"
-                                                                    : "BAD";
-    if (output == Output::kJson) {
-      rows.push_back({{"kind", word}, {"what", finding.what}, {"text", finding.text}});
-    } else {
-      fmt::print("{:<5} {:<18} {}\n", word, finding.what, printable(finding.text));
-    }
+    rows.push_back({{"kind", doctor::kind_word(finding.kind)}, {"what", finding.what}, {"text", finding.text}, {"id", finding.id}, {"next", nullptr}});
+    if (!finding.next.empty()) rows.back()["next"] = finding.next;
   }
-  if (output == Output::kJson) fmt::print("{}\n", rows.dump(2));
+  fmt::print("{}", output == Output::kJson ? rows.dump(2) + "\n" : doctor::format_findings(findings));
   return sick ? kExitFailed : kExitOk;
 }
 
@@ -87,11 +81,12 @@ int run(const Words& words, Output output) {
 
 void add_doctor(CLI::App& app, Invocation& invocation) {
   auto words = std::make_shared<Words>();
-  CLI::App* command = add_command(app, "doctor", "Diagnose common problems with directories, disks, ports and connectivity");
+  CLI::App* command = add_command(app, "doctor", "Diagnose common problems with directories, disks, ports, connectivity and runtimes");
   command->add_option("-c,--config", words->file,
                       "Check this configuration file (default: node.yaml and agent.yaml in /etc/kraken)");
   command->add_option("--host", words->host,
                       "Reach the local node at HOST[:ADMIN_PORT] instead of the configured address");
+  command->add_option("--root", words->root, "Find the container runtimes' files under this directory")->check(CLI::ExistingDirectory);
   add_output_option(*command, invocation);
   command->footer(
       "Examples:\n"

@@ -11,6 +11,7 @@
 #include "storage/kv/rocksdb/open.h"
 #include "tools/asked.h"
 #include "tools/command.h"
+#include "tools/diagnose/cluster_view.h"
 #include "tools/doctor.h"
 
 namespace kraken::tools::doctor {
@@ -36,7 +37,7 @@ class Node {
     check_disk("blobs", "blobs.path", config_.blobs.path, config_.blobs.reserve, "blobs.reserve");
     check_file_systems();
     check_store();
-    check_descriptors(findings_);
+    check_process(metrics_, findings_);
     check_certificates(config_.tls, "node", findings_);
     if (!running_ && config_.access.is_on() && ::geteuid() == 0)  // other users cannot tell
       for (const auto& checked :
@@ -61,13 +62,26 @@ class Node {
                                                node->host, node->port));
     running_ = true;
     disks_ = status.value("disk", json::object());
-    const std::vector<admin::Problem> problems = admin::problems_of_node(status);
-    if (problems.empty()) findings_.good("node", "running and ready");
-    for (const admin::Problem& problem : problems) {
-      const auto* const kind = std::ranges::find(admin::kProblemKinds, problem.code, &admin::ProblemKind::code);
-      kind->severity == "page" ? findings_.bad("node", "running: " + problem.text)
-                               : findings_.note("node", "running: " + problem.text);
-    }
+    metrics_ = caller_.get(node->host, node->port, "/metrics", kAsk).value_or("");
+    if (status.value("ready", false)) findings_.good("node", "running and ready");
+    const auto whole = ClusterView(config::host_with_port(node->host, node->port)).status();
+    if (!whole) return findings_.bad("cluster", whole.error().detail);
+    if (whole->at("problems").empty()) findings_.good("cluster", "no node reports a problem");
+    for (const json& problem : whole->at("problems")) add_problem(problem, status.value("label", ""));
+  }
+
+  void add_problem(const json& problem, const std::string& own) {
+    // These are mistakes in the setup: they last until somebody corrects them.
+    static const std::map<std::string, std::string> ids{
+        {"config_differs", "D04"}, {"port_closed", "D12"}, {"link_cut", "D12"}, {"clock_skew", "D20"}};
+    const std::string code = problem.value("code", "");
+    const bool is_here = problem.value("node", own) == own;
+    findings_.add(
+        {.kind = ids.contains(code) || problem["severity"] == "page" ? Finding::Kind::kBad : Finding::Kind::kNote,
+         .what = problem.value("node", "") == own ? "node" : "cluster",
+         .text = problem_text(problem),
+         .id = ids.contains(code) ? ids.at(code) : "",
+         .next = is_here && problem["next"] == "kraken doctor" ? "kraken help " + code : problem_next(problem)});
   }
 
   void check_disk(const char* store, const char* key, const std::string& path, std::uint64_t needed,
@@ -106,20 +120,14 @@ class Node {
     const fs::path folder = config_.metadata.path;
     const fs::path current = folder / "CURRENT";
     if (::access(current.c_str(), R_OK) != 0 || ::access(folder.c_str(), R_OK | X_OK) != 0) {
-      if (errno == EACCES)
-        return findings_.note(
-            "store",
-            fmt::format(
-                "not checked: this user cannot read {}; run `sudo kraken doctor`, or run it as the service user",
-                folder.string()));
+      if (errno == EACCES) return findings_.skipped("store", "this user cannot read " + folder.string());
       return findings_.note("store", "no metadata yet; the node will start empty");
     }
     auto checked = kv::check_rocksdb(folder);
     if (!checked && running_) checked = kv::check_rocksdb(folder);  // files come and go under a node that runs
     if (checked) return findings_.good("store", "logs and tables are intact");
     if (running_ && checked.error().code != Code::kCorrupt)
-      return findings_.note("store",
-                            "not checked, because the running node is modifying it: " + checked.error().detail);
+      return findings_.skipped("store", "the running node is modifying it: " + checked.error().detail);
     findings_.bad("store", checked.error().detail);
   }
 
@@ -145,6 +153,7 @@ class Node {
                                                  own, member.host));
         continue;
       }
+      if (running_) continue;  // the node probes every port itself
       const auto answer = caller_.get(member.host, config_.admin.port, "/livez", kAsk);
       answer
           ? findings_.good("node " + member.label, member.host + " is reachable")
@@ -159,6 +168,7 @@ class Node {
   Findings& findings_;
   Caller caller_;
   bool running_ = false;
+  std::string metrics_;
   json disks_ = json::object();  // as the process sees them, which may look where this user may not
 };
 

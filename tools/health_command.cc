@@ -6,9 +6,12 @@
 
 #include "tools/asked.h"
 #include "tools/command.h"
+#include "tools/diagnose/cluster_view.h"
 
 namespace kraken::tools {
 namespace {
+
+using json = nlohmann::ordered_json;
 
 struct HealthArguments {
   std::string host;
@@ -17,7 +20,13 @@ struct HealthArguments {
   unsigned wait_seconds = 0;
 };
 
-Result<std::string> local_health(Caller& caller, bool agent_only) {
+struct HealthReport {
+  bool is_ok = false;
+  std::string text;
+};
+
+Result<HealthReport> local_health(bool agent_only) {
+  Caller caller(net::Servers::kNamedOrAgents);
   std::string ready;
   for (const auto& [role, asked] : {std::pair("node", Asked::kOwnNode), std::pair("agent", Asked::kOwnAgent)}) {
     std::error_code ec;
@@ -34,35 +43,50 @@ Result<std::string> local_health(Caller& caller, bool agent_only) {
   }
   if (ready.empty())
     return fail(Code::kUnavailable, "no {} is running on this host", agent_only ? "agent" : "node or agent");
-  return ready;
+  return HealthReport{true, ready};
 }
 
-Result<std::string> cluster_health(Caller& caller, const std::string& host) {
-  KR_TRY(const Target target, find_asked(caller, host));
-  KR_TRY(const std::string body, caller.get(target.host, target.port, "/status"));
-  const auto status = nlohmann::json::parse(body, nullptr, false);
-  if (!status.contains("nodes")) return fail(Code::kProtocol, "the server is not a kraken node; check --host");
-  std::vector<std::vector<std::string>> rows{{"NODE", "OK", "WHY"}};
-  bool all_ready = true;
-  for (const auto& node : status["nodes"]) {
-    if (node.value("leaves", false)) continue;
-    const bool ready = node.value("ready", false);
-    all_ready = all_ready && ready;
-    rows.push_back({node.value("label", ""), ready ? "yes" : "no", node.value("not_ready", node.value("error", ""))});
+/// A node of an older release can only say which nodes are ready.
+Result<json> check_nodes(ClusterView& cluster) {
+  const auto checked = cluster.request(http::Method::kPost, "/status/check");
+  if (checked) return checked->at("nodes");
+  if (checked.error().code != Code::kUnsupported) return checked;
+  KR_TRY(const json status, cluster.status());
+  json nodes = json::array();
+  for (const json& node : status["nodes"])
+    if (!node.value("leaves", false))
+      nodes.push_back({{"node", node["label"]},
+                       {"ok", node.value("ready", false)},
+                       {"seconds", nullptr},
+                       {"why", node.value("not_ready", node.value("error", ""))}});
+  return nodes;
+}
+
+Result<HealthReport> cluster_health(const std::string& host, Output output) {
+  ClusterView cluster(host);
+  KR_TRY(const json nodes, check_nodes(cluster));
+  std::vector<std::vector<std::string>> rows{{"NODE", "OK", "TOOK", "WHY"}};
+  bool all_ok = true;
+  for (const json& node : nodes) {
+    const bool ok = node.value("ok", false);
+    all_ok = all_ok && ok;
+    rows.push_back({node.value("node", ""), ok ? "yes" : "no",
+                    node["seconds"].is_null() ? "-" : human_duration(node["seconds"]), node.value("why", "")});
   }
-  if (!all_ready) return fail(Code::kUnavailable, "{}", format_table(rows));
-  return format_table(rows);
+  return HealthReport{all_ok, output == Output::kJson
+                                  ? cluster.session().document("health", {{"nodes", nodes}}).dump(2) + "\n"
+                                  : format_table(rows)};
 }
 
-int check_health(const HealthArguments& arguments) {
+int check_health(const HealthArguments& arguments, Output output) {
   const MonotonicTime end = system_clock().monotonic() + std::chrono::seconds(arguments.wait_seconds);
-  Caller caller(net::Servers::kNamedOrAgents);
-  for (;;) {
-    const auto health = arguments.local || arguments.agent ? local_health(caller, arguments.agent)
-                                                           : cluster_health(caller, arguments.host);
-    if (health) return fmt::print("{}", *health), kExitOk;
-    if (system_clock().monotonic() >= end) return report(health.error());
-    std::this_thread::sleep_for(std::chrono::milliseconds(500));
+  for (;; std::this_thread::sleep_for(std::chrono::milliseconds(500))) {
+    const auto health =
+        arguments.local || arguments.agent ? local_health(arguments.agent) : cluster_health(arguments.host, output);
+    if (!(health && health->is_ok) && system_clock().monotonic() < end) continue;
+    if (!health) return report(health.error());
+    fmt::print("{}", health->text);
+    return health->is_ok ? kExitOk : kExitUnavailable;
   }
 }
 
@@ -70,14 +94,20 @@ int check_health(const HealthArguments& arguments) {
 
 void add_health(CLI::App& app, Invocation& invocation) {
   auto arguments = std::make_shared<HealthArguments>();
-  CLI::App* command = add_command(app, "health", "Check that every node, or this host, is ready");
+  CLI::App* command =
+      add_command(app, "health", "Check that every node can commit and read, or that this host is ready");
   CLI::Option* host = add_host_option(*command, arguments->host);
-  command->add_flag("--local", arguments->local, "Check only this host's node and agent")->excludes(host);
-  command->add_flag("--agent", arguments->agent, "Check only this host's agent")->excludes(host);
+  add_output_option(*command, invocation);
+  command->add_flag("--local", arguments->local, "Check only this host's node and agent")
+      ->excludes(host, command->get_option("--output"));
+  command->add_flag("--agent", arguments->agent, "Check only this host's agent")
+      ->excludes(host, command->get_option("--output"));
   command->add_option("--wait", arguments->wait_seconds, "Retry for up to this many seconds");
   command->footer(
       "Examples:\n  kraken health\n  kraken health --local --wait 60\n\nExits with 4 if a process is not ready.");
-  command->callback([&invocation, arguments] { invocation.run = [arguments] { return check_health(*arguments); }; });
+  command->callback([&invocation, arguments] {
+    invocation.run = [&invocation, arguments] { return check_health(*arguments, invocation.output); };
+  });
 }
 
 }  // namespace kraken::tools

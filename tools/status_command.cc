@@ -3,6 +3,7 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <iterator>
+#include <thread>
 
 #include <nlohmann/json.hpp>
 
@@ -12,6 +13,7 @@
 #include "tools/asked.h"
 #include "tools/caller.h"
 #include "tools/command.h"
+#include "tools/diagnose/cluster_view.h"
 #include "tools/rollout.h"
 
 namespace kraken::tools {
@@ -24,14 +26,15 @@ constexpr std::size_t kAgentsShown = 20;
 
 struct Words {
   std::string host;
+  unsigned watch_seconds = 2;
+  std::string exit_when;
+  unsigned timeout_seconds = 0;
 };
 
 std::string disk_text(const json& node, const char* which) {
   const json disk = node.value("disk", json::object()).value(which, json::object());
   if (!disk.contains("total_bytes")) return disk.value("error", "");
-  const double total = disk["total_bytes"];
-  const double free = disk["free_bytes"];
-  return fmt::format("{} / {}", human_bytes(total - free), human_bytes(total));
+  return fmt::format("{} / {}", disk.contains("used_bytes") ? human_bytes(disk["used_bytes"]) : "-", human_bytes(disk["free_bytes"]));
 }
 
 std::string roles_text(const json& node) {
@@ -50,7 +53,8 @@ void print_ring(const json& status) {
     if (ring.is_null() || one.value("epoch", 0) > ring.value("epoch", 0)) ring = one;
     if (!one.value("waits_for", "").empty()) waits_for = one["waits_for"];
     const std::string standing = one.value("standing", "");
-    if (standing != "member") fmt::print("  {}: {}\n", node.value("label", ""), standing);
+    // Without a quorum, an empty node advises a replacement that cannot work.
+    if (standing != "member" && status["summary"]["without_leader"].empty()) fmt::print("  {}: {}\n", node.value("label", ""), standing);
   }
   if (ring.is_null() || ring.value("epoch", 0) == 0) return;
   const auto active = std::ranges::count_if(ring["nodes"], [](const json& node) { return node.value("state", "") == "active"; });
@@ -108,7 +112,7 @@ std::string version_text(const json& node) {
 }
 
 void print_nodes(const json& nodes) {
-  std::vector<std::vector<std::string>> rows{{"NODE", "ADDRESS", "STATE", "UPTIME", "INCARNATION", "LEADS", "LAG", "METADATA FILESYSTEM", "BLOB FILESYSTEM", "MEMORY", "AGENTS", "VERSION"}};
+  std::vector<std::vector<std::string>> rows{{"NODE", "ADDRESS", "STATE", "UPTIME", "INCARNATION", "LEADS", "LAG", "METADATA / FREE", "BLOBS / FREE", "MEMORY", "AGENTS", "VERSION"}};
   for (const json& node : nodes) {
     if (!node.value("up", false)) {
       rows.push_back({node.value("label", ""), node.value("host", ""), "down", "-", "-", "-", "-", "-", "-", "-", "-", "-"});
@@ -144,7 +148,32 @@ void print_agents(const json& status) {
   fmt::print("\n");
 }
 
+std::string backlog_text(const json& backlog) {
+  return fmt::format("{} pending, the oldest for {}", backlog.value("waiting", 0), human_duration(backlog.value("oldest_seconds", 0.0)));
+}
+
+void print_backlogs(const json& status) {
+  const json tasks = status.value("tasks", json::object());
+  for (const auto& kind : tasks.items())
+    if (kind.value().value("waiting", 0) > 0) fmt::print("Tasks:  {}: {}\n", kind.key(), backlog_text(kind.value()));
+  for (const json& backend : status.value("backends", json::array()))
+    fmt::print("Backend: {}: {}{}\n", backend.value("name", ""), backend.contains("why") ? "failing" : backend.value("written", false) ? "no failed writes" : "read-only",
+               backend.value("waiting", 0) > 0 ? "; " + backlog_text(backend) : "");
+}
+
+void print_first_expiry(const json& nodes) {
+  std::map<std::string, std::string> by_time;
+  for (const json& node : nodes)
+    for (const json& one : node.value("certificates", json::array()))
+      by_time.emplace(one.value("not_after", ""), fmt::format("{} on {}", one.value("name", ""), node.value("label", "")));
+  if (!by_time.empty()) fmt::print("TLS:    certificates are valid until {} ({})\n", by_time.begin()->first, by_time.begin()->second);
+}
+
+/// An older node has no "health".
+std::string headline(const json& status) { return status.value("health", json::object()).value("text", status.value("words", "")); }
+
 void print_table(const json& status) {
+  if (status.contains("health")) fmt::print("{}\n\n", headline(status));
   print_nodes(status["nodes"]);
   print_agents(status);
   const json& shards = status["summary"];
@@ -161,14 +190,50 @@ void print_table(const json& status) {
   }
   fmt::print("Repair: {}\n", repair_text(status.value("repair", json::object())));
   print_remotes(status);
-  // An older node does not list them.
-  const json problems = status.contains("problems") ? status["problems"] : admin::problems_of(status);
-  for (const json& problem : problems) {
-    const std::string node = problem.value("node", "");
-    fmt::print("Problem: {}{}\n", node.empty() ? "" : node + ": ", printable(problem.value("text", "")));
-  }
+  print_backlogs(status);
+  print_first_expiry(status["nodes"]);
+  for (const json& problem : status.contains("health") ? status["problems"] : admin::problems_of(status)) print_problem(problem);
   if (status.contains("next")) fmt::print("Next:   {}\n", status["next"].value("words", ""));
   fmt::print("{}\n", status.value("words", ""));
+}
+
+bool has_reached(const json& status, const std::string& goal) {
+  const json health = status.value("health", json::object());
+  if (goal == "serving") return status["summary"]["without_leader"].empty() && health.value("state", "") != "unavailable";
+  if (goal == "redundant") return health.value("tolerance", 0) > 0 && status["next"].value("replace", false);
+  return goal == "ok" && status["problems"].empty();
+}
+
+/// Prints a line for each change.
+int watch_status(const Words& words, Output output) {
+  const auto print_change = [output](const char* event, const std::string& text) {
+    const std::string time = to_rfc3339(system_clock().wall());
+    fmt::print("{}\n", output == Output::kJson ? json{{"time", time}, {"event", event}, {"text", text}}.dump() : fmt::format("{} {:<8} {}", time, event, printable(text)));
+    flush_output();
+  };
+  ClusterView cluster(words.host);
+  const MonotonicTime end = words.timeout_seconds == 0 ? MonotonicTime::max() : system_clock().monotonic() + std::chrono::seconds(words.timeout_seconds);
+  std::string last_headline;
+  std::set<std::string> known;
+  for (;;) {
+    const auto status = cluster.status();
+    if (!status && exit_code_of(status.error()) != kExitUnavailable && last_headline.empty()) return report(status.error());
+    const std::string line = status ? headline(*status) : "Unreachable: " + status.error().detail;
+    const std::string gist = line.substr(0, line.find(' ')) + line.substr(line.find(": ") + 1);  // without the start time
+    if (std::exchange(last_headline, gist) != gist) print_change("health", line);
+    if (status) {
+      std::set<std::string> ended = std::exchange(known, {});
+      for (const json& problem : status->at("problems")) {
+        const std::string key = problem.value("code", "") + " " + problem.value("subject", "");
+        if (known.insert(key).second && ended.erase(key) == 0) print_change("problem", problem_text(problem) + "; next: " + problem_next(problem));
+      }
+      for (const std::string& key : ended) print_change("resolved", key);
+      if (has_reached(*status, words.exit_when)) return kExitOk;
+    }
+    const Duration left = end - system_clock().monotonic();
+    if (left <= Duration::zero()) return words.exit_when.empty() && status && has_reached(*status, "serving") ? kExitOk : kExitUnavailable;
+    std::this_thread::sleep_for(std::min<Duration>(left, std::chrono::seconds(words.watch_seconds)));
+  }
 }
 
 int show(const Words& words, Output output) {
@@ -198,10 +263,18 @@ void add_status(CLI::App& app, Invocation& invocation) {
   CLI::App* command = add_command(app, "status", "Show cluster health: nodes, leaders, lag, disks and agents");
   add_host_option(*command, words->host);
   add_output_option(*command, invocation);
-  command->footer("Example:\n  kraken status\n  kraken status --host 10.0.0.1\n  kraken status -o json | jq '.nodes[].ready'\n\nThe "
-                  "FILESYSTEM columns show used and total space, including other programs' files.\nExits with 4 if a shard has no leader or "
-                  "no node is reachable.");
-  command->callback([&invocation, words] { invocation.run = [&invocation, words] { return show(*words, invocation.output); }; });
+  CLI::Option* watch = command->add_option("--watch", words->watch_seconds, "Check at this interval in seconds, and print each change")
+                           ->expected(0, 1)->capture_default_str()->check(CLI::Range(1, 86400));
+  command->add_option("--exit-when", words->exit_when, "Watch until there is no problem (ok), writes work (serving) or any node may be lost (redundant)")
+      ->check(CLI::IsMember({"ok", "serving", "redundant"}));
+  command->add_option("--timeout", words->timeout_seconds, "Stop watching after this many seconds");
+  command->footer("Example:\n  kraken status\n  kraken status --host 10.0.0.1\n  kraken status -o json | jq '.nodes[].ready'\n"
+                  "  kraken status --exit-when redundant --timeout 600\n\n"
+                  "`kraken help CODE` explains a problem.\nExits with 4 if a shard has no leader, no node is reachable, or --exit-when times out.");
+  command->callback([&invocation, words, watch] {
+    const auto run = watch->count() > 0 || !words->exit_when.empty() ? watch_status : show;
+    invocation.run = [&invocation, words, run] { return run(*words, invocation.output); };
+  });
 }
 
 }  // namespace kraken::tools

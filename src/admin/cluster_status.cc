@@ -11,6 +11,7 @@
 #include "src/admin/problems.h"
 #include "src/admin/remotes_status.h"
 #include "src/admin/status.h"
+#include "src/base/human.h"
 
 namespace kraken::admin {
 namespace {
@@ -29,6 +30,7 @@ json merge_shards(const json& nodes) {
       if (is_new)
         shard = {{"shard", it->first}, {"leader", ""}, {"term", 0}, {"voters", row.value("voters", json::array())},
                  {"commit", 0},        {"lag", 0}};
+      if (shard["voters"].empty()) shard["voters"] = row.value("voters", json::array());  // an empty node knows none
       const std::uint64_t term = row.value("term", std::uint64_t{0});
       const bool newer = term > shard["term"].get<std::uint64_t>();
       if (!row.value("leader", "").empty() &&
@@ -76,6 +78,7 @@ void correct_lag(json& node, const json& shards) {
 json all_links(const json& nodes) {
   std::map<std::string, json> links;
   for (const json& node : nodes) {
+    if (node.value("leaves", false)) continue;
     for (const json& link : node.value("links", json::array())) {
       json& known = links[link["between"].dump()];
       if (known.is_null() || known.value("way", "").empty()) known = link;
@@ -112,6 +115,7 @@ json repair_summary(const json& nodes) {
          {"shards_led", "shards_satisfied", "copies_left", "bytes_left", "let_go_left", "without_copy"}) {
       out[key] = out[key].get<std::uint64_t>() + repair.value(key, std::uint64_t{0});
     }
+    for (const json& digest : repair.value("lost", json::array())) out["lost"].push_back(digest);
     out["bytes_per_second"] = out["bytes_per_second"].get<double>() + repair.value("bytes_per_second", 0.0);
     for (const json& label : repair.value("waits_for", json::array())) waits_for.insert(label.get<std::string>());
   }
@@ -139,9 +143,26 @@ json all_agents(json& nodes) {
   return out;
 }
 
+/// Adds up the nodes' "tasks" or "backend_states". A backend is down if it fails on any node.
+json all_backlogs(const json& nodes, const char* field) {
+  json all = json::object();
+  for (const json& node : nodes) {
+    if (!node.contains(field) || node.value("leaves", false)) continue;
+    for (const auto& entry : node[field].items()) {
+      const json& one = entry.value();
+      const json before = all.value(entry.key(), json::object());
+      json& sum = all[entry.key()];
+      if (!before.contains("why")) sum = one;
+      sum["waiting"] = before.value("waiting", 0) + one.value("waiting", 0);
+      sum["oldest_seconds"] = std::max(before.value("oldest_seconds", 0.0), one.value("oldest_seconds", 0.0));
+    }
+  }
+  return all;
+}
+
 }  // namespace
 
-json cluster_status(json nodes, std::size_t nodes_in_ring, std::size_t max_replica) {
+json cluster_status(json nodes, std::size_t nodes_in_ring, std::size_t max_replica, WallTime now) {
   json shards = merge_shards(nodes);
   for (json& node : nodes) {
     if (node.value("up", false)) correct_lag(node, shards);
@@ -160,7 +181,12 @@ json cluster_status(json nodes, std::size_t nodes_in_ring, std::size_t max_repli
            {"shards", std::move(shards)}};
   out["links"] = all_links(out["nodes"]);
   out["remotes"] = all_remotes(out["nodes"]);
+  out["tasks"] = all_backlogs(out["nodes"], "tasks");
+  out["backends"] = json::array();
+  for (json& backend : all_backlogs(out["nodes"], "backend_states")) out["backends"].push_back(std::move(backend));
+  out["at"] = to_rfc3339(now);
   out["problems"] = problems_of(out);
+  out["health"] = health_of(out);
   return out;
 }
 

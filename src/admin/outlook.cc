@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <map>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <string>
 
 namespace kraken::admin {
@@ -33,6 +34,8 @@ struct Held {
 
 /// What keeps every other node where it is: a shard that would be without a quorum.
 Held held_by(const json& nodes, const json& shards) {
+  if (const auto missing = missing_for_quorum(nodes, shards); !missing.empty())
+    return {.why = fmt::format("no quorum without {}", fmt::join(missing, ", ")), .lag = false};
   std::size_t without_leader = 0;
   std::map<std::string, std::size_t> lacking;
   for (const json& shard : shards) {
@@ -60,6 +63,11 @@ Held held_by(const json& nodes, const json& shards) {
       add(lag, label + " has not caught up");
     }
   }
+  std::set<std::string> blocked;
+  for (const json& node : nodes)
+    for (const json& closed : node.value("closed_ports", json::array()))
+      if (closed.value("replication", false) && !node.value("leaves", false)) blocked.insert(closed.value("node", ""));
+  for (const std::string& label : blocked) add(why, label + " has a closed port");
   // Nobody's that is there: the folder that a label had before, or a node that only its shards remember.
   if (why.empty() && lag.empty())
     for (const auto& [label, count] : lacking)
@@ -98,6 +106,54 @@ std::string copies_wait(const json& nodes, const json& repair) {
 }
 
 }  // namespace
+
+std::set<std::string> missing_for_quorum(const json& nodes, const json& shards) {
+  std::set<std::string> present;
+  for (const json& node : nodes)
+    if (node.value("up", false) && !is_guest(node, nodes)) present.insert(node.value("label", ""));
+  std::set<std::string> missing;
+  for (const json& shard : shards) {
+    if (!shard.value("leader", "").empty()) continue;
+    auto absent = shard.value("voters", std::vector<std::string>());
+    const auto voting = std::erase_if(absent, [&](const std::string& label) { return present.contains(label); });
+    if (voting <= absent.size()) missing.insert(absent.begin(), absent.end());
+  }
+  return missing;
+}
+
+json health_of(const json& status) {
+  const json next = status.value("next", json::object());
+  std::optional<int> least;
+  for (const json& node : status["nodes"])
+    if (node.contains("failure_tolerance") && !node.value("leaves", false))
+      least = std::min(least.value_or(node.value("failure_tolerance", 0)), node.value("failure_tolerance", 0));
+  const int tolerance = next.value("restart", false) || next.value("lag", false) ? least.value_or(0) : 0;
+  std::set<std::string> codes;
+  json since;
+  for (const json& problem : status["problems"]) {
+    codes.insert(problem.value("code", ""));
+    if (since.is_null() || problem["since"].get<std::string>() < since.get<std::string>()) since = problem["since"];
+  }
+  const bool is_unavailable = codes.contains("no_leader") || codes.contains("no_pushes");
+  const char* const service = codes.contains("no_leader")   ? "pushes and tag lookups fail in shards without a leader"
+                              : codes.contains("no_pushes") ? "pushes are refused"
+                              : codes.contains("no_copy")   ? "some images cannot be pulled"
+                              : codes.contains("audit_log") ? "pulls work, but pushes are not audited or are refused"
+                              : codes.contains("backend")   ? "pushes and pulls work unless they need a failing backend"
+                                                            : "pushes and pulls work";
+  const std::string headline =
+      codes.empty() ? "Healthy"
+                    : fmt::format("{} since {}", is_unavailable ? "Unavailable" : "Degraded", since.get<std::string>());
+  const std::string margin = tolerance > 0   ? fmt::format("{} node", tolerance)
+                             : codes.empty() ? "no node"
+                                             : "no further node";
+  return {{"state", codes.empty()    ? "ok"
+                    : is_unavailable ? "unavailable"
+                                     : "degraded"},
+          {"tolerance", tolerance},
+          {"since", since},
+          {"text", fmt::format("{}: {}; {} may fail", headline, service, margin)}};
+}
 
 json next_node(const json& nodes, const json& shards, const json& repair, std::size_t max_replica) {
   const auto answer = [](bool restart, bool replace, std::string words, const std::string& waits_for) {

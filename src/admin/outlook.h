@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <nlohmann/json_fwd.hpp>
+#include <set>
 #include <string>
 
 namespace kraken::admin {
@@ -13,6 +14,13 @@ namespace kraken::admin {
 /// shard's "lacks" are labels that its leader misses among its voters. `max_replica`: on how many disks each blob is.
 nlohmann::ordered_json next_node(const nlohmann::ordered_json& nodes, const nlohmann::ordered_json& shards,
                                  const nlohmann::ordered_json& repair, std::size_t max_replica);
+
+/// The voters, unreachable or on an empty disk, without which some shard has no majority.
+std::set<std::string> missing_for_quorum(const nlohmann::ordered_json& nodes, const nlohmann::ordered_json& shards);
+
+/// The first line of `kraken status`, from the rest of /status: {"state": "ok" | "degraded" | "unavailable",
+/// "tolerance": how many more nodes may fail, "since": the start of the oldest problem, "text"}.
+nlohmann::ordered_json health_of(const nlohmann::ordered_json& status);
 
 /// What a cluster of so many nodes survives while all of them are ready.
 std::string promise(std::size_t nodes, std::size_t max_replica);

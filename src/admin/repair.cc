@@ -286,6 +286,7 @@ std::string repair_json(const tasks::Repair& repair, const blobs::Scrubber& scru
               {"let_go_done", status.let_go_done},
               {"bytes_per_second", status.bytes_per_second},
               {"without_copy", status.without_copy},
+              {"lost", status.lost},
               {"waits_for", status.waits_for},
               {"scrub", {{"running", scrub.running}, {"rounds", scrub.rounds}, {"files", scrub.files}, {"orphans", scrub.orphans},
                          {"left", scrub.left}, {"entered", scrub.entered}, {"missing", scrub.missing}, {"waits", scrub.waits}}}}

@@ -63,7 +63,7 @@ net::Task<json> look(std::shared_ptr<const StatusDeps> deps) {
   }
   const auto ring = deps->groups->ring();
   const auto active = static_cast<std::size_t>(std::ranges::count_if(ring->nodes, &group::RingNode::active));
-  json out = cluster_status(std::move(nodes), ring->epoch == 0 ? members.size() : active, deps->max_replica);
+  json out = cluster_status(std::move(nodes), ring->epoch == 0 ? members.size() : active, deps->max_replica, system_clock().wall());
   out["asked"] = deps->self;
   out["rollout"] = rollout_status(deps->groups->membership().rollout);
   co_return out;
@@ -75,7 +75,7 @@ net::Task<std::string> whole_status(std::shared_ptr<const StatusDeps> deps) {
   const MonotonicTime until = system_clock().monotonic() + kHandOverMax;
   for (;;) {
     KR_CO_TRY(json status, co_await look(deps));
-    if (status["summary"]["without_leader"].empty() || system_clock().monotonic() >= until) co_return status.dump(2) + "\n";
+    if (status["summary"]["without_leader"].empty() || system_clock().monotonic() >= until) co_return status.dump(2, ' ', false, json::error_handler_t::replace) + "\n";
     KR_CO_CHECK(co_await net::sleep_for(kHandOverMax / 10));
   }
 }
@@ -83,7 +83,7 @@ net::Task<std::string> whole_status(std::shared_ptr<const StatusDeps> deps) {
 net::Task<void> answer_status(http::Exchange& exchange, std::shared_ptr<const StatusDeps> deps) {
   std::string body;
   if (exchange.request().query("scope").value_or("") == "node") {
-    body = node_status(*deps).dump() + "\n";
+    body = node_status(*deps).dump(-1, ' ', false, json::error_handler_t::replace) + "\n";
   } else {
     KR_CO_TRY(body, co_await whole_status(deps));
   }

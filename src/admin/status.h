@@ -9,7 +9,8 @@
 //                           to apply; move: {phase, to, from, behind, percent}, only while its replicas are on the way; lacks: outlook.h
 //                            "links": [{between: [label, label], way, for_s}]: cut, while others reach both; requests go by `way`
 //                            "remotes": how far each is behind (remotes_status.h)
-//                            "problems": [{code, severity, node, text}]: all that is wrong (problems.h)
+//                            "problems": [{code, severity, node, subject, text, since, next}]: all that is wrong (problems.h)
+//                            "health": outlook.h; "backends": [{name, written, up, why, waiting, oldest_seconds}]; "tasks": the last two by kind
 //                            "next": {restart, replace, words, waits_for, lag}: when the next node may go (outlook.h)
 //                            "agents": [{name, address, node, heard_s, problem}]: that run, kAgentsListed at most; "nodes" count them
 //                            "rollout": {version: in force, next: what this node knows, waits_for: [why next cannot be put into force]}
@@ -23,9 +24,11 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <string>
 #include <vector>
 
+#include "src/admin/problems.h"
 #include "src/base/clock.h"
 #include "src/base/vitals.h"
 #include "src/blobs/forward.h"
@@ -40,7 +43,19 @@ class Client;
 class Router;
 }  // namespace kraken::http
 
+namespace kraken::metadata {
+class Client;
+namespace state {
+struct TaskRow;
+}
+}  // namespace kraken::metadata
+namespace kraken::net {
+class FilePool;
+}
+
 namespace kraken::admin {
+
+struct Monitor;
 
 struct StatusMember {
   std::string label;
@@ -77,8 +92,12 @@ struct Condition {
   std::string audit_log = {};               // why the audit log cannot be written
   std::string open_peers = {};              // kOpenPeers; empty: pieces go to those who may have them
   std::vector<std::string> foreign_backends = {};  // sentences: why collected blobs stay there
-  std::vector<std::string> content_problems = {};  // failing tasks, lost blobs, backends that cannot be set up
+  std::map<std::string, WallTime> expiries = {};   // of certificates, by name
+  std::vector<Problem> problems = {};              // all that have no field above
 };
+
+/// In StatusDeps::settings, each member of the hashstate has this key, followed by its label.
+inline constexpr std::string_view kHashstatePrefix = "hashstate.";
 
 struct StatusDeps {
   group::Node* groups = nullptr;
@@ -99,6 +118,18 @@ struct StatusDeps {
   std::function<std::size_t()> uploads; // in progress on this node
   std::function<std::string()> repair;  // repair_json of this node; unset: nothing
   MonotonicTime started{};
+
+  std::shared_ptr<Monitor> monitor;  // the rest is for its checks
+  metadata::Client* metadata = nullptr;
+  net::FilePool* pool = nullptr;
+  std::function<bool()> is_listening;                            // on all ports
+  std::function<std::map<std::string, std::string>()> settings;  // that must match on all nodes
+  Duration hashstate_grace{};                                    // how long hashstates may differ
+  std::map<std::string, bool> backends;                          // by name: whether it is written
+  std::function<std::string(const metadata::state::TaskRow&)> backend_of;  // empty: the task needs none
+  std::string metadata_path;
+  /// Of the blob files whose digests' first 16 bits are in [first, last]. Blocks.
+  std::function<Result<std::uint64_t>(std::uint16_t first, std::uint16_t last)> blob_bytes;
 };
 
 void add_status_routes(http::Router& router, StatusDeps deps);

@@ -160,6 +160,11 @@ net::Task<void> get_swarm(Api api, http::Exchange& exchange) {
   co_return co_await exchange.reply(200, {{"Content-Type", "application/json"}}, std::move(body));
 }
 
+net::Task<void> get_pulls(Api api, http::Exchange& exchange) {
+  const nlohmann::json summary = api.blobs->pulls().summary(exchange.request().query("blobs").value_or(""));
+  return exchange.reply(200, {{"Content-Type", "application/json"}}, summary.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + "\n");
+}
+
 net::Task<void> get_metrics(Api api, http::Exchange& exchange) {
   api.condition->measure();
   return exchange.reply(200, {{"Content-Type", "text/plain; version=0.0.4; charset=utf-8"}}, vitals::scrape());
@@ -190,6 +195,7 @@ void add_routes(http::Router& router, Api api) {
   add(router, kGet, "/preload/tags/<tag>", Need::a_node(), [api](http::Exchange& exchange) { return get_preload(api, exchange); });
   add(router, kPatch, "/x/config/scheduler", Need::a_node(), [api](http::Exchange& exchange) { return patch_scheduler(api, exchange); });
   add(router, kGet, "/x/blacklist", Need::a_node(), [api](http::Exchange& exchange) { return get_blacklist(api, exchange); });
+  add(router, kGet, "/x/pulls", Need::a_node(), [api](http::Exchange& exchange) { return get_pulls(api, exchange); });
   add(router, kGet, "/x/swarm", Need::a_node(), [api](http::Exchange& exchange) { return get_swarm(api, exchange); });
   add(router, kGet, "/metrics", Need::a_monitor(), [api](http::Exchange& exchange) { return get_metrics(api, exchange); });
 }

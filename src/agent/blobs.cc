@@ -166,10 +166,15 @@ net::Task<std::uint64_t> Blobs::stat(Repository repository, Digest digest) {
 }
 
 net::Task<std::unique_ptr<registry::BlobSource>> Blobs::open(Repository repository, Digest digest) {
+  const MonotonicTime start = system_clock().monotonic();
+  const bool is_cached = storage_.cached_bytes(digest).has_value();
   auto blob = co_await open_named(repository.str(), digest);
   if (!blob && blob.error().code == Code::kNotFound) blob = co_await open_arriving(repository.str(), digest);
-  if (!blob) co_return std::unexpected(std::move(blob).error());
-  co_return std::make_unique<BlobStream>(*this, repository.str(), digest, *std::move(blob));
+  if (!blob) {
+    pulls_.record_failure(digest, start, blob.error());
+    co_return std::unexpected(std::move(blob).error());
+  }
+  co_return pulls_.track(digest, start, is_cached, std::make_unique<BlobStream>(*this, repository.str(), digest, *std::move(blob)));
 }
 
 net::Task<std::string> Blobs::read_all(std::unique_ptr<registry::BlobSource> source, std::uint64_t bytes_max) {

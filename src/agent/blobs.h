@@ -12,6 +12,7 @@
 #include "src/agent/manifest_names.h"
 #include "src/agent/named_blobs.h"
 #include "src/agent/pass_through.h"
+#include "src/agent/pull_log.h"
 #include "src/agent/small_blobs.h"
 #include "src/agent/storage.h"
 #include "src/agent/tag_lookup.h"
@@ -46,6 +47,7 @@ class Blobs final : public registry::BlobReader, public registry::Manifests, pub
   /// After neighbours gave nothing of it for a while: kUnavailable if nodes answer, and have it no more.
   net::Task<void> check_holders(std::string ns, Digest digest);
   Storage& storage() { return storage_; }
+  const PullLog& pulls() const { return pulls_; }
   Cluster& cluster() { return cluster_; }
   /// Cache, swarm and disk.
   net::Task<void> remove_blob(Digest digest);
@@ -91,6 +93,7 @@ class Blobs final : public registry::BlobReader, public registry::Manifests, pub
   PassingMemory passing_{kPassingBytesMax};
   metrics::Counter& passed_total_ =
       metrics::counter("kr_agent_passed_through_total", "Blobs that the agent streamed to a client without caching them, for lack of disk space");
+  PullLog pulls_;
   SmallBlobs small_{storage_, cluster_, scope_};
   ImageLookup images_{storage_, cluster_, small_, named_, scope_};
   ManifestNames names_{cluster_, tags_};

@@ -11,6 +11,7 @@
 #include "src/agent/incoming.h"
 #include "src/agent/layout.h"
 #include "src/agent/storage_impl.h"
+#include "src/base/integrity.h"
 #include "src/base/log.h"
 
 namespace kraken::agent {
@@ -158,6 +159,7 @@ Result<> Storage::Impl::set_aside(const Digest& digest) {
     bytes = found->second.bytes;
     cached.erase(found);
   }
+  integrity_failures("blob").add();
   log::warn("agent.blob_damaged", "digest={} corrupt pieces will be downloaded again", digest.str());
   const fs::path from = folder_of(options.cache_dir, digest);
   const fs::path to = folder_of(options.download_dir, digest);

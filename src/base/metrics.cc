@@ -1,5 +1,6 @@
 #include "src/base/metrics.h"
 
+#include <algorithm>
 #include <mutex>
 
 #include <prometheus/counter.h>
@@ -7,6 +8,8 @@
 #include <prometheus/histogram.h>
 #include <prometheus/registry.h>
 #include <prometheus/text_serializer.h>
+
+#include "src/base/metric_values.h"
 
 namespace kraken::metrics {
 namespace {
@@ -36,6 +39,7 @@ class HistogramImpl final : public Histogram {
  public:
   explicit HistogramImpl(prometheus::Histogram& inner) : inner_(inner) {}
   void observe(double value) override { inner_.Observe(value); }
+  prometheus::ClientMetric::Histogram collect() const { return inner_.Collect().histogram; }
 
  private:
   prometheus::Histogram& inner_;
@@ -46,7 +50,7 @@ struct Registry {
   prometheus::Registry inner;
   std::map<std::pair<std::string, Labels>, std::unique_ptr<Counter>> counters;
   std::map<std::pair<std::string, Labels>, std::unique_ptr<Gauge>> gauges;
-  std::map<std::pair<std::string, Labels>, std::unique_ptr<Histogram>> histograms;
+  std::map<std::pair<std::string, Labels>, std::unique_ptr<HistogramImpl>> histograms;
 };
 
 Registry& registry() {
@@ -88,6 +92,30 @@ Histogram& histogram(const std::string& name, const std::string& help, const std
     slot = std::make_unique<HistogramImpl>(family.Add(labels, prometheus::Histogram::BucketBoundaries(bounds)));
   }
   return *slot;
+}
+
+double sum_of(const std::string& name, const Labels& prefixes) {
+  Registry& all = registry();
+  const std::scoped_lock lock(all.mutex);
+  double sum = 0;
+  for (auto at = all.counters.lower_bound({name, {}}); at != all.counters.end() && at->first.first == name; ++at) {
+    const Labels& labels = at->first.second;
+    const auto matches = [&](const auto& one) { return labels.contains(one.first) && labels.at(one.first).starts_with(one.second); };
+    if (std::ranges::all_of(prefixes, matches)) sum += at->second->value();
+  }
+  return sum;
+}
+
+Distribution distribution_of(const std::string& name, const Labels& labels) {
+  Registry& all = registry();
+  const std::scoped_lock lock(all.mutex);
+  const auto found = all.histograms.find({name, labels});
+  if (found == all.histograms.end()) return {};
+  const auto collected = found->second->collect();
+  Distribution out{.count = collected.sample_count, .sum = collected.sample_sum, .buckets = {}};
+  for (const auto& bucket : collected.bucket) out.buckets.emplace_back(bucket.upper_bound, bucket.cumulative_count);
+  out.buckets.pop_back();  // +Inf
+  return out;
 }
 
 const std::vector<double>& latency_bounds() {

@@ -1,14 +1,60 @@
 #include "src/base/vitals.h"
 
+#include <sys/resource.h>
 #include <unistd.h>
 
-#include <charconv>
+#include <ctime>
+#include <mutex>
+#include <sstream>
 
 #include "src/base/build_info.h"
 #include "src/base/file.h"
+#include "src/base/human.h"
+#include "src/base/integrity.h"
 #include "src/base/metrics.h"
 
 namespace kraken::vitals {
+namespace {
+
+const WallTime kProcessStart = WallTime::clock::now();
+
+struct Memory {
+  std::uint64_t virtual_bytes = 0;
+  std::uint64_t resident_bytes = 0;
+};
+
+Memory process_memory() {
+  std::uint64_t mapped = 0;
+  std::uint64_t resident = 0;
+  std::istringstream(file::read_all("/proc/self/statm", 256).value_or("")) >> mapped >> resident;
+  const auto page_bytes = static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
+  return {mapped * page_bytes, resident * page_bytes};
+}
+
+/// The metrics that Prometheus' own client libraries export.
+void measure_process() {
+  static std::mutex mutex;  // concurrent scrapes would add the same CPU time twice
+  const std::scoped_lock lock(mutex);
+  metrics::Counter& cpu = metrics::counter("process_cpu_seconds_total", "User and system CPU time, in seconds");
+  cpu.add(cpu_seconds() - cpu.value());
+  const auto set = [](const char* name, const char* help, auto value) {
+    metrics::gauge(name, help).set(static_cast<double>(value));
+  };
+  const Memory memory = process_memory();
+  for (const char* name : {"process_resident_memory_bytes", "kr_process_resident_bytes"})
+    set(name, "Resident memory of the process, in bytes", memory.resident_bytes);
+  set("process_virtual_memory_bytes", "Virtual memory of the process, in bytes", memory.virtual_bytes);
+  set("process_start_time_seconds", "Start of the process, in seconds since the Unix epoch",
+      in_seconds(kProcessStart.time_since_epoch()));
+  std::error_code ec;
+  std::size_t open = 0;
+  for (std::filesystem::directory_iterator at("/proc/self/fd", ec), end; !ec && at != end; at.increment(ec)) ++open;
+  set("process_open_fds", "Open file descriptors", open);
+  if (rlimit limit{}; ::getrlimit(RLIMIT_NOFILE, &limit) == 0)
+    set("process_max_fds", "Limit on open file descriptors", limit.rlim_cur);
+}
+
+}  // namespace
 
 void measure(const Disk& disk) {
   const metrics::Labels store{{"store", disk.store}};
@@ -28,19 +74,13 @@ void measure_ready(bool ready) {
       .set(ready ? 1 : 0);
 }
 
-std::uint64_t resident_bytes() {
-  const auto text = file::read_all("/proc/self/statm", 256);
-  if (!text) return 0;
-  const std::size_t space = text->find(' ');
-  if (space == std::string::npos) return 0;
-  std::uint64_t pages = 0;
-  std::from_chars(text->data() + space + 1, text->data() + text->size(), pages);
-  return pages * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
-}
+std::uint64_t resident_bytes() { return process_memory().resident_bytes; }
+
+double cpu_seconds() { return static_cast<double>(std::clock()) / CLOCKS_PER_SEC; }
 
 std::string scrape() {
-  metrics::gauge("kr_process_resident_bytes", "Resident memory of the process, in bytes")
-      .set(static_cast<double>(resident_bytes()));
+  measure_process();
+  for (const char* where : kIntegritySources) integrity_failures(where);  // served from the start
   metrics::gauge("kraken_build_info", "Always 1; the labels give the version and commit of the running binary",
                  {{"version", std::string(build_version())}, {"commit", std::string(build_commit())}})
       .set(1);

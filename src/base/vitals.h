@@ -21,6 +21,8 @@ void measure_ready(bool ready);
 
 /// Bytes of memory that this process holds; 0 if /proc does not say.
 std::uint64_t resident_bytes();
+/// User and system time of all threads.
+double cpu_seconds();
 /// Every metric, with the memory as it is now, in Prometheus' text format.
 std::string scrape();
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "src/base/integrity.h"
 #include "src/base/log.h"
 #include "src/blobs/backend_cache.h"
 #include "src/blobs/backing.h"
@@ -248,9 +249,11 @@ net::Task<void> BackendCache::fetch(Location from, Digest digest, std::shared_pt
   }
   if (!bytes) {
     [[maybe_unused]] const auto cancelled = co_await uploads_.cancel_upload(id);  // it may be gone already
-    if (bytes.error().code == Code::kDigestMismatch)
+    if (bytes.error().code == Code::kDigestMismatch) {
+      integrity_failures("backend").add();
       log::error("blobs.wrong_in_backend", "digest={} backend={} what=\"the stored object does not match its digest\"",
                  digest.str(), place->name);
+    }
     co_return std::unexpected(std::move(bytes).error());
   }
   counters().refreshed_bytes.add(static_cast<double>(*bytes));

@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "src/base/events.h"
 #include "src/base/log.h"
 #include "src/blobs/counters.h"
 #include "src/blobs/replicas.h"
@@ -90,6 +91,8 @@ net::Task<std::shared_ptr<blob::Upload>> Replicas::download(Digest digest, metad
     }
     if (good) {
       counters().fetched_bytes.add(static_cast<double>(bytes));
+      if (row.holder(store_.id()) != nullptr)
+        events::record("blob_repaired", digest.str(), fmt::format("the copy on {} is replaced from {}", options_.self, label));
       co_return upload;
     }
     const Code code = good.error().code;
@@ -98,8 +101,10 @@ net::Task<std::shared_ptr<blob::Upload>> Replicas::download(Digest digest, metad
     why += fmt::format("; {}: {}", label, good.error().detail);
   }
   const metadata::Holder* const named = row.holder(store_.id());
-  if (answered && named != nullptr && !named->suspect && row.holders.size() == 1) {
-    log::error("blobs.last_copy_lost", "digest={} what=\"the only replica is missing or corrupt; push it again\"", digest.str());
+  // The mark adds a task that retries. Once every holder has marked its copy, the record shows that the blob is lost.
+  if (named != nullptr && !named->suspect) {
+    if (answered && row.holders.size() == 1)
+      log::error("blobs.last_copy_lost", "digest={} what=\"the only replica is missing or corrupt; push it again\"", digest.str());
     auto noted = co_await metadata_.suspect(digest, store_.id());
     (void)noted;  // for the operator; the next attempt notes it again
   }
@@ -117,6 +122,7 @@ net::Task<void> Replicas::repair(Digest digest) {
     if (good) co_return good;  // another reader's repair was quicker
     if (good.error().code == Code::kCorrupt) {
       KR_CO_CHECK(co_await file_pool_.run([this, digest] { return store_.set_aside(digest); }));
+      events::record("blob_damaged", digest.str(), fmt::format("the copy on {} is corrupt and was set aside", options_.self));
     } else if (good.error().code == Code::kNotFound) {
       // Whoever reported it may have read the record before this store let go of the blob.
       KR_CO_TRY(auto found, co_await metadata_.get_blob(digest));

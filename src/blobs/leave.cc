@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <array>
 
+#include "src/base/events.h"
 #include "src/base/log.h"
 #include "src/blobs/counters.h"
 #include "src/blobs/replicas.h"
@@ -114,6 +115,7 @@ net::Task<Scrubbed> Replicas::scrub_locked(Digest digest, Orphans orphans) {
 /// The record names this store and the file is not there. While nobody else has the blob it stays named, as suspect.
 net::Task<Scrubbed> Replicas::forget_missing(Digest digest) {
   log::error("blobs.file_missing", "digest={} what=\"the replica is missing from this disk and will be restored from another node\"", digest.str());
+  events::record("blob_missing", digest.str(), fmt::format("the copy on {} is missing", options_.self));
   auto lost = co_await metadata_.lost(digest, store_.id(), static_cast<std::uint32_t>(owners_count()));
   if (lost) co_return Scrubbed::kMissing;
   if (lost.error().code != Code::kConflict) co_return std::unexpected(std::move(lost).error());

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "src/base/human.h"
 #include "src/base/log.h"
 #include "src/base/metrics.h"
 #include "src/net/file_pool.h"
@@ -62,6 +63,7 @@ Result<Certificates::Files> Certificates::read() const {
   KR_TRY(files.server, read_end(tls_.server, authorities));
   KR_TRY(files.client, read_end(tls_.client, authorities));
   KR_TRY(files.external, read_end(external_, {}));
+  if (!tls_.dir.empty()) files.agents_ca = PemFile::read(tls_.dir + "/agents-ca.crt").value_or(PemFile{});
   return files;
 }
 
@@ -109,10 +111,14 @@ Result<> Certificates::take(const Files& files) {
     KR_TRY(const auto facts, read_certificates(files.server.certificate));
     KR_TRY(auto peer_client, TlsClient::make(files.server, false, "", trust_, Servers::kNamedOrAgents));
     KR_TRY(server_, TlsServer::make(files.server, trust_, files.external));
-    if (const auto external = read_certificates(files.external.certificate)) external_facts_ = external->front();
+    in_use_ = {{"server", facts.front()}};
+    if (const auto external = read_certificates(files.external.certificate)) in_use_["external"] = external->front();
+    if (const auto agents_ca = read_certificates(files.agents_ca)) in_use_["agents_ca"] = agents_ca->front();
+    for (const PemFile& file : files.server.authorities)
+      for (const CertificateFacts& ca : read_certificates(file).value_or(std::vector<CertificateFacts>()))
+        if (ca.until > in_use_["ca"].until) in_use_["ca"] = ca;
     peer_client_ = std::move(peer_client);
     files_ = files.server;
-    from_ = facts.front().from;
     until_ = facts.front().until;
     identity_ = facts.front().identity;
     days_left_ = &metrics::gauge("tls_cert_expiry_days", "Days until this process's TLS certificate expires",
@@ -126,7 +132,16 @@ Result<> Certificates::take(const Files& files) {
   return {};
 }
 
+std::map<std::string, CertificateFacts> Certificates::in_use() const {
+  const std::scoped_lock lock(mutex_);
+  return in_use_;
+}
+
 void Certificates::measure() const {
+  for (const auto& [name, facts] : in_use_)
+    metrics::gauge("kraken_cert_not_after_timestamp_seconds",
+                   "Expiry of a certificate or CA in use, in seconds since the Unix epoch", {{"cert", name}})
+        .set(in_seconds(facts.until.time_since_epoch()));
   if (days_left_ != nullptr) days_left_->set(Days(until_ - system_clock().wall()).count());
 }
 
@@ -176,13 +191,19 @@ std::string Certificates::problem() const {
   const std::scoped_lock lock(mutex_);
   if (!error_.empty()) return fmt::format("tls: {}", error_);
   if (server_ == nullptr) return {};
-  if (external_facts_) {
-    const std::string expiry = about_its_end(external_facts_->from, external_facts_->until, system_clock().wall());
-    if (!expiry.empty()) return fmt::format("the certificate {} {}; renew it with its CA", external_.cert.path, expiry);
-  }
-  const std::string end = about_its_end(from_, until_, system_clock().wall());
-  if (end.empty()) return {};
-  return fmt::format("the certificate {} {}; renew it with `kraken cert issue --replace`", tls_.server.cert.path, end);
+  const auto expiry = [this](const char* name) {
+    const auto found = in_use_.find(name);
+    return found == in_use_.end() ? "" : about_its_end(found->second.from, found->second.until, system_clock().wall());
+  };
+  if (const std::string end = expiry("external"); !end.empty())
+    return fmt::format("the certificate {} {}; renew it with its CA", external_.cert.path, end);
+  if (const std::string end = expiry("server"); !end.empty())
+    return fmt::format("the certificate {} {}; renew it with `kraken cert issue --replace`", tls_.server.cert.path,
+                       end);
+  if (const std::string end = expiry("agents_ca"); !end.empty())
+    return fmt::format("the agents' CA {}; renew it with `kraken cert issue agents-ca --replace`", end);
+  if (const std::string end = expiry("ca"); !end.empty()) return fmt::format("the CA {}; see docs/guides/tls.md", end);
+  return {};
 }
 
 }  // namespace kraken::net

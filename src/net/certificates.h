@@ -2,6 +2,7 @@
 // The certificate, key and authorities of a process, as its connections use them. They are read again while it runs.
 // Threads: any.
 
+#include <map>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -51,6 +52,8 @@ class Certificates {
   Task<void> watch(FilePool& pool);
   /// What is wrong, with what to do: it ends soon, or the files cannot be used. "": nothing.
   std::string problem() const;
+  /// Those in use, of "server", "external", "ca" and "agents_ca". Of several CAs, the one that expires last.
+  std::map<std::string, CertificateFacts> in_use() const;
 
  private:
   Certificates(config::Tls tls, config::Tls::End external);
@@ -59,6 +62,7 @@ class Certificates {
     TlsFiles server;
     TlsFiles client;
     TlsFiles external;
+    PemFile agents_ca;
     friend bool operator==(const Files&, const Files&) = default;
   };
   Result<Files> read() const;
@@ -76,9 +80,8 @@ class Certificates {
   std::shared_ptr<const TlsClient> client_;
   std::shared_ptr<const TlsClient> agent_client_;
   std::shared_ptr<const TlsClient> peer_client_;
-  std::optional<CertificateFacts> external_facts_;
+  std::map<std::string, CertificateFacts> in_use_;
   std::string identity_;
-  WallTime from_;
   WallTime until_;
   metrics::Gauge* days_left_ = nullptr;  // null: there has not been a certificate yet
 };

@@ -17,8 +17,10 @@ Result<> BackgroundJobs::open() {
                                                  *runtime_.jobs_loop);
   upgrade_walk = std::make_unique<tasks::UpgradeWalk>(tasks::UpgradeWalk::Options{}, *metadata_.client,
                                                       storage_.manifest_reader(), *runtime_.jobs_loop);
-  executor = std::make_unique<tasks::Executor>(tasks::Options{.collects = !config_.gc.disabled}, *metadata_.client,
-                                               *storage_.blobs, *runtime_.jobs_loop);
+  executor = std::make_unique<tasks::Executor>(
+      tasks::Options{.collects = !config_.gc.disabled,
+                     .on_failure = std::bind_front(&BackgroundJobs::task_failed, this)},
+      *metadata_.client, *storage_.blobs, *runtime_.jobs_loop);
   purge =
       std::make_unique<tasks::Purge>(tasks::WriteBack::Options{}.late_max, *metadata_.client, external_.backends.get());
   purge->add_to(*executor);
@@ -51,6 +53,17 @@ Result<> BackgroundJobs::open() {
   pulls = std::make_unique<Pulls>(*pull_notes, *pull_events);
   make_repair();
   return {};
+}
+
+bool BackgroundJobs::task_failed(kv::ShardId shard, const metadata::state::TaskRow& task) {
+  using enum metadata::state::TaskKind;
+  if (task.kind == kCopy) {
+    repair->recheck(shard, task.digest);
+    return repair->status().without_copy > 0;
+  }
+  if (task.kind == kReplicateTag)
+    return replication->remote(task.target) != nullptr;  // a remote reports its own backlog
+  return write_back && write_back->failing().contains(write_back->backend_of(task));
 }
 
 void BackgroundJobs::make_repair() {

@@ -45,6 +45,8 @@ class BackgroundJobs final : private ShardListener {
 
  private:
   void make_repair();
+  /// See tasks::Options::on_failure.
+  bool task_failed(kv::ShardId shard, const metadata::state::TaskRow& task);
   /// Visits the jobs in the order in which they stop. Each has stop(), and may have start() and leadership().
   template <class Visitor>
   void for_each_job(const Visitor& visit);

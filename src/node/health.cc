@@ -61,30 +61,68 @@ std::string Health::takes_no_pushes() const {
     }
   }
   if (reached >= quorum) return {};
+  const bool has_quorum = !metadata_.groups->status(group::kSystemShard).leader.empty();
   return fmt::format(
-      "pushes are refused: each blob must be written to {} disks, but these nodes are unreachable: {}. Start them. To "
-      "replace a permanently lost node, start an empty one with its label and run `kraken repair replace LABEL`",
-      quorum, silent);
+      "pushes are refused: each blob must be written to {} disks, but these nodes are unreachable: {}. Start them. {}",
+      quorum, silent,
+      has_quorum ? "To replace a permanently lost node, start an empty one with its label and run `kraken repair "
+                   "replace LABEL`"
+                 : "If they are permanently lost, see `kraken help no_leader`");
+}
+
+void Health::add_content_problems(admin::Condition& out) const {
+  const auto add = [&](const char* code, const std::string& subject, const std::vector<std::string>& texts) {
+    for (const std::string& text : std::set(texts.begin(), texts.end()))
+      out.problems.push_back({code, runtime_.label, subject, text});
+  };
+  add("content", runtime_.label + ":tasks", jobs_.executor->failures());
+  add("content", "webhooks", jobs_.notifier->failures());
+  add("no_copy", runtime_.label + ":evicted blobs", storage_.blobs->losses());
+  if (!external_.backends) return;
+  for (const std::string& failure : external_.backends->setup_failures()) {
+    for (const auto& place : external_.backends->places()) {
+      if (!failure.starts_with(place->title() + " ")) continue;
+      if (place->is_written) {
+        out.backends.emplace(place->name, failure);
+      } else {
+        add("backend", place->name, {failure});
+      }
+    }
+  }
+}
+
+std::map<std::string, std::string> Health::settings() const {
+  const std::scoped_lock lock(settings_mutex_);
+  auto all = settings_;
+  for (const config::Member& member : membership_.hashstate())
+    all[std::string(admin::kHashstatePrefix) + member.label] =
+        fmt::format("{} with weight {}", member.host, member.weight);
+  return all;
+}
+
+void Health::reload(const config::NodeConfig& running) {
+  const std::scoped_lock lock(settings_mutex_);
+  settings_ = config::shared_values(running);
+  settings_["access"] = runtime_.gate ? "on" : "off";  // changes only with a restart
 }
 
 admin::Condition Health::condition() const {
-  std::set<std::string> problems;
-  for (const auto& some : {jobs_.executor->failures(), jobs_.notifier->failures(), storage_.blobs->losses(),
-                           external_.backends ? external_.backends->setup_failures() : std::vector<std::string>()})
-    problems.insert(some.begin(), some.end());
-  return {.not_ready = not_ready(),
-          .takes_no_pushes = takes_no_pushes(),
-          .disks = {{"metadata", config_.metadata.path, config_.metadata.reserve, metadata_.groups->disk().full},
-                    {"blobs", config_.blobs.path, config_.blobs.reserve, storage_.blobs->room() != blobs::Room::kHere}},
-          .backends = jobs_.write_back ? jobs_.write_back->failing() : std::map<std::string, std::string>{},
-          .remotes = jobs_.replication ? jobs_.replication->states() : std::vector<remotes::RemoteState>{},
-          .conflicts = external_.conflicts.latest(),
-          .certificate = runtime_.certificates->problem(),
-          .users_file = runtime_.gate ? runtime_.gate->users_problem() : "",
-          .audit_log = runtime_.gate ? runtime_.gate->audit_problem() : "",
-          .open_peers = std::string(runtime_.gate && !runtime_.checks_peers ? admin::kOpenPeers : ""),
-          .foreign_backends = jobs_.purge->foreign(),
-          .content_problems = {problems.begin(), problems.end()}};
+  admin::Condition out{
+      .not_ready = not_ready(),
+      .takes_no_pushes = takes_no_pushes(),
+      .disks = {{"metadata", config_.metadata.path, config_.metadata.reserve, metadata_.groups->disk().full},
+                {"blobs", config_.blobs.path, config_.blobs.reserve, storage_.blobs->room() != blobs::Room::kHere}},
+      .backends = jobs_.write_back ? jobs_.write_back->failing() : std::map<std::string, std::string>{},
+      .remotes = jobs_.replication ? jobs_.replication->states() : std::vector<remotes::RemoteState>{},
+      .conflicts = external_.conflicts.latest(),
+      .certificate = runtime_.certificates->problem(),
+      .users_file = runtime_.gate ? runtime_.gate->users_problem() : "",
+      .audit_log = runtime_.gate ? runtime_.gate->audit_problem() : "",
+      .open_peers = std::string(runtime_.gate && !runtime_.checks_peers ? admin::kOpenPeers : ""),
+      .foreign_backends = jobs_.purge->foreign()};
+  for (const auto& [name, facts] : runtime_.certificates->in_use()) out.expiries[name] = facts.until;
+  add_content_problems(out);
+  return out;
 }
 
 }  // namespace kraken::node

@@ -2,9 +2,11 @@
 // A node's health, as /readyz, /status, systemd and the log report it. Threads: any.
 
 #include <atomic>
+#include <mutex>
 #include <string>
 #include <vector>
 
+#include "config/shared.h"
 #include "src/admin/status.h"
 #include "src/node/background_jobs.h"
 
@@ -23,11 +25,15 @@ class Health {
 
   void set_listening() { listening_ = true; }
   void set_stopping() { stopping_ = true; }
+  bool is_listening() const { return listening_ && !stopping_; }
   /// The reason, or empty if the node is ready.
   std::string not_ready() const;
   /// The reason, or empty if the node accepts pushes.
   std::string takes_no_pushes() const;
   admin::Condition condition() const;
+  /// The settings in effect that must match on all nodes.
+  std::map<std::string, std::string> settings() const;
+  void reload(const config::NodeConfig& running);
 
  private:
   /// A disk below its reserve.
@@ -38,6 +44,7 @@ class Health {
     bool others_have_room;
   };
   std::vector<FullDisk> full_disks() const;
+  void add_content_problems(admin::Condition& out) const;
 
   Runtime& runtime_;
   Membership& membership_;
@@ -48,6 +55,8 @@ class Health {
   const config::NodeConfig& config_ = runtime_.config;
   std::atomic<bool> listening_{false};
   std::atomic<bool> stopping_{false};
+  mutable std::mutex settings_mutex_;
+  std::map<std::string, std::string> settings_ = config::shared_values(config_);
 };
 
 }  // namespace kraken::node

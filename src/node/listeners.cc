@@ -9,6 +9,7 @@
 #include "src/access/token_route.h"
 #include "src/admin/catalog.h"
 #include "src/admin/collection.h"
+#include "src/admin/diagnosis.h"
 #include "src/admin/inspect.h"
 #include "src/admin/node_status.h"
 #include "src/admin/process.h"
@@ -58,32 +59,8 @@ http::Router Servers::admin_router() {
     return std::unexpected(Error{Code::kUnavailable, std::move(waits_for)});
   };
   health.note = [this] { return health_.takes_no_pushes(); };
-  admin::StatusDeps status;
-  status.groups = metadata_.groups.get();
-  status.client = runtime_.client.get();
-  status.self = runtime_.label;
-  status.members = [this] { return membership_.status_members(); };
-  status.may_be_gone = [this](const std::string& label) { return membership_.forget_left(label, *metadata_.groups->ring()); };
-  status.addresses = metadata_.ways(config_.admin.port);
-  status.condition = [this] { return health_.condition(); };
-  status.max_replica = config_.hashring.max_replica;
-  status.hash = config_.hashring.hash;
-  status.incarnation = metadata_.incarnation;
-  status.blob_store = storage_.files->id().str();
-  status.roles = {{"proxy", config_.proxy.port},   {"origin", config_.origin.port}, {"peer", config_.origin.peer_port},
-                  {"tracker", config_.tracker.port}, {"build_index", config_.build_index.port}, {"raft", config_.raft.port},
-                  {"admin", config_.admin.port}};
-  status.swarm = [this] { return admin::SwarmSeen{metadata_.peer_index->agents(), metadata_.peer_index->torrents()}; };
-  status.agents = [this] {
-    std::vector<admin::AgentSeen> seen;
-    for (tracker::Agents::Agent& agent : swarm_.agents.list())
-      seen.push_back({std::move(agent.name), std::move(agent.address), std::move(agent.problem), agent.heard, agent.port});
-    return seen;
-  };
-  status.uploads = [this] { return storage_.blobs->sessions(); };
-  status.repair = [this] { return admin::repair_json(*jobs_.repair, *jobs_.scrubber); };
-  status.started = runtime_.started;
-  health.measure = [status] { admin::measure(status); };
+  health.measure = [this] { admin::measure(status_); };
+  admin::add_diagnosis_routes(router, status_);
   admin::add_process_routes(router, std::move(health));
   admin::add_ring_routes(router, *metadata_.groups, runtime_.label);
   admin::RepairDeps repair;
@@ -96,10 +73,10 @@ http::Router Servers::admin_router() {
     std::erase_if(members, [](const admin::StatusMember& member) { return member.leaves; });
     return members;
   };
-  repair.addresses = status.addresses;
+  repair.addresses = status_.addresses;
   repair.shards = metadata_.shards.count();
   admin::add_repair_routes(router, std::move(repair));
-  admin::add_status_routes(router, std::move(status));
+  admin::add_status_routes(router, status_);
   admin::TaskDeps tasks{.metadata = metadata_.client.get(), .repair = jobs_.backend_repair.get()};
   if (jobs_.write_back) tasks.backend_of = [this](const metadata::state::TaskRow& row) { return jobs_.write_back->backend_of(row); };
   admin::add_task_routes(router, std::move(tasks));

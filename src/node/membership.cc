@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "src/base/events.h"
 #include "src/base/log.h"
 #include "src/node/placement.h"
 
@@ -37,6 +38,8 @@ bool Membership::adopt(const group::AdoptedRing& adopted) {
       if (node.active()) left_.erase(node.label);
   }
   if (!ring_.set(*std::move(ring), leaving) || !is_new) return false;
+  events::record("ring", fmt::format("epoch {}", adopted.epoch),
+                 fmt::format("using a ring of {} nodes", ring_.get()->size()));
   log::info("node.ring", "epoch={} nodes={} settled={}", adopted.epoch, ring_.get()->size(), adopted.settled);
   return true;
 }

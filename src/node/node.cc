@@ -3,6 +3,8 @@
 #include <utility>
 
 #include "src/admin/outlook.h"
+#include "src/base/build_info.h"
+#include "src/base/events.h"
 #include "src/base/log.h"
 #include "src/node/servers.h"
 
@@ -55,6 +57,7 @@ class Node::Impl {
     storage->start();
     jobs->start();
     health->set_listening();
+    events::record("started", runtime->label, fmt::format("version {} ({})", build_version(), build_commit()));
     log::info("node.listening", "label={} host={} words=\"Once all are ready: {}\"", runtime->label,
               runtime->config.node.host,
               admin::promise(membership->ring().get()->size(), runtime->config.hashring.max_replica));
@@ -95,6 +98,7 @@ std::string Node::takes_no_pushes() const { return impl_->health->takes_no_pushe
 const std::string& Node::label() const { return impl_->runtime->label; }
 void Node::reload(const config::NodeConfig& config) {
   impl_->runtime->reload(config);
+  impl_->health->reload(config);
   impl_->runtime->watching->spawn("node.reload", impl_->swarm->reload(config));
 }
 Result<> Node::set_hashstate(const config::NodeConfig& config) {

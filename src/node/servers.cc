@@ -3,6 +3,8 @@
 #include <thread>
 
 #include "config/shared_secret.h"
+#include "src/admin/monitor.h"
+#include "src/admin/repair.h"
 #include "src/registry/answers.h"
 
 namespace kraken::node {
@@ -36,8 +38,62 @@ Result<> Servers::open() {
                     .client = *runtime_.client,
                     .admin_addresses = metadata_.ways(config_.admin.port),
                     .executor = runtime_.jobs_loop->executor()});
+  status_ = status_deps();
   make_servers();
   return {};
+}
+
+admin::StatusDeps Servers::status_deps() {
+  admin::StatusDeps status;
+  status.groups = metadata_.groups.get();
+  status.client = runtime_.client.get();
+  status.self = runtime_.label;
+  status.members = [this] { return membership_.status_members(); };
+  status.may_be_gone = [this](const std::string& label) {
+    return membership_.forget_left(label, *metadata_.groups->ring());
+  };
+  status.addresses = metadata_.ways(config_.admin.port);
+  status.condition = [this] { return health_.condition(); };
+  status.max_replica = config_.hashring.max_replica;
+  status.hash = config_.hashring.hash;
+  status.incarnation = metadata_.incarnation;
+  status.blob_store = storage_.files->id().str();
+  status.roles = {
+      {"proxy", config_.proxy.port},     {"origin", config_.origin.port},           {"peer", config_.origin.peer_port},
+      {"tracker", config_.tracker.port}, {"build_index", config_.build_index.port}, {"raft", config_.raft.port},
+      {"admin", config_.admin.port}};
+  status.swarm = [this] { return admin::SwarmSeen{metadata_.peer_index->agents(), metadata_.peer_index->torrents()}; };
+  status.agents = [this] {
+    std::vector<admin::AgentSeen> seen;
+    for (tracker::Agents::Agent& agent : swarm_.agents.list())
+      seen.push_back(
+          {std::move(agent.name), std::move(agent.address), std::move(agent.problem), agent.heard, agent.port});
+    return seen;
+  };
+  status.uploads = [this] { return storage_.blobs->sessions(); };
+  status.repair = [this] { return admin::repair_json(*jobs_.repair, *jobs_.scrubber); };
+  status.started = runtime_.started;
+  status.monitor = std::make_shared<admin::Monitor>();
+  status.metadata = metadata_.client.get();
+  status.pool = runtime_.pool.get();
+  status.is_listening = [this] { return health_.is_listening(); };
+  status.settings = [this] { return health_.settings(); };
+  status.hashstate_grace = config_.raft.adopt_after;
+  if (external_.backends)
+    for (const auto& place : external_.backends->places()) status.backends[place->name] |= place->is_written;
+  status.backend_of = [this](const metadata::state::TaskRow& task) {
+    return jobs_.write_back ? jobs_.write_back->backend_of(task) : "";
+  };
+  status.metadata_path = config_.metadata.path;
+  status.blob_bytes = [this](std::uint16_t first, std::uint16_t last) -> Result<std::uint64_t> {
+    std::uint64_t total = 0;
+    KR_CHECK(storage_.files->list(first, last, [&total](const Digest&, std::uint64_t bytes) {
+      total += bytes;
+      return true;
+    }));
+    return total;
+  };
+  return status;
 }
 
 Result<> Servers::start_admin() {
@@ -54,6 +110,7 @@ Result<> Servers::start() {
   KR_CHECK(build_index_server_->listen(host, config_.build_index.port));
   KR_CHECK(proxy_server_->listen(host, config_.proxy.port));
   if (config_.proxy.balanced_port != 0) KR_CHECK(proxy_server_->listen(host, config_.proxy.balanced_port));
+  admin::start_monitor(*runtime_.watching, status_);
   runtime_.watching->spawn("node.joining", joining_->watch());
   runtime_.watching->spawn("node.agent_names", joining_->reserve_names());
   return {};

@@ -44,6 +44,7 @@ class Servers {
 
  private:
   void make_servers();
+  admin::StatusDeps status_deps();
   http::Router admin_router();
   Result<Installer> installer() const;
   std::unique_ptr<http::Server> server(http::Router router, const std::string& name, http::ErrorWriter writer,
@@ -70,6 +71,7 @@ class Servers {
   std::unique_ptr<Mirrors> mirrors_;
   std::unique_ptr<build_index::ClusterTags> tags_;
   std::unique_ptr<preheat::Service> preheat_;
+  admin::StatusDeps status_;
   std::unique_ptr<http::Server> admin_server_;
   std::unique_ptr<http::Server> proxy_server_;
   std::unique_ptr<http::Server> origin_server_;

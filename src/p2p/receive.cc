@@ -2,6 +2,7 @@
 #include <vector>
 
 #include "src/base/file.h"
+#include "src/base/integrity.h"
 #include "src/base/log.h"
 #include "src/net/io.h"
 #include "src/p2p/scheduler_impl.h"
@@ -153,6 +154,7 @@ void Scheduler::Impl::judge(const LinkPtr& link, const PiecePayload& payload, co
   const PeerInfo& peer = link->peer;
   if (receipt.sum != session->metainfo().piece_sums[piece]) {
     ++totals.bad_pieces;
+    integrity_failures("piece").add();
     counters.bad_pieces.add();
     session->swarm.piece_bad(now(), link->id, piece);  // which closes it
     return breach(peer, {Breach::kBadPiece, fmt::format("checksum mismatch in piece {}", piece)});

@@ -38,6 +38,10 @@ metrics::Counter& ended(TaskKind kind, bool well) {
                           {{"kind", std::string(metadata::state::name(kind))}, {"result", well ? "done" : "again"}});
 }
 
+// On the failure board.
+std::string task_key(ShardId shard, const std::string& id) { return fmt::format("{}/{}", shard.value(), id); }
+std::string page_key(ShardId shard, TaskKind kind) { return fmt::format("{} tasks of shard {}", metadata::state::name(kind), shard.value()); }
+
 /// Entries about tasks. That one is not found is no error: another leader has run it.
 net::Task<void> propose_all(std::vector<net::Task<void>> entries) {
   for (const auto& done : co_await net::parallel(std::move(entries), kEntriesAtOnce))
@@ -322,7 +326,7 @@ net::Task<void> Executor::Impl::run_task(ShardId shard, Task task) {
   const std::string subject = kind < TaskKind::kRemoveRefs ? task.row.digest.str() : task.row.repository.str();
   const auto leads = led.find(shard);
   const MonotonicTime led_since = leads == led.end() ? now() : leads->second.since;
-  auto done = co_await kinds.at(kind).run({.shard = shard, .task = std::move(task), .led_since = led_since});
+  auto done = co_await kinds.at(kind).run({.shard = shard, .task = task, .led_since = led_since});
   running.erase(id);
   --kinds.at(kind).running;
   ended(kind, done && !*done).add();
@@ -336,8 +340,9 @@ net::Task<void> Executor::Impl::run_task(ShardId shard, Task task) {
     log::debug("tasks.again", "shard={} task={} kind={} error={}", shard.value(), id.second, metadata::state::name(kind),
                done.error().to_string());
   }
-  const std::string key = fmt::format("{}/{}", shard.value(), id.second);
-  if (done) {
+  const std::string key = task_key(shard, id.second);
+  // A node reports its full disk itself.
+  if (done || (options.on_failure && options.on_failure(shard, task.row)) || done.error().code == Code::kDiskFull) {
     board.resolve(key);
   } else if (const auto waits = deferred.find(id); waits != deferred.end() && waits->second.failures >= kFailuresReported) {
     board.report(key, fmt::format("task {} for {} keeps failing: {}", metadata::state::name(kind), subject, done.error().detail), 2 * options.backoff_max);
@@ -361,7 +366,7 @@ net::Task<void> Executor::Impl::run_page(RunPage run, ShardId shard, Backlog::Pa
   const auto count = static_cast<double>(page.size());
   auto done = co_await (this->*run)(shard, std::move(page));
   ended(kind, done.has_value()).add(count);
-  const std::string key = fmt::format("{} tasks of shard {}", metadata::state::name(kind), shard.value());
+  const std::string key = page_key(shard, kind);
   if (done) {
     page_failures.erase(key);
     board.resolve(key);
@@ -466,7 +471,12 @@ void Executor::leadership(ShardId shard, bool leads) {
       if (is_new) at->second.since = Impl::now();
     } else {
       impl->led.erase(shard);
-      for (auto& [kind, backlog] : impl->backlogs) backlog.drop(shard);
+      for (auto& [kind, backlog] : impl->backlogs) {
+        backlog.drop(shard);
+        impl->board.resolve(page_key(shard, kind));
+      }
+      for (const auto& [id, waits] : impl->deferred)
+        if (id.first == shard) impl->board.resolve(task_key(shard, id.second));
       std::erase_if(impl->deferred, [&](const auto& entry) { return entry.first.first == shard; });
     }
     impl->event.notify();

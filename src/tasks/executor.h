@@ -37,6 +37,8 @@ struct Options {
   Duration backoff_min = std::chrono::seconds(1);     // after a failure, doubled with each
   Duration backoff_max = std::chrono::minutes(1);
   bool collects = true;  // else what nothing needs waits until it does
+  /// Told of each failed run. Returns true if the cause is reported elsewhere, so that `failures` leaves the task out.
+  std::function<bool(metadata::ShardId, const metadata::state::TaskRow&)> on_failure = {};
 };
 
 /// When a shard is looked at again after a look at `now`: at most `interval` later, and at the same moment as every other shard. So an idle

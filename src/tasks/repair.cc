@@ -11,6 +11,11 @@ namespace {
 
 constexpr Duration kRateWindow = std::chrono::seconds(30);
 constexpr Duration kProbeTimeout = std::chrono::seconds(3);
+constexpr std::size_t kLostKept = 16;  // digests, of a shard and in the status
+
+bool has_no_copy(const metadata::BlobRow& row, const blobs::Plan& plan) {
+  return !plan.satisfied() && plan.good == 0 && !row.has_durable_backend();
+}
 
 /// Rises across restarts, so that what a caller remembers of an earlier process is in the past.
 std::uint64_t first_number() {
@@ -59,6 +64,7 @@ net::Task<void> Repair::Impl::run() {
     const std::uint64_t seen = event.version();
     if (now() >= probe_at) {
       KR_CO_CHECK(co_await probe());
+      KR_CO_CHECK(co_await recheck_losses());
       probe_at = now() + options.probe_interval;
     }
     MonotonicTime next = probe_at;
@@ -125,6 +131,27 @@ net::Task<void> Repair::Impl::probe() {
   co_return Result<>();
 }
 
+net::Task<void> Repair::Impl::recheck_losses() {
+  const auto ring = blobs.ring();
+  const auto in_ring = [&ring](const std::string& label) { return ring->find(label) != nullptr; };
+  const auto shards = led;  // leadership may change during a read
+  for (const auto& [shard, state] : shards) {
+    if (!state->last) continue;
+    const std::set<Digest> lost = state->last->lost;
+    std::set<Digest> digests = std::exchange(state->doubted, {});
+    if (lost.size() == kLostKept) digests.clear();  // they may have been counted already
+    digests.insert(lost.begin(), lost.end());
+    for (const Digest& digest : digests) {
+      const auto found = co_await metadata.get_blob(digest, false, metadata::Read::kLocal);
+      if (!found) break;
+      const auto& row = found->row;
+      const bool is_lost = row && has_no_copy(*row, blobs::plan(*row, ring->owners(digest, blobs.max_replica()), in_ring, live(), evicting));
+      if (is_lost != lost.contains(digest)) want(*state, Duration::zero());
+    }
+  }
+  co_return Result<>();
+}
+
 net::Task<void> Repair::Impl::records(ShardId shard, std::shared_ptr<const ring::Ring> ring, Each each) {
   const auto in_ring = [&ring](const std::string& label) { return ring->find(label) != nullptr; };
   metadata::state::ListBlobs query{.after = std::nullopt, .limit = options.page};
@@ -159,13 +186,14 @@ net::Task<void> Repair::Impl::walk(ShardId shard, std::shared_ptr<Led> state) {
   auto* walk = &found;
   Each each = [this, to, walk](const Digest& digest, const metadata::BlobRow& row, const std::vector<std::string>& owners,
                                const blobs::Plan& plan) {
+    if (row.readable() && (plan.good > 0 || has_no_copy(row, plan))) ++walk->by_copies[std::min<std::size_t>(plan.good, 3)];
     if (plan.satisfied()) return true;
     ++walk->open;
     std::set<std::string> labels(owners.begin(), owners.end());
     for (const metadata::Holder& holder : row.holders) labels.insert(holder.label);
     for (const std::string& label : labels) ++walk->open_of[label];
     walk->waits_for.insert(plan.waits_for.begin(), plan.waits_for.end());
-    if (plan.good == 0 && !row.has_durable_backend()) ++walk->without_copy;
+    if (has_no_copy(row, plan) && ++walk->without_copy <= kLostKept) walk->lost.insert(digest);
     // Without anybody to copy from only a node that comes back, or a push, helps.
     if (plan.idle() || (plan.good == 0 && plan.lost.empty())) return true;
     const Todo todo{.digest = digest, .copies = plan.copy.size(), .bytes = plan.copy.size() * row.size, .let_go = plan.let_go.size()};
@@ -241,6 +269,7 @@ void Repair::Impl::publish() {
   status.epoch = blobs.ring()->epoch();
   status.shards_led = led.size();
   std::set<std::string> waits_for;
+  std::array<std::uint64_t, 4> by_copies{};
   for (const auto& [shard, state] : led) {
     status.copies_left += state->copies_left;
     status.bytes_left += state->bytes_left;
@@ -248,6 +277,9 @@ void Repair::Impl::publish() {
     if (!state->last) continue;
     if (state->last->epoch == status.epoch && state->last->open == 0) ++status.shards_satisfied;
     status.without_copy += state->last->without_copy;
+    for (const Digest& digest : state->last->lost)
+      if (status.lost.size() < kLostKept) status.lost.push_back(digest.str());
+    for (std::size_t i = 0; i < by_copies.size(); ++i) by_copies[i] += state->last->by_copies[i];
     waits_for.insert(state->last->waits_for.begin(), state->last->waits_for.end());
   }
   status.waits_for.assign(waits_for.begin(), waits_for.end());
@@ -270,6 +302,9 @@ void Repair::Impl::publish() {
   surplus.set(static_cast<double>(status.let_go_left));
   without.set(static_cast<double>(status.without_copy));
   rate.set(status.bytes_per_second);
+  for (std::size_t i = 0; i < by_copies.size(); ++i)
+    metrics::gauge("kraken_blob_copies", "Blobs by number of intact replicas at the last repair scan, in the shards that this node leads; without those evicted to a backend",
+                   {{"copies", i == 3 ? "3+" : std::to_string(i)}}).set(static_cast<double>(by_copies[i]));
   const std::scoped_lock lock(mutex);
   published = std::move(status);
 }
@@ -287,6 +322,7 @@ void Repair::leadership(metadata::ShardId shard, bool leads) {
   impl_->loop.post([impl = impl_, shard, leads] {
     if (!leads) {
       impl->led.erase(shard);
+      impl->publish();  // or the old and the new leader both count the shard
     } else if (const auto [at, is_new] = impl->led.try_emplace(shard); is_new) {
       at->second = std::make_shared<Impl::Led>();
       at->second->next_at = Impl::now() + impl->options.settle;
@@ -299,6 +335,13 @@ void Repair::ring_changed() {
   impl_->loop.post([impl = impl_] {
     impl->strangers.clear();
     impl->want_all(impl->options.settle);
+  });
+}
+
+void Repair::recheck(metadata::ShardId shard, const Digest& digest) {
+  impl_->loop.post([impl = impl_, shard, digest] {
+    const auto found = impl->led.find(shard);
+    if (found != impl->led.end() && found->second->doubted.size() < kLostKept) found->second->doubted.insert(digest);
   });
 }
 

@@ -59,6 +59,7 @@ struct RepairStatus {
   std::uint64_t copies_left = 0, bytes_left = 0, let_go_left = 0;
   std::uint64_t copies_done = 0, bytes_done = 0, let_go_done = 0;  // since the process began
   std::uint64_t without_copy = 0;    // records that nobody has a good copy of
+  std::vector<std::string> lost;     // the digests of some of them
   double bytes_per_second = 0;       // of the last half minute
   std::vector<std::string> waits_for;  // whom unsatisfied records need to hear
   std::vector<std::string> silent;     // nodes that did not answer the last probe
@@ -99,6 +100,8 @@ class Repair {
   void leadership(metadata::ShardId shard, bool leads);
   /// Every led shard is walked soon.
   void ring_changed();
+  /// The blob may have lost its last copy. If so, `status` says it within about a probe interval.
+  void recheck(metadata::ShardId shard, const Digest& digest);
   /// Every led shard is walked now; the number is for `progress`.
   std::uint64_t request();
   RepairStatus status() const;

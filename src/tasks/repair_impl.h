@@ -2,6 +2,7 @@
 // What stands behind Repair; private to src/tasks. repair.cc: when a shard is walked, and the walk. repair_act.cc: what is done
 // about one record.
 
+#include <array>
 #include <atomic>
 #include <deque>
 #include <map>
@@ -34,6 +35,8 @@ struct Repair::Impl : std::enable_shared_from_this<Impl> {
     std::map<std::string, std::uint64_t> open_of;  // by label that owns or holds them
     std::set<std::string> waits_for;
     std::uint64_t without_copy = 0;
+    std::set<Digest> lost;                     // the first few of them
+    std::array<std::uint64_t, 4> by_copies{};  // records with 0, 1, 2 and more good copies
     std::uint64_t copies = 0, bytes = 0, let_go = 0;
   };
   /// A shard that this node leads. On the loop alone; work that outlives the leadership keeps it.
@@ -46,6 +49,7 @@ struct Repair::Impl : std::enable_shared_from_this<Impl> {
     std::size_t running = 0;
     std::deque<Todo> queue;
     std::optional<Walk> last;
+    std::set<Digest> doubted;  // see Repair::recheck
     std::optional<std::uint64_t> reported;  // epoch
     std::uint64_t copies_left = 0, bytes_left = 0, let_go_left = 0;
     bool busy() const { return walking || running > 0 || !queue.empty(); }
@@ -57,6 +61,8 @@ struct Repair::Impl : std::enable_shared_from_this<Impl> {
   // repair.cc
   net::Task<void> run();
   net::Task<void> probe();
+  /// Asks for a walk of each shard in which a blob was lost, or a lost one has returned.
+  net::Task<void> recheck_losses();
   net::Task<void> probe_one(std::string label, std::shared_ptr<net::Latch> asked);
   /// The only way in which `stores` learns of a store; none: the node is silent. Asks for the walks that follow from it.
   void heard(const std::string& label, std::optional<StoreId> id);

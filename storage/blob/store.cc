@@ -12,6 +12,7 @@
 
 #include "src/base/assert.h"
 #include "src/base/hex.h"
+#include "src/base/integrity.h"
 #include "src/base/log.h"
 #include "src/base/rng.h"
 #include "storage/blob/syncer.h"
@@ -228,6 +229,7 @@ Result<> Store::set_aside(const Digest& digest) {
   std::filesystem::path aside = path;
   aside += ".damaged";
   if (::rename(path.c_str(), aside.c_str()) != 0) return fail_errno(errno, fmt::format("rename {}", path.string()));
+  integrity_failures("blob").add();
   log::error("blob.damaged", "digest={} kept={}", digest.str(), aside.string());
   doubt(digest);
   return options_.sync ? file::sync_folder(path.parent_path()) : Result<>{};

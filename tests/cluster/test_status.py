@@ -48,7 +48,7 @@ def check_agreement(cluster: Cluster, node: Node, code: str, sentence: str) -> N
     said = body.partition("OK\n")[2] if readyz.status == 200 else body
     assert sentence in said, readyz.body
     status = node.status()
-    assert [problem["text"] for problem in status["problems"] if problem["code"] == code and problem["node"] == f"origin{node.index}"] == [said], status["problems"]
+    assert [problem["text"][: len(said)] for problem in status["problems"] if problem["code"] == code and problem["node"] == f"origin{node.index}"] == [said], status["problems"]
     wait_for(lambda: f"origin{node.index}: {said}" in words(cluster, node), 30, "kraken status says the same")
     assert node.metric("kraken_problems", code=code) == 1
     assert node.metric("kraken_ready") == (1 if readyz.status == 200 else 0)

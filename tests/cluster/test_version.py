@@ -45,5 +45,5 @@ def test_status_shows_each_build_in_a_mixed_cluster(kraken: str) -> None:
             assert builds == {"origin0": (version, commit), "origin1": ("0.1.0", None)}
 
             table = cluster.run("status", "--host", node.host).stdout
-            header, *rows = table.splitlines()[:3]
+            header, *rows = table[table.index("NODE ") :].splitlines()[:3]
             assert [row[header.index("VERSION") :].strip() for row in rows] == [f"{version} ({commit})", "0.1.0"], table

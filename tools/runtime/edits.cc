@@ -11,6 +11,7 @@ namespace kraken::tools::runtime {
 namespace {
 
 constexpr const char* kDockerHub = "docker.io";
+constexpr const char* kHostsDirectory = "/etc/containerd/certs.d";
 
 /// Edits start from the original, so that a registry can be dropped from the list again.
 Result<std::string> text_to_edit(const HostFiles& files, const std::string& path) {
@@ -35,14 +36,16 @@ std::size_t line_offset(const std::string& text, std::size_t line) {
   return offset;
 }
 
+const char* images_plugin(const toml::table& settings) {
+  const int version = settings["version"].value_or(1);
+  return version >= 3 ? "io.containerd.cri.v1.images" : version == 2 ? "io.containerd.grpc.v1.cri" : "cri";
+}
+
 /// Sets config_path to one directory, and returns it. Edits the text in place, to keep its comments.
 Result<std::string> set_config_path(const std::string& path, std::string& text) {
   KR_TRY(const toml::table settings, parse_toml(path, text));
   if (settings.empty()) return set_config_path(path, text.insert(0, "version = 2\n"));  // read by 1.x and 2.x
-  const int version = settings["version"].value_or(1);
-  const char* const plugin = version >= 3   ? "io.containerd.cri.v1.images"
-                             : version == 2 ? "io.containerd.grpc.v1.cri"
-                                            : "cri";
+  const char* const plugin = images_plugin(settings);
   const auto registry = settings["plugins"][plugin]["registry"];
   bool has_old_settings = registry["mirrors"].is_table() && !registry["mirrors"].as_table()->empty();
   if (const auto* configs = registry["configs"].as_table())
@@ -55,7 +58,7 @@ Result<std::string> set_config_path(const std::string& path, std::string& text) 
 
   // With a list of directories, containerd 2.2 ignores all mirrors.
   const std::string present = registry["config_path"].value_or("");
-  const std::string directory = present.empty() ? "/etc/containerd/certs.d" : present.substr(0, present.find(':'));
+  const std::string directory = present.empty() ? kHostsDirectory : present.substr(0, present.find(':'));
   if (!directory.starts_with('/')) return fail(Code::kConflict, "{}: config_path must be an absolute path", path);
   if (directory == present) return directory;
   const std::string value = nlohmann::json(directory).dump();
@@ -188,6 +191,36 @@ Result<Edits> edit_rancher(const HostFiles& files, const std::string& main_file,
 }
 
 }  // namespace
+
+Result<ContainerdMirrors> read_containerd(const HostFiles& files, const std::string& main_file, std::uint16_t port) {
+  const auto read = [&](const std::string& path) -> Result<toml::table> {
+    KR_TRY(const Content text, files.read(path));
+    return parse_toml(path, text.value_or(""));
+  };
+  KR_TRY(const toml::table settings, read(main_file));
+  const auto registry = settings["plugins"][images_plugin(settings)]["registry"];
+  ContainerdMirrors found;
+  found.config_path = registry["config_path"].value_or("");
+  found.has_old_mirrors = registry["mirrors"].is_table() && !registry["mirrors"].as_table()->empty();
+  std::istringstream directories(found.config_path.empty() ? kHostsDirectory : found.config_path);
+  for (std::string directory; std::getline(directories, directory, ':');) {
+    for (const std::string& entry : files.list(directory, "")) {
+      const std::string path = entry + "/hosts.toml";
+      if (!files.exists(path)) continue;
+      KR_TRY(const toml::table hosts, read(path));
+      if (!hosts["host"].is_table()) continue;
+      for (const auto& [url, host] : *hosts["host"].as_table()) {
+        if (!url.str().contains(fmt::format(":{}", port))) continue;
+        found.registries.insert(std::filesystem::path(entry).filename());
+        const toml::array* const allowed = host.at_path("capabilities").as_array();
+        const auto is_resolve = [](const toml::node& one) { return one.value<std::string>() == "resolve"; };
+        if (allowed != nullptr && std::none_of(allowed->begin(), allowed->end(), is_resolve))
+          found.without_resolve = path;
+      }
+    }
+  }
+  return found;
+}
 
 std::span<const Runtime> runtimes() {
   static const std::vector<Runtime> all{

@@ -32,4 +32,13 @@ struct Runtime {
 
 std::span<const Runtime> runtimes();
 
+/// How containerd is set up now.
+struct ContainerdMirrors {
+  std::string config_path;
+  bool has_old_mirrors = false;
+  std::set<std::string> registries;  // whose hosts.toml names the agent's port
+  std::string without_resolve;       // one of those files that does not let the agent resolve tags
+};
+Result<ContainerdMirrors> read_containerd(const HostFiles& files, const std::string& main_file, std::uint16_t port);
+
 }  // namespace kraken::tools::runtime

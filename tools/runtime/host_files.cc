@@ -34,7 +34,8 @@ std::vector<std::string> HostFiles::list(const std::string& directory, std::stri
   std::vector<std::string> paths;
   std::error_code ec;
   for (const auto& entry : fs::directory_iterator(locate(directory), ec))
-    if (entry.path().extension() == extension) paths.push_back(directory / entry.path().filename());
+    if (extension.empty() || entry.path().extension() == extension)
+      paths.push_back(directory / entry.path().filename());
   std::ranges::sort(paths);
   return paths;
 }

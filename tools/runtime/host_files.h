@@ -22,7 +22,7 @@ class HostFiles {
   static Result<HostFiles> open(std::filesystem::path root);
 
   bool exists(const std::string& path) const;
-  /// The directory's files with that extension, sorted.
+  /// The directory's entries with that extension, or all if it is empty, sorted.
   std::vector<std::string> list(const std::string& directory, std::string_view extension) const;
   Result<Content> read(const std::string& path) const;
   /// The paths that were written for `runtime` and are not restored yet.

@@ -2,6 +2,7 @@
 
 #include <rocksdb/perf_level.h>
 
+#include "src/base/integrity.h"
 #include "src/base/metrics.h"
 #include "storage/kv/rocksdb/internal.h"
 
@@ -40,6 +41,7 @@ metrics::Counter& damaged_reads() {
 Error read_error(const rocksdb::DB& db, const rocksdb::Status& status, std::string_view what) {
   Error error = error_of(status, what);
   if (error.code != Code::kCorrupt) return error;
+  integrity_failures("metadata").add();
   damaged_reads().add();
   error.detail += fmt::format(
       ". The data on disk is corrupt. This node restores it from the other nodes automatically; if the error persists, "

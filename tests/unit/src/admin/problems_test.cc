@@ -88,13 +88,33 @@ TEST(Problems, ANodeThatDoesNotAnswerIsDown) {
   status["nodes"][1] = {{"label", "b"}, {"up", false}, {"error", "refused"}};
   const json all = problems_of(status);
   ASSERT_EQ(1U, all.size()) << all;
-  EXPECT_EQ((json{{"code", "down"}, {"severity", "ticket"}, {"node", "b"}, {"text", "unreachable: refused"}}), all[0]);
+  EXPECT_EQ((json{{"code", "down"},
+                  {"severity", "ticket"},
+                  {"node", "b"},
+                  {"subject", "b"},
+                  {"text", "unreachable: refused"},
+                  {"since", nullptr},
+                  {"next", "kraken heal"}}),
+            all[0]);
+}
+
+TEST(Problems, ACauseThatSeveralNodesSeeIsListedOnceWithItsEarliestStart) {
+  json status = whole();
+  status["nodes"][0]["problems"] = problem_rows({{"backend", "a", "s3", "403", "", WallTime(std::chrono::hours(2))}});
+  status["nodes"][1]["problems"] = problem_rows({{"backend", "b", "s3", "503", "", WallTime(std::chrono::hours(1))}});
+  const json all = problems_of(status);
+  ASSERT_EQ(1U, all.size()) << all;
+  EXPECT_EQ("1970-01-01T01:00:00Z", all[0]["since"]);
+  EXPECT_FALSE(all[0].contains("node"));
 }
 
 // It is on its way out, and what it waits for is nobody's business.
 TEST(Problems, ANodeThatLeavesMayBeUnready) {
   json status = whole();
-  status["nodes"][2].update({{"leaves", true}, {"ready", false}, {"not_ready", "not in the ring"}});
+  status["nodes"][2].update({{"leaves", true},
+                             {"ready", false},
+                             {"not_ready", "not in the ring"},
+                             {"takes_no_pushes", "pushes are refused"}});
   EXPECT_EQ(json::array(), problems_of(status));
 }
 

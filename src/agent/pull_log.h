@@ -1,0 +1,44 @@
+#pragma once
+// Times the blobs that clients pull from this agent, for `kraken explain pull` and kraken_pull_duration_seconds.
+// Remembers the last kKept requests. Threads: any.
+
+#include <array>
+#include <deque>
+#include <memory>
+#include <mutex>
+#include <nlohmann/json_fwd.hpp>
+#include <string>
+
+#include "src/base/metrics.h"
+#include "src/registry/registry.h"
+
+namespace kraken::agent {
+
+class PullLog {
+ public:
+  PullLog();
+
+  /// Wraps the source of a request that arrived at `start`. The log outlives it.
+  std::unique_ptr<registry::BlobSource> track(const Digest& digest, MonotonicTime start, bool is_cached,
+                                              std::unique_ptr<registry::BlobSource> source);
+  /// The blob could not be opened.
+  void record_failure(const Digest& digest, MonotonicTime start, const Error& error);
+
+  /// Of the blobs whose hexadecimal digests start with one of the comma-separated prefixes:
+  /// {blobs, running, bytes, fetched_bytes: not from the cache, seconds: with any request open,
+  ///  network_seconds: the part of it spent waiting for data rather than for the client, age_seconds, error}
+  nlohmann::json summary(std::string_view prefixes) const;
+
+ private:
+  static constexpr std::size_t kKept = 1024;
+  struct Pull;
+  class Source;
+  std::shared_ptr<Pull> add(const Digest& digest, MonotonicTime start, bool is_cached);
+  void observe(std::uint64_t blob_bytes, bool failed, Duration took);
+
+  std::array<std::array<metrics::Histogram*, 2>, 3> durations_{};  // by size, then ok and failed
+  mutable std::mutex mutex_;                                       // guards pulls_ and their fields
+  std::deque<std::shared_ptr<Pull>> pulls_;
+};
+
+}  // namespace kraken::agent

@@ -1,0 +1,187 @@
+// kraken debug bundle: the cluster's state and this host's configuration and logs in one tar file, without secrets.
+
+#include <fcntl.h>
+#include <fmt/chrono.h>
+
+#include <CLI/CLI.hpp>
+#include <cstdio>
+
+#include "src/base/build_info.h"
+#include "tools/confirm.h"
+#include "tools/diagnose/cluster_view.h"
+#include "tools/diagnose/commands.h"
+#include "tools/diagnose/redactor.h"
+#include "tools/doctor.h"
+#include "tools/file_kind.h"
+#include "tools/host_config.h"
+
+namespace kraken::tools {
+namespace {
+
+constexpr std::size_t kLogBytesMax = 4 << 20;
+constexpr std::size_t kTarBlock = 512;
+
+struct BundleArguments {
+  std::string host;
+  std::string config;
+  std::string out;
+  bool yes = false;
+};
+
+/// In the POSIX ustar format. The container image has no tar program.
+std::string tar_entry(const std::string& name, const std::string& content) {
+  std::string header(kTarBlock, '\0');
+  const auto put = [&](std::size_t offset, const std::string& field) { header.replace(offset, field.size(), field); };
+  put(0, name.substr(0, 100));
+  put(100, "0000600");
+  put(124, fmt::format("{:011o}", content.size()));
+  put(136, fmt::format("{:011o}", std::time(nullptr)));
+  put(148, "        0");  // the checksum counts as spaces; then the type of a regular file
+  put(257, "ustar");
+  put(263, "00");
+  unsigned checksum = 0;
+  for (const char byte : header) checksum += static_cast<unsigned char>(byte);
+  put(148, fmt::format("{:07o}", checksum));
+  return header + content + std::string((kTarBlock - content.size() % kTarBlock) % kTarBlock, '\0');
+}
+
+Result<std::string> log_file_tail(const std::string& path) {
+  KR_TRY(const UniqueFd fd, file::open(path, O_RDONLY));
+  KR_TRY(const std::uint64_t size, file::size(fd.get()));
+  std::string text(std::min(size, kLogBytesMax), '\0');
+  KR_TRY(const std::size_t count, file::read_at(fd.get(), text, size - text.size()));
+  text.resize(count);
+  return size > kLogBytesMax ? text.substr(text.find('\n') + 1) : text;
+}
+
+Result<std::string> journal_tail(const std::string& role) {
+  const std::string command =
+      "timeout 20 journalctl --quiet --no-pager --output cat --lines 10000 --unit kraken-" + role + " 2>/dev/null";
+  const std::unique_ptr<std::FILE, int (*)(std::FILE*)> pipe(::popen(command.c_str(), "re"), ::pclose);
+  std::string text(kLogBytesMax, '\0');
+  text.resize(pipe ? std::fread(text.data(), 1, text.size(), pipe.get()) : 0);
+  if (text.empty()) return fail(Code::kNotFound, "log.file is not set, and this user finds nothing in the journal");
+  return text.substr(0, text.rfind('\n') + 1);
+}
+
+class Bundle {
+ public:
+  void add(const std::string& name, const Result<std::string>& content) {
+    if (content) {
+      files_[name] = *content;
+    } else {
+      files_["missing.txt"] += fmt::format("{}: {}\n", name, content.error().detail);
+    }
+  }
+
+  void add_cluster(const std::string& host) {
+    ClusterView cluster(host);
+    const auto status = cluster.status();
+    if (!status) return add("status.json", std::unexpected(status.error()));
+    const auto& [asked, port] = cluster.session().node;
+    add("status.json", status->dump(2));
+    add("events.json", cluster.session().caller.get(asked, port, "/events?limit=5000"));
+    add("tasks.json", cluster.session().caller.get(asked, port, "/tasks"));
+    for (const auto& node : status->at("nodes")) {
+      std::string label = node.value("label", "");
+      const std::string address = label == status->value("asked", "") ? asked : node.value("host", "");
+      std::ranges::replace(label, '/', '_');
+      add("metrics/" + label + ".txt", cluster.session().caller.get(address, port, "/metrics"));
+    }
+  }
+
+  /// Adds nothing if the file does not load, because then its secrets cannot be told from the rest.
+  Result<> add_service(const std::string& path) {
+    const config::LoadOptions options = service_options(path);
+    std::vector<std::string> doubts;
+    KR_TRY(const config::Tree tree, config::read_tree(path, options.environment, doubts));
+    doctor::Findings findings;
+    const auto add_files = [&](const std::string& role, const std::string& printed, const std::string& log_file) {
+      redactor_.add_secrets(tree, printed);
+      add(role + "/config.yaml", printed);
+      add(role + "/doctor.txt", doctor::format_findings(findings));
+      add(role + "/log.txt", log_file.empty() ? journal_tail(role) : log_file_tail(log_file));
+    };
+    if (is_agents_file(options)) {
+      KR_TRY(const auto loaded, load_enrolled_agent(options));
+      doctor::examine(loaded.config, "/", findings);
+      add_files("agent", config::print(loaded.config), loaded.config.log.file);
+      add("agent/metrics.txt", doctor::agent_metrics(loaded.config));
+    } else {
+      KR_TRY(const auto loaded, config::load_node(options));
+      doctor::examine(loaded.config, "", findings);
+      add_files("node", config::print(loaded.config), loaded.config.log.file);
+    }
+    return {};
+  }
+
+  std::string listing() const {
+    std::vector<std::vector<std::string>> rows{{"FILE", "SIZE"}};
+    for (const auto& [name, content] : files_) rows.push_back({name, human_bytes(static_cast<double>(content.size()))});
+    return format_table(rows);
+  }
+
+  std::string archive() {
+    for (const char* name : {"AUTH_SECRET", "KRAKEN_TOKEN", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"})
+      redactor_.add_secret(service_variable(name).value_or(""));
+    std::string tar;
+    for (const auto& [name, content] : files_) tar += tar_entry("kraken-debug/" + name, redactor_.redact(content));
+    return tar + std::string(2 * kTarBlock, '\0');
+  }
+
+ private:
+  std::map<std::string, std::string> files_;
+  Redactor redactor_;
+};
+
+Result<> write_bundle(const BundleArguments& arguments) {
+  const std::string out = arguments.out.empty()
+                              ? fmt::format("kraken-debug-{:%Y%m%dT%H%M%SZ}.tar", fmt::gmtime(std::time(nullptr)))
+                              : arguments.out;
+  Bundle bundle;
+  bundle.add("version.txt", fmt::format("kraken {} (commit {})\n", build_version(), build_commit()));
+  bundle.add_cluster(arguments.host);
+  for (const std::string& path :
+       arguments.config.empty() ? std::vector<std::string>{kNodeFile, kAgentFile} : std::vector{arguments.config}) {
+    const auto added = bundle.add_service(path);
+    if (added || (arguments.config.empty() && added.error().code == Code::kNotFound)) continue;
+    report(added.error(), "warning");
+    bundle.add(path, fail(Code::kInvalidArgument, "it cannot be loaded; run `kraken config check`"));
+  }
+  fmt::print("{}Secrets are removed. Host, user and repository names are not.\n", bundle.listing());
+  flush_output();
+  if (!arguments.yes && !confirm("Write " + out + "?").value_or(false))
+    return fail(Code::kConflict, "nothing was written; confirm at a terminal, or pass --yes");
+  KR_TRY(const UniqueFd fd, file::open(out, O_WRONLY | O_CREAT | O_EXCL, 0600));
+  KR_CHECK(file::write_at(fd.get(), bundle.archive(), 0));
+  KR_CHECK(file::sync(fd.get()));
+  fmt::print("Wrote {}\n", out);
+  return {};
+}
+
+}  // namespace
+
+void add_debug(CLI::App& app, Invocation& invocation) {
+  CLI::App* parent = add_command(app, "debug", "Collect information for a bug report");
+  parent->require_subcommand(1);
+  auto arguments = std::make_shared<BundleArguments>();
+  CLI::App* command =
+      add_command(*parent, "bundle", "Archive status, events, metrics, and this host's configuration and logs");
+  add_host_option(*command, arguments->host);
+  command->add_option("-c,--config", arguments->config,
+                      "Include this service (default: node.yaml and agent.yaml in /etc/kraken)");
+  command->add_option("--out", arguments->out, "Create this file (default: kraken-debug-TIME.tar)");
+  command->add_flag("--yes", arguments->yes, "Do not ask for confirmation");
+  command->footer(
+      "Example:\n  sudo kraken debug bundle\n\nLeaves out keys, passwords, tokens and the paths of URLs. missing.txt "
+      "lists what could not be\n"
+      "collected. Exits with 1 if the file is not confirmed or already exists.");
+  command->callback([&invocation, arguments] {
+    invocation.run = [arguments] {
+      const auto written = write_bundle(*arguments);
+      return written ? int{kExitOk} : report(written.error());
+    };
+  });
+}
+
+}  // namespace kraken::tools

@@ -1,0 +1,182 @@
+// kraken explain pull: where the time of an image's latest pulls went, agent by agent.
+
+#include <CLI/CLI.hpp>
+#include <set>
+
+#include "http/url.h"
+#include "src/base/printable.h"
+#include "src/core/manifest.h"
+#include "src/core/names.h"
+#include "tools/diagnose/cluster_view.h"
+#include "tools/diagnose/commands.h"
+
+namespace kraken::tools {
+namespace {
+
+using json = nlohmann::ordered_json;
+
+constexpr std::size_t kManifestsReadMax = 64;
+constexpr std::size_t kBlobsAskedMax = 400;  // their prefixes must fit into a request line
+constexpr std::size_t kPullsShown = 20;
+constexpr double kOutlierFactor = 3;
+
+struct ExplainPullArguments {
+  std::string host;
+  std::string image;
+  std::string agent;
+};
+
+struct ResolvedImage {
+  std::string digest;
+  double lookup_seconds = 0;
+  std::set<std::pair<std::uint64_t, std::string>, std::greater<>> blobs;  // size and digest prefix, of all platforms
+};
+
+Result<ResolvedImage> resolve_image(Caller& caller, const Target& registry, const std::string& name) {
+  const std::size_t mark = name.contains('@') ? name.find('@') : name.rfind(':');
+  const std::string repository = name.substr(0, mark);
+  if (!Repository::parse(repository))
+    return fail(Code::kInvalidArgument, "invalid image {}; use REPOSITORY:TAG or REPOSITORY@DIGEST, without a host",
+                name);
+  ResolvedImage image;
+  const MonotonicTime start = system_clock().monotonic();
+  std::vector<std::string> references{mark == std::string::npos ? "latest" : name.substr(mark + 1)};
+  for (std::size_t i = 0; i < std::min(references.size(), kManifestsReadMax); ++i) {
+    KR_TRY(const Reply reply, caller.call({.host = registry.host,
+                                           .port = registry.port,
+                                           .target = fmt::format("/v2/{}/manifests/{}", repository, references[i]),
+                                           .headers = {{"Accept", "*/*"}},
+                                           .body = {}}));
+    if (reply.status == 404 && i > 0) continue;  // a sparse index
+    if (reply.status != 200) return std::unexpected(error_of(reply, name));
+    if (i == 0) {
+      image.digest = Digest::of(reply.body).str();
+      image.lookup_seconds = in_seconds(system_clock().monotonic() - start);
+    }
+    KR_TRY(const Manifest manifest, Manifest::parse(reply.body, ""));
+    for (const Descriptor& part : manifest.references) {
+      if (part.is_child()) {
+        references.push_back(part.digest.str());
+      } else {
+        image.blobs.emplace(part.size, part.digest.hex().substr(0, 12));
+      }
+    }
+  }
+  if (image.blobs.empty()) return fail(Code::kNotFound, "{} has no blobs", name);
+  return image;
+}
+
+/// 0 if everything came from the cache.
+double fetch_rate(const json& pull) {
+  return pull.value("fetched_bytes", 0.0) / std::max(pull.value("seconds", 0.0), 1e-6);
+}
+
+/// `pulls`: slowest first.
+std::string pull_verdict(const std::vector<json>& pulls) {
+  if (pulls.empty())
+    return "None of these agents has served the image recently. If a host did pull it, its runtime may bypass the "
+           "agent; run `kraken doctor` there";
+  for (const json& pull : pulls)
+    if (!pull.value("error", "").empty())
+      return fmt::format("The pull on {} failed: {}; run `kraken status`, then `kraken doctor` on that host",
+                         pull.value("agent", ""), pull.value("error", ""));
+  const json& slowest = pulls.front();
+  const std::string agent = slowest.value("agent", "");
+  const double took = slowest.value("seconds", 0.0);
+  if (took < 1) return "No agent took more than " + human_duration(took);
+  const double network_percent = 100 * slowest.value("network_seconds", 0.0) / took;
+  if (network_percent < 50)
+    return fmt::format(
+        "{} spent {:.0f}% of {} delivering data that it already had; check that host's disk and container runtime",
+        agent, 100 - network_percent, human_duration(took));
+  std::vector<double> others;
+  for (const json& pull : std::span(pulls).subspan(1))
+    if (fetch_rate(pull) > 0) others.push_back(fetch_rate(pull));
+  std::ranges::sort(others);
+  const std::string finding = fmt::format("{} spent {:.0f}% of {} waiting for the network: it receives {}/s", agent,
+                                          network_percent, human_duration(took), human_bytes(fetch_rate(slowest)));
+  if (others.empty()) return finding + "; there is no other download to compare with";
+  const double median = others[others.size() / 2];
+  return fmt::format("{}, the others {}/s; {}", finding, human_bytes(median),
+                     median > kOutlierFactor * fetch_rate(slowest)
+                         ? "check its network link, its firewall and scheduler.conn.bandwidth in its configuration"
+                         : "no host stands out, so look at the nodes with `kraken top`");
+}
+
+Result<json> explain_pull(ClusterView& cluster, const ExplainPullArguments& arguments) {
+  KR_TRY(const json node, cluster.request(http::Method::kGet, "/status?scope=node"));
+  const Target registry{cluster.session().node.host, node.at("roles").at("proxy").get<std::uint16_t>()};
+  KR_TRY(const ResolvedImage image, resolve_image(cluster.session().caller, registry, arguments.image));
+  std::vector<std::string> prefixes;
+  for (const auto& [size, prefix] : image.blobs)
+    if (prefixes.size() < kBlobsAskedMax) prefixes.push_back(prefix);
+  KR_TRY(json answer,
+         cluster.request(http::Method::kGet, fmt::format("/pulls?blobs={}&agent={}", fmt::join(prefixes, ","),
+                                                         http::query_escape(arguments.agent))));
+  std::vector<json> pulls = answer["pulls"];
+  std::ranges::sort(pulls, std::greater(), [](const json& pull) { return pull.value("seconds", 0.0); });
+  // An agent that has turned to another node is known to both for a while.
+  const auto repeated = std::ranges::unique(
+      pulls, {}, [](const json& pull) { return std::pair(pull.value("agent", ""), pull.value("seconds", 0.0)); });
+  pulls.erase(repeated.begin(), repeated.end());
+  return json{{"image", arguments.image},
+              {"digest", image.digest},
+              {"resolved_by", node["label"]},
+              {"lookup_seconds", image.lookup_seconds},
+              {"agents_known", answer["agents"]},
+              {"agents_asked", answer["asked"]},
+              {"pulls", pulls},
+              {"verdict", pull_verdict(pulls)},
+              {"unanswered", answer["unanswered"]}};
+}
+
+void print_pulls(const json& found) {
+  fmt::print("{} resolves {} to {} in {}\nAsked {} of {} agents; {} served the image\n\n",
+             found.value("resolved_by", ""), found.value("image", ""), found.value("digest", ""),
+             human_duration(found["lookup_seconds"]), found.value("agents_asked", 0), found.value("agents_known", 0),
+             found["pulls"].size());
+  std::vector<std::vector<std::string>> rows{{"AGENT", "ENDED", "TOOK", "NETWORK", "SERVED", "FETCHED", "RATE"}};
+  for (const json& pull : found["pulls"]) {
+    if (rows.size() > kPullsShown) break;
+    rows.push_back({pull.value("agent", ""),
+                    pull.value("running", 0) > 0 ? "running" : human_duration(pull["age_seconds"]) + " ago",
+                    human_duration(pull["seconds"]), human_duration(pull["network_seconds"]),
+                    human_bytes(pull["bytes"]), human_bytes(pull["fetched_bytes"]),
+                    fetch_rate(pull) > 0 ? human_bytes(fetch_rate(pull)) + "/s" : "-"});
+  }
+  if (rows.size() > 1) fmt::print("{}\n", format_table(rows));
+  fmt::print("{}\n", printable(found.value("verdict", "")));
+}
+
+int show_pulls(const ExplainPullArguments& arguments, Output output) {
+  ClusterView cluster(arguments.host);
+  const auto found = explain_pull(cluster, arguments);
+  if (!found) return report(found.error());
+  if (output == Output::kJson) {
+    fmt::print("{}\n", cluster.session().document("explain_pull", *found).dump(2));
+  } else {
+    print_pulls(*found);
+  }
+  return report_unanswered(*found);
+}
+
+}  // namespace
+
+void add_explain_pull(CLI::App& explain, Invocation& invocation) {
+  auto arguments = std::make_shared<ExplainPullArguments>();
+  CLI::App* command =
+      add_command(explain, "pull", "Show which agents pulled an image slowly, and what they waited for");
+  command->add_option("image", arguments->image, "REPOSITORY:TAG or REPOSITORY@DIGEST")->required();
+  command->add_option("--agent", arguments->agent, "Ask only agents whose name starts with this");
+  add_host_option(*command, arguments->host);
+  add_output_option(*command, invocation);
+  command->footer(
+      "Example:\n  kraken explain pull team-a/app:v1\n\nEach node asks up to 256 agents, which remember their last "
+      "1,024 blob requests.\n"
+      "The table has the 20 slowest. Exits with 5 for an unknown image, and with 8 if a host did not answer.");
+  command->callback([&invocation, arguments] {
+    invocation.run = [&invocation, arguments] { return show_pulls(*arguments, invocation.output); };
+  });
+}
+
+}  // namespace kraken::tools
