@@ -1,7 +1,8 @@
 // Tag history. The newest entry is part of the tag's own row, so creating a tag or pushing its digest again writes no
 // further row. A move or delete copies the old value into a ring of kTagHistoryMax slots, which needs no trimming.
-
-#include <algorithm>
+//
+// The tag's row holds the position in the ring. A delete removes that row, so its value waits in a slot of its own,
+// where a later tag of the same name finds the position with a point read instead of a scan.
 
 #include "src/metadata/state/applier.h"
 
@@ -20,9 +21,14 @@ TagMove Applier::record_move(const Repository& repository, const TagName& tag, c
 std::uint64_t Applier::archive(const Repository& repository, const TagName& tag, const TagRow& row,
                                std::optional<TagChange> deletion) {
   TagMove last = row.last_move();
-  if (last.archived == 0) {  // a deleted tag of the same name may have left rows
-    for (const std::string& key : keys_in(Family::kTag, keys::tag_history(at_.shard, repository, tag)))
-      last.archived = std::max(last.archived, read<TagHistoryRow>(Family::kTag, key)->sequence);
+  constexpr std::uint64_t kDeletedSlot = 0;
+  const auto slot = [&](std::uint64_t sequence) { return keys::tag_history(at_.shard, repository, tag, sequence); };
+  if (last.archived == 0) {
+    if (const auto deleted = read<TagHistoryRow>(Family::kTag, slot(kDeletedSlot))) {
+      last.archived = deleted->sequence;
+      rows_.erase(Family::kTag, slot(kDeletedSlot));
+      rows_.put(Family::kTag, slot(deleted->sequence), encode(*deleted));
+    }
   }
   const TagHistoryRow entry{.sequence = last.archived + 1,
                             .digest = row.digest,
@@ -31,7 +37,8 @@ std::uint64_t Applier::archive(const Repository& repository, const TagName& tag,
                             .ended = at_.now,
                             .end_revision = at_.index,
                             .deletion = std::move(deletion)};
-  rows_.put(Family::kTag, keys::tag_history(at_.shard, repository, tag, entry.sequence), encode(entry));
+  if (entry.deletion && entry.sequence > kTagHistoryMax) rows_.erase(Family::kTag, slot(entry.sequence));
+  rows_.put(Family::kTag, slot(entry.deletion ? kDeletedSlot : entry.sequence), encode(entry));
   return entry.sequence;
 }
 

@@ -145,7 +145,9 @@ std::string open_task(ShardId shard, const Repository& repository, const TagName
 }
 
 std::string tag_history(ShardId shard, const Repository& repository, const TagName& tag, std::uint64_t sequence) {
-  return of_tag(shard, kTagHistory, repository, tag) + '\0' + static_cast<char>(sequence % kTagHistoryMax);
+  // Sequence 0 selects the slot of the last deleted value. It sorts last, so expiry erases it after the older ones.
+  const std::uint64_t slot = sequence == 0 ? kTagHistoryMax : sequence % kTagHistoryMax;
+  return of_tag(shard, kTagHistory, repository, tag) + '\0' + static_cast<char>(slot);
 }
 
 Range tag_history(ShardId shard, const Repository& repository, const TagName& tag) {
