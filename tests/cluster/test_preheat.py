@@ -45,11 +45,20 @@ class Site(Production):
 
 
 @pytest.fixture(scope="module")
-def site(kraken: str) -> Iterator[Site]:
+def shared_site(kraken: str) -> Iterator[Site]:
     with Site(kraken, agents=3, settings={"raft": {"shards": 4}}) as cluster:
-        cluster.start()
-        wait_for(lambda: len(cluster.nodes[0].status()["agents"]) == 3, 60, "the agents' heartbeats")
-        yield cluster
+        yield cluster.start()
+
+
+@pytest.fixture
+def site(shared_site: Site) -> Site:
+    for process in shared_site.nodes + shared_site.agents:
+        if not process.alive():  # the harness kills what an earlier test restarted
+            process.kill()
+            process.start()
+    shared_site.wait_ready()
+    wait_for(lambda: len({agent["name"] for agent in shared_site.nodes[0].status()["agents"]}) == 3, 60, "the agents' heartbeats")
+    return shared_site
 
 
 def is_cached(agent: Agent, layer: bytes) -> bool:
