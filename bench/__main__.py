@@ -33,7 +33,7 @@ def make_parser() -> argparse.ArgumentParser:
     add("--kraken", type=Path, metavar="FILE", help="measure this binary instead of the build's")
     add("--runs", type=positive, metavar="N", default=5, help="runs per figure (%(default)s)")
     add("--seconds", type=float, metavar="S", default=4, help="seconds of load per run (%(default)s)")
-    add("--tags", type=positive, metavar="N", default=1_000_000, help="tags in consensus/restart (%(default)s)")
+    add("--tags", type=positive, metavar="N", default=1_000_000, help="tags in consensus/restart and backup/memory (%(default)s)")
     add("--old-tags", type=positive, metavar="N", default=100_000, help="tags in collection, with ten manifests each (%(default)s)")
     add("--faults", type=positive, metavar="N", default=10, help="faults in consensus/leader_* (%(default)s)")
     add("--metadata-mb", type=positive, metavar="N", default=1000, help="metadata in consensus/replace (%(default)s)")

@@ -1,5 +1,6 @@
 #include <CLI/CLI.hpp>
 
+#include "tools/backup_command.h"
 #include "tools/command.h"
 #include "tools/diagnose/commands.h"
 
@@ -16,6 +17,7 @@ void add_commands(CLI::App& app, Invocation& invocation) {
   add_pull(app, invocation);
   add_inspect(app, invocation);
   add_repair(app, invocation);
+  add_backup(app, invocation);
   add_ring(app, invocation);
   add_rollout(app, invocation);
   add_config(app, invocation);

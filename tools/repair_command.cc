@@ -21,6 +21,7 @@
 #include "storage/kv/set_aside.h"
 #include "http/url.h"
 #include "tools/asked.h"
+#include "tools/backup_command.h"
 #include "tools/blob_repair.h"
 #include "tools/caller.h"
 #include "tools/host_config.h"
@@ -37,7 +38,9 @@ struct Words {
   bool offline = false;
   bool dry_run = false;
   bool yes_lose_data = false;
-  std::string what;  // recover, replace, adopt
+  std::string what;  // recover, replace, adopt, images
+  bool from_agents = false;
+  std::string from_backup;
   std::string label;
   bool force = false;
   BlobRepairWords blobs;
@@ -140,7 +143,8 @@ int recover(const Words& words) {
   }
   if (const auto done = group::carry_out(recovery->plan, recovery->survivors); !done) return report(done.error(), "repair");
   fmt::print("Recovered, as recovery epoch {}: start {}. A missing node that comes back is refused until\n"
-             "`kraken repair --set-aside` has moved its metadata directory aside.\n",
+             "`kraken repair --set-aside` has moved its metadata directory aside.\n"
+             "After replacing the lost nodes, run `kraken repair images` to refill lost blobs and resume garbage collection.\n",
              recovery->plan.epoch, fmt::join(recovery->plan.labels, ", "));
   return kExitOk;
 }
@@ -193,6 +197,8 @@ int adopt(const Words& words) {
 
 int run(const Words& words, Output output) {
   if (words.backend) return repair_backends(words.blobs.host, words.dry_run, output);
+  if (words.what == "images" || (words.what.empty() && (words.from_agents || !words.from_backup.empty())))
+    return run_backup_operation(words.blobs.host, "repair", {.location = words.from_backup, .dry_run = words.dry_run, .from_agents = words.from_agents}, output);
   if (words.what == "replace") return replace(words);
   if (words.what == "adopt") return adopt(words);
   const int jobs = (words.set_aside ? 1 : 0) + (words.start_again ? 1 : 0) + (words.offline ? 1 : 0);
@@ -223,7 +229,7 @@ void add_repair(CLI::App& app, Invocation& invocation) {
   repair->add_flag("--set-aside", words->set_aside, "Rename a stopped node's corrupt metadata directory so that the node can be restored from the others");
   repair->add_flag("--start-again", words->start_again, "Allow a node to start after three consecutive exits caused by disk errors");
   repair->add_flag("--offline", words->offline, "Operate on the directories of stopped nodes");
-  repair->add_option("what", words->what, "Action: `replace` a node that lost its disk, `adopt` a new ring now, or (with --offline) `recover` "
+  repair->add_option("what", words->what, "Action: `replace` a node that lost its disk, `adopt` a new ring now, find and refill `images` that have lost blobs, or (with --offline) `recover` "
                                           "from permanent quorum loss. Omit it to rebalance blobs");
   repair->add_option("label", words->label, "Label of the node to replace");
   repair->add_flag("--force", words->force, "With `adopt`, override the safety checks");
@@ -233,6 +239,8 @@ void add_repair(CLI::App& app, Invocation& invocation) {
   auto* yes = repair->add_flag("--yes-lose-data", words->yes_lose_data, "With `recover`, apply the recovery and accept the reported data loss");
   repair->add_flag("--dry-run", words->dry_run, "Show the plan without changing anything (the default for `recover`)")->excludes(yes);
   repair->add_flag("--backend", words->backend, "Write missing blobs and tags to the storage backends");
+  repair->add_flag("--from-agents", words->from_agents, "With `images`, also take lost blobs from the agents' caches")->excludes("--offline", "--backend");
+  repair->add_option("--from-backup", words->from_backup, "With `images`, take lost blobs from this directory on the node instead of backup.to")->excludes("--offline", "--backend");
   add_blob_repair_options(*repair, words->blobs);
   add_output_option(*repair, invocation);
   repair->footer(
@@ -242,6 +250,7 @@ void add_repair(CLI::App& app, Invocation& invocation) {
       "  kraken repair --offline --config node.yaml --data origin0=/srv/a/metadata,/srv/a/blobs --data origin2=,/srv/c/blobs --apply\n"
       "  kraken repair --set-aside --data /var/lib/kraken/metadata\n"
       "  kraken repair replace origin2 --host 10.0.0.1\n"
+      "  kraken repair images --from-agents\n"
       "  kraken repair --start-again --data /var/lib/kraken/metadata\n"
       "  kraken repair --offline recover --config node.yaml --data /var/lib/kraken/metadata --data /mnt/of-node2/metadata\n\n"
       "Metadata directories are never deleted.\n"

@@ -161,6 +161,17 @@ void print_backlogs(const json& status) {
                backend.value("waiting", 0) > 0 ? "; " + backlog_text(backend) : "");
 }
 
+void print_backup(const json& backup) {
+  const auto field = [&](const char* key) { return backup.value(key, json()).is_string() ? backup.value(key, "") : "never"; };
+  std::string text = fmt::format("last {}, verified {}", field("last_success_at"), field("last_verified_at"));
+  if (backup["last_success_at"].is_null()) text = "none yet";
+  if (backup["schedule"].is_null()) text += "; no backup.schedule";
+  if (!backup["next_at"].is_null()) text += "; next " + field("next_at");
+  if (const json& running = backup["running"]; !running.is_null())
+    text += fmt::format("; {} is running `{}`", running.value("node", ""), running.value("operation", ""));
+  fmt::print("Backup: {}\n", text);
+}
+
 void print_first_expiry(const json& nodes) {
   std::map<std::string, std::string> by_time;
   for (const json& node : nodes)
@@ -191,6 +202,7 @@ void print_table(const json& status) {
   fmt::print("Repair: {}\n", repair_text(status.value("repair", json::object())));
   print_remotes(status);
   print_backlogs(status);
+  if (status.contains("backup")) print_backup(status["backup"]);
   print_first_expiry(status["nodes"]);
   for (const json& problem : status.contains("health") ? status["problems"] : admin::problems_of(status)) print_problem(problem);
   if (status.contains("next")) fmt::print("Next:   {}\n", status["next"].value("words", ""));

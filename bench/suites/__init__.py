@@ -1,7 +1,7 @@
 """Every benchmark, by the name that scripts/bench accepts."""
 
 from bench.context import Benchmark
-from bench.suites import access, backends, capped, collection, consensus, core, failover, fleet, recovery, released, scale, swarm, tracker, uploads
+from bench.suites import access, backends, backup, capped, collection, consensus, core, failover, fleet, recovery, released, scale, swarm, tracker, uploads
 
 BENCHMARKS: dict[str, Benchmark] = {
     "push": core.push,
@@ -36,6 +36,8 @@ BENCHMARKS: dict[str, Benchmark] = {
     "access/manifest_cpu": access.manifest_cpu,
     "collection/million": collection.million,
     "collection/pushes": collection.pushes,
+    "backup/first": backup.first,
+    "backup/memory": backup.memory,
     "swarm/hashing": swarm.hashing,
     "swarm/one_agent": swarm.one_agent,
     "swarm/eight_agents": swarm.eight_agents,

@@ -25,7 +25,8 @@ double seconds(Duration time) { return std::chrono::duration<double>(time).count
 std::string why_off(const CollectionDeps& deps) {
   if (!deps.metadata->collects()) return "it requires cluster version 2; run `kraken rollout finish`";
   if (deps.metadata->references_lost())
-    return "the cluster was recovered from quorum loss, so blob references may be missing";
+    return "the cluster was recovered from quorum loss, so blob references may be missing; run `kraken repair images`";
+  if (deps.metadata->pauses().deletion) return "it is paused by a backup or restore; see `kraken status`";
   if (deps.is_disabled) return "gc.disabled is set";
   return {};
 }

@@ -160,7 +160,7 @@ struct Merged {
       return fmt::format("{} of {} shards have no leader that answers{}", shards - led.size(), shards, silent.empty() ? "" : "; silent: " + silent);
     }
     if (pending.empty()) return {};
-    if (without > 0 && copies == 0) return fmt::format("{} blobs have no good copy anywhere that answers: push them again", without);
+    if (without > 0 && copies == 0) return fmt::format("{} blobs have no good copy anywhere that answers: run `kraken repair images`", without);
     std::string labels;
     for (const std::string& label : waits_for) labels += (labels.empty() ? "" : ", ") + label;
     if (!labels.empty() && copies == 0) return "no answer from " + labels;

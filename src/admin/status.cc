@@ -65,6 +65,7 @@ net::Task<json> look(std::shared_ptr<const StatusDeps> deps) {
   const auto active = static_cast<std::size_t>(std::ranges::count_if(ring->nodes, &group::RingNode::active));
   json out = cluster_status(std::move(nodes), ring->epoch == 0 ? members.size() : active, deps->max_replica, system_clock().wall());
   out["asked"] = deps->self;
+  if (deps->backup) out["backup"] = json::parse(deps->backup());
   out["rollout"] = rollout_status(deps->groups->membership().rollout);
   co_return out;
 }

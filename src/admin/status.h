@@ -117,6 +117,7 @@ struct StatusDeps {
   std::function<std::vector<AgentSeen>()> agents;  // by name; unset: nothing known
   std::function<std::size_t()> uploads; // in progress on this node
   std::function<std::string()> repair;  // repair_json of this node; unset: nothing
+  std::function<std::string()> backup;  // a JSON object about the whole cluster; unset: nothing
   MonotonicTime started{};
 
   std::shared_ptr<Monitor> monitor;  // the rest is for its checks

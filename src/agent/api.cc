@@ -1,6 +1,7 @@
 #include "src/agent/api.h"
 
 #include <algorithm>
+#include <sstream>
 #include <vector>
 
 #include <nlohmann/json.hpp>
@@ -71,6 +72,20 @@ net::Task<void> get_tag(Api api, http::Exchange& exchange) {
   co_return co_await exchange.reply(200, std::move(headers), found->digest.str());
 }
 
+net::Task<void> send_blob(http::Exchange& exchange, std::unique_ptr<registry::BlobSource> source) {
+  std::vector<char> buffer(static_cast<std::size_t>(std::min(source->bytes(), kBufferBytes)));
+  KR_CO_CHECK(co_await exchange.start(200, {{"Content-Type", "application/octet-stream"}}, source->bytes()));
+  for (;;) {
+    KR_CO_TRY(const auto slice, co_await source->next(buffer));
+    if (slice.bytes == 0) co_return co_await exchange.finish();
+    if (slice.fd >= 0) {
+      KR_CO_CHECK(co_await exchange.write_file(slice.fd, slice.offset, slice.bytes));
+    } else {
+      KR_CO_CHECK(co_await exchange.write({buffer.data(), static_cast<std::size_t>(slice.bytes)}));
+    }
+  }
+}
+
 net::Task<void> get_blob(Api api, http::Exchange& exchange) {
   auto ns = Namespace::parse(exchange.param(0));
   if (!ns) co_return co_await reply_error(exchange, 400, ns.error().detail);
@@ -83,18 +98,26 @@ net::Task<void> get_blob(Api api, http::Exchange& exchange) {
     const int status = blob.error().code == Code::kDiskFull ? 507 : 500;
     co_return co_await reply_error(exchange, status, "download torrent: " + blob.error().detail);
   }
-  const auto source = *std::move(blob);
-  std::vector<char> buffer(static_cast<std::size_t>(std::min(source->bytes(), kBufferBytes)));
-  KR_CO_CHECK(co_await exchange.start(200, {{"Content-Type", "application/octet-stream"}}, source->bytes()));
-  for (;;) {
-    KR_CO_TRY(const auto slice, co_await source->next(buffer));
-    if (slice.bytes == 0) co_return co_await exchange.finish();
-    if (slice.fd >= 0) {
-      KR_CO_CHECK(co_await exchange.write_file(slice.fd, slice.offset, slice.bytes));
-    } else {
-      KR_CO_CHECK(co_await exchange.write({buffer.data(), static_cast<std::size_t>(slice.bytes)}));
-    }
+  co_return co_await send_blob(exchange, *std::move(blob));
+}
+
+/// Which of the digests in the body, one per line, are in the cache. For `kraken repair --from-agents`.
+net::Task<void> post_cache(Api api, http::Exchange& exchange) {
+  KR_CO_TRY(const std::string body, co_await exchange.read_all(1 << 20));
+  auto cached = nlohmann::json::array();
+  std::istringstream lines(body);
+  for (std::string line; lines >> line;) {
+    KR_CO_TRY(const Digest digest, Digest::parse(line));
+    if (api.blobs->storage().cached_bytes(digest)) cached.push_back(line);
   }
+  co_return co_await exchange.reply(200, {{"Content-Type", "application/json"}}, cached.dump());
+}
+
+net::Task<void> get_cached(Api api, http::Exchange& exchange) {
+  KR_CO_TRY(const Digest digest, Digest::parse(exchange.param(0)));
+  KR_CO_TRY(auto cached, co_await api.blobs->storage().open_cached(digest));
+  if (!cached) co_return co_await exchange.reply(404);
+  co_return co_await send_blob(exchange, std::make_unique<BlobStream>(*api.blobs, "", digest, OpenBlob{.cached = std::move(cached)}));
 }
 
 net::Task<void> delete_blob(Api api, http::Exchange& exchange) {
@@ -196,6 +219,8 @@ void add_routes(http::Router& router, Api api) {
   add(router, kPatch, "/x/config/scheduler", Need::a_node(), [api](http::Exchange& exchange) { return patch_scheduler(api, exchange); });
   add(router, kGet, "/x/blacklist", Need::a_node(), [api](http::Exchange& exchange) { return get_blacklist(api, exchange); });
   add(router, kGet, "/x/pulls", Need::a_node(), [api](http::Exchange& exchange) { return get_pulls(api, exchange); });
+  add(router, kPost, "/x/cache", Need::a_node(), [api](http::Exchange& exchange) { return post_cache(api, exchange); });
+  add(router, kGet, "/x/cache/<digest>", Need::a_node(), [api](http::Exchange& exchange) { return get_cached(api, exchange); });
   add(router, kGet, "/x/swarm", Need::a_node(), [api](http::Exchange& exchange) { return get_swarm(api, exchange); });
   add(router, kGet, "/metrics", Need::a_monitor(), [api](http::Exchange& exchange) { return get_metrics(api, exchange); });
 }

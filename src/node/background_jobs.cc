@@ -1,6 +1,7 @@
 #include "src/node/background_jobs.h"
 
 #include "src/base/file.h"
+#include "src/net/identity.h"
 
 namespace kraken::node {
 
@@ -52,6 +53,7 @@ Result<> BackgroundJobs::open() {
   pull_notes = std::make_unique<tasks::PullNotes>(tasks::PullNotes::Options{}, *metadata_.client, *runtime_.jobs_loop);
   pulls = std::make_unique<Pulls>(*pull_notes, *pull_events);
   make_repair();
+  make_backup();
   return {};
 }
 
@@ -93,8 +95,30 @@ void BackgroundJobs::make_repair() {
       *storage_.blobs, *storage_.files, *runtime_.pool, runtime_.loops->next());
 }
 
+void BackgroundJobs::make_backup() {
+  backup::Cluster cluster{
+      .config = config_,
+      .label = runtime_.label,
+      .name = net::Identity::parse(runtime_.certificates->identity()).value_or(net::Identity()).cluster,
+      .metadata = *metadata_.client,
+      .groups = *metadata_.groups,
+      .store = *metadata_.store,
+      .blobs = *storage_.blobs,
+      .backends = external_.backends.get(),
+      .replication = *replication,
+      .comparison = *comparison,
+      .retention = *retention,
+      .internal = *runtime_.client,
+      .external = *external_.client,
+      .admin_addresses = metadata_.ways(config_.admin.port),
+      .write_back = std::bind_front(&BackgroundJobs::write_back_blob, this)};
+  backup = std::make_unique<backup::Service>(std::move(cluster), metadata_.backup_state, metadata_.settings,
+                                             runtime_.jobs_loop->executor());
+}
+
 void BackgroundJobs::start() {
   pull_notes->start();
+  backup->start();
   for_each_job([](auto& job) {
     if constexpr (requires { job.start(); }) job.start();
   });

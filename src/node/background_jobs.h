@@ -3,6 +3,7 @@
 
 #include <memory>
 
+#include "src/backup/service.h"
 #include "src/blobs/evictor.h"
 #include "src/node/pulls.h"
 #include "src/node/storage.h"
@@ -23,7 +24,7 @@ class BackgroundJobs final : private ShardListener {
       : runtime_(runtime), external_(external), metadata_(metadata), storage_(storage) {}
   Result<> open();
   void start();
-  /// Stops all but `pull_notes`, which must stop while the node can still write.
+  /// Stops all but `pull_notes` and `backup`, which must stop while the node can still write.
   void stop();
 
   std::unique_ptr<tasks::BackendRepair> backend_repair;  // null without backends
@@ -42,11 +43,13 @@ class BackgroundJobs final : private ShardListener {
   std::unique_ptr<tasks::UpgradeWalk> upgrade_walk;
   std::unique_ptr<blobs::Scrubber> scrubber;
   std::unique_ptr<blobs::Evictor> evictor;  // null without backends or eviction
+  std::unique_ptr<backup::Service> backup;
 
  private:
   void make_repair();
   /// See tasks::Options::on_failure.
   bool task_failed(kv::ShardId shard, const metadata::state::TaskRow& task);
+  void make_backup();
   /// Visits the jobs in the order in which they stop. Each has stop(), and may have start() and leadership().
   template <class Visitor>
   void for_each_job(const Visitor& visit);

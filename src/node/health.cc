@@ -122,6 +122,10 @@ admin::Condition Health::condition() const {
       .foreign_backends = jobs_.purge->foreign()};
   for (const auto& [name, facts] : runtime_.certificates->in_use()) out.expiries[name] = facts.until;
   add_content_problems(out);
+  for (const backup::Problem& problem : jobs_.backup->problems()) {
+    out.problems.push_back({.code = problem.code, .subject = "cluster", .text = problem.text, .next = problem.next});
+    if (problem.since != 0) out.problems.back().since = WallTime(std::chrono::seconds(problem.since));
+  }
   return out;
 }
 

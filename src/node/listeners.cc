@@ -97,6 +97,11 @@ http::Router Servers::admin_router() {
                                     .addresses = metadata_.ways(config_.admin.port)});
   admin::add_inspect_routes(router, *metadata_.store, *runtime_.pool);
   preheat::add_job_routes(router, *preheat_);
+  jobs_.backup->add_routes(router, [this] {
+    std::vector<backup::AgentAddress> agents;
+    for (const tracker::Agents::Agent& agent : swarm_.agents.list()) agents.push_back({agent.address, agent.port});
+    return agents;
+  });
   remotes::add_routes(router, *jobs_.comparison);
   blobs::add_passing_on(router, *runtime_.client, membership_.ring().addresses(config_.admin.port));
   return router;

@@ -21,6 +21,7 @@ Result<> Metadata::open() {
   KR_TRY(shards, metadata::Shards::make(config_.raft.shards));
   KR_TRY(auto options, client_options());
   KR_CHECK(open_store());
+  std::ignore = backup_state.load(*store);  // an unreadable row is repaired from the other nodes, and read then
   KR_CHECK(open_groups());
   KR_TRY(incarnation, admin::node_incarnation(*store));
   liveness = std::make_unique<Liveness>(*groups, runtime_.label);
@@ -107,8 +108,9 @@ Result<metadata::ClientOptions> Metadata::client_options() {
   options.clock = &system_clock();
   options.references_lost = [this] {
     const auto identity = group::load_identity(*store);
-    return !identity || identity->recovery_epoch > 0;
+    return !identity || identity->recovery_epoch > backup_state.get().repaired_epoch;
   };
+  options.pauses = [this] { return backup_state.pauses(); };
   std::vector<RepositoryPattern> sparse;
   for (const std::string& pattern : config_.registry.sparse_indexes) {
     KR_TRY(auto parsed, RepositoryPattern::parse(pattern));

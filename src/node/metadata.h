@@ -6,6 +6,7 @@
 #include <mutex>
 #include <string>
 
+#include "src/backup/state.h"
 #include "src/metadata/client.h"
 #include "src/metadata/group_port.h"
 #include "src/metadata/machine.h"
@@ -46,6 +47,7 @@ class Metadata final : private metadata::state::Observer {
   ring::Addresses ways(std::uint16_t service_port) const;
 
   net::Event settings;  // notified when the cluster's settings change
+  backup::LocalState backup_state;
   metadata::Shards shards;
   std::string incarnation;
   std::unique_ptr<kv::Store> store;

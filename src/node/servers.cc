@@ -72,6 +72,7 @@ admin::StatusDeps Servers::status_deps() {
   };
   status.uploads = [this] { return storage_.blobs->sessions(); };
   status.repair = [this] { return admin::repair_json(*jobs_.repair, *jobs_.scrubber); };
+  status.backup = [this] { return jobs_.backup->status(); };
   status.started = runtime_.started;
   status.monitor = std::make_shared<admin::Monitor>();
   status.metadata = metadata_.client.get();

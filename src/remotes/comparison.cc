@@ -141,6 +141,11 @@ net::Task<std::optional<Difference>> Comparison::compare(std::string remote, Can
   }
   KR_CO_TRY(const auto there, co_await target.find(value.repository, value.reference()));
   if (there == value.manifest) co_return std::nullopt;
+  // Only a Kraken cluster can tell whether its value is newer than one from a backup.
+  if (adds_task && there && value.tag && to.cluster().empty()) {
+    KR_CO_TRY(const auto here, co_await content_.metadata().get_tag(value.repository, *value.tag));
+    adds_task = !here.row || here.row->provenance.origin != metadata::Origin::kRestored;
+  }
   if (adds_task) KR_CO_CHECK(co_await replication_.add_task(remote, value, candidate.revision));
   co_return Difference{
       .value = value.str(), .here = value.manifest->str(), .there = there ? there->str() : std::string()};

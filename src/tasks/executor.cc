@@ -42,6 +42,12 @@ metrics::Counter& ended(TaskKind kind, bool well) {
 std::string task_key(ShardId shard, const std::string& id) { return fmt::format("{}/{}", shard.value(), id); }
 std::string page_key(ShardId shard, TaskKind kind) { return fmt::format("{} tasks of shard {}", metadata::state::name(kind), shard.value()); }
 
+/// Whether the task changes a backend or a remote.
+bool is_outbound(TaskKind kind) {
+  using enum TaskKind;
+  return kind == kWriteBackBlob || kind == kWriteBackTag || kind == kDeleteBackendTag || kind == kPurge || kind == kReplicateTag;
+}
+
 /// Entries about tasks. That one is not found is no error: another leader has run it.
 net::Task<void> propose_all(std::vector<net::Task<void>> entries) {
   for (const auto& done : co_await net::parallel(std::move(entries), kEntriesAtOnce))
@@ -240,7 +246,7 @@ net::Task<void> Executor::Impl::look_now(ShardId shard) {
         continue;
       }
       const auto kind = kinds.find(task.row.kind);
-      if (kind == kinds.end()) continue;
+      if (kind == kinds.end() || (is_outbound(task.row.kind) && metadata.pauses().outbound)) continue;
       if (kind->second.running >= kind->second.running_max) {
         auto& passed_over = kind->second.passed_over;
         if (std::ranges::find(passed_over, shard) == passed_over.end()) passed_over.push_back(shard);
@@ -378,9 +384,10 @@ net::Task<void> Executor::Impl::run_page(RunPage run, ShardId shard, Backlog::Pa
 }
 
 net::Task<void> Executor::Impl::collect(ShardId shard, Backlog::Page page) {
-  if (options.collects && !metadata.references_lost()) co_return co_await blobs.collect(std::move(page));
+  if (options.collects && !metadata.references_lost() && !metadata.pauses().deletion) co_return co_await blobs.collect(std::move(page));
+  const Duration delay = options.collects ? std::clamp<Duration>(metadata.options().hold, options.look_interval, kCollectLater) : kCollectLater;
   std::vector<net::Task<void>> moves;
-  for (const Task& task : page) moves.push_back(metadata.postpone_task(shard, task.key, task.row.revision, kCollectLater, ""));
+  for (const Task& task : page) moves.push_back(metadata.postpone_task(shard, task.key, task.row.revision, delay, ""));
   co_return co_await propose_all(std::move(moves));
 }
 

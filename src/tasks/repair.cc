@@ -238,7 +238,7 @@ bool Repair::Impl::walked(ShardId shard, Led& state, Walk found, bool whole) {
   state.let_go_left = found.let_go;
   const bool clean = found.open == 0 && !state.again;
   if (found.without_copy > 0) {
-    log::error("repair.no_good_copy", "shard={} blobs={} what=\"no reachable node has these blobs; push them again\"", shard.value(), found.without_copy);
+    log::error("repair.no_good_copy", "shard={} blobs={} what=\"no reachable node has these blobs; run kraken repair images\"", shard.value(), found.without_copy);
   }
   state.last = std::move(found);
   state.next_at = now() + options.interval;

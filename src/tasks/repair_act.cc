@@ -209,12 +209,14 @@ net::Task<std::vector<RepairStep>> Repair::Impl::preview(std::string label, std:
     Each each = [to, wanted, limit](const Digest& digest, const metadata::BlobRow& row, const std::vector<std::string>& owners,
                                     const blobs::Plan& plan) {
       if (plan.idle() || !is_among(labels_of(row, owners), *wanted)) return true;
-      for (const std::string& owner : plan.copy) to->push_back({.digest = digest, .origin = owner, .kind = RepairStep::Kind::kCopy, .bytes = row.size});
+      for (const std::string& owner : plan.copy) {
+        if (plan.good > 0) to->push_back({.digest = digest, .origin = owner, .kind = RepairStep::Kind::kCopy, .bytes = row.size});
+      }
       for (const auto& holder : plan.lost) to->push_back({.digest = digest, .origin = holder.label, .kind = RepairStep::Kind::kForget, .bytes = row.size});
       // Before the owners have their copies nothing may go, so the plan does not name these yet.
       for (const auto& holder : row.holders) {
         const bool goes = std::ranges::any_of(plan.let_go, [&](const auto& h) { return h.store == holder.store; }) ||
-                          (!plan.copy.empty() && std::ranges::find(owners, holder.label) == owners.end());
+                          (plan.good > 0 && !plan.copy.empty() && std::ranges::find(owners, holder.label) == owners.end());
         if (goes) to->push_back({.digest = digest, .origin = holder.label, .kind = RepairStep::Kind::kLetGo, .bytes = row.size});
       }
       return to->size() < limit;

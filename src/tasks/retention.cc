@@ -58,7 +58,8 @@ std::string Retention::why_off() const {
   if (!metadata_.collects())
     return "retention requires cluster version 2; upgrade all nodes and run `kraken rollout finish`";
   if (metadata_.references_lost())
-    return "retention is disabled: this cluster was recovered from a permanent quorum loss and may have lost tags";
+    return "retention is disabled: this cluster was recovered from a permanent quorum loss and may have lost tags; run "
+           "`kraken repair images`";
   return {};
 }
 
@@ -91,7 +92,7 @@ net::Task<void> Retention::run() {
 
 net::Task<void> Retention::look_at(ShardId shard) {
   KR_CO_CHECK(co_await metadata::expire_tag_history(metadata_, shard));
-  if (!why_off().empty()) co_return Result<>{};
+  if (!why_off().empty() || metadata_.pauses().deletion) co_return Result<>{};
   KR_CO_TRY(const RetentionPlan found, co_await plan(shard));
   for (const auto& held : found.held)
     log::warn("retention.held",
@@ -139,8 +140,10 @@ net::Task<void> Retention::plan_untagged(ShardId shard, Now now, RetentionPlan& 
       KR_CO_TRY(const auto found, co_await metadata_.get_manifest(one.repository, one.manifest));
       const auto age = found.row ? now.age(found.row->time, found.row->provenance) : std::nullopt;
       if (!age || *age < *stays_for) continue;
-      // Replication sends an old manifest ahead of the tag or index that needs it.
-      if (now.shard - found.row->time < std::min<Duration>(*stays_for, std::chrono::hours(1))) continue;
+      // Replication sends an old manifest ahead of the tag or index that needs it. A restore pauses retention instead.
+      if (found.row->provenance.origin != metadata::Origin::kRestored &&
+          now.shard - found.row->time < std::min<Duration>(*stays_for, std::chrono::hours(1)))
+        continue;
       if (found.row->subject) {  // which may be in a backend
         const auto subject = co_await metadata::find_manifest(metadata_, one.repository, *found.row->subject);
         if (!subject || subject->row) continue;
@@ -190,14 +193,18 @@ net::Task<void> Retention::plan_orphans(Repository repository, Now now, Retentio
     // Absence is not enough: cosign can keep signatures in a repository of their own.
     KR_CO_TRY(const auto image, co_await metadata_.get_manifest(repository, *subject));
     if (!image.tombstone || image.tombstone->provenance.time_ms == 0) continue;
-    plan.going.push_back(
-        {.repository = repository, .tag = tag, .manifest = tag.row.digest, .age = now.shard - tag.row.time});
+    plan.going.push_back({.repository = repository,
+                          .tag = tag,
+                          .manifest = tag.row.digest,
+                          .age = now.age(tag.row.time, tag.row.provenance).value_or(now.shard - tag.row.time)});
   }
   plan.more = plan.going.size() > kGoingMax;
   co_return Result<>{};
 }
 
 net::Task<bool> Retention::remove(const Going& going) const {
+  if (metadata_.pauses().deletion)
+    co_return fail(Code::kConflict, "retention is paused by a backup or restore; see `kraken status`");
   std::vector<NamedTag> tags = going.signatures;
   if (going.tag) {
     if (const auto subject = metadata::subject_of(going.tag->tag.str())) {

@@ -12,6 +12,7 @@ class Repository:
         self.undated: set[str] = set()  # tags whose push time was lost in a restore
         self.deleted_tags: dict[str, tuple[Image, bool]] = {}  # and whether each went with its image
         self.recoverable: dict[Image, set[str]] = {}  # deleted images, and the signature tags deleted after them
+        self.tombstones: set[Image] = set()  # deleted images that a backup remembers, but that cannot be undeleted
 
     def live(self) -> list[Image]:
         return [image for image, exists in self.images.items() if exists]
@@ -30,6 +31,7 @@ class Repository:
                 return 403
         self.images[image] = True
         self.recoverable.pop(image, None)
+        self.tombstones.discard(image)
         if tag:
             self.tags.pop(tag, None)
             self.tags[tag] = image
@@ -69,11 +71,17 @@ class Repository:
         return builds[:-2] if self.name.startswith("ci/") else []
 
     def apply_retention(self) -> None:
-        orphans = [image.cosign_tag for image in self.recoverable if image.cosign_tag in self.tags and self.name.startswith("ci/")]
+        orphans = [image.cosign_tag for image in [*self.recoverable, *self.tombstones] if image.cosign_tag in self.tags and self.name.startswith("ci/")]
         for tag in self.expired(self.undated) + orphans:
             self.delete_tag(tag)
 
     def restore(self) -> None:
+        """From the bucket alone."""
+        self.restore_backup()
         self.undated = set(self.tags)
+        self.tombstones.clear()
+
+    def restore_backup(self) -> None:
+        self.tombstones.update(self.recoverable)
         self.deleted_tags.clear()
         self.recoverable.clear()

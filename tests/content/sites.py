@@ -12,8 +12,8 @@ from tests.harness import Production, digest_of, wait_for
 class Site(Production):
     eviction = Production.eviction | {"idle": "1s"}
 
-    def __init__(self, kraken: str, agents: int = 0, **settings: Any) -> None:
-        super().__init__(kraken, nodes=int(os.environ.get("KRAKEN_CONTENT_NODES", "1")), agents=agents, settings={"raft": {"shards": 4}, **settings})
+    def __init__(self, kraken: str, agents: int = 0, nodes: int = 0, **settings: Any) -> None:
+        super().__init__(kraken, nodes=nodes or int(os.environ.get("KRAKEN_CONTENT_NODES", "1")), agents=agents, settings={"raft": {"shards": 4}, **settings})
 
     def client(self, repository: str) -> Client:
         return Client(self.nodes[-1], repository)
@@ -36,11 +36,11 @@ class Site(Production):
     def command(self, *arguments: str) -> str:
         return self._run_checked(*arguments)
 
-    def end_outage(self) -> None:
+    def end_outage(self, namespace: str = "probe") -> None:
         if self.backend.process is None:
             self.backend.start()
             for node in self.nodes:
-                probe = Client(node, f"probe/{os.urandom(8).hex()}")
+                probe = Client(node, f"{namespace}/{os.urandom(8).hex()}")
                 wait_for(lambda probe=probe: probe.resolve("absent") == 404, 30, "the node reaches the bucket again")
 
     def has_layer(self, image: Image) -> bool:

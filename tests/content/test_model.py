@@ -126,6 +126,20 @@ class Run:
         self.source.restart(wipe=True)
         self.model.restore()
 
+    def backup(self) -> None:
+        if not self.bucket_is_down:  # it may have the only copy of a layer
+            self.source.command("backup", "create", "--take-over")
+            self.source.command("backup", "prune", "--yes", "--keep-last", "1", "--keep-days", "0")
+
+    def restore_backup(self) -> None:
+        self.settle()
+        self.backup()
+        self.source.restart(wipe=True)
+        self.source.command("backup", "restore", "--yes")
+        self.model.restore_backup()
+        self.check_source()
+        self.source.command("backup", "resume", "--yes")
+
     def use_cache(self) -> None:
         image, upstream = make_image(str(self.random.random())), self.source.upstream
         tag, cache = image.sha256[7:19], self.source.client(f"upstream/{self.model.name}")
@@ -191,6 +205,8 @@ class Run:
             self.check_source: 2,
             self.bucket_outage: 2,
             self.restore: 1.5,
+            self.restore_backup: 1.5,
+            self.backup: 1,
             self.evict: 1,
             self.replica_outage: 1,
             self.kill: 0.5,
@@ -214,6 +230,7 @@ def eventually(check: Callable[[], None]) -> None:
 @pytest.mark.timeout(600 + 120 * len(seeds()))
 def test_two_clusters_agree_with_the_model(kraken: str) -> None:
     with Site(kraken) as replica, Site(kraken, remotes={"replica": replica.as_remote()}) as source:
+        source.configure(backup={"to": f"{source.folder}/backups"})
         replica.start()
         source.start()
         for seed in seeds():

@@ -1,4 +1,4 @@
-"""Empty Debian hosts with systemd and sshd. The user `deploy` has sudo; `guest` does not."""
+"""Empty Debian hosts with systemd and sshd. The user `deploy` has sudo; `guest` does not. All mount /mnt/shared."""
 
 import shlex
 import sys
@@ -19,7 +19,7 @@ echo "10.88.0.* $(cat base/etc/ssh/ssh_host_ed25519_key.pub)" >/etc/ssh/ssh_know
 printf '%s\\n' 'User deploy' "IdentityFile $PWD/id" 'BatchMode yes' 'UpdateHostKeys no' 'KexAlgorithms curve25519-sha256' >/etc/ssh/ssh_config
 """
 BOOT = """
-mkdir -p $name/{upper,work,root}
+mkdir -p shared $name/{upper,work,root}
 mount -t overlay -o lowerdir=base,upperdir=$name/upper,workdir=$name/work,volatile overlay $name/root
 printf '%032x\\n' $number >$name/root/etc/machine-id
 printf '127.0.0.1 localhost\\n127.0.1.1 %s\\n' $name >$name/root/etc/hosts
@@ -27,16 +27,16 @@ printf '[Match]\\nName=host0\\n[Network]\\nAddress=10.88.0.%s/24\\nLinkLocalAddr
 for hierarchy in /sys/fs/cgroup/{.,systemd,unified}; do
   if [ -e $hierarchy/cgroup.procs ]; then mkdir $hierarchy/$name && echo $$ >$hierarchy/$name/cgroup.procs; fi
 done
-exec systemd-nspawn --directory $name/root --machine $name --register=no --keep-unit --network-bridge=lan --boot
+exec systemd-nspawn --directory $name/root --machine $name --register=no --keep-unit --bind $PWD/shared:/mnt/shared --network-bridge=lan --boot
 """
 
 
 class Host(str):
     """Its address."""
 
-    def __new__(cls, sandbox, number):
+    def __new__(cls, sandbox, number, name=None):
         host = super().__new__(cls, f"10.88.0.{number}")
-        host.sandbox, host.name = sandbox, f"host{number}"
+        host.sandbox, host.number, host.name = sandbox, number, name or f"host{number}"
         host.init = f"$(pgrep --parent $(cat {host.name}.pid))"
         sandbox.start(host.name, f"name={host.name} number={number}; source boot.sh")
         return host
@@ -49,6 +49,12 @@ class Host(str):
 
     def crash(self):
         self.sandbox.run(f"kill -KILL {self.init}")
+
+    def destroy(self):
+        """Another host can then take its address."""
+        self.crash()
+        self.sandbox.wait(f"! ip link show vb-{self.name}")
+        self.sandbox.run("ip neighbour flush dev lan")
 
 
 def boot(sandbox, deb, count):

@@ -112,6 +112,10 @@ class Renderer {
     if (const auto replicas = site_.number("MAX_REPLICA"); replicas != 0) out["hashring"]["max_replica"] = replicas;
     out["protect"].push_back({{"repositories", {node::kPackageRepository}}, {"tags", ".*"}, {"from", {"delete"}}});
     out["tls"] = tls_settings("/etc/kraken/tls");
+    if (!is_early_release(goal_.version)) {
+      out["backup"]["to"] = site_.text("BACKUP_DIR").empty() ? "/var/backups/kraken" : site_.text("BACKUP_DIR");
+      if (site_.flag("AUTO_BACKUP")) out["backup"]["schedule"] = site_.text("BACKUP_SCHEDULE");
+    }
     if (!site_.text("CERT_PATH").empty()) {
       out["tls"]["server"]["cert"]["path"] = "/etc/kraken/tls/registry.crt";
       out["tls"]["server"]["key"]["path"] = "/etc/kraken/tls/registry.key";
@@ -164,7 +168,7 @@ class Renderer {
                   node.origin.port,     node.origin.peer_port, node.tracker.port, node.tracker.balanced_port,
                   node.build_index.port};
     goal_.nodes.push_back(goal);
-    return write_host_settings("node", goal, node.admin.port, node.proxy.port);
+    return write_host_settings("node", goal, node.admin.port, node.proxy.port, node.backup.to.directory);
   }
 
   Result<> add_agent(const std::string& host) {
@@ -225,14 +229,15 @@ class Renderer {
     return goal;
   }
 
-  Result<> write_host_settings(const std::string& role, const HostGoal& goal, int health_port,
-                               int registry_port) const {
+  Result<> write_host_settings(const std::string& role, const HostGoal& goal, int health_port, int registry_port,
+                               const std::string& backup_directory = "") const {
     KR_CHECK(write_output(out_ / role / goal.host / "secret", shared_secret()));
     return write_output(
         out_ / role / goal.host / "settings",
-        fmt::format("role={}\nversion={}\npackage={}\nstarted={}\nhealth_port={}\nregistry_port={}\nnodes={}\n", role,
-                    shell_quote(goal_.version), goal_.package, goal.started, health_port, registry_port,
-                    shell_array(hosts_)));
+        fmt::format(
+            "role={}\nversion={}\npackage={}\nstarted={}\nhealth_port={}\nregistry_port={}\nnodes={}\nbackup_dir={}\n",
+            role, shell_quote(goal_.version), goal_.package, goal.started, health_port, registry_port,
+            shell_array(hosts_), shell_quote(backup_directory)));
   }
 
   std::string shared_secret() const { return site_.flag("ENABLE_AUTH") ? site_.text("AUTH_SECRET") : ""; }

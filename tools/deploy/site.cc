@@ -27,7 +27,6 @@ std::string node_variable(int number) { return fmt::format("CLUSTER_NODE_{}", nu
 
 std::map<std::string, Variable> known_variables() {
   using enum ValueType;
-  constexpr Variable kNoBackups{kUnused, "this release takes no backups"};
   constexpr Variable kSelfHealing{kUnused, "recovery is always on"};
   std::map<std::string, Variable> known{
       {"NODE_ID", {kNumber}},
@@ -65,9 +64,9 @@ std::map<std::string, Variable> known_variables() {
       {"RECOVERY_ENABLED", kSelfHealing},
       {"CHECK_INTERVAL", kSelfHealing},
       {"MAX_RECOVERY_ATTEMPTS", kSelfHealing},
-      {"AUTO_BACKUP", kNoBackups},
-      {"BACKUP_SCHEDULE", kNoBackups},
-      {"BACKUP_DIR", kNoBackups},
+      {"AUTO_BACKUP", {kFlag}},
+      {"BACKUP_SCHEDULE", {kText, "0 */6 * * *"}},
+      {"BACKUP_DIR", {kText}},
   };
   for (int number = 1; number <= kNodeNumberMax; ++number) known[node_variable(number)] = {kHost};
   return known;
@@ -183,6 +182,17 @@ Result<> check_security(const Site& site) {
   return {};
 }
 
+Result<> check_backup_directory(Site& site) {
+  const std::string& directory = site.text("BACKUP_DIR");
+  if (directory.find_first_of("\"\\%\n") != std::string::npos)  // it goes into a systemd unit
+    return fail(Code::kInvalidArgument,
+                "BACKUP_DIR must not contain a double quote, backslash, percent sign or line break");
+  if (directory.empty() && site.flag("AUTO_BACKUP") && site.text("NODE_CONFIG").empty())
+    site.warnings.emplace_back(
+        "BACKUP_DIR is not set, so backups stay in /var/backups/kraken on the nodes and are lost with them");
+  return {};
+}
+
 }  // namespace
 
 bool Site::flag(const std::string& name) const { return config::parse_boolean(text(name)).value_or(false); }
@@ -222,6 +232,7 @@ Result<Site> read_site(const SiteSources& sources) {
   if (site.text("ENABLE_AUTH").empty()) site.values["ENABLE_AUTH"] = site.text("ENABLE_TLS");
   KR_CHECK(collect_hosts(site));
   KR_CHECK(check_security(site));
+  KR_CHECK(check_backup_directory(site));
   return site;
 }
 

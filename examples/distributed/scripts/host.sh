@@ -72,6 +72,17 @@ install_files() {
   place default /etc/default/kraken root 600
 }
 
+# The unit may otherwise write only to /var/lib/kraken.
+allow_backups() {
+  local file=/etc/systemd/system/$unit.service.d/backup.conf
+  [ -n "$backup_dir" ] || return 0
+  [ -d "$backup_dir" ] || install -d -o kraken -g kraken -m 700 "$backup_dir"
+  runuser -u kraken -- test -w "$backup_dir" || echo "warning: the user kraken (UID $(id -u kraken)) cannot write backups to $backup_dir"
+  printf '[Service]\nReadWritePaths="-%s"\n' "$backup_dir" >backup.conf
+  cmp -s backup.conf "$file" || place backup.conf "$file" root 644
+  systemctl daemon-reload
+}
+
 fail_with_log() {
   journalctl --unit "$unit" --lines 10 --output cat >&2
   die "$unit $1"
@@ -109,6 +120,7 @@ case $1 in
     rm -f "$etc/.$role.started"
     install_package
     install_files
+    allow_backups
     systemctl enable --quiet "$unit"
     systemctl restart "$unit" 2>/dev/null || fail_with_log "did not start"
     [ "$1" = start ] || wait_until_ready

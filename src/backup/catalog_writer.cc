@@ -1,0 +1,183 @@
+#include "src/backup/catalog_writer.h"
+
+#include "src/core/manifest.h"
+#include "src/metadata/catalog.h"
+#include "src/metadata/image.h"
+
+namespace kraken::backup {
+namespace {
+
+namespace state = metadata::state;
+
+state::Provenance provenance_of(const auto& record) {
+  return {record.cached ? state::Origin::kCached : state::Origin::kRestored, record.time_ms};
+}
+
+}  // namespace
+
+net::Task<> CatalogWriter::write(Records& records) {
+  KR_CO_CHECK(co_await for_each_item(records.manifests, kRecordsAtOnce,
+                                     [this](const auto& record) { return write_manifest(record); }));
+  KR_CO_CHECK(
+      co_await for_each_item(records.tags, kRecordsAtOnce, [this](const auto& record) { return write_tag(record); }));
+  job_.progress.items += records.manifests.size() + records.tags.size();
+  co_return Result<>();
+}
+
+metadata::TagTasks CatalogWriter::tasks_for(metadata::Change change, std::vector<TagName> named, bool is_cached) const {
+  if (is_full_ || is_cached) return {};
+  metadata::TagTasks tasks = job_.metadata.tasks_of(change.repository, named);
+  tasks.replicate_to = job_.metadata.remotes_of(change);
+  std::erase_if(tasks.replicate_to, [](const std::string& target) { return target.starts_with(state::kNotified); });
+  return tasks;
+}
+
+net::Task<> CatalogWriter::put_name(Repository repository, Digest manifest, std::vector<TagName> named,
+                                    std::string sha512) {
+  if (sha512.empty() || job_.request.dry_run) co_return Result<>();
+  KR_CO_CHECK(
+      co_await job_.apply(state::PutAlias{Digest::of(sha512), manifest, state::NamedPush{repository, named, sha512}}));
+  co_return Result<>();
+}
+
+net::Task<> CatalogWriter::write_manifest(const ManifestRecord& record) {
+  if (record.deleted) co_return co_await put_tombstone(record);
+  KR_CO_TRY(const auto found, co_await job_.metadata.get_manifest(record.repository, record.digest));
+  // A row that was read from a backend in the meantime lacks the push time, and perhaps the layers.
+  const bool is_weaker =
+      found.row && (found.row->provenance.is_imported() || (found.row->opaque() && !record.media_type.empty()));
+  if (record.cached ? !found.row && !found.tombstone : !found.row || is_weaker) {
+    ++manifests;
+    if (!job_.request.dry_run) KR_CO_CHECK(co_await put_manifest(record));
+  }
+  co_return co_await put_name(record.repository, record.digest, {}, record.pushed_as);
+}
+
+net::Task<> CatalogWriter::put_manifest(const ManifestRecord& record) {
+  metadata::Client& client = job_.metadata;
+  KR_CO_TRY(const Duration now, co_await client.tick(client.shards().of(record.repository)));
+  const state::PushId push = record.imported ? state::PushId::for_import(now) : client.new_push(now);
+  for (const Digest& digest : record.blobs()) {
+    const auto added = co_await job_.apply(state::AddRef{digest, {record.repository, record.digest, push}});
+    if (!added)
+      co_return std::unexpected(added.error().within(record.repository.str() + " needs blob " + digest.str()));
+  }
+  const state::PutManifest put{
+      .repository = record.repository,
+      .manifest = record.digest,
+      .push = push,
+      .media_type = record.media_type,
+      .size = record.size,
+      .references = record.references,
+      .subject = record.subject,
+      .tags = {},
+      .expect = {},
+      .tasks = tasks_for({record.repository, record.digest.str(), record.subject.has_value()}, {}, record.cached),
+      .provenance = provenance_of(record)};
+  state::Command command = put;
+  if (record.subject || Manifest::is_index_type(record.media_type))
+    command = state::PutReferrer{put, record.described, record.artifact_type, record.annotations};
+  KR_CO_TRY(const auto outcome, co_await client.propose(std::move(command)));
+  if (outcome.done() || outcome.refusal == state::Refusal::kExists) co_return Result<>();
+  co_return std::unexpected(error_of(outcome, "restore of " + record.digest.str()));
+}
+
+net::Task<> CatalogWriter::put_tombstone(const ManifestRecord& record) {
+  if (!is_full_ || job_.request.dry_run) co_return Result<>();
+  metadata::Client& client = job_.metadata;
+  KR_CO_TRY(const auto outcome,
+            co_await client.propose(state::PutTombstone{record.repository, std::nullopt, record.digest,
+                                                        provenance_of(record), record.media_type, record.subject}));
+  if (!outcome.done() || client.backing(record.repository, std::nullopt).hides) co_return Result<>();
+  state::TaskRow expiry;
+  expiry.kind = state::TaskKind::kForgetVersion;
+  expiry.repository = record.repository;
+  expiry.manifest = record.digest;
+  expiry.tag_revision = outcome.index;
+  co_return co_await client.add_task(client.shards().of(record.repository), std::move(expiry),
+                                     state::kDeletedVersionKeep);
+}
+
+net::Task<> CatalogWriter::report_conflict(const TagRecord& record, std::string why) {
+  ++conflicts;
+  return job_.emit("conflict", fmt::format("not restored: {} {}", record.name(), why),
+                   {{"image", record.name()}, {"digest", record.digest->str()}});
+}
+
+net::Task<> CatalogWriter::write_tag(const TagRecord& record) {
+  if (record.deleted || !record.digest) co_return co_await put_tombstone(record);
+  metadata::Client& client = job_.metadata;
+  // A tag that will be written back must not replace one that only the backend has.
+  auto lookup = is_full_ || record.cached
+                    ? client.get_tag(record.repository, record.tag)
+                    : metadata::find_tag(client, record.repository, record.tag, metadata::Intent::kChange);
+  KR_CO_TRY(const auto found, co_await std::move(lookup));
+  if (record.cached && (found.row || found.tombstone)) co_return Result<>();
+  if (found.row && found.row->digest != *record.digest) {
+    if (!job_.request.overwrite) co_return co_await report_conflict(record, "now points to " + found.row->digest.str());
+    if (client.protection(record.repository, record.tag).from_overwrite)
+      co_return co_await report_conflict(record, "is protected");
+    ++overwritten;
+  } else if (found.row && !found.row->provenance.is_imported()) {
+    if (found.row->provenance.origin != state::Origin::kRestored) co_return Result<>();
+    co_return co_await put_name(record.repository, *record.digest, {record.tag},
+                                record.pushed_as);  // after an interruption
+  }
+  if (!job_.request.dry_run) co_return co_await put_tag(record, found.row);
+  ++tags;
+  co_return Result<>();
+}
+
+net::Task<> CatalogWriter::put_tag(const TagRecord& record, std::optional<metadata::TagRow> current) {
+  metadata::Client& client = job_.metadata;
+  const state::TagChange change = is_full_ && record.action != TagAction::kUnknown
+                                      ? state::TagChange{record.action, record.moved_ms, record.actor}
+                                      : client.tag_change(TagAction::kRestore);
+  state::Command command =
+      state::Retag{.repository = record.repository,
+                   .tags = {record.tag},
+                   .manifest = *record.digest,
+                   .expect = current && current->revision != 0 ? state::Expectation::at(current->revision)
+                                                               : state::Expectation::absent(),
+                   .tasks = tasks_for({record.repository, record.tag.str(), metadata::names_subject(record.tag.str())},
+                                      {record.tag}, record.cached),
+                   .opaque = true,
+                   .provenance = provenance_of(record),
+                   .change = change};
+  if (is_full_ && record.version && (!current || current->provenance.is_imported()))
+    command = state::TakeTag{.repository = record.repository,
+                             .tag = record.tag,
+                             .manifest = record.digest,
+                             .version = *record.version,
+                             .here = client.here(),
+                             .tasks = {},
+                             .provenance = provenance_of(record),
+                             .change = change};
+  KR_CO_TRY(const auto outcome, co_await client.propose(std::move(command)));
+  if (outcome.refusal == state::Refusal::kMalformed) co_return std::unexpected(error_of(outcome, record.name()));
+  if (outcome.refusal == state::Refusal::kNoManifest) co_return co_await report_conflict(record, "has no manifest");
+  if (!outcome.tag || outcome.tag->digest != *record.digest)
+    co_return co_await report_conflict(record, "has changed in this cluster");
+  ++tags;
+  co_return co_await put_name(record.repository, *record.digest, {record.tag}, record.pushed_as);
+}
+
+net::Task<> CatalogWriter::put_tombstone(const TagRecord& record) {
+  if (!is_full_ || job_.request.dry_run) co_return Result<>();
+  metadata::Client& client = job_.metadata;
+  // A refusal means that the tag exists by now.
+  if (record.digest)
+    KR_CO_CHECK(co_await client.propose(
+        state::PutTombstone{record.repository, record.tag, *record.digest, provenance_of(record)}));
+  if (record.version)
+    KR_CO_CHECK(co_await client.propose(state::TakeTag{.repository = record.repository,
+                                                       .tag = record.tag,
+                                                       .manifest = std::nullopt,
+                                                       .version = *record.version,
+                                                       .here = client.here(),
+                                                       .tasks = {},
+                                                       .keep = true}));
+  co_return Result<>();
+}
+
+}  // namespace kraken::backup

@@ -1,0 +1,158 @@
+#include "src/backup/content.h"
+
+#include "consensus/group/node.h"
+#include "http/errors.h"
+#include "src/blobs/forward.h"
+#include "src/remotes/content.h"
+#include "storage/backend/backends.h"
+
+namespace kraken::backup {
+namespace {
+
+using metadata::ShardId;
+
+bool serves(const group::Node& groups, ShardId shard) {
+  const group::ShardStatus status = groups.status(shard);
+  return status.local && status.fenced.empty() && (shard == group::kSystemShard || groups.local(shard));
+}
+
+net::Task<Part> export_remote(Job& job, std::string label, ShardId shard, Rows which) {
+  KR_CO_TRY(auto request,
+            node_request(job.cluster, label,
+                         fmt::format("/backup/shard?shard={}&rows={}", shard.value(), std::to_underlying(which))));
+  request.timeout = std::chrono::minutes(10);
+  KR_CO_TRY(auto response, co_await send_request(job, std::move(request)));
+  co_return co_await spool(job, stream_of(std::move(response)));
+}
+
+net::Task<> export_anywhere(Job& job, ShardId shard, Rows which, Part& out) {
+  if (out) co_return Result<>();
+  auto part = co_await export_local(job, shard, which);
+  std::vector<std::string> voters = job.cluster.groups.voters(shard);
+  std::erase(voters, job.cluster.label);
+  // The preferred leader comes last.
+  for (; !part && part.error().code != Code::kCancelled && !voters.empty(); voters.pop_back())
+    part = co_await export_remote(job, voters.back(), shard, which);
+  if (!part) co_return fail(Code::kUnavailable, "cannot read shard {}: {}", shard.value(), part.error().detail);
+  out = *part;
+  ++job.progress.items;
+  co_return Result<>();
+}
+
+/// Feeds a stream to an upload.
+struct UploadBody {
+  Stream stream;
+  std::uint64_t left;
+  std::string chunk = {};
+  std::size_t used = 0;
+
+  net::Task<std::size_t> read(std::span<char> into) {
+    if (used == chunk.size() && left > 0) {
+      KR_CO_TRY(chunk, co_await stream());
+      if (chunk.empty() || chunk.size() > left) co_return fail(Code::kCorrupt, "the blob has the wrong size");
+      left -= chunk.size();
+      used = 0;
+    }
+    const std::size_t copied = chunk.copy(into.data(), into.size(), used);
+    used += copied;
+    co_return copied;
+  }
+};
+
+}  // namespace
+
+net::Task<Part> export_local(Job& job, ShardId shard, Rows which) {
+  const group::Node& groups = job.cluster.groups;
+  const auto unavailable =
+      fail(Code::kUnavailable, "{} has no current replica of shard {}", job.cluster.label, shard.value());
+  if (!serves(groups, shard)) co_return unavailable;
+  // Another node answers the first read if this replica lags.
+  KR_CO_TRY(const Duration committed, co_await job.metadata.time(shard, metadata::Read::kLinearizable));
+  KR_CO_TRY(const Duration applied, co_await job.metadata.time(shard, metadata::Read::kLocal));
+  const auto rows = job.cluster.store.snapshot();
+  if (applied < committed || !serves(groups, shard)) co_return unavailable;
+  PartWriter writer(job.spool_directory());
+  Part part;
+  KR_CO_CHECK(co_await job.compute([&]() -> Result<> {
+    KR_CHECK(export_rows({*rows, shard, applied, job.metadata.here()}, which, writer));
+    KR_TRY(part, writer.finish());
+    return {};
+  }));
+  co_return part;
+}
+
+net::Task<Parts> export_shards(Job& job, Rows which, Parts parts) {
+  job.progress = {.phase = "reading shards"};
+  const metadata::Shards& shards = job.metadata.shards();
+  parts.resize(shards.count());
+  KR_CO_CHECK(co_await for_each_index(parts.size(), 4, [&](std::size_t i) {
+    return export_anywhere(job, shards.at(static_cast<std::uint32_t>(i)), which, parts[i]);
+  }));
+  co_return parts;
+}
+
+net::Task<Stream> read_blob(Job& job, Digest digest) {
+  KR_CO_TRY(const blobs::Known known, co_await job.cluster.blobs.find(digest, std::nullopt));
+  std::string why = "no node has it";
+  if (!known.record->holders.empty()) {
+    auto source = co_await job.cluster.blobs.open_known(known, 0, std::nullopt);
+    if (source) {
+      const auto bytes = std::make_shared<remotes::Bytes>(*std::move(source), job.pool);
+      co_return stream_of([bytes](std::span<char> into) { return bytes->read(into); });
+    }
+    if (source.error().code == Code::kCancelled) co_return std::unexpected(source.error());
+    why = source.error().detail;
+  }
+  for (const std::string& name : known.record->backends) {
+    const backend::Place* const place = job.cluster.backends == nullptr ? nullptr : job.cluster.backends->named(name);
+    if (place == nullptr || !place->is_written) continue;
+    auto opened = co_await place->backend->open(place->layout.blob("", digest), 0);
+    if (opened) {
+      const std::shared_ptr<backend::Download> download = *std::move(opened);
+      co_return stream_of([download](std::span<char> into) { return download->read(into); });
+    }
+    why += fmt::format("; {}: {}", place->title(), opened.error().detail);
+  }
+  co_return fail(Code::kUnavailable, "{}", why);
+}
+
+net::Task<> upload_blob(Job& job, Stream content, blobs::UploadHints hints) {
+  blobs::Service& blobs = job.cluster.blobs;
+  KR_CO_TRY(const UploadId id, co_await blobs.start_upload(hints));
+  UploadBody body{.stream = std::move(content), .left = *hints.bytes};
+  const auto appended =
+      co_await blobs.append(id, std::nullopt, hints.bytes, [&body](std::span<char> into) { return body.read(into); });
+  Result<bool> committed;
+  if (appended) committed = co_await blobs.commit(id, *hints.digest);
+  if (appended && committed) {
+    job.progress.bytes += *hints.bytes;
+    co_return Result<>();
+  }
+  std::ignore = co_await blobs.cancel_upload(id);  // it may have ended already
+  co_return std::unexpected(appended ? committed.error() : appended.error());
+}
+
+Result<http::ClientRequest> node_request(const Cluster& cluster, const std::string& label, std::string target) {
+  const auto address = cluster.admin_addresses(label);
+  if (!address) return fail(Code::kUnavailable, "the address of node {} is unknown", label);
+  http::ClientRequest request;
+  request.host = address->host;
+  request.port = address->port;
+  request.target = address->by_way ? blobs::passed_on(label, target) : std::move(target);
+  return request;
+}
+
+net::Task<http::ClientResponse> send_request(Job& job, http::ClientRequest request) {
+  const std::string what = request.host + request.target;
+  KR_CO_TRY(auto response, co_await job.cluster.internal.send(std::move(request)));
+  if (response.status == 200) co_return response;
+  const auto body = co_await response.read_all(64 << 10);
+  co_return std::unexpected(http::error_from(response.status, body.value_or(""), what));
+}
+
+Stream stream_of(http::ClientResponse response) {
+  const auto shared = std::make_shared<http::ClientResponse>(std::move(response));
+  return stream_of([shared](std::span<char> into) { return shared->read(into); });
+}
+
+}  // namespace kraken::backup

@@ -1,0 +1,328 @@
+#include "src/backup/content.h"
+#include "src/backup/damage.h"
+#include "src/backup/operations.h"
+#include "src/backup/state.h"
+#include "src/metadata/catalog.h"
+#include "src/metadata/state/keys.h"
+
+namespace kraken::backup {
+namespace {
+
+constexpr int kRoundsMax = 4;
+constexpr int kFirstPausedRound = 3;
+constexpr std::size_t kRecentMax = 10;
+
+class Creation {
+ public:
+  Creation(Job& job, const Location& location) : job_(job), location_(location) {}
+
+  net::Task<Summary> run() {
+    const MonotonicTime began = system_clock().monotonic();
+    summary_.id = new_set_id();
+    KR_CO_TRY(corrupt_, co_await location_.damaged_blobs());
+    if (writes()) KR_CO_CHECK(unless_full(co_await location_.begin_set(summary_.id), 0));
+    KR_CO_CHECK(
+        co_await for_each_index(shards_.size(), kRecordsAtOnce, [this](std::size_t i) { return advance_time(i); }));
+    KR_CO_CHECK(co_await save_content());
+    KR_CO_CHECK(co_await save_parts());
+    summary_.finished_at = unix_now();
+    summary_.took_ms = static_cast<std::uint64_t>((system_clock().monotonic() - began) / std::chrono::milliseconds(1));
+    KR_CO_CHECK(co_await job_.compute([this] { return describe_cluster(); }));
+    if (writes())
+      KR_CO_CHECK(unless_full(co_await location_.complete_set(set_), json_text(encode_json(set_), 1).size()));
+    if (full_)
+      co_return fail(Code::kDiskFull, "{} is full ({}); backup {} needs {} more bytes. Earlier backups are intact",
+                     location_.name(), full_->detail, summary_.id, unwritten_bytes_);
+    if (writes() && settings_.registry_links)
+      KR_CO_CHECK(co_await write_registry_links(job_, location_, repositories_));
+    co_return summary_;
+  }
+
+ private:
+  struct ShardCounts {
+    std::set<std::string> repositories;
+    std::uint64_t tags = 0;
+  };
+
+  /// A full location turns the rest into a dry run, which finds out how much space is needed.
+  bool writes() const { return !job_.request.dry_run && !full_; }
+  Result<> unless_full(Result<> written, std::uint64_t bytes) {
+    if (written || written.error().code != Code::kDiskFull) return written;
+    full_ = written.error();
+    unwritten_bytes_ += bytes;
+    return {};
+  }
+
+  /// Dates the rows of a quiet shard from before cluster version 3. Failure only makes them seem younger.
+  net::Task<> advance_time(std::size_t index) {
+    std::ignore = co_await job_.metadata.tick(job_.metadata.shards().at(static_cast<std::uint32_t>(index)));
+    co_return Result<>();
+  }
+
+  /// A snapshot's blob can be missing only if its manifest has been deleted since, so that shard is read again.
+  net::Task<> save_content() {
+    for (int round = 1;; ++round) {
+      if (round == kFirstPausedRound && writes()) KR_CO_CHECK(co_await job_.pause_deletion());
+      KR_CO_TRY(repositories_,
+                co_await export_shards(job_, with_cached_ ? Rows::kRepositoriesWithCached : Rows::kRepositories,
+                                       repositories_));
+      KR_CO_CHECK(co_await find_needed());
+      KR_CO_TRY(blob_rows_, co_await export_shards(job_, Rows::kBlobs));
+      job_.progress = {.phase = "copying blobs"};
+      damage_ = Damage();
+      unreadable_.clear();
+      needed_left_ = needed_.size();
+      KR_CO_CHECK(co_await job_.scan(blob_rows_, [this](Records& records) { return save_blobs(records.blobs); }));
+      saved_.seal();
+
+      Parts complete = repositories_;
+      if (needed_left_ > 0) KR_CO_CHECK(co_await drop_incomplete(complete));
+      if (damage_.blobs() == 0) co_return Result<>();
+      if (round == kRoundsMax) break;
+      repositories_ = std::move(complete);
+    }
+    KR_CO_TRY(const std::string report, co_await damage_.report(job_, repositories_));
+    co_return fail(Code::kIo, "backup {} is incomplete: {}. Run `kraken status` and `kraken repair images`",
+                   summary_.id, report);
+  }
+
+  net::Task<> find_needed() {
+    needed_ = DigestSet();
+    for (std::size_t i = 0; i < shards_.size(); ++i) {
+      shards_[i] = {};
+      KR_CO_CHECK(
+          co_await job_.scan({repositories_[i]}, [&](Records& records) { return add_needed(records, shards_[i]); }));
+    }
+    needed_.seal();
+    co_return Result<>();
+  }
+
+  net::Task<> add_needed(Records& records, ShardCounts& counts) {
+    std::erase_if(records.manifests, [](const ManifestRecord& manifest) { return manifest.deleted; });
+    counts.tags += static_cast<std::uint64_t>(std::ranges::count(records.tags, false, &TagRecord::deleted));
+    KR_CO_CHECK(co_await job_.compute([&] {
+      for (const ManifestRecord& manifest : records.manifests) {
+        counts.repositories.insert(manifest.repository.str());
+        for (const Digest& digest : manifest.blobs()) needed_.insert(digest);
+      }
+      return Result<>();
+    }));
+    for (const ManifestRecord& manifest : records.manifests)
+      if (manifest.imported && manifest.time_ms != 0 && writes()) KR_CO_CHECK(co_await fetch_layers(manifest));
+    co_return Result<>();
+  }
+
+  /// A client has tagged an image that came from a backend, perhaps without ever pulling it.
+  net::Task<> fetch_layers(const ManifestRecord& manifest) {
+    metadata::Importer* const importer = job_.metadata.options().importer;
+    for (const Digest& digest : manifest.references) {
+      KR_CO_TRY(const auto found, co_await job_.metadata.get_blob(digest));
+      if (found.readable() || importer == nullptr) continue;
+      const auto fetched = co_await importer->blob(manifest.repository, digest);
+      if (!fetched && fetched.error().code != Code::kNotFound) co_return fetched;
+    }
+    co_return Result<>();
+  }
+
+  net::Task<> drop_incomplete(Parts& parts) {
+    std::uint64_t partial = 0;
+    for (Part& part : parts) {
+      KR_CO_CHECK(co_await job_.visit({part}, [&](const Records& records) {
+        for (const ManifestRecord& manifest : records.manifests) {
+          std::vector<Digest> missing = manifest.blobs();
+          std::erase_if(missing, [&](const Digest& digest) { return saved_.contains(digest); });
+          if (missing.empty()) continue;
+          if (manifest.imported) {
+            ++partial;
+            continue;
+          }
+          part = nullptr;
+          for (const Digest& digest : missing)
+            if (unreadable_.size() < kUnreadableMax && unreadable_.insert(digest).second)
+              damage_.add(digest, "has no record");
+        }
+        return Result<>();
+      }));
+    }
+    if (partial == 0 || damage_.blobs() > 0) co_return Result<>();
+    co_return co_await job_.note(fmt::format(
+        "{} images from backends have layers that were never pulled; only their backends hold those", partial));
+  }
+
+  net::Task<> save_blobs(std::vector<BlobRecord>& blobs) {
+    std::vector<BlobRecord> saved;
+    KR_CO_CHECK(co_await for_each_item(blobs, kBlobsAtOnce, [&](BlobRecord& blob) { return save_blob(blob, saved); }));
+    co_return co_await job_.compute([&]() -> Result<> {
+      for (const BlobRecord& blob : saved) {
+        saved_.insert(blob.digest);
+        KR_CHECK(blobs_.add(blob));
+      }
+      return {};
+    });
+  }
+
+  net::Task<> save_blob(BlobRecord& blob, std::vector<BlobRecord>& saved) {
+    const bool is_needed = needed_.contains(blob.digest);
+    if (!is_needed && (!blob.kept || (blob.cached && !with_cached_))) co_return Result<>();
+    if (!saved_.contains(blob.digest)) {
+      const auto size = co_await location_.store().size(blob_key(blob.digest));
+      if (!size && size.error().code != Code::kNotFound) co_return std::unexpected(size.error());
+      if (!size || *size != blob.size || corrupt_.contains(blob.digest)) {
+        KR_CO_TRY(const bool is_copied, co_await copy(blob));
+        if (!is_copied) co_return Result<>();
+        ++summary_.new_blobs;
+        summary_.new_bytes += blob.size;
+      }
+      ++summary_.blobs;
+      summary_.total_bytes += blob.size;
+      ++job_.progress.items;
+      saved.push_back(std::move(blob));
+    }
+    if (is_needed) --needed_left_;
+    co_return Result<>();
+  }
+
+  /// Opens the blob only when the store is ready for it, and tells the cluster's errors from the store's.
+  struct BlobSource {
+    Creation& creation;
+    const BlobRecord& blob;
+    Stream stream = {};
+    std::optional<Error> error = {};
+
+    net::Task<std::string> read() {
+      if (!stream) {
+        KR_CO_TRY(Stream opened, co_await read_blob(creation.job_, blob.digest));
+        stream = verified(creation.job_, std::move(opened), blob.digest, blob.size, &creation.pace_);
+      }
+      co_return co_await stream();
+    }
+    net::Task<std::string> next() {
+      auto chunk = co_await read();
+      if (!chunk && chunk.error().code != Code::kCancelled) error = chunk.error();
+      co_return chunk;
+    }
+  };
+
+  /// False: the cluster could not supply it.
+  net::Task<bool> copy(const BlobRecord& blob) {
+    if (!writes()) {
+      unwritten_bytes_ += blob.size;
+      co_return true;
+    }
+    BlobSource source{.creation = *this, .blob = blob};
+    const auto written = co_await location_.store().write(
+        blob_key(blob.digest), [&source] { return source.next(); }, blob.digest, blob.size);
+    if (source.error) {
+      if (source.error->code == Code::kNotFound) co_return false;
+      if (unreadable_.size() < kUnreadableMax) unreadable_.insert(blob.digest);
+      damage_.add(blob.digest, fmt::format("cannot be read ({})", source.error->detail));
+      co_return false;
+    }
+    KR_CO_CHECK(unless_full(written, blob.size));
+    if (written && corrupt_.contains(blob.digest)) {
+      KR_CO_CHECK(co_await location_.store().flush());
+      KR_CO_CHECK(co_await location_.remove_stamps(blob.digest.hex()));
+    }
+    co_return true;
+  }
+
+  net::Task<> save_parts() {
+    job_.progress = {.phase = "writing metadata"};
+    PartWriter aliases(job_.spool_directory());
+    KR_CO_CHECK(co_await job_.visit(blob_rows_, [&](const Records& records) -> Result<> {
+      for (const AliasRecord& alias : records.aliases)
+        if (saved_.contains(alias.content)) KR_CHECK(aliases.add(alias));
+      return {};
+    }));
+    KR_CO_TRY(const Part alias_part, co_await job_.finish(aliases));
+    KR_CO_TRY(const Part blob_part, co_await job_.finish(blobs_));
+    KR_CO_TRY(const Part settings, co_await export_local(job_, metadata::state::keys::kSystemShard, Rows::kSettings));
+    KR_CO_CHECK(co_await save_part("aliases", alias_part, ShardCounts()));
+    KR_CO_CHECK(co_await save_part("blobs", blob_part, ShardCounts()));
+    KR_CO_CHECK(co_await save_part("settings", settings, ShardCounts()));
+    KR_CO_CHECK(co_await for_each_index(shards_.size(), kBlobsAtOnce, [this](std::size_t i) {
+      return save_part(fmt::format("repos-{:03}", i), repositories_[i], std::move(shards_[i]));
+    }));
+    std::ranges::sort(set_.parts, {}, &PartInfo::name);
+    co_return Result<>();
+  }
+
+  net::Task<> save_part(std::string name, Part part, ShardCounts counts) {
+    summary_.repositories += counts.repositories.size();
+    summary_.tags += counts.tags;
+    if (!writes()) unwritten_bytes_ += part->size();
+    if (!writes() || part->size() == 0) co_return Result<>();
+    auto info = co_await location_.write_part(fmt::format("{}{}/{}.ndjson.zst", kSetsPrefix, summary_.id, name), part);
+    if (!info) co_return unless_full(std::unexpected(info.error()), part->size());
+    info->repositories = counts.repositories.size();
+    std::copy_n(counts.repositories.begin(), std::min<std::size_t>(info->repositories, 5),
+                std::back_inserter(info->first_repositories));
+    set_.parts.push_back(*std::move(info));
+    co_return Result<>();
+  }
+
+  Result<> describe_cluster() {
+    set_.source = own_marker(job_.cluster);
+    set_.ca_sha256 = ca_sha256(job_.cluster);
+    const auto ring = job_.cluster.blobs.ring();
+    for (const auto& member : ring->members())
+      set_.hashstate.push_back(fmt::format("{} {} {}", member.label, member.host, member.weight));
+    return {};
+  }
+
+  static constexpr std::size_t kUnreadableMax = 100'000;
+
+  Job& job_;
+  const Location& location_;
+  const config::Backup& settings_ = job_.cluster.config.backup;
+  const bool with_cached_ = settings_.with_cached || job_.request.with_cached;
+  net::Pace pace_{settings_.bytes_per_second};
+
+  Set set_;
+  Summary& summary_ = set_.summary;
+  Parts repositories_, blob_rows_;  // by shard
+  std::vector<ShardCounts> shards_ = std::vector<ShardCounts>(job_.metadata.shards().count());
+  PartWriter blobs_{job_.spool_directory()};
+  DigestSet needed_, saved_;
+  std::size_t needed_left_ = 0;
+  std::set<Digest> corrupt_;     // in the location, according to `verify`
+  std::set<Digest> unreadable_;  // in the cluster, during this round
+  Damage damage_;
+  std::optional<Error> full_;
+  std::uint64_t unwritten_bytes_ = 0;
+};
+
+}  // namespace
+
+net::Task<Json> create(Job& job) {
+  KR_CO_TRY(const State before, co_await read_state(job.metadata));
+  if (before.restoring && !before.restoring->complete)
+    co_return fail(Code::kConflict, "the restore of {0} is unfinished; run `kraken backup restore {0}` again",
+                   before.restoring->id);
+  KR_CO_TRY(const Location location, co_await Location::open(job, Location::Access::kCreate));
+  if (location.is_configured() && !before.recent.empty()) {
+    const std::string& previous = before.recent.front().summary.id;
+    KR_CO_TRY(const auto names, co_await location.store().names(kSetsPrefix));
+    if (std::ranges::count(names, previous) == 0)
+      KR_CO_CHECK(co_await job.note(
+          fmt::format("{} on {} lacks the previous backup, {}; check that all nodes mount the same storage there",
+                      location.name(), job.cluster.label, previous)));
+  }
+  Creation creation(job, location);
+  KR_CO_TRY(const Summary summary, co_await creation.run());
+  if (!job.request.dry_run) {
+    KR_CO_CHECK(co_await update_state(job.metadata, [&](State& state) {
+      state.succeeded_at = summary.finished_at;
+      if (!location.is_configured()) return true;
+      state.scheduled_at = summary.finished_at;
+      state.recent.insert(state.recent.begin(), {.summary = summary});
+      state.recent.resize(std::min(state.recent.size(), kRecentMax));
+      return true;
+    }));
+  }
+  Json result = summary_json(summary, job.request.dry_run ? "planned" : "complete", 0);
+  result["location"] = location.name();
+  co_return result;
+}
+
+}  // namespace kraken::backup

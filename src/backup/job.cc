@@ -1,0 +1,106 @@
+#include "src/backup/job.h"
+
+#include <fmt/chrono.h>
+
+#include "src/backup/state.h"
+#include "src/base/log.h"
+#include "src/net/scope.h"
+
+namespace kraken::backup {
+namespace {
+
+struct Workers {
+  std::size_t count;
+  std::size_t running;
+  std::function<net::Task<>(std::size_t)> work;
+  std::size_t next = 0;
+  Result<> result = {};
+  net::Event ended = {};
+
+  net::Task<> run() {
+    while (result && next < count) {
+      auto done = co_await work(next++);
+      if (result) result = std::move(done);
+    }
+    --running;
+    ended.notify();
+    co_return Result<>();
+  }
+};
+
+}  // namespace
+
+net::Task<> for_each_index(std::size_t count, std::size_t width, std::function<net::Task<>(std::size_t)> work) {
+  Workers workers{.count = count, .running = std::min(count, width), .work = std::move(work)};
+  net::Scope scope(co_await boost::asio::this_coro::executor);
+  for (std::size_t i = 0; i < workers.running; ++i) scope.spawn("backup.worker", workers.run());
+  while (workers.result && workers.running > 0) {
+    const auto waited = co_await workers.ended.wait(workers.ended.version(), std::chrono::hours(1));
+    if (!waited && waited.error().code == Code::kCancelled && workers.result) workers.result = waited;
+  }
+  KR_CO_CHECK(co_await scope.stop());
+  co_return workers.result;
+}
+
+std::uint64_t unix_now() {
+  return static_cast<std::uint64_t>(std::chrono::system_clock::to_time_t(system_clock().wall()));
+}
+
+Json time_json(std::uint64_t unix_seconds) {
+  if (unix_seconds == 0 || unix_seconds > (std::uint64_t{1} << 37)) return nullptr;
+  return fmt::format("{:%FT%TZ}", fmt::gmtime(static_cast<std::time_t>(unix_seconds)));
+}
+
+net::Task<> Job::emit(std::string event, std::string text, Json fields) {
+  if (!output_) {
+    if (event != "progress") log::info("backup.event", "what=\"{}\"", text);
+    co_return Result<>();
+  }
+  Json line{{"event", event}, {"text", text}};
+  line.update(fields);
+  KR_CO_TRY(const auto turn, co_await writing_.acquire(std::chrono::hours(1)));
+  co_return co_await output_(json_text(line) + "\n");
+}
+
+net::Task<> Job::compute(std::function<Result<>()> work) {
+  const auto cancellation = co_await boost::asio::this_coro::cancellation_state;
+  if (cancellation.cancelled() != boost::asio::cancellation_type::none) co_return fail(Code::kCancelled, "cancelled");
+  co_return co_await pool.run(std::move(work));
+}
+
+net::Task<> Job::scan(Parts parts, std::function<net::Task<>(Records&)> each) {
+  std::erase_if(parts, [](const Part& part) { return part->size() == 0; });
+  if (parts.empty()) co_return Result<>();
+  for (PartReader reader(std::move(parts));;) {
+    std::optional<Records> records;
+    KR_CO_CHECK(co_await compute([&]() -> Result<> {
+      KR_TRY(records, reader.next());
+      return {};
+    }));
+    if (!records) co_return Result<>();
+    KR_CO_CHECK(co_await each(*records));
+  }
+}
+
+net::Task<> Job::visit(Parts parts, std::function<Result<>(Records&)> each) {
+  co_return co_await scan(std::move(parts), [&](Records& records) { return compute([&] { return each(records); }); });
+}
+
+net::Task<Part> Job::finish(PartWriter& writer) {
+  return pool.run([&writer] { return writer.finish(); });
+}
+
+net::Task<metadata::state::Outcome> Job::apply(metadata::state::Command command) {
+  const std::string_view what = name(command);
+  KR_CO_TRY(auto outcome, co_await metadata.propose(std::move(command)));
+  if (!outcome.done()) co_return std::unexpected(error_of(outcome, what));
+  co_return outcome;
+}
+
+net::Task<> Job::pause_deletion() {
+  KR_CO_CHECK(co_await update_state(
+      metadata, [](State& state) { return state.lease && !std::exchange(state.lease->pauses_deletion, true); }));
+  co_return Result<>();
+}
+
+}  // namespace kraken::backup

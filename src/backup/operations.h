@@ -1,0 +1,28 @@
+#pragma once
+// The operations of `kraken backup`, one per file. Each returns the fields of its result event, and is safe to
+// interrupt and repeat. docs/design/backup.md explains their order of steps.
+
+#include "src/backup/location.h"
+
+namespace kraken::backup {
+
+net::Task<Json> create(Job& job);
+net::Task<Json> list(Job& job);
+net::Task<Json> verify(Job& job);
+net::Task<Json> prune(Job& job);
+net::Task<Json> restore(Job& job);
+net::Task<Json> resume(Job& job);
+/// Restores a backup's images into an empty cluster, and pulls them.
+net::Task<Json> drill(Job& job);
+/// Refills lost blobs, and rebuilds references after a quorum loss.
+net::Task<Json> repair(Job& job);
+
+/// A row of `ls` and of the status.
+Json summary_json(const Summary& summary, std::string_view state, std::uint64_t verified_at);
+/// Makes the location's docker/registry/v2/repositories match these records.
+net::Task<> write_registry_links(Job& job, const Location& location, Parts repositories);
+/// What restore() does once it has loaded a set.
+net::Task<Json> restore_contents(Job& job, const Location& location, const Set& set, Contents contents,
+                                 bool must_be_full);
+
+}  // namespace kraken::backup

@@ -1,0 +1,224 @@
+#pragma once
+// What a backup stores about a cluster. Member names are JSON keys of docs/formats/backup.md and must not change.
+// Records name no shard, node or log index. Threads: plain values.
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "src/core/digest.h"
+#include "src/core/names.h"
+#include "src/core/request_info.h"
+#include "src/core/tag_version.h"
+
+namespace kraken::backup {
+
+inline constexpr std::uint64_t kFormat = 1;
+
+struct ManifestRecord {
+  Repository repository = {};
+  Digest digest = {};
+  std::string media_type = {};  // empty: a blob that was tagged through build-index
+  std::uint64_t size = 0;
+  std::vector<Digest> references = {};
+  std::optional<Digest> subject = {};
+  std::uint64_t time_ms = 0;  // of the push or delete; 0: unknown
+  bool deleted = false;
+  bool cached = false;     // from an upstream
+  bool imported = false;   // from any backend: its references grant no access, and may never have been fetched
+  bool described = false;  // this and the rest are its entry in the subject's referrers list
+  std::string artifact_type = {};
+  std::string annotations = {};
+  std::string pushed_as = {};
+
+  /// Its references and itself.
+  std::vector<Digest> blobs() const {
+    if (deleted) return {};
+    std::vector<Digest> all = references;
+    all.push_back(digest);
+    return all;
+  }
+  void fields(this auto& s, const auto& each) {
+    each("repository", s.repository);
+    each("digest", s.digest);
+    each("media_type", s.media_type);
+    each("size", s.size);
+    each("references", s.references);
+    each("subject", s.subject);
+    each("time_ms", s.time_ms);
+    each("deleted", s.deleted);
+    each("cached", s.cached);
+    each("imported", s.imported);
+    each("described", s.described);
+    each("artifact_type", s.artifact_type);
+    each("annotations", s.annotations);
+    each("pushed_as", s.pushed_as);
+  }
+};
+
+/// A deleted tag has a record with `digest` for its tombstone, and one with `version` for replication.
+struct TagRecord {
+  Repository repository = {};
+  TagName tag = {};
+  std::optional<Digest> digest = {};
+  std::uint64_t time_ms = 0;
+  bool deleted = false;
+  bool cached = false;
+  std::string pushed_as = {};
+  std::optional<TagVersion> version = {};
+  TagAction action = {};  // this and the rest describe its last move
+  std::uint64_t moved_ms = 0;
+  std::string actor = {};
+
+  std::string name() const { return repository.str() + ":" + tag.str(); }
+  void fields(this auto& s, const auto& each) {
+    each("repository", s.repository);
+    each("tag", s.tag);
+    each("digest", s.digest);
+    each("time_ms", s.time_ms);
+    each("deleted", s.deleted);
+    each("cached", s.cached);
+    each("pushed_as", s.pushed_as);
+    each("version", s.version);
+    each("action", s.action);
+    each("moved_ms", s.moved_ms);
+    each("actor", s.actor);
+  }
+};
+
+struct BlobRecord {
+  Digest digest = {};
+  std::uint64_t size = 0;
+  std::uint64_t piece_length = 0;
+  std::vector<Repository> repositories = {};  // that may read it
+  std::vector<Repository> deleted_from = {};
+  bool shared = false;  // every repository may read it
+  bool kept = false;    // even without a manifest
+  bool cached = false;
+  bool evicted = false;
+
+  void fields(this auto& s, const auto& each) {
+    each("digest", s.digest);
+    each("size", s.size);
+    each("piece_length", s.piece_length);
+    each("repositories", s.repositories);
+    each("deleted_from", s.deleted_from);
+    each("shared", s.shared);
+    each("kept", s.kept);
+    each("cached", s.cached);
+    each("evicted", s.evicted);
+  }
+};
+
+struct AliasRecord {
+  Digest key = {};  // DigestName::key() of the SHA-512
+  Digest content = {};
+
+  void fields(this auto& s, const auto& each) {
+    each("key", s.key);
+    each("content", s.content);
+  }
+};
+
+struct SettingRecord {
+  std::string name = {};
+  std::string value = {};
+
+  void fields(this auto& s, const auto& each) {
+    each("name", s.name);
+    each("value", s.value);
+  }
+};
+
+/// Consecutive records. A part lists its manifests before its tags.
+struct Records {
+  std::vector<ManifestRecord> manifests;
+  std::vector<TagRecord> tags;
+  std::vector<BlobRecord> blobs;
+  std::vector<AliasRecord> aliases;
+  std::vector<SettingRecord> settings;
+
+  void fields(this auto& s, const auto& each) {
+    each("manifest", s.manifests);
+    each("tag", s.tags);
+    each("blob", s.blobs);
+    each("alias", s.aliases);
+    each("setting", s.settings);
+  }
+};
+
+struct PartInfo {
+  std::string name = {};
+  Digest digest = {};
+  std::uint64_t size = 0;
+  std::uint64_t repositories = 0;
+  std::vector<std::string> first_repositories = {};  // for error messages
+
+  void fields(this auto& s, const auto& each) {
+    each("name", s.name);
+    each("digest", s.digest);
+    each("size", s.size);
+    each("repositories", s.repositories);
+    each("first_repositories", s.first_repositories);
+  }
+};
+
+/// Times are Unix seconds.
+struct Summary {
+  std::string id = {};
+  std::uint64_t finished_at = 0;
+  std::uint64_t took_ms = 0;
+  std::uint64_t repositories = 0;
+  std::uint64_t tags = 0;
+  std::uint64_t blobs = 0;
+  std::uint64_t new_blobs = 0;
+  std::uint64_t total_bytes = 0;
+  std::uint64_t new_bytes = 0;
+
+  void fields(this auto& s, const auto& each) {
+    each("id", s.id);
+    each("finished_at", s.finished_at);
+    each("took_ms", s.took_ms);
+    each("repositories", s.repositories);
+    each("tags", s.tags);
+    each("blobs", s.blobs);
+    each("new_blobs", s.new_blobs);
+    each("total_bytes", s.total_bytes);
+    each("new_bytes", s.new_bytes);
+  }
+};
+
+/// marker.json: the cluster that may write to a location. In a set, the cluster that wrote it.
+struct Marker {
+  std::uint64_t format = 0;
+  std::string release = {};
+  std::string cluster_id = {};
+  std::string cluster_name = {};
+
+  std::string title() const { return (cluster_name.empty() ? "" : "\"" + cluster_name + "\" ") + cluster_id; }
+  void fields(this auto& s, const auto& each) {
+    each("format", s.format);
+    each("release", s.release);
+    each("cluster_id", s.cluster_id);
+    each("cluster_name", s.cluster_name);
+  }
+};
+
+/// set.json.
+struct Set {
+  Marker source = {};
+  std::string ca_sha256 = {};
+  std::vector<std::string> hashstate = {};  // "label host weight"
+  Summary summary = {};
+  std::vector<PartInfo> parts = {};
+
+  void fields(this auto& s, const auto& each) {
+    each("source", s.source);
+    each("ca_sha256", s.ca_sha256);
+    each("hashstate", s.hashstate);
+    each("summary", s.summary);
+    each("parts", s.parts);
+  }
+};
+
+}  // namespace kraken::backup

@@ -1,0 +1,196 @@
+#include "src/backup/content.h"
+#include "src/backup/operations.h"
+#include "src/backup/state.h"
+#include "src/metadata/catalog.h"
+#include "src/metadata/client_ask.h"
+#include "src/remotes/comparison.h"
+#include "storage/backend/backends.h"
+
+namespace kraken::backup {
+namespace {
+
+namespace state = metadata::state;
+
+/// Compares restored rows with backends and remotes, which may have changed after the backup, and adds the tasks that
+/// the restore left out. Where a tag has another value there, that value stays.
+class Reconciliation {
+ public:
+  Reconciliation(Job& job, std::uint64_t restored_ms) : job_(job), restored_ms_(restored_ms) {}
+
+  net::Task<> run() {
+    for (const std::string& remote : job_.cluster.replication.names()) {
+      const auto compared = co_await compare_remote(remote);
+      if (!compared && compared.error().code == Code::kCancelled) co_return compared;
+      if (!compared)
+        KR_CO_CHECK(co_await job_.note(compared.error().detail + "; run `kraken replicate` when it is back"));
+    }
+    KR_CO_TRY(const Parts parts, co_await export_shards(job_, Rows::kRepositories));
+    job_.progress = {.phase = "comparing with backends"};
+    co_return co_await job_.scan(parts, [this](Records& records) { return reconcile(records); });
+  }
+
+  std::uint64_t different = 0, missing = 0;
+
+ private:
+  static constexpr std::size_t kLookupsAtOnce = 16;
+
+  net::Task<> report(const std::string& image, const std::string& where, const std::string& digest,
+                     std::string_view outcome) {
+    ++different;
+    return job_.emit("different", fmt::format("{} is {} in {}; {}", image, digest, where, outcome),
+                     {{"image", image}, {"where", where}, {"digest", digest}});
+  }
+
+  net::Task<> compare_remote(std::string name) {
+    job_.progress = {.phase = "comparing with remote " + name};
+    for (std::optional<remotes::Place> place(std::in_place); place;) {
+      KR_CO_TRY(auto page, co_await job_.cluster.comparison.next(name, *place, writes_));
+      const bool has_versions = !job_.cluster.replication.remote(name)->cluster().empty();
+      for (const remotes::Difference& one : page.differences) {
+        if (one.there.empty()) {
+          ++missing;
+          continue;
+        }
+        KR_CO_CHECK(co_await report(one.value, "remote " + name, one.there,
+                                    has_versions ? "the later push wins there" : "it stays there"));
+      }
+      job_.progress.items += page.compared;
+      place = std::move(page.next);
+    }
+    co_return Result<>();
+  }
+
+  net::Task<> reconcile(Records& records) {
+    job_.progress.items += records.manifests.size() + records.tags.size();
+    KR_CO_CHECK(co_await for_each_item(records.manifests, kLookupsAtOnce,
+                                       [this](const auto& one) { return reconcile_manifest(one); }));
+    co_return co_await for_each_item(records.tags, kLookupsAtOnce,
+                                     [this](const auto& one) { return reconcile_tag(one); });
+  }
+
+  net::Task<> add_task(state::TaskKind kind, Repository repository, TagName tag, Digest manifest,
+                       std::uint64_t revision) {
+    if (!writes_) co_return Result<>();
+    state::TaskRow task;
+    task.kind = kind;
+    task.repository = repository;
+    task.tag = std::move(tag);
+    task.manifest = manifest;
+    task.tag_revision = revision;
+    co_return co_await client_.add_task(client_.shards().of(repository), std::move(task));
+  }
+
+  /// Only a Kraken cluster can tell an old delete from a later push.
+  net::Task<> replicate_delete(remotes::Value value, std::uint64_t revision) {
+    const remotes::Replication& replication = job_.cluster.replication;
+    for (const std::string& name :
+         client_.remotes_of({.repository = value.repository, .reference = value.reference(), .is_delete = true})) {
+      const remotes::Remote* const remote = replication.remote(name);
+      if (writes_ && remote != nullptr && !remote->cluster().empty())
+        KR_CO_CHECK(co_await replication.add_task(name, value, revision));
+    }
+    co_return Result<>();
+  }
+
+  net::Task<> revive_manifest(Repository repository, Digest digest) {
+    KR_CO_TRY(const auto found, co_await client_.get_manifest(repository, digest));
+    if (writes_ && found.tombstone)
+      KR_CO_CHECK(
+          co_await client_.propose(state::ClearTombstone{repository, std::nullopt, digest, found.tombstone->revision}));
+    co_return Result<>();
+  }
+
+  net::Task<> reconcile_manifest(const ManifestRecord& record) {
+    const backend::Place* const place = backends_ == nullptr ? nullptr : backends_->for_blobs(record.repository.str());
+    if (place != nullptr && place->is_written) {
+      if (!record.deleted)
+        co_return co_await add_task(state::TaskKind::kWriteBackTag, record.repository, {}, record.digest, 0);
+      KR_CO_TRY(const bool is_linked,
+                co_await place->has(place->layout.manifest_link(record.repository, record.digest)));
+      if (is_linked) {
+        // With a marker too, the delete arrived there and the image was pushed again.
+        KR_CO_TRY(const bool was_deleted,
+                  co_await place->has(place->layout.deletion_marker(record.repository, record.digest)));
+        if (was_deleted && record.time_ms < restored_ms_)
+          co_return co_await revive_manifest(record.repository, record.digest);
+        KR_CO_CHECK(co_await add_task(state::TaskKind::kWriteBackTag, record.repository, {}, record.digest, 0));
+      }
+    }
+    if (!record.deleted || record.cached || record.time_ms == 0) co_return Result<>();
+    co_return co_await replicate_delete(
+        {.repository = record.repository, .tag = {}, .manifest = record.digest, .version = {}, .subject = {}}, 0);
+  }
+
+  net::Task<> reconcile_tag(const TagRecord& record) {
+    const backend::Place* const place =
+        backends_ == nullptr ? nullptr : backends_->for_tag(record.repository, record.tag);
+    if (record.digest && (place == nullptr || !place->is_written)) co_return Result<>();
+    KR_CO_TRY(const auto found, co_await metadata::ask(client_, client_.shards().of(record.repository),
+                                                       state::GetTagVersion{record.repository, record.tag},
+                                                       metadata::Read::kLinearizable));
+    if (!record.digest && found.version)
+      co_return co_await replicate_delete(
+          {.repository = record.repository, .tag = record.tag, .manifest = {}, .version = {}, .subject = {}},
+          found.version->revision);
+    if (!record.digest || !found.row || found.row->provenance.origin != state::Origin::kRestored) co_return Result<>();
+
+    const state::TagRow& row = *found.row;
+    const auto there = co_await place->tag(record.repository, record.tag);
+    if (!there && !is_damage(there.error())) co_return std::unexpected(there.error().within(place->title()));
+    if (there && *there != row.digest) co_return co_await follow_backend(record, row, *place, *there);
+    if (row.tombstone)
+      co_return co_await add_task(state::TaskKind::kDeleteBackendTag, record.repository, record.tag, {}, row.revision);
+    if (there) co_return Result<>();
+    ++missing;
+    co_return co_await add_task(state::TaskKind::kWriteBackTag, record.repository, record.tag, {}, row.revision);
+  }
+
+  /// Without a row, the tag is read from the backend.
+  net::Task<> follow_backend(const TagRecord& record, state::TagRow row, const backend::Place& place, Digest there) {
+    if (!row.tombstone && client_.protection(record.repository, record.tag).from_overwrite)
+      co_return co_await report(record.name(), place.title(), there.str(), "it is protected, so both values stay");
+    if (writes_) {
+      KR_CO_CHECK(co_await revive_manifest(record.repository, there));
+      KR_CO_TRY(const auto image,
+                co_await metadata::find_manifest(client_, record.repository, there, metadata::Intent::kChange, true));
+      if (!image.row)
+        co_return co_await report(record.name(), place.title(), there.str(),
+                                  "that image is unreadable, so both values stay");
+      state::Command command = state::DeleteTag{.repository = record.repository,
+                                                .tag = record.tag,
+                                                .expect = state::Expectation::at(row.revision),
+                                                .change = client_.tag_change(TagAction::kImport)};
+      if (row.tombstone) command = state::ClearTombstone{record.repository, record.tag, std::nullopt, row.revision};
+      KR_CO_CHECK(co_await client_.propose(std::move(command)));
+      KR_CO_CHECK(co_await metadata::find_tag(client_, record.repository, record.tag, metadata::Intent::kChange));
+    }
+    co_return co_await report(record.name(), place.title(), there.str(), "the cluster takes that value");
+  }
+
+  Job& job_;
+  const std::uint64_t restored_ms_;  // later deletes were made in this cluster
+  metadata::Client& client_ = job_.metadata;
+  const backend::Backends* const backends_ = job_.cluster.backends;
+  const bool writes_ = !job_.request.dry_run;
+};
+
+}  // namespace
+
+net::Task<Json> resume(Job& job) {
+  KR_CO_TRY(const State known, co_await read_state(job.metadata));
+  if (known.restoring && !known.restoring->complete && !job.request.force)
+    co_return fail(
+        Code::kConflict,
+        "the restore of {0} is unfinished; run `kraken backup restore {0}` again, or give it up with --force",
+        known.restoring->id);
+  Reconciliation reconciliation(job, known.restoring.value_or(Restoring()).since * 1000);
+  if (known.restoring) KR_CO_CHECK(co_await reconciliation.run());
+  if (!job.request.dry_run)
+    KR_CO_CHECK(co_await update_state(
+        job.metadata, [](State& changed) { return std::exchange(changed.restoring, std::nullopt).has_value(); }));
+  co_return Json{{"was_paused", known.restoring.has_value()},
+                 {"different", reconciliation.different},
+                 {"missing", reconciliation.missing}};
+}
+
+}  // namespace kraken::backup

@@ -1,0 +1,75 @@
+// The admin port's /backup routes (docs/reference/http-api.md).
+
+#include "config/values.h"
+#include "http/router.h"
+#include "src/backup/content.h"
+#include "src/backup/service.h"
+
+namespace kraken::backup {
+namespace {
+
+Result<Request> request_of(const http::RequestHead& head) {
+  Request request;
+  std::string invalid;
+  request.fields([&]<class T>(const char* key, T& member) {
+    const auto text = head.query(key);
+    if (!text) return;
+    Result<T> value;
+    if constexpr (std::is_same_v<T, std::string>) {
+      value = *text;
+    } else if constexpr (std::is_same_v<T, bool>) {
+      value = config::parse_boolean(*text);
+    } else {
+      value = config::parse_integer(*text);
+    }
+    if (!value) invalid = fmt::format("invalid {}: {}", key, value.error().detail);
+    member = value.value_or(T());
+  });
+  if (!invalid.empty()) return fail(Code::kInvalidArgument, "{}", invalid);
+  return request;
+}
+
+net::Task<> write_line(http::Exchange& exchange, std::string line) { co_return co_await exchange.write(line); }
+
+net::Task<> post_operation(http::Exchange& exchange, Service& service, const Cluster& cluster, net::FilePool& pool) {
+  KR_CO_TRY(Request request, request_of(exchange.request()));
+  const std::string operation = exchange.param(0);
+  Job job(cluster, pool, std::move(request), [&](std::string line) { return write_line(exchange, std::move(line)); });
+  KR_CO_CHECK(co_await exchange.start(200, {{"Content-Type", "application/x-ndjson"}}, std::nullopt));
+  const auto result = co_await service.run(operation, job);
+  Json last{{"event", result ? "result" : "failed"},
+            {"schema", fmt::format("kraken.backup_{}/1", operation)},
+            {"asked", {{"node", cluster.label}, {"at", time_json(unix_now())}}},
+            {"dry_run", job.request.dry_run}};
+  last.update(result ? *result : Json{{"code", info(result.error().code).name}, {"text", result.error().detail}});
+  last.emplace("problems", Json::array());
+  KR_CO_CHECK(co_await write_line(exchange, json_text(last) + "\n"));
+  co_return co_await exchange.finish();
+}
+
+/// Settings are not served: every node has them.
+net::Task<> get_shard(http::Exchange& exchange, const Cluster& cluster, net::FilePool& pool) {
+  KR_CO_TRY(const std::uint64_t shard, config::parse_integer(exchange.request().query("shard").value_or("")));
+  KR_CO_TRY(const std::uint64_t rows, config::parse_integer(exchange.request().query("rows").value_or("")));
+  if (shard == 0 || shard > cluster.metadata.shards().count() || rows > std::to_underlying(Rows::kBlobs))
+    co_return fail(Code::kInvalidArgument, "invalid shard or rows");
+  Job job(cluster, pool, {}, nullptr);
+  KR_CO_TRY(const Part part,
+            co_await export_local(job, metadata::ShardId(static_cast<std::uint16_t>(shard)), static_cast<Rows>(rows)));
+  if (part->size() == 0) co_return co_await exchange.reply(200);
+  co_return co_await exchange.reply_file(200, {{"Content-Type", "application/zstd"}}, part->fd(), 0, part->size());
+}
+
+}  // namespace
+
+void Service::add_routes(http::Router& router, std::function<std::vector<AgentAddress>()> agents) {
+  router.add(http::Method::kPost, "/backup/<operation>", http::Need::a_node(),
+             [this](http::Exchange& exchange) { return post_operation(exchange, *this, cluster_, pool_); });
+  router.add(http::Method::kGet, "/backup/shard", http::Need::a_node(),
+             [this](http::Exchange& exchange) { return get_shard(exchange, cluster_, pool_); });
+  router.add(http::Method::kGet, "/backup/agents", http::Need::a_node(), [agents](http::Exchange& exchange) {
+    return exchange.reply(200, {{"Content-Type", "application/json"}}, json_text(encode_json(agents())));
+  });
+}
+
+}  // namespace kraken::backup

@@ -1,0 +1,293 @@
+#include "src/backup/service.h"
+
+#include <thread>
+
+#include "config/cron.h"
+#include "consensus/group/node.h"
+#include "src/backup/lease.h"
+#include "src/backup/operations.h"
+#include "src/base/events.h"
+#include "src/base/log.h"
+#include "src/base/metrics.h"
+
+namespace kraken::backup {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr std::uint64_t kRetrySeconds = 15 * 60;
+constexpr std::uint64_t kOverdueSeconds = 3600;
+constexpr std::uint64_t kVerifySeconds = 6 * 24 * 3600;  // so that a daily schedule verifies at least weekly
+
+net::Task<Json> cancel(Job& job) {
+  KR_CO_TRY(const State state, co_await update_state(job.metadata, [](State& known) {
+              return known.lease && !std::exchange(known.lease->cancelled, true);
+            }));
+  if (!state.lease) co_return fail(Code::kNotFound, "no backup operation is running");
+  co_return Json{{"operation", state.lease->operation}, {"node", state.lease->node}};
+}
+
+struct Operation {
+  std::string_view name;
+  net::Task<Json> (*run)(Job&);
+  bool needs_lease = true;
+};
+constexpr Operation kOperations[] = {{"create", create}, {"ls", list, false},  {"verify", verify},
+                                     {"prune", prune},   {"restore", restore}, {"resume", resume},
+                                     {"drill", drill},   {"repair", repair},   {"cancel", cancel, false}};
+
+}  // namespace
+
+/// Runs an operation beside the tasks that may end it: a stopping node, a lost lease, or a client that has gone.
+struct Service::Supervisor {
+  Service& service;
+  const Operation& operation;
+  Job& job;
+  bool needs_lease;
+  bool has_lease = false;
+  MonotonicTime renewed = {};
+  std::optional<Result<Json>> result = {};
+
+  net::Task<Json> run() {
+    using Step = net::Task<> (Supervisor::*)();
+    std::vector<Step> steps{&Supervisor::work, &Supervisor::keep_lease, &Supervisor::report_progress,
+                            &Supervisor::watch_node};
+    KR_CO_CHECK(co_await for_each_item(steps, steps.size(), [this](Step step) { return (this->*step)(); }));
+    co_return *std::move(result);
+  }
+
+  net::Task<> work() {
+    if (needs_lease) {
+      job.progress.phase = "waiting for the lease";
+      KR_CO_CHECK(co_await acquire_lease(
+          job.metadata, {.operation = std::string(operation.name), .node = job.cluster.label, .since = unix_now()}));
+      has_lease = true;
+      renewed = system_clock().monotonic();
+    }
+    job.progress.phase = "opening the location";
+    result = co_await operation.run(job);
+    service.changed_.notify();
+    co_return Result<>();
+  }
+
+  /// False once the operation has ended.
+  net::Task<bool> pause(Duration time) {
+    const std::uint64_t seen = service.changed_.version();
+    if (result) co_return false;
+    if (service.is_stopping_)
+      co_return fail(Code::kCancelled, "node {} is stopping; run the command again", job.cluster.label);
+    const auto waited = co_await service.changed_.wait(seen, time);
+    if (!waited && waited.error().code == Code::kCancelled) co_return std::unexpected(waited.error());
+    co_return !result;
+  }
+
+  net::Task<> watch_node() {
+    for (;;) {
+      KR_CO_TRY(const bool is_running, co_await pause(1s));
+      if (!is_running) co_return Result<>();
+      if (has_lease && system_clock().monotonic() - renewed > kLeaseSafeFor)
+        co_return fail(Code::kUnavailable, "node {} cannot renew the operation's lease; see `kraken status`",
+                       job.cluster.label);
+    }
+  }
+
+  net::Task<> keep_lease() {
+    for (;;) {
+      KR_CO_TRY(const bool is_running, co_await pause(kLeaseRenewal));
+      if (!is_running) co_return Result<>();
+      if (!has_lease) continue;
+      const MonotonicTime began = system_clock().monotonic();
+      const auto done = co_await renew_lease(job.metadata, job.cluster.label);
+      if (done) renewed = began;
+      if (!done && done.error().code == Code::kConflict && !result) co_return done;
+    }
+  }
+
+  net::Task<> report_progress() {
+    for (;;) {
+      KR_CO_TRY(const bool is_running, co_await pause(1s));
+      if (!is_running) co_return Result<>();
+      const auto sent = co_await job.emit("progress", job.progress.phase,
+                                          {{"done", job.progress.items}, {"done_bytes", job.progress.bytes}});
+      if (!sent) co_return fail(Code::kCancelled, "the client has gone");
+    }
+  }
+};
+
+Service::Service(Cluster cluster, LocalState& state, net::Event& settings, net::Executor executor)
+    : cluster_(std::move(cluster)), state_(state), settings_(settings), scope_(std::move(executor)) {
+  publish_metrics();
+}
+
+void Service::start() {
+  scope_.spawn("backup.state", follow_state());
+  scope_.spawn("backup.schedule", keep_schedule());
+}
+
+void Service::stop() {
+  is_stopping_ = true;
+  changed_.notify();
+  for (int i = 0; i < 200 && is_busy_; ++i) std::this_thread::sleep_for(10ms);
+  scope_.stop_and_wait();
+}
+
+net::Task<Json> Service::run(std::string operation, Job& job) {
+  const auto* const found = std::ranges::find(kOperations, operation, &Operation::name);
+  if (found == std::end(kOperations)) co_return fail(Code::kInvalidArgument, "unknown backup operation {}", operation);
+  KR_CO_CHECK(cluster_.metadata.require_version(2, "backup"));
+  Supervisor supervisor{
+      .service = *this, .operation = *found, .job = job, .needs_lease = found->needs_lease && !job.request.dry_run};
+  if (!supervisor.needs_lease) co_return co_await supervisor.run();
+
+  // The operation of a client that was just interrupted needs a moment to end.
+  for (int attempt = 0; is_busy_.exchange(true); ++attempt) {
+    if (attempt == 40)
+      co_return fail(Code::kConflict, "{} is running another backup operation; wait, or run `kraken backup cancel`",
+                     cluster_.label);
+    KR_CO_CHECK(co_await net::sleep_for(100ms));
+  }
+  auto result = co_await supervisor.run();
+  if (result) {
+    log::info("backup.done", "operation={} result={}", operation, json_text(*result));
+    events::record("backup_done", result->value("id", "backup"), fmt::format("`{}` succeeded", operation));
+  } else {
+    log::warn("backup.failed", "operation={} error=\"{}\"", operation, result.error().detail);
+  }
+  if (supervisor.has_lease)
+    std::ignore =
+        co_await release(operation, job, result ? std::nullopt : std::optional(result.error()));  // or it expires
+  is_busy_ = false;
+  co_return result;
+}
+
+net::Task<> Service::release(std::string operation, const Job& job, std::optional<Error> error) {
+  // Only what the schedule would do counts for the status. An operator sees the other failures directly.
+  const bool is_routine = job.request.location.empty() && job.request.id.empty() &&
+                          (operation == "create" || operation == "verify" || operation == "prune");
+  const bool is_failure = error && error->code != Code::kCancelled && error->code != Code::kInvalidArgument &&
+                          (error->code != Code::kNotFound || operation == "create");
+  KR_CO_CHECK(co_await update_state(cluster_.metadata, [&](State& state) {
+    if (state.lease && state.lease->node == cluster_.label) state.lease.reset();
+    if (is_routine && is_failure) state.failure = Failure{operation, unix_now(), error->detail.substr(0, 1000)};
+    if (is_routine && !error && state.failure && (operation == "create" || operation == state.failure->operation))
+      state.failure.reset();
+    return true;
+  }));
+  KR_CO_CHECK(co_await read_state(cluster_.metadata));  // so that this node's status agrees with its response
+  co_return co_await refresh();
+}
+
+net::Task<> Service::refresh() {
+  KR_CO_CHECK(co_await state_.refresh(cluster_.metadata));
+  publish_metrics();
+  co_return Result<>();
+}
+
+net::Task<> Service::follow_state() {
+  for (;;) {
+    const std::uint64_t seen = settings_.version();
+    Result<> refreshed;
+    if (cluster_.metadata.keeps_settings()) refreshed = co_await refresh();
+    std::ignore = co_await settings_.wait(seen, refreshed ? 30s : 1s);
+    if (is_stopping_) co_return Result<>();
+  }
+}
+
+void Service::publish_metrics() const {
+  const State state = state_.get();
+  metrics::gauge("kraken_backup_last_success_timestamp_seconds",
+                 "Unix time at which the cluster's last backup completed; 0 if none has")
+      .set(static_cast<double>(state.succeeded_at));
+  metrics::gauge("kraken_backup_last_verified_timestamp_seconds",
+                 "Unix time at which a backup last passed verification; 0 if none has")
+      .set(static_cast<double>(state.verified_at));
+  metrics::gauge("kraken_backup_scheduled", "1 if backup.schedule is set")
+      .set(cluster_.config.backup.schedule.empty() ? 0 : 1);
+}
+
+std::uint64_t Service::due_at(const State& state) const {
+  const auto cron = config::Cron::parse(cluster_.config.backup.schedule);
+  if (!cron || state.scheduled_at == 0 || state.restoring) return 0;
+  return static_cast<std::uint64_t>(
+      std::chrono::system_clock::to_time_t(cron->next(WallTime(std::chrono::seconds(state.scheduled_at)))));
+}
+
+net::Task<> Service::keep_schedule() {
+  while (!is_stopping_) {
+    KR_CO_CHECK(co_await net::sleep_for(5s));
+    if (!cluster_.metadata.keeps_settings() || !cluster_.groups.status(group::kSystemShard).serving) continue;
+    if (const auto done = co_await run_if_due(); !done)
+      log::debug("backup.schedule", "error=\"{}\"", done.error().detail);
+  }
+  co_return Result<>();
+}
+
+net::Task<> Service::run_if_due() {
+  const State state = state_.get();
+  if (state.lease) co_return co_await drop_expired_lease(cluster_.metadata);
+  if (cluster_.config.backup.schedule.empty() || state.restoring) co_return Result<>();
+  const std::uint64_t now = unix_now();
+  if (state.scheduled_at == 0 || state.scheduled_at > now + kOverdueSeconds) {  // a new schedule, or a clock was wrong
+    KR_CO_CHECK(co_await update_state(cluster_.metadata,
+                                      [&](State& known) { return std::exchange(known.scheduled_at, now) != now; }));
+    co_return Result<>();
+  }
+  const bool has_just_failed =
+      state.failure && state.failure->operation == "create" && now - state.failure->at < kRetrySeconds;
+  if (now < due_at(state) || has_just_failed) co_return Result<>();
+  Job job(cluster_, pool_, {}, nullptr);
+  KR_CO_CHECK(co_await run("create", job));
+  if (now - state.verified_at >= kVerifySeconds) KR_CO_CHECK(co_await run("verify", job));
+  KR_CO_CHECK(co_await run("prune", job));
+  co_return Result<>();
+}
+
+std::string Service::status() const {
+  const State state = state_.get();
+  const config::Backup& settings = cluster_.config.backup;
+  const auto text = [](const std::string& value) { return value.empty() ? Json() : Json(value); };
+  Json out{{"location", text(settings.to.name())},
+           {"schedule", text(settings.schedule)},
+           {"next_at", time_json(due_at(state))},
+           {"running", nullptr},
+           {"last_success_at", time_json(state.succeeded_at)},
+           {"last_verified_at", time_json(state.verified_at)},
+           {"last_error", nullptr},
+           {"restore", nullptr},
+           {"recent", Json::array()}};
+  if (const auto& lease = state.lease)
+    out["running"] = {{"operation", lease->operation}, {"node", lease->node}, {"since", time_json(lease->since)}};
+  if (const auto& failure = state.failure)
+    out["last_error"] = {{"at", time_json(failure->at)}, {"text", failure->text}};
+  if (const auto& restoring = state.restoring)
+    out["restore"] = {{"id", restoring->id}, {"complete", restoring->complete}, {"since", time_json(restoring->since)}};
+  for (const Recent& one : state.recent)
+    out["recent"].push_back(summary_json(one.summary, one.damaged ? "damaged" : "complete", one.verified_at));
+  return json_text(out);
+}
+
+std::vector<Problem> Service::problems() const {
+  const State state = state_.get();
+  std::vector<Problem> found;
+  if (const auto& failure = state.failure; failure && !cluster_.config.backup.to.name().empty()) {
+    found.push_back({"backup", fmt::format("`backup {}` failed: {}", failure->operation, failure->text),
+                     failure->operation == "prune" ? "kraken backup prune" : "kraken backup create", failure->at});
+  } else if (const std::uint64_t due = due_at(state);
+             due != 0 && unix_now() > due + kOverdueSeconds && (!state.lease || state.lease->operation != "create")) {
+    found.push_back({"backup", "the scheduled backup is overdue", "kraken backup create", due});
+  }
+  if (const auto& restoring = state.restoring)
+    found.push_back(
+        {"restore_paused",
+         fmt::format("garbage collection, retention, write-back and replication are paused; the restore of {} is {}",
+                     restoring->id, restoring->complete ? "complete" : "unfinished"),
+         restoring->complete ? "kraken backup resume" : "kraken backup restore " + restoring->id, restoring->since});
+  if (cluster_.metadata.references_lost())
+    found.push_back({"gc_suspended",
+                     "garbage collection and retention are suspended, because the recovery from quorum loss may have "
+                     "lost references",
+                     "kraken repair images"});
+  return found;
+}
+
+}  // namespace kraken::backup

@@ -1,0 +1,68 @@
+#pragma once
+// Runs backup operations on a node: on request, and on schedule if the node leads the system shard. Threads: any.
+
+#include <atomic>
+#include <nlohmann/json_fwd.hpp>
+
+#include "src/backup/cluster.h"
+#include "src/backup/request.h"
+#include "src/backup/state.h"
+#include "src/net/event.h"
+#include "src/net/file_pool.h"
+#include "src/net/scope.h"
+
+namespace kraken::http {
+class Router;
+}
+
+namespace kraken::backup {
+
+class Job;
+
+/// For `kraken status`.
+struct Problem {
+  std::string code, text, next;
+  std::uint64_t since = 0;  // Unix seconds; 0: unknown
+};
+
+class Service {
+ public:
+  /// `settings` is notified when the cluster's settings change. The references outlive the service.
+  Service(Cluster cluster, LocalState& state, net::Event& settings, net::Executor executor);
+
+  void start();
+  /// Cancels operations, and gives them a moment to release the lease. Not on a loop.
+  void stop();
+  /// `agents` lists those that report to this node.
+  void add_routes(http::Router& router, std::function<std::vector<AgentAddress>()> agents);
+
+  /// Returns the fields of the result event.
+  net::Task<nlohmann::ordered_json> run(std::string operation, Job& job);
+
+  // Neither touches the location.
+  std::string status() const;  // JSON
+  std::vector<Problem> problems() const;
+
+ private:
+  struct Supervisor;
+
+  net::Task<> release(std::string operation, const Job& job, std::optional<Error> error);
+  net::Task<> refresh();
+  net::Task<> follow_state();
+  net::Task<> keep_schedule();
+  net::Task<> run_if_due();
+  /// In Unix seconds; 0 without a schedule.
+  std::uint64_t due_at(const State& state) const;
+  void publish_metrics() const;
+
+  const Cluster cluster_;
+  LocalState& state_;
+  net::Event& settings_;
+  net::FilePool pool_{4, 1024, "backup"};
+  std::atomic<bool> is_busy_{false};  // with an operation that needs the lease
+  std::atomic<bool> is_stopping_{false};
+  net::Event changed_;  // the node is stopping, or an operation has ended
+  net::Scope scope_;
+};
+
+}  // namespace kraken::backup

@@ -1,0 +1,130 @@
+"""Kills, full and hung locations, and changes during a backup."""
+
+import os
+import re
+import subprocess
+
+import pytest
+
+from tests.backup.site import BackupSite, layer_of
+from tests.content.images import make_image
+from tests.harness import random_bytes, wait_for
+from tests.harness.disks import small_disk
+from tests.harness.object_store import Step, blob_key
+
+QUICK_GC = {"hold": "1s", "grace": "1s"}
+
+
+def test_a_node_is_killed_at_each_step(kraken: str) -> None:
+    with BackupSite(kraken, backends=[]) as site:
+        bucket = site.use_bucket()
+        app, image, doomed = site.start().client("team-a/app"), make_image("app"), make_image("doomed")
+        assert (app.push(image, "v1"), app.push(doomed)) == (201, 201)
+
+        def kill_at(method: str, key: str, step: Step, *command: str) -> None:
+            held = bucket.hold(method, key, step)
+            with site.begin(*command) as client:
+                held.wait()
+                site.restart()
+                assert client.wait() == 4
+            held.release()
+
+        for key, step in [("marker.json", Step.DONE), (blob_key(layer_of(image)), Step.HALF), ("repos-", Step.DONE)]:
+            kill_at("PUT", key, step, "create")
+            assert "no complete backup" in site.refused(5, "restore", "--yes")
+        assert site.backup("prune", "--yes")["deleted_blobs"] == 0
+        kill_at("PUT", "set.json", Step.DONE, "create")
+        assert [(one["state"], one["new_blobs"]) for one in site.backup("ls")["backups"]] == [("complete", 0), ("incomplete", None), ("incomplete", None)]
+
+        assert app.delete(doomed.name) == 202
+        site.backup("create")
+        prune = ["prune", "--yes", "--keep-last", "1", "--keep-days", "0"]
+        for key in ("set.json", "/data"):
+            kill_at("DELETE", key, Step.DONE, *prune)
+            site.backup("verify")
+        site.backup(*prune)
+        assert site.states() == ["complete"] and sum(key.endswith("/data") for key in bucket.objects) == 3
+
+        site.restart(wipe=True)
+        kill_at("GET", blob_key(layer_of(image)), Step.BEGIN, "restore", "--yes")
+        assert app.tags() == [] and "unfinished" in site.refused(1, "create")
+        assert [site.backup("restore", "--yes")["tags"] for _ in range(2)] == [1, 0]
+        assert app.resolve("v1") == image.name and app.can_pull(image)
+
+
+def test_images_are_pushed_and_collected_during_a_backup(kraken: str) -> None:
+    with BackupSite(kraken, gc=QUICK_GC) as site:
+        bucket = site.use_bucket()
+        app, old, new = site.start().client("team-a/app"), make_image("old", layer=b"old"), make_image("new")
+        assert app.push(old, "latest") == 201
+        held = bucket.hold("HEAD", blob_key(layer_of(old)), Step.BEGIN)
+        with site.begin("create") as client:
+            held.wait()
+            assert (app.push(new, "latest"), app.delete(old.name)) == (201, 202)
+            wait_for(lambda: site.nodes[0].metric("kraken_gc_deleted_total") == 3, 25, "the old image is collected", interval=0.2)
+            held.release()
+            assert client.wait() == 0, client.communicate()
+        site.configure(backends=[])
+        site.restart(wipe=True)
+        site.backup("restore", "--yes")
+        assert (app.resolve("latest"), app.resolve(old.name)) == (new.name, 404) and app.can_pull(new)
+
+
+def test_a_full_location_says_how_much_it_needs(kraken: str) -> None:
+    with BackupSite(kraken) as site, small_disk(str(site.location), "1m"):
+        app = site.start().client("team-a/app")
+        assert app.push(make_image("small"), "small") == 201
+        site.backup("create")
+        for tag in ("a", "b"):
+            assert app.push(make_image(tag, layer=random_bytes(1_500_000, tag)), tag) == 201
+        needed = re.search(r"needs (\d+) more bytes", site.refused(1, "create"))
+        assert needed and 3_000_000 < int(needed[1]) < 3_010_000
+        site.backup("verify")
+        assert site.states() == ["incomplete", "complete"] and "backup" in site.problems()
+        subprocess.run(["mount", "-o", "remount,size=4m", site.location], check=True)
+        assert site.backup("create")["tags"] == 3
+
+
+def hang(site: BackupSite) -> subprocess.Popen[str]:
+    """Starts a backup on the first node that blocks in open(2), as on a dead NFS server."""
+    marker = site.location / "kraken-backup/marker.json"
+    marker.parent.mkdir(parents=True, exist_ok=True)
+    if not marker.exists():
+        os.mkfifo(marker)
+    client = site.begin("create")
+    wait_for(lambda: site.nodes[0].status()["backup"]["running"], 30, "the backup runs", interval=0.1)
+    return client
+
+
+def test_a_hung_location_holds_neither_the_lease_nor_the_node(kraken: str) -> None:
+    with BackupSite(kraken, backup={"timeout": "1h"}) as site:
+        node = site.start().nodes[0]
+        with hang(site) as client:
+            site.backup("cancel")
+            assert "was cancelled" in client.communicate()[0]
+        with hang(site) as client:
+            client.kill()
+        wait_for(lambda: not node.status()["backup"]["running"], 30, "the backup ends with its client", interval=0.2)
+        with hang(site) as client:
+            assert node.stop() == 0 and "is stopping" in client.communicate()[0]
+
+        site.configure(backup={"to": str(site.location), "timeout": "1s"})
+        site.restart()
+        assert "did not respond within 1s" in site.refused(4, "create") and not node.status()["backup"]["running"]
+
+        held = site.use_bucket().hold("PUT", "set.json", Step.BEGIN)
+        site.restart()
+        with site.begin("create"):
+            held.wait()
+            assert node.stop() == 0
+
+
+@pytest.mark.full
+@pytest.mark.slow
+def test_a_dead_nodes_lease_expires(kraken: str) -> None:
+    with BackupSite(kraken, nodes=3, backup={"timeout": "1h"}) as site, hang(site.start()):
+        create = ["create", "--to", f"{site.folder}/other", "--host", site.nodes[1].host]
+        refusal = site.run("backup", *create).stdout
+        site.nodes[0].kill()
+        assert "origin0 is running `create`" in refusal
+        site.backup(*create)

@@ -1,0 +1,291 @@
+// kraken backup. A node does the work (src/backup); this prints it.
+
+#include "tools/backup_command.h"
+
+#include <re2/re2.h>
+#include <unistd.h>
+
+#include <CLI/CLI.hpp>
+#include <nlohmann/json.hpp>
+
+#include "config/values.h"
+#include "http/url.h"
+#include "src/base/printable.h"
+#include "tools/asked.h"
+#include "tools/confirm.h"
+#include "tools/host_config.h"
+#include "tools/json_lines.h"
+
+namespace kraken::tools {
+namespace {
+
+using json = nlohmann::ordered_json;
+
+struct BackupArguments {
+  backup::Request request;
+  std::string host, source, sample;
+  std::string config = kNodeFile, directory = "/var/tmp";
+  bool yes = false, missing = false;
+};
+
+std::string query_of(const backup::Request& request) {
+  std::vector<std::string> parameters;
+  request.fields([&]<class T>(const char* key, const T& value) {
+    if (value == T()) return;
+    if constexpr (std::is_same_v<T, std::string>) {
+      parameters.push_back(fmt::format("{}={}", key, http::query_escape(value)));
+    } else if constexpr (std::is_same_v<T, bool>) {
+      parameters.push_back(fmt::format("{}=true", key));
+    } else {
+      parameters.push_back(fmt::format("{}={}", key, *value));
+    }
+  });
+  return fmt::to_string(fmt::join(parameters, "&"));
+}
+
+/// One line on standard error: redrawn on a terminal, and otherwise repeated every ten seconds.
+class PhaseLine {
+ public:
+  ~PhaseLine() { clear(); }
+
+  void show(const json& event) {
+    std::string text = fmt::format("{}: {}", printable(event.value("text", "")), event.value("done", 0UL));
+    if (const double bytes = event.value("done_bytes", 0.0); bytes > 0) text += ", " + human_bytes(bytes);
+    const MonotonicTime now = system_clock().monotonic();
+    if (::isatty(STDERR_FILENO) != 0 && std::getenv("NO_COLOR") == nullptr) {
+      fmt::print(stderr, "\r\033[K{}", text);
+      is_drawn_ = true;
+    } else if (now - printed_ >= std::chrono::seconds(10)) {
+      fmt::print(stderr, "{}\n", text);
+      printed_ = now;
+    }
+  }
+
+  void clear() {
+    if (std::exchange(is_drawn_, false)) std::fputs("\r\033[K", stderr);
+  }
+
+ private:
+  bool is_drawn_ = false;
+  MonotonicTime printed_ = system_clock().monotonic();
+};
+
+/// Prints the events, and returns the result.
+Result<json> follow_operation(const std::string& host, const std::string& operation, const backup::Request& request,
+                              Output output) {
+  Caller caller;
+  KR_TRY(const Target target, find_asked(caller, host));
+  json last;
+  PhaseLine phase;
+  KR_CHECK(post_for_lines(caller, target, fmt::format("/backup/{}?{}", operation, query_of(request)), "schema",
+                          [&](const json& event) {
+                            const std::string kind = event.value("event", "");
+                            if (kind == "progress") return phase.show(event);
+                            phase.clear();
+                            last = event;
+                            if (output == Output::kJson) {
+                              fmt::print("{}\n", event.dump());
+                            } else if (!event.contains("schema")) {
+                              fmt::print(kind == "note" ? stderr : stdout, "{}\n", printable(event.value("text", "")));
+                            }
+                            flush_output();
+                          }));
+  if (last.value("event", "") == "result") return last;
+  Error error{.detail = last.value("text", "")};
+  for (int code = 0; code <= std::to_underlying(Code::kPending); ++code)
+    if (info(static_cast<Code>(code)).name == last.value("code", "")) error.code = static_cast<Code>(code);
+  return std::unexpected(error);
+}
+
+/// Replaces each {key} with that field of the result, and uses the singular after a 1.
+std::string with_fields(std::string text, const json& result) {
+  for (const auto& [key, value] : result.items()) {
+    const std::size_t at = text.find("{" + key + "}");
+    if (at == std::string::npos) continue;
+    std::string shown = value.is_string() ? printable(value.get<std::string>()) : value.dump();
+    if (value.is_null()) shown = key.ends_with("_at") ? "never" : "-";
+    if (value.is_number() && key.ends_with("_bytes")) shown = human_bytes(value.get<double>());
+    if (value.is_number() && key.ends_with("_seconds")) shown = human_duration(value.get<double>());
+    text.replace(at, key.size() + 2, shown);
+  }
+  static const re2::RE2 kOne("( 1 (?:tag|manifest|blob|backup))s");
+  re2::RE2::GlobalReplace(&text, kOne, "\\1");
+  re2::RE2::Replace(&text, " 1 repositories", " 1 repository");
+  return text;
+}
+
+std::string backups_table(const json& result) {
+  std::vector<std::vector<std::string>> rows{
+      {"ID", "STATE", "REPOS", "TAGS", "BLOBS", "NEW", "BYTES", "TOOK", "VERIFIED", "DRILL"}};
+  for (const json& backup : result.at("backups")) {
+    rows.emplace_back();
+    for (const char* cell : {"{id}", "{state}", "{repositories}", "{tags}", "{blobs}", "{new_blobs}", "{total_bytes}",
+                             "{took_seconds}", "{verified_at}", "{drilled_at}"})
+      rows.back().push_back(with_fields(cell, backup));
+  }
+  return format_table(rows);
+}
+
+std::string restore_message(const json& result) {
+  const bool is_plan = result.at("dry_run");
+  std::string text = is_plan ? "Would restore" : "Restored";
+  text += " {tags} tags, {manifests} manifests and {blobs} blobs ({copied_bytes}) from {id} into cluster {cluster}.\n";
+  if (result.at("overwritten") != 0) text += "This overwrites {overwritten} tags.\n";
+  if (result.at("conflicts") != 0) text += "Skipped {conflicts} tags; --overwrite moves unprotected ones.\n";
+  if (result.at("full") == true && !is_plan)
+    text += "Garbage collection, retention, write-back and replication are paused. Next: kraken backup resume\n";
+  return text;
+}
+
+std::string repair_message(const json& result) {
+  std::string text = "Refilled {refilled_blobs} blobs, which leaves {lost_blobs} without a copy.\n";
+  if (result.at("collection") == "resumed")
+    text += "References are rebuilt. Garbage collection and retention are on again.\n";
+  if (result.at("collection") == "suspended") text += "Garbage collection and retention are still suspended.\n";
+  if (result.at("lost_blobs") != 0 && result.at("dry_run") == false)
+    text += "Try --from-agents, or push or delete the affected images. Then run `kraken repair images` again.\n";
+  return text;
+}
+
+std::string result_message(const std::string& operation, const json& result) {
+  const bool is_plan = result.at("dry_run");
+  if (operation == "ls") return backups_table(result);
+  if (operation == "restore") return restore_message(result);
+  if (operation == "repair") return repair_message(result);
+  if (operation == "create" && is_plan) return "Would copy {new_blobs} of {blobs} blobs ({new_bytes}) to {location}.\n";
+  if (operation == "create")
+    return "Backup {id} in {location}: {repositories} repositories, {tags} tags, {blobs} blobs ({total_bytes}).\n"
+           "Copied {new_blobs} blobs ({new_bytes}) in {took_seconds}.\n"
+           "Keep separately: ca.key, agents-ca, node.yaml, the htpasswd file, AUTH_SECRET and audit logs.\n";
+  if (operation == "verify")
+    return "Backup {id} is intact: found {blobs} blobs and hashed {hashed_blobs} ({hashed_bytes}).\n";
+  if (operation == "prune")
+    return std::string(is_plan ? "Would delete" : "Deleted") +
+           " {deleted_backups} backups and {deleted_blobs} blobs ({deleted_bytes}), keeping {kept_backups} backups.\n";
+  if (operation == "drill")
+    return "Backup {id} passed: restored and pulled {tags} tags and {manifests} manifests ({pulled_bytes}).\n";
+  if (operation == "cancel") return "Asked {node} to stop `{operation}`.\n";
+  if (result.at("was_paused") == false) return "Nothing is paused.\n";
+  return std::string("Backends and remotes differ in {different} tags and lack {missing}, which will be sent.\n") +
+         (is_plan ? "" : "Garbage collection, retention, write-back and replication have resumed.\n");
+}
+
+/// Shows the plan first. Returns an exit code unless the operator agrees.
+std::optional<int> confirm_plan(const std::string& operation, const BackupArguments& arguments, Output output) {
+  backup::Request plan = arguments.request;
+  plan.dry_run = true;
+  if (const int code = run_backup_operation(arguments.host, operation, plan, output);
+      code != kExitOk && code != kExitPartial)
+    return code;
+  const auto answer = confirm("Continue?");
+  if (!answer) fmt::print(stderr, "kraken: cannot prompt for confirmation; pass `--yes` to {}\n", operation);
+  return answer.value_or(false) ? std::nullopt : std::optional<int>(kExitFailed);
+}
+
+int run_backup(const std::string& operation, BackupArguments arguments, Output output) {
+  static const re2::RE2 kSetPath("(.+)/kraken-backup(?:/([^/]+))?/*");
+  backup::Request& request = arguments.request;
+  if (!arguments.source.empty() && !re2::RE2::FullMatch(arguments.source, kSetPath, &request.location, &request.id))
+    (arguments.source.contains('/') ? request.location : request.id) = arguments.source;
+  if (!arguments.sample.empty()) {
+    if (arguments.sample.ends_with('%')) arguments.sample.pop_back();
+    const auto percent = config::parse_integer(arguments.sample);
+    if (!percent) return refused(percent.error().within("--sample"));
+    request.sample = *percent;
+  }
+  if (operation == "drill") return run_drill(arguments.config, arguments.directory, request, output);
+  if (arguments.missing) return run_backup_operation(arguments.host, "repair", request, output);
+  if ((operation == "restore" || operation == "resume" || operation == "prune") && !arguments.yes && !request.dry_run)
+    if (const auto code = confirm_plan(operation, arguments, output)) return *code;
+  return run_backup_operation(arguments.host, operation, request, output);
+}
+
+void add_restore_options(CLI::App& restore, BackupArguments& arguments) {
+  backup::Request& request = arguments.request;
+  auto* repo = restore.add_option("--repo", request.repo,
+                                  "Restore only the repositories whose whole name matches this regular expression");
+  auto* as = restore.add_option("--as", request.as, "Restore repositories below this prefix");
+  restore.add_option("--at", request.at, "Use the newest backup completed by this time, such as 2026-03-01T14:00:00Z");
+  restore.add_flag("--overwrite", request.overwrite, "Move unprotected tags back to their value in the backup");
+  restore.add_flag("--rights", request.rights, "Also restore users and permissions into a live cluster");
+  restore.add_flag("--from-other", request.from_other, "Accept another cluster's backup although this one has images");
+  auto* full =
+      restore.add_flag("--full", request.full, "Require a full restore, which is the default for an empty cluster");
+  restore.add_flag("--skip-damaged", request.skip_damaged,
+                   "Restore the intact images of a damaged backup, and exit with code 8");
+  restore.add_flag("--missing", arguments.missing, "Only refill lost blobs, as `kraken repair images` does")
+      ->excludes(repo, as, full);
+}
+
+}  // namespace
+
+int run_backup_operation(const std::string& host, const std::string& operation, const backup::Request& request,
+                         Output output) {
+  const auto result = follow_operation(host, operation, request, output);
+  if (!result) return refused(result.error());
+  if (output == Output::kTable) fmt::print("{}", with_fields(result_message(operation, *result), *result));
+  flush_output();
+  for (const json& problem : result->at("problems"))
+    fmt::print(stderr, "kraken: {}\n", printable(problem.get<std::string>()));
+  if (result->at("problems").empty()) return kExitOk;
+  return operation == "restore" ? kExitPartial : kExitDamaged;
+}
+
+void add_backup(CLI::App& app, Invocation& invocation) {
+  CLI::App* parent = add_command(app, "backup", "Create, check and restore backups");
+  parent->require_subcommand(1);
+  const auto arguments = std::make_shared<BackupArguments>();
+  backup::Request& request = arguments->request;
+  const auto add = [&](const std::string& name, const std::string& help, const std::vector<std::string>& examples) {
+    CLI::App* command = add_command(*parent, name, help);
+    if (name != "drill") add_host_option(*command, arguments->host);
+    add_output_option(*command, invocation);
+    std::string footer = "Examples:";
+    for (const std::string& example : examples) footer += "\n  kraken backup " + name + example;
+    command->footer(footer);
+    command->callback([&invocation, arguments, name] {
+      invocation.run = [&invocation, arguments, name] { return run_backup(name, *arguments, invocation.output); };
+    });
+    return command;
+  };
+  CLI::App* create = add("create", "Back up the running cluster, copying only new blobs", {"", " --to /mnt/backup"});
+  CLI::App* ls = add("ls", "List backups, newest first", {""})->alias("list");
+  CLI::App* verify = add("verify", "Check a backup's files against their checksums", {"", " --sample 5%"});
+  CLI::App* prune =
+      add("prune", "Delete old backups and the blobs that only they need", {" --keep-last 3 --keep-days 7"});
+  CLI::App* restore = add("restore", "Restore everything into an empty cluster, or missing images into a live one",
+                          {"", " /mnt/backup --repo 'team-a/.*' --as recovered"});
+  CLI::App* resume =
+      add("resume", "Compare a restored cluster with its backends and remotes, and end its pause", {" --dry-run"});
+  CLI::App* drill = add("drill", "Restore a backup into a temporary node on this host, and pull every image",
+                        {" --work-dir /mnt/scratch"});
+  add("cancel", "Stop the running backup operation", {""});
+
+  create->add_option("--to", request.location, "Write to this directory on the node instead of backup.to");
+  create->add_flag("--with-cached", request.with_cached, "Include images cached from upstream registries");
+  create->add_flag("--take-over", request.take_over,
+                   "Take over a location, and its backups, from a cluster that no longer exists");
+  for (CLI::App* command : {ls, verify, prune, restore, drill})
+    command->add_option("--from", request.location, "Use this directory on the node instead of backup.to");
+  for (CLI::App* command : {verify, restore, drill})
+    command->add_option(
+        "backup", arguments->source,
+        "ID or path of a backup, or of the directory that holds it. Defaults to the newest complete one");
+  verify->add_option("--sample", arguments->sample,
+                     "Hash only this percentage of the blobs, and check the size of the rest");
+  prune->add_option("--keep-last", request.keep_last,
+                    "Keep this many backups, whatever their age. Defaults to backup.keep_last");
+  prune->add_option("--keep-days", request.keep_days,
+                    "Keep all backups younger than this. Defaults to backup.keep_days");
+  add_restore_options(*restore, *arguments);
+  resume->add_flag("--force", request.force, "Resume although the restore is unfinished");
+  drill->add_option("-c,--config", arguments->config, "Read backup.to from this file")->capture_default_str();
+  drill->add_option("--work-dir", arguments->directory, "Store the temporary node's data, one copy of every blob, here")
+      ->capture_default_str();
+  for (CLI::App* command : {create, prune, restore, resume})
+    command->add_flag("--dry-run", request.dry_run, "Show what would be done without doing it");
+  for (CLI::App* command : {prune, restore, resume})
+    command->add_flag("--yes", arguments->yes, "Skip the confirmation prompt");
+}
+
+}  // namespace kraken::tools
