@@ -1,17 +1,39 @@
-# What goes over the wire and lies on the disk, as bytes; the fuzzers link this alone (tests/fuzz).
+# Stored and wire formats.
+set(formats envelope.cc identity.cc log_store.cc replica.cc state_digest.cc system_state.cc
+  wire/beats.cc wire/frame.cc wire/handshake.cc wire/log_ends.cc wire/report.cc wire/requests.cc wire/row_range.cc wire/snapshot_tables.cc)
+# Everything that reaches the world only through ports/.
+set(engine links.cc
+  ports/context.cc ports/pending.cc
+  storage/applier.cc storage/apply_turn.cc storage/log_writer.cc storage/row_journal.cc storage/sessions.cc
+  peers/connectivity.cc peers/peers.cc peers/router.cc peers/topology.cc
+  replication/catch_up.cc replication/replica_set.cc
+  requests/query_server.cc requests/shard_client.cc requests/shard_server.cc
+  membership/admission.cc membership/adoption.cc membership/formation.cc membership/ring_changes.cc
+  placement/leader_balancer.cc placement/reconcile.cc placement/replica_mover.cc placement/replica_reaper.cc
+  health/divergence.cc health/fences.cc health/lost_syncs.cc health/node_health.cc health/row_repair.cc
+  engine/engine.cc engine/startup.cc engine/status.cc)
+
+# The fuzzers link this alone (tests/fuzz).
 kraken_library(kraken_consensus_group_formats
-  SOURCES beats.cc envelope.cc frame.cc handshake.cc identity.cc log_ends.cc log_store.cc replica.cc requests.cc row_range.cc snapshot_files.cc state_digest.cc system_state.cc
+  SOURCES ${formats} runtime/snapshot_files.cc
   DEPS kraken_consensus_raft kraken_storage_kv kraken_src_core kraken_src_base PkgConfig::xxhash)
 
 kraken_library(kraken_consensus_group
-  SOURCES adoption.cc applier.cc apply_turn.cc catch_up.cc client.cc disk.cc engine.cc fences.cc formation.cc groups.cc handshakes.cc links.cc log_writer.cc members.cc
-          mend.cc moves.cc node.cc peers.cc pending.cc reconcile.cc recovery.cc report.cc roles.cc serve.cc sessions.cc snapshots.cc status.cc take_rows.cc tls_links.cc transport.cc versions.cc
+  SOURCES ${engine} node.cc recovery.cc runtime/runtime.cc runtime/snapshots.cc runtime/threads.cc runtime/tls_links.cc runtime/transport.cc
   DEPS kraken_consensus_group_formats kraken_src_net)
 
-# What of it runs in virtual time, with the deliberate bugs of mutants.h compiled in. Only tests/sim links it.
+# The engine with the deliberate bugs of mutants.h compiled in. Only tests/sim links it.
 kraken_library(kraken_consensus_group_mutants
-  SOURCES adoption.cc apply_turn.cc beats.cc envelope.cc frame.cc handshake.cc identity.cc log_store.cc reconcile.cc replica.cc report.cc requests.cc sessions.cc state_digest.cc system_state.cc
-  DEPS kraken_consensus_raft_mutants kraken_storage_kv kraken_src_base PkgConfig::xxhash)
+  SOURCES ${engine} ${formats}
+  DEPS kraken_consensus_raft_mutants kraken_storage_kv kraken_src_net kraken_src_core kraken_src_base PkgConfig::xxhash)
 set_target_properties(kraken_consensus_group_mutants PROPERTIES EXCLUDE_FROM_ALL ON)
 target_compile_definitions(kraken_consensus_group_mutants PUBLIC KR_GROUP_MUTANTS)
 kraken_optimize(kraken_consensus_group_mutants)
+
+option(KRAKEN_COVERAGE "Instrument consensus/group for scripts/coverage" OFF)
+if(KRAKEN_COVERAGE)
+  foreach(target kraken_consensus_group_formats kraken_consensus_group kraken_consensus_group_mutants)
+    target_compile_options(${target} PRIVATE -fprofile-instr-generate -fcoverage-mapping)
+    target_link_options(${target} INTERFACE -fprofile-instr-generate)
+  endforeach()
+endif()

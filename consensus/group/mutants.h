@@ -27,6 +27,42 @@ enum class Mutant : std::uint8_t {
   kReplicaIdReused,         // ids are counted from the replicas there are, not from those there ever were
   kAdoptedByOne,            // a ring is adopted that one node wishes for, whatever the others say
   kAdoptedUnsettled,        // a ring is adopted before every shard has satisfied the one before
+  kSnapshotMissesFamily,   // one family's rows do not travel
+  kSnapshotUncommittedConf,// a snapshot carries the latest configuration, committed or not
+  kInstallInTwoSteps,      // rows first, the log's new beginning later
+  kCompactAboveApplied,    // the log is cut above what is applied
+  kStaleBootAccepted,      // a node with an older copy of its disk is let in
+  kWipedKeepsId,           // an empty disk is admitted as the old member
+  kTombstoneIgnored,       // a destroyed replica is made again by a late message
+  kDestroyedUncommitted,   // a replica is told to go by a configuration that is not committed
+  kReadBeforeApplied,      // a read does not wait for the index it was given
+  kGatedEarly,             // what must wait for the disk leaves at once
+  kPersistedEarly,         // the core hears that a write is durable before it is
+  kSyncErrorIgnored,       // a failed sync is taken for a good one
+  kRetryNewStamp,          // a retry carries a new stamp
+  kHardStateApart,         // hard state and entries are two batches
+  kReadAtFollower,         // a follower answers a linearizable read from what it has
+  kGoneUncommitted,        // a replica that asks is told that it is gone by a configuration that is not committed
+  kSatisfiedEarly,         // a shard is said to be where the ring wants it while it is on the way
+  kCompactAboveStored,     // the log is cut above what the store has of what is applied
+  kRelayMisaddressed,       // a relayed request names the relay instead of its destination
+  kHeldWithoutLimit,        // proposals are held back until the previous batch commits, however long that takes
+  kFencedServes,            // a fenced replica still answers reads
+  kFenceNotStored,          // a restart lifts a fence
+  kSkipsNewerEntry,         // an entry of a newer version is skipped
+  kRepairSkipsJournal,      // rows from a lagging replica are written as they are
+  kPledgeNotStored,         // a pledge is sent without being stored
+  kFormsBeforeSync,         // the founder announces the cluster before storing it
+  // Bugs that the engine once had.
+  kFencedWithholdsRows,     // replicas that are all fenced cannot repair each other
+  kFencedNeverLeads,        // a fenced replica with the longest log leaves its shard without a leader
+  kLostSyncReportedOnce,    // the report of a lost sync is not repeated on the next connection
+  kCompactsDuringInstall,   // the log is compacted while a snapshot is being installed
+  kHandshakeBeforeSync,     // a second handshake does not wait until the peer's start is durable
+  kIdleReadsNeverExpire,    // a read that waits for the applier has no timeout on an idle node
+  kRequestIdsReused,        // request IDs restart at 1 with each process
+  kUnreadableRingIgnored,   // a system command is skipped if the ring's row is unreadable
+  kResumesDestroyed,        // a halted replica resumes applying after its destruction
   kCount,
 };
 

@@ -408,6 +408,7 @@ std::string SystemMachine::apply(const ApplyContext& context, std::string_view c
   SystemOutcome outcome = SystemOutcome::kMalformed;
   std::uint64_t epoch = 0;
   auto state = load_system_state(rows);
+  if (!state && !mutant(Mutant::kUnreadableRingIgnored)) throw kv::Unreadable{state.error()};
   const auto decoded = decode_system_command(command);
   if (state && *state && decoded) {
     const std::uint64_t before = (*state)->revision;

@@ -11,6 +11,7 @@ from tests.harness import (
     SLACK,
     UNREACHABLE,
     Cluster,
+    Production,
     digest_of,
     leader_changes,
     random_bytes,
@@ -494,6 +495,31 @@ def test_tags_that_a_disk_lost_are_moved_and_no_node_ends(kraken):
         tagged.list_all()
         for tag in tagged.tags:
             assert node.get_tag(f"library/x:{tag}").body.decode() == moved
+
+
+def test_replicas_that_are_each_corrupt_elsewhere_recover_although_writes_arrive_first(kraken):
+    with Production(kraken, agents=0) as cluster:
+        cluster.start()
+        tagged = Tagged(cluster)
+        for place, node in zip((3, 10, 17), cluster.nodes, strict=True):
+            lose_rows(node, tagged.tags, place)
+        moved = cluster.nodes[0].push_taggable("library/x", b"other content")
+
+        def move(tag):
+            wait_for(lambda: cluster.nodes[int(tag[1:]) % 3].put_tag(f"library/x:{tag}", moved).status == 200, 60, f"{tag} is moved")
+
+        # The first writes span all tags, so each replica stops at its own corrupt block before any repair.
+        with concurrent.futures.ThreadPoolExecutor(40) as pool:
+            list(pool.map(move, sorted(tagged.tags, key=lambda tag: tag[-1])))
+        stops = [re.findall(r"raft.rows_lost.*?index=(\d+)", node.log_text()) for node in cluster.nodes]
+        print(f"  the replicas stopped at indexes {stops}", flush=True)
+        assert any(stops), "no write met a corrupt row"
+        for node in cluster.nodes:
+            wait_for(lambda: node.metric("kr_store_mended_tables_total") >= 1 and node.metric("kr_raft_fenced") == 0, 60, f"{node.name} is repaired")  # noqa: B023
+        tagged.restart()  # a node with a corrupt table does not start
+        tagged.list_all()
+        for tag in tagged.tags[::5]:
+            assert {node.get_tag(f"library/x:{tag}").body.decode() for node in cluster.nodes} == {moved}
 
 
 def test_a_disk_that_lost_what_it_had_synced_is_found_out(kraken):

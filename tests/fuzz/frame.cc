@@ -2,12 +2,12 @@
 // state of the system group. Any bytes give values or an
 // error; what was decoded is encoded and decoded to the same.
 
-#include "consensus/group/frame.h"
+#include "consensus/group/wire/frame.h"
 
-#include "consensus/group/handshake.h"
-#include "consensus/group/log_ends.h"
-#include "consensus/group/requests.h"
 #include "consensus/group/system_state.h"
+#include "consensus/group/wire/handshake.h"
+#include "consensus/group/wire/log_ends.h"
+#include "consensus/group/wire/requests.h"
 #include "tests/fuzz/input.h"
 
 using namespace kraken;

@@ -5,8 +5,8 @@
 #include "storage/kv/memory/memory_store.h"
 #include "tests/fuzz/input.h"
 
-#if __has_include("consensus/group/snapshot_files.h")
-#include "consensus/group/snapshot_files.h"
+#if __has_include("consensus/group/runtime/snapshot_files.h")
+#include "consensus/group/runtime/snapshot_files.h"
 #define KRAKEN_SNAPSHOT_FILES 1
 #endif
 

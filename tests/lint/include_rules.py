@@ -53,9 +53,10 @@ LIBRARIES = [
     (re.compile(r"<murmurhash"), ("src/ring",)),
 ]
 # Time, threads, chance, the environment and unordered iteration make a run that cannot be repeated.
-PURE = ("src/core", "src/ring", "consensus/raft", "src/metadata/state", "src/p2p/swarm", "tests/sim")
-# What of consensus/group runs in virtual time in the simulator.
-PURE_FILES = tuple(f"consensus/group/{name}." for name in ("adoption", "apply_turn", "envelope", "frame", "log_store", "reconcile", "replica", "requests", "sessions", "state_digest", "system_state"))
+PURE = ("src/core", "src/ring", "consensus/raft", "consensus/group", "src/metadata/state", "src/p2p/swarm", "tests/sim")
+# The simulator runs all of consensus/group but these. Hash tables with integer keys iterate repeatably, and callers wait on Asio executors.
+NOT_SIMULATED = tuple(f"consensus/group/{name}" for name in ("runtime/", "node."))
+TOLERATED = {"consensus/group/requests/": "unordered_", "consensus/group/ports/pending.": "<boost/asio"}
 IMPURE = re.compile(r"clock::now|\b(?:system|steady|high_resolution)_clock\b|random_device|mt19937|\brand\(|std::thread|std::jthread|std::async|this_thread|\bpthread_|\bgetenv\(|gettimeofday|clock_gettime|<boost/asio|std::unordered_|<unordered_|<sys/socket")
 
 INCLUDE = re.compile(r'^\s*#\s*include\s+(["<][^">]+[">])')
@@ -111,7 +112,9 @@ def check(root):
                     if pattern.search(name) and not path.startswith(tuple(p + "/" for p in places)) and folder not in ("tests", "bench"):
                         offences.append(f"{path}:{number}: {name} belongs in {' or '.join(places)} only")
                         break
-            if path.startswith(tuple(p + "/" for p in PURE) + PURE_FILES) and IMPURE.search(code):
+            tolerated = any(path.startswith(prefix) and word in code for prefix, word in TOLERATED.items())
+            pure = path.startswith(tuple(p + "/" for p in PURE)) and not path.startswith(NOT_SIMULATED)
+            if pure and not tolerated and IMPURE.search(code):
                 offences.append(f"{path}:{number}: {IMPURE.search(code).group(0)} in a folder whose runs must be repeatable")
     offences += cycles(includes)
     return offences
@@ -148,7 +151,7 @@ def self_test():
         "src/metadata/state/b.cc": ("for (auto& one : std::unordered_map<int, int>{}) use(one);\n", "repeatable"),
         "consensus/raft/b.cc": ("std::random_device device;\n", "repeatable"),
         "consensus/raft/c.cc": ("std::jthread thread;\n", "repeatable"),
-        "consensus/group/sessions.cc": ("auto now = std::chrono::steady_clock::now();\n", "repeatable"),
+        "consensus/group/storage/sessions.cc": ("auto now = std::chrono::steady_clock::now();\n", "repeatable"),
         "http/a.h": ("int x;\n", "#pragma once"),
         "src/blobs/a.cc": ('#include "service.h"\n', "repository root"),
     }

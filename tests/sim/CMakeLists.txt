@@ -15,18 +15,43 @@ set_tests_properties(sim_raft_seeds PROPERTIES TIMEOUT 600 LABELS sim)
 add_test(NAME sim_raft_mutants COMMAND raft_sim --mutants --from 1 --count 2000)
 set_tests_properties(sim_raft_mutants PROPERTIES TIMEOUT 600 LABELS "sim;mutants")
 
-# Whole nodes: log, sessions, state machine, frames and handlers around the core.
+# The simulated clients. Their coroutines take longer to optimise than to run.
+kraken_library(kraken_tests_sim_clients
+  SOURCES whole/backing.cc whole/backing_process.cc whole/blobs.cc whole/bucket.cc whole/cached_images.cc whole/handlers.cc whole/images.cc
+          whole/kept_tags.cc whole/mutants.cc whole/old_images.cc whole/undeleted_tags.cc
+  DEPS kraken_consensus_group_mutants kraken_src_metadata_mutants kraken_src_metadata_state_mutants kraken_src_tasks_mutants kraken_src_ring)
+if(KRAKEN_TEST_OPTIONS)
+  target_compile_options(kraken_tests_sim_clients PRIVATE ${KRAKEN_TEST_OPTIONS})
+  set_target_properties(kraken_tests_sim_clients PROPERTIES KRAKEN_NOT_PRECOMPILED ON)  # that header is optimised
+endif()
+
+# Whole nodes: the production engine, state machine and handlers over simulated ports.
 kraken_executable(kraken_sim
-  SOURCES whole/main.cc whole/backing.cc whole/backing_process.cc whole/blobs.cc whole/bucket.cc whole/cached_images.cc whole/cluster.cc whole/cluster_held.cc whole/handlers.cc whole/history.cc whole/images.cc whole/kept_tags.cc whole/links.cc whole/membership.cc whole/mutants.cc whole/node.cc whole/node_client.cc
-          whole/old_images.cc whole/undeleted_tags.cc whole/node_groups.cc whole/node_members.cc whole/node_moves.cc whole/operator.cc whole/oracle.cc whole/port.cc whole/store.cc
-  DEPS kraken_consensus_raft_mutants kraken_consensus_group_mutants kraken_src_metadata_mutants kraken_src_metadata_state_mutants kraken_src_tasks_mutants kraken_src_ring)
+  SOURCES whole/history.cc whole/membership.cc whole/store.cc whole/oracle.cc
+          whole/cluster.cc whole/cluster_held.cc whole/drills.cc whole/links.cc whole/main.cc whole/node.cc whole/operator.cc whole/port.cc whole/process.cc
+          whole/snapshots.cc whole/sockets.cc whole/threads.cc
+  DEPS kraken_consensus_group_mutants kraken_src_metadata_state_mutants kraken_tests_sim_clients)
 kraken_optimize(kraken_sim)
+# A simulated node must neither end the simulator nor log in real time, so whole/process.cc replaces end_process and log::write.
+set(end_process _ZN6kraken11end_processESt17basic_string_viewIcSt11char_traitsIcEES3_)
+set(log_write _ZN6kraken3log5writeENS0_5LevelESt17basic_string_viewIcSt11char_traitsIcEES5_)
+target_compile_definitions(kraken_sim PRIVATE KR_END_PROCESS="${end_process}" KR_LOG_WRITE="${log_write}")
+target_link_options(kraken_sim PRIVATE -Wl,--wrap=${end_process},--wrap=${log_write})
+if(NOT KRAKEN_SANITIZE)
+  target_link_libraries(kraken_sim PRIVATE PkgConfig::jemalloc)
+endif()
 
 add_dependencies(kraken_tests_asan raft_sim kraken_sim)
 add_test(NAME sim_nodes_seeds COMMAND kraken_sim --from 1 --count ${seeds})
 set_tests_properties(sim_nodes_seeds PROPERTIES TIMEOUT 1800 LABELS sim COST 500)
-add_test(NAME sim_nodes_seeds_more COMMAND kraken_sim --from 501 --count 1500)
+add_test(NAME sim_nodes_seeds_more COMMAND kraken_sim --from 501 --count 500)
 set_tests_properties(sim_nodes_seeds_more PROPERTIES TIMEOUT 3600 LABELS "sim;full")
+add_test(NAME sim_nodes_seeds_long COMMAND kraken_sim --from 1001 --count 1000)
+set_tests_properties(sim_nodes_seeds_long PROPERTIES TIMEOUT 3600 LABELS "sim;long")
 add_test(NAME sim_nodes_mutants_sample COMMAND kraken_sim --mutants --count 2000
   --only vote_before_sync,session_executes_twice,applied_not_in_batch,entry_unchecked,frame_unchecked,cas_ignores_revision,snapshot_misses_family,wiped_keeps_id,there_is_proof,tag_first,collects_needed,collects_marked)
 set_tests_properties(sim_nodes_mutants_sample PROPERTIES TIMEOUT 1800 LABELS "sim;full")
+# One mutant for each of the engine's mechanisms, and each bug that it once had.
+add_test(NAME sim_engine_mutants COMMAND kraken_sim --mutants --count 2000
+  --only relay_misaddressed,held_without_limit,fence_not_stored,skips_newer_entry,repair_skips_journal,forms_before_sync,fenced_withholds_rows,fenced_never_leads,lost_sync_reported_once,compacts_during_install,handshake_before_sync,idle_reads_never_expire,request_ids_reused,unreadable_ring_ignored,resumes_destroyed)
+set_tests_properties(sim_engine_mutants PROPERTIES TIMEOUT 1800 LABELS "sim;full")

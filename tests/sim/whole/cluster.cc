@@ -4,10 +4,10 @@
 
 #include <fmt/format.h>
 
-#include "consensus/group/replica.h"
 #include "consensus/raft/quorum.h"
 #include "tests/sim/partition.h"
-#include "tests/sim/whole/mutants.h"
+#include "tests/sim/whole/drills.h"
+#include "tests/sim/whole/process.h"
 
 namespace kraken::sim::whole {
 
@@ -17,7 +17,7 @@ using raft::raw;
 namespace {
 
 Options options_of(uint64_t seed, const Reduction& reduction) {
-  Random r(seed);
+  Random r(mix(seed, 1));  // the streams of adjacent seeds are the same but for a shift
   return Options::draw(r, reduction);
 }
 
@@ -26,29 +26,22 @@ std::string words(const Options& o) {
   for (size_t f = 0; f < o.weight.size(); f++)
     if (o.weight[f] != 0) faults += fmt::format(" {}:{}", kFaultNames[f], o.weight[f]);
   return fmt::format(
-      "nodes {} of {} data shards {} membership {} {} delay_max {} us loss {} repeat {} corrupt {} slow {} sync_max {} us apply_max {} us compact every {} keep {} "
-      "append {} B inflight {} tail {} B inbox {} clients {} patience {} ms faults every {} ms:{}",
-      o.founders, o.nodes, o.shards, o.membership, o.link.connections ? "connections" : "datagrams", o.link.delay_max.count() / 1000, o.link.loss, o.link.repeat, o.link.corrupt,
-      o.link.slow, o.sync_max.count() / 1000, o.apply_max.count() / 1000, o.compact_every, o.compact_keep, o.raft.max_append_bytes, o.raft.max_inflight_msgs,
-      o.raft.max_tail_bytes, o.inbox_max, o.clients, o.client_patience.count() / 1'000'000, o.fault_gap.count() / 1'000'000, faults);
+      "nodes {} of {} data shards {} membership {} {} delay_max {} us loss {} repeat {} corrupt {} slow {} sync_max {} us apply_max {} us maintenance {} ms keep {} "
+      "append {} B inflight {} tail {} B clients {} patience {} ms faults every {} ms:{}",
+      o.founders, o.nodes, o.shards, o.membership, o.link.ordered ? "ordered" : "unordered", o.link.delay_max.count() / 1000, o.link.loss, o.link.repeat, o.link.corrupt,
+      o.link.slow, o.sync_max.count() / 1000, o.apply_max.count() / 1000, o.maintenance.count() / 1'000'000, o.log_keep, o.raft.max_append_bytes, o.raft.max_inflight_msgs,
+      o.raft.max_tail_bytes, o.clients, o.client_patience.count() / 1'000'000, o.fault_gap.count() / 1'000'000, faults);
 }
 
 }  // namespace
 
 Cluster::Cluster(uint64_t seed, const Reduction& reduction, bool verbose)
-    : loop_(make_virtual_loop()), world_(options_of(seed, reduction), seed ^ 0xabcdef), handlers_(world_, loop_),
+    : loop_(make_virtual_loop()), world_(options_of(seed, reduction), mix(seed, 2), *loop_), handlers_(world_, loop_),
       operator_(world_, [this](size_t node, Time max) { restart(node, max); }, [this] { return nothing_lost(); }), reduction_(reduction), lost_(world_.options.nodes),
       images_(world_.options.nodes), favourite_(world_.options.clients) {
   world_.verbose = verbose;
   if (verbose) fmt::print("{}\n", words(world_.options));
-  const auto deliver = [this](size_t to, const Packet& p) { world_.nodes[to]->deliver(p); };
-  const auto broken = [this](size_t from, size_t to) {
-    if (from >= world_.nodes.size() || to >= world_.nodes.size()) return;
-    world_.nodes[from]->connection_broken(to);
-    world_.nodes[to]->connection_broken(from);
-  };
-  world_.links = std::make_unique<Links>(world_.events, world_.net_random, world_.options.nodes, deliver, broken);
-  world_.links->quality = world_.options.link;
+  world_.crashed = [this](size_t node) { crashed(node); };
   world_.history = std::make_unique<History>(world_.events, world_.groups());
   if (world_.options.backend) backing_ = std::make_unique<Backing>(world_, loop_, *world_.history, seed ^ 0xbac4);
   world_.backing = backing_.get();
@@ -67,16 +60,23 @@ Cluster::Cluster(uint64_t seed, const Reduction& reduction, bool verbose)
 
 RunResult Cluster::run() {
   for (auto& n : world_.nodes) n->start();
+  if (world_.fault_random.chance(0.3) && !reduction_.without_fault(Fault::kCrash)) disturb_formation();
   if (backing_) backing_->start();
   for (size_t c = 0; c < world_.options.clients; c++) world_.events.after(world_.delay(ms(300)), [this, c] { client(c); });
   world_.events.after(world_.delay(world_.options.fault_gap * 2), [this] { fault(); });
-  events_ += world_.events.run_until(world_.options.faults_until);
+  world_.events.run_until(world_.options.faults_until);
   calm();
   must_converge();
+  must_serve();
+  if (world_.options.drill != Drill::kNone) {
+    Drills(world_, handlers_, [this](size_t node) { wipe(node); }).run(world_.options.drill);
+    must_converge();
+    must_serve();
+  }
+  settle();
   RunResult r;
   r.trace = world_.trace;
   r.steps = world_.steps;
-  r.events = events_;
   r.elections = world_.oracle->elections();
   r.commits = world_.oracle->commits();
   r.writes = world_.history->writes();
@@ -152,6 +152,7 @@ void Cluster::fault() {
   while (pick >= world_.options.weight[kind]) pick -= world_.options.weight[kind++];
   faults_++;
   inject(static_cast<Fault>(kind));
+  if (Node& n = any(); n.up()) what_status_lacks(n);  // status must work in any state
   world_.events.after(Time{static_cast<int64_t>(r.below(static_cast<uint64_t>(world_.options.fault_gap.count()) * 2))}, [this] { fault(); });
 }
 
@@ -162,12 +163,12 @@ void Cluster::inject(Fault f) {
   if (world_.verbose) fmt::print("{:>9} us fault {}: {}\n", now.count() / 1000, faults_, kFaultNames[static_cast<size_t>(f)]);
   switch (f) {
     case Fault::kPartition:
-      if (r.chance(0.35)) world_.links->heal();
+      if (r.chance(0.35)) world_.links.heal();
       else partition();
       break;
     case Fault::kClog: {
       const size_t a = r.below(world_.nodes.size()), b = r.below(world_.nodes.size());
-      if (a != b) world_.links->clog(a, b, now + within(ms(2'000)));
+      if (a != b) world_.links.clog(a, b, now + within(ms(2'000)));
       break;
     }
     case Fault::kDropKind:
@@ -190,17 +191,18 @@ void Cluster::inject(Fault f) {
       any().jump(within(ms(r.chance(0.2) ? 3'600'000 : 2'000)));
       break;
     case Fault::kSlowDisk:
-      any().stall_disk(now + within(ms(1'000)));
+      any().faults.disk_stalled_until = now + within(ms(1'000));
       break;
     case Fault::kSyncFails: {
       Node& n = any();
-      if (n.up()) n.fail_next_sync([this, i = n.number()] { crashed(i); });
+      if (n.up()) n.process().store().fail_next_sync(true);
       break;
     }
     case Fault::kDiskFull: {
       Node& n = any();
-      n.fill_disk(true);
-      world_.events.after(within(ms(2'000)), [&n] { n.fill_disk(false); });
+      n.faults.disk_full = true;
+      n.faults.disk_critical = r.chance(0.3);
+      world_.events.after(within(ms(2'000)), [&n] { n.faults.disk_full = false; });
       break;
     }
     case Fault::kRot:
@@ -217,21 +219,44 @@ void Cluster::inject(Fault f) {
       restore_old(any().number());
       break;
     case Fault::kSlowApply:
-      any().slow_apply(now + within(ms(2'000)));
+      any().faults.apply_slow_until = now + within(ms(2'000));
       break;
     case Fault::kTransfer: {
       const ShardId shard = any_shard();
       Node* l = leader(shard);
       if (l == nullptr) break;
       const auto peers = l->core(shard)->peers();
-      if (!peers.empty()) l->transfer(shard, peers[r.below(peers.size())].id);
+      if (!peers.empty()) l->transfer(shard, world_.directory.find(shard, peers[r.below(peers.size())].id)->node);
       break;
     }
     case Fault::kMembership:
-      operator_.change();
+      if (world_.formed()) operator_.change();
       break;
     case Fault::kHold:
       hold_back();
+      break;
+    case Fault::kCutLink: {
+      const size_t a = any().number(), b = any().number();
+      world_.links.set_cut(a, b, true);
+      world_.links.set_cut(b, a, true);
+      break;
+    }
+    case Fault::kBurst:
+      burst();
+      break;
+    case Fault::kBadRows:
+      corrupt_rows(any());
+      break;
+    case Fault::kOldBinary: {
+      Node& n = any();
+      n.faults.old_binary = true;
+      world_.events.after(within(ms(3'000)), [this, &n] {
+        if (n.faults.old_binary) restart(n.number(), ms(100));
+      });
+      break;
+    }
+    case Fault::kAmbush:
+      world_.ambush_until = now + within(ms(3'000));
       break;
     case Fault::kCount:
       break;
@@ -244,12 +269,43 @@ void Cluster::partition() {
   if (n == 1) return;
   Node* l = leader(any_shard());
   const size_t victim = l != nullptr && r.chance(0.6) ? l->number() : r.below(n);
-  sim::partition(*world_.links, n, victim, 6, r);
-  // The connections may break with it, and then both ends take the other for dead.
-  if (r.chance(0.5))
-    for (size_t a = 0; a < n; a++)
-      for (size_t b = 0; b < n; b++)
-        if (world_.links->cut(a, b)) world_.nodes[b]->peer_down(a);
+  sim::partition(world_.links, n, victim, 6, r);
+}
+
+/// A cluster forms within a few syncs, long before the first regular fault.
+void Cluster::disturb_formation() {
+  Random& r = world_.fault_random;
+  for (int i = 0; i < 3; i++)
+    world_.events.after(up_to(r, 5 * (world_.options.sync_max + world_.options.link.delay_max)), [this, &r] {
+      Node& n = any();
+      if (r.chance(0.7)) return restart(n.number(), ms(20));
+      n.faults.disk_stalled_until = world_.events.now() + up_to(r, ms(100));
+    });
+}
+
+void Cluster::burst() {
+  for (size_t i = 0; i < 12; i++)
+    world_.events.after(up_to(world_.fault_random, ms(10)), [this, i, node = any().number()] {
+      handlers_.start({.what = Handlers::What::kPutTag, .client = 100 + i, .node = node, .repository = "r0", .tag = fmt::format("b{}", i), .number = 1, .patience = ms(1'000)}, [](bool) {});
+    });
+}
+
+bool Cluster::any_corrupt() const {
+  return std::ranges::any_of(world_.nodes, [](const auto& n) { return n->up() && n->process().store().is_corrupt(); });
+}
+
+/// The ring's row, or one family of a data shard. The gap may extend over all shards.
+void Cluster::corrupt_rows(Node& node) {
+  const ShardId shard = any_shard();
+  if (node.core(shard) == nullptr || !expendable(node.number())) return;
+  Random& r = world_.fault_random;
+  const std::string from = shard == kSystemShard ? group::system_state_key() : kv::shard_prefix(shard), to = kv::after_prefix(from);
+  kv::Gap gap{.family = shard == kSystemShard ? kv::Family::kSession : kv::family_at(r.between(1, 7)), .from = from, .to = to, .table = "simulated"};
+  if (r.chance(0.3)) {
+    gap.from.clear();
+    gap.to = kv::shard_prefix(kv::kNodeShard);
+  }
+  node.process().corrupt(from, to, std::move(gap), r.chance(0.8));
 }
 
 void Cluster::crash_some() {
@@ -262,19 +318,17 @@ void Cluster::crash_some() {
     Node& n = *world_.nodes[i];
     if (!(all || i == one) || !n.up()) continue;
     if (now) {
-      n.crash();
+      n.crash(r.chance(0.3));
       crashed(i);
     } else {
-      n.crash_at(static_cast<Point>(r.between(1, static_cast<uint64_t>(Point::kCount) - 1)), [this, i] { crashed(i); });
+      n.faults.crash_point = static_cast<Point>(r.between(1, static_cast<uint64_t>(Point::kCount) - 1));
     }
   }
 }
 
 void Cluster::crashed(size_t node) {
   Random& r = world_.fault_random;
-  if (r.chance(0.7))
-    for (auto& other : world_.nodes)
-      if (other->up()) other->peer_down(node);
+  if (world_.nodes[node]->defects.lost_syncs) return;  // it must not start again
   restart_later(node, ms(r.chance(0.5) ? 200 : 2'000));
 }
 
@@ -291,6 +345,7 @@ void Cluster::restart_later(size_t node, Time max) {
     Node& n = *world_.nodes[node];
     if (dead_ == node || n.status() != Node::Status::kDown) return;
     n.start();
+    if (!world_.calm && world_.fault_random.chance(0.03)) n.faults.crash_point = Point::kAfterBoot;
     if (n.status() != Node::Status::kRefusesToStart) return;
     // The operator moves the folder aside and lets the node join again.
     lose(node);
@@ -304,9 +359,7 @@ bool Cluster::expendable(size_t node) {
   for (const bool lost : lost_)
     if (lost) return false;
   // A ring of two needs both, and one that was proposed may still come.
-  if (world_.small_ring_proposed) return false;
-  for (const auto& n : world_.nodes)
-    if (world_.options.membership && world_.membership.in_ring(n->number()) && n->configured().size() < 3) return false;
+  if (world_.small_ring_configured || !world_.formed() || any_corrupt()) return false;
   for (size_t g = 0; g < world_.groups(); g++) {
     const ShardId shard{static_cast<uint16_t>(g)};
     const Node* l = leader(shard);
@@ -336,7 +389,7 @@ bool Cluster::expendable(size_t node) {
 
 /// No disk is gone that a shard still counts.
 bool Cluster::nothing_lost() {
-  if (std::ranges::find(lost_, true) != lost_.end()) return false;
+  if (std::ranges::find(lost_, true) != lost_.end() || any_corrupt()) return false;
   for (size_t g = 0; g < world_.groups(); g++) {
     const ShardId shard{static_cast<uint16_t>(g)};
     for (const ReplicaId id : members(world_.membership.conf(shard)))
@@ -358,20 +411,8 @@ void Cluster::wipe(size_t node) {
   if (n.up()) n.crash();
   const Incarnation old = n.incarnation();
   world_.oracle->disk_changed(node);
-  if (mutant(DriverMutant::kWipedKeepsId)) {
-    kv::Batch rows;
-    rows.put(kv::Family::kRaft, group::system_copy_key(), group::encode(world_.membership.state()));
-    for (size_t g = 0; g < world_.groups(); g++) {
-      const ShardId shard{static_cast<uint16_t>(g)};
-      for (const ReplicaId id : members(world_.membership.conf(shard)))
-        if (world_.directory.find(shard, id)->incarnation == old) rows.put(kv::Family::kRaft, group::replica_key(shard), group::encode_replica(shard, id));
-    }
-    n.format(group::Identity(n.identity()), std::move(rows));
-  } else {
-    world_.directory.lost(old);
-    n.format(world_.new_incarnation(), {});
-    n.take_place();
-  }
+  world_.directory.lost(old);
+  n.wipe();
   images_[node].reset();
   lost_[node] = false;
   world_.events.after(world_.delay(ms(500)), [this, node] {
@@ -392,17 +433,17 @@ void Cluster::restore_old(size_t node) {
   auto& image = images_[node];
   if (!n.up()) return;
   if (!image || image->incarnation != n.incarnation()) {
-    image = Image{n.image(), n.incarnation(), n.identity().boot_epoch};
+    image = Image{n.process().store().durable_rows(), n.incarnation(), n.identity().boot_epoch};
     return;
   }
   // Peers must have met a later start of the node than the image's next one would be: else nobody can know.
   for (const auto& other : world_.nodes) {
     if (other.get() == &n) continue;
-    const group::PeerMemory* memory = other->up() ? other->knows(node) : nullptr;
-    if (memory == nullptr || memory->incarnation != image->incarnation || memory->boot_epoch < image->boot_epoch + 1) return;
+    const auto memory = other->up() ? other->knows(node) : std::nullopt;
+    if (!memory || memory->incarnation != image->incarnation || memory->boot_epoch < image->boot_epoch + 1) return;
   }
   // Nor can a node know that was alone when the copy was made: it needs nobody's vote.
-  const RowsView rows(image->rows);
+  const Rows& rows = image->rows;
   for (size_t g = 0; g < world_.groups(); g++) {
     const auto log = group::load_log(rows, ShardId{static_cast<uint16_t>(g)});
     if (!log) continue;
@@ -414,6 +455,7 @@ void Cluster::restore_old(size_t node) {
   lose(node);
   world_.oracle->disk_changed(node);
   n.restore(image->rows);
+  n.defects.rolled_back = true;
   image.reset();
   restart_later(node, ms(100));
   // Whoever is refused is started again, and each start counts in the copy, too.
@@ -431,14 +473,22 @@ void Cluster::restore_old(size_t node) {
 void Cluster::calm() {
   world_.calm = true;
   if (backing_) backing_->calm();
-  world_.links->heal();
-  world_.links->quality = Link{.connections = world_.options.link.connections};
+  world_.links.heal();
+  world_.links.quality = {};
   world_.dropped_kind.reset();
+  world_.ambush_until = {};
   world_.options.sync_max = ms(2);
   world_.options.sync_stall = 0;
   world_.options.apply_max = ms(1);
   world_.options.late_timer = us(100);
-  world_.options.inbox_max = 4'000;
+  for (const auto& n : world_.nodes) {
+    if (n->faults.old_binary) n->crash();
+    n->faults = {};
+    n->process().store().fail_next_sync(false);
+    if (n->status() == Node::Status::kDown) restart_later(n->number(), ms(50));
+  }
+  for (const Time until = world_.events.now() + world_.options.calm_for; !world_.formed(); world_.events.run_until(world_.events.now() + ms(200)))
+    require(world_.events.now() < until, "30 formation", "the cluster does not form");
   Random& r = world_.fault_random;
   const size_t candidate = r.below(world_.nodes.size());
   // The ring is to be without it, so that its shards are moved away.
@@ -446,18 +496,7 @@ void Cluster::calm() {
   if (world_.nodes.size() >= 3 && r.chance(0.3) && spare && expendable(candidate)) dead_ = candidate;
   operator_.calm(dead_);
   if (world_.verbose) fmt::print("{:>9} us calm{}\n", world_.events.now().count() / 1000, dead_ ? fmt::format(", node {} stays dead", *dead_) : "");
-  for (size_t i = 0; i < world_.nodes.size(); i++) {
-    Node& n = *world_.nodes[i];
-    n.stall_disk(Time{});
-    n.slow_apply(Time{});
-    n.fill_disk(false);
-    n.disarm();
-    if (dead_ == i) {
-      n.crash();
-    } else if (n.status() == Node::Status::kDown) {
-      restart_later(i, ms(50));
-    }
-  }
+  if (dead_) world_.nodes[*dead_]->crash();
 }
 
 void Cluster::print_replicas() {
@@ -486,16 +525,30 @@ void Cluster::print_replicas() {
 std::string Cluster::what_is_missing() {
   for (size_t i = 0; i < world_.nodes.size(); i++)
     if (dead_ != i && !world_.nodes[i]->up()) return fmt::format("node {} is not up", i);
-  if (handlers_.running() != 0) {
-    std::string text = fmt::format("{} requests have not ended", handlers_.running());
-    for (const auto& n : world_.nodes)
-      if (n->up() && !n->idle()) text += fmt::format("; node {}:{}", n->number(), n->describe_clients());
-    return text;
-  }
+  if (handlers_.running() != 0) return fmt::format("{} requests have not ended", handlers_.running());
   for (size_t g = 0; g < world_.groups(); g++)
     if (std::string missing = what_shard_lacks(ShardId{static_cast<uint16_t>(g)}); !missing.empty()) return fmt::format("shard {} {}", g, missing);
   if (std::string missing = backing_ ? backing_->missing() : ""; !missing.empty()) return missing;
-  return operator_.missing();
+  if (std::string missing = operator_.missing(); !missing.empty()) return missing;
+  for (const auto& n : world_.nodes) {
+    if (!world_.membership.in_ring(n->number())) continue;
+    if (n->process().store().is_corrupt()) return fmt::format("node {} has unreadable rows", n->number());
+    if (std::string missing = what_status_lacks(*n); !missing.empty()) return fmt::format("node {} reports: {}", n->number(), missing);
+  }
+  return {};
+}
+
+/// What an operator would see.
+std::string Cluster::what_status_lacks(Node& node) {
+  group::StatusReporter& status = node.process().engine().status();
+  std::string text = status.not_ready();
+  if (const auto membership = status.membership(); membership.standing != "member" || !membership.settled) text += " unsettled: " + membership.standing;
+  for (uint16_t g = 0; g < world_.groups(); g++) {
+    const group::ShardStatus shard = status.shard(ShardId{g});
+    text += shard.fenced;
+    if (!shard.lacks.empty()) text += fmt::format(" shard {} lacks {}", g, shard.lacks.front());
+  }
+  return text;
 }
 
 std::string Cluster::what_shard_lacks(ShardId shard) {
@@ -536,12 +589,16 @@ void Cluster::must_converge() {
   std::string missing = "?";
   while (!missing.empty()) {
     operator_.steer();
-    events_ += world_.events.run_until(world_.events.now() + ms(200));
+    world_.events.run_until(world_.events.now() + ms(200));
     missing = what_is_missing();
     if (missing.empty() || world_.events.now() < until) continue;
     if (world_.verbose) print_replicas();
     violated("19 placement and liveness", "after everything was repaired " + missing);
   }
+}
+
+void Cluster::must_serve() {
+  const Time until = world_.events.now() + world_.options.calm_for;
   // It works: a write and a read of each node, one after the other (with tiny limits two at once are too many); an asker without a
   // replica may take the time to find out that it asks a dead node.
   for (size_t i = 0; i < world_.nodes.size(); i++) {
@@ -553,8 +610,8 @@ void Cluster::must_converge() {
         answered.reset();
         handlers_.start({.what = what, .client = 99, .node = i, .repository = fmt::format("r{}", i % world_.options.repositories), .tag = "t0", .number = 1, .patience = ms(3'000)},
                         [&answered](bool ok) { answered = ok; });
-        while (!answered) events_ += world_.events.run_until(world_.events.now() + ms(20));
-        if (!*answered) events_ += world_.events.run_until(world_.events.now() + ms(200));
+        while (!answered) world_.events.run_until(world_.events.now() + ms(20));
+        if (!*answered) world_.events.run_until(world_.events.now() + ms(200));
       }
       if (!*answered) violated("19 placement and liveness", fmt::format("request {} at node {} is not answered by a quiet cluster", static_cast<int>(what), i));
     }
@@ -570,17 +627,21 @@ void Cluster::must_converge() {
   };
   for (bool rested = false; !rested;) {
     const auto before = terms();
-    events_ += world_.events.run_until(world_.events.now() + ms(1'000));
-    missing = what_is_missing();
+    world_.events.run_until(world_.events.now() + ms(1'000));
+    operator_.steer();
+    const std::string missing = what_is_missing();
     rested = missing.empty() && terms() == before;
-    if (!rested && world_.events.now() >= until + ms(4'000)) violated("19 placement and liveness", "a quiet cluster does not stay so " + missing);
+    if (!rested && world_.events.now() >= until) violated("19 placement and liveness", "a quiet cluster does not stay so " + missing);
   }
+}
+
+void Cluster::settle() {
   for (size_t g = 0; g < world_.groups(); g++) {
     const ShardId shard{static_cast<uint16_t>(g)};
     for (const auto& n : world_.nodes)
       if (n->core(shard) != nullptr) {
-        world_.oracle->rows(n->number(), shard, n->applied(shard), n->store(), "at the end");
-        if (images_with_garbage_ && shard != kSystemShard) images_with_garbage_->settle(world_.shards, shard, n->store());
+        n->process().engine().context().applier.flush();
+        if (images_with_garbage_ && shard != kSystemShard) images_with_garbage_->settle(world_.shards, shard, n->rows());
       }
   }
   // What comes late from handlers whose clients went must have come by now: the patience of a request ends it.

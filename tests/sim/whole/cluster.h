@@ -21,7 +21,7 @@ namespace kraken::sim::whole {
 struct RunResult {
   uint64_t trace = 0;
   uint64_t rings = 0, configurations = 0;
-  uint64_t steps = 0, events = 0, elections = 0, commits = 0, writes = 0, reads = 0, snapshots = 0, faults = 0, unknown = 0, searched = 0, compared = 0, altered = 0;
+  uint64_t steps = 0, elections = 0, commits = 0, writes = 0, reads = 0, snapshots = 0, faults = 0, unknown = 0, searched = 0, compared = 0, altered = 0;
   Time ended{};
 };
 
@@ -41,6 +41,11 @@ class Cluster {
   void partition();
   void crash_some();
   void hold_back();
+  void disturb_formation();
+  void burst();
+  void corrupt_rows(Node& node);
+  bool any_corrupt() const;
+  std::string what_status_lacks(Node& node);
   void crashed(size_t node);
   void restart(size_t node, Time max);
   void restart_later(size_t node, Time max);
@@ -55,6 +60,8 @@ class Cluster {
   std::string what_shard_lacks(ShardId shard);
   void print_replicas();
   void must_converge();
+  void must_serve();
+  void settle();
   Node* leader(ShardId shard);
   Node& any();
   ShardId any_shard() { return ShardId{static_cast<uint16_t>(world_.fault_random.below(world_.groups()))}; }
@@ -78,7 +85,7 @@ class Cluster {
   };
   std::vector<std::optional<Image>> images_;
   std::vector<size_t> favourite_;         // of each client
-  uint64_t faults_ = 0, events_ = 0;
+  uint64_t faults_ = 0;
 };
 
 }  // namespace kraken::sim::whole

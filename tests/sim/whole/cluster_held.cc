@@ -14,7 +14,7 @@ void Cluster::hold_back() {
   std::optional<std::string> repository;
   for (size_t i = 0; i < 8 && !repository; i++)
     if (const auto name = fmt::format("r{}", i); world_.shards.of(*Repository::parse(name)) == shard) repository = name;
-  if (l == nullptr || !repository || world_.options.link.connections) return;
+  if (l == nullptr || !repository) return;
   const size_t led = l->number();
   std::vector<size_t> others;
   for (size_t i = 0; i < world_.nodes.size(); i++)
@@ -30,13 +30,13 @@ void Cluster::hold_back() {
     if (world_.calm || now == nullptr || (now->number() == led) == back) return;
     for (const ReplicaId id : now->core(shard)->conf().voters) {
       const Directory::Replica* replica = world_.directory.find(shard, id);
-      if (replica != nullptr && replica->node != now->number() && replica->node != speaker && (replica->node == led) == back) return now->transfer(shard, id);
+      if (replica != nullptr && replica->node != now->number() && replica->node != speaker && (replica->node == led) == back) return now->transfer(shard, replica->node);
     }
   };
   const auto in = [this](uint64_t delay, std::function<void()> what) { world_.events.after(ms(delay), std::move(what)); };
   // Without a session in the shard, so that it opens one; or with the one it has.
   if (r.chance(0.5)) restart(speaker, ms(30));
-  in(150, [this, speaker, led] { world_.links->clog(speaker, led, world_.events.now() + ms(1'300)); });
+  in(150, [this, speaker, led] { world_.links.clog(speaker, led, world_.events.now() + ms(1'300)); });
   in(160, ask);
   in(300, [hand_over] { hand_over(false); });
   in(400, [this, speaker] {

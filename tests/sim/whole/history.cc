@@ -44,10 +44,6 @@ void History::stamped(uint64_t id, ShardId shard, const Stamp& stamp) {
   by_stamp_.emplace(at(id).stamp, id);
 }
 
-void History::unstamped(uint64_t id) {
-  if (id != 0) at(id).stamp.clear();
-}
-
 void History::answered(uint64_t id, ShardId shard, const std::string& result) {
   if (id == 0) return;
   Op& op = at(id);

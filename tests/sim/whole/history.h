@@ -57,7 +57,6 @@ class History final : public CommitListener {
   // From the node.
   void called(uint64_t id, ShardId shard, bool linearizable);
   void stamped(uint64_t id, ShardId shard, const Stamp& stamp);
-  void unstamped(uint64_t id);
   void answered(uint64_t id, ShardId shard, const std::string& result);
   void refused(uint64_t id);
   void read_at(uint64_t id, ShardId shard, Index at);

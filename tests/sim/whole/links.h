@@ -1,67 +1,40 @@
-// What is between the nodes: bytes that are delayed, lost, repeated, reordered, altered, held back; partitions in both or one
-// direction. Either datagrams, or (Link::connections) streams that keep the order and break instead of losing anything.
 #pragma once
+// The paths between machines: their delays, congestion and partitions. sockets.h builds connections on them.
 
-#include <cstdint>
-#include <functional>
-#include <memory>
-#include <string>
 #include <vector>
 
-#include "consensus/group/system_state.h"
-#include "tests/sim/event_queue.h"
-#include "tests/sim/random.h"
 #include "tests/sim/whole/options.h"
 
 namespace kraken::sim::whole {
 
-/// What the handshake of a connection would have said of the sender.
-struct Packet {
-  size_t from = 0;
-  uint64_t connection = 0;
-  uint64_t incarnation_tag = 0;  // index into the world's table of what nodes were
-  bool altered = false;          // the simulator knows, the receiver must find out
-  bool repeated = false;         // a second copy
-  std::string bytes;
-  std::shared_ptr<const group::SystemState> ring{};  // that the sender would show when it shakes hands
-};
-
 class Links {
  public:
-  using Deliver = std::function<void(size_t to, const Packet&)>;
-  using Broken = std::function<void(size_t from, size_t to)>;
-  Links(EventQueue& events, Random& random, size_t nodes, Deliver deliver, Broken broken)
-      : events_(events), random_(random), nodes_(nodes), links_(nodes * nodes), deliver_(std::move(deliver)), broken_(std::move(broken)) {}
+  Links(const EventQueue& events, Random& random, size_t nodes)
+      : events_(events), random_(random), nodes_(nodes), links_(nodes * nodes) {}
 
   Link quality;
 
-  void send(size_t to, Packet packet);
-  uint64_t connection(size_t from, size_t to) const { return link(from, to).connection; }
-  void break_connection(size_t from, size_t to);
-
-  bool cut(size_t from, size_t to) const { return link(from, to).cut; }
-  void set_cut(size_t from, size_t to, bool is_cut) { link(from, to).cut = is_cut; }
-  /// What is sent until then arrives then, all at once.
-  void clog(size_t from, size_t to, Time until) { link(from, to).clogged_until = until; }
-  void heal();
-  /// Only nodes of the same side hear each other; one that is on both sides hears all.
+  /// When something that is sent now arrives, unless the link is cut.
+  Time arrival(size_t from, size_t to);
+  bool cut(size_t from, size_t to) const { return links_[from * nodes_ + to].cut; }
+  bool open_both(size_t one, size_t other) const { return !cut(one, other) && !cut(other, one); }
+  void set_cut(size_t from, size_t to, bool is_cut) { links_[from * nodes_ + to].cut = is_cut; }
+  /// Holds everything back until then.
+  void clog(size_t from, size_t to, Time until) { links_[from * nodes_ + to].clogged_until = until; }
+  void heal() { links_.assign(links_.size(), {}); }
+  /// Only nodes on the same side reach each other. A node may be on both.
   void split(const std::vector<bool>& left, const std::vector<bool>& right);
 
  private:
   struct State {
     bool cut = false;
-    Time clogged_until{}, last_due{};
-    uint64_t connection = 1;
+    Time clogged_until{};
   };
-  const State& link(size_t from, size_t to) const { return links_[from * nodes_ + to]; }
-  State& link(size_t from, size_t to) { return links_[from * nodes_ + to]; }
 
-  EventQueue& events_;
+  const EventQueue& events_;
   Random& random_;
   size_t nodes_;
   std::vector<State> links_;
-  Deliver deliver_;
-  Broken broken_;
 };
 
 }  // namespace kraken::sim::whole

@@ -5,6 +5,7 @@
 //   kraken_sim --mutant NAME ...   with a deliberate bug; then finding it is success for whoever asked
 //   kraken_sim --mutants           each deliberate bug must be found within --count seeds (--only NAME,NAME: these)
 //   kraken_sim --list-mutants
+//   kraken_sim ... --focus NAME    with much of one fault, or with one drill (options.h)
 //   kraken_sim ... --bare          without the seeds that failed once, which every run of many begins with
 //   kraken_sim --seed N --shrink   tries to reach the same failure with less, and prints the command of the least
 //   what --shrink finds: --until MS --faults N --nodes N --shards N --without FAULT[,FAULT]
@@ -31,8 +32,8 @@ using namespace kraken::sim::whole;
 using Cluster = kraken::sim::whole::Cluster;
 using RunResult = kraken::sim::whole::RunResult;
 
-// Seeds that found bugs once, here or in the code: docs/testing.md has the table.
-const std::vector<uint64_t> kOnceFailed = {1160, 1647, 3489, 100033, 100040, 100390, 200290, 301594, 319580, 324176, 420287, 500212, 701489, 1045321};
+// Seeds that have found bugs since the random draws last changed.
+const std::vector<uint64_t> kOnceFailed = {};
 
 struct Failure {
   std::string invariant, detail;
@@ -75,6 +76,7 @@ std::string words(const Reduction& r) {
   if (r.faults_max != Reduction{}.faults_max) text += fmt::format(" --faults {}", r.faults_max);
   if (r.nodes_max != Reduction{}.nodes_max) text += fmt::format(" --nodes {}", r.nodes_max);
   if (r.shards_max != Reduction{}.shards_max) text += fmt::format(" --shards {}", r.shards_max);
+  if (!r.focus.empty()) text += fmt::format(" --focus {}", r.focus);
   std::string without;
   for (size_t f = 0; f < kFaultNames.size(); f++)
     if (r.without_fault(static_cast<Fault>(f))) without += (without.empty() ? "" : ",") + std::string(kFaultNames[f]);
@@ -141,9 +143,11 @@ int hunt_mutants(const Arguments& a) {
     if (!a.only.empty() && std::find(a.only.begin(), a.only.end(), m.name) == a.only.end()) continue;
     hunted++;
     activate(&m);
+    Reduction reduction = a.reduction;
+    if (reduction.focus.empty()) reduction.focus = m.focus;
     bool found = false;
     for (uint64_t seed = a.from; seed < a.from + a.count && !found; seed++) {
-      const Outcome o = run_seed(seed, a.reduction, false);
+      const Outcome o = run_seed(seed, reduction, false);
       if (!o.failure) continue;
       fmt::print("mutant {:<6} {:<26} found by seed {:<5} {}: {}\n", m.layer, m.name, seed, o.failure->invariant, o.failure->detail);
       found = true;
@@ -228,6 +232,9 @@ bool parse(int argc, char** argv, Arguments& a) {
       a.all_mutants = true;
     } else if (arg == "--only") {
       a.only = split(text());
+    } else if (arg == "--focus") {
+      a.reduction.focus = text();
+      if (std::ranges::count(kFaultNames, a.reduction.focus) + std::ranges::count(kDrillNames, a.reduction.focus) == 0) return false;
     } else if (arg == "--bare") {
       a.bare = true;
     } else if (arg == "--shrink") {
@@ -250,6 +257,7 @@ bool parse(int argc, char** argv, Arguments& a) {
     } else if (arg == "--mutant") {
       a.mutant = find_mutant(text());
       if (a.mutant == nullptr) return false;
+      if (a.reduction.focus.empty()) a.reduction.focus = a.mutant->focus;
     } else {
       return false;
     }
@@ -260,14 +268,14 @@ bool parse(int argc, char** argv, Arguments& a) {
 }  // namespace
 
 int main(int argc, char** argv) {
-  kraken::log::configure(kraken::log::Level::kError, kraken::log::Format::kConsole, "sim");
   Arguments a;
   a.program = argv[0];
   if (!parse(argc, argv, a)) {
     fmt::print(stderr, "usage: {} [--seed N | --from N --count M] [--mutant NAME] [--mutants [--only A,B]] [--list-mutants] [--bare] [--shrink] [-v]\n"
-                       "          [--until MS] [--faults N] [--nodes N] [--shards N] [--without FAULT,FAULT]\n", argv[0]);
+                       "          [--until MS] [--faults N] [--nodes N] [--shards N] [--without FAULT,FAULT] [--focus NAME]\n", argv[0]);
     return 2;
   }
+  kraken::log::configure(a.verbose ? kraken::log::Level::kInfo : kraken::log::Level::kError, kraken::log::Format::kConsole, "sim");
   if (!a.counted) a.count = 500;
   if (a.all_mutants) return hunt_mutants(a);
   activate(a.mutant);

@@ -4,7 +4,7 @@
 
 #include <fmt/format.h>
 
-#include "consensus/group/replica.h"
+#include "tests/sim/whole/process.h"
 
 namespace kraken::sim::whole {
 
@@ -31,32 +31,20 @@ std::optional<size_t> Operator::outside(const Ring& ring) const {
 size_t Operator::any_of(const Ring& ring, Random& r) { return std::next(ring.begin(), static_cast<std::ptrdiff_t>(r.below(ring.size())))->first; }
 
 void Operator::form() {
-  Ring founders;
-  std::vector<group::AdoptRing::Node> nodes;
-  std::vector<Incarnation> incarnations;
   for (size_t i = 0; i < world_.options.nodes; i++) {
+    Ring seen{{i, 100}};
+    for (size_t founder = 0; founder < world_.options.founders; founder++) seen.emplace(founder, 100);
     world_.nodes.push_back(std::make_unique<Node>(world_, i));
-    incarnations.push_back(world_.new_incarnation());
-    if (i >= world_.options.founders) continue;
-    founders.emplace(i, 100);
-    nodes.push_back({.node = wish_of(i, 100), .incarnation = incarnations[i]});
+    world_.nodes[i]->configure(hashstate(seen));
   }
-  const SystemState state =
-      group::found_cluster(world_.new_incarnation(), incarnations[0], static_cast<uint16_t>(world_.options.shards), static_cast<uint16_t>(world_.options.replicas), std::move(nodes));
-  world_.oracle->formed(state);
-  for (size_t i = 0; i < world_.options.nodes; i++) {
-    Node& n = *world_.nodes[i];
-    kv::Batch rows;
-    Ring seen = founders;
-    if (founders.contains(i)) {
-      rows.put(kv::Family::kRaft, group::system_copy_key(), group::encode(state));
-      rows.append(group::first_replicas(state, state.active(label_of(i))->member, hrw));
-    } else {
-      seen.emplace(i, 100);
-    }
-    n.format(incarnations[i], std::move(rows));
-    n.configure(hashstate(seen));
-  }
+}
+
+void Operator::roll_out(size_t node, const std::vector<WishNode>& nodes) {
+  // Empty nodes that list only each other would rightly form a cluster of their own.
+  const auto has_joined = [this](const WishNode& one) { return world_.nodes[node_of(one.label)]->rows().get(kv::Family::kRaft, group::system_copy_key())->has_value(); };
+  if (std::ranges::none_of(nodes, has_joined)) return;
+  world_.nodes[node]->configure(nodes);
+  if (world_.fault_random.chance(0.4) || !world_.nodes[node]->reload()) restart_(node, ms(100));
 }
 
 void Operator::change() {
@@ -87,8 +75,7 @@ void Operator::change() {
     at += Time{static_cast<int64_t>(r.below(static_cast<uint64_t>(ms(250).count())))};
     world_.events.after(at, [this, node, nodes] {
       if (world_.calm || world_.nodes[node]->configured() == nodes || (nodes.size() < 3 && !whole_())) return;
-      world_.nodes[node]->configure(nodes);
-      restart_(node, ms(100));
+      roll_out(node, nodes);
     });
   }
 }
@@ -119,14 +106,14 @@ void Operator::steer() {
   // A ring that needs the dead node can never be satisfied: kraken repair adopt --force.
   const SystemState& state = world_.membership.state();
   if (!dead_ || !world_.membership.in_ring(*dead_) || state.settled()) stuck_since_ = world_.events.now();
-  world_.force_adoption = world_.events.now() - stuck_since_ > ms(2'000);
+  for (const auto& n : world_.nodes)
+    if (n->up() && world_.events.now() - stuck_since_ > ms(2'000)) n->process().engine().ring_changes().force_adoption();
   // Who is to leave goes back to what is adopted, so that it does not stand for a third opinion.
   const auto give = [&](const Ring& nodes, const Ring& to) {
     const auto wish = hashstate(nodes);
     for (const auto& [node, weight] : to) {
       if (dead_ == node || world_.nodes[node]->configured() == wish) continue;
-      world_.nodes[node]->configure(wish);
-      restart_(node, ms(150));
+      roll_out(node, wish);
     }
   };
   Ring others = ring;

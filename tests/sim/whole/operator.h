@@ -20,7 +20,7 @@ class Operator {
   Operator(World& world, std::function<void(size_t, Time)> restart, std::function<bool()> whole)
       : world_(world), restart_(std::move(restart)), whole_(std::move(whole)) {}
 
-  /// As formation leaves it: the first `founders` nodes are members, the others have empty disks and wait outside.
+  /// Creates the nodes with empty disks. The first `founders` are configured to form a cluster; the others wait outside.
   void form();
   /// Another hashstate, rolled out over a while.
   void change();
@@ -34,6 +34,7 @@ class Operator {
  private:
   using Ring = std::map<size_t, double>;  // node -> weight
   static std::vector<WishNode> hashstate(const Ring& ring);
+  void roll_out(size_t node, const std::vector<WishNode>& nodes);
   Ring adopted() const;
   std::optional<size_t> outside(const Ring& ring) const;
   static size_t any_of(const Ring& ring, Random& r);

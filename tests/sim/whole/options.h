@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <limits>
 #include <string_view>
+#include <utility>
 
 #include "consensus/raft/core.h"
 #include "tests/sim/event_queue.h"
@@ -31,11 +32,23 @@ enum class Fault : uint8_t {
   kTransfer,      // leadership is handed over
   kMembership,    // nodes are started with another hashstate: one more, one less, another weight
   kHold,          // what a process said arrives after its next start was heard
+  kCutLink,       // two nodes do not reach each other
+  kBurst,         // many proposals at once, so that some are held back
+  kBadRows,       // a range of rows becomes unreadable
+  kOldBinary,     // a node does not know the commands in its log until it restarts
+  kAmbush,        // for a while, rare moments attract faults: term changes, installs, configuration changes
   kCount,
 };
 inline constexpr std::array<std::string_view, static_cast<size_t>(Fault::kCount)> kFaultNames{
     "partition", "clog", "drop_kind", "crash", "freeze", "jump", "slow_disk", "sync_fails",
-    "disk_full", "rot", "wipe", "restore", "slow_apply", "transfer", "membership", "hold"};
+    "disk_full", "rot", "wipe", "restore", "slow_apply", "transfer", "membership", "hold", "cut_link", "burst", "bad_rows", "old_binary", "ambush"};
+
+/// See drills.cc.
+enum class Drill : uint8_t { kRelay, kDiverge, kDispute, kHalt, kCorruptAll, kLoseSyncs, kStallRead, kUpgrade, kNone };
+inline constexpr std::array<std::string_view, static_cast<size_t>(Drill::kNone)> kDrillNames{
+    "relay", "diverge", "dispute", "halt", "corrupt_all", "lose_syncs", "stall_read", "upgrade"};
+
+inline Time up_to(Random& r, Time max) { return Time{static_cast<int64_t>(r.below(static_cast<uint64_t>(max.count()) + 1))}; }
 
 struct Reduction {
   uint64_t faults_max = std::numeric_limits<uint64_t>::max();  // no more are injected; also skipped ones count
@@ -43,6 +56,7 @@ struct Reduction {
   size_t nodes_max = std::numeric_limits<size_t>::max();
   size_t shards_max = std::numeric_limits<size_t>::max();
   uint64_t until_ms = 0;                                       // length of the faulty phase, 0: the run's own
+  std::string_view focus;                                      // a fault to inject often, or a drill to run
   bool without_fault(Fault f) const { return (without >> static_cast<uint32_t>(f) & 1) != 0; }
 };
 
@@ -51,7 +65,9 @@ struct Link {
   double loss = 0, repeat = 0, corrupt = 0;
   double slow = 0;
   Time slow_max = ms(300);
-  bool connections = false;  // as TCP: nothing overtakes or is lost, but connections break; beats travel as differences
+  bool ordered = true;       // see sockets.h
+  double overtaken = 0;      // share of unordered frames that are delayed by up to slow_max
+  Time timeout{};            // of a connection over a cut link
 };
 
 struct Options {
@@ -70,8 +86,12 @@ struct Options {
   double sync_stall = 0;
   Time apply_max = ms(1);
   Time disk_stall = ms(300);     // a sync that is out for longer makes the node hand over
-  uint64_t compact_every = 0, compact_keep = 0;
-  size_t inbox_max = 4'000;      // frames
+  Time maintenance = ms(250), orphan = ms(2'000);
+  uint64_t log_keep = 5'000;     // entries
+  bool small_logs = false;       // compaction does not wait for silent followers
+  int follower_grace = 4;
+  size_t busy_proposals = 64;
+  Drill drill = Drill::kNone;
   size_t in_flight_max = 64;     // proposals of a node to a shard
   size_t clients = 4;
   size_t repositories = 2, tags = 3;
@@ -80,7 +100,7 @@ struct Options {
   Time fault_gap = ms(500);
   std::array<uint32_t, static_cast<size_t>(Fault::kCount)> weight{};  // of each kind of fault
   Time faults_until = ms(8'000);
-  Time calm_for = ms(14'000);
+  Time calm_for = ms(40'000);
   bool backend = false;          // some repositories are kept in a bucket too
   bool garbage = false;          // images come and go, and what nothing names is collected
 
@@ -98,9 +118,9 @@ inline Options Options::draw(Random& r, const Reduction& reduction) {
   o.adopt_after = ms(r.between(100, 800));
   if (r.chance(0.3)) o.move_patience = ms(r.between(700, 3'000));
   o.link.delay_max = us(r.chance(0.3) ? 20'000 : 800);
-  o.link.connections = r.chance(0.5);
+  o.link.ordered = r.chance(0.5);
   o.link.loss = r.chance(0.5) ? 0 : static_cast<double>(r.below(30)) / 100;
-  if (o.link.connections) o.link.loss /= 30;  // each costs a connection
+  if (o.link.ordered) o.link.loss /= 30;  // each costs a connection
   o.link.repeat = r.chance(0.5) ? 0 : static_cast<double>(r.below(50)) / 100;
   o.link.corrupt = r.chance(0.6) ? 0 : 0.002;
   o.link.slow = r.chance(0.5) ? 0 : static_cast<double>(r.below(15)) / 100;
@@ -110,9 +130,12 @@ inline Options Options::draw(Random& r, const Reduction& reduction) {
   o.sync_max = r.chance(0.3) ? ms(30) : ms(2);
   o.sync_stall = r.chance(0.7) ? 0 : 0.01;
   o.apply_max = r.chance(0.2) ? ms(150) : ms(1);
-  o.compact_every = r.chance(0.25) ? 0 : r.between(5, 60);
-  o.compact_keep = r.chance(0.5) ? 0 : r.below(40);
-  if (r.chance(0.1)) o.inbox_max = 20;
+  if (!o.link.ordered) o.link.overtaken = std::exchange(o.link.slow, 0);
+  o.link.timeout = ms(r.chance(0.5) ? 0 : 3'000);
+  if (r.chance(0.2)) o.maintenance = ms(r.chance(0.5) ? 100 : 1'000);
+  if (r.chance(0.3)) o.orphan = ms(200);
+  if (r.chance(0.75)) o.log_keep = r.chance(0.5) ? 0 : r.below(40);
+  if (r.chance(0.5)) o.busy_proposals = r.between(1, 4);
   if (r.chance(0.3)) o.in_flight_max = r.between(1, 4);
   o.clients = r.between(2, 8);
   o.repositories = r.between(1, 4);
@@ -145,6 +168,15 @@ inline Options Options::draw(Random& r, const Reduction& reduction) {
     o.calm_for += ms(10'000);
   }
   o.garbage = !o.backend && r.chance(0.4);
+  if (r.chance(0.2)) o.drill = static_cast<Drill>(r.below(kDrillNames.size()));
+  for (size_t f = 0; f < kFaultNames.size(); f++)
+    if (kFaultNames[f] == reduction.focus) o.weight[f] = 20;
+  for (size_t d = 0; d < kDrillNames.size(); d++)
+    if (kDrillNames[d] == reduction.focus) o.drill = static_cast<Drill>(d);
+  // Drills count on a follower catching up from the log.
+  o.small_logs = o.drill == Drill::kNone && r.chance(0.7);
+  if (o.small_logs) o.follower_grace = static_cast<int>(r.below(2));
+  if (o.drill == Drill::kDispute) o.log_keep = Options{}.log_keep;
   return o;
 }
 

@@ -37,16 +37,6 @@ std::string stamp_key(ShardId shard, const Stamp& s) {
 
 }  // namespace
 
-void DurableLog::write(const std::optional<HardState>& state, std::optional<Index> truncate_from, const std::vector<Entry>& append) {
-  if (state) hs = *state;
-  if (truncate_from && *truncate_from <= last() && *truncate_from > base) terms.resize(distance(base + 1, *truncate_from));
-  for (const Entry& e : append) {
-    if (e.index <= base) continue;  // a snapshot overtook it
-    terms.resize(distance(base + 1, e.index));
-    terms.push_back(e.term);
-  }
-}
-
 void DurableLog::compact(Index to, Term term) {
   if (to <= base) return;
   terms.erase(terms.begin(), terms.begin() + static_cast<std::ptrdiff_t>(std::min<uint64_t>(distance(base, to), terms.size())));
@@ -54,23 +44,17 @@ void DurableLog::compact(Index to, Term term) {
   base_term = term;
 }
 
-void DurableLog::install(const SnapMeta& meta) {
-  base = meta.index;
-  base_term = meta.term;
-  terms.clear();
-}
-
 Oracle::Oracle(size_t nodes, metadata::Shards shards, Directory& directory, Membership& membership, CommitListener& listener)
     : directory_(directory), membership_(membership), listener_(listener), tracks_(nodes, std::vector<Track>(shards.count() + 1)), groups_(shards.count() + 1),
-      started_(nodes), reference_view_(reference_), commands_(shards), machine_(commands_, [](const group::SystemState&) {}) {}
+      started_(nodes), commands_(shards), machine_(commands_, [](const group::SystemState&) {}) {}
 
 void Oracle::formed(const group::SystemState& state) {
-  for (const group::RingNode& row : state.nodes) change(reference_, group::first_replicas(state, row.member, hrw));
+  for (const group::RingNode& row : state.nodes) reference_.apply(group::first_replicas(state, row.member, hrw));
   std::vector<ConfState> confs;
   for (size_t i = 0; i < groups_.size(); i++) {
     const ShardId shard{static_cast<uint16_t>(i)};
     Group& g = groups_[i];
-    const auto log = group::load_log(reference_view_, shard);
+    const auto log = group::load_log(reference_, shard);
     require(log.has_value(), "simulator", "the first rows of a shard cannot be read");
     g.at = log->applied;
     g.committed.assign(raw(group::kGenesisIndex), Committed{.chain = 0, .by = group::kGenesisTerm, .answer = 0, .digest = g.at.digest});
@@ -128,11 +112,10 @@ void Oracle::destroyed(size_t node, ShardId shard, ReplicaId id) {
   groups_[shard.value()].destroyed[id] = true;
 }
 
-void Oracle::found(size_t node, ShardId shard, std::optional<ReplicaId> replica, uint64_t min_sequence) {
+void Oracle::found(size_t node, ShardId shard, std::optional<ReplicaId> replica) {
   Track& t = track(node, shard);
   const ReplicaId was = t.disk.self;
   if (raw(was) == 0 || replica == was) return;
-  if (min_sequence > sequence_of(was)) return destroyed(node, shard, was);
   if (t.durable_term != Term{} || raw(t.disk.last()) != 0) violated("6 monotonicity", fmt::format("replica {} of shard {} has vanished from its disk", raw(was), shard.value()));
   t = Track{};
 }
@@ -143,7 +126,7 @@ void Oracle::booted(size_t node, ShardId shard, ReplicaId self, const std::vecto
   const Core::View v = core.view();
   if (g.destroyed.contains(self) && !started_[node].suspect) violated("11 replica ids", fmt::format("replica {} of shard {} was destroyed and is back", raw(self), shard.value()));
   if (v.term < t.durable_term) violated("6 monotonicity", fmt::format("node {} starts in term {} after {}", node, raw(v.term), raw(t.durable_term)));
-  if (v.applied < t.applied) violated("6 monotonicity", fmt::format("node {} has applied {} after {} was durable", node, raw(v.applied), raw(t.applied)));
+  t.applied = v.applied;
   if (raw(snap.index) > g.committed.size()) violated("5 state machine safety", "a log begins behind what is committed");
   t.chain_base = snap.index;
   t.chain.assign(1, raw(snap.index) == 0 ? 0 : g.committed[raw(snap.index) - 1].chain);
@@ -241,19 +224,18 @@ void Oracle::check_commit(ShardId shard, size_t node, Group& g, Track& t, const 
 
 void Oracle::commit(ShardId shard, Group& g, const Entry& e, uint64_t chain, Term by) {
   const MutantsOff off;
-  group::ApplyTurn turn(reference_view_, machine_, sessions_);
+  group::ApplyTurn turn(reference_, machine_, sessions_);
   turn.begin(shard, g.at);
   auto answer = turn.apply(shard, e);
   if (!answer) violated("5 state machine safety", "an entry that cannot be applied is committed: " + answer.error().detail);
   g.at = turn.at(shard);
-  change(reference_, turn.take_batch());
-  g.committed.push_back({chain, by, hash_of(*answer), g.at.digest});
-  if (raw(e.index) % kCompareEvery == 0) digest(g, shard, e.index, digest_of(reference_view_, shard), "the reference");
+  reference_.apply(turn.take_batch());
+  g.committed.push_back({chain, by, hash_of(*answer), g.at.digest, reference_.checksums()[shard.value()]});
   if (e.kind == Kind::kConfig) membership_.committed(shard, e.index, *decode_conf(*e.data));
   if (e.kind != Kind::kData) return;
   const auto envelope = group::decode_envelope(*e.data);
   if (const auto command = shard == kSystemShard ? group::decode_system_command(envelope->command) : fail(Code::kCorrupt, "of a data shard"); command)
-    membership_.committed(*command, **group::load_system_state(reference_view_));
+    membership_.committed(*command, **group::load_system_state(reference_));
   check_session(shard, e, *envelope, **answer);
   bool first = true;
   if (envelope->kind == group::Envelope::Kind::kCommand && (*answer)->verdict == group::Verdict::kApplied) {
@@ -353,7 +335,7 @@ void Oracle::stepped(size_t node, ShardId shard, const Input& input, const Outpu
   check_commit(shard, node, g, t, core);
   check_conf(shard, t, core, out);
   t.conf_index = core.view().conf_index;
-  t.conf = core.conf();
+  if (out.conf_changed) t.conf = core.conf();
   check_local(node, shard, core);
   if (core.view().is_leader && std::holds_alternative<in::Receive>(input)) check_match(shard, node, core);
   check_pre_vote(input, out, core.view());
@@ -375,30 +357,45 @@ void Oracle::sent(size_t node, ShardId shard, const Message& m) {
   }
 }
 
-void Oracle::applied(size_t node, ShardId shard, const Entry& e, const std::optional<Answer>& answer, const group::StateDigest& digest) {
-  Group& g = groups_[shard.value()];
-  const uint64_t k = raw(e.index);
-  if (k > g.committed.size()) violated("5 state machine safety", fmt::format("node {} applied {} of shard {}, which nobody committed", node, k, shard.value()));
-  if (g.committed[k - 1].answer != hash_of(answer))
-    violated("5 state machine safety", fmt::format("node {} has another result at {} of shard {}", node, k, shard.value()));
-  if (g.committed[k - 1].digest != digest)
-    violated("13 equal states", fmt::format("node {} has another rolling digest at {} of shard {}", node, k, shard.value()));
+void Oracle::applied(size_t node, ShardId shard, Index at, const group::StateDigest& digest) {
+  const Group& g = groups_[shard.value()];
+  if (raw(at) > g.committed.size()) violated("5 state machine safety", fmt::format("node {} applied {} of shard {}, which nobody committed", node, raw(at), shard.value()));
+  if (g.committed[raw(at) - 1].digest != digest)
+    violated("13 equal states", fmt::format("node {} has another rolling digest at {} of shard {}", node, raw(at), shard.value()));
 }
 
-void Oracle::digest(Group& g, ShardId shard, Index at, uint64_t digest, const std::string& who) {
-  const auto [it, fresh] = g.digests.emplace(at, digest);
-  if (!fresh) compared_++;
-  if (!fresh && it->second != digest) violated("13 equal states", fmt::format("{} has other rows at {} of shard {}", who, raw(at), shard.value()));
+void Oracle::rows(size_t node, ShardId shard, const Rows& rows) {
+  const group::AppliedState state = group::load_applied(rows, shard).value();
+  const uint64_t checksum = rows.checksums()[shard.value()];
+  require(raw(state.index) != 0 || checksum == 0, "13 equal states", "a node has rows of a shard that it has not applied");
+  if (state.index <= group::kGenesisIndex) return;
+  require(std::exchange(track(node, shard).applied, state.index) <= state.index, "6 monotonicity", "the stored applied index went back");
+  applied(node, shard, state.index, state.digest);
+  compared_++;
+  if (groups_[shard.value()].committed[raw(state.index) - 1].rows != checksum)
+    violated("13 equal states", fmt::format("node {} has other rows at {} of shard {}", node, raw(state.index), shard.value()));
 }
 
-void Oracle::rows(size_t node, ShardId shard, Index at, const kv::View& view, const char* what) {
-  if (raw(at) == 0) return;
-  digest(groups_[shard.value()], shard, at, digest_of(view, shard), fmt::format("node {} ({})", node, what));
-}
-
-void Oracle::applied_durable(size_t node, ShardId shard, Index at) {
-  Track& t = track(node, shard);
-  t.applied = std::max(t.applied, at);
+void Oracle::synced(size_t node, ShardId shard, const kv::Batch::Operation& operation) {
+  DurableLog& disk = track(node, shard).disk;
+  if (raw(disk.self) == 0) return;  // booted() will tell
+  const std::string& key = operation.key;
+  if (key.size() > sizeof(Index)) {  // only entries have such long keys
+    const Index index{Reader(std::string_view(key).substr(key.size() - sizeof(Index))).u64()};
+    const bool appends = operation.kind == kv::Batch::Kind::kPut;
+    if (!appends && raw(index) == 0 && operation.value != group::entries_end(shard)) return;  // a compaction; its record follows
+    disk.terms.resize(index > disk.base ? distance(disk.base + 1, index) : 0);
+    if (appends) disk.terms.push_back(group::decode_entry(shard, index, operation.value).value().term);
+  } else if (key == group::hard_state_key(shard)) {
+    disk.hs = group::decode_hard_state(shard, operation.value).value();
+    durable(node, shard);
+  } else if (key == group::snap_meta_key(shard)) {
+    const SnapMeta meta = group::decode_snap_meta(shard, operation.value).value();
+    require(meta.index >= disk.base, "6 monotonicity", "the start of a stored log went back");
+    disk.compact(meta.index, meta.term);
+  } else if (key == group::tombstone_key(shard)) {
+    destroyed(node, shard, disk.self);
+  }
 }
 
 void Oracle::installed(size_t node, ShardId shard, const SnapMeta& meta) {

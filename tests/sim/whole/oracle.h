@@ -20,7 +20,7 @@
 // 17 tasks                  history.h
 // 18 metainfo               history.h
 // 19 placement, rings       membership.h; operator.cc: when all is quiet each shard is where it should be, no replica too many
-// 20 bounds                 node.cc: queues and memory stay within their limits
+// 20 bounds                 process.cc: queues and memory stay within their limits
 // 21 local                  commit >= snapshot, last >= commit >= applied, a leader has voted for itself, followers have a timer
 // 22 copies there           backing.h: what a backend keeps, and what may go here for it
 // 23 tags there             the same
@@ -34,7 +34,7 @@
 #include <string>
 #include <vector>
 
-#include "consensus/group/apply_turn.h"
+#include "consensus/group/storage/apply_turn.h"
 #include "consensus/raft/core.h"
 #include "src/metadata/machine.h"
 #include "tests/sim/violation.h"
@@ -50,9 +50,6 @@ using raft::Entry;
 using raft::Message;
 using raft::Term;
 
-/// How often the rows of a shard are compared, in entries. Turns of the applier end there.
-inline constexpr uint64_t kCompareEvery = 32;
-
 /// What is on one disk of one group, as far as the oracle was told.
 struct DurableLog {
   ReplicaId self{};  // 0: no replica there
@@ -67,9 +64,7 @@ struct DurableLog {
     if (i < base || i > last()) return std::nullopt;
     return terms[raft::distance(base + 1, i)];
   }
-  void write(const std::optional<raft::HardState>& state, std::optional<Index> truncate_from, const std::vector<Entry>& append);
   void compact(Index to, Term term);
-  void install(const raft::SnapMeta& meta);
 };
 
 /// Hears of every entry once, when it is first committed anywhere, with the answer of the reference.
@@ -91,19 +86,14 @@ class Oracle {
   void started(size_t node, const Incarnation& incarnation, uint64_t boot_epoch);
   void stepped(size_t node, ShardId shard, const raft::Input& input, const raft::Output& out, const Core& core);
   void sent(size_t node, ShardId shard, const Message& m);
-  void applied(size_t node, ShardId shard, const Entry& e, const std::optional<Answer>& answer, const group::StateDigest& digest);
-  /// The rows of the shard as they are at `at`; `what` says where they come from.
-  void rows(size_t node, ShardId shard, Index at, const kv::View& view, const char* what);
+  void applied(size_t node, ShardId shard, Index at, const group::StateDigest& digest);
+  /// After every write to the shard's rows.
+  void rows(size_t node, ShardId shard, const Rows& rows);
   void installed(size_t node, ShardId shard, const raft::SnapMeta& meta);
-  /// What was applied up to here is durable.
-  void applied_durable(size_t node, ShardId shard, Index at);
-  /// After each change of what is durable.
-  void durable(size_t node, ShardId shard);
-  DurableLog& disk(size_t node, ShardId shard) { return tracks_[node][shard.value()].disk; }
-  void destroyed(size_t node, ShardId shard, ReplicaId id);
-  /// What the disk has after a crash: a replica of which nothing had reached it never was, one whose tombstone had is destroyed.
-  void found(size_t node, ShardId shard, std::optional<ReplicaId> replica, uint64_t min_sequence);
-  bool was_destroyed(ShardId shard, ReplicaId id) const { return groups_[shard.value()].destroyed.contains(id); }
+  /// A change to the shard's part of the Raft family has become durable.
+  void synced(size_t node, ShardId shard, const kv::Batch::Operation& operation);
+  /// What the disk has after a crash: a replica of which nothing had reached it never was.
+  void found(size_t node, ShardId shard, std::optional<ReplicaId> replica);
   /// The disk is another one or an older one: what was known of it does not count.
   void disk_changed(size_t node);
 
@@ -127,12 +117,12 @@ class Oracle {
     Term by{};
     uint64_t answer = 0;
     group::StateDigest digest;
+    uint64_t rows = 0;  // their checksum
   };
   struct Group {
     std::map<Term, ReplicaId> leaders;
     std::map<std::pair<Index, Term>, std::pair<uint64_t, Entry>> chains;
     std::vector<Committed> committed;
-    std::map<Index, uint64_t> digests;
     std::map<ReplicaId, std::map<Term, ReplicaId>> votes;
     std::map<ReplicaId, bool> destroyed;
     group::AppliedState at{.digest = group::StateDigest::first()};
@@ -150,7 +140,8 @@ class Oracle {
   void check_pre_vote(const raft::Input& input, const raft::Output& out, const Core::View& v) const;
   void commit(ShardId shard, Group& g, const Entry& e, uint64_t chain, Term by);
   const DurableLog* disk_of(ShardId shard, ReplicaId id);
-  void digest(Group& g, ShardId shard, Index at, uint64_t digest, const std::string& who);
+  void durable(size_t node, ShardId shard);
+  void destroyed(size_t node, ShardId shard, ReplicaId id);
 
   Directory& directory_;
   Membership& membership_;
@@ -167,7 +158,6 @@ class Oracle {
   std::map<std::pair<ShardId, ReplicaId>, DurableLog> lost_;  // what was on disks that are gone: it counted while it was there
   // The reference: applies each committed entry once, without any deliberate bug.
   Rows reference_;
-  RowsView reference_view_;
   group::Sessions sessions_;
   metadata::Machine commands_;
   group::SystemMachine machine_;

@@ -44,6 +44,9 @@ class NodePort final : public metadata::Port {
   net::Task<std::string> query(ShardId shard, std::string query, metadata::Read read, Duration deadline) override;
 
  private:
+  net::Task<std::string> refuse();
+  void finish(Process& process, Time began, Duration timeout, const std::function<void()>& record);
+
   World& world_;
   VirtualLoop& loop_;
   size_t node_;

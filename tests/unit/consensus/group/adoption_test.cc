@@ -1,4 +1,4 @@
-#include "consensus/group/adoption.h"
+#include "consensus/group/membership/adoption.h"
 
 #include <gtest/gtest.h>
 

@@ -1,6 +1,6 @@
 // What was applied and the store: it gets many turns at once, and always before somebody reads it or could miss it.
 
-#include "consensus/group/applier.h"
+#include "consensus/group/runtime/threads.h"
 
 #include <future>
 
@@ -34,7 +34,7 @@ class Applying : public ::testing::Test {
 
   kv::MemoryStore store_;
   Toy machine_;
-  Applier applier_{store_, machine_, 2, [](std::vector<Applier::Done>) {}};
+  ApplyThread applier_{store_, machine_, 2, [](std::vector<Applier::Done>) {}};
 };
 
 TEST_F(Applying, WhoReadsHasEverythingThatWasShown) {

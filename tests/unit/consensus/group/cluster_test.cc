@@ -241,7 +241,7 @@ TEST(Cluster, ManyProposalsShareFewSyncs) {
   }
 }
 
-// A busy leader holds a shard's proposals back while others of the shard are in flight (Engine::held_back). Those that wait when it dies,
+// A busy leader holds a shard's proposals back while others of the shard are in flight (ShardServer::hold_back). Those that wait when it dies,
 // or when it has no quorum for a while, are answered like all others, each once.
 TEST(Cluster, WhatIsHeldBackWhenTheLeaderDiesIsAppliedOnceByTheNext) {
   Cluster cluster;

@@ -1,4 +1,4 @@
-#include "consensus/group/frame.h"
+#include "consensus/group/wire/frame.h"
 
 #include <gtest/gtest.h>
 

@@ -1,6 +1,6 @@
 // What both sides of a connection learn of each other's version, in a form that version 1 ignores.
 
-#include "consensus/group/handshake.h"
+#include "consensus/group/wire/handshake.h"
 
 #include <gtest/gtest.h>
 

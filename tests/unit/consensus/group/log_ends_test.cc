@@ -1,4 +1,4 @@
-#include "consensus/group/log_ends.h"
+#include "consensus/group/wire/log_ends.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "consensus/group/log_writer.h"
+#include "consensus/group/runtime/threads.h"
 
 #include <future>
 
@@ -54,10 +54,10 @@ class Writer : public ::testing::Test {
   StallStore store_{std::make_unique<kv::MemoryStore>()};
   HandClock clock_;
   std::vector<std::vector<std::pair<ShardId, raft::Seq>>> persisted_;  // the writer's thread's, until drain()
-  LogWriter writer_{store_, clock_, [this](std::vector<std::pair<ShardId, raft::Seq>> durable) { persisted_.push_back(std::move(durable)); }};
+  LogThread writer_{store_, clock_, [this](std::vector<std::pair<ShardId, raft::Seq>> durable) { persisted_.push_back(std::move(durable)); }};
 };
 
-// Beats are held back while a sync is outstanding for too long (Engine::watch_disk); a writer that has nothing to do must not count as one.
+// Beats are held back while a sync is outstanding for too long (NodeHealth::check_log_writer); a writer that has nothing to do must not count as one.
 TEST_F(Writer, IsBusyForAsLongAsASyncTakesAndNotWhileItIdles) {
   writer_.put(row("a"), {});
   drain();
@@ -100,7 +100,7 @@ TEST_F(Writer, AJobSeesWhatWasBeforeItAndNothingOfWhatCameAfter) {
 TEST_F(Writer, StopWritesWhatIsQueuedAndDropDoesNot) {
   for (const bool drop : {false, true}) {
     store_.stall(true);
-    LogWriter writer(store_, clock_, [](auto) {});
+    LogThread writer(store_, clock_, [](auto) {});
     writer.put(row("first"), {});
     ASSERT_TRUE(Cluster::eventually([&] { return store_.waiting(); }));
     const std::string name = drop ? "dropped" : "kept";

@@ -2,8 +2,8 @@
 
 #include <boost/asio/write.hpp>
 
+#include "consensus/group/runtime/transport.h"
 #include "consensus/group/system_state.h"
-#include "consensus/group/transport.h"
 #include "src/base/rng.h"
 #include "src/net/dial.h"
 #include "src/net/io.h"

@@ -1,11 +1,11 @@
 // The algorithm that moves shards, against a model of the core: changes go through enter() and leave() as the core has it.
 
-#include "consensus/group/reconcile.h"
+#include "consensus/group/placement/reconcile.h"
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
-#include "consensus/group/removal.h"
+#include "consensus/group/placement/removal.h"
 #include "consensus/raft/quorum.h"
 #include "src/base/rng.h"
 

@@ -1,8 +1,8 @@
-#include "consensus/group/requests.h"
+#include "consensus/group/wire/requests.h"
 
 #include <gtest/gtest.h>
 
-#include "consensus/group/handshake.h"
+#include "consensus/group/wire/handshake.h"
 #include "src/base/rng.h"
 
 namespace kraken::group {

@@ -1,6 +1,6 @@
 // Rows that one replica gives another: the moment they are of travels with them.
 
-#include "consensus/group/row_range.h"
+#include "consensus/group/wire/row_range.h"
 
 #include <gtest/gtest.h>
 

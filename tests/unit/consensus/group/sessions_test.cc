@@ -1,4 +1,4 @@
-#include "consensus/group/sessions.h"
+#include "consensus/group/storage/sessions.h"
 
 #include <gtest/gtest.h>
 

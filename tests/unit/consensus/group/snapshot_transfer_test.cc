@@ -8,10 +8,10 @@
 #include <fstream>
 #include <thread>
 
-#include "consensus/group/frame.h"
-#include "consensus/group/snapshots.h"
-#include "consensus/group/tls_links.h"
-#include "consensus/group/transport.h"
+#include "consensus/group/runtime/snapshots.h"
+#include "consensus/group/runtime/tls_links.h"
+#include "consensus/group/runtime/transport.h"
+#include "consensus/group/wire/frame.h"
 #include "src/base/rng.h"
 #include "src/net/io.h"
 #include "src/net/listen.h"

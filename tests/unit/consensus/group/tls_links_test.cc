@@ -1,6 +1,6 @@
 // Who is believed to be which node, with certificates and without.
 
-#include "consensus/group/tls_links.h"
+#include "consensus/group/runtime/tls_links.h"
 
 #include <gmock/gmock.h>
 

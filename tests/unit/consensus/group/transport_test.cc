@@ -1,7 +1,7 @@
 // What happens to a queue whose peer does not read: bounded, the oldest Raft messages go first, then requests, and what
 // arrives is whole frames in order.
 
-#include "consensus/group/transport.h"
+#include "consensus/group/runtime/transport.h"
 
 #include <arpa/inet.h>
 #include <sys/socket.h>

@@ -1,10 +1,10 @@
 // Binaries of two versions in one cluster: what is in force, who is refused, and what an entry of the future does.
 
-#include "consensus/group/frame.h"
-#include "consensus/group/handshake.h"
 #include "consensus/group/identity.h"
 #include "consensus/group/log_store.h"
-#include "consensus/group/transport.h"
+#include "consensus/group/runtime/transport.h"
+#include "consensus/group/wire/frame.h"
+#include "consensus/group/wire/handshake.h"
 #include "src/net/dial.h"
 #include "src/net/io.h"
 #include "tests/unit/consensus/group/cluster.h"
