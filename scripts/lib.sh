@@ -12,12 +12,12 @@ KRAKEN_PACKAGES=(
   libmariadb-dev libsqlite3-dev libtomlplusplus-dev
   curl skopeo zstd iproute2 redis-tools mariadb-server-core mariadb-client-core
 )
-KRAKEN_TEST_PACKAGES=(python3-pytest python3-pytest-timeout python3-pytest-xdist python3-markdown-it tinyproxy-bin libnss-wrapper)
-# For scripts/test --full: linters, and the tools that build and test packages.
+KRAKEN_TEST_PACKAGES=(python3-pytest python3-pytest-timeout python3-pytest-xdist python3-markdown-it python3-selenium python3-yaml tinyproxy-bin libnss-wrapper)
+# For scripts/test --full: linters, a browser, Prometheus, and the tools that build and test packages.
 KRAKEN_CHECK_PACKAGES=(clang-format-19 clang-tidy-19 debhelper patchelf lintian systemd systemd-container dbus
-  shellcheck openssh-server sudo nginx libnginx-mod-stream)
+  shellcheck openssh-server sudo nginx libnginx-mod-stream chromium chromium-driver fonts-inter-variable prometheus)
 # For scripts/test --long: container runtimes, and the contents of stand-in images.
-KRAKEN_LONG_PACKAGES=(docker.io containerd podman runc containernetworking-plugins iptables busybox-static prometheus)
+KRAKEN_LONG_PACKAGES=(docker.io containerd podman runc containernetworking-plugins iptables busybox-static)
 
 say() { printf '%s\n' "$*" >&2; }
 die() {

@@ -51,9 +51,13 @@ service:
 networkPolicy:
   enabled: false
 
-# For the Prometheus Operator. It scrapes the nodes.
+# For the Prometheus Operator. See docs/operations/prometheus.md.
 serviceMonitor:
   enabled: false
   labels: {}
   # A Secret with the `username` and `password` of any Kraken user.
   credentialsSecret: ""
+  # Also scrape the agents, with a PodMonitor.
+  agents: true
+  # Install the alerts as a PrometheusRule. One copy covers all releases.
+  alerts: true

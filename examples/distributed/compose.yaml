@@ -107,7 +107,9 @@ services:
     restart: unless-stopped
     user: "10001"
     command: --config.file=/etc/prometheus/prometheus.yml --storage.tsdb.path=/data/tsdb
-    configs: [{source: prometheus, target: /etc/prometheus/prometheus.yml}]
+    configs:
+      - {source: prometheus, target: /etc/prometheus/prometheus.yml}
+      - {source: alerts, target: /etc/prometheus/alerts.yml}
     volumes: ["prometheus:/data"]
     ports: ["127.0.0.1:9090:9090"]
     depends_on: {prometheus-certificate: *completed}
@@ -117,6 +119,7 @@ configs:
   agent: {file: compose/agent.yaml}
   nginx: {file: compose/nginx.conf}
   prometheus: {file: compose/prometheus.yml}
+  alerts: {file: compose/alerts.yml}
 
 networks:
   default:

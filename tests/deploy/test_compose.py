@@ -45,4 +45,5 @@ def test_compose(sandbox, image):
     run(f"{COMPOSE} down; {COMPOSE} --profile monitoring up --wait")
     run("kraken pull localhost:5000/company/myapp:v1.0 pulled")
     sandbox.wait("""curl -s 'localhost:9090/api/v1/query?query=sum(up)' | grep '"4"'""")
+    assert "KrakenNodeDown" in run("curl -s localhost:9090/api/v1/rules")
     run(f"{COMPOSE} --profile monitoring down --volumes")

@@ -3,6 +3,7 @@
 import subprocess
 
 import pytest
+import yaml
 
 from tests.deploy import conda
 from tests.harness import ROOT
@@ -31,6 +32,14 @@ def test_the_chart_passes_helm_lint():
     ):
         for result in (helm("lint", values, "--strict"), helm("template", values)):
             assert result.returncode == 0, result.stdout
+
+
+def test_the_chart_installs_the_alerts_and_the_labels_that_they_need():
+    rendered = helm("template", "serviceMonitor.enabled=true,serviceMonitor.credentialsSecret=metrics").stdout
+    specs = {item["kind"]: item.get("spec") for item in yaml.safe_load_all(rendered) if item}
+    assert specs["PrometheusRule"] == yaml.safe_load((ROOT / "deploy/monitoring/alerts.yml").read_text())
+    for role, (endpoint,) in {"node": specs["ServiceMonitor"]["endpoints"], "agent": specs["PodMonitor"]["podMetricsEndpoints"]}.items():
+        assert {rule["targetLabel"]: rule["replacement"] for rule in endpoint["relabelings"]} == {"kraken_cluster": "default/release-name", "kraken_role": role}
 
 
 def test_the_chart_names_invalid_values():

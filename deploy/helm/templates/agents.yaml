@@ -24,6 +24,7 @@ spec:
         - name: agent
           {{- include "kraken.container" . | nindent 10 }}
           args: [agent, --config=/etc/kraken/agent.yaml]
+          ports: [{name: api, containerPort: {{ $port }}}]
           env:
             - {name: HOST_IP, valueFrom: {fieldRef: {fieldPath: status.hostIP}}}
             - {name: HOST_NAME, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}

@@ -18,4 +18,31 @@ spec:
       basicAuth:
         username: {name: {{ $secret }}, key: username}
         password: {name: {{ $secret }}, key: password}
+      relabelings:
+        - {targetLabel: kraken_cluster, replacement: {{ .Release.Namespace }}/{{ .Release.Name }}}
+        - {targetLabel: kraken_role, replacement: node}
+{{- if .Values.serviceMonitor.agents }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata:
+  name: {{ .Release.Name }}-agent
+  labels: {{ toJson .Values.serviceMonitor.labels }}
+spec:
+  selector:
+    matchLabels: {{- include "kraken.selector" (list . "agent") | nindent 6 }}
+  podMetricsEndpoints:
+    - port: api
+      scheme: https
+      tlsConfig:
+        serverName: kraken-agent
+        ca:
+          secret: {name: {{ .Release.Name }}-pki, key: ca.crt}
+      basicAuth:
+        username: {name: {{ $secret }}, key: username}
+        password: {name: {{ $secret }}, key: password}
+      relabelings:
+        - {targetLabel: kraken_cluster, replacement: {{ .Release.Namespace }}/{{ .Release.Name }}}
+        - {targetLabel: kraken_role, replacement: agent}
+{{- end }}
 {{- end }}
