@@ -276,7 +276,7 @@ The cluster is running. To try next:
   skopeo copy --dest-tls-verify=false docker-archive:IMAGE.tar docker://{NODES[1]}:15000/my/app:v1
   skopeo inspect --tls-verify=false docker://{AGENTS[1]}:16000/{IMAGE}
   docker pull {AGENTS[0]}:16000/{IMAGE}
-  the status page: http://{NODES[0]}:14002/
+  the web console: http://{NODES[0]}:14002/
 Stop it: ./scripts/quickstart --down      Configuration and logs: {os.path.relpath(cluster.folder)}/""")
 
 

@@ -71,12 +71,12 @@ net::Task<json> look(std::shared_ptr<const StatusDeps> deps) {
 }
 
 /// While a leader hands over, nobody knows one for some milliseconds. That is no outage, and must page nobody.
-net::Task<std::string> whole_status(std::shared_ptr<const StatusDeps> deps) {
+net::Task<json> whole_status(std::shared_ptr<const StatusDeps> deps) {
   constexpr Duration kHandOverMax = std::chrono::milliseconds(500);
   const MonotonicTime until = system_clock().monotonic() + kHandOverMax;
   for (;;) {
     KR_CO_TRY(json status, co_await look(deps));
-    if (status["summary"]["without_leader"].empty() || system_clock().monotonic() >= until) co_return status.dump(2, ' ', false, json::error_handler_t::replace) + "\n";
+    if (status["summary"]["without_leader"].empty() || system_clock().monotonic() >= until) co_return status;
     KR_CO_CHECK(co_await net::sleep_for(kHandOverMax / 10));
   }
 }
@@ -86,16 +86,14 @@ net::Task<void> answer_status(http::Exchange& exchange, std::shared_ptr<const St
   if (exchange.request().query("scope").value_or("") == "node") {
     body = node_status(*deps).dump(-1, ' ', false, json::error_handler_t::replace) + "\n";
   } else {
-    KR_CO_TRY(body, co_await whole_status(deps));
+    KR_CO_TRY(json status, co_await whole_status(deps));
+    const bool is_brief = exchange.request().query("brief") == "true";
+    if (is_brief)
+      for (const char* list : {"shards", "agents"}) status.erase(list);
+    body = status.dump(is_brief ? -1 : 2, ' ', false, json::error_handler_t::replace) + "\n";
   }
   http::Headers headers{{"Content-Type", "application/json"}, {"Cache-Control", "no-store"}};
   co_return co_await exchange.reply(200, std::move(headers), std::move(body));
-}
-
-net::Task<void> answer_page(http::Exchange& exchange, std::string_view page) {
-  http::Headers headers{{"Content-Type", "text/html; charset=utf-8"},
-                        {"Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'; connect-src 'self'"}};
-  co_return co_await exchange.reply(200, std::move(headers), std::string(page));
 }
 
 }  // namespace
@@ -104,8 +102,6 @@ void add_status_routes(http::Router& router, StatusDeps deps) {
   auto shared = std::make_shared<const StatusDeps>(std::move(deps));
   router.add(http::Method::kGet, "/status", http::Need::a_node(),
              [shared](http::Exchange& exchange) { return answer_status(exchange, shared); });
-  router.add(http::Method::kGet, "/", http::Need::a_node(), [](http::Exchange& exchange) { return answer_page(exchange, status_page()); });
-  router.add(http::Method::kGet, "/swarm", http::Need::a_node(), [](http::Exchange& exchange) { return answer_page(exchange, swarm_page()); });
   router.add(http::Method::kGet, "/swarm/look", http::Need::a_node(),
              [shared](http::Exchange& exchange) { return answer_swarm_look(exchange, shared); });
 }

@@ -1,5 +1,5 @@
 #pragma once
-// /status: how this node and, through it, the cluster is, as JSON; and `/`, a page that shows it.
+// /status: how this node and, through it, the cluster is, as JSON.
 //
 //   GET /status             every node of the cluster, asked by this one:
 //                           {"words", "nodes": [..], "summary": {total, leaders, without_leader},
@@ -16,7 +16,7 @@
 //                            "rollout": {version: in force, next: what this node knows, waits_for: [why next cannot be put into force]}
 //                           A node that was taken out is among the nodes ("leaves": true) until it is stopped.
 //   GET /status?scope=node  this node alone: one element of "nodes", and "shards" as it sees them
-//   GET /                   the status page
+//   GET /status?brief=true  without "shards", "agents" and indentation
 //
 // A node that does not answer within a second is in the list with "up": false and why.
 // Threads: handlers run on any loop. What Deps points to outlives the server.
@@ -134,8 +134,5 @@ struct StatusDeps {
 };
 
 void add_status_routes(http::Router& router, StatusDeps deps);
-
-/// The page at `/`.
-std::string_view status_page();
 
 }  // namespace kraken::admin

@@ -8,7 +8,6 @@
 // A node asks 64 of its agents at most, and only while somebody looks. Threads: any loop.
 
 #include <memory>
-#include <string_view>
 
 #include "http/exchange.h"
 #include "src/admin/status.h"
@@ -16,8 +15,5 @@
 namespace kraken::admin {
 
 net::Task<void> answer_swarm_look(http::Exchange& exchange, std::shared_ptr<const StatusDeps> deps);
-
-/// The page at `/swarm`.
-std::string_view swarm_page();
 
 }  // namespace kraken::admin

@@ -26,6 +26,7 @@
 #include "src/base/log.h"
 #include "src/blobs/endpoints.h"
 #include "src/build_index/routes.h"
+#include "src/console/routes.h"
 #include "src/net/deadline.h"
 #include "src/node/servers.h"
 #include "src/origin/routes.h"
@@ -76,6 +77,10 @@ http::Router Servers::admin_router() {
   repair.addresses = status_.addresses;
   repair.shards = metadata_.shards.count();
   admin::add_repair_routes(router, std::move(repair));
+  console::add_routes(router, {.status = status_,
+                               .images = {metadata_.client.get(), registry_manifests_.get(), storage_.registry_blobs.get(), registry_referrers_.get()},
+                               .rates = &rates_,
+                               .registry_port = config_.proxy.port});
   admin::add_status_routes(router, status_);
   admin::TaskDeps tasks{.metadata = metadata_.client.get(), .repair = jobs_.backend_repair.get()};
   if (jobs_.write_back) tasks.backend_of = [this](const metadata::state::TaskRow& row) { return jobs_.write_back->backend_of(row); };

@@ -114,6 +114,7 @@ Result<> Servers::start() {
   admin::start_monitor(*runtime_.watching, status_);
   runtime_.watching->spawn("node.joining", joining_->watch());
   runtime_.watching->spawn("node.agent_names", joining_->reserve_names());
+  runtime_.watching->spawn("node.rates", rates_.run());
   return {};
 }
 

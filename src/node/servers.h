@@ -8,6 +8,7 @@
 #include "http/server.h"
 #include "src/access/joining.h"
 #include "src/build_index/store.h"
+#include "src/console/rates.h"
 #include "src/node/health.h"
 #include "src/node/install.h"
 #include "src/node/mirrors.h"
@@ -66,6 +67,7 @@ class Servers {
   std::unique_ptr<access::Joining> joining_;
   std::unique_ptr<proxy::ClusterManifests> registry_manifests_;
   std::unique_ptr<proxy::ClusterReferrers> registry_referrers_;
+  console::RateHistory rates_;
   std::unique_ptr<proxy::ClusterAliases> registry_aliases_;
   std::unique_ptr<proxy::ClusterReplicas> registry_replicas_;
   std::unique_ptr<Mirrors> mirrors_;

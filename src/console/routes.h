@@ -1,0 +1,22 @@
+#pragma once
+// The web console's routes on the admin port; docs/reference/http-api.md lists them. All are read-only.
+// Threads: handlers run on any loop. What Deps points to outlives the server.
+
+#include <cstdint>
+
+#include "src/admin/status.h"
+#include "src/console/image.h"
+#include "src/console/rates.h"
+
+namespace kraken::console {
+
+struct Deps {
+  admin::StatusDeps status;
+  ImageSources images;
+  const RateHistory* rates = nullptr;
+  std::uint16_t registry_port = 0;
+};
+
+void add_routes(http::Router& router, Deps deps);
+
+}  // namespace kraken::console

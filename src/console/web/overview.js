@@ -1,0 +1,91 @@
+// Health, problems, traffic, nodes and recent events.
+
+import {get, poll} from "./api.js";
+import {chart} from "./chart.js";
+import {html, render} from "./dom.js";
+import {NONE, bytes, capitalize, count, duration, latency, plural, rate, sum} from "./format.js";
+import {
+  badge, bar, card, command, empty, heading, icon, link, muted, prose, strong, table, tile, time,
+} from "./widgets.js";
+
+const STATES = {ok: ["Healthy", "good"], degraded: ["Degraded", "warn"], unavailable: ["Unavailable", "bad"]};
+const CHARTS = [
+  ["Pushed, with replicas", "received_bytes", rate],
+  ["Tag lookups", "lookups", value => (value === undefined ? NONE : `${value.toFixed(1)}/s`)],
+  ["Seeded to swarms", "seeded_bytes", rate],
+  ["Tag lookup p99", "lookup_p99_seconds", latency],
+];
+
+function healthCard({health, problems, next}) {
+  const [title, tone] = STATES[health.state];
+  const summary = capitalize(health.text.replace(/^.*?: /, "")); // without the state and its start
+  return card(null,
+    html("div", {class: `health ${tone}`}, icon(tone),
+      html("div", {}, strong(title), html("p", {}, `${summary}. `, muted(prose(capitalize(next.words)), ".")))),
+    problems.map(problem => html("div", {class: "problem"},
+      html("p", {}, problem.severity === "page" ? badge("Critical", "bad") : badge("Warning", "warn"),
+        strong(problem.subject), muted(` · ${problem.code} · started `, time(problem.since))),
+      html("p", {}, prose(problem.text)),
+      problem.next && command(problem.next))));
+}
+
+function tiles({nodes, summary, backup}) {
+  const led = summary.total - summary.without_leader.length;
+  const stored = nodes.map(node => node.disk?.blobs?.used_bytes).filter(Number.isFinite);
+  return html("div", {class: "tiles"},
+    tile("Nodes ready", `${sum(nodes, node => node.ready)} of ${nodes.length}`,
+      `${led} of ${summary.total} shards have a leader`),
+    tile("Agents", count(sum(nodes, node => node.agents_known)), link("swarms", {}, "Watch transfers")),
+    tile("Blobs on disk", stored.length ? bytes(sum(stored, Number)) : NONE, `on ${plural(stored.length, "node")}`),
+    tile("Last backup", backup?.last_success_at ? time(backup.last_success_at) : "None",
+      backup?.next_at ? ["next ", time(backup.next_at)] : "not scheduled"));
+}
+
+function charts({interval_seconds: interval, series, errors}) {
+  return [
+    html("div", {class: "tiles"}, CHARTS.map(([title, name, format]) =>
+      chart(title, (series[name] ?? []).map((value, i) => ({age: i * interval, value})).reverse(), format))),
+    errors.length > 0 && muted(`The charts leave out ${plural(errors.length, "node")} that did not respond.`),
+  ];
+}
+
+function nodeState(node) {
+  if (!node.up) return badge("Down", "bad");
+  if (node.leaves) return badge("Leaving");
+  if (!node.ready) return badge("Not ready", "warn");
+  return node.takes_no_pushes ? badge("Rejecting pushes", "bad") : badge("Ready", "good");
+}
+
+const diskBar = disk =>
+  disk?.total_bytes && bar(disk.total_bytes - disk.free_bytes, disk.total_bytes, `${bytes(disk.free_bytes)} free`);
+
+const NODE_COLUMNS = {
+  Node: node => strong(node.label),
+  Address: node => node.host,
+  State: nodeState,
+  "Shards led": node => node.groups?.led,
+  Lag: node => count(node.groups?.lag_entries),
+  "Blob disk": node => diskBar(node.disk?.blobs),
+  Memory: node => bytes(node.resident_bytes),
+  Agents: node => count(node.agents_known),
+  Uptime: node => duration(node.uptime_s),
+  Version: node => node.version && html("span", {title: node.commit}, node.version),
+};
+
+const EVENT_COLUMNS = {
+  Time: event => time(event.time),
+  Node: event => html("span", {class: "nowrap"}, event.node),
+  Event: event => [badge(event.code), strong(event.subject), " ", prose(event.text)],
+};
+
+export async function showOverview({root, signal}) {
+  const view = html("div", {class: "stack"}, empty("Loading…"));
+  root.append(heading("Overview"), view);
+  await poll(signal, 5, async () => {
+    const [status, rates, {events}] = await Promise.all([
+      get("/status", {brief: true}, signal), get("/console/rates", {}, signal), get("/events", {limit: 8}, signal)]);
+    render(view, healthCard(status), tiles(status), charts(rates),
+      card("Nodes", table(status.nodes, NODE_COLUMNS)),
+      card("Recent events", table(events.reverse(), EVENT_COLUMNS, "No events since the nodes started.")));
+  });
+}
