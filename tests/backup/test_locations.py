@@ -3,6 +3,8 @@
 import json
 import re
 import subprocess
+import sys
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
@@ -10,7 +12,7 @@ import pytest
 from tests.backup.acceptance import Registry
 from tests.backup.site import BackupSite, layer_of
 from tests.content.images import make_image, make_index
-from tests.harness import ACCEPT, ROOT, Cluster, answers, request, wait_for
+from tests.harness import ACCEPT, ROOT, Cluster, answers, random_bytes, request, wait_for
 from tests.harness.registry_server import docker_registry
 
 
@@ -105,6 +107,31 @@ def test_docker_registry_serves_the_newest_backup(kraken: str, tmp_path: Path) -
         wait_for(lambda: answers(host, 5000, "/v2/"), 30, "docker-registry listens")
         tags, manifest, layer = (request("GET", host, 5000, f"/v2/team-a/app/{path}", headers={"Accept": ACCEPT}) for path in ("tags/list", "manifests/moved", f"blobs/{layer_of(new)}"))
         assert (tags.json()["tags"], manifest.body, layer.body) == (["moved"], new.body, new.blobs[layer_of(new)])
+
+
+@pytest.mark.long
+@pytest.mark.usefixtures("moto")
+def test_a_multipart_blob_and_many_tags_return_from_s3(kraken: str, tmp_path: Path) -> None:
+    ready = tmp_path / "ready"
+    server = [sys.executable, ROOT / "tests/unit/storage/backend/s3_server.py", ready]
+    with subprocess.Popen(server, stdin=subprocess.PIPE), BackupSite(kraken, backends=[]) as site:
+        wait_for(ready.exists, 120, "the S3 server is ready")
+        s3 = dict(zip(["endpoint", "bucket", "aws_access_key_id", "aws_secret_access_key"], ready.read_text().split(), strict=True))
+        s3 |= {"region": "eu-central-1", "disable_ssl": True, "root_directory": "interrupted", "upload_part_size": "8MB"}
+        site.configure(backup={"to": {"backend": {"s3": s3}}})
+        app, large, small = site.start().client("team-a/app"), make_image("large", layer=random_bytes(40_000_001, "large")), make_image("small")
+        assert (app.push(large, "large"), app.push(small)) == (201, 201)
+        with ThreadPoolExecutor(8) as pool:
+            assert set(pool.map(lambda i: app.put(small, f"t{i}"), range(3000))) == {201}
+        site.backup("create")
+        site.restart(wipe=True)
+        assert site.backup("restore", "--yes")["tags"] == 3001
+        assert app.can_pull(large) and app.resolve("t2999") == small.name
+        site.backup("resume", "--yes")
+        assert app.delete(large.name) == 202
+        site.backup("create")
+        assert site.backup("prune", "--yes", "--keep-last", "1", "--keep-days", "0")["deleted_blobs"] == 3
+        site.backup("verify")
 
 
 @pytest.mark.full
