@@ -21,6 +21,7 @@ from tests.harness.object_store import ObjectStore
 from tests.harness.tools import Tools
 
 SCRIPTS = ROOT / "examples/distributed/scripts"
+pytestmark = [pytest.mark.full, pytest.mark.slow]
 
 
 class Site(Production):
