@@ -500,20 +500,21 @@ def test_tags_that_a_disk_lost_are_moved_and_no_node_ends(kraken):
 def test_replicas_that_are_each_corrupt_elsewhere_recover_although_writes_arrive_first(kraken):
     with Production(kraken, agents=0) as cluster:
         cluster.start()
+        first, _, third = cluster.nodes
+        moved = first.push_taggable("library/x", b"other content")
         tagged = Tagged(cluster)
         for place, node in zip((3, 10, 17), cluster.nodes, strict=True):
             lose_rows(node, tagged.tags, place)
-        moved = cluster.nodes[0].push_taggable("library/x", b"other content")
 
         def move(tag):
-            wait_for(lambda: cluster.nodes[int(tag[1:]) % 3].put_tag(f"library/x:{tag}", moved).status == 200, 60, f"{tag} is moved")
+            wait_for(lambda: first.put_tag(f"library/x:{tag}", moved).status == 200, 60, f"{tag} is moved")
 
-        # The first writes span all tags, so each replica stops at its own corrupt block before any repair.
-        with concurrent.futures.ThreadPoolExecutor(40) as pool:
-            list(pool.map(move, sorted(tagged.tags, key=lambda tag: tag[-1])))
-        stops = [re.findall(r"raft.rows_lost.*?index=(\d+)", node.log_text()) for node in cluster.nodes]
-        print(f"  the replicas stopped at indexes {stops}", flush=True)
-        assert any(stops), "no write met a corrupt row"
+        # The first replica stops at its corrupt block. With the third paused, it is also the second one's only source of rows.
+        third.pause()
+        with concurrent.futures.ThreadPoolExecutor(8) as pool:
+            list(pool.map(move, tagged.tags[::5]))
+        third.resume()
+        assert "raft.rows_lost" in first.log_text(), "no write met a corrupt row"
         for node in cluster.nodes:
             wait_for(lambda: node.metric("kr_store_mended_tables_total") >= 1 and node.metric("kr_raft_fenced") == 0, 60, f"{node.name} is repaired")  # noqa: B023
         tagged.restart()  # a node with a corrupt table does not start
