@@ -12,7 +12,7 @@ KRAKEN_PACKAGES=(
   libmariadb-dev libsqlite3-dev libtomlplusplus-dev
   curl skopeo zstd iproute2 redis-tools mariadb-server-core mariadb-client-core
 )
-KRAKEN_TEST_PACKAGES=(python3-pytest python3-pytest-timeout python3-pytest-xdist python3-markdown-it python3-selenium python3-yaml tinyproxy-bin libnss-wrapper)
+KRAKEN_TEST_PACKAGES=(python3-pytest python3-pytest-timeout python3-pytest-xdist python3-markdown-it python3-selenium python3-yaml tinyproxy-bin libnss-wrapper rocksdb-tools)
 # For scripts/test --full: linters, a browser, Prometheus, and the tools that build and test packages.
 KRAKEN_CHECK_PACKAGES=(clang-format-19 clang-tidy-19 debhelper patchelf lintian systemd systemd-container dbus
   shellcheck openssh-server sudo nginx libnginx-mod-stream chromium chromium-driver fonts-inter-variable prometheus)

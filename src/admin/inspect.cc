@@ -6,6 +6,7 @@
 
 #include "src/admin/inspect_raft.h"
 #include "src/base/hex.h"
+#include "src/metadata/state/keys.h"
 #include "storage/kv/keys.h"
 
 namespace kraken::admin {
@@ -28,7 +29,26 @@ Described describe_row(kv::Family family, std::string_view key, std::string_view
   return own ? *std::move(own) : metadata::state::describe(family, key, value);
 }
 
+/// Settings include password hashes, and so do the log entries that wrote them.
+bool may_be_secret(kv::Family family, std::string_view key) {
+  return kv::shard_of_key(key) == metadata::state::keys::kSystemShard && (family == kv::Family::kTag || family == kv::Family::kRaft);
+}
+
+bool is_within(std::string_view key, std::string_view from, std::string_view to) { return key >= from && (to.empty() || key < to); }
+
+constexpr std::size_t kPageBytesMax = 16 << 20;
+
 }  // namespace
+
+std::optional<InspectRow> select_row(const InspectQuery& query, std::string_view key, std::string_view value) {
+  if ((query.shard && kv::shard_of_key(key) != *query.shard) || !is_within(key, query.from.bytes, query.to.bytes)) return std::nullopt;
+  Described described = describe_row(query.family, key, value);
+  const std::string_view name = name_in(described.key);
+  if (!name.starts_with(query.prefix) || !is_within(name, query.from.name, query.to.name)) return std::nullopt;
+  InspectRow row{std::move(described.key), std::move(described.value), to_hex(key), value.size()};
+  if (query.with_bytes && !may_be_secret(query.family, key)) row.value_hex = to_hex(value);
+  return row;
+}
 
 Result<kv::Family> parse_family(std::string_view name) {
   const auto at = std::find(kv::kFamilyNames.begin(), kv::kFamilyNames.end(), name);
@@ -52,22 +72,26 @@ Result<std::vector<FamilyCount>> count_families(const kv::View& view) {
 
 Result<InspectPage> inspect(const kv::View& view, const InspectQuery& query) {
   std::string from = query.shard ? kv::shard_prefix(*query.shard) : std::string{};
-  const std::string to = query.shard ? kv::after_prefix(from) : std::string{};
+  std::string to = query.shard ? kv::after_prefix(from) : std::string{};
   if (!query.after_hex.empty()) {
     const auto after = from_hex(query.after_hex);
     if (!after) return fail(Code::kInvalidArgument, "`after` is not hexadecimal: {}", query.after_hex);
     from = *after + '\0';
   }
   const std::uint32_t limit = std::min(query.limit, kInspectRowsMax);
+  from = std::max(from, query.from.bytes);
+  if (!query.to.bytes.empty() && (to.empty() || query.to.bytes < to)) to = query.to.bytes;
   InspectPage page;
+  std::size_t bytes = 0;
   KR_CHECK(view.scan(query.family, from, to, false, [&](std::string_view key, std::string_view value) {
-    Described described = describe_row(query.family, key, value);
-    if (!query.prefix.empty() && !name_in(described.key).starts_with(query.prefix)) return true;
-    if (page.rows.size() == limit) {
+    auto row = select_row(query, key, value);
+    if (!row) return true;
+    if (page.rows.size() == limit || bytes > kPageBytesMax) {
       page.more = true;
       return false;
     }
-    page.rows.push_back({std::move(described.key), std::move(described.value), to_hex(key), value.size()});
+    bytes += row->value.size() + (row->value_hex ? row->value_hex->size() : 0);
+    page.rows.push_back(*std::move(row));
     return true;
   }));
   return page;
@@ -79,12 +103,15 @@ std::string families_json(const std::vector<FamilyCount>& families) {
   return json{{"families", std::move(rows)}}.dump(2) + "\n";
 }
 
+json row_json(const InspectRow& row) {
+  return {{"key", row.key}, {"value", row.value}, {"key_hex", row.key_hex}, {"value_bytes", row.value_bytes},
+          {"value_hex", row.value_hex ? json(*row.value_hex) : json()}};
+}
+
 std::string page_json(const InspectPage& page) {
   json rows = json::array();
-  for (const InspectRow& row : page.rows) {
-    rows.push_back({{"key", row.key}, {"value", row.value}, {"key_hex", row.key_hex}, {"value_bytes", row.value_bytes}});
-  }
-  return json{{"rows", std::move(rows)}, {"more", page.more}}.dump(2, ' ', false, json::error_handler_t::replace) + "\n";
+  for (const InspectRow& row : page.rows) rows.push_back(row_json(row));
+  return json{{"schema", "kraken.inspect_rows/1"}, {"rows", std::move(rows)}, {"more", page.more}}.dump(2, ' ', false, json::error_handler_t::replace) + "\n";
 }
 
 std::string log_json(const std::vector<LogEntry>& entries) {

@@ -3,19 +3,13 @@
 // running one's (GET /inspect on 14002). Reads only. Threads: any; may block on the disk, so off the loops.
 
 #include <cstdint>
+#include <nlohmann/json_fwd.hpp>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "src/base/error.h"
 #include "storage/kv/view.h"
-
-namespace kraken::net {
-class FilePool;
-}
-namespace kraken::http {
-class Router;
-}
 
 namespace kraken::admin {
 
@@ -24,6 +18,13 @@ struct InspectRow {
   std::string value;      // decoded
   std::string key_hex;    // the bytes
   std::uint64_t value_bytes = 0;
+  std::optional<std::string> value_hex = {};  // if requested, and not secret
+};
+
+/// One end of a key range, as stored or as decoded. Open if both are empty.
+struct KeyBound {
+  std::string bytes = {};
+  std::string name = {};
 };
 
 struct InspectQuery {
@@ -32,6 +33,8 @@ struct InspectQuery {
   std::string prefix;            // of the decoded key, behind "<family> shard=<n> "; "" for all
   std::string after_hex;         // continue behind this key
   std::uint32_t limit = 100;     // at most kInspectRowsMax
+  KeyBound from = {}, to = {};   // `to` is excluded
+  bool with_bytes = false;       // fill in value_hex
 };
 inline constexpr std::uint32_t kInspectRowsMax = 10'000;
 
@@ -52,6 +55,8 @@ Result<kv::Family> parse_family(std::string_view name);
 /// Every family with its number of rows; walks the whole store.
 Result<std::vector<FamilyCount>> count_families(const kv::View& view);
 Result<InspectPage> inspect(const kv::View& view, const InspectQuery& query);
+/// The row, decoded, if it is within the query's shard, prefix and range.
+std::optional<InspectRow> select_row(const InspectQuery& query, std::string_view key, std::string_view value);
 
 struct LogEntry {
   std::uint64_t index = 0;
@@ -74,15 +79,9 @@ Result<Vote> inspect_vote(const kv::View& view, kv::ShardId shard);
 /// This node's incarnation, hexadecimal; empty before its first start.
 Result<std::string> node_incarnation(const kv::View& view);
 
-/// GET /inspect                                      {"families": [{family, rows, bytes}]}
-/// GET /inspect?family=tag[&shard=7][&prefix=library/][&limit=100][&after=<hex>]   {"rows": [..], "more": bool}
-/// GET /inspect/log?shard=7[&from=1][&limit=100]     {"entries": [..]}
-/// GET /inspect/vote?shard=7
-/// The store and the pool outlive the server.
-void add_inspect_routes(http::Router& router, const kv::View& store, net::FilePool& pool);
-
 /// The same answers as JSON text, for the routes and for `kraken inspect -o json`.
 std::string families_json(const std::vector<FamilyCount>& families);
+nlohmann::ordered_json row_json(const InspectRow& row);
 std::string page_json(const InspectPage& page);
 std::string log_json(const std::vector<LogEntry>& entries);
 std::string vote_json(const Vote& vote);

@@ -10,7 +10,7 @@
 #include "src/admin/catalog.h"
 #include "src/admin/collection.h"
 #include "src/admin/diagnosis.h"
-#include "src/admin/inspect.h"
+#include "src/admin/inspect_requests.h"
 #include "src/admin/node_status.h"
 #include "src/admin/process.h"
 #include "src/admin/repair.h"
@@ -100,7 +100,7 @@ http::Router Servers::admin_router() {
                                           return labels;
                                         },
                                     .addresses = metadata_.ways(config_.admin.port)});
-  admin::add_inspect_routes(router, *metadata_.store, *runtime_.pool);
+  admin::add_inspect_routes(router, {*metadata_.store, config_.metadata.path, config_.blobs.path}, *runtime_.pool);
   preheat::add_job_routes(router, *preheat_);
   jobs_.backup->add_routes(router, [this] {
     std::vector<backup::AgentAddress> agents;

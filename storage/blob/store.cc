@@ -15,6 +15,7 @@
 #include "src/base/integrity.h"
 #include "src/base/log.h"
 #include "src/base/rng.h"
+#include "storage/blob/layout.h"
 #include "storage/blob/syncer.h"
 
 namespace kraken::blob {
@@ -93,19 +94,13 @@ Result<std::unique_ptr<Store>> Store::open(Options options) {
 }
 
 Result<> Store::load_id() {
-  const std::filesystem::path path = options_.path / "store_id";
-  auto text = file::read_all(path, 4096);
-  if (text) {
-    while (!text->empty() && text->back() == '\n') text->pop_back();
-    auto parsed = StoreId::parse(*text);
-    if (!parsed) {
-      return fail(Code::kCorrupt, "{} does not contain a valid store ID ({}); restore the file, or remove it to start as a "
-                  "new store and copy the blobs from the other nodes again", path.string(), parsed.error().detail);
-    }
-    id_ = *parsed;
+  const std::filesystem::path path = options_.path / kStoreIdFile;
+  auto stored = read_store_id(options_.path);
+  if (stored) {
+    id_ = *stored;
     return {};
   }
-  if (text.error().code != Code::kNotFound) return std::unexpected(std::move(text).error());
+  if (stored.error().code != Code::kNotFound) return std::unexpected(std::move(stored).error());
   StoreId::Raw raw{};
   random_bytes(std::as_writable_bytes(std::span(raw)));
   id_ = StoreId(raw);
@@ -128,8 +123,7 @@ Result<> Store::remove_leftovers() {
 }
 
 std::filesystem::path Store::path_of(const Digest& digest) const {
-  const std::string hex = digest.hex();
-  return options_.path / hex.substr(0, 2) / hex.substr(2, 2) / hex;
+  return blob_path(options_.path, digest);
 }
 
 Result<> Store::make_folder_of(const Digest& digest) {

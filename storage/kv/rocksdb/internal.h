@@ -38,6 +38,9 @@ std::string repair_advice(const std::filesystem::path& folder);
 /// RocksDB has no open end of a range; no key of ours is longer than this or begins above it.
 inline const std::string kEndOfFamily(1024, '\xff');
 
+/// Store::checkpoint.
+Result<> checkpoint(rocksdb::DB& db, const std::filesystem::path& target);
+
 class Damage;
 
 using Handles = std::array<rocksdb::ColumnFamilyHandle*, kFamilies>;

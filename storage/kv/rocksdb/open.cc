@@ -9,7 +9,6 @@
 #include <rocksdb/file_checksum.h>
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/listener.h>
-#include <rocksdb/sst_file_reader.h>
 #include <rocksdb/table.h>
 #include <rocksdb/utilities/table_properties_collectors.h>
 #include <rocksdb/write_buffer_manager.h>
@@ -24,6 +23,7 @@
 #include "storage/kv/rocksdb/internal.h"
 #include "storage/kv/rocksdb/log_space.h"
 #include "storage/kv/rocksdb/reads.h"
+#include "storage/kv/rocksdb/tables.h"
 #include "storage/kv/rocksdb/wal_check.h"
 
 namespace kraken::kv {
@@ -211,6 +211,26 @@ class RocksStore final : public Store {
     return {};
   }
 
+  std::vector<Table> tables() const override {
+    std::vector<rocksdb::LiveFileMetaData> files;
+    database_->db->GetLiveFilesMetaData(&files);
+    std::ranges::sort(files, {}, &rocksdb::LiveFileMetaData::file_number);
+    rocksdb::TablePropertiesCollection properties;  // lacks the tables that cannot be read
+    for (rocksdb::ColumnFamilyHandle* handle : database_->handles) database_->db->GetPropertiesOfAllTables(handle, &properties).PermitUncheckedError();
+    std::vector<Table> result;
+    for (const rocksdb::LiveFileMetaData& live : files) {
+      Table table{.file = live.relative_filename, .bytes = live.size, .family = live.column_family_name, .level = live.level};
+      if (const auto found = properties.find(live.db_path + live.name); found != properties.end()) {
+        table.entries = found->second->num_entries;
+        table.deletions = found->second->num_deletions;
+      }
+      result.push_back(std::move(table));
+    }
+    return result;
+  }
+
+  Result<> checkpoint(const std::filesystem::path& target) override { return rocks::checkpoint(*database_->db, target); }
+
   Statistics statistics() const override {
     return {.syncs = syncs_.load(std::memory_order_relaxed),
             .batches = batches_.load(std::memory_order_relaxed),
@@ -261,6 +281,7 @@ rocksdb::DBOptions database_options(const RocksOptions& wanted) {
   options.create_missing_column_families = !wanted.read_only;
   // Refuse a damaged log instead of serving what stands before the damage (consensus §2.5).
   options.wal_recovery_mode = rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords;
+  if (wanted.read_only && wanted.skip_corrupt_records) options.wal_recovery_mode = rocksdb::WALRecoveryMode::kSkipAnyCorruptedRecords;
   options.track_and_verify_wals_in_manifest = true;
   options.paranoid_checks = true;
   // Of whole table files, in MANIFEST: what check_tables compares.
@@ -306,14 +327,8 @@ Result<> prepare_logs(const std::filesystem::path& folder, bool read_only) {
 
 /// The first table file that does not read, for damage that RocksDB met while it read MANIFEST, which it then names. Empty if all do.
 std::string damaged_table(const std::filesystem::path& folder) {
-  std::error_code ec;
-  for (const auto& entry : std::filesystem::directory_iterator(folder, ec)) {
-    if (entry.path().extension() != ".sst") continue;
-    rocksdb::SstFileReader table{rocksdb::Options()};
-    rocksdb::Status status = table.Open(entry.path().string());
-    if (status.ok()) status = table.VerifyChecksum();
-    if (!status.ok()) return fmt::format("{} is corrupt: {}", entry.path().string(), status.ToString());
-  }
+  for (const Table& table : read_tables(folder).value_or(std::vector<Table>()))
+    if (table.damage) return fmt::format("{} is corrupt: {}", (folder / table.file).string(), *table.damage);
   return {};
 }
 

@@ -1,6 +1,6 @@
 // What `kraken inspect` and GET /inspect show of a store, decoded.
 
-#include "src/admin/inspect.h"
+#include "src/admin/inspect_requests.h"
 
 #include <gmock/gmock.h>
 #include <nlohmann/json.hpp>
@@ -125,7 +125,7 @@ class InspectRoutes : public http::ServerTest {
  protected:
   InspectRoutes() {
     fill(store_);
-    add_inspect_routes(router, store_, pool);
+    add_inspect_routes(router, {store_}, pool);
     serve();
   }
   http::RawClient::Reply get(const std::string& path) { return ask("GET " + path + " HTTP/1.1\r\nHost: x\r\n\r\n"); }

@@ -1,0 +1,143 @@
+#include "src/admin/inspect_check.h"
+
+#include <algorithm>
+
+#include "consensus/group/identity.h"
+#include "consensus/group/replica.h"
+#include "src/base/hex.h"
+#include "src/metadata/state/keys.h"
+#include "src/metadata/state/shards.h"
+#include "storage/blob/layout.h"
+
+namespace kraken::admin {
+namespace {
+
+namespace state = metadata::state;
+
+class ReferenceChecker {
+ public:
+  ReferenceChecker(const kv::View& view, metadata::Shards shards, kv::ShardId shard, std::filesystem::path blobs,
+                   std::optional<StoreId> store)
+      : view_(view), shards_(shards), shard_(shard), blobs_(std::move(blobs)), store_(store) {}
+
+  ShardCheck run() && {
+    result_.shards = shards_.count();
+    each_row(kv::Family::kTag, state::keys::tags(shard_), &ReferenceChecker::check_tag);
+    each_row(kv::Family::kManifest, state::keys::manifests(shard_), &ReferenceChecker::check_manifest);
+    each_row(kv::Family::kBlob, state::keys::blobs(shard_), &ReferenceChecker::check_blob);
+    return std::move(result_);
+  }
+
+ private:
+  using Check = Result<> (ReferenceChecker::*)(std::string_view key, std::string_view value);
+
+  void each_row(kv::Family family, const state::keys::Range& range, Check check) {
+    const auto scanned =
+        view_.scan(family, range.from, range.to, false, [&](std::string_view key, std::string_view value) {
+          if (const auto checked = (this->*check)(key, value); !checked)
+            add("unreadable", fmt::format("{} 0x{}", kv::name(family), to_hex(key)), checked.error().detail);
+          return !result_.truncated;
+        });
+    if (!scanned)
+      add("unreadable", fmt::format("{} shard={}", kv::name(family), shard_.value()), scanned.error().detail);
+  }
+
+  template <class Row>
+  Result<std::optional<Row>> find(kv::Family family, const std::string& key) const {
+    KR_TRY(const auto bytes, view_.get(family, key));
+    if (!bytes) return std::nullopt;
+    KR_TRY(Row row, state::decode<Row>(*bytes));
+    return row;
+  }
+
+  Result<> check_tag(std::string_view key, std::string_view value) {
+    const auto name = state::keys::parse_tag(key);
+    if (!name) return fail(Code::kCorrupt, "invalid key");
+    KR_TRY(const auto tag, state::decode<state::TagRow>(value));
+    if (tag.tombstone) return {};
+    ++result_.tags;
+    KR_TRY(const auto manifest, find<state::ManifestRow>(kv::Family::kManifest,
+                                                         state::keys::manifest(shard_, name->repository, tag.digest)));
+    if (!manifest || manifest->tombstone)
+      add("manifest_missing", fmt::format("{}:{}", name->repository.str(), name->tag.str()),
+          fmt::format("manifest {} has no record", tag.digest.str()));
+    return {};
+  }
+
+  Result<> check_manifest(std::string_view key, std::string_view value) {
+    const auto name = state::keys::parse_manifest(key);
+    if (!name) return fail(Code::kCorrupt, "invalid key");
+    KR_TRY(const auto manifest, state::decode<state::ManifestRow>(value));
+    if (manifest.tombstone) return {};
+    ++result_.manifests;
+    const state::RefName from{name->repository, name->manifest, manifest.push};
+    for (const Digest& digest : manifest.references) KR_CHECK(check_reference(from, digest));
+    return check_reference(from, name->manifest);
+  }
+
+  Result<> check_reference(const state::RefName& from, const Digest& digest) {
+    const kv::ShardId shard = shards_.of(digest);
+    KR_TRY(const auto replica, view_.get(kv::Family::kSession, group::applied_key(shard)));
+    if (!replica) {
+      ++result_.remote_references;
+      return {};
+    }
+    KR_TRY(const auto record, find<state::BlobRow>(kv::Family::kBlob, state::keys::blob(shard, digest)));
+    KR_TRY(const auto reference, view_.get(kv::Family::kRef, state::keys::ref(shard, digest, from)));
+    const std::string subject = fmt::format("{}@{}", from.repository.str(), from.manifest.str());
+    if (!record || !record->readable()) {
+      add("blob_missing", subject, fmt::format("blob {} has no record", digest.str()));
+    } else if (!reference) {
+      add("reference_missing", subject, fmt::format("blob {} is not protected from garbage collection", digest.str()));
+    }
+    return {};
+  }
+
+  Result<> check_blob(std::string_view key, std::string_view value) {
+    const auto digest = state::keys::parse_blob(key);
+    if (!digest) return fail(Code::kCorrupt, "invalid key");
+    KR_TRY(const auto record, state::decode<state::BlobRow>(value));
+    if (record.state != state::BlobState::kLive) return {};
+    ++result_.blobs;
+    if (record.backends.empty() && std::ranges::all_of(record.holders, &state::Holder::suspect))
+      add("no_copy", digest->str(), "no node or backend has an intact copy");
+    if (!store_ || record.holder(*store_) == nullptr) return {};
+    ++result_.files;
+    const std::filesystem::path path = blob::blob_path(blobs_, *digest);
+    std::error_code error;
+    const std::uint64_t size = std::filesystem::file_size(path, error);
+    if (error) {
+      add("file_missing", digest->str(), fmt::format("{}: {}", path.string(), error.message()));
+    } else if (size != record.size) {
+      add("file_size", digest->str(), fmt::format("{} has {} bytes instead of {}", path.string(), size, record.size));
+    }
+    return {};
+  }
+
+  void add(std::string code, std::string subject, std::string text) {
+    result_.truncated = result_.problems.size() == ShardCheck::kProblemsMax;
+    if (!result_.truncated) result_.problems.push_back({std::move(code), std::move(subject), std::move(text)});
+  }
+
+  const kv::View& view_;
+  const metadata::Shards shards_;
+  const kv::ShardId shard_;
+  const std::filesystem::path blobs_;
+  const std::optional<StoreId> store_;
+  ShardCheck result_;
+};
+
+}  // namespace
+
+Result<ShardCheck> check_shard(const kv::View& view, kv::ShardId shard, const std::filesystem::path& blobs) {
+  KR_TRY(const auto node, group::load_identity(view));
+  if (!node.identity) return fail(Code::kNotFound, "this node has never started");
+  KR_TRY(const auto shards, metadata::Shards::make(node.identity->shards));
+  std::optional<StoreId> store;
+  if (!blobs.empty()) {
+    KR_TRY(store, blob::read_store_id(blobs));
+  }
+  return ReferenceChecker(view, shards, shard, blobs, store).run();
+}
+
+}  // namespace kraken::admin

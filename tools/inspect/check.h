@@ -1,0 +1,11 @@
+#pragma once
+// `kraken inspect check`.
+
+#include "tools/inspect/source.h"
+
+namespace kraken::tools::inspect {
+
+/// The results of admin::check_shard for all shards, added up. Also verifies a stopped node's checksums.
+Result<Json> check(Source& source);
+
+}  // namespace kraken::tools::inspect

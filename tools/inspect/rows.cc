@@ -1,0 +1,211 @@
+#include "tools/inspect/rows.h"
+
+#include <algorithm>
+#include <limits>
+
+#include "src/admin/inspect_requests.h"
+#include "storage/kv/rocksdb/open.h"
+#include "storage/kv/rocksdb/tables.h"
+
+namespace kraken::tools::inspect {
+namespace {
+
+/// Passes the selected rows on, one page in memory at a time.
+class RowReader {
+ public:
+  RowReader(Source& source, const RowOptions& options, std::uint64_t limit, std::function<void(const Json&)> each)
+      : source_(source), options_(options), remaining_(limit), each_(std::move(each)) {}
+
+  Result<> read(const std::vector<std::string>& families) {
+    if (source_.ignores_damage()) {
+      KR_TRY(const auto directory, source_.metadata_directory());
+      if (const auto checked = kv::check_rocksdb(directory); !checked) warn(checked.error().detail);
+    }
+    for (const std::string& name : families) {
+      KR_TRY(const kv::Family family, admin::parse_family(name));
+      Parameters parameters{{"family", name},
+                            {"prefix", options_.prefix},
+                            {"after", options_.after},
+                            {"from_key", options_.from},
+                            {"to_key", options_.to}};
+      if (options_.shard) parameters["shard"] = std::to_string(*options_.shard);
+      if (options_.value_hex) parameters["hex"] = "true";
+      KR_CHECK(damaged_ && !is_readable(family) ? read_tables(parameters) : read_pages(parameters));
+      if (more_) break;
+    }
+    return {};
+  }
+
+  bool more() const { return more_; }
+  int exit_code() const { return damaged_ ? kExitDamaged : kExitOk; }
+
+ private:
+  bool is_readable(kv::Family family) {
+    const auto store = source_.store();
+    return store && (*store)->scan(family, "", "", false, [](std::string_view, std::string_view) { return true; });
+  }
+
+  Result<> read_pages(Parameters& parameters) {
+    const bool needs_current_release = options_.value_hex || !options_.from.empty() || !options_.to.empty();
+    do {
+      parameters["limit"] = std::to_string(std::min<std::uint64_t>(remaining_, admin::kInspectRowsMax));
+      KR_TRY(Json page, source_.get("/inspect", parameters));
+      if (needs_current_release && !page.contains("schema"))
+        return fail(Code::kUnsupported,
+                    "this node is too old for key ranges and hexadecimal values; upgrade it, or use --data");
+      more_ = page.value("more", false);
+      if (page["rows"].empty()) break;
+      for (const Json& row : page["rows"]) each_(row);
+      remaining_ -= std::min<std::uint64_t>(remaining_, page["rows"].size());
+      parameters["after"] = page["rows"].back()["key_hex"];
+    } while (more_ && remaining_ > 0);
+    return {};
+  }
+
+  Result<> read_tables(Parameters& parameters) {
+    if (!options_.after.empty())
+      return fail(Code::kInvalidArgument, "--after needs an intact column family; use `kraken inspect dump`");
+    KR_TRY(const auto query, admin::parse_inspect_query([&](const std::string& name) { return parameters[name]; }));
+    KR_TRY(const auto directory, source_.metadata_directory());
+    if (!tables_) {
+      KR_TRY(tables_, kv::read_tables(directory));
+      for (const kv::Table& table : *tables_)
+        if (!table.family) warn(fmt::format("{}: all rows are missing: {}", table.file, *table.damage));
+    }
+    warn(fmt::format(
+        "reading {} table by table: replaced and deleted rows may appear, and rows in the write-ahead log are missing",
+        kv::name(query.family)));
+    for (const kv::Table& table : *tables_) {
+      if (table.family != kv::name(query.family) || more_) continue;
+      const auto salvaged =
+          kv::salvage_table(directory / table.file, [&](std::string_view key, std::string_view value) {
+            const auto row = admin::select_row(query, key, value);
+            if (!row) return true;
+            more_ = remaining_ == 0;
+            if (more_) return false;
+            --remaining_;
+            each_(admin::row_json(*row));
+            return true;
+          });
+      if (!salvaged) warn(salvaged.error().detail);
+    }
+    return {};
+  }
+
+  void warn(std::string text) {
+    damaged_ = true;
+    flush_output();
+    report({Code::kCorrupt, std::move(text)});
+  }
+
+  Source& source_;
+  const RowOptions& options_;
+  std::uint64_t remaining_;
+  const std::function<void(const Json&)> each_;
+  std::optional<std::vector<kv::Table>> tables_;
+  bool more_ = false;
+  bool damaged_ = false;
+};
+
+std::string json_text(const Json& value, int indent) {
+  return value.dump(indent, ' ', false, Json::error_handler_t::replace);
+}
+
+/// As ldb prints it.
+std::string hex_text(const Json& digits) {
+  if (digits.is_null()) return "(hidden)";
+  std::string text = digits;
+  for (char& digit : text) digit = static_cast<char>(std::toupper(static_cast<unsigned char>(digit)));
+  return "0x" + text;
+}
+
+void print_row(const Json& row, const RowOptions& options, std::string_view separator) {
+  std::string line = options.key_hex ? hex_text(row["key_hex"]) : row["key"].get<std::string>();
+  if (!options.no_value)
+    line.append(separator).append(options.value_hex ? hex_text(row["value_hex"]) : row["value"].get<std::string>());
+  fmt::print("{}\n", line);
+}
+
+std::string_view scan_separator(const RowOptions& options) {
+  return options.key_hex || options.value_hex ? " : " : "\n    ";
+}
+
+int report_failure(const Source& source, Error error) {
+  if (error.code == Code::kCorrupt && !source.is_running())
+    error.detail += "\nTo read what is intact, add --ignore-damage";
+  return report(error, "inspect");
+}
+
+}  // namespace
+
+int scan(Source& source, const RowOptions& options, Output output) {
+  Json rows = Json::array();
+  std::string last;
+  std::uint64_t limit = options.limit.value_or(100);
+  if (output == Output::kJson) limit = std::min<std::uint64_t>(limit, admin::kInspectRowsMax);
+  RowReader reader(source, options, limit, [&](const Json& row) {
+    last = row["key_hex"];
+    if (output == Output::kJson) {
+      rows.push_back(row);
+    } else {
+      print_row(row, options, scan_separator(options));
+    }
+  });
+  if (const auto done = reader.read({options.family}); !done) return report_failure(source, done.error());
+  if (output == Output::kJson) {
+    fmt::print("{}\n", json_text({{"rows", std::move(rows)}, {"more", reader.more()}}, 2));
+  } else if (reader.more() && !last.empty()) {
+    fmt::print(options.key_hex ? stderr : stdout, "... more; continue with --after {}\n", last);
+  }
+  return reader.exit_code();
+}
+
+int get(Source& source, RowOptions options, const std::string& key, Output output) {
+  const bool is_hex = key.starts_with("0x") && !key.contains(':') && !key.contains('/');
+  if (is_hex) {
+    options.from = key;
+    options.to = key + "00";
+  } else {
+    options.prefix = key;
+  }
+  options.limit = 10;
+  if (output == Output::kJson) return scan(source, options, output);
+  bool found = false;
+  RowReader reader(source, options, *options.limit, [&](const Json& row) {
+    if (found || !(is_hex || row["key"].get<std::string>().ends_with(" " + key))) return;
+    found = true;
+    if (options.value_hex) {
+      fmt::print("{}\n", hex_text(row["value_hex"]));
+    } else {
+      print_row(row, options, scan_separator(options));
+    }
+  });
+  if (const auto done = reader.read({options.family}); !done) return report(done.error(), "inspect");
+  return found ? reader.exit_code()
+               : report({Code::kNotFound, fmt::format("{} not found; list rows with `kraken inspect scan`", key)});
+}
+
+int dump(Source& source, const RowOptions& options, Output output) {
+  std::uint64_t count = 0;
+  RowReader reader(source, options, options.limit.value_or(std::numeric_limits<std::uint64_t>::max()),
+                   [&](const Json& row) {
+                     ++count;
+                     if (options.count_only) return;
+                     if (output == Output::kJson) {
+                       fmt::print("{}\n", json_text(row, -1));
+                     } else {
+                       print_row(row, options, " ==> ");
+                     }
+                   });
+  std::vector<std::string> families{options.family};
+  if (options.family.empty()) families.assign(kv::kFamilyNames.begin(), kv::kFamilyNames.end());
+  if (const auto done = reader.read(families); !done) return report_failure(source, done.error());
+  if (output == Output::kJson) {
+    fmt::print("{}\n", json_text({{"schema", "kraken.inspect_dump/1"}, {"event", "result"}, {"rows", count}}, -1));
+  } else {
+    fmt::print("Keys in range: {}\n", count);
+  }
+  return reader.exit_code();
+}
+
+}  // namespace kraken::tools::inspect
