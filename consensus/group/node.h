@@ -55,7 +55,7 @@ struct Limits {
   std::size_t proposals_in_flight = 1'024;                   // per shard; further ones wait
   std::size_t requests_waiting = 16'384;                     // on this node; further ones are kOverloaded
   std::size_t command_bytes = std::size_t{4} << 20;          // kTooLarge beyond
-  std::size_t send_queue_bytes = std::size_t{32} << 20;      // per peer; the oldest Raft messages are dropped beyond
+  std::size_t send_queue_bytes = std::size_t{32} << 20;      // per peer; the newest Raft messages are dropped beyond
   std::size_t uncommitted_bytes = std::size_t{16} << 20;     // per group; kOverloaded beyond
   std::uint64_t log_max_node_bytes = std::uint64_t{2} << 30; // the same for all logs together, and then they keep less
   std::uint64_t disk_reserve_bytes = 0;                      // below it proposals are kDiskFull and leadership is handed off

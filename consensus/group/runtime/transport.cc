@@ -276,12 +276,10 @@ bool Transport::send(std::size_t peer, std::string frames, bool droppable) {
   state.queued += frames.size();
   state.queue.push_back({std::move(frames), droppable});
   if (state.queued <= queue_bytes_) return true;
-  // What is being written stands in front and has been moved out of the queue, so any of these may go.
-  for (auto chunk = state.queue.begin(); chunk != state.queue.end() && state.queued > queue_bytes_;) {
-    if (!chunk->droppable && state.queued <= 2 * queue_bytes_) {
-      ++chunk;
-      continue;
-    }
+  // Newest first: a heartbeat is encoded as the difference to earlier ones, and would be misread without them.
+  for (auto chunk = state.queue.end(); chunk != state.queue.begin() && state.queued > queue_bytes_;) {
+    --chunk;
+    if (!chunk->droppable && state.queued <= 2 * queue_bytes_) continue;
     state.queued -= chunk->bytes.size();
     chunk = state.queue.erase(chunk);
     counters().dropped_chunks.add();

@@ -4,7 +4,7 @@
 // Members are slots: numbers that stay what they are; more may come while it runs.
 //
 // A peer's process that ends closes its connections; `down` tells it at once. Queues are bounded: beyond send_queue_bytes the
-// oldest Raft messages go, then requests (which their senders repeat). Threads: everything on one loop, callbacks too.
+// newest Raft messages go, then requests (which their senders repeat). Threads: everything on one loop, callbacks too.
 // Frames and handshake: docs/formats/node_frames.md.
 
 #include <cstddef>

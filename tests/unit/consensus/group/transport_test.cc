@@ -1,4 +1,4 @@
-// What happens to a queue whose peer does not read: bounded, the oldest Raft messages go first, then requests, and what
+// What happens to a queue whose peer does not read: bounded, the newest Raft messages go first, then requests, and what
 // arrives is whole frames in order.
 
 #include "consensus/group/runtime/transport.h"
@@ -125,10 +125,15 @@ class TransportQueue : public ::testing::Test {
     }
     return dropped;
   }
+  /// Lets the peer read, and sends `last` once the queue has room for it.
   std::vector<std::uint64_t> read_to(std::uint64_t last) {
     peer_.last = last;
     auto heard = peer_.heard.get_future();
     peer_.listen_now();
+    EXPECT_TRUE(Cluster::eventually([&] {
+      std::size_t queued = 0;
+      return send(last, last + 1, [](std::uint64_t) { return false; }, queued) == 0;
+    }));
     return heard.get();
   }
 
@@ -141,7 +146,7 @@ class TransportQueue : public ::testing::Test {
 
 constexpr std::uint64_t kMany = 1000;  // 32 MB: more than the kernel keeps for a socket
 
-TEST_F(TransportQueue, TheOldestRaftMessagesGoAndRequestsStay) {
+TEST_F(TransportQueue, DropsTheNewestRaftMessagesAndKeepsRequests) {
   metrics::Counter& counted = metrics::counter("kr_raft_dropped_chunks_total", "");
   const double before = counted.value();
   const auto request = [](std::uint64_t number) { return number % 100 == 7; };
@@ -150,13 +155,12 @@ TEST_F(TransportQueue, TheOldestRaftMessagesGoAndRequestsStay) {
   EXPECT_GT(dropped, 0);
   EXPECT_GT(counted.value(), before);
   EXPECT_LE(most, kLimit + kChunk);
-  const auto numbers = read_to(kMany - 1);
+  const auto numbers = read_to(kMany);
   EXPECT_TRUE(std::ranges::is_sorted(numbers));
   EXPECT_LT(numbers.size(), kMany - 1) << "something was dropped";
   for (std::uint64_t number = 7; number < kMany; number += 100)
     EXPECT_TRUE(std::ranges::binary_search(numbers, number)) << "request " << number;
-  ASSERT_GE(numbers.size(), 10U);
-  EXPECT_EQ(numbers[numbers.size() - 10], kMany - 10) << "the newest are there, without a gap";
+  EXPECT_FALSE(std::ranges::binary_search(numbers, kMany - 1)) << "it may depend on a heartbeat that was dropped";
 }
 
 TEST_F(TransportQueue, RequestsGoTooWhereTheyAloneFillItTwice) {
@@ -164,9 +168,9 @@ TEST_F(TransportQueue, RequestsGoTooWhereTheyAloneFillItTwice) {
   const int dropped = send(1, kMany, [](std::uint64_t) { return true; }, most);
   EXPECT_GT(dropped, 0);
   EXPECT_LE(most, 2 * kLimit + kChunk);
-  const auto numbers = read_to(kMany - 1);
+  const auto numbers = read_to(kMany);
   EXPECT_TRUE(std::ranges::is_sorted(numbers));
-  EXPECT_EQ(numbers.back(), kMany - 1);
+  EXPECT_LT(numbers.size(), kMany);
 }
 
 /// One of two that welcome each other.
