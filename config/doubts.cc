@@ -60,6 +60,14 @@ std::string doubt_of_backend(const std::string& key, const Tree& value) {
       value.scalar);
 }
 
+/// Whether a key inside a list or map, such as a backend, holds credentials.
+bool is_secret(std::string key) {
+  std::ranges::transform(key, key.begin(), [](unsigned char c) { return std::tolower(c); });
+  constexpr std::array kSuffixes{"password",    "token",   "secret",       "secret_access_key",
+                                 "access_blob", "headers", "download_url", "connection_string"};
+  return std::ranges::any_of(kSuffixes, [&](std::string_view suffix) { return key.ends_with(suffix); });
+}
+
 void check_hosts(const std::vector<HashstateEntry>& hashstate, std::vector<std::string>& out) {
   std::map<std::string, const HashstateEntry*> known;
   for (const HashstateEntry& one : hashstate) {
@@ -85,7 +93,7 @@ void find_doubts(const std::string& path, Kind kind, const Tree& value, std::vec
   for (const auto& [key, item] : value.map) {
     tell("a key of " + path, doubt_of_scalar(Kind::kText, key));
     if (path.ends_with("backends")) tell(path + "." + key, doubt_of_backend(key, item));
-    find_doubts(path + "." + key, kind, item, out);
+    find_doubts(path + "." + key, is_secret(key) ? Kind::kSecret : kind, item, out);
   }
 }
 

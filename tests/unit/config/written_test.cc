@@ -163,6 +163,14 @@ TEST_F(Written, NoBreakSpacesOfAWebPageAreSpaces) {
   EXPECT_THAT(meant.doubts, ElementsAre(HasSubstr("typographic quote or space")));
 }
 
+TEST_F(Written, WarningsDoNotQuoteCredentials) {
+  EXPECT_THAT(load("backends: [{namespace: '.*', backend: {s3: {region: r, bucket: $BUCKET, name_path: identity,\n"
+                   "  root_directory: /r, aws_access_key_id: a, aws_secret_access_key: se$cret,\n"
+                   "  aws_session_token: to`ken}}}]\n")
+                  .doubts,
+              ElementsAre(HasSubstr("to expand $BUCKET")));
+}
+
 TEST_F(Written, VariablesAndCommandsOfAShell) {
   EXPECT_THAT(refused("node: {host: $NOPE}\n"),
               AllOf(HasSubstr("node.yaml:1: node.host is \"$NOPE\"; to expand $NOPE, write ${NOPE}"),
