@@ -86,6 +86,7 @@ class ReferenceChecker {
     KR_TRY(const auto reference, view_.get(kv::Family::kRef, state::keys::ref(shard, digest, from)));
     const std::string subject = fmt::format("{}@{}", from.repository.str(), from.manifest.str());
     if (!record || !record->readable()) {
+      if (from.push.is_import()) return {};  // fetched from the backend when it is first pulled
       add("blob_missing", subject, fmt::format("blob {} has no record", digest.str()));
     } else if (!reference) {
       add("reference_missing", subject, fmt::format("blob {} is not protected from garbage collection", digest.str()));
