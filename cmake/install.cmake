@@ -3,14 +3,14 @@ include(GNUInstallDirs)
 
 install(TARGETS kraken RUNTIME)
 
-# Written by the binary itself, so that they say what it takes.
-set(written ${CMAKE_BINARY_DIR}/generated/installed)
+# The binary generates these. Each installation uses its own directory, because several may run at once.
 install(CODE "
-  file(MAKE_DIRECTORY ${written})
-  execute_process(COMMAND $<TARGET_FILE:kraken> manual OUTPUT_FILE ${written}/kraken.1 COMMAND_ERROR_IS_FATAL ANY)
-  execute_process(COMMAND $<TARGET_FILE:kraken> completion OUTPUT_FILE ${written}/kraken COMMAND_ERROR_IS_FATAL ANY)")
-install(FILES ${written}/kraken.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1)
-install(FILES ${written}/kraken DESTINATION share/bash-completion/completions)
+  execute_process(COMMAND mktemp -d OUTPUT_VARIABLE generated OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
+  execute_process(COMMAND $<TARGET_FILE:kraken> manual OUTPUT_FILE \${generated}/kraken.1 COMMAND_ERROR_IS_FATAL ANY)
+  execute_process(COMMAND $<TARGET_FILE:kraken> completion OUTPUT_FILE \${generated}/kraken COMMAND_ERROR_IS_FATAL ANY)
+  file(INSTALL \${generated}/kraken.1 DESTINATION \${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_MANDIR}/man1)
+  file(INSTALL \${generated}/kraken DESTINATION \${CMAKE_INSTALL_PREFIX}/share/bash-completion/completions)
+  file(REMOVE_RECURSE \${generated})")
 
 install(FILES packaging/systemd/kraken-node.service packaging/systemd/kraken-agent.service DESTINATION lib/systemd/system)
 install(FILES packaging/sysusers.conf DESTINATION lib/sysusers.d RENAME kraken.conf)
