@@ -5,7 +5,7 @@
 //
 // in the applied row, so that it survives with the rows that it speaks of and travels with snapshots. A chain: replicas that
 // are equal at an index were equal at all before it, and once different stay so. Soft rows (Family::kPeer) are left out.
-// Replicas tell each other their digest every Timings::digests (Engine, fences.cc); DigestVotes says what follows from that.
+// Replicas tell each other their digest every Timings::digests (health/divergence.cc); DigestVotes says what follows from that.
 // docs/design/consensus.md "State digests". Threads: plain values, one owner.
 
 #include <cstdint>

@@ -196,7 +196,7 @@ Result<> Admission::check_member(const std::string& label, const Incarnation& cl
     return fail(Code::kDenied,
                 "the metadata directory of {} (incarnation {}) is not the registered one ({}): its disk was replaced, "
                 "or two nodes have this label. It cannot vote safely. Restore the old directory or, if that is "
-                "permanently lost, run: kraken repair replace {}",
+                "permanently lost and a majority of the nodes is running, run: kraken repair replace {}",
                 label, incarnation.hex(), row->incarnation.hex(), label);
   }
   if (row || topology_.in_hashstate(label) || state.has(label, incarnation)) return {};
