@@ -176,18 +176,30 @@ if(CMAKE_BUILD_TYPE STREQUAL "Release" AND NOT KRAKEN_SANITIZE AND NOT KRAKEN_QU
   endif()
 endif()
 
+if(KRAKEN_LTO)
+  kraken_precompiled(kraken_precompiled_cold cmake/precompiled.h nlohmann_json::nlohmann_json)
+  kraken_precompiled(kraken_precompiled_cold_asio cmake/precompiled.h nlohmann_json::nlohmann_json kraken_asio)
+  target_compile_options(kraken_precompiled_cold PRIVATE -Oz)
+  target_compile_options(kraken_precompiled_cold_asio PRIVATE -Oz)
+endif()
+
 function(kraken_library target)
   cmake_parse_arguments(arg "" "" "SOURCES;DEPS" ${ARGN})
   add_library(${target} STATIC ${arg_SOURCES})
   target_link_libraries(${target} PUBLIC kraken_options ${arg_DEPS})
-  # LTO optimises everything a second time, which is worth it only for what a server runs.
-  if(KRAKEN_LTO AND target MATCHES "_mutants$|^kraken_(tools|config|swarm_sim|tests_.*)$")
+  set(precompiled kraken_precompiled_product)
+  # LTO optimises everything a second time, which is worth it only for code that serves pushes and pulls.
+  if(KRAKEN_LTO AND target MATCHES "^kraken_(tools|config|src_(admin|backup|console|preheat))$")
+    target_compile_options(${target} PRIVATE -Oz)
+    set(precompiled kraken_precompiled_cold)
+  elseif(KRAKEN_LTO AND target MATCHES "_mutants$|^kraken_(swarm_sim|tests_.*)$")
     target_compile_options(${target} PRIVATE -O1)
   elseif(KRAKEN_LTO)
     target_compile_options(${target} PRIVATE ${KRAKEN_RELEASE_OPTIONS})
     set_property(SOURCE ${arg_SOURCES} APPEND PROPERTY OBJECT_DEPENDS ${KRAKEN_PROFILE})
+    set_property(GLOBAL APPEND PROPERTY KRAKEN_LTO_OBJECTS $<TARGET_OBJECTS:${target}>)
   endif()
-  kraken_reuse_precompiled(${target} kraken_precompiled_product)
+  kraken_reuse_precompiled(${target} ${precompiled})
 endfunction()
 
 function(kraken_executable target)

@@ -21,4 +21,6 @@ if(NOT KRAKEN_SANITIZE AND NOT KRAKEN_FUZZ)
   set(allocator allocator.cc)
   set(jemalloc PkgConfig::jemalloc)
 endif()
-kraken_executable(kraken SOURCES main.cc ${allocator} DEPS kraken_tools ${jemalloc})
+# The linker keeps the first copy of each inline function, which should be one that is optimised for speed.
+get_property(optimised GLOBAL PROPERTY KRAKEN_LTO_OBJECTS)
+kraken_executable(kraken SOURCES main.cc ${allocator} DEPS ${optimised} kraken_tools ${jemalloc})
