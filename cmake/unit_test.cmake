@@ -9,6 +9,7 @@ set(KRAKEN_TSAN_ENVIRONMENT "TSAN_OPTIONS=suppressions=${CMAKE_SOURCE_DIR}/tests
 # What a sanitizer build needs, without the rest.
 add_custom_target(kraken_tests_asan)
 add_custom_target(kraken_tests_tsan)
+add_custom_target(kraken_simulators)
 
 option(KRAKEN_UNIT_TESTS "Build all unit tests, fuzz replays and benchmark programs unasked, not only the tests that measure" ON)
 

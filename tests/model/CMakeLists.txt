@@ -18,4 +18,4 @@ add_test(NAME model_raft_instant_large COMMAND raft_model --instant 1 --states 1
 set_tests_properties(model_raft model_raft_instant PROPERTIES TIMEOUT 600 LABELS sim)
 set_tests_properties(model_raft_mutants PROPERTIES TIMEOUT 600 LABELS "sim;mutants")
 set_tests_properties(model_raft_large model_raft_instant_large PROPERTIES TIMEOUT 3600 LABELS "sim;long")
-add_dependencies(kraken_tests_asan raft_model)
+add_dependencies(kraken_simulators raft_model)

@@ -8,4 +8,4 @@ add_test(NAME scenario_raft COMMAND raft_scenario ${CMAKE_CURRENT_SOURCE_DIR}/ca
 add_test(NAME scenario_raft_mutants COMMAND raft_scenario --mutants 15 ${CMAKE_CURRENT_SOURCE_DIR}/cases)
 set_tests_properties(scenario_raft PROPERTIES TIMEOUT 300 LABELS sim)
 set_tests_properties(scenario_raft_mutants PROPERTIES TIMEOUT 300 LABELS "sim;mutants")
-add_dependencies(kraken_tests_asan raft_scenario)
+add_dependencies(kraken_simulators raft_scenario)

@@ -41,7 +41,7 @@ if(NOT KRAKEN_SANITIZE)
   target_link_libraries(kraken_sim PRIVATE PkgConfig::jemalloc)
 endif()
 
-add_dependencies(kraken_tests_asan raft_sim kraken_sim)
+add_dependencies(kraken_simulators raft_sim kraken_sim)
 add_test(NAME sim_nodes_seeds COMMAND kraken_sim --from 1 --count ${seeds})
 set_tests_properties(sim_nodes_seeds PROPERTIES TIMEOUT 1800 LABELS sim COST 500)
 add_test(NAME sim_nodes_seeds_more COMMAND kraken_sim --from 501 --count 500)
