@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "consensus/group/identity.h"
-#include "consensus/group/replica.h"
+#include "consensus/group/log_store.h"
 #include "src/base/hex.h"
 #include "src/metadata/state/keys.h"
 #include "src/metadata/state/shards.h"

@@ -13,6 +13,15 @@
 #include "src/registry/image_blobs.h"
 
 namespace kraken::preheat {
+
+struct StartRequest {
+  std::string image;  // REPOSITORY:TAG or REPOSITORY@DIGEST
+  std::vector<std::string> agents;
+  std::string platform = {};
+  std::int64_t timeout_seconds = 3600;
+};
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(StartRequest, image, agents, platform, timeout_seconds)
+
 namespace {
 
 using http::Exchange;
@@ -24,14 +33,6 @@ constexpr std::size_t kBodyValuesMax = 100'000;
 constexpr std::size_t kBodyDepthMax = 32;
 constexpr std::int64_t kTimeoutSecondsMax = 24 * 3600;
 constexpr int kCancelAttempts = 5;  // the coordinator updates the job too
-
-struct StartRequest {
-  std::string image;  // REPOSITORY:TAG or REPOSITORY@DIGEST
-  std::vector<std::string> agents;
-  std::string platform = {};
-  std::int64_t timeout_seconds = 3600;
-};
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(StartRequest, image, agents, platform, timeout_seconds)
 
 net::Task<std::string> read_json(Exchange& exchange) {
   KR_CO_TRY(std::string body, co_await exchange.read_all(kBodyBytesMax));

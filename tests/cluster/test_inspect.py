@@ -5,6 +5,7 @@ import re
 import shutil
 import subprocess
 from pathlib import Path
+from typing import ClassVar
 
 import pytest
 
@@ -16,7 +17,7 @@ TAGS = 200  # enough for several blocks in one table
 
 
 class Site(Production):
-    eviction = {"disabled": True}
+    eviction: ClassVar = {"disabled": True}
 
     def inspect(self, *arguments, code=0):
         result = self.run("inspect", *map(str, arguments))

@@ -35,7 +35,7 @@ EDGES = {
     "src/console": ["src/admin", "src/registry", "src/metadata", "http", "src/net"] + GROUND,
     "src/access": ["src/registry", "http", "src/net"] + GROUND,
     "src/agent": ["src/preheat/protocol.h", "src/access", "src/registry", "src/ring", "src/p2p", "src/p2p/swarm", "storage/blob", "http", "src/net"] + GROUND,
-    "src/admin": ["src/access", "http", "src/net", "src/metadata", "src/metadata/state", "consensus/group", "storage/kv", "src/blobs", "src/tasks", "src/remotes", "src/p2p"] + GROUND,
+    "src/admin": ["src/access", "http", "src/net", "src/metadata", "src/metadata/state", "consensus/group", "storage/kv", "storage/blob/layout.h", "src/blobs", "src/tasks", "src/remotes", "src/p2p"] + GROUND,
 }
 ROLE = ["src/blobs", "src/tasks", "src/registry", "src/metadata", "src/metadata/state", "src/ring", "src/p2p", "http", "src/net"] + GROUND
 for role in ("src/proxy", "src/origin", "src/tracker", "src/build_index"):
