@@ -220,7 +220,7 @@ def full_cache_makes_room(cluster, agent):
     large = random_bytes(80_000_000, 6)
     assert agent.pull_blob("r/x", cluster.nodes[0].push_blob("r/x", large)) == large
     assert set(cached_files(agent)) == kept, "for a blob that never fits nothing goes"
-    assert agent.metric("kr_agent_passed_through_total") == 1
+    wait_for(lambda: agent.metric("kr_agent_passed_through_total") == 1, 30, "the pull is counted")
     return digests[3], contents[3]
 
 

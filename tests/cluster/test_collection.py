@@ -37,7 +37,7 @@ def test_a_deleted_image_goes_and_comes_back(kraken):
             assert node.registry("HEAD", f"/v2/team/gone/blobs/{digest_of(own)}").status == 404
             assert node.pull_blob("team/kept", digest_of(shared)) == shared
         assert f"blob {digest_of(own)} not found" in run(kraken, first, "explain", digest_of(own), code=5)
-        assert sum(node.metric("kraken_gc_deleted_total") for node in cluster.nodes) >= 2
+        wait_for(lambda: sum(node.metric("kraken_gc_deleted_total") for node in cluster.nodes) >= 2, 30, "each deletion is counted")
         # The same again, at once.
         assert second.push_image("team/gone", "v1", [shared, own])[0] == gone
         for puller in cluster.nodes + cluster.agents:

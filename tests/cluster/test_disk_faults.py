@@ -498,7 +498,8 @@ def test_tags_that_a_disk_lost_are_moved_and_no_node_ends(kraken):
 
 
 def test_replicas_that_are_each_corrupt_elsewhere_recover_although_writes_arrive_first(kraken):
-    with Production(kraken, agents=0) as cluster:
+    # Write-back and webhook tasks read the tags, and the block cache would then hide the corruption.
+    with Production(kraken, agents=0, settings={"backends": [], "notifications": {"endpoints": []}}) as cluster:
         cluster.start()
         first, _, third = cluster.nodes
         moved = first.push_taggable("library/x", b"other content")

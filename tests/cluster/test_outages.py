@@ -28,7 +28,7 @@ def test_an_agent_that_no_peer_accepts_pulls_over_http(cluster):
     agent, layer = cluster.agents[0], random_bytes(9_000_001, 2)
     digest = cluster.nodes[0].push_blob(REPOSITORY, layer)
     assert agent.pull_blob(REPOSITORY, digest, timeout=40) == layer
-    assert agent.metric(FALLBACK) == len(layer)
+    wait_for(lambda: agent.metric(FALLBACK) == len(layer), 30, "the fallback is counted")
     for node in cluster.nodes:
         node.kill()
     assert agent.pull_blob(REPOSITORY, digest) == layer, "it is cached like any other"

@@ -47,7 +47,7 @@ def test_an_evicted_blob_is_served_from_the_backend(cluster: Production) -> None
     wait_for(lambda: cluster.backend.tag("team-a/app", "v1") == manifest, 60, "the tag reaches the backend")
     wait_for(lambda: not any(node.has_file(digest) for node in cluster.nodes), 60, "every node evicts the layer")
     check_pull(cluster.agents[0], "team-a/app", "v1", manifest, layers)
-    assert sum(node.metric("kraken_blobs_refreshed_bytes_total") for node in cluster.nodes) >= len(layers[0])
+    wait_for(lambda: sum(node.metric("kraken_blobs_refreshed_bytes_total") for node in cluster.nodes) >= len(layers[0]), 30, "the fetch is counted")
 
 
 def test_an_upstream_image_is_pulled_through_an_agent(cluster: Production) -> None:

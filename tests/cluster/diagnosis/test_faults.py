@@ -293,7 +293,7 @@ def test_a_slow_agent(site: Site) -> None:
     said = site.run("explain", "pull", "team-a/large:v1").stdout
     print(said)
     assert re.search(r"agent1 spent \d+% .* network: it receives (1\.\d MB|[\d.]+ KB)/s, the others .* scheduler.conn.bandwidth", said)
-    assert slow.metric("kraken_pull_duration_seconds_count", size="medium", result="ok") == 2
+    wait_for(lambda: slow.metric("kraken_pull_duration_seconds_count", size="medium", result="ok") == 2, 30, "each pull is counted")
     assert [pull["agent"] for pull in output(site, "explain", "pull", "team-a/large:v1", "--agent", "agent0")["pulls"]] == ["agent0"]
     assert site.run("explain", "pull", "team-a/large:none").returncode == 5
 
