@@ -82,9 +82,20 @@ std::string explain_usage(CLI::App& app, const CLI::ParseError& error, const std
 /// Scripts read the second word as the version.
 std::string version_line() { return fmt::format("kraken {} (commit {})", kraken::build_version(), kraken::build_commit()); }
 
+/// Moves aliases to the description: scripts read the first word of each line as the subcommand's name.
+class HelpFormatter final : public CLI::Formatter {
+ public:
+  std::string make_subcommand(const CLI::App* command) const override {
+    std::string line = fmt::format("  {:<{}} {}", command->get_name(), get_column_width() - 3, command->get_description());
+    for (const std::string& alias : command->get_aliases()) line += fmt::format(" (alias: {})", alias);
+    return line + "\n";
+  }
+};
+
 int parse_and_run(int argc, char** argv) {
   using namespace kraken::tools;
   CLI::App app("Run and manage a highly available peer-to-peer container registry", "kraken");
+  app.formatter(std::make_shared<HelpFormatter>());
   app.footer(kFooter);
   app.require_subcommand(1);
   app.set_version_flag("--version", version_line());
