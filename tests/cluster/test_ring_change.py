@@ -7,9 +7,10 @@ import time
 
 import pytest
 
-from tests.harness import SLACK, UNREACHABLE, Node, random_bytes, request, wait_for
+from tests.harness import SLACK, UNREACHABLE, Cluster, Node, Production, random_bytes, request, wait_for
 
 FAST = "raft:\n  adopt_after: 1s\n"
+PRODUCTION_IS_LONG = [pytest.param(Cluster, id="plain"), pytest.param(Production, id="production", marks=pytest.mark.long)]
 REPOSITORIES = [f"load/r{i}" for i in range(16)]
 
 
@@ -122,6 +123,7 @@ def report(what, began, load, before):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("profile", PRODUCTION_IS_LONG)
 def test_add_remove_and_replace_under_load(kraken, profile):
     with profile(kraken, nodes=3, node_yaml=FAST) as cluster:
         cluster.start()
@@ -177,6 +179,7 @@ def test_add_remove_and_replace_under_load(kraken, profile):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("profile", PRODUCTION_IS_LONG)
 def test_one_comes_and_one_goes_at_once_also_if_who_goes_leads_group_0(kraken, profile):
     """Who goes keeps the old file and refuses who comes; as the leader of group 0 it lets another one lead."""
     with profile(kraken, nodes=3, node_yaml=FAST) as cluster:
