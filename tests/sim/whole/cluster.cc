@@ -341,9 +341,10 @@ void Cluster::restart(size_t node, Time max) {
 }
 
 void Cluster::restart_later(size_t node, Time max) {
-  world_.events.after(world_.delay(max), [this, node] {
+  world_.events.after(world_.delay(max), [this, node, crashed = &world_.nodes[node]->process()] {
     Node& n = *world_.nodes[node];
     if (dead_ == node || n.status() != Node::Status::kDown) return;
+    if (world_.calm && &n.process() != crashed) return;  // it has restarted since, and a drill may need it to stay down
     n.start();
     if (!world_.calm && world_.fault_random.chance(0.03)) n.faults.crash_point = Point::kAfterBoot;
     if (n.status() != Node::Status::kRefusesToStart) return;

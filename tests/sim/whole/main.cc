@@ -33,7 +33,7 @@ using Cluster = kraken::sim::whole::Cluster;
 using RunResult = kraken::sim::whole::RunResult;
 
 // Seeds that have found bugs since the random draws last changed.
-const std::vector<uint64_t> kOnceFailed = {};
+const std::vector<uint64_t> kOnceFailed = {307077};
 
 struct Failure {
   std::string invariant, detail;
