@@ -74,10 +74,11 @@ net::Task<> CatalogWriter::put_manifest(const ManifestRecord& record) {
       .expect = {},
       .tasks = tasks_for({record.repository, record.digest.str(), record.subject.has_value()}, {}, record.cached),
       .provenance = provenance_of(record)};
-  state::Command command = put;
-  if (record.subject || Manifest::is_index_type(record.media_type))
-    command = state::PutReferrer{put, record.described, record.artifact_type, record.annotations};
-  KR_CO_TRY(const auto outcome, co_await client.propose(std::move(command)));
+  auto proposing =
+      record.subject || Manifest::is_index_type(record.media_type)
+          ? client.propose(state::PutReferrer{put, record.described, record.artifact_type, record.annotations})
+          : client.propose(put);
+  KR_CO_TRY(const auto outcome, co_await std::move(proposing));
   if (outcome.done() || outcome.refusal == state::Refusal::kExists) co_return Result<>();
   co_return std::unexpected(error_of(outcome, "restore of " + record.digest.str()));
 }
@@ -133,27 +134,28 @@ net::Task<> CatalogWriter::put_tag(const TagRecord& record, std::optional<metada
   const state::TagChange change = is_full_ && record.action != TagAction::kUnknown
                                       ? state::TagChange{record.action, record.moved_ms, record.actor}
                                       : client.tag_change(TagAction::kRestore);
-  state::Command command =
-      state::Retag{.repository = record.repository,
-                   .tags = {record.tag},
-                   .manifest = *record.digest,
-                   .expect = current && current->revision != 0 ? state::Expectation::at(current->revision)
-                                                               : state::Expectation::absent(),
-                   .tasks = tasks_for({record.repository, record.tag.str(), metadata::names_subject(record.tag.str())},
-                                      {record.tag}, record.cached),
-                   .opaque = true,
-                   .provenance = provenance_of(record),
-                   .change = change};
-  if (is_full_ && record.version && (!current || current->provenance.is_imported()))
-    command = state::TakeTag{.repository = record.repository,
-                             .tag = record.tag,
-                             .manifest = record.digest,
-                             .version = *record.version,
-                             .here = client.here(),
-                             .tasks = {},
-                             .provenance = provenance_of(record),
-                             .change = change};
-  KR_CO_TRY(const auto outcome, co_await client.propose(std::move(command)));
+  const state::Retag retag{
+      .repository = record.repository,
+      .tags = {record.tag},
+      .manifest = *record.digest,
+      .expect =
+          current && current->revision != 0 ? state::Expectation::at(current->revision) : state::Expectation::absent(),
+      .tasks = tasks_for({record.repository, record.tag.str(), metadata::names_subject(record.tag.str())}, {record.tag},
+                         record.cached),
+      .opaque = true,
+      .provenance = provenance_of(record),
+      .change = change};
+  const bool keeps_version = is_full_ && record.version && (!current || current->provenance.is_imported());
+  auto proposing = !keeps_version ? client.propose(retag)
+                                  : client.propose(state::TakeTag{.repository = record.repository,
+                                                                  .tag = record.tag,
+                                                                  .manifest = record.digest,
+                                                                  .version = *record.version,
+                                                                  .here = client.here(),
+                                                                  .tasks = {},
+                                                                  .provenance = provenance_of(record),
+                                                                  .change = change});
+  KR_CO_TRY(const auto outcome, co_await std::move(proposing));
   if (outcome.refusal == state::Refusal::kMalformed) co_return std::unexpected(error_of(outcome, record.name()));
   if (outcome.refusal == state::Refusal::kNoManifest) co_return co_await report_conflict(record, "has no manifest");
   if (!outcome.tag || outcome.tag->digest != *record.digest)

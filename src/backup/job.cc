@@ -90,13 +90,6 @@ net::Task<Part> Job::finish(PartWriter& writer) {
   return pool.run([&writer] { return writer.finish(); });
 }
 
-net::Task<metadata::state::Outcome> Job::apply(metadata::state::Command command) {
-  const std::string_view what = name(command);
-  KR_CO_TRY(auto outcome, co_await metadata.propose(std::move(command)));
-  if (!outcome.done()) co_return std::unexpected(error_of(outcome, what));
-  co_return outcome;
-}
-
 net::Task<> Job::pause_deletion() {
   KR_CO_CHECK(co_await update_state(
       metadata, [](State& state) { return state.lease && !std::exchange(state.lease->pauses_deletion, true); }));

@@ -52,7 +52,12 @@ class Job {
   std::string spool_directory() const { return cluster.config.uploads_path(); }
 
   /// A refusal is an error.
-  net::Task<metadata::state::Outcome> apply(metadata::state::Command command);
+  template <class C>
+  net::Task<metadata::state::Outcome> apply(C command) {
+    KR_CO_TRY(auto outcome, co_await metadata.propose(command));
+    if (!outcome.done()) co_return std::unexpected(error_of(outcome, C::kWire.name));
+    co_return outcome;
+  }
   /// Holds back garbage collection and retention until the operation ends.
   net::Task<> pause_deletion();
 

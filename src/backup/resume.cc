@@ -156,12 +156,13 @@ class Reconciliation {
       if (!image.row)
         co_return co_await report(record.name(), place.title(), there.str(),
                                   "that image is unreadable, so both values stay");
-      state::Command command = state::DeleteTag{.repository = record.repository,
-                                                .tag = record.tag,
-                                                .expect = state::Expectation::at(row.revision),
-                                                .change = client_.tag_change(TagAction::kImport)};
-      if (row.tombstone) command = state::ClearTombstone{record.repository, record.tag, std::nullopt, row.revision};
-      KR_CO_CHECK(co_await client_.propose(std::move(command)));
+      const state::DeleteTag deletion{.repository = record.repository,
+                                      .tag = record.tag,
+                                      .expect = state::Expectation::at(row.revision),
+                                      .change = client_.tag_change(TagAction::kImport)};
+      const state::ClearTombstone clearing{record.repository, record.tag, std::nullopt, row.revision};
+      auto proposing = row.tombstone ? client_.propose(clearing) : client_.propose(deletion);
+      KR_CO_CHECK(co_await std::move(proposing));
       KR_CO_CHECK(co_await metadata::find_tag(client_, record.repository, record.tag, metadata::Intent::kChange));
     }
     co_return co_await report(record.name(), place.title(), there.str(), "the cluster takes that value");

@@ -133,9 +133,11 @@ net::Task<Left> leave_to_backend(const backend::Backends& backends, metadata::Cl
     required.emplace(state::kCacheMarker);
   }
 
-  state::Command command = state::Leave{digest, store, row.generation, {}};
-  if (is_atomic) command = state::Evict{digest, store, row.generation, users, {required.begin(), required.end()}};
-  KR_CO_TRY(const auto outcome, co_await metadata.propose(std::move(command)));
+  auto proposing =
+      is_atomic
+          ? metadata.propose(state::Evict{digest, store, row.generation, users, {required.begin(), required.end()}})
+          : metadata.propose(state::Leave{digest, store, row.generation, {}});
+  KR_CO_TRY(const auto outcome, co_await std::move(proposing));
   if (!outcome.done()) co_return std::unexpected(state::error_of(outcome, "eviction of " + digest.str()));
   co_return Left{.bytes = row.size, .lost_by = nullptr};
 }

@@ -57,7 +57,7 @@ net::Task<> put_alias(Client& client, DigestName name, Digest content) {
     co_return fail(Code::kInvalidArgument, "{}: SHA-512 digests require cluster version 2; run `kraken rollout finish`",
                    name.str());
   state::PutAlias command{name.key(), content, std::nullopt};
-  KR_CO_TRY(const auto outcome, co_await client.propose(std::move(command)));
+  KR_CO_TRY(const auto outcome, co_await client.propose(command));
   if (!outcome.done()) co_return std::unexpected(state::error_of(outcome, name.str()));
   co_return Result<>{};
 }
@@ -103,7 +103,7 @@ DigestName written_as(const Digest& digest, const std::vector<Descriptor>& refer
 net::Task<> name_pushed(Client& client, Repository repository, Digest manifest, std::vector<TagName> tags,
                         DigestName name) {
   state::PutAlias command{name.key(), manifest, state::NamedPush{std::move(repository), std::move(tags), name.str()}};
-  KR_CO_TRY(const auto outcome, co_await client.propose(std::move(command)));
+  KR_CO_TRY(const auto outcome, co_await client.propose(command));
   if (!outcome.done()) co_return std::unexpected(state::error_of(outcome, name.str()));
   co_return Result<>{};
 }

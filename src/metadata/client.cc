@@ -34,45 +34,21 @@ PushId Client::new_push(Duration repository_time) const { return {repository_tim
 
 // ---- the two ways in
 
-namespace {
-
-/// Takes bytes, since a Command is as large as its largest kind, and each frame that waits with one is cold afterwards.
-net::Task<state::Outcome> send(Port& port, Result<ShardId> to, std::string command, Duration deadline) {
-  KR_CO_TRY(const ShardId shard, std::move(to));
-  KR_CO_TRY(const std::string result, co_await port.propose(shard, std::move(command), deadline));
-  co_return state::decode_outcome(result);
-}
-
-}  // namespace
-
 Result<> Client::require_version(std::uint32_t version, std::string_view operation) const {
   if (version == 1 || knows(version)) return {};  // most proposals need not look up the cluster version
   return fail(Code::kUnavailable, "{} requires cluster version {}; upgrade every node, then run `kraken rollout finish`",
               operation, version);
 }
 
-net::Task<state::Outcome> Client::submit(std::optional<ShardId> shard, const state::Command& command) {
-  const auto destination = [&]() -> Result<ShardId> {
-    KR_CHECK(require_version(state::required_version(command), state::name(command)));
-    if (!shard) return fail(Code::kInternal, "{}: the command needs an explicit shard", state::name(command));
-    return *shard;
-  };
-  return send(port_, destination(), state::encode(command), options_.write_deadline);
+net::Task<state::Outcome> Client::submit(std::optional<ShardId> shard, std::string_view name, std::uint32_t since, std::string command) {
+  KR_CO_CHECK(require_version(since, name));
+  if (!shard) co_return fail(Code::kInternal, "{}: the command needs an explicit shard", name);
+  KR_CO_TRY(const std::string result, co_await port_.propose(*shard, std::move(command), options_.write_deadline));
+  co_return state::decode_outcome(result);
 }
 
-net::Task<state::Outcome> Client::propose_to(ShardId shard, state::Command command) { return submit(shard, command); }
-
-net::Task<state::Outcome> Client::propose(state::Command command) {
-  return submit(state::shard_key(command).shard(shards_), command);
-}
-
-net::Task<state::Answer> Client::query(ShardId shard, state::Query query, Read read) {
-  std::string bytes = state::encode(query);
-  KR_CO_TRY(const std::string result, co_await port_.query(shard, std::move(bytes), read, options_.read_deadline));
-  KR_CO_TRY(state::Answer answer, state::decode_answer(result));
-  if (const auto* error = std::get_if<state::ErrorAnswer>(&answer))
-    co_return std::unexpected(Error{static_cast<Code>(error->code), error->detail});
-  co_return answer;
+net::Task<std::string> Client::query(ShardId shard, std::string query, Read read) {
+  return port_.query(shard, std::move(query), read, options_.read_deadline);
 }
 
 // ---- tags and manifests
@@ -80,23 +56,21 @@ net::Task<state::Answer> Client::query(ShardId shard, state::Query query, Read r
 namespace {
 
 /// The question for a tag, of which nodes of version 1 know the first alone.
-state::Query tag_question(bool knows_names, Repository repository, TagName tag) {
-  if (!knows_names) return state::GetTag{std::move(repository), std::move(tag)};
-  return state::GetPushedTag{std::move(repository), std::move(tag)};
+std::string tag_question(bool knows_names, Repository repository, TagName tag) {
+  if (!knows_names) return state::codec::encode_message(state::GetTag{std::move(repository), std::move(tag)});
+  return state::codec::encode_message(state::GetPushedTag{std::move(repository), std::move(tag)});
 }
 
-Result<TagFound> tag_found(state::Answer answered) {
+Result<TagFound> tag_found(std::string_view bytes) {
   TagFound found;
   state::TagAnswer answer;
-  if (auto* named = std::get_if<state::PushedTagAnswer>(&answered)) {
+  if (auto named = state::codec::decode_message<state::PushedTagAnswer>(bytes)) {
     if (!named->pushed_as.empty()) {
       KR_TRY(found.pushed_as, DigestName::parse(named->pushed_as));
     }
     answer = std::move(*named);
-  } else if (auto* plain = std::get_if<state::TagAnswer>(&answered)) {
-    answer = std::move(*plain);
   } else {
-    return fail(Code::kCorrupt, "metadata: the response type does not match the query");
+    KR_TRY(answer, answer_in<state::TagAnswer>(bytes));
   }
   if (answer.row && answer.row->tombstone)
     found.tombstone = true;
@@ -109,20 +83,17 @@ Result<TagFound> tag_found(state::Answer answered) {
 
 net::Task<TagFound> Client::get_tag(Repository repository, TagName tag, Read read) {
   const ShardId shard = shards_.of(repository);
-  state::Query question = tag_question(knows_sha512(), std::move(repository), std::move(tag));
+  std::string question = tag_question(knows_sha512(), std::move(repository), std::move(tag));
   KR_CO_TRY(auto answer, co_await query(shard, std::move(question), read));
-  co_return tag_found(std::move(answer));
+  co_return tag_found(answer);
 }
 
 net::Task<StaleTag> Client::get_tag_stale(Repository repository, TagName tag) {
   const ShardId shard = shards_.of(repository);
-  std::string bytes = state::encode(tag_question(knows_sha512(), std::move(repository), std::move(tag)));
+  std::string bytes = tag_question(knows_sha512(), std::move(repository), std::move(tag));
   KR_CO_TRY(auto stale, co_await port_.query_stale(shard, std::move(bytes), options_.read_deadline));
-  KR_CO_TRY(state::Answer answer, state::decode_answer(stale.result));
-  if (const auto* error = std::get_if<state::ErrorAnswer>(&answer))
-    co_return std::unexpected(Error{static_cast<Code>(error->code), error->detail});
   StaleTag tagged;
-  KR_CO_TRY(tagged.found, tag_found(std::move(answer)));
+  KR_CO_TRY(tagged.found, tag_found(stale.result));
   tagged.how = {.index = stale.index, .age = stale.age};
   co_return tagged;
 }
@@ -163,18 +134,18 @@ state::TagChange Client::tag_change(TagAction usual, const RequestInfo& request)
 }
 
 template <class Delete>
-state::Command Client::deletion(Delete command, std::string reference, RequestInfo request) const {
+net::Task<state::Outcome> Client::propose_deletion(Delete command, std::string reference, RequestInfo request) {
   command.change = tag_change(TagAction::kDelete, request);
-  if (!options_.remotes || !keeps_versions()) return command;
+  if (!options_.remotes || !keeps_versions()) return propose(command);
   constexpr bool kIsTag = std::same_as<Delete, state::DeleteTag>;
   // With a manifest go its tags, whose names only the entry knows: whoever runs a task sees whether it is the remote's.
   const bool is_for_all = !kIsTag || names_subject(reference);
   Change change{.repository = command.repository, .reference = std::move(reference), .has_subject = is_for_all, .is_delete = true, .request = std::move(request)};
   state::ToldDelete told{.here = here(), .remotes = remotes_of(change)};
   if constexpr (kIsTag) {
-    return state::DeleteTagTold{std::move(command), std::move(told)};
+    return propose(state::DeleteTagTold{std::move(command), std::move(told)});
   } else {
-    return state::DeleteManifestTold{std::move(command), std::move(told)};
+    return propose(state::DeleteManifestTold{std::move(command), std::move(told)});
   }
 }
 
@@ -183,8 +154,8 @@ net::Task<TagWritten> Client::delete_tag(Repository repository, TagName tag, Exp
   KR_CO_CHECK(co_await prepare_tag_change(*this, repository, tag));
   KR_CO_CHECK(co_await may_delete(*this, repository, tag));
   const std::string what = fmt::format("delete of tag {}:{}", repository.str(), tag.str());
-  state::Command command = deletion(state::DeleteTag{repository, tag, expect, tombstone, remembers()}, tag.str(), std::move(request));
-  KR_CO_TRY(auto outcome, co_await propose(std::move(command)));
+  auto proposing = propose_deletion(state::DeleteTag{repository, tag, expect, tombstone, remembers()}, tag.str(), std::move(request));
+  KR_CO_TRY(auto outcome, co_await std::move(proposing));
   TagWritten written;
   if (outcome.refusal == state::Refusal::kRevision) {
     written.row = std::move(outcome.tag);
@@ -246,7 +217,7 @@ net::Task<state::ReferrersAnswer> Client::list_referrers(Repository repository, 
 net::Task<> Client::index_referrers(Repository repository) {
   for (int i = 0; i < 4; ++i) {
     state::IndexReferrers command{repository};
-    KR_CO_TRY(const auto outcome, co_await propose(std::move(command)));
+    KR_CO_TRY(const auto outcome, co_await propose(command));
     if (outcome.removed < state::kIndexedAtOnce) break;
   }
   co_return Result<>{};
@@ -254,7 +225,7 @@ net::Task<> Client::index_referrers(Repository repository) {
 
 net::Task<> Client::clear_tombstone(Repository repository, TagName tag, std::uint64_t revision) {
   state::ClearTombstone command{std::move(repository), std::move(tag), std::nullopt, revision};
-  KR_CO_TRY(const auto outcome, co_await propose(std::move(command)));
+  KR_CO_TRY(const auto outcome, co_await propose(command));
   if (outcome.done() || outcome.refusal == state::Refusal::kNoTombstone) co_return Result<>();
   co_return std::unexpected(state::error_of(outcome, "tombstone"));
 }
@@ -281,7 +252,7 @@ net::Task<std::optional<Digest>> Client::get_elsewhere(Repository repository, Ta
 net::Task<> Client::note_elsewhere(Repository repository, TagName tag, std::optional<Digest> names) {
   if (!notes_backends()) co_return Result<>();
   state::NoteElsewhere command{std::move(repository), std::move(tag), names};
-  KR_CO_TRY(const auto outcome, co_await propose(std::move(command)));
+  KR_CO_TRY(const auto outcome, co_await propose(command));
   if (outcome.done()) co_return Result<>();
   co_return std::unexpected(state::error_of(outcome, "caching of a backend's tag"));
 }
@@ -297,8 +268,8 @@ net::Task<std::uint32_t> Client::delete_manifest(Repository repository, Digest m
     if (!seen.indexed) KR_CO_CHECK(co_await index_referrers(repository));
   }
   KR_CO_TRY(auto tags, co_await tags_that_may_go(*this, repository, manifest));
-  state::Command command = deletion(state::DeleteManifest{repository, manifest, false, tombstone, {.tags = std::move(tags), .remember = remembers()}, local_change()}, manifest.str(), std::move(request));
-  KR_CO_TRY(auto outcome, co_await propose(std::move(command)));
+  auto proposing = propose_deletion(state::DeleteManifest{repository, manifest, false, tombstone, {.tags = std::move(tags), .remember = remembers()}, local_change()}, manifest.str(), std::move(request));
+  KR_CO_TRY(auto outcome, co_await std::move(proposing));
   if (outcome.refusal == state::Refusal::kReferenced)
     co_return fail(Code::kConflict, "index {} of this repository references the manifest; delete the index first", outcome.detail);
   if (outcome.refusal == state::Refusal::kTagged)
@@ -310,8 +281,8 @@ net::Task<std::uint32_t> Client::delete_manifest(Repository repository, Digest m
 net::Task<bool> Client::delete_unneeded(Repository repository, Digest manifest) {
   KR_CO_CHECK(co_await prepare_manifest_delete(*this, repository, manifest));
   const bool tombstone = backing(repository, std::nullopt).hides;
-  state::Command command = deletion(state::DeleteManifest{repository, manifest, true, tombstone, {.tags = {}, .is_detached = true}, local_change()}, manifest.str());
-  KR_CO_TRY(const auto outcome, co_await propose(std::move(command)));
+  auto proposing = propose_deletion(state::DeleteManifest{repository, manifest, true, tombstone, {.tags = {}, .is_detached = true}, local_change()}, manifest.str());
+  KR_CO_TRY(const auto outcome, co_await std::move(proposing));
   using state::Refusal;
   const bool is_needed = outcome.refusal == Refusal::kTagged || outcome.refusal == Refusal::kReferenced;
   if (!outcome.done() && !is_needed && outcome.refusal != Refusal::kNoManifest)
@@ -329,7 +300,7 @@ net::Task<state::TasksAnswer> Client::list_tasks(ShardId shard, state::ListTasks
 net::Task<state::Task> Client::claim_task(ShardId shard, state::TaskKey key, std::uint64_t revision,
                                           std::string claimant, Duration lasts) {
   state::ClaimTask command{key, revision, std::move(claimant), lasts};
-  KR_CO_TRY(auto outcome, co_await propose_to(shard, std::move(command)));
+  KR_CO_TRY(auto outcome, co_await propose_to(shard, command));
   if (!outcome.done()) co_return std::unexpected(state::error_of(outcome, fmt::format("claim of task {}", key.id())));
   if (!outcome.task) co_return fail(Code::kInternal, "claim of task {}: the outcome has no task", key.id());
   co_return state::Task{key, *std::move(outcome.task)};
@@ -337,7 +308,7 @@ net::Task<state::Task> Client::claim_task(ShardId shard, state::TaskKey key, std
 
 net::Task<> Client::finish_task(ShardId shard, state::TaskKey key, std::uint64_t revision) {
   state::FinishTask command{key, revision};
-  KR_CO_TRY(auto outcome, co_await propose_to(shard, std::move(command)));
+  KR_CO_TRY(auto outcome, co_await propose_to(shard, command));
   if (!outcome.done()) co_return std::unexpected(state::error_of(outcome, fmt::format("end of task {}", key.id())));
   co_return Result<>();
 }
@@ -345,7 +316,7 @@ net::Task<> Client::finish_task(ShardId shard, state::TaskKey key, std::uint64_t
 net::Task<> Client::postpone_task(ShardId shard, state::TaskKey key, std::uint64_t revision, Duration delay,
                                   std::string error) {
   state::PostponeTask command{key, revision, delay, std::move(error)};
-  KR_CO_TRY(auto outcome, co_await propose_to(shard, std::move(command)));
+  KR_CO_TRY(auto outcome, co_await propose_to(shard, command));
   if (!outcome.done()) co_return std::unexpected(state::error_of(outcome, fmt::format("delay of task {}", key.id())));
   co_return Result<>();
 }
@@ -353,7 +324,7 @@ net::Task<> Client::postpone_task(ShardId shard, state::TaskKey key, std::uint64
 net::Task<> Client::add_task(ShardId shard, state::TaskRow task, Duration delay) {
   const std::string what = fmt::format("new task {}", state::name(task.kind));
   state::AddTask command{std::move(task), delay};
-  KR_CO_TRY(auto outcome, co_await propose_to(shard, std::move(command)));
+  KR_CO_TRY(auto outcome, co_await propose_to(shard, command));
   if (!outcome.done()) co_return std::unexpected(state::error_of(outcome, what));
   co_return Result<>();
 }
@@ -374,7 +345,7 @@ net::Task<Duration> Client::time(ShardId shard, Read read) {
 // ---- peers
 
 net::Task<> Client::announce(ShardId shard, state::PeerBatch batch) {
-  KR_CO_TRY(auto outcome, co_await propose_to(shard, std::move(batch)));
+  KR_CO_TRY(auto outcome, co_await propose_to(shard, batch));
   if (!outcome.done()) co_return std::unexpected(state::error_of(outcome, "peer batch"));
   co_return Result<>();
 }

@@ -17,6 +17,7 @@
 #include "src/core/digest_name.h"
 #include "src/core/request_info.h"
 #include "src/metadata/port.h"
+#include "src/metadata/state/codec.h"
 #include "src/metadata/state/commands.h"
 #include "src/metadata/state/outcome.h"
 #include "src/metadata/state/queries.h"
@@ -313,10 +314,17 @@ class Client {
   // ---- whatever has no name above
   /// A refusal comes back as a value. The shard is the command's own; for commands of any shard, `propose_to`.
   /// kUnavailable if the command needs a later cluster version.
-  net::Task<state::Outcome> propose(state::Command command);
-  net::Task<state::Outcome> propose_to(ShardId shard, state::Command command);
-  /// An ErrorAnswer comes back as an error.
-  net::Task<state::Answer> query(ShardId shard, state::Query query, Read read);
+  /// C is an alternative of state::Command. That variant takes seconds to compile in each file that moves one.
+  template <class C>
+  net::Task<state::Outcome> propose(const C& command) {
+    return propose_to(command.shard_key().shard(shards_), command);
+  }
+  template <class C>
+  net::Task<state::Outcome> propose_to(std::optional<ShardId> shard, const C& command) {
+    return submit(shard, C::kWire.name, state::codec::encoding_of(command).since, state::codec::encode_message(command));
+  }
+  /// Sends an encoded query, for ask() of client_ask.h.
+  net::Task<std::string> query(ShardId shard, std::string query, Read read);
   /// Whether the cluster has that version in force, or a later one.
   bool knows(std::uint32_t version) const { return !options_.version || options_.version() >= version; }
   /// Whether every node knows this command or query. For callers that have a fallback.
@@ -326,12 +334,11 @@ class Client {
 
  private:
   /// Every proposal passes through here, so none reaches a log that an older node cannot read.
-  net::Task<state::Outcome> submit(std::optional<ShardId> shard, const state::Command& command);
-  /// The command, as one that other clusters hear of where there are any.
+  net::Task<state::Outcome> submit(std::optional<ShardId> shard, std::string_view name, std::uint32_t since, std::string command);
+  /// Proposes the command, as one that other clusters hear of where there are any.
   template <class Delete>
-  state::Command deletion(Delete command, std::string reference, RequestInfo request = {}) const;
+  net::Task<state::Outcome> propose_deletion(Delete command, std::string reference, RequestInfo request = {});
   friend class Available;  // src/metadata/available.h
-  net::Task<BlobRow> propose_blob(state::Command command, std::string what);
   net::Task<BlobRow> renew(std::optional<Repository> in, Digest digest);
   template <class Q>
   net::Task<typename Q::Answer> ask(ShardId shard, Q query, Read read);

@@ -2,19 +2,23 @@
 // Questions to a shard that client.h has no method for. Threads: any loop.
 
 #include <utility>
-#include <variant>
 
 #include "src/metadata/client.h"
 
 namespace kraken::metadata {
 
-/// `client` outlives it. Errors are those of Client::query.
+/// An ErrorAnswer comes back as an error.
+template <class A>
+Result<A> answer_in(std::string_view bytes) {
+  if (auto answer = state::codec::decode_message<A>(bytes)) return *std::move(answer);
+  return std::unexpected(state::unexpected_answer(bytes));
+}
+
+/// `client` outlives it.
 template <class Q>
 net::Task<typename Q::Answer> ask(Client& client, ShardId shard, Q question, Read read) {
-  state::Query boxed(std::move(question));
-  KR_CO_TRY(state::Answer answer, co_await client.query(shard, std::move(boxed), read));
-  if (auto* wanted = std::get_if<typename Q::Answer>(&answer)) co_return std::move(*wanted);
-  co_return fail(Code::kCorrupt, "metadata: the response type does not match the query");
+  KR_CO_TRY(const std::string bytes, co_await client.query(shard, state::codec::encode_message(question), read));
+  co_return answer_in<typename Q::Answer>(bytes);
 }
 
 template <class Q>

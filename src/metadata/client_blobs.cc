@@ -51,7 +51,7 @@ net::Task<BlobRow> Client::renew(std::optional<Repository> in, Digest digest) {
     if (!found.readable()) co_return fail(Code::kNotFound, "blob {}", digest.str());
     if (found.row->state == BlobState::kLive) co_return *std::move(found.row);
     state::Renew command{digest};
-    KR_CO_TRY(auto outcome, co_await propose(std::move(command)));
+    KR_CO_TRY(auto outcome, co_await propose(command));
     if (outcome.done() && outcome.blob) co_return *std::move(outcome.blob);
     // Refused: it went, or somebody else renewed it in between. The next read tells.
   }
@@ -63,7 +63,7 @@ net::Task<BlobRow> Client::mount(Repository repository, Digest digest) {
   if (found.readable() && found.row->state == BlobState::kLive) co_return *std::move(found.row);
   if (!supports(state::Mount::kWire)) co_return co_await touch(digest);
   state::Mount command{digest, std::move(repository)};
-  KR_CO_TRY(auto outcome, co_await propose(std::move(command)));
+  KR_CO_TRY(auto outcome, co_await propose(command));
   if (outcome.refusal == state::Refusal::kWrongState)
     outcome.refusal = state::Refusal::kNoRecord;  // a push that has not ended
   co_return blob_of(std::move(outcome), fmt::format("mount of {}", digest.str()));
@@ -99,8 +99,8 @@ net::Task<MetaInfo> Client::get_metainfo(Digest digest) {
   co_return answer.row->metainfo(digest);
 }
 
-net::Task<BlobRow> Client::propose_blob(state::Command command, std::string what) {
-  KR_CO_TRY(auto outcome, co_await propose(std::move(command)));
+static net::Task<BlobRow> blob_after(net::Task<state::Outcome> proposing, std::string what) {
+  KR_CO_TRY(auto outcome, co_await std::move(proposing));
   co_return blob_of(std::move(outcome), what);
 }
 
@@ -109,10 +109,10 @@ net::Task<BlobRow> Client::arrive(Digest digest, PushId push, std::optional<Repo
   begins.digest = digest;
   begins.push = push;
   begins.mark_for = std::max(options_.hold, kPlacedWithin);
-  state::Command command = begins;
-  if (supports(state::ArriveIn::kWire))
-    command = state::ArriveIn{begins, std::move(repository).value_or(Repository()), is_kept};
-  auto row = co_await propose_blob(std::move(command), fmt::format("push of {}", digest.str()));
+  auto proposing = supports(state::ArriveIn::kWire)
+                       ? propose(state::ArriveIn{begins, std::move(repository).value_or(Repository()), is_kept})
+                       : propose(begins);
+  auto row = co_await blob_after(std::move(proposing), fmt::format("push of {}", digest.str()));
   co_return row;
 }
 
@@ -120,7 +120,7 @@ net::Task<BlobCommitted> Client::commit(state::Commit command) {
   const Digest digest = command.digest;
   MetaInfo ours = command.metainfo;
   command.mark_for = options_.hold;
-  KR_CO_TRY(auto outcome, co_await propose(std::move(command)));
+  KR_CO_TRY(auto outcome, co_await propose(command));
   const bool differs = outcome.metainfo_differs;
   KR_CO_TRY(BlobRow row, blob_of(std::move(outcome), fmt::format("push of {}", digest.str())));
   if (!differs) co_return BlobCommitted{std::move(row), std::move(ours)};
@@ -130,42 +130,42 @@ net::Task<BlobCommitted> Client::commit(state::Commit command) {
 
 net::Task<BlobRow> Client::enter(Digest digest, Holder holder, std::uint64_t generation) {
   state::Enter command{digest, std::move(holder), generation};
-  auto row = co_await propose_blob(std::move(command), fmt::format("enter as holder of {}", digest.str()));
+  auto row = co_await blob_after(propose(command), fmt::format("enter as holder of {}", digest.str()));
   co_return row;
 }
 
 net::Task<BlobRow> Client::leave(Digest digest, StoreId store, std::uint64_t generation, std::vector<StoreId> owners) {
   state::Leave command{digest, store, generation, std::move(owners)};
-  auto row = co_await propose_blob(std::move(command), fmt::format("leave as holder of {}", digest.str()));
+  auto row = co_await blob_after(propose(command), fmt::format("leave as holder of {}", digest.str()));
   co_return row;
 }
 
 net::Task<BlobRow> Client::lost(Digest digest, StoreId store, std::uint32_t owners) {
   state::Lost command{digest, store, owners};
-  auto row = co_await propose_blob(std::move(command), fmt::format("recording a lost replica of {}", digest.str()));
+  auto row = co_await blob_after(propose(command), fmt::format("recording a lost replica of {}", digest.str()));
   co_return row;
 }
 
 net::Task<BlobRow> Client::suspect(Digest digest, StoreId store) {
   state::Suspect command{digest, store};
-  auto row = co_await propose_blob(std::move(command), fmt::format("recording a corrupt replica of {}", digest.str()));
+  auto row = co_await blob_after(propose(command), fmt::format("recording a corrupt replica of {}", digest.str()));
   co_return row;
 }
 
 net::Task<BlobRow> Client::backed(Digest digest, std::string backend) {
   state::Backed command{digest, std::move(backend)};
-  auto row = co_await propose_blob(std::move(command), fmt::format("write-back of {}", digest.str()));
+  auto row = co_await blob_after(propose(command), fmt::format("write-back of {}", digest.str()));
   co_return row;
 }
 
 net::Task<BlobRow> Client::unbacked(Digest digest, std::string backend) {
   state::Unbacked command{digest, std::move(backend)};
-  co_return co_await propose_blob(std::move(command), fmt::format("recording that a backend lost {}", digest.str()));
+  co_return co_await blob_after(propose(command), fmt::format("recording that a backend lost {}", digest.str()));
 }
 
 net::Task<> Client::delete_blob(Digest digest) {
   state::DeleteBlob command{digest};
-  KR_CO_TRY(auto outcome, co_await propose(std::move(command)));
+  KR_CO_TRY(auto outcome, co_await propose(command));
   if (!outcome.done()) co_return std::unexpected(state::error_of(outcome, fmt::format("delete of {}", digest.str())));
   co_return Result<>();
 }
@@ -178,7 +178,7 @@ net::Task<> Client::delete_blob_in(Repository repository, Digest digest) {
   const MonotonicTime began = system_clock().monotonic();
   for (Duration pause = std::chrono::milliseconds(5);; pause *= 2) {
     state::DeleteIn command{digest, repository, options_.grace, members_only()};
-    KR_CO_TRY(const auto outcome, co_await propose(std::move(command)));
+    KR_CO_TRY(const auto outcome, co_await propose(command));
     if (outcome.done()) co_return Result<>();
     const auto needed_by = Digest::parse(outcome.detail);
     if (outcome.refusal != state::Refusal::kReferenced || !needed_by)
@@ -196,9 +196,9 @@ net::Task<> Client::delete_blob_in(Repository repository, Digest digest) {
 }
 
 net::Task<> Client::unref(Digest digest, state::RefName ref) {
-  state::Command command = state::RemoveRef{digest, ref};
-  if (supports(state::Unref::kWire)) command = state::Unref{digest, std::move(ref), options_.hold};
-  KR_CO_TRY(const auto outcome, co_await propose(std::move(command)));
+  auto proposing = supports(state::Unref::kWire) ? propose(state::Unref{digest, ref, options_.hold})
+                                                 : propose(state::RemoveRef{digest, ref});
+  KR_CO_TRY(const auto outcome, co_await std::move(proposing));
   if (!outcome.done()) co_return std::unexpected(state::error_of(outcome, "removal of a reference"));
   co_return Result<>();
 }
@@ -209,7 +209,7 @@ net::Task<state::UnneededAnswer> Client::list_unneeded(ShardId shard, state::Lis
 
 net::Task<std::uint32_t> Client::enlist(ShardId shard, std::vector<Digest> digests, state::WalkRow walked) {
   state::Enlist command{std::move(digests), options_.hold, std::move(walked)};
-  KR_CO_TRY(const auto outcome, co_await propose_to(shard, std::move(command)));
+  KR_CO_TRY(const auto outcome, co_await propose_to(shard, command));
   if (!outcome.done()) co_return std::unexpected(state::error_of(outcome, "scan for unreferenced blobs"));
   co_return outcome.removed;
 }
@@ -228,7 +228,7 @@ net::Task<state::NamesAnswer> Client::get_names(Repository repository, Digest ma
 net::Task<std::optional<BlobRow>> Client::collect(state::Task task) {
   const Digest digest = task.row.digest;
   state::Collect command{digest, task.key, task.row.revision, options_.grace, options_.purged_backends};
-  KR_CO_TRY(auto outcome, co_await propose(std::move(command)));
+  KR_CO_TRY(auto outcome, co_await propose(command));
   if (!outcome.done())
     co_return std::unexpected(state::error_of(outcome, fmt::format("garbage collection of {}", digest.str())));
   co_return std::move(outcome.blob);

@@ -53,7 +53,7 @@ net::Task<Tagged> tag_what_is_there(Client& client, const ManifestPush& push) {
   command.change = client.tag_change(TagAction::kPush, push.request);
   // Renewing the push time is not an event for webhooks.
   if (push.tags.empty()) std::erase_if(command.tasks.replicate_to, [](const std::string& to) { return to.starts_with(state::kNotified); });
-  KR_CO_TRY(auto outcome, co_await client.propose(std::move(command)));
+  KR_CO_TRY(auto outcome, co_await client.propose(command));
   Tagged tagged;
   tagged.now = outcome.now;
   if (outcome.refusal == Refusal::kNoManifest) co_return tagged;
@@ -143,9 +143,8 @@ net::Task<state::Outcome> put(Client& client, const ManifestPush& push, PushId i
                              push.references, push.subject,  push.tags, push.expect,     tasks_of(client, push), kept_tags(client, push),
                        provenance_of(client, push)};
   command.change = client.tag_change(TagAction::kPush, push.request);
-  state::Command proposal = std::move(command);
-  if ((push.subject || Manifest::is_index_type(push.media_type)) && client.lists_referrers()) proposal = referrer_of(std::get<state::PutManifest>(std::move(proposal)), push);
-  return client.propose(std::move(proposal));
+  if ((push.subject || Manifest::is_index_type(push.media_type)) && client.lists_referrers()) return client.propose(referrer_of(std::move(command), push));
+  return client.propose(command);
 }
 
 // The deepest first, so that nothing is there before what it names. False: the push id got too old.

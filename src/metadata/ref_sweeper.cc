@@ -36,7 +36,7 @@ net::Task<Swept> verify_ref(Client& client, state::Task task) {
     KR_CO_CHECK(co_await client.unref(row.digest, ref));
   } else {
     state::Verified command{row.digest, ref};
-    KR_CO_TRY(const auto outcome, co_await client.propose(std::move(command)));
+    KR_CO_TRY(const auto outcome, co_await client.propose(command));
     if (!outcome.done()) co_return std::unexpected(state::error_of(outcome, "verification of a reference"));
   }
   KR_CO_CHECK(co_await end_task(client, here, std::move(task)));

@@ -61,7 +61,7 @@ net::Task<std::optional<TagRow>> take_tag(Client& client, Told told) {
                          .provenance = client.replicated_change(told.version.push.time_ms),
                          .remember = is_delete && client.records_origins() ? client.remembers() : Duration::zero(),
                          .change = client.tag_change(TagAction::kReplication, {.actor = told.from})};
-  KR_CO_TRY(auto outcome, co_await client.propose(std::move(command)));
+  KR_CO_TRY(auto outcome, co_await client.propose(command));
   if (outcome.refusal == state::Refusal::kExists)
     co_return std::unexpected(is_protected(told.repository, told.tag.str()));
   if (!outcome.done()) co_return std::unexpected(state::error_of(outcome, "replicated tag"));
@@ -82,7 +82,7 @@ net::Task<> drop_untagged(Client& client, Repository repository, Digest manifest
                                                        .from = std::move(from)})};
   state::DeleteManifestTold command{{std::move(repository), manifest, true, tombstone}, std::move(told)};
   command.provenance = time_ms ? client.replicated_change(*time_ms) : client.local_change();
-  KR_CO_TRY(const auto outcome, co_await client.propose(std::move(command)));
+  KR_CO_TRY(const auto outcome, co_await client.propose(command));
   const bool has_reason = outcome.refusal == state::Refusal::kTagged ||
                           outcome.refusal == state::Refusal::kNoManifest || outcome.refusal == state::Refusal::kExists;
   if (!outcome.done() && !has_reason) co_return std::unexpected(state::error_of(outcome, "replicated delete"));
@@ -106,7 +106,7 @@ net::Task<Versioned> versioned_tag(Client& client, Repository repository, TagNam
       co_return Versioned{.row = std::move(answer.row), .version = known->version, .revision = revision};
     state::StampTag command{.repository = repository, .tag = tag, .revision = revision, .here = client.here()};
     // Refused where the tag has moved meanwhile: read again, as after success.
-    KR_CO_CHECK(co_await client.propose(std::move(command)));
+    KR_CO_CHECK(co_await client.propose(command));
   }
   co_return fail(Code::kOverloaded, "tag {}:{} keeps changing; try again", repository.str(), tag.str());
 }

@@ -19,7 +19,7 @@ net::Task<std::vector<state::NamedSetting>> list_settings(Client& client, std::s
 }
 
 net::Task<std::optional<std::uint64_t>> put_setting(Client& client, state::PutSetting command) {
-  KR_CO_TRY(const state::Outcome outcome, co_await client.propose(std::move(command)));
+  KR_CO_TRY(const state::Outcome outcome, co_await client.propose(command));
   if (outcome.refusal == state::Refusal::kRevision) co_return std::optional<std::uint64_t>();
   if (!outcome.done()) co_return fail(Code::kInvalidArgument, "{}", outcome.detail);
   co_return std::optional(outcome.index);

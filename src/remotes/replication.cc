@@ -240,10 +240,12 @@ net::Task<Replication::Again> Replication::send(Lane& lane, tasks::Due due, std:
 
 net::Task<Replication::Again> Replication::forget(tasks::Due due) {
   const auto& row = due.task.row;
-  metadata::state::Command command = metadata::state::ForgetVersion{row.repository, row.tag, row.tag_revision};
-  if (row.tag.str().empty())
-    command = metadata::state::ClearTombstone{row.repository, std::nullopt, row.manifest, row.tag_revision};
-  KR_CO_CHECK(co_await content_.metadata().propose(std::move(command)));
+  metadata::Client& client = content_.metadata();
+  auto proposing = row.tag.str().empty()
+                       ? client.propose(metadata::state::ClearTombstone{row.repository, std::nullopt, row.manifest,
+                                                                        row.tag_revision})
+                       : client.propose(metadata::state::ForgetVersion{row.repository, row.tag, row.tag_revision});
+  KR_CO_CHECK(co_await std::move(proposing));
   KR_CO_CHECK(co_await finish(due));
   co_return std::nullopt;
 }

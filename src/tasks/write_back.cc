@@ -6,6 +6,7 @@
 #include "src/base/log.h"
 #include "src/blobs/mutants.h"
 #include "src/core/manifest.h"
+#include "src/metadata/client_ask.h"
 #include "src/net/parallel.h"
 #include "storage/backend/backends.h"
 
@@ -281,9 +282,10 @@ net::Task<WriteBack::Again> WriteBack::remove(Due due, std::string name) {
   const TagName tag = row.tag;
   const backend::Place* const place = backends_.for_tag(repository, tag);
   state::GetTag question{.repository = repository, .tag = tag};
-  KR_CO_TRY(const auto answer, co_await metadata_.query(due.shard, std::move(question), metadata::Read::kLinearizable));
+  KR_CO_TRY(const auto answer,
+            co_await metadata::ask(metadata_, due.shard, std::move(question), metadata::Read::kLinearizable));
   // Pushed or deleted again since: that has a task of its own.
-  const auto& now_there = std::get<state::TagAnswer>(answer).row;
+  const auto& now_there = answer.row;
   const bool is_latest = now_there && now_there->tombstone && now_there->revision == row.tag_revision;
   if (is_latest && place != nullptr) {
     {

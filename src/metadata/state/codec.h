@@ -1,6 +1,6 @@
 #pragma once
 // How the structs of this folder become bytes: one list of fields per struct, used in both directions, so that encoder
-// and decoder cannot part ways. Internal to the folder; the formats are in docs/formats/metadata.md.
+// and decoder cannot part ways. For this folder and metadata::Client; the formats are in docs/formats/metadata.md.
 //
 // integers big-endian; times and durations 64-bit nanoseconds, never negative; digests, ids and push ids raw; strings
 // and names with a 32-bit length; lists with a 32-bit count; optionals with a byte 0 or 1; enums one byte, checked.
@@ -208,10 +208,12 @@ struct Type : Wire {
   std::uint8_t newest_version;  // of its encoding
 };
 
+template <class S>
+inline constexpr Type kType{S::kWire, kVersion + std::tuple_size_v<decltype(extensions(std::declval<S&>()))>};
+
 template <class... S>
 consteval auto types_of(std::type_identity<std::variant<S...>>) {
-  constexpr std::array<Type, sizeof...(S)> types{
-      Type{S::kWire, kVersion + std::tuple_size_v<decltype(extensions(std::declval<S&>()))>}...};
+  constexpr std::array<Type, sizeof...(S)> types{kType<S>...};
   static_assert(((std::ranges::count(types, S::kWire.type, &Type::type) == 1) && ...), "duplicate type number in kWire");
   return types;
 }
@@ -243,20 +245,42 @@ Encoding encoding_of(const S& value) {
   return encoding;
 }
 
+/// A command, query or answer.
+template <class S>
+std::string encode_message(const S& message) {
+  Writer out(kUsualBytes);
+  const std::uint8_t version = encoding_of(message).version;
+  out.u8(version).u8(S::kWire.type);
+  Put(out).put(message);
+  for_each_extension(message, [&](std::uint8_t added_in, auto extension) {
+    if (added_in <= version) Put(out).put(extension.field);
+  });
+  return std::move(out).take();
+}
+
+/// Reads what follows a message's version and type.
+void get_body(Reader& in, std::uint8_t version, auto& message) {
+  Get(in).get(message);
+  for_each_extension(message, [&](std::uint8_t added_in, auto extension) {
+    if (added_in <= version) Get(in).get(extension.field);
+  });
+}
+
+/// Empty unless the bytes are a valid S; decode_variant tells what else they are.
+template <class S>
+std::optional<S> decode_message(std::string_view bytes) {
+  Reader in(bytes);
+  const std::uint8_t version = in.u8();
+  if (in.u8() != S::kWire.type || version < kVersion || version > kType<S>.newest_version) return std::nullopt;
+  S message{};
+  get_body(in, version, message);
+  if (!in.finish(S::kWire.name)) return std::nullopt;
+  return message;
+}
+
 template <class Variant>
 std::string encode_variant(const Variant& value) {
-  Writer out(kUsualBytes);
-  std::visit(
-      [&]<class S>(const S& alternative) {
-        const std::uint8_t version = encoding_of(alternative).version;
-        out.u8(version).u8(S::kWire.type);
-        Put(out).put(alternative);
-        for_each_extension(alternative, [&](std::uint8_t added_in, auto extension) {
-          if (added_in <= version) Put(out).put(extension.field);
-        });
-      },
-      value);
-  return std::move(out).take();
+  return std::visit([](const auto& message) { return encode_message(message); }, value);
 }
 
 template <class Variant, std::size_t I = 0>
@@ -280,14 +304,7 @@ Result<Variant> decode_variant(std::string_view bytes, std::string_view what) {
   if (index == types.size()) return fail(Code::kUnsupported, "{}: type {} is not known here", what, number);
   if (version < kVersion || version > types[index].newest_version) return fail(Code::kUnsupported, "{}: version {} is not known here", what, version);
   Variant value = nth_alternative<Variant>(index);
-  std::visit(
-      [&](auto& alternative) {
-        Get(in).get(alternative);
-        for_each_extension(alternative, [&](std::uint8_t added_in, auto extension) {
-          if (added_in <= version) Get(in).get(extension.field);
-        });
-      },
-      value);
+  std::visit([&](auto& message) { get_body(in, version, message); }, value);
   KR_CHECK(in.finish(what));
   return value;
 }

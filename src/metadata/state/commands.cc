@@ -30,10 +30,6 @@ std::string unknown_command(std::string_view bytes) {
   return {};
 }
 
-std::uint32_t required_version(const Command& command) {
-  return std::visit([](const auto& c) { return codec::encoding_of(c).since; }, command);
-}
-
 ShardKey shard_key(const Command& command) {
   return std::visit([](const auto& c) { return c.shard_key(); }, command);
 }

@@ -742,9 +742,6 @@ Result<Command> decode_command(std::string_view bytes);
 /// What is not known here about a command of a newer release: its version or type. Empty for all others, malformed ones too.
 std::string unknown_command(std::string_view bytes);
 
-/// The first cluster version whose nodes can decode the command, given the extensions that it uses.
-std::uint32_t required_version(const Command& command);
-
 ShardKey shard_key(const Command& command);
 inline const Digest* sharded_by_digest(const Command& command) { return shard_key(command).digest(); }
 /// The repository that the command acts on, or null. It does not always select the shard.

@@ -14,4 +14,11 @@ Result<Answer> decode_answer(std::string_view bytes) {
   return codec::decode_variant<Answer>(bytes, "answer");
 }
 
+Error unexpected_answer(std::string_view bytes) {
+  const auto answer = decode_answer(bytes);
+  if (!answer) return answer.error();
+  if (const auto* error = std::get_if<ErrorAnswer>(&*answer)) return {static_cast<Code>(error->code), error->detail};
+  return {Code::kCorrupt, "metadata: the response type does not match the query"};
+}
+
 }  // namespace kraken::metadata::state

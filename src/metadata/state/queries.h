@@ -692,5 +692,7 @@ Result<Query> decode_query(std::string_view bytes);
 std::string encode(const Answer& answer);
 /// kCorrupt for anything that is not an answer. An ErrorAnswer comes back as a value.
 Result<Answer> decode_answer(std::string_view bytes);
+/// Why the bytes are not the expected answer: an ErrorAnswer's own error, or a decoding error.
+Error unexpected_answer(std::string_view bytes);
 
 }  // namespace kraken::metadata::state

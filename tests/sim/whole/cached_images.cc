@@ -26,7 +26,7 @@ net::Task<void> write_cached_tag(Client& client, uint64_t number) {
   put.push = client.new_push(now);
   put.tags = {name};
   if (number % 4 != 1) put.provenance.origin = Origin::kCached;
-  KR_CO_CHECK(co_await client.propose(std::move(put)));
+  KR_CO_CHECK(co_await client.propose(put));
   co_return Result<>();
 }
 

@@ -73,7 +73,7 @@ net::Task<void> delete_shared(Client& client, uint64_t number) {
 
 net::Task<void> delete_layer(Client& client, uint64_t number) {
   state::DeleteIn command{layer(number), repository_of(number >> 8), kSimGrace};
-  KR_CO_CHECK(co_await client.propose(std::move(command)));  // refused where an image needs it
+  KR_CO_CHECK(co_await client.propose(command));  // refused where an image needs it
   co_return Result<>();
 }
 

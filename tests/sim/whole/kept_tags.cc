@@ -31,7 +31,7 @@ net::Task<void> add_tags(Client& client, uint64_t number) {
   put.push = client.new_push(now);
   put.tags = {tag(number >> 8), tag((number >> 8) + 1)};
   put.keep = put.tags;
-  KR_CO_CHECK(co_await client.propose(std::move(put)));
+  KR_CO_CHECK(co_await client.propose(put));
   co_return Result<>();
 }
 

@@ -273,11 +273,11 @@ TEST_F(MetadataClient, ProposesOnlyWhatTheClusterVersionSupports) {
   EXPECT_TRUE(run(gated.propose(add_ref)));
 
   add_ref.members_only = true;  // a version 2 extension of a version 1 command
-  for (const state::Command& command : {state::Command(add_ref), state::Command(state::Mount{digest(1), app()})}) {
+  const auto needs_version_2 = [&](const auto& command) {
     version = 1;
     const auto before = port.proposals();
     for (const auto& refused : {run(gated.propose(command)), run(gated.propose_to(port.shards().of(digest(1)), command))}) {
-      ASSERT_FALSE(refused) << state::name(command);
+      ASSERT_FALSE(refused) << command.kWire.name;
       EXPECT_EQ(refused.error().code, Code::kUnavailable);
       EXPECT_TRUE(refused.error().detail.contains("requires cluster version 2"));
     }
@@ -285,7 +285,9 @@ TEST_F(MetadataClient, ProposesOnlyWhatTheClusterVersionSupports) {
     version = 2;
     EXPECT_TRUE(run(gated.propose(command)));
     EXPECT_EQ(port.proposals(), before + 1);
-  }
+  };
+  needs_version_2(add_ref);
+  needs_version_2(state::Mount{digest(1), app()});
 }
 
 TEST_F(MetadataClient, AProtectedTagNeitherMovesNorGoes) {

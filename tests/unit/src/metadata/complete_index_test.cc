@@ -24,7 +24,7 @@ class OldIndex : public Manifests {
     put.media_type = media_type::kOciIndex;
     put.references = references;
     put.tags = {tag()};
-    EXPECT_TRUE(run(client_.propose(std::move(put))).value().done());
+    EXPECT_TRUE(run(client_.propose(put)).value().done());
     return digest;
   }
   std::vector<Digest> complete(const Digest& index) {

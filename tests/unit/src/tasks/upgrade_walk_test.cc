@@ -8,6 +8,7 @@
 #include <map>
 
 #include "src/core/manifest.h"
+#include "src/metadata/client_ask.h"
 #include "tests/unit/src/metadata/fake_port.h"
 
 namespace kraken::tasks {
@@ -64,7 +65,7 @@ class UpgradeWalkTest : public ::testing::Test {
     put.references = {image};
     for (const Digest& digest : {image, put.manifest})
       EXPECT_TRUE(run(client_.propose(metadata::state::AddRef{digest, {put.repository, put.manifest, put.push}})));
-    EXPECT_TRUE(run(client_.propose(std::move(put))).value().done());
+    EXPECT_TRUE(run(client_.propose(put)).value().done());
   }
   /// Every shard once, by another node each time.
   void walk_all() {
@@ -79,8 +80,9 @@ class UpgradeWalkTest : public ::testing::Test {
     return needs.refs.empty() && needs.collection && needs.collection->task;
   }
   WalkStage stage(ShardId shard) {
-    const auto answer = run(client_.query(shard, metadata::state::GetWalk{}, metadata::Read::kLinearizable)).value();
-    return std::get<metadata::state::WalkAnswer>(answer).row.value().stage;
+    const auto answer =
+        run(metadata::ask(client_, shard, metadata::state::GetWalk{}, metadata::Read::kLinearizable)).value();
+    return answer.row.value().stage;
   }
 
   static constexpr Duration kHold = std::chrono::hours(24);
