@@ -79,7 +79,6 @@ net::Task<OpenBlob> Blobs::open_blob(std::string ns, Digest digest) {
   KR_CO_TRY(auto metainfo, co_await images_.take(ns, digest));
   KR_CO_TRY(auto here, co_await open_here(digest));
   if (here) co_return *std::move(here);
-  if (!storage_.has_part(digest)) KR_CO_CHECK(co_await tags_.check_cluster());
   if (goes_direct() && !storage_.has_part(digest)) {
     if (!metainfo) {
       KR_CO_TRY(metainfo, co_await cluster_.metainfo_now(ns, digest));
@@ -160,7 +159,6 @@ net::Task<void> Blobs::remove_blob(Digest digest) {
 net::Task<std::uint64_t> Blobs::stat(Repository repository, Digest digest) {
   KR_CO_CHECK(co_await check_name(repository.str(), digest));
   if (const auto bytes = storage_.cached_bytes(digest)) co_return *bytes;
-  KR_CO_CHECK(co_await tags_.check_cluster());
   KR_CO_TRY(const auto metainfo, co_await cluster_.metainfo(repository.str(), digest));
   co_return metainfo.length;
 }
@@ -200,7 +198,6 @@ net::Task<std::string> Blobs::read(Repository repository, Digest digest, std::ui
     auto source = std::make_unique<BlobStream>(*this, repository.str(), digest, *std::move(here));
     co_return co_await read_all(std::move(source), bytes_max);
   }
-  KR_CO_CHECK(co_await tags_.check_cluster());
   Duration patience = kSwarmPatience;
   if (goes_direct()) {
     // A manifest is small: straight from a holder, without asking for its metainfo first.
@@ -226,8 +223,12 @@ net::Task<registry::ManifestContent> Blobs::get(Repository repository, registry:
     found.digest = std::get<Digest>(reference);
     KR_CO_CHECK(co_await names_.check(repository, found.digest));
   }
-  auto getting = content_of(std::move(repository), std::move(found), tag != nullptr);
-  co_return co_await std::move(getting);
+  auto content = co_await content_of(repository, found, tag != nullptr);
+  if (content || !found.stale) co_return content;
+  // The tag may have moved away from a manifest that has been deleted since.
+  const QualifiedTag name{repository, *tag};
+  KR_CO_TRY(found, co_await tags_.find_strict(name));
+  co_return co_await content_of(std::move(repository), std::move(found), true);
 }
 
 net::Task<registry::ManifestContent> Blobs::get_stale(Repository repository, TagName tag) {

@@ -29,11 +29,10 @@ net::Task<std::optional<Repository>> Mirrors::find(std::string host, Repository 
     co_return fail(Code::kNotFound, "`ns` is not a host");
   const auto known = cached(host, repository);
   if (known && known->fresh_until > system_clock().monotonic()) co_return known->local;
-  if (const auto reachable = co_await tags_.check_cluster(); !reachable) {
-    if (!known && is_upstream(host)) co_return std::unexpected(reachable.error());
-    co_return known ? known->local : std::nullopt;
-  }
+  const auto reachable = co_await tags_.check_cluster();
+  if (!reachable && known) co_return known->local;
   auto local = co_await cluster_.mirror_of(host, repository);
+  if (!local && local.error().code == Code::kUnavailable && !reachable && !is_upstream(host)) co_return std::nullopt;
   if (!local && local.error().code != Code::kNotFound && known) local = known->local;
   if (local && learn(host, repository, *local)) {
     const auto saved = co_await pool_.run([this] { return save(); });

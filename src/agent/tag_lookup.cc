@@ -35,7 +35,14 @@ std::string TagLookup::known_manifest(const QualifiedTag& tag, Want want) const 
 }
 
 net::Task<TagLookup::Found> TagLookup::find(QualifiedTag tag, Want want) {
-  if (without_quorum_) co_return co_await find_now(std::move(tag), want);
+  if (without_quorum_) {
+    auto found = co_await find_now(tag, want);
+    if (found || found.error().code != Code::kUnavailable) co_return found;
+  }
+  co_return co_await find_strict(std::move(tag), want);
+}
+
+net::Task<TagLookup::Found> TagLookup::find_strict(QualifiedTag tag, Want want) {
   KR_CO_TRY(auto said, co_await cluster_.tag(tag, known_manifest(tag, want)));
   learn(tag, said.digest);
   if (!said.digest) co_return fail(Code::kNotFound, "tag {} not found", tag.str());
@@ -53,12 +60,21 @@ net::Task<TagLookup::Found> TagLookup::find_now(QualifiedTag tag, Want want) {
     if (!said && !memory_.find(tag)) said = co_await cluster_.stale_tag(tag, kOldNode);
     if (!said && cluster_.heard() == heard) set_silent(true);
   }
+  if (!said && memory_.find(tag) && !refreshing_.exchange(true)) scope_.spawn("agent.refresh_tag", refresh(tag));
   if (said && !said->stale) {
     learn(tag, said->digest);
     if (!said->digest) co_return fail(Code::kNotFound, "tag {} not found", tag.str());
     co_return Found{*said->digest, std::nullopt, said->pushed_as, std::move(said->manifest)};
   }
   co_return best(tag, said);
+}
+
+/// Keeps nodes that are always slower than the fallback from pinning the tag to its remembered value.
+net::Task<void> TagLookup::refresh(QualifiedTag tag) {
+  const auto found = co_await find_strict(tag);
+  if (!found) log::debug("agent.tag_not_refreshed", "tag={} error={}", tag.str(), found.error().to_string());
+  refreshing_ = false;
+  co_return Result<>{};
 }
 
 net::Task<TagLookup::Found> TagLookup::find_stale(QualifiedTag tag) {
@@ -93,12 +109,10 @@ Result<TagLookup::Found> TagLookup::best(const QualifiedTag& tag, const Result<C
 }
 
 net::Task<registry::Page> TagLookup::tags(Repository repository, std::string after, std::size_t count) {
-  KR_CO_CHECK(co_await check_cluster());
   co_return co_await cluster_.tags(std::move(repository), std::move(after), count, without_quorum_);
 }
 
 net::Task<registry::Page> TagLookup::catalog(std::string after, std::size_t count) {
-  KR_CO_CHECK(co_await check_cluster());
   co_return co_await cluster_.catalog(std::move(after), count);
 }
 
@@ -114,8 +128,7 @@ net::Task<void> TagLookup::check_cluster() {
     const auto looked = co_await looked_.wait(seen, silent_ ? kGlance : kPatience);
     if (!looked && looked.error().code == Code::kDeadlineExceeded) set_silent(true);
   }
-  if (silent_)
-    co_return fail(Code::kUnavailable, "the cluster is unreachable, and the content is not in this agent's cache");
+  if (silent_) co_return fail(Code::kUnavailable, "the cluster is unreachable");
   co_return Result<>{};
 }
 

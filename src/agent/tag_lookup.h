@@ -2,12 +2,12 @@
 // What a tag points to, as this agent can say it. The cluster decides, and what it confirmed is remembered
 // (tag_memory.h).
 //
-// Strictly (`agent.tags: strict`), nothing else is an answer. With `stale_without_quorum` there is one within a second:
-// where the nodes that answer have no quorum, their replica's word or what is remembered, whichever was confirmed
-// later; where no node answers, what is remembered. A tag that the cluster says is gone is forgotten.
+// Strictly (`agent.tags: strict`), nothing else is an answer. `stale_without_quorum` falls back within a second to a
+// node's replica or the remembered value, whichever was confirmed later. Without either, it continues as a strict
+// lookup, so it never fails where that succeeds. A tag that the cluster says is gone is forgotten.
 //
-// Once no node answers, nobody waits for that again: one question at a time finds out whether a node does, beside the
-// requests, of which the first waits a moment for it. A request that needs the cluster is refused meanwhile.
+// Once no node answers, requests that have a fallback stop waiting: one probe at a time finds out whether a node is
+// back, and only the request that starts it waits a moment.
 //
 // Threads: any loop.
 
@@ -37,13 +37,15 @@ class TagLookup {
   enum class Want : std::uint8_t { kDigest, kManifestToo };
   /// kNotFound: a linearizable read found no such tag. kUnavailable.
   net::Task<Found> find(QualifiedTag tag, Want want = Want::kDigest);
+  /// Never falls back.
+  net::Task<Found> find_strict(QualifiedTag tag, Want want = Want::kDigest);
   /// Whatever a replica has or this agent remembers, without asking for a quorum.
   net::Task<Found> find_stale(QualifiedTag tag);
   /// As registry::Tags.
   net::Task<registry::Page> tags(Repository repository, std::string after, std::size_t count);
   net::Task<registry::Page> catalog(std::string after, std::size_t count);
-  /// Before the cluster is asked for what is not here: kUnavailable, at once while that is known, if no node answers.
-  /// Strictly, no error: whoever asks the cluster waits for it.
+  /// kUnavailable if no node answers promptly; never in strict mode. Only for requests that have a fallback, because a
+  /// slow node may still answer.
   net::Task<void> check_cluster();
 
   /// Not on a loop. Nothing may be called afterwards.
@@ -54,6 +56,7 @@ class TagLookup {
   std::string known_manifest(const QualifiedTag& tag, Want want) const;
   net::Task<Found> find_now(QualifiedTag tag, Want want);
   net::Task<void> look();
+  net::Task<void> refresh(QualifiedTag tag);
   void set_silent(bool silent);
   /// The tag stood there, or nowhere, so long ago.
   void learn(const QualifiedTag& tag, const std::optional<Digest>& digest, Duration age = Duration::zero());
@@ -70,6 +73,7 @@ class TagLookup {
                        "Tag lookups that the agent served without confirmation by a quorum, and so possibly stale");
   std::atomic<bool> silent_{false};  // no node answered the last question
   std::atomic<bool> looking_{false};
+  std::atomic<bool> refreshing_{false};
   std::atomic<bool> saving_{false};
   std::atomic<MonotonicTime::rep> told_{0};  // when the log last named a tag that may be old
   net::Event looked_;

@@ -97,7 +97,10 @@ net::Task<> Handlers::get_tag(http::Exchange& exchange) {
   const auto reads = reads_of(exchange.request());
   if (!reads) co_return co_await refuse(exchange, reads.error());
   auto reading = deps_.tags->get(*tag, *reads);
-  const auto found = co_await std::move(reading);
+  auto found = co_await std::move(reading);
+  // A stale 404 proves nothing. Only a client that chose the mode knows to ask again.
+  if (found && !found->value && found->stale && *reads == Reads::kWithoutQuorum && !exchange.request().headers.has(registry::kTagsHeader))
+    found = co_await deps_.tags->get(*tag, Reads::kStrict);
   if (!found) co_return co_await refuse(exchange, found.error());
   http::Headers headers;
   if (found->value || found->stale) headers = text_headers();

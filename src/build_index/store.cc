@@ -165,12 +165,11 @@ net::Task<registry::RemoveOutcome> ClusterTags::remove(QualifiedTag tag, Precond
 }
 
 net::Task<registry::Page> ClusterTags::tags(Repository repository, std::string after, std::size_t count, Reads reads) {
-  const std::string name = repository.str();
   metadata::Available now(metadata_);
   metadata::Client& metadata = reads == Reads::kStrict ? metadata_ : now.client();
   KR_CO_TRY(const auto found, co_await metadata.list_tags(repository, after, static_cast<std::uint32_t>(count)));
-  if (now.stale() && !found.repository_known)
-    co_return fail(Code::kUnavailable, "repository {} is unknown to a possibly stale replica, and no quorum is available", name);
+  // A replica that lacks it proves nothing.
+  if (now.stale() && !found.repository_known) co_return co_await tags(std::move(repository), std::move(after), count, Reads::kStrict);
   blobs::NamesPage names{.names = {}, .more = found.more};
   for (const auto& tag : found.tags) names.names.push_back(tag.tag.str());
   if (elsewhere_ != nullptr && !now.stale()) {

@@ -21,6 +21,9 @@ constexpr Duration kPause = 10ms;  // between tries: a refusal may come at once
 
 constexpr Duration kOwnWord = 200ms;  // for an answer that waits for nobody
 constexpr Duration kLackRecent = 10s;
+constexpr Duration kFallBackAfter = 600ms;
+// A replica that still hears its leader after this long has a quorum, which may need longer than kLongTry.
+constexpr Duration kSlowQuorum = 2s;
 
 MonotonicTime now() { return system_clock().monotonic(); }
 
@@ -35,7 +38,10 @@ void QuorumLack::found() { until_.store((now() + kLackRecent).count(), std::memo
 bool QuorumLack::recent() const { return now().count() < until_.load(std::memory_order_relaxed); }
 
 Available::Available(const Client& client, Duration patience)
-    : strict_(client), port_(client.port_, *client.lack_, patience) {}
+    : strict_(client), port_(client.port_, *client.lack_, patience, false) {}
+
+Available::Available(const Client& client)
+    : strict_(client), port_(client.port_, *client.lack_, kFallBackAfter, true) {}
 
 Client& Available::client() {
   if (!client_) client_.emplace(port_, strict_.shards_, strict_.options_);
@@ -71,10 +77,12 @@ net::Task<std::string> Available::EitherPort::query(ShardId shard, std::string q
       }
     } else if (own.error().code == Code::kCancelled) {
       co_return std::unexpected(std::move(own).error());
-    } else if (waited >= patience) {
+    } else if (waited >= patience && !ends_strict_) {
       co_return fail(Code::kUnavailable, "shard {}: {}, and this node cannot reach any of its replicas", shard.value(),
                      last.detail);
     }
+    if (ends_strict_ && waited >= (own ? kSlowQuorum : patience))
+      co_return co_await below_.query(shard, std::move(query), read, deadline);
     if (waited >= deadline) co_return std::unexpected(std::move(last));
     if (trying > Duration::zero()) KR_CO_CHECK(co_await net::sleep_for(kPause));
     const Duration left = (waited < patience ? patience : deadline) - waited;

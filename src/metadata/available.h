@@ -31,9 +31,11 @@ class QuorumLack {
 
 class Available {
  public:
-  /// `client` outlives this. `patience`: for one read, where no quorum was lacking before. By itself short enough for
-  /// an answer within a second.
-  explicit Available(const Client& client, Duration patience = std::chrono::milliseconds(600));
+  /// `client` outlives this. A read falls back within a second. If no replica can answer, it continues as a strict
+  /// read.
+  explicit Available(const Client& client);
+  /// For a caller with a fallback of its own: a read falls back after `patience`, or fails if no replica can answer.
+  Available(const Client& client, Duration patience);
   Available(const Available&) = delete;
   Available& operator=(const Available&) = delete;
 
@@ -45,7 +47,8 @@ class Available {
  private:
   class EitherPort final : public Port {
    public:
-    EitherPort(Port& below, QuorumLack& lack, Duration patience) : below_(below), lack_(lack), patience_(patience) {}
+    EitherPort(Port& below, QuorumLack& lack, Duration patience, bool ends_strict)
+        : below_(below), lack_(lack), patience_(patience), ends_strict_(ends_strict) {}
     net::Task<std::string> propose(ShardId shard, std::string command, Duration deadline) override;
     net::Task<std::string> query(ShardId shard, std::string query, Read read, Duration deadline) override;
     std::optional<Staleness> stale;
@@ -54,6 +57,7 @@ class Available {
     Port& below_;
     QuorumLack& lack_;
     const Duration patience_;
+    const bool ends_strict_;
   };
 
   const Client& strict_;

@@ -51,11 +51,6 @@ std::optional<registry::Staleness> stale_of(const std::optional<metadata::Stalen
   return registry::Staleness{.age = how->known_age(), .index = how->index};
 }
 
-/// A replica that lacks something proves nothing.
-std::unexpected<Error> unproven(const Error& not_found) {
-  return fail(Code::kUnavailable, "{} according to a possibly stale replica; no quorum is available to confirm it", not_found.detail);
-}
-
 }  // namespace
 
 net::Task<metadata::ManifestRow> ClusterManifests::row_of(metadata::Client& metadata, Repository repository, Digest digest, bool tagged) {
@@ -74,9 +69,10 @@ net::Task<metadata::ManifestRow> ClusterManifests::row_of(metadata::Client& meta
 
 net::Task<registry::ManifestContent> ClusterManifests::get(Repository repository, registry::Reference reference) {
   metadata::Available now(metadata_);
-  auto reading = read(without_quorum_ ? now.client() : metadata_, std::move(repository), std::move(reference));
+  auto reading = read(without_quorum_ ? now.client() : metadata_, repository, reference);
   auto content = co_await std::move(reading);
-  if (!content && content.error().code == Code::kNotFound && now.stale()) co_return unproven(content.error());
+  // A replica that lacks it proves nothing.
+  if (!content && now.stale()) co_return co_await read(metadata_, std::move(repository), std::move(reference));
   if (content) content->stale = stale_of(now.stale());
   co_return content;
 }
@@ -253,18 +249,19 @@ net::Task<registry::Page> ClusterManifests::list(Repository repository, std::str
   metadata::Available now(metadata_);
   metadata::Client& metadata = without_quorum_ ? now.client() : metadata_;
   KR_CO_TRY(auto found, co_await metadata.list_tags(repository, after, limit));
+  auto stale = now.stale();
+  if (stale && !found.repository_known) {  // which proves nothing
+    KR_CO_TRY(found, co_await metadata_.list_tags(repository, after, limit));
+    stale.reset();
+  }
   blobs::NamesPage names{.names = {}, .more = found.more};
   for (const auto& tag : found.tags) names.names.push_back(tag.tag.str());
-  if (elsewhere_ != nullptr && !now.stale()) {
+  if (elsewhere_ != nullptr && !stale) {
     KR_CO_TRY(names, co_await elsewhere_->with_tags(std::move(names), std::move(repository), std::move(after), limit));
   }
-  if (!found.repository_known && names.names.empty()) {
-    const Error unknown{Code::kNotFound, fmt::format("repository {} not found", name)};
-    if (now.stale()) co_return unproven(unknown);
-    co_return std::unexpected(unknown);
-  }
+  if (!found.repository_known && names.names.empty()) co_return fail(Code::kNotFound, "repository {} not found", name);
   registry::Page page;
-  page.stale = stale_of(now.stale());
+  page.stale = stale_of(stale);
   if (count == 0) co_return page;
   page.more = names.more;
   page.names = std::move(names.names);

@@ -85,7 +85,9 @@ struct FakeCluster {
 
   /// While `frozen`, tags and readiness are not answered.
   std::atomic<bool> frozen{false};
+  std::atomic<Duration> latency{};  // of the same requests
   net::Task<void> thaw() const {
+    KR_CO_CHECK(co_await net::sleep_for(latency));
     while (frozen) KR_CO_CHECK(co_await net::sleep_for(10ms));
     co_return Result<>{};
   }

@@ -93,12 +93,47 @@ TEST(TagLookup, FrozenNodesAreWaitedForOnceAndNoticedWhenTheyAreBack) {
   cluster.frozen = true;
   EXPECT_TRUE(agent.registry(kGet, kPath).headers.has("Warning"));
   const auto began = std::chrono::steady_clock::now();
-  for (int i = 0; i < 8; ++i) EXPECT_TRUE(agent.registry(kGet, kPath).headers.has("Warning"));
-  EXPECT_EQ(agent.registry(kHead, "/v2/library/app/blobs/" + Digest::of("nowhere").str()).status, 503);
-  EXPECT_EQ(agent.registry(kGet, "/v2/library/app/tags/list").status, 503);
+  for (int i = 0; i < 10; ++i) EXPECT_TRUE(agent.registry(kGet, kPath).headers.has("Warning"));
   EXPECT_LT(std::chrono::steady_clock::now() - began, 5s) << "ten waits of 0.9 s";
   cluster.frozen = false;
   EXPECT_TRUE(eventually([&] { return !agent.registry(kGet, kPath).headers.has("Warning"); }));
+}
+
+TEST(TagLookup, SlowNodesServeEverythingThatHasNoFallback) {
+  FakeCluster cluster;
+  cluster.tag("library/app:v1", cluster.put(kManifest));
+  const std::string blob = "/v2/library/app/blobs/" + cluster.put("layer").str();
+  cluster.latency = 1200ms;
+  Lenient agent(cluster);
+  const auto got = agent.registry(kGet, kPath);
+  EXPECT_EQ(got.body, kManifest);
+  EXPECT_FALSE(got.headers.has("Warning"));
+  EXPECT_EQ(agent.registry(kHead, blob).status, 200);
+  EXPECT_EQ(agent.registry(kGet, blob).body, "layer");
+  EXPECT_EQ(agent.registry(kGet, "/v2/library/app/tags/list").status, 200);
+  EXPECT_EQ(agent.registry(kGet, "/v2/_catalog").status, 200);
+  EXPECT_EQ(agent.registry(kGet, "/v2/library/app/manifests/absent").status, 404);
+}
+
+TEST(TagLookup, SlowNodesStillUpdateARememberedTag) {
+  FakeCluster cluster;
+  cluster.tag("library/app:v1", cluster.put(kManifest));
+  Lenient agent(cluster);
+  EXPECT_EQ(agent.registry(kGet, kPath).status, 200);
+  const std::string moved = std::string(kManifest) + "\n";
+  cluster.tag("library/app:v1", cluster.put(moved));
+  cluster.latency = 1200ms;
+  EXPECT_TRUE(eventually([&] { return agent.registry(kGet, kPath).body == moved; }));
+}
+
+TEST(TagLookup, ARememberedTagWhoseManifestIsGoneIsLookedUpStrictly) {
+  FakeCluster cluster;
+  cluster.tag("library/app:v1", Digest::of("deleted"));
+  Lenient agent(cluster);
+  EXPECT_EQ(agent.api(kGet, "/tags/library%2Fapp:v1").status, 200);
+  cluster.tag("library/app:v1", cluster.put(kManifest));
+  cluster.latency = 1200ms;
+  EXPECT_EQ(agent.registry(kGet, kPath).body, kManifest);
 }
 
 }  // namespace

@@ -76,6 +76,34 @@ TEST_F(AvailableTest, AReplicaThatHearsItsLeaderIsNotBelieved) {
   EXPECT_FALSE(seen.stale);
 }
 
+/// A linearizable read takes a second. The replica hears its leader, or is unreachable.
+struct SlowPort final : Port {
+  net::Task<std::string> propose(ShardId shard, std::string command, Duration deadline) override {
+    return inner.propose(shard, std::move(command), deadline);
+  }
+  net::Task<std::string> query(ShardId shard, std::string query, Read read, Duration deadline) override {
+    if (deadline < 1s) co_return fail(Code::kDeadlineExceeded, "timed out");
+    co_return co_await inner.query(shard, std::move(query), read, deadline);
+  }
+  net::Task<StaleAnswer> query_stale(ShardId shard, std::string query, Duration deadline) override {
+    if (!has_replica) co_return fail(Code::kUnavailable, "no replica");
+    co_return co_await inner.query_stale(shard, std::move(query), deadline);
+  }
+  FakePort inner;
+  bool has_replica = false;
+};
+
+TEST_F(AvailableTest, ASlowQuorumAnswersIfNoReplicaCan) {
+  SlowPort slow;
+  slow.inner.set_stale(7, 20ms);
+  for (const bool has_replica : {false, true}) {
+    slow.has_replica = has_replica;
+    const Seen seen = read(Client(slow, slow.inner.shards()));
+    ASSERT_TRUE(seen.found) << seen.found.error().to_string();
+    EXPECT_FALSE(seen.stale);
+  }
+}
+
 TEST_F(AvailableTest, OnceALeaderIsHeardAgainReadsAreLinearizableAtOnce) {
   port_.set_down(true);
   port_.set_stale(7, Duration::max());
