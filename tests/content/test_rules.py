@@ -182,7 +182,7 @@ def test_content_of_version_2_is_migrated(kraken: str, tmp_path: Path) -> None:
         site.kraken = kraken
         site.restart()
         assert cache.resolve("v1") == cached.name and cache.tags() == []
-        wait_for(lambda: site.run("rollout", "finish").returncode == 0, 30, "version 3 is active")
+        wait_for(lambda: site.run("rollout", "finish").returncode == 0, 30, "the newest version is active")
         wait_for(lambda: cache.tags() == ["v1"], 30, "the cached tag has a row")
         assert cache.can_pull(cached)
 

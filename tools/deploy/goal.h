@@ -29,7 +29,13 @@ struct Goal {
 };
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Goal, version, architecture, package, ca, members, nodes, agents)
 
-/// Releases before 0.3.0 all have this version. They cannot reload a hashstate, and end at cluster version 2.
+/// Releases before 0.3.0 all have this version. They cannot reload a hashstate.
 inline bool is_early_release(std::string_view version) { return version.starts_with("0.1.0"); }
+
+/// True for a release that this binary does not know.
+inline bool supports_cluster_version(std::string_view release, std::uint32_t cluster_version) {
+  if (is_early_release(release)) return cluster_version <= 2;
+  return !release.starts_with("0.3.") || cluster_version <= 3;
+}
 
 }  // namespace kraken::tools::deploy

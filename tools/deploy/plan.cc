@@ -146,7 +146,7 @@ class NodePlanner {
           "{} nodes would be removed or replaced at once; change one at a time, or see docs/operations/quorum-loss.md",
           lost));
     if (const auto version = status.value("rollout", json::object()).value("version", 1U);
-        version > 2 && is_early_release(goal_.version))
+        !supports_cluster_version(goal_.version, version))
       found.push_back(fmt::format("{} does not support cluster version {}, so the cluster cannot go back to it",
                                   goal_.version, version));
     return found;

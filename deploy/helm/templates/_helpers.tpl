@@ -13,7 +13,7 @@ app.kubernetes.io/component: {{ last . }}
 {{- end }}
 
 {{- define "kraken.container" -}}
-image: {{ required "set `image` to the Kraken image, for example --set image=registry.example.com/kraken:0.3.0" .Values.image | quote }}
+image: {{ required "set `image` to the Kraken image, for example --set image=registry.example.com/kraken:0.4.0" .Values.image | quote }}
 securityContext:
   readOnlyRootFilesystem: true
   allowPrivilegeEscalation: false

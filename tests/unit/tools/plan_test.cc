@@ -105,6 +105,12 @@ TEST_F(Rollout, RefusesARollbackAfterFinish) {
   EXPECT_THAT(steps(), ElementsAre(HasSubstr("cannot go back")));
   status_["rollout"]["version"] = 2;
   EXPECT_EQ(steps().front(), "restart a");
+
+  goal_.version = "0.3.0+git1.aaa4420";
+  status_["rollout"]["version"] = 4;
+  EXPECT_THAT(steps(), ElementsAre(HasSubstr("cannot go back")));
+  status_["rollout"]["version"] = 3;
+  EXPECT_EQ(steps().front(), "restart a");
 }
 
 TEST_F(Rollout, RefusesUnfitHosts) {
