@@ -22,6 +22,7 @@ foreach(folder IN ITEMS
   add_subdirectory(${folder})
 endforeach()
 
+include(precompiled)
 option(KRAKEN_UNITY "Compile several source files as one translation unit" ON)
 if(KRAKEN_UNITY)
   include(unity)

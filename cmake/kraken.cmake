@@ -91,55 +91,36 @@ target_compile_definitions(kraken_asio INTERFACE
   BOOST_BEAST_SEPARATE_COMPILATION)
 target_link_libraries(kraken_asio INTERFACE Boost::headers OpenSSL::SSL OpenSSL::Crypto)
 
-# What nearly every file includes is compiled once, with the templates that it uses: half the work.
-
-# kraken_precompiled(<target> <header> <library>...): a precompiled header for others to reuse.
-function(kraken_precompiled target header)
-  set(source ${CMAKE_BINARY_DIR}/generated/${target}.cc)
-  if(NOT EXISTS ${source})
-    file(WRITE ${source} "")
-  endif()
-  add_library(${target} STATIC ${source})
-  target_link_libraries(${target} PUBLIC kraken_options ${ARGN})
-  target_compile_options(${target} PRIVATE "SHELL:-Xclang -fno-pch-timestamp")
-  # In quotes, or CMake writes the whole path into a file that the cache hashes for each user of the header.
-  target_precompile_headers(${target} PRIVATE "\"${header}\"")
-  file(SHA256 ${CMAKE_SOURCE_DIR}/cmake/precompiled.h all)
-  file(SHA256 ${CMAKE_SOURCE_DIR}/${header} own)
-  # Only what goes into the header may count: another sum makes every file of the tree compile again.
-  set(options "$<TARGET_PROPERTY:${target},COMPILE_OPTIONS> $<TARGET_PROPERTY:${target},COMPILE_DEFINITIONS>")
-  file(GENERATE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/${target}.dir/cmake_pch.hxx.pch.sum
-       CONTENT "${all} ${own} ${options} ${CMAKE_CXX_COMPILER_VERSION}\n")
-endfunction()
-
-function(kraken_reuse_precompiled target precompiled)
-  # Not REUSE_FROM: it names the header by a second absolute path, and then no two clones share a compiler cache. The files depend on the
-  # header, not the target on its target: Ninja orders only links by the latter, and a file compiled too early finds no header.
-  set(plain ${CMAKE_BINARY_DIR}/CMakeFiles/${precompiled}.dir/cmake_pch.hxx.pch)
-  set(asio ${CMAKE_BINARY_DIR}/CMakeFiles/${precompiled}_asio.dir/cmake_pch.hxx.pch)
-  # Whoever includes Asio has to link it, so this goes by what the target links.
-  set(header "$<IF:$<IN_LIST:BOOST_ASIO_SEPARATE_COMPILATION,$<TARGET_PROPERTY:COMPILE_DEFINITIONS>>,${asio},${plain}>")
+# The target's sources as absolute paths.
+function(kraken_sources_of target result)
+  get_target_property(directory ${target} SOURCE_DIR)
   get_target_property(sources ${target} SOURCES)
-  list(FILTER sources INCLUDE REGEX "[.]cc$")
-  set_property(SOURCE ${sources} APPEND PROPERTY OBJECT_DEPENDS ${plain} ${asio})
-  target_compile_options(${target} PRIVATE
-    "$<$<NOT:$<BOOL:$<TARGET_PROPERTY:KRAKEN_NOT_PRECOMPILED>>>:SHELL:-Winvalid-pch -include-pch ${header}>")
+  set(paths "")
+  foreach(source IN LISTS sources)
+    cmake_path(ABSOLUTE_PATH source BASE_DIRECTORY ${directory} NORMALIZE)
+    list(APPEND paths ${source})
+  endforeach()
+  set(${result} ${paths} PARENT_SCOPE)
 endfunction()
 
-# What a test does itself is little, and compiles in half the time so; what it links is the product's. kraken_optimize takes it back.
-set(KRAKEN_TEST_OPTIONS "")
-if(CMAKE_BUILD_TYPE STREQUAL "Release")
-  set(KRAKEN_TEST_OPTIONS -O0 -U_FORTIFY_SOURCE)
-endif()
+# A target's KRAKEN_CODE selects its precompiled header (precompiled.cmake) and its KRAKEN_OPTIONS_<code>:
+#   product   optimised as the build type says
+#   cold      runs rarely, so compile time matters more than speed
+#   tests     GoogleTest programs
+function(kraken_set_code target code)
+  set_property(GLOBAL APPEND PROPERTY KRAKEN_TARGETS ${target})
+  set_target_properties(${target} PROPERTIES KRAKEN_CODE ${code})
+endfunction()
 
-set(libraries nlohmann_json::nlohmann_json)
-kraken_precompiled(kraken_precompiled_product cmake/precompiled.h ${libraries})
-kraken_precompiled(kraken_precompiled_product_asio cmake/precompiled.h ${libraries} kraken_asio)
-list(APPEND libraries GTest::gtest GTest::gmock)
-kraken_precompiled(kraken_precompiled_tests cmake/precompiled_test.h ${libraries})
-kraken_precompiled(kraken_precompiled_tests_asio cmake/precompiled_test.h ${libraries} kraken_asio)
-target_compile_options(kraken_precompiled_tests PRIVATE ${KRAKEN_TEST_OPTIONS})
-target_compile_options(kraken_precompiled_tests_asio PRIVATE ${KRAKEN_TEST_OPTIONS})
+if(CMAKE_BUILD_TYPE STREQUAL "Release")
+  set(KRAKEN_OPTIONS_tests -O0 -U_FORTIFY_SOURCE)
+  set(KRAKEN_OPTIONS_cold -Oz)
+endif()
+if(KRAKEN_QUICK)
+  set(KRAKEN_OPTIONS_cold ${KRAKEN_OPTIONS_tests})
+endif()
+# The optimiser takes two thirds of the compile time. The quick build runs it only on what handles every byte, request or heartbeat.
+set(KRAKEN_QUICK_OPTIMISES "^kraken_(http|consensus_.*|storage_(kv.*|blob)|src_(base|core|ring|net|metadata_state|p2p_swarm|tracker_handout))$")
 
 # For what does so much in its tests that a build without optimisation would take minutes over seconds. With sanitizers the compiler would take
 # longer than it saves: there the tests do less, or the target is small and says ALWAYS.
@@ -151,8 +132,10 @@ function(kraken_optimize target)
   if(KRAKEN_LTO)
     target_link_options(${target} PRIVATE -Wl,--lto-O0,--lto-CGO1)
   endif()
-  if(NOT CMAKE_BUILD_TYPE STREQUAL "Release")
-    set_target_properties(${target} PROPERTIES KRAKEN_NOT_PRECOMPILED ON)  # the precompiled header is not optimised
+  if(CMAKE_BUILD_TYPE STREQUAL "Release")
+    set_target_properties(${target} PROPERTIES KRAKEN_CODE product)
+  else()
+    set_target_properties(${target} PROPERTIES KRAKEN_CODE "")  # no precompiled header is optimised
   endif()
 endfunction()
 
@@ -176,37 +159,37 @@ if(CMAKE_BUILD_TYPE STREQUAL "Release" AND NOT KRAKEN_SANITIZE AND NOT KRAKEN_QU
   endif()
 endif()
 
-if(KRAKEN_LTO)
-  kraken_precompiled(kraken_precompiled_cold cmake/precompiled.h nlohmann_json::nlohmann_json)
-  kraken_precompiled(kraken_precompiled_cold_asio cmake/precompiled.h nlohmann_json::nlohmann_json kraken_asio)
-  target_compile_options(kraken_precompiled_cold PRIVATE -Oz)
-  target_compile_options(kraken_precompiled_cold_asio PRIVATE -Oz)
-endif()
-
 function(kraken_library target)
   cmake_parse_arguments(arg "" "" "SOURCES;DEPS" ${ARGN})
   add_library(${target} STATIC ${arg_SOURCES})
   target_link_libraries(${target} PUBLIC kraken_options ${arg_DEPS})
-  set(precompiled kraken_precompiled_product)
+  set(code product)
+  if(KRAKEN_QUICK AND NOT target MATCHES "${KRAKEN_QUICK_OPTIMISES}")
+    set(code cold)
+  elseif(KRAKEN_QUICK AND NOT target MATCHES "_(mutants|memory)$")
+    set_property(GLOBAL APPEND PROPERTY KRAKEN_OPTIMISED_OBJECTS $<TARGET_OBJECTS:${target}>)
   # LTO optimises everything a second time, which is worth it only for code that serves pushes and pulls.
-  if(KRAKEN_LTO AND target MATCHES "^kraken_(tools|config|src_(admin|backup|console|preheat))$")
-    target_compile_options(${target} PRIVATE -Oz)
-    set(precompiled kraken_precompiled_cold)
+  elseif(KRAKEN_LTO AND target MATCHES "^kraken_(tools|config|src_(admin|backup|console|preheat))$")
+    set(code cold)
   elseif(KRAKEN_LTO AND target MATCHES "_mutants$|^kraken_(swarm_sim|tests_.*)$")
     target_compile_options(${target} PRIVATE -O1)
   elseif(KRAKEN_LTO)
     target_compile_options(${target} PRIVATE ${KRAKEN_RELEASE_OPTIONS})
     set_property(SOURCE ${arg_SOURCES} APPEND PROPERTY OBJECT_DEPENDS ${KRAKEN_PROFILE})
-    set_property(GLOBAL APPEND PROPERTY KRAKEN_LTO_OBJECTS $<TARGET_OBJECTS:${target}>)
+    set_property(GLOBAL APPEND PROPERTY KRAKEN_OPTIMISED_OBJECTS $<TARGET_OBJECTS:${target}>)
   endif()
-  kraken_reuse_precompiled(${target} ${precompiled})
+  kraken_set_code(${target} ${code})
 endfunction()
 
 function(kraken_executable target)
   cmake_parse_arguments(arg "" "" "SOURCES;DEPS" ${ARGN})
   add_executable(${target} ${arg_SOURCES})
   target_link_libraries(${target} PRIVATE kraken_options ${arg_DEPS})
-  kraken_reuse_precompiled(${target} kraken_precompiled_product)
+  if(KRAKEN_QUICK)
+    kraken_set_code(${target} cold)
+  else()
+    kraken_set_code(${target} product)
+  endif()
 endfunction()
 
 # The version and commit (src/base/build_info.h), in a library of their own so that a new commit recompiles nothing else.

@@ -1,4 +1,4 @@
-// What nearly every file includes, compiled once in each build (cmake/kraken.cmake). Files include what they use all the same.
+// What nearly every file includes, compiled once in each build (cmake/precompiled.cmake). Files include what they use all the same.
 #pragma once
 
 #include <algorithm>
@@ -12,6 +12,7 @@
 #include <expected>
 #include <filesystem>
 #include <functional>
+#include <future>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -31,6 +32,7 @@
 #include <nlohmann/json.hpp>
 
 #ifdef BOOST_ASIO_SEPARATE_COMPILATION  // for what links Asio
+#include <boost/asio/as_tuple.hpp>
 #include <boost/asio/awaitable.hpp>
 #include <boost/asio/bind_cancellation_slot.hpp>
 #include <boost/asio/cancellation_signal.hpp>
@@ -42,3 +44,5 @@
 #include <boost/asio/this_coro.hpp>
 #include <boost/asio/use_awaitable.hpp>
 #endif
+
+#include "cmake/precompiled_templates.h"

@@ -4,18 +4,6 @@
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 set(KRAKEN_UNITY_DIR ${CMAKE_BINARY_DIR}/unity)
 
-# The target's sources as absolute paths.
-function(kraken_sources_of target result)
-  get_target_property(directory ${target} SOURCE_DIR)
-  get_target_property(sources ${target} SOURCES)
-  set(paths "")
-  foreach(source IN LISTS sources)
-    cmake_path(ABSOLUTE_PATH source BASE_DIRECTORY ${directory} NORMALIZE)
-    list(APPEND paths ${source})
-  endforeach()
-  set(${result} ${paths} PARENT_SCOPE)
-endfunction()
-
 # Compiles <unit> in place of its <members>. unity.py prints the calls.
 function(kraken_use_unit target unit members)
   kraken_sources_of(${target} sources)

@@ -22,5 +22,5 @@ if(NOT KRAKEN_SANITIZE AND NOT KRAKEN_FUZZ)
   set(jemalloc PkgConfig::jemalloc)
 endif()
 # The linker keeps the first copy of each inline function, which should be one that is optimised for speed.
-get_property(optimised GLOBAL PROPERTY KRAKEN_LTO_OBJECTS)
+get_property(optimised GLOBAL PROPERTY KRAKEN_OPTIMISED_OBJECTS)
 kraken_executable(kraken SOURCES main.cc ${allocator} DEPS ${optimised} kraken_tools ${jemalloc})

@@ -20,9 +20,9 @@ kraken_library(kraken_tests_sim_clients
   SOURCES whole/backing.cc whole/backing_process.cc whole/blobs.cc whole/bucket.cc whole/cached_images.cc whole/handlers.cc whole/images.cc
           whole/kept_tags.cc whole/mutants.cc whole/old_images.cc whole/undeleted_tags.cc
   DEPS kraken_consensus_group_mutants kraken_src_metadata_mutants kraken_src_metadata_state_mutants kraken_src_tasks_mutants kraken_src_ring)
-if(KRAKEN_TEST_OPTIONS)
-  target_compile_options(kraken_tests_sim_clients PRIVATE ${KRAKEN_TEST_OPTIONS})
-  set_target_properties(kraken_tests_sim_clients PROPERTIES KRAKEN_NOT_PRECOMPILED ON)  # that header is optimised
+if(KRAKEN_LTO)
+  target_compile_options(kraken_tests_sim_clients PRIVATE ${KRAKEN_OPTIONS_tests})
+  set_target_properties(kraken_tests_sim_clients PROPERTIES KRAKEN_CODE "")  # the product's precompiled header is optimised
 endif()
 
 # Whole nodes: the production engine, state machine and handlers over simulated ports.
