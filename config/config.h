@@ -19,6 +19,7 @@
 #include "config/retention.h"
 #include "config/tls.h"
 #include "src/base/clock.h"
+#include "src/base/disk_amount.h"
 
 namespace kraken::config {
 
@@ -65,7 +66,7 @@ struct Threads {
 
 struct Http {
   std::uint32_t connections_max = 4096;
-  std::uint64_t header_bytes = 16 * kKiB;
+  std::uint64_t header_bytes = 64 * kKiB;
   Duration header_timeout = 10s;
   Duration idle_timeout = 60s;
   Duration drain = 10s;
@@ -275,7 +276,7 @@ struct AgentConfig {
     std::string path = "/var/lib/kraken/agent";
     std::string download_dir;  // empty: `download` in path
     std::string cache_dir;     // empty: `cache` in path
-    std::uint64_t reserve = 1 * kGiB;
+    DiskAmount reserve{.bytes = 1 * kGiB};
     std::uint64_t size = 0;  // no limit but the reserve
     struct Cleanup {
       Duration ttl = 24h;

@@ -214,6 +214,8 @@ Result<> set_value(const Said& said, T& out, const Tree& tree) {
     KR_TRY(const std::string value, scalar_of(tree));
     if constexpr (std::is_same_v<T, bool>) {
       KR_TRY(out, parse_boolean(value));
+    } else if constexpr (std::is_same_v<T, DiskAmount>) {
+      KR_TRY(out, parse_disk_amount(value));
     } else if constexpr (std::is_same_v<T, std::string>) {
       if (said.kind == Kind::kChoice) {
         const auto choice = std::ranges::find_if(said.choices, [&](const std::string& one) { return equal_ignoring_case(one, value); });
@@ -254,6 +256,8 @@ Tree get_value(const Said& said, const T& value) {
     return Tree::text(said.kind == Kind::kSecret && !value.empty() ? "***" : value);
   } else if constexpr (std::is_same_v<T, Duration>) {
     return Tree::text(format_duration(value));
+  } else if constexpr (std::is_same_v<T, DiskAmount>) {
+    return Tree::text(format_disk_amount(value));
   } else {
     return Tree::text(number_text(said.kind, value));
   }
@@ -490,7 +494,7 @@ std::vector<Option<AgentConfig>> make_agent_options() {
   KR_OPTION(store.path, path("Data directory of the agent."));
   KR_OPTION(store.download_dir, path("Directory of downloads in progress. If empty, `download` in `store.path`."));
   KR_OPTION(store.cache_dir, path("Directory of cached blobs, on the same file system as `store.download_dir`. If empty, `cache` in `store.path`."));
-  KR_OPTION(store.reserve, bytes(0, kAny, "Free space to leave on the cache disk. The least recently used blobs are evicted first; a blob that still does not fit is streamed from the nodes without caching."));
+  KR_OPTION(store.reserve, bytes(0, kAny, "Free space to leave on the cache disk, as a size or a percentage such as `20%`. Checked every two seconds. The least recently used blobs are evicted first; a blob that still does not fit is streamed from the nodes without caching."));
   KR_OPTION(store.size, bytes(0, kAny, "Maximum total size of the agent's blobs, enforced by evicting the least recently used. With 0, only "
                                        "`store.reserve` applies.", "other programs write to the same disk"));
   KR_OPTION(store.download_cleanup.ttl, time(kSecond, kAny, "Idle time after which an unfinished download is deleted."));

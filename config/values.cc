@@ -180,6 +180,23 @@ Result<std::uint64_t> parse_bits(std::string_view text) {
   return fail(Code::kInvalidArgument, "\"{}\" is not a rate such as 200Mbit or 10Gbit", text);
 }
 
+Result<DiskAmount> parse_disk_amount(std::string_view text) {
+  std::string_view number = trim(text);
+  DiskAmount amount;
+  if (!number.ends_with('%')) {
+    KR_TRY(amount.bytes, parse_bytes(text));
+    return amount;
+  }
+  number = trim(number.substr(0, number.size() - 1));
+  const auto [end, ec] = std::from_chars(number.data(), number.data() + number.size(), amount.percent);
+  if (ec == std::errc{} && end == number.data() + number.size() && amount.percent >= 0 && amount.percent < 100) return amount;
+  return fail(Code::kInvalidArgument, "\"{}\" is not a percentage below 100, such as 20% or 12.5%", text);
+}
+
+std::string format_disk_amount(const DiskAmount& value) {
+  return value.percent > 0 ? fmt::format("{}%", value.percent) : format_bytes(value.bytes);
+}
+
 std::string format_duration(Duration value) {
   auto left = static_cast<std::uint64_t>(value.count());
   if (left == 0) return "0s";

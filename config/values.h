@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "src/base/clock.h"
+#include "src/base/disk_amount.h"
 #include "src/base/error.h"
 
 namespace kraken::config {
@@ -19,11 +20,14 @@ Result<std::uint64_t> parse_integer(std::string_view text);
 Result<Duration> parse_duration(std::string_view text);
 Result<std::uint64_t> parse_bytes(std::string_view text);
 Result<std::uint64_t> parse_bits(std::string_view text);
+/// A size, or a percentage such as "20%".
+Result<DiskAmount> parse_disk_amount(std::string_view text);
 
 /// The shortest text that parses back to the same value: "1h30m", "4MB", "1Gbit".
 std::string format_duration(Duration value);
 std::string format_bytes(std::uint64_t value);
 std::string format_bits(std::uint64_t value);
+std::string format_disk_amount(const DiskAmount& value);
 
 /// Insertions, deletions and replacements that turn one into the other.
 std::size_t edit_distance(std::string_view a, std::string_view b);

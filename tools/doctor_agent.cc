@@ -69,10 +69,11 @@ void examine(const config::AgentConfig& config, const std::filesystem::path& roo
   Caller caller(net::Servers::kNamedOrAgents);
   const bool running = ask(config, caller, findings);
   check_folder("store.path", config.cache_dir(), findings);
+  const auto space = file::disk_space(visible(config.cache_dir()));
   check_room({.key = "store.path",
               .path = config.cache_dir(),
-              .space = file::disk_space(visible(config.cache_dir())),
-              .needed = config.store.reserve,
+              .space = space,
+              .needed = config.store.reserve.of(space ? space->total_bytes : 0),
               .reserve = "store.reserve"},
              findings);
   struct stat cache{};

@@ -20,7 +20,7 @@ namespace {
 using nlohmann::json;
 using std::chrono::seconds;
 
-constexpr std::size_t kTokenBytesMax = 12 * 1024;  // a request's head has room for 16 KB
+constexpr std::size_t kTokenBytesMax = 12 * 1024;  // fits a header limit of 16 KB
 constexpr std::size_t kSetBytesMax = 1 << 20;
 constexpr std::size_t kKnownMax = 10'000;
 constexpr seconds kSkew{60};         // of the issuer's clock

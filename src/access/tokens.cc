@@ -19,7 +19,7 @@ using std::chrono::seconds;
 
 constexpr std::size_t kScopesMax = 32;
 constexpr std::size_t kScopeBytesMax = 4096;
-constexpr std::size_t kTokenBytesMax = 12 * 1024;  // a request's head has room for 16 KB
+constexpr std::size_t kTokenBytesMax = 12 * 1024;  // fits a header limit of 16 KB
 constexpr std::size_t kKnownMax = 10'000;
 constexpr seconds kSkew{60};            // of the nodes' clocks
 constexpr std::chrono::hours kKeep{1};  // behind its end: some go on with what they began

@@ -58,6 +58,7 @@ namespace {
 constexpr Duration kPresence = 30s;          // how often the cluster is told that this agent runs: src/tracker/agents.h forgets it after three
 constexpr Duration kPreloadMax = 30min;
 
+constexpr Duration kReserveCheckInterval = std::chrono::seconds(2);  // the kubelet checks every ten
 constexpr const char* kTagsName = "_tags";  // in the cache's folder, beside storage.h's _clean
 constexpr const char* kReferrersName = "_referrers";
 constexpr const char* kAliasesName = "_sha512";
@@ -188,6 +189,7 @@ class Running final : public Agent {
     scope_.spawn("agent.announce", seeding_.run([this] { return PeerInfo{options_.peer_id, options_.host, scheduler_.port(), false, true}; }));
     scope_.spawn("agent.own_address", own_->watch(own_->told(), [this](net::ToldAddress told) { return move(std::move(told)); }));
     scope_.spawn("agent.clean", clean_loop());
+    scope_.spawn("agent.reserve", reserve_loop());
     scope_.spawn("agent.certificates", certificates_->watch(pool_));
     scope_.spawn("agent.trust", trust_follower_.run(peer_access_));
     preheater_.start(scope_);
@@ -246,7 +248,6 @@ class Running final : public Agent {
   net::Task<void> clean_loop() {
     const Duration every = std::max<Duration>(std::min(config_.store.cache_cleanup.interval, config_.store.download_cleanup.interval), 1s);
     for (;;) {
-      cached_bytes_.set(static_cast<double>(storage_->cached_total()));
       KR_CO_CHECK(co_await net::sleep_for(every));
       auto gone = co_await storage_->clean();
       if (!gone) {
@@ -255,6 +256,18 @@ class Running final : public Agent {
       }
       for (const Digest& digest : *gone) KR_CO_CHECK(co_await scheduler_.remove(digest));
       if (!gone->empty()) log::info("agent.cleaned", "blobs={}", gone->size());
+    }
+  }
+
+  /// Other programs fill the disk too: the container runtime does after every pull, when it unpacks.
+  net::Task<void> reserve_loop() {
+    for (bool was_failing = false;;) {
+      cached_bytes_.set(static_cast<double>(storage_->cached_total()));
+      KR_CO_CHECK(co_await net::sleep_for(kReserveCheckInterval));
+      const auto enforced = co_await storage_->enforce_limits();
+      if (!enforced && enforced.error().code == Code::kCancelled) co_return enforced;
+      if (!enforced && !was_failing) log::warn("agent.clean_failed", "error={}", enforced.error().to_string());
+      was_failing = !enforced;
     }
   }
 

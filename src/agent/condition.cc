@@ -9,12 +9,12 @@
 
 namespace kraken::agent {
 
-Condition::Condition(Cluster& cluster, p2p::Scheduler& scheduler, std::string cache, std::uint64_t reserve_bytes,
+Condition::Condition(Cluster& cluster, p2p::Scheduler& scheduler, std::string cache, DiskAmount reserve,
                      Duration probe_timeout)
     : cluster_(cluster),
       scheduler_(scheduler),
       cache_(std::move(cache)),
-      reserve_bytes_(reserve_bytes),
+      reserve_(reserve),
       probe_timeout_(probe_timeout) {
   vitals::measure_ready(false);
   measure();
@@ -22,10 +22,9 @@ Condition::Condition(Cluster& cluster, p2p::Scheduler& scheduler, std::string ca
 
 vitals::Disk Condition::disk() const {
   const auto space = file::disk_space(cache_);
-  return {.store = "cache",
-          .path = cache_,
-          .reserve_bytes = reserve_bytes_,
-          .full = space && space->available_bytes < reserve_bytes_};
+  const std::uint64_t reserve = reserve_.of(space ? space->total_bytes : 0);
+  return {
+      .store = "cache", .path = cache_, .reserve_bytes = reserve, .full = space && space->available_bytes < reserve};
 }
 
 net::Task<Condition::Seen> Condition::look(bool is_cluster_ready) {

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "src/base/clock.h"
+#include "src/base/disk_amount.h"
 #include "src/base/vitals.h"
 #include "src/net/task.h"
 
@@ -22,8 +23,7 @@ class Cluster;
 class Condition {
  public:
   /// What is given outlives this. `cache`: where, and how much of that disk is to stay free.
-  Condition(Cluster& cluster, p2p::Scheduler& scheduler, std::string cache, std::uint64_t reserve_bytes,
-            Duration probe_timeout);
+  Condition(Cluster& cluster, p2p::Scheduler& scheduler, std::string cache, DiskAmount reserve, Duration probe_timeout);
 
   /// Before the first look.
   void set_certificates(std::shared_ptr<const net::Certificates> certificates) {
@@ -46,7 +46,7 @@ class Condition {
   Cluster& cluster_;
   p2p::Scheduler& scheduler_;
   const std::string cache_;
-  const std::uint64_t reserve_bytes_;
+  const DiskAmount reserve_;
   const Duration probe_timeout_;
   std::shared_ptr<const net::Certificates> certificates_;
 };

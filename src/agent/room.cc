@@ -47,7 +47,9 @@ Result<std::uint64_t> Storage::Impl::claim(std::uint64_t bytes) {
   KR_TRY(const auto space, file::disk_space(options.cache_dir));
   std::scoped_lock lock(mutex);
   const auto beyond = [](std::uint64_t wanted, std::uint64_t there) { return wanted > there ? wanted - there : 0; };
-  std::uint64_t missing = beyond(claimed + bytes + options.reserve_bytes, space.available_bytes);
+  // A claim counts in full while its file grows, so a mere check of the limits would count those bytes twice.
+  const std::uint64_t promised = bytes == 0 ? 0 : claimed + bytes;
+  std::uint64_t missing = beyond(promised + options.reserve.of(space.total_bytes), space.available_bytes);
   if (options.size_max > 0) missing = std::max(missing, beyond(held_bytes() + claimed + bytes, options.size_max));
   if (missing == 0) claimed += bytes;
   return missing;

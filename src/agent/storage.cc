@@ -482,9 +482,14 @@ net::Task<std::vector<Digest>> Storage::clean() {
   }
   auto job = [impl, &in_use] { return impl->expire(in_use); };
   KR_CO_TRY(auto gone, co_await impl->pool.run(job));
-  const auto brought_back = co_await make_room(impl, 0, true);
-  if (!brought_back && brought_back.error().code != Code::kDiskFull) co_return std::unexpected(brought_back.error());
+  KR_CO_CHECK(co_await enforce_limits());
   co_return gone;
+}
+
+net::Task<void> Storage::enforce_limits() {
+  const auto claim = co_await make_room(impl_, 0, true);
+  if (!claim && claim.error().code != Code::kDiskFull) co_return std::unexpected(claim.error());
+  co_return Result<>{};
 }
 
 std::vector<Digest> Storage::complete() const {

@@ -27,6 +27,7 @@
 #include <string>
 #include <vector>
 
+#include "src/base/disk_amount.h"
 #include "src/base/file.h"
 #include "src/core/digest.h"
 #include "src/core/metainfo.h"
@@ -42,7 +43,7 @@ namespace kraken::agent {
 struct StorageOptions {
   std::filesystem::path download_dir;
   std::filesystem::path cache_dir;
-  std::uint64_t reserve_bytes = 0;               // of free disk; below, the least recently used blobs go
+  DiskAmount reserve = {};                       // of free disk; below, the least recently used blobs go
   Duration cache_ttl = std::chrono::hours(24);   // since the last use, or the start; 0: for ever
   Duration download_ttl = std::chrono::hours(24);
   std::uint64_t size_max = 0;                    // of all blobs, whole and in part; 0: no limit but the reserve
@@ -82,6 +83,8 @@ class Storage final : public p2p::PieceStore {
   net::Task<void> remove(Digest digest);
   /// By time to live, which is returned, and by reserve and size_max.
   net::Task<std::vector<Digest>> clean();
+  /// Evicts until the reserve is free and size_max holds, or nothing evictable is left. Cheap if both hold.
+  net::Task<void> enforce_limits();
 
   /// Whole blobs that peers can have; for announcing.
   std::vector<Digest> complete() const;

@@ -115,7 +115,7 @@ def test_heads_that_are_slow_too_long_or_doubled_are_refused_over_tls(kraken: st
         begun = b"GET /v2/ HTTP/1.1\r\nHost: kraken\r\n"
         assert status(*(bytes([byte]) for byte in begun + b"\r\n")) == 200, "a record for each byte"
         assert status(begun) == 408
-        assert status(begun + b"Long: " + b"x" * 20_000 + b"\r\n\r\n") == 431
+        assert status(begun + b"Long: " + b"x" * 70_000 + b"\r\n\r\n") == 431
         assert status(begun + b"Content-Length: 1\r\nContent-Length: 2\r\n\r\nab") == 400
         assert status(begun + b"Content-Length: 5\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n") == 400
         assert ask(node, 15000, "GET", "/v2/_catalog?n=1000000000", f"{folder}/ca.crt").json() == {"repositories": ["library/app"]}

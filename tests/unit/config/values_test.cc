@@ -60,6 +60,15 @@ TEST(Values, WhatIsPrintedReadsBackAsItWas) {
   for (const std::uint64_t bits : {0ULL, 999ULL, 1000ULL, 2'000'000'000ULL}) EXPECT_EQ(*parse_bits(format_bits(bits)), bits);
 }
 
+TEST(Values, ADiskAmountIsASizeOrAPercentage) {
+  for (const auto& [text, bytes] : {std::pair("1KB", 1024U), {"20%", 200U}, {" 12.5 % ", 125U}, {"0%", 0U}, {"7", 7U}}) {
+    const DiskAmount amount = parse_disk_amount(text).value();
+    EXPECT_EQ(amount.of(1000), bytes) << text;
+    EXPECT_EQ(parse_disk_amount(format_disk_amount(amount)).value(), amount) << text;
+  }
+  for (const char* text : {"%", "100%", "-1%", "nan%", "12,5%", "1GB%", "20%%", "much"}) EXPECT_FALSE(parse_disk_amount(text)) << text;
+}
+
 TEST(Values, EditDistanceCountsChanges) {
   EXPECT_EQ(edit_distance("hashring", "hashring"), 0u);
   EXPECT_EQ(edit_distance("hashrng", "hashring"), 1u);

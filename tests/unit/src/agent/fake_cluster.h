@@ -211,7 +211,7 @@ struct TestAgent {
     config.agent.registry_port = config.agent.peer_port = config.agent.server_port = 0;
     config.agent.direct_max = direct_max;
     config.store.path = (folder.empty() ? own.path() : folder).string();
-    config.store.reserve = reserve;
+    config.store.reserve = {.bytes = reserve};
     config.store.size = size;
     config.http.drain = 0ms;
     auto opened = Agent::open(config, std::move(hosts), loops, pool);

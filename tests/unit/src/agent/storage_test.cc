@@ -20,7 +20,7 @@ constexpr std::uint64_t kPiece = 4096;
 class StorageTest : public ::testing::Test {
  protected:
   void open(Duration ttl = 24h, std::uint64_t size_max = 0) {
-    auto opened = Storage::open({folder.path() / "download", folder.path() / "cache", 0, ttl, 24h, size_max}, pool);
+    auto opened = Storage::open({folder.path() / "download", folder.path() / "cache", {}, ttl, 24h, size_max}, pool);
     ASSERT_TRUE(opened) << opened.error().to_string();
     storage = *std::move(opened);
   }
@@ -248,7 +248,7 @@ TEST_F(StorageTest, AWallClockThatJumpedCleansNothing) {
 }
 
 TEST_F(StorageTest, AFullDiskRefusesWhatDoesNotFitBesideItsReserve) {
-  auto opened = Storage::open({folder.path() / "download", folder.path() / "cache", UINT64_MAX / 4, 24h, 24h}, pool);
+  auto opened = Storage::open({folder.path() / "download", folder.path() / "cache", {.bytes = UINT64_MAX / 4}, 24h, 24h}, pool);
   ASSERT_TRUE(opened);
   storage = *std::move(opened);
   auto torrent = run(storage->create(metainfo));
