@@ -4,6 +4,7 @@
 #include <cstring>
 #include <span>
 
+#include "src/base/abbreviate.h"
 #include "src/base/rng.h"
 #include "src/metadata/available.h"
 #include "src/metadata/catalog.h"
@@ -315,7 +316,7 @@ net::Task<> Client::finish_task(ShardId shard, state::TaskKey key, std::uint64_t
 
 net::Task<> Client::postpone_task(ShardId shard, state::TaskKey key, std::uint64_t revision, Duration delay,
                                   std::string error) {
-  state::PostponeTask command{key, revision, delay, std::move(error)};
+  state::PostponeTask command{key, revision, delay, abbreviate(error, state::kTaskErrorBytesMax)};
   KR_CO_TRY(auto outcome, co_await propose_to(shard, command));
   if (!outcome.done()) co_return std::unexpected(state::error_of(outcome, fmt::format("delay of task {}", key.id())));
   co_return Result<>();

@@ -7,6 +7,7 @@
 
 #include <gtest/gtest.h>
 
+#include "src/base/abbreviate.h"
 #include "src/base/codec.h"
 #include "src/base/error.h"
 #include "src/base/file.h"
@@ -17,6 +18,12 @@
 
 namespace kraken {
 namespace {
+
+TEST(Abbreviate, KeepsTheCauseAndWholeCharacters) {
+  EXPECT_EQ(abbreviate("short", 5), "short");
+  EXPECT_EQ(abbreviate("HEAD /a/very/long/path/to/a/blob: refused", 24), "HEAD /a/very/l...refused");
+  EXPECT_EQ(abbreviate("äääää", 8), "ä...ä");
+}
 
 TEST(Error, EveryCodeHasItsOwnNameAndUnknownOnesAreInternal) {
   std::set<std::string_view> names;
