@@ -33,10 +33,13 @@ class Creation {
     if (full_)
       co_return fail(Code::kDiskFull, "{} is full ({}); backup {} needs {} more bytes. Earlier backups are intact",
                      location_.name(), full_->detail, summary_.id, unwritten_bytes_);
-    if (writes() && settings_.registry_links)
+    if (writes() && settings_.registry_links && losses_.empty())
       KR_CO_CHECK(co_await write_registry_links(job_, location_, repositories_));
     co_return summary_;
   }
+
+  /// Names the blobs and images that a partial backup lacks.
+  const std::string& losses() const { return losses_; }
 
  private:
   struct ShardCounts {
@@ -81,9 +84,15 @@ class Creation {
       if (round == kRoundsMax) break;
       repositories_ = std::move(complete);
     }
-    KR_CO_TRY(const std::string report, co_await damage_.report(job_, repositories_));
-    co_return fail(Code::kIo, "backup {} is incomplete: {}. Run `kraken status` and `kraken repair images`",
-                   summary_.id, report);
+    KR_CO_TRY(losses_, co_await damage_.report(job_, repositories_));
+    if (unreadable_.size() == kUnreadableMax)
+      co_return fail(Code::kIo, "backup {} was abandoned: {}. Run `kraken status`", summary_.id, losses_);
+    // With a record for each, verification and restore treat them like blobs that the location has lost.
+    summary_.missing_blobs = unreadable_.size();
+    co_return co_await job_.compute([this]() -> Result<> {
+      for (const auto& [digest, blob] : unreadable_) KR_CHECK(blobs_.add(blob));
+      return {};
+    });
   }
 
   net::Task<> find_needed() {
@@ -138,7 +147,8 @@ class Creation {
           }
           part = nullptr;
           for (const Digest& digest : missing)
-            if (unreadable_.size() < kUnreadableMax && unreadable_.insert(digest).second)
+            if (unreadable_.size() < kUnreadableMax &&
+                unreadable_.emplace(digest, BlobRecord{.digest = digest, .repositories = {manifest.repository}}).second)
               damage_.add(digest, "has no record");
         }
         return Result<>();
@@ -214,7 +224,7 @@ class Creation {
         blob_key(blob.digest), [&source] { return source.next(); }, blob.digest, blob.size);
     if (source.error) {
       if (source.error->code == Code::kNotFound) co_return false;
-      if (unreadable_.size() < kUnreadableMax) unreadable_.insert(blob.digest);
+      if (unreadable_.size() < kUnreadableMax) unreadable_.emplace(blob.digest, blob);
       damage_.add(blob.digest, fmt::format("cannot be read ({})", source.error->detail));
       co_return false;
     }
@@ -285,12 +295,34 @@ class Creation {
   PartWriter blobs_{job_.spool_directory()};
   DigestSet needed_, saved_;
   std::size_t needed_left_ = 0;
-  std::set<Digest> corrupt_;     // in the location, according to `verify`
-  std::set<Digest> unreadable_;  // in the cluster, during this round
+  std::set<Digest> corrupt_;                 // in the location, according to `verify`
+  std::map<Digest, BlobRecord> unreadable_;  // in the cluster, during this round
   Damage damage_;
+  std::string losses_;
   std::optional<Error> full_;
   std::uint64_t unwritten_bytes_ = 0;
 };
+
+/// Backups that are written to an empty mount point must not end the problem, so only the vanished one's return does.
+net::Task<> check_earlier_backups(Job& job, const Location& location, const State& before) {
+  KR_CO_TRY(const auto names, co_await location.store().names(kSetsPrefix));
+  const auto is_there = [&](const std::string& id) { return std::ranges::count(names, id) > 0; };
+  const bool has_moved = !before.location.empty() && before.location != location.name();
+  std::optional<Vanished> vanished = before.vanished;
+  if (has_moved || job.request.take_over || (vanished && is_there(vanished->id))) {
+    vanished.reset();
+  } else if (!vanished && !before.recent.empty() && !is_there(before.recent.front().summary.id)) {
+    vanished = Vanished{.id = before.recent.front().summary.id, .node = job.cluster.label, .at = unix_now()};
+  }
+  if (vanished) KR_CO_CHECK(co_await job.note(vanished->text(location.name())));
+  if (job.request.dry_run || vanished.has_value() == before.vanished.has_value()) co_return Result<>();
+  KR_CO_CHECK(co_await update_state(job.metadata, [&](State& state) {
+    state.vanished = vanished;
+    std::erase_if(state.recent, [&](const Recent& one) { return !is_there(one.summary.id); });
+    return true;
+  }));
+  co_return Result<>();
+}
 
 }  // namespace
 
@@ -300,26 +332,23 @@ net::Task<Json> create(Job& job) {
     co_return fail(Code::kConflict, "the restore of {0} is unfinished; run `kraken backup restore {0}` again",
                    before.restoring->id);
   KR_CO_TRY(const Location location, co_await Location::open(job, Location::Access::kCreate));
-  if (location.is_configured() && !before.recent.empty()) {
-    const std::string& previous = before.recent.front().summary.id;
-    KR_CO_TRY(const auto names, co_await location.store().names(kSetsPrefix));
-    if (std::ranges::count(names, previous) == 0)
-      KR_CO_CHECK(co_await job.note(
-          fmt::format("{} on {} lacks the previous backup, {}; check that all nodes mount the same storage there",
-                      location.name(), job.cluster.label, previous)));
-  }
+  if (location.is_configured()) KR_CO_CHECK(co_await check_earlier_backups(job, location, before));
   Creation creation(job, location);
   KR_CO_TRY(const Summary summary, co_await creation.run());
   if (!job.request.dry_run) {
     KR_CO_CHECK(co_await update_state(job.metadata, [&](State& state) {
-      state.succeeded_at = summary.finished_at;
+      if (summary.missing_blobs == 0) state.succeeded_at = summary.finished_at;
       if (!location.is_configured()) return true;
+      state.location = location.name();
       state.scheduled_at = summary.finished_at;
       state.recent.insert(state.recent.begin(), {.summary = summary});
       state.recent.resize(std::min(state.recent.size(), kRecentMax));
       return true;
     }));
   }
+  if (summary.missing_blobs > 0)
+    co_return fail(Code::kIo, "backup {} is incomplete: {}. {}Run `kraken status` and `kraken repair images`",
+                   summary.id, creation.losses(), job.request.dry_run ? "" : "All other images were saved. ");
   Json result = summary_json(summary, job.request.dry_run ? "planned" : "complete", 0);
   result["location"] = location.name();
   co_return result;

@@ -174,6 +174,7 @@ struct Summary {
   std::uint64_t new_blobs = 0;
   std::uint64_t total_bytes = 0;
   std::uint64_t new_bytes = 0;
+  std::uint64_t missing_blobs = 0;  // listed, but the cluster could not supply them
 
   void fields(this auto& s, const auto& each) {
     each("id", s.id);
@@ -185,6 +186,7 @@ struct Summary {
     each("new_blobs", s.new_blobs);
     each("total_bytes", s.total_bytes);
     each("new_bytes", s.new_bytes);
+    each("missing_blobs", s.missing_blobs);
   }
 };
 

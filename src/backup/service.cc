@@ -168,7 +168,10 @@ net::Task<> Service::release(std::string operation, const Job& job, std::optiona
                           (error->code != Code::kNotFound || operation == "create");
   KR_CO_CHECK(co_await update_state(cluster_.metadata, [&](State& state) {
     if (state.lease && state.lease->node == cluster_.label) state.lease.reset();
-    if (is_routine && is_failure) state.failure = Failure{operation, unix_now(), error->detail.substr(0, 1000)};
+    // A failed backup matters more than the pruning after it, and its time delays the next attempt.
+    const bool is_outranked = operation == "prune" && state.failure && state.failure->operation == "create";
+    if (is_routine && is_failure && !is_outranked)
+      state.failure = Failure{operation, unix_now(), error->detail.substr(0, 1000)};
     if (is_routine && !error && state.failure && (operation == "create" || operation == state.failure->operation))
       state.failure.reset();
     return true;
@@ -236,7 +239,15 @@ net::Task<> Service::run_if_due() {
       state.failure && state.failure->operation == "create" && now - state.failure->at < kRetrySeconds;
   if (now < due_at(state) || has_just_failed) co_return Result<>();
   Job job(cluster_, pool_, {}, nullptr);
-  KR_CO_CHECK(co_await run("create", job));
+  const auto created = co_await run("create", job);
+  if (!created && created.error().code == Code::kDiskFull) {
+    KR_CO_CHECK(co_await run("prune", job));
+    KR_CO_CHECK(co_await run("create", job));
+  } else if (!created) {
+    const bool is_partial = state_.get().scheduled_at != state.scheduled_at;
+    if (is_partial) KR_CO_CHECK(co_await run("prune", job));
+    co_return std::unexpected(created.error());
+  }
   if (now - state.verified_at >= kVerifySeconds) KR_CO_CHECK(co_await run("verify", job));
   KR_CO_CHECK(co_await run("prune", job));
   co_return Result<>();
@@ -272,6 +283,8 @@ std::vector<Problem> Service::problems() const {
   if (const auto& failure = state.failure; failure && !cluster_.config.backup.to.name().empty()) {
     found.push_back({"backup", fmt::format("`backup {}` failed: {}", failure->operation, failure->text),
                      failure->operation == "prune" ? "kraken backup prune" : "kraken backup create", failure->at});
+  } else if (const auto& vanished = state.vanished; vanished && !cluster_.config.backup.to.name().empty()) {
+    found.push_back({"backup", vanished->text(cluster_.config.backup.to.name()), "kraken backup create", vanished->at});
   } else if (const std::uint64_t due = due_at(state);
              due != 0 && unix_now() > due + kOverdueSeconds && (!state.lease || state.lease->operation != "create")) {
     found.push_back({"backup", "the scheduled backup is overdue", "kraken backup create", due});

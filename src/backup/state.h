@@ -55,6 +55,25 @@ struct Failure {
   }
 };
 
+/// The location lacked the previous backup, as happens when a share is not mounted.
+struct Vanished {
+  std::string id = {};
+  std::string node = {};
+  std::uint64_t at = 0;
+
+  std::string text(std::string_view location) const {
+    return fmt::format(
+        "{} on {} lacks backup {}; check that all nodes mount the same storage there. If the backup was removed on "
+        "purpose, run `kraken backup create --take-over`",
+        location, node, id);
+  }
+  void fields(this auto& s, const auto& each) {
+    each("id", s.id);
+    each("node", s.node);
+    each("at", s.at);
+  }
+};
+
 struct Recent {
   Summary summary = {};
   std::uint64_t verified_at = 0;
@@ -77,6 +96,8 @@ struct State {
   std::uint64_t verified_at = 0;
   std::optional<Failure> failure = {};
   std::vector<Recent> recent = {};  // in backup.to, newest first
+  std::string location = {};        // backup.to when the newest was written; empty: not recorded
+  std::optional<Vanished> vanished = {};
 
   void fields(this auto& s, const auto& each) {
     each("lease", s.lease);
@@ -88,6 +109,8 @@ struct State {
     each("verified_at", s.verified_at);
     each("failure", s.failure);
     each("recent", s.recent);
+    each("location", s.location);
+    each("vanished", s.vanished);
   }
 };
 

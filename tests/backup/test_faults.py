@@ -7,7 +7,7 @@ import subprocess
 import pytest
 
 from tests.backup.site import BackupSite, layer_of
-from tests.content.images import make_image
+from tests.content.images import make_image, make_index
 from tests.harness import random_bytes, wait_for
 from tests.harness.disks import small_disk
 from tests.harness.object_store import Step, blob_key
@@ -83,6 +83,65 @@ def test_a_full_location_says_how_much_it_needs(kraken: str) -> None:
         assert site.states() == ["incomplete", "complete"] and "backup" in site.problems()
         subprocess.run(["mount", "-o", "remount,size=4m", site.location], check=True)
         assert site.backup("create")["tags"] == 3
+
+
+@pytest.mark.full
+@pytest.mark.slow
+def test_the_schedule_prunes_a_full_location(kraken: str) -> None:
+    with BackupSite(kraken, backup={"keep_last": 1, "keep_days": 0}) as site, small_disk(str(site.location), "1m"):
+        app, images = site.start().client("team-a/app"), [make_image(tag, layer=random_bytes(400_000, tag)) for tag in "abc"]
+        for image in images[:2]:
+            assert app.push(image, "v1") == 201
+            site.backup("create")
+            assert app.delete(image.name) == 202
+        assert app.push(images[2], "v1") == 201
+        site.configure(backup=site.settings["backup"] | {"schedule": "* * * * *"})
+        site.restart()
+        wait_for(site.saved_blob(layer_of(images[2])).exists, 120, "the new layer is saved", interval=0.5)
+        site.wait_until_solved("backup")
+
+
+def test_a_lost_layer_keeps_no_other_image_out(kraken: str) -> None:
+    with BackupSite(kraken, backends=[]) as site:
+        app, old, lost, new = site.start().client("team-a/app"), make_image("old"), make_image("lost"), make_image("new")
+        assert app.push(old, "old") == 201
+        site.backup("create")
+        succeeded = site.nodes[0].status()["backup"]["last_success_at"]
+        assert (app.push(make_index(lost), "lost"), app.push(new, "new")) == (201, 201)
+        os.remove(site.nodes[0].blob_file(layer_of(lost)))
+        for _ in range(2):
+            assert "affected: team-a/app:lost" in site.refused(1, "create")
+        site.backup("prune", "--yes", "--keep-last", "1", "--keep-days", "0")
+        assert site.states() == ["partial", "complete"] and "backup" in site.problems()
+        assert site.nodes[0].status()["backup"]["last_success_at"] == succeeded
+        assert layer_of(lost) in site.refused(6, "verify")
+
+        site.restart(wipe=True)
+        assert "--skip-damaged" in site.refused(6, "restore", "--yes")
+        assert "affected: team-a/app:lost" in site.refused(8, "restore", "--yes", "--skip-damaged")
+        assert app.tags() == ["new", "old"] and app.can_pull(new) and app.can_pull(old)
+
+
+def test_an_unmounted_share_is_a_problem_until_it_is_back(kraken: str) -> None:
+    with BackupSite(kraken) as site:
+
+        def is_reported_after_create(*options: str) -> bool:
+            site.backup("create", *options)
+            return "backup" in site.problems()
+
+        assert site.start().client("team-a/app").push(make_image("app"), "v1") == 201
+        assert not is_reported_after_create()
+        share = site.location.rename(f"{site.folder}/share")
+        assert is_reported_after_create() and is_reported_after_create()
+        site.location.rename(f"{site.folder}/hidden")
+        share.rename(site.location)
+        assert not is_reported_after_create() and not is_reported_after_create()
+
+        site.location.rename(f"{site.folder}/retired")
+        assert is_reported_after_create() and not is_reported_after_create("--take-over")
+        site.configure(backup={"to": f"{site.folder}/moved"})
+        site.restart()
+        assert not is_reported_after_create()
 
 
 def hang(site: BackupSite) -> subprocess.Popen[str]:

@@ -31,6 +31,8 @@ disaster_recovery() {
   run_kraken backup restore "$id" --full --yes --host "$node"
   publish
   run_kraken canary --push "${registries[0]}" --pull "${registries[@]}"
+  run_kraken backup ls --host "$node" | awk -v id="$id" -v script="$0" '$1 > id && ($2 == "partial" || $2 == "damaged") && !seen++ {
+    print "The newer backup " $1 " lacks some images. To add its others, run: " script " restore " $1 " --skip-damaged --overwrite" }'
   echo "The cluster serves backup $id. Check your images, then run: $0 resume"
 }
 
