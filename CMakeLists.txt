@@ -18,9 +18,15 @@ foreach(folder IN ITEMS
     consensus/raft storage/kv consensus/group src/metadata
     storage/backend storage/blob src/blobs src/tasks src/p2p src/registry
     src/access src/remotes src/backup src/proxy src/origin src/tracker src/build_index src/agent src/admin src/preheat src/console src/node
-    tools bench tests)
+    tools)
   add_subdirectory(${folder})
 endforeach()
+if(TARGET GTest::gmock)
+  add_subdirectory(bench)
+  add_subdirectory(tests)
+else()
+  message(STATUS "GoogleTest is not installed, so tests and benchmarks are left out; see scripts/setup")
+endif()
 
 include(precompiled)
 option(KRAKEN_UNITY "Compile several source files as one translation unit" ON)

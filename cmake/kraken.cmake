@@ -37,7 +37,7 @@ find_package(fmt REQUIRED)
 find_package(spdlog REQUIRED)
 find_package(nlohmann_json REQUIRED)
 find_package(prometheus-cpp REQUIRED)
-find_package(GTest REQUIRED)
+find_package(GTest QUIET)
 find_package(yaml-cpp REQUIRED)
 find_package(pugixml REQUIRED)
 find_package(CLI11 REQUIRED)
@@ -120,7 +120,7 @@ if(KRAKEN_QUICK)
   set(KRAKEN_OPTIONS_cold ${KRAKEN_OPTIONS_tests})
 endif()
 # The optimiser takes two thirds of the compile time. The quick build runs it only on what handles every byte, request or heartbeat.
-set(KRAKEN_QUICK_OPTIMISES "^kraken_(http|consensus_.*|storage_(kv.*|blob)|src_(base|core|ring|net|metadata_state|p2p_swarm|tracker_handout))$")
+set(KRAKEN_QUICK_OPTIMISES "^kraken_(http|consensus_.*|storage_(kv.*|blob)|src_(base|core.*|ring|net|metadata_state|p2p_swarm|tracker_handout))$")
 
 # For what does so much in its tests that a build without optimisation would take minutes over seconds. With sanitizers the compiler would take
 # longer than it saves: there the tests do less, or the target is small and says ALWAYS.

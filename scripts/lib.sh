@@ -4,15 +4,17 @@ set -euo pipefail
 KRAKEN_ROOT=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 
 # Everything comes from Debian 12. What each is for: docs/design/architecture.md, "Dependencies".
-KRAKEN_PACKAGES=(
-  clang-19 lld-19 llvm-19 libclang-rt-19-dev cmake ninja-build ccache pkg-config git python3 python3-pip ca-certificates
+KRAKEN_BUILD_PACKAGES=(
+  clang-19 lld-19 cmake ninja-build ccache pkg-config git python3 ca-certificates
   libboost1.81-dev libboost-url1.81-dev librocksdb-dev libsnappy-dev libbz2-dev liblz4-dev libzstd-dev zlib1g-dev libisal-dev libssl-dev
   nlohmann-json3-dev libxxhash-dev libmurmurhash-dev protobuf-compiler libprotobuf-dev libyaml-cpp-dev libpugixml-dev
-  libspdlog-dev libfmt-dev libcli11-dev prometheus-cpp-dev libcivetweb-dev libre2-dev libpsl-dev libjemalloc-dev libgtest-dev libgmock-dev
+  libspdlog-dev libfmt-dev libcli11-dev prometheus-cpp-dev libcivetweb-dev libre2-dev libpsl-dev libjemalloc-dev
   libmariadb-dev libsqlite3-dev libtomlplusplus-dev
-  curl skopeo zstd iproute2 redis-tools mariadb-server-core mariadb-client-core
 )
-KRAKEN_TEST_PACKAGES=(python3-pytest python3-pytest-timeout python3-pytest-xdist python3-markdown-it python3-selenium python3-yaml tinyproxy-bin libnss-wrapper rocksdb-tools)
+# Also for optimised and instrumented builds, simulators and benchmarks.
+KRAKEN_PACKAGES=("${KRAKEN_BUILD_PACKAGES[@]}" llvm-19 libclang-rt-19-dev libgtest-dev libgmock-dev python3-pip curl skopeo zstd iproute2)
+KRAKEN_TEST_PACKAGES=(python3-pytest python3-pytest-timeout python3-pytest-xdist python3-markdown-it python3-selenium python3-yaml
+  tinyproxy-bin libnss-wrapper rocksdb-tools redis-tools mariadb-server-core mariadb-client-core)
 # For scripts/test --full: linters, a browser, Prometheus, and the tools that build and test packages.
 KRAKEN_CHECK_PACKAGES=(clang-format-19 clang-tidy-19 debhelper patchelf lintian systemd systemd-container dbus
   shellcheck openssh-server sudo nginx libnginx-mod-stream chromium chromium-driver fonts-inter-variable prometheus)
@@ -28,6 +30,23 @@ die() {
 # as_root COMMAND...: as it stands for root, else by sudo.
 as_root() {
   if [ "$(id -u)" -eq 0 ]; then "$@"; else sudo "$@"; fi
+}
+
+# show_progress LABEL: replaces the input's "[DONE/TOTAL] ..." lines with a percentage and an estimate, and passes on all others.
+# A terminal gets one line that is rewritten, a log a new line every 30 seconds.
+show_progress() {
+  local line start=$SECONDS shown=$SECONDS erase= end=$'\n' interval=30 finished total elapsed estimate
+  if [ -t 2 ]; then erase=$'\r\e[K' end= interval=0; fi
+  while IFS= read -r line || [ -n "$line" ]; do
+    if [[ ! $line =~ ^\[([0-9]+)/([1-9][0-9]*)\] ]]; then
+      printf '%s%s\n' "$erase" "$line"
+    elif ((SECONDS - shown >= interval)); then
+      finished=${BASH_REMATCH[1]} total=${BASH_REMATCH[2]} shown=$SECONDS elapsed=$((SECONDS - start)) estimate=
+      if ((elapsed >= 10 && finished * 20 >= total)); then estimate=", about $((elapsed * (total - finished) / finished / 60 + 1)) min left"; fi
+      printf '%s%s: %d%%%s%s' "$erase" "$1" $((100 * finished / total)) "$estimate" "$end"
+    fi
+  done >&2
+  printf '%s' "$erase" >&2
 }
 
 # missing_packages NAME...: prints those that are not installed.
@@ -52,8 +71,13 @@ install_packages() {
   if [ -n "$removes" ]; then
     die "installing ${missing[*]} would remove: $(echo $removes). Kraken needs Boost 1.81, which cannot stand beside 1.74's headers. If that is fine, run: apt-get install ${missing[*]}"
   fi
-  as_root env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}" >&2 ||
-    die "apt-get install failed; its last lines above say why"
+  local log
+  log=$(mktemp)
+  # The download is the first half of the progress, and unpacking the second.
+  as_root env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq -o APT::Status-Fd=1 --no-install-recommends "${missing[@]}" 2>&1 | tee "$log" |
+    sed -unE 's,^dlstatus:[0-9]+:([0-9]+).*,[\1/200],p; s,^pmstatus:.*:([0-9]{2})[.][0-9]{4}:.*,[1\1/200],p' | show_progress Installing ||
+    die "apt-get install failed; $log ends with:"$'\n'"$(grep -vE '^(dl|pm)status:' "$log" | tail -n 15)"
+  rm "$log"
 }
 
 # package_of_commit: prints the Debian package in dist/ that was built from the checked-out source, if there is one.
@@ -86,6 +110,6 @@ build() {
   say "Building ($preset) ..."
   configure "$preset" "${options[@]}"
   # With huge pages for its heap the compiler waits less for memory, above all in a virtual machine.
-  GLIBC_TUNABLES=glibc.malloc.hugetlb=1 cmake --build --preset "$preset" -j "$(nproc)" ${1:+--target "$@"} >&2 ||
-    die "the build failed; see the first error above"
+  NINJA_STATUS='[%f/%t] ' GLIBC_TUNABLES=glibc.malloc.hugetlb=1 cmake --build --preset "$preset" -j "$(nproc)" ${1:+--target "$@"} |
+    show_progress Building || die "the build failed; see the first error above"
 }
