@@ -80,10 +80,17 @@ def commands(root: Path, build: Path) -> dict[str, dict[str, str]]:
     return out
 
 
+def commands_of_headers(headers: set[Path], checked: list[Path], known: dict[str, dict[str, str]]) -> dict[Path, dict[str, str]]:
+    """For each header that no checked file includes, the command of an older file that does."""
+    unseen = headers.difference(*map(unity.headers_of, checked))
+    sources = [path for path in map(Path, known) if path.is_file()]
+    return {header: known[str(path)] for path in reversed(sources) for header in sorted(unseen & unity.headers_of(path))}
+
+
 def key_of(path: Path, root: Path, entry: dict[str, str]) -> str:
     """Of what clang-tidy would say of it, wherever the tree is."""
     portable = entry["command"].replace(str(root), "")
-    inputs = [path, root / ".clang-tidy", *sorted(unity.headers_of(path))]
+    inputs = [path, root / ".clang-tidy", Path(__file__), *sorted(unity.headers_of(path))]
     return hashlib.sha256(b"\0".join([portable.encode(), *(file.read_bytes() for file in inputs)])).hexdigest()
 
 
@@ -95,24 +102,27 @@ def compiled_alike(paths: list[Path], known: dict[str, dict[str, str]]) -> list[
     return [[source.path for source in group] for some in alike.values() for group in unity.groups(some)]
 
 
-def tidy(group: list[Path], root: Path, build: Path, known: dict[str, dict[str, str]]) -> str:
-    """What clang-tidy says of them; empty if they are good."""
+def tidy(group: list[Path], root: Path, build: Path, known: dict[str, dict[str, str]], headers: set[Path]) -> str:
+    """What clang-tidy says of them, and of those `headers` that they include; empty if they are good."""
     entry = known[str(group[0])]
     source = group[0]
-    if len(group) > 1:
-        text = unity.unit_text([unity.parse(path) for path in group])
+    if len(group) > 1 or source.suffix == ".h":
+        text = "".join(f'#include "{path.relative_to(root)}"\n' for path in group if path.suffix == ".h")
+        text += unity.unit_text([unity.parse(path) for path in group if path.suffix != ".h"])
         source = build / "lint" / f"{hashlib.sha256(text.encode()).hexdigest()[:16]}.cc"
         source.parent.mkdir(exist_ok=True)
         source.write_text(text, encoding="utf-8")
     words = shlex.split(entry["command"])[1:]
-    options = [TIDY, "--quiet", f"--config-file={root}/.clang-tidy", "--header-filter=[.]cc$", source]
+    reported = headers.intersection(header for path in group for header in unity.headers_of(path)).union(group)
+    names = "|".join(re.escape(str(path.relative_to(root))) for path in reported)
+    options = [TIDY, "--quiet", f"--config-file={root}/.clang-tidy", f"--header-filter=/({names})$", source]
     code, said = run(*options, "--", *words, cwd=Path(entry["directory"]))
     if code == 0:
         return ""
     if len(group) == 1:
         return said
     # Whose it is, and whether it is there without the others.
-    return "\n".join(said for path in group if (said := tidy([path], root, build, known)))
+    return "\n".join(said for path in group if (said := tidy([path], root, build, known, headers)))
 
 
 def main() -> None:
@@ -132,12 +142,16 @@ def main() -> None:
     known = commands(root, build)
     compiled = [path for path in sources if path.suffix == ".cc" and str(path) in known]
     problems += [f"{path}: no target compiles it, so clang-tidy cannot read it" for path in sources if path.suffix == ".cc" and path not in compiled]
+    headers = {path for path in sources if path.suffix == ".h"}
+    alone = commands_of_headers(headers, compiled, known)
+    known |= {str(path): entry for path, entry in alone.items()}
+    compiled += alone
     keys = {path: cache / key_of(path, root, known[str(path)]) for path in changed_since_clean(root, compiled)}
     groups = compiled_alike([path for path in keys if not keys[path].exists()], known)
     cache.mkdir(parents=True, exist_ok=True)
     os.environ["GLIBC_TUNABLES"] = "glibc.malloc.hugetlb=1"  # huge pages, as scripts/lib.sh gives the compiler
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-        for group, said in zip(groups, pool.map(lambda group: tidy(group, root, build, known), groups), strict=True):
+        for group, said in zip(groups, pool.map(lambda group: tidy(group, root, build, known, headers), groups), strict=True):
             if said:
                 problems.append(said)
             else:
