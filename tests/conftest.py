@@ -12,6 +12,8 @@ from tests.harness import ROOT, Cluster, Production
 from tests.harness.plugin import FAILED
 from tests.harness.tools import Tools
 
+Cluster.shards = 8  # a test that depends on the number passes its own
+
 
 @pytest.fixture(scope="session")
 def build(pytestconfig: pytest.Config) -> Path:

@@ -57,8 +57,9 @@ def test_damage_is_refused_by_name_and_replaced_by_the_next_backup(kraken: str) 
         assert app.tags() == ["good"] and app.can_pull(good)
 
 
+@pytest.mark.sanitized
 def test_pruning_drills_and_cached_images(kraken: str) -> None:
-    with BackupSite(kraken, backup={"keep_last": 1, "keep_days": 0}) as site, Cluster(kraken, nodes=1, node_yaml="raft: {shards: 1}\n") as unsecured:
+    with BackupSite(kraken, backup={"keep_last": 1, "keep_days": 0}) as site, Cluster(kraken, nodes=1, shards=1) as unsecured:
         app, images, cached = site.start().client("team-a/app"), [make_image(str(i)) for i in range(3)], make_image("cached")
         Registry(kraken, site.nodes[0].host, site.pki).run("user", "add", "carol")
         site.upstream.blobs.update(cached.blobs)

@@ -3,6 +3,8 @@
 import shutil
 from pathlib import Path
 
+import pytest
+
 from tests.backup import acceptance
 from tests.backup.site import BackupSite, layer_of
 from tests.content.images import Client, make_image
@@ -54,6 +56,7 @@ def test_a_wiped_cluster_gives_the_same_answers(kraken: str) -> None:
         assert (again["new_blobs"], again["blobs"], again["tags"]) == (0, first["blobs"], first["tags"])
 
 
+@pytest.mark.sanitized
 def test_a_buckets_newer_tags_survive_and_pending_deletes_reach_it(kraken: str) -> None:
     with BackupSite(kraken) as site:
         app, old, new = site.start().client("team-a/app"), make_image("old", layer=b"old"), make_image("new")

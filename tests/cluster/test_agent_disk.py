@@ -3,12 +3,15 @@
 import shutil
 from pathlib import Path
 
+import pytest
+
 from tests.harness import Production, digest_of, random_bytes, wait_for
 from tests.harness.disks import small_disk
 
 MB = 1 << 20
 
 
+@pytest.mark.sanitized
 def test_an_agent_keeps_its_reserve_free_and_evicts_no_more(kraken: str) -> None:
     with Production(kraken, nodes=1, agents=1, upstream_link={"rate": 2 * MB}) as cluster:
         (node,), (agent,) = cluster.nodes, cluster.agents

@@ -5,6 +5,8 @@ import subprocess
 import threading
 import time
 
+import pytest
+
 from tests.harness import Cluster, digest_of, random_bytes, wait_for
 from tests.harness.disks import QUICK, blobs_on_disk
 
@@ -21,6 +23,7 @@ def run(kraken, node, *words, code=0):
     return done.stdout if code == 0 else done.stderr
 
 
+@pytest.mark.sanitized
 def test_a_deleted_image_goes_and_comes_back(kraken):
     with Cluster(kraken, agents=2, node_yaml=QUICK) as cluster:
         first, second, third = cluster.start().nodes

@@ -5,6 +5,8 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+import pytest
+
 from tests.harness import Agent, Cluster, Node, digest_of, random_bytes, request, wait_for
 
 BYTES = 8 << 20
@@ -66,6 +68,7 @@ def until_no_upload_is_left(cluster: Cluster) -> None:
     wait_for(lambda: all(uploaded(node) == 0 for node in cluster.nodes), 30, "no upload is left")
 
 
+@pytest.mark.sanitized
 def test_agents_pull_what_is_still_being_pushed(kraken: str) -> None:
     with Cluster(kraken, agents=2, max_replica=2) as cluster, ThreadPoolExecutor() as pool:
         first, second = cluster.start().agents

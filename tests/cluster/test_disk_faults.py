@@ -127,7 +127,7 @@ def test_the_third_failed_sync_in_a_row_keeps_the_node_down_until_told(kraken, t
 
 def test_a_hand_over_on_slow_disks_is_no_outage(kraken, tools):
     """Leaderships go where the ring has them in the first seconds. Until a vote is synced, nobody knows a leader."""
-    with Cluster(kraken, nodes=3) as cluster, concurrent.futures.ThreadPoolExecutor(1) as pool:
+    with Cluster(kraken, nodes=3, shards=128) as cluster, concurrent.futures.ThreadPoolExecutor(1) as pool:
         for node in cluster.nodes:
             fault_environment(node, tools.disk_faults)
         cluster.start()
@@ -137,11 +137,11 @@ def test_a_hand_over_on_slow_disks_is_no_outage(kraken, tools):
         while not resting.done():
             assert cluster.nodes[0].status()["summary"]["without_leader"] == []
         resting.result()
-        assert leader_changes(cluster.nodes) > 3 * 129, "no shard had a second leader"
+        assert leader_changes(cluster.nodes) > 3 * (cluster.shards + 1), "no shard had a second leader"
 
 
 def test_a_disk_that_stalls_hands_leadership_off_and_writes_go_on(kraken, tools):
-    with Cluster(kraken, nodes=3, max_replica=2) as cluster:
+    with Cluster(kraken, nodes=3, max_replica=2, shards=128) as cluster:
         node, others = cluster.nodes[0], cluster.nodes[1:]
         fault_environment(node, tools.disk_faults)
         cluster.start()
@@ -244,7 +244,7 @@ def test_a_full_disk_refuses_writes_with_507_keeps_reads_and_recovers(kraken):
 
 
 def test_one_full_disk_of_three_hands_leadership_off_and_writes_go_on(kraken):
-    with Cluster(kraken, nodes=3, max_replica=2) as cluster:
+    with Cluster(kraken, nodes=3, max_replica=2, shards=128) as cluster:
         node, other = cluster.nodes[0], cluster.nodes[1]
         set_reserve(cluster, node)
         metadata = node.folder + "/metadata"
@@ -622,7 +622,7 @@ def test_two_of_three_disks_lost_for_good(kraken):
 
 def test_three_of_five_disks_lost_for_good(kraken):
     """A tenth of the shards was on the three alone. They begin anew, and what the survivors have files of gets its records back."""
-    with Cluster(kraken, nodes=5) as cluster:
+    with Cluster(kraken, nodes=5, shards=128) as cluster:
         cluster.start()
         lost, left = cluster.nodes[:3], cluster.nodes[3:]
         blobs = {}

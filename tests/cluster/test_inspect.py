@@ -80,6 +80,7 @@ def test_rows_match_ldb(site, data):
     assert [family["family"] for family in site.json("list_column_families", f"--db={data}")["families"]] == list(FAMILIES)
 
 
+@pytest.mark.sanitized
 def test_ranges_and_secrets(site, data):
     values = re.findall(r"==> 0x(\w+)", ldb(f"--db={data}", "--column_family=tag", "dump", "--hex", "--to=0x0001"))
     secret = re.search(rb"\$([./\w]{40,})", bytes.fromhex("".join(values)))[1]

@@ -167,7 +167,7 @@ def check_empty_disk(cluster):
 
 @pytest.mark.slow
 def test_a_cut_link_and_an_empty_disk(kraken):
-    with Network(3) as network, Cluster(kraken, nodes=3, node_yaml=OPEN) as cluster:
+    with Network(3) as network, Cluster(kraken, nodes=3, node_yaml=OPEN, shards=128) as cluster:
         on_hosts(cluster, network)
         cluster.start()
         push_and_pull(cluster, "whole")
@@ -179,7 +179,7 @@ def test_a_cut_link_and_an_empty_disk(kraken):
 
 def test_four_nodes_pass_requests_on(kraken):
     """Who has no replica of a shard cannot be helped by another leader: its writes go by way of a third node."""
-    with Network(4) as network, Cluster(kraken, nodes=4, node_yaml=OPEN) as cluster:
+    with Network(4) as network, Cluster(kraken, nodes=4, node_yaml=OPEN, shards=128) as cluster:
         on_hosts(cluster, network)
         cluster.start()
         _, one, other, _ = cluster.nodes

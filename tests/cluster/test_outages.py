@@ -68,7 +68,7 @@ def test_an_agent_outlives_the_only_node_that_it_was_given(cluster):
     agent.stop()
     stored.write_text("{ corrupt")
     config = Path(agent.config)
-    config.write_text(re.sub(r"hosts: \[.*\]", f"hosts: [{given.host}]", config.read_text()))
+    config.write_text(re.sub(r'"hosts": \[.*\]', f"hosts: [{given.host}]", config.read_text()))
     agent.start()
     wait_for(lambda: other.host in stored.read_text(), 60, "the agent learns the other nodes")
 

@@ -12,7 +12,6 @@ from tests.harness import Agent, Process, Production, wait_for
 from tests.harness.access import basic
 from tests.harness.client import Answer, request
 from tests.harness.images import MANIFEST_TYPES, OCI_MANIFEST, digest_of, random_bytes
-from tests.harness.production import RULES
 
 MB = 1 << 20
 
@@ -23,9 +22,11 @@ class Site(Production):
     eviction: ClassVar = {"disabled": True}
 
     def extra_yaml(self, process: Process) -> str:
-        (rule,) = (rule for rule in RULES if rule["to"] == ["group:agents"])
-        text = super().extra_yaml(process).replace(json.dumps(rule), json.dumps(rule | {"repositories": ["upstream/**", "team-a/**"]}))
-        return ("  size: 8MB\n" if process.name == "agent2" else "") + text
+        return ("  size: 8MB\n" if process.name == "agent2" else "") + super().extra_yaml(process)
+
+    def complete(self, process: Process, text: str) -> str:
+        (rule,) = (rule for rule in self.deployed["node"]["access"]["rules"] if rule["to"] == ["group:agents"])
+        return super().complete(process, text).replace(json.dumps(rule), json.dumps(rule | {"repositories": ["upstream/**", "team-a/**"]}))
 
     def preheat(self, *arguments: str, code: int = 0) -> Any:
         result = self.run("preheat", *arguments, "-o", "json")
@@ -90,6 +91,7 @@ def test_a_preheated_agent_needs_no_network(site: Site) -> None:
         site.wait_ready()
 
 
+@pytest.mark.sanitized
 def test_harbor_preheats_an_index_and_agents_take_their_platform(site: Site) -> None:
     node, own = site.nodes[0], {"x86_64": "amd64", "aarch64": "arm64"}[platform.machine()]
     layers, entries = {name: random_bytes(100_000, name) for name in (own, "s390x")}, []

@@ -60,7 +60,7 @@ def test_a_hangup_ends_the_development_backend_unless_its_parent_said_otherwise(
         assert process.stdout.readline().startswith(b"kraken testfs: http")
         return process
 
-    process = started()
+    process = started("env", "--default-signal=HUP")  # the tests themselves may run under nohup
     process.send_signal(signal.SIGHUP)
     assert process.wait(20) == -signal.SIGHUP
     process = started("nohup")

@@ -5,6 +5,8 @@ import os
 import shlex
 import shutil
 import subprocess
+import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
@@ -41,6 +43,7 @@ def test_agents_keep_the_certificates_that_they_got_by_joining(cluster: Producti
         check_pull(agent, "team-a/app", "v1", manifest, layers)
 
 
+@pytest.mark.sanitized
 def test_an_evicted_blob_is_served_from_the_backend(cluster: Production) -> None:
     layers = [random_bytes(2_000_000, 1)]
     manifest, (digest,) = cluster.nodes[0].push_image("team-a/app", "v1", layers)
@@ -50,12 +53,34 @@ def test_an_evicted_blob_is_served_from_the_backend(cluster: Production) -> None
     wait_for(lambda: sum(node.metric("kraken_blobs_refreshed_bytes_total") for node in cluster.nodes) >= len(layers[0]), 30, "the fetch is counted")
 
 
+@pytest.mark.sanitized
 def test_an_upstream_image_is_pulled_through_an_agent(cluster: Production) -> None:
     layers = [random_bytes(2_000_000, 1)]
     manifest = cluster.upstream.image("v1", layers)
     check_pull(cluster.agents[0], "upstream/app", "v1", manifest, layers)
 
 
+@pytest.mark.cluster(agents=3, upstream_link={"latency": 0.5, "rate": 1e6}, bucket_link={"latency": 0.1, "rate": 1e6})
+def test_first_pulls_from_a_distant_upstream_and_bucket_succeed(cluster: Production) -> None:
+    assert "stale_without_quorum" in Path(cluster.agents[0].config).read_text()
+
+    def pull_everywhere(repository: str, tag: str, manifest: str, layers: list[bytes]) -> None:
+        began = time.monotonic()
+        with ThreadPoolExecutor() as pool:
+            list(pool.map(lambda agent: check_pull(agent, repository, tag, manifest, layers), cluster.agents))
+        assert time.monotonic() - began > 1, "the link did not slow the pull"
+
+    pushed = [random_bytes(1_000_000, 0)]
+    manifest, (digest,) = cluster.nodes[0].push_image("team-a/app", "v1", pushed)
+    for tag in ("v1", "v2", "v3"):
+        layers = [random_bytes(500_000, tag)]
+        pull_everywhere("upstream/app", tag, cluster.upstream.image(tag, layers), layers)
+    assert cluster.agents[0].pull_manifest("upstream/app", "absent").status == 404
+    wait_for(lambda: not any(node.has_file(digest) for node in cluster.nodes), 60, "every node evicts the layer")
+    pull_everywhere("team-a/app", "v1", manifest, pushed)
+
+
+@pytest.mark.sanitized
 def test_protection_retention_and_the_webhook_apply(cluster: Production) -> None:
     node = cluster.nodes[0]
     release, _ = node.push_image("prod/app", "v1", [b"release"])
@@ -75,6 +100,7 @@ def test_protection_retention_and_the_webhook_apply(cluster: Production) -> None
 
 
 @pytest.mark.cluster(replica=True, agents=1)
+@pytest.mark.sanitized
 def test_pushes_and_deletes_reach_the_second_cluster(cluster: Production) -> None:
     replica = cluster.replica
     assert replica is not None

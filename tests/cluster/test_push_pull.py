@@ -56,7 +56,7 @@ def test_tag_pushed_again_serves_the_new_digest_on_every_node(kraken, profile):
                 assert node.get_tag("r/app:latest").body.decode() == digest
 
 
-@pytest.mark.tsan
+@pytest.mark.sanitized
 def test_push_kill_pull(kraken, profile):
     """With slow elections, so that it runs under the thread sanitizer too."""
     slow = "raft:\n  beat: 200ms\n  election_min: 3s\n  election_max: 6s\n"

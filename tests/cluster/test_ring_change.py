@@ -293,7 +293,7 @@ def test_a_node_that_moves_to_another_address_keeps_its_folder_and_its_shards(kr
 
 def test_a_lost_host_is_replaced_by_one_at_another_address(kraken, profile):
     """As the guide has it. The ring knows the new address only once it is settled, so everything must be brought there before."""
-    with profile(kraken, nodes=3, node_yaml=FAST + "  shards: 16\n") as cluster:
+    with profile(kraken, nodes=3, node_yaml=FAST, shards=16) as cluster:
         cluster.start()
         staying, lost = cluster.nodes[:2], cluster.nodes[2]
         contents = {staying[i % 2].push_blob("r/x", random_bytes(3_000, i)): i for i in range(12)}

@@ -2,6 +2,8 @@
 import hashlib
 import json
 
+import pytest
+
 from tests.harness import OCI_MANIFEST, Cluster, digest_of, random_bytes, wait_for
 
 OCI_INDEX = "application/vnd.oci.image.index.v1+json"
@@ -46,6 +48,7 @@ def index(children):
     return json.dumps({"schemaVersion": 2, "mediaType": OCI_INDEX, "manifests": described}).encode()
 
 
+@pytest.mark.sanitized
 def test_an_image_that_is_named_by_sha512_throughout(kraken):
     with Cluster(kraken, nodes=3, agents=1, agent_yaml="  cache_cleanup:\n    ttl: 24h\n") as cluster:
         cluster.start()

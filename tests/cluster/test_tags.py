@@ -37,6 +37,7 @@ def as_user(site: Production, user: str, method: str, target: str) -> Answer:
     return request(method, site.nodes[0].host, 14002, f"/catalog/{target}", headers=basic(user), tls=site.no_certificate)
 
 
+@pytest.mark.sanitized
 def test_history_says_who_moved_a_tag_and_revert_moves_it_back(site: Production) -> None:
     node, name = site.nodes[0], "team-a/app:stable"
     good = push(site, name, b"good")

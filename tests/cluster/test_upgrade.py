@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.harness import OCI_MANIFEST, SLACK, Cluster, Production, digest_of, image_manifest, random_bytes, request, wait_for
+from tests.harness import DEFAULT_SHARDS, OCI_MANIFEST, SLACK, Cluster, Production, digest_of, image_manifest, random_bytes, request, wait_for
 from tests.harness.disks import QUICK, blobs_on_disk
 from tests.harness.pulls import check_pull
 from tests.harness.released import LATEST, RELEASES, ReleasedSubnet, released_binary, unpack
@@ -93,7 +93,7 @@ def roll_under_load(cluster, binary, writers):
 
 @pytest.mark.parametrize("release", RELEASES)
 def test_the_data_of_each_release_opens(kraken, release):
-    with Cluster(kraken, subnet=ReleasedSubnet()) as cluster:
+    with Cluster(kraken, subnet=ReleasedSubnet(), shards=DEFAULT_SHARDS) as cluster:
         kept = restore(cluster, release)
         nodes = cluster.start().nodes
         check_promises(nodes, kept)
@@ -115,7 +115,7 @@ def test_the_data_of_each_release_opens(kraken, release):
 
 def test_the_data_of_the_latest_release_survives_upgrade_and_rollback(kraken, tmp_path):
     old = released_binary(str(tmp_path), LATEST)
-    with Cluster(old, subnet=ReleasedSubnet()) as cluster:
+    with Cluster(old, subnet=ReleasedSubnet(), shards=DEFAULT_SHARDS) as cluster:
         kept = restore(cluster, LATEST)
         writers = Writers(cluster.start(), threads=2, blob_bytes=2_000).start()
         for binary in (kraken, old):
@@ -140,7 +140,7 @@ def test_a_production_cluster_of_the_latest_release_is_upgraded_and_rolled_back(
 
 def test_released_folders_open_and_nodes_go_forth_and_back(kraken):
     new = os.path.abspath(kraken)
-    with Cluster(new, nodes=3, max_replica=2, subnet=ReleasedSubnet()) as cluster:
+    with Cluster(new, nodes=3, max_replica=2, subnet=ReleasedSubnet(), shards=DEFAULT_SHARDS) as cluster:
         old, kept = released_binary(cluster.folder), unpack(cluster.folder)
         nodes = cluster.nodes
         cluster.start()
@@ -262,7 +262,7 @@ def push_index_of_blobs(node, repository, tag):
 
 def test_garbage_of_the_released_version_goes_and_nothing_that_a_tag_reaches(kraken):
     new = os.path.abspath(kraken)
-    with Cluster(new, nodes=3, max_replica=2, subnet=ReleasedSubnet()) as cluster:
+    with Cluster(new, nodes=3, max_replica=2, subnet=ReleasedSubnet(), shards=DEFAULT_SHARDS) as cluster:
         cluster.kraken, kept = released_binary(cluster.folder), unpack(cluster.folder)
         nodes = cluster.start().nodes
         needed = push_index_of_blobs(nodes[0], "library/copied", "v1")

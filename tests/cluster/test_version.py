@@ -29,11 +29,14 @@ def test_nodes_and_agents_export_build_info(kraken: str, cluster: Production) ->
     version, commit = build_info(kraken)
     for process in cluster.nodes + cluster.agents:
         assert process.metric("kraken_build_info", version=version, commit=commit) == 1, process.name
+        for name, labels in (("kraken_built_info", {}), ("kraken_build_info", {"release": version})):
+            with pytest.raises(KeyError):  # a typing error in a test must not read as zero
+                process.metric(name, **labels)
 
 
 def test_status_shows_each_build_in_a_mixed_cluster(kraken: str) -> None:
     version, commit = build_info(kraken)
-    with Production(kraken, nodes=2, agents=0) as cluster:
+    with Production(kraken, nodes=2, agents=0, settings={"backup": None}) as cluster:
         cluster.kraken = released_binary(cluster.folder, "3a4cc6c")
         cluster.nodes[1].start()
         cluster.kraken = kraken

@@ -91,6 +91,7 @@ def test_the_binary_serves_the_files_of_the_tree(site):
         assert get(site, f"/console/{target}").status == status
 
 
+@pytest.mark.sanitized
 def test_from_a_search_to_the_layers(browser):
     browser.open("repositories")
     browser.expect("public/base", "v2.4.0", "1.0.0")
@@ -298,7 +299,7 @@ def test_the_overview_follows_the_cluster(site, browser):
     assert site.nodes[1].get_tag(f"{APP}:latest").status == 200
     site.nodes[1].push_blob(APP, random_bytes(1 << 20, 2))
     browser.open("overview")
-    browser.expect("Healthy", "3 of 3", "129 of 129 shards")
+    browser.expect("Healthy", "3 of 3", "9 of 9 shards")
     browser.wait(lambda: browser.texts(".chart summary")[0].endswith(("KB/s", "MB/s")), "the chart shows the push")
     browser.expect("peak", within=card("Tag lookup p99"))
     browser.audit("overview")

@@ -12,8 +12,8 @@ from tests.harness import Production, digest_of, wait_for
 class Site(Production):
     eviction = Production.eviction | {"idle": "1s"}
 
-    def __init__(self, kraken: str, agents: int = 0, nodes: int = 0, **settings: Any) -> None:
-        super().__init__(kraken, nodes=nodes or int(os.environ.get("KRAKEN_CONTENT_NODES", "1")), agents=agents, settings={"raft": {"shards": 4}, **settings})
+    def __init__(self, kraken: str, agents: int = 0, nodes: int = 1, **settings: Any) -> None:
+        super().__init__(kraken, nodes=nodes, agents=agents, settings={"raft": {"shards": 4}, **settings})
 
     def client(self, repository: str) -> Client:
         return Client(self.nodes[-1], repository)

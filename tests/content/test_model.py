@@ -1,6 +1,6 @@
 """Random operations on two real clusters, compared with model.py. Rule numbers are those of docs/design/content-model.md.
 
-KRAKEN_CONTENT_SEEDS selects the seeds (`7` or `1-200`), KRAKEN_CONTENT_NODES the size of each cluster. A seed fixes the
+KRAKEN_CONTENT_SEEDS selects the seeds (`7` or `1-200`), KRAKEN_CONTENT_NODES the size of the source cluster. A seed fixes the
 operations, not the timing. Seeds share the clusters, and each has a repository of its own.
 """
 
@@ -19,6 +19,7 @@ from tests.content.sites import Site
 from tests.harness import SLACK, random_bytes, wait_for
 
 STEPS = 30
+FRESH_SEEDS = 20
 CONVERGENCE_SECONDS = 75  # tasks are retried at least once a minute
 
 
@@ -145,6 +146,7 @@ class Run:
         tag, cache = image.sha256[7:19], self.source.client(f"upstream/{self.model.name}")
         upstream.blobs.update(image.blobs)
         upstream.tags[tag] = upstream.put(image.body)
+        expect(Client(self.source.agents[0], cache.repository).resolve(tag), image.name, "rule 1: an upstream's tag at an agent")
         expect(cache.resolve(tag), image.name, "rule 1: a cached tag")
         expect([cache.exists(f"blobs/{name}") for name in image.blobs], [True, True], "rule 1: HEAD of an upstream's blobs")
         expect(cache.can_pull(image), True, "rule 1: pull through the cache")
@@ -168,6 +170,14 @@ class Run:
 
     def check_source(self) -> None:
         self.check(self.client, self.model.live(), "source")
+        agent = Client(self.source.agents[0], self.model.name)
+        for tag, image in self.model.tags.items():
+            answer = agent.request("GET", f"manifests/{tag}")
+            expect(answer.status, 200, "agent: status of a tag")
+            if "Kraken-Stale" not in answer.headers:
+                expect(answer.body, image.body, "agent: tag")
+            if not self.bucket_is_down:
+                expect(agent.can_pull(image), True, f"rule 4, agent: {image} can be pulled")
 
     def check_replica(self) -> None:
         # An image whose tag moved before it was sent need not arrive.
@@ -227,17 +237,29 @@ def eventually(check: Callable[[], None]) -> None:
     return check()
 
 
-@pytest.mark.timeout(600 + 120 * len(seeds()))
-def test_two_clusters_agree_with_the_model(kraken: str) -> None:
-    with Site(kraken) as replica, Site(kraken, remotes={"replica": replica.as_remote()}) as source:
-        source.configure(backup={"to": f"{source.folder}/backups"})
+def run_seeds(kraken: str, chosen: range) -> None:
+    nodes = int(os.environ.get("KRAKEN_CONTENT_NODES", "3"))
+    with Site(kraken) as replica, Site(kraken, nodes=nodes, agents=1, remotes={"replica": replica.as_remote()}) as source:
         replica.start()
         source.start()
-        for seed in seeds():
+        for seed in chosen:
             print(f"seed {seed}")
             try:
                 Run(seed, source, replica).execute()
             except Exception as error:
                 variables = f"KRAKEN_CONTENT_SEEDS={seed} KRAKEN_CONTENT_NODES={len(source.nodes)}"
-                error.add_note(f"replay: {variables} python3 -m pytest --kraken {kraken} tests/content/test_model.py -s")
+                error.add_note(f"replay: {variables} python3 -m pytest --kraken {kraken} tests/content/test_model.py -m 'not long' -s")
                 raise
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(600 + 120 * len(seeds()))
+def test_two_clusters_agree_with_the_model(kraken: str) -> None:
+    run_seeds(kraken, seeds())
+
+
+@pytest.mark.long
+@pytest.mark.timeout(600 + 120 * FRESH_SEEDS)
+def test_fresh_seeds_agree_with_the_model(kraken: str) -> None:
+    first = random.SystemRandom().randrange(1_000, 1_000_000_000)
+    run_seeds(kraken, range(first, first + FRESH_SEEDS))

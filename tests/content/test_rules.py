@@ -100,8 +100,6 @@ def test_ns_selects_the_upstream_on_nodes_and_agents(kraken: str) -> None:
         entry = {"namespace": "^upstream/", "backend": {"registry_blob": {"address": f"http://{host}:5000", "aliases": ["second.example"]}}}
         site.configure(backends=[*site.settings["backends"], entry])
         one, two = publish(site.upstream, make_image("one"), "v1"), publish(second, make_image("two"), "v1")
-        config = Path(site.agents[0].config)
-        config.write_text(config.read_text().replace("agent:\n", "agent:\n  tags: stale_without_quorum\n"))
         site.start()
         wanted = {f"{site.subnet.prefix}.201:5000": one.name, f"{host}:5000": two.name, "second.example": two.name, "unknown.example": 404}
         for server in (site.nodes[0], site.agents[0]):
@@ -170,7 +168,8 @@ def test_an_origin_upload_survives_a_restore(site: Site) -> None:
 
 
 def test_content_of_version_2_is_migrated(kraken: str, tmp_path: Path) -> None:
-    with Site(released_binary(str(tmp_path), "3a4cc6c")) as site:
+    with Site(kraken, backup=None) as site:
+        site.kraken = released_binary(str(tmp_path), "3a4cc6c")
         cached, image = publish(site.upstream, make_image("cached"), "v1"), make_image("old", "sha512")
         signature = make_image("signature", subject=image)
         cache, client = site.start().client("upstream/app"), site.client("ci/app")

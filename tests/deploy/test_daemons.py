@@ -9,12 +9,13 @@ import pytest
 from tests.harness import SLACK, Node, Production, wait_for
 
 
-@pytest.mark.cluster(agents=0, settings={"raft": {"adopt_after": "1s", "shards": 8}})
+@pytest.mark.cluster(agents=0, settings={"raft": {"adopt_after": "1s"}})
+@pytest.mark.sanitized
 def test_nodes_take_a_hashstate_on_sighup(cluster):
     first = cluster.nodes[0]
     digest, _ = first.push_image("team-a/app", "v1", [b"layer"])
     config = Path(first.config)
-    config.write_text(config.read_text().replace("label: origin0", "label: renamed"))
+    config.write_text(config.read_text().replace('"origin0"', '"renamed"'))
     first.running.send_signal(signal.SIGHUP)
     wait_for(lambda: "no longer lists this node as origin0" in first.log_text(), 30, "the refusal")
 

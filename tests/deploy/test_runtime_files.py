@@ -76,6 +76,7 @@ def test_containerd_gets_one_config_path(host, plugin, text):
     assert host.snapshot() == before
 
 
+@pytest.mark.sanitized
 def test_existing_settings_are_merged_and_restored(host):
     host.write(HOSTS, 'server = "https://hub"\n[host."https://z"]\nca = "z.crt"\n[host."https://a"]\n')
     host.write("etc/containerd/certs.d/quay.io/ca.crt", "")

@@ -1,7 +1,7 @@
 """Runs real Kraken processes for tests and benchmarks. See README.md."""
 
 from tests.harness.client import SECURE, UNREACHABLE, Answer, answers, request
-from tests.harness.cluster import Cluster
+from tests.harness.cluster import DEFAULT_SHARDS, Cluster
 from tests.harness.disks import written_bytes
 from tests.harness.images import ACCEPT, OCI_MANIFEST, digest_of, image_manifest, random_bytes, write_layout
 from tests.harness.leaders import leader_changes, wait_until_leaders_rest
@@ -16,6 +16,7 @@ from tests.harness.waiting import SLACK, wait_for
 
 __all__ = [
     "ACCEPT",
+    "DEFAULT_SHARDS",
     "OCI_MANIFEST",
     "ROOT",
     "SECURE",

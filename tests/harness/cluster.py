@@ -2,12 +2,14 @@
 
 import contextlib
 import os
+import re
 import shutil
 import ssl
 import subprocess
 import sys
 import tempfile
 from collections.abc import Sequence
+from pathlib import Path
 from typing import Self
 
 from tests.harness.client import UNREACHABLE
@@ -18,12 +20,17 @@ from tests.harness.processes import Agent, Node, Process
 from tests.harness.subnet import LockedSubnet, Subnet
 from tests.harness.waiting import wait_for
 
+DEFAULT_SHARDS = 128  # the product's
+SANITIZED = bool(os.environ.get("KRAKEN_TEST_SANITIZED"))
+
 
 class Cluster:
     """Nodes listen on .1, .2, ... and agents on .11, .12, ... Data and logs are kept if the test fails.
 
     `node_yaml` and `agent_yaml` are appended to each configuration file. `shim` is libforget_unsynced.so.
     """
+
+    shards = DEFAULT_SHARDS  # tests/conftest.py lowers it
 
     def __init__(
         self,
@@ -35,7 +42,9 @@ class Cluster:
         agent_yaml: str = "",
         shim: str | None = None,
         subnet: Subnet | None = None,
+        shards: int | None = None,
     ) -> None:
+        self.shards = shards or self.shards
         self.kraken = os.path.abspath(kraken)
         self.shim = os.path.abspath(shim) if shim else None
         self.subnet = subnet or LockedSubnet()
@@ -63,10 +72,18 @@ class Cluster:
         else:
             text = f"{self.agent_section(process)}cluster:\n  hosts: [{hosts}]\nstore:\n  path: {process.folder}\n  reserve: 64MB\n"
         with open(process.config, "w", encoding="utf-8") as file:
-            file.write(text + self.extra_yaml(process))
+            file.write(self.complete(process, text + self.extra_yaml(process)))
         if self.shim and process.role == "node":
             os.makedirs(process.folder, exist_ok=True)
             process.environment = {"LD_PRELOAD": self.shim, "FORGET_ROOT": process.folder, "FORGET_LOG": process.folder + ".undo"}
+
+    def complete(self, process: Process, text: str) -> str:
+        """The whole configuration file. A `raft` section in `text` must be in block style."""
+        if process.role != "node" or self.shards == DEFAULT_SHARDS:
+            return text
+        section = f"raft:\n  shards: {self.shards}\n"
+        text, found = re.subn("^raft:\n", section, text, flags=re.MULTILINE)
+        return text if found else section + text
 
     def extra_yaml(self, process: Process) -> str:
         """The end of a configuration file. Indented lines at its start continue a node's `blobs` or an agent's `store`."""
@@ -78,7 +95,9 @@ class Cluster:
     def run(self, *arguments: str) -> subprocess.CompletedProcess[str]:
         """Runs a kraken command as an administrator, by default against the first node. `stdout` includes standard error."""
         environment = {**isolated_environment(), "KRAKEN_HOST": self.nodes[0].host if self.nodes else "", **self.cli_environment}
-        return subprocess.run([self.kraken, *arguments], env=environment, input="", stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
+        result = subprocess.run([self.kraken, *arguments], env=environment, input="", stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
+        assert "Sanitizer" not in result.stdout, result.stdout
+        return result
 
     def start(self) -> Self:
         for process in self.nodes + self.agents:
@@ -125,12 +144,17 @@ class Cluster:
 
     def close(self, failed: bool = False) -> None:
         self.cleanup.close()
+        problems = []
         for process in self.agents + self.nodes:
-            if process.process is not None:
-                with contextlib.suppress(AssertionError):
-                    process.kill()
-        reports = [process.name for process in self.nodes + self.agents if os.path.exists(process.log) and "Sanitizer" in process.log_text()]
-        if failed or reports:
+            if SANITIZED and not failed:  # so that the shutdown is checked too, and leaks are reported
+                try:
+                    process.stop()
+                except AssertionError as error:
+                    problems.append(str(error))
+            with contextlib.suppress(AssertionError):
+                process.kill()
+        problems += [f"a sanitizer reported in {log}" for log in Path(self.folder).glob("*.log") if b"Sanitizer" in log.read_bytes()]
+        if failed or problems:
             for process in self.nodes + self.agents:
                 if os.path.exists(process.log):
                     print(f"---- {process.name} ({process.host}): {process.log}", file=sys.stderr)
@@ -139,7 +163,7 @@ class Cluster:
         else:
             shutil.rmtree(self.folder, ignore_errors=True)
         self.subnet.close()
-        assert failed or not reports, f"a sanitizer reported in {reports}"
+        assert failed or not problems, problems
 
     def __enter__(self) -> Self:
         return self

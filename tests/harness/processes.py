@@ -3,6 +3,7 @@
 import contextlib
 import json
 import os
+import re
 import signal
 import subprocess
 from collections.abc import Sequence
@@ -116,13 +117,14 @@ class Process:
             return False
 
     def metric(self, name: str, **labels: str) -> float:
-        """The sum over all series of this name that have these labels."""
+        """The sum over all series of this name that have these labels. Fails if the process has no such metric."""
         text = request("GET", self.host, 14002 if self.role == "node" else 16002, "/metrics").body.decode()
-        total = 0.0
-        for line in text.splitlines():
-            if line.split("{")[0].split(" ")[0] == name and all(f'{key}="{value}"' in line for key, value in labels.items()):
-                total += float(line.rsplit(" ", 1)[1])
-        return total
+        series = [line for line in text.splitlines() if line.split("{")[0].split(" ")[0] == name]
+        if not series:
+            raise KeyError(f"{self.name} has no metric {name}")
+        if unknown := [key for key in labels if not any(re.search(f'[{{,]{key}="', line) for line in series)]:
+            raise KeyError(f"{name} has no label {unknown[0]}")
+        return sum(float(line.rsplit(" ", 1)[1]) for line in series if all(f'{key}="{value}"' in line for key, value in labels.items()))
 
     def registry(self, method: str, target: str, **more: Any) -> Answer:
         return request(method, self.host, self.registry_port, target, **more)

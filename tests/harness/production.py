@@ -1,4 +1,4 @@
-"""The production profile: a cluster with the features that real sites combine. README.md lists them."""
+"""The production profile: a cluster with a deployment's settings, and the features that real sites add. README.md lists them."""
 
 import json
 import shutil
@@ -10,6 +10,8 @@ from tests.harness import testfs, webhook
 from tests.harness.access import HASH, PASSWORD
 from tests.harness.client import SECURE
 from tests.harness.cluster import Cluster
+from tests.harness.deployed import deployed_settings, merged, parse_yaml
+from tests.harness.link import Link
 from tests.harness.processes import Agent, Process
 from tests.harness.upstream import Upstream, certificate
 
@@ -19,9 +21,7 @@ RULES = [
     {"repositories": ["team-a/**"], "to": ["user:alice"], "may": ["overwrite", "delete"]},
     {"repositories": ["team-b/**"], "to": ["user:bob"], "may": ["push"]},
     {"repositories": ["public/**"], "to": ["anyone"], "may": ["pull"]},
-    {"repositories": ["**"], "to": ["group:agents"], "may": ["pull"]},
-    {"repositories": ["**"], "to": ["user:ci", "user:replicator", "user:admin"], "may": ["overwrite", "delete"]},
-    {"repositories": ["**"], "to": ["user:admin"], "may": ["admin"]},
+    {"repositories": ["**"], "to": ["user:ci", "user:replicator"], "may": ["overwrite", "delete"]},
 ]
 PROTECT = [{"repositories": ["prod/**"], "tags": "v.*", "from": ["overwrite", "delete"]}]
 RETENTION = [{"repositories": ["ci/**"], "tags": [{"match": "pr-.*", "keep": {"newest": 2}}], "untagged": {"keep": {"pushed_within": "7d"}}}]
@@ -30,15 +30,29 @@ EVICTION = {"above": 0, "down_to": 0, "idle": "5s", "interval": "1s"}
 
 
 class Production(Cluster):
-    """Takes the options of Cluster. `settings` replaces whole sections of the nodes' configuration.
+    """Takes the options of Cluster. `settings` replaces whole sections of what this class adds to the deployed settings.
 
     With `replica`, pushes and deletes are replicated to `self.replica`, a second production cluster with its own CA and backend.
+    `upstream_link` and `bucket_link` are the `latency` and `rate` of a Link in front of that service.
     """
 
     eviction = EVICTION
 
-    def __init__(self, kraken: str, nodes: int = 3, agents: int = 2, replica: bool = False, settings: dict[str, Any] | None = None, **options: Any) -> None:
+    def __init__(
+        self,
+        kraken: str,
+        nodes: int = 3,
+        agents: int = 2,
+        replica: bool = False,
+        settings: dict[str, Any] | None = None,
+        upstream_link: dict[str, float] | None = None,
+        bucket_link: dict[str, float] | None = None,
+        **options: Any,
+    ) -> None:
+        self.deployed = deployed_settings(kraken)
+        options.setdefault("max_replica", self.deployed["node"]["hashring"]["max_replica"])
         super().__init__(kraken, nodes=0, **options)
+        self.upstream_link, self.bucket_link = upstream_link, bucket_link
         self.replica: Production | None = None
         try:
             self._create_identities()
@@ -74,15 +88,22 @@ class Production(Cluster):
         self.webhook = webhook.Listener(webhook_host)
         self.cleanup.callback(self.webhook.close)
 
-        registry = {"address": f"{upstream_host}:{UPSTREAM_PORT}", "security": {"tls": {"cas": [{"path": f"{pem}.crt"}]}}}
+        registry = {"address": self._address(upstream_host, UPSTREAM_PORT, self.upstream_link), "security": {"tls": {"cas": [{"path": f"{pem}.crt"}]}}}
         endpoint = {"name": "webhook", "url": f"http://{webhook_host}:{webhook.PORT}/", "headers": {"Authorization": ["Bearer word"]}, "backoff": "1s"}
         return {
             "backends": [
                 {"namespace": "^upstream/", "backend": {"registry_blob": registry}},
-                {"namespace": ".*", "durable": True, "backend": {"testfs": {"addr": f"{self.backend.host}:{testfs.PORT}"}}},
+                {"namespace": ".*", "durable": True, "backend": {"testfs": {"addr": self._address(self.backend.host, testfs.PORT, self.bucket_link)}}},
             ],
             "notifications": {"endpoints": [endpoint]},
         }
+
+    def _address(self, host: str, port: int, shape: dict[str, float] | None) -> str:
+        if not shape:
+            return f"{host}:{port}"
+        link = Link(host, (host, port), **shape)
+        self.cleanup.callback(link.close)
+        return link.address
 
     def _run_checked(self, *arguments: str) -> str:
         result = self.run(*arguments)
@@ -107,8 +128,13 @@ class Production(Cluster):
         sections = {"tls": {"dir": self._certify_node(process)}, "access": access, **self.settings}
         return f"  eviction: {json.dumps(self.eviction)}\n{self.node_yaml}" + "".join(f"{key}: {json.dumps(value)}\n" for key, value in sections.items())
 
-    def agent_section(self, agent: Process) -> str:
-        return f"{super().agent_section(agent)}  label: {agent.name}\n"  # the default is the host name, which all agents share
+    def complete(self, process: Process, text: str) -> str:
+        """Each section is one line of JSON."""
+        own: dict[str, Any] = {"agent": {"label": process.name}}
+        if process.role == "node":
+            own = {"node": {"label": f"origin{process.index}"}, "raft": {"shards": self.shards}, "backup": {"to": f"{self.folder}/backups"}}
+        sections = merged(merged(self.deployed[process.role], own), parse_yaml(text))
+        return "".join(f"{key}: {json.dumps(value)}\n" for key, value in sections.items())
 
     def as_remote(self) -> dict[str, Any]:
         """The entry of `remotes` with which another cluster replicates to this one."""

@@ -103,7 +103,7 @@ class Writers:
         return max(self.gaps)
 
     def check(self, nodes: Sequence[Node]) -> None:
-        """Every acknowledged blob and tag, on every one of these nodes."""
+        """Every acknowledged blob and tag, on every one of these nodes. The newest blobs also through the cluster's agents."""
         for node in nodes:
             for tag, (acknowledged, tried) in self.tags.items():
                 answer = node.get_tag(tag)
@@ -114,3 +114,6 @@ class Writers:
                     assert answer.status == 200 and value in [acknowledged, *tried], (node.name, tag, answer, acknowledged)
         for i, (digest, content) in enumerate(self.blobs.items()):
             assert nodes[i % len(nodes)].pull_blob("load/x", digest) == content, digest
+        for agent in self.cluster.agents:
+            for digest in list(self.blobs)[-20:]:
+                assert agent.pull_blob("load/x", digest) == self.blobs[digest], (agent.name, digest)

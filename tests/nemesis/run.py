@@ -20,7 +20,7 @@ import sys
 import time
 from pathlib import Path
 
-from tests.harness import SLACK, UNREACHABLE, Cluster, request, wait_for
+from tests.harness import DEFAULT_SHARDS, SLACK, UNREACHABLE, Cluster, request, wait_for
 from tests.harness.tools import Tools
 from tests.nemesis import history as histories
 from tests.nemesis.clients import BlobClients, TagClients
@@ -45,7 +45,7 @@ class World:
         self.tools, self.rng, self.pause_max, self.output = tools, random.Random(0), pause_max, output  # each scenario seeds it
         self.began = time.monotonic()
         self.failures, self.may_end, self.forgotten = [], set(), 0
-        self.cluster = Cluster(tools.kraken, nodes=nodes, max_replica=2)
+        self.cluster = Cluster(tools.kraken, nodes=nodes, max_replica=2, shards=DEFAULT_SHARDS)
         self.network = None
         self.controls = []
         shims = [tools.nemesis_shim, tools.forget_unsynced if power else tools.disk_faults]

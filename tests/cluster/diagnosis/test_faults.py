@@ -203,7 +203,7 @@ def test_a_blob_whose_copies_are_all_damaged(site: Site) -> None:
 
 def test_a_different_weight_in_one_hashstate(site: Site) -> None:
     node = site.nodes[1]
-    edit(node, r"(origin2\n    weight:) 100", r"\1 200")
+    edit(node, r'("origin2", "weight":) 100', r"\1 200")
     node.running.send_signal(signal.SIGHUP)
     problem = sole_problem(site, "config_differs", r"hashstate.origin2 differs .*weight 200 here, .*weight 100 on origin0.*until all nodes agree")
     assert problem["subject"] == "origin1"
@@ -302,6 +302,7 @@ def test_a_slow_agent(site: Site) -> None:
     assert site.run("explain", "pull", "team-a/large:none").returncode == 5
 
 
+@pytest.mark.sanitized
 def test_a_debug_bundle_has_no_secrets(site: Site, tmp_path: Path) -> None:
     node, config, log, out = site.nodes[0], tmp_path / "node.yaml", tmp_path / "log", tmp_path / "bundle.tar"
     text = re.sub(r'("url": "[^"]+)', r"\1hooks/hunter1", Path(node.config).read_text())

@@ -76,7 +76,7 @@ def test_enrolled_agents_serve_tls_but_never_as_nodes(site: Site, tmp_path: Path
 def test_a_token_needs_replace_for_the_name_of_a_manually_certified_agent(site: Site) -> None:
     (agent,) = site.agents
     agent.stop()
-    Path(agent.config).write_text(Path(agent.config).read_text().replace("label: agent0", "label: manual"))
+    Path(agent.config).write_text(Path(agent.config).read_text().replace('"agent0"', '"manual"'))
     site.must("cert", "issue", "agent", "--dir", site.pki, "--label", "manual", "--host", agent.host, "--out", site.tls_dir(agent), "--replace")
     previous = site.context_of(agent)
     agent.start()

@@ -27,6 +27,7 @@ def test_simultaneous_guesses_throttle_only_their_address(site: Site) -> None:
     assert [site.get("/v2/", basic("alice") | from_address(f"192.0.2.{i}")).status for i in (1, 2)] == [429, 200]
 
 
+@pytest.mark.sanitized
 def test_kubernetes_discovery_scopes_and_removal(site: Site, tmp_path: Path) -> None:
     class ApiServer(BaseHTTPRequestHandler):
         def do_GET(self) -> None:

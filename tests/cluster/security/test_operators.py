@@ -18,7 +18,7 @@ pytestmark = pytest.mark.cluster(agents=0)
 def test_root_on_a_packaged_node_needs_no_arguments_and_is_audited(site: Site, tmp_path: Path) -> None:
     require(subprocess.run(["unshare", "--mount", "true"], check=False).returncode == 0, "mount namespaces need root")
     for name, text in {
-        "kraken/node.yaml": Path(site.node.config).read_text().replace(f"host: {site.node.host}", "host: ${KRAKEN_HOST}"),
+        "kraken/node.yaml": Path(site.node.config).read_text().replace(f'"host": "{site.node.host}"', '"host": "${KRAKEN_HOST}"'),
         "default/kraken": f'# the address\nKRAKEN_HOST="{site.node.host}"\n',
     }.items():
         (tmp_path / name).parent.mkdir()

@@ -14,6 +14,7 @@ from tests.harness.access import OPENSSL, basic, bearer
 from tests.harness.client import UNREACHABLE
 
 
+@pytest.mark.sanitized
 def test_revoking_a_client_ends_its_connections_and_downloads(site: Site) -> None:
     digest = site.node.push_blob("team-a/app", bytes(24 << 20))  # more than the socket buffers hold
     idle, at_agent, download = site.connect(site.ci), site.connect(site.ci, 16000, site.agents[0]), site.connect(site.ci)
