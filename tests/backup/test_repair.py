@@ -15,6 +15,7 @@ from tests.harness.object_store import blob_key
 def test_images_are_refilled_and_collection_resumes(kraken: str) -> None:
     with BackupSite(kraken, nodes=3, agents=1, gc={"hold": "2s", "grace": "2s"}) as site:
         site.settings["backends"][1]["namespace"] = "^stored/"
+        site.max_replica = 3  # so that any survivor has every blob
         site.configure()
         survivor, *lost = site.start().nodes
         app, stored = Client(survivor, "team-a/app"), Client(survivor, "stored/app")

@@ -31,7 +31,7 @@ class Site(Production):
 @pytest.fixture(scope="module")
 def site(kraken):
     """Node 0 is running and node 2 is stopped."""
-    with Site(kraken, agents=0, settings={"raft": {"shards": 4}}) as site:
+    with Site(kraken, agents=0, max_replica=3, settings={"raft": {"shards": 4}}) as site:
         node, stopped = site.start().nodes[0], site.nodes[2]
         site.manifest, digests = node.push_image("team-a/app", "v0", [random_bytes(5000, "layer")])
         site.layer = digests[-1]

@@ -156,7 +156,7 @@ def settled(nodes, seconds=180):
     """Every shard's leader found every record as the ring wants it, on the newest ring that any node knows."""
     def look():
         repair_now = nodes[0].status()["repair"]
-        return repair_now["shards_led"] == repair_now["shards_satisfied"] == cluster.shards
+        return repair_now["shards_led"] == repair_now["shards_satisfied"] == nodes[0].cluster.shards
     wait_for(look, seconds, "every shard's blobs are where the ring wants them")
 
 

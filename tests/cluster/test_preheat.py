@@ -47,7 +47,7 @@ class Site(Production):
 
 @pytest.fixture(scope="module")
 def shared_site(kraken: str) -> Iterator[Site]:
-    with Site(kraken, agents=3, settings={"raft": {"shards": 4}}) as cluster:
+    with Site(kraken, agents=3, max_replica=3, settings={"raft": {"shards": 4}}) as cluster:
         yield cluster.start()
 
 

@@ -125,7 +125,7 @@ def report(what, began, load, before):
 @pytest.mark.slow
 @pytest.mark.parametrize("profile", PRODUCTION_IS_LONG)
 def test_add_remove_and_replace_under_load(kraken, profile):
-    with profile(kraken, nodes=3, node_yaml=FAST) as cluster:
+    with profile(kraken, nodes=3, max_replica=3, node_yaml=FAST) as cluster:
         cluster.start()
         digests = [push_to_all(cluster.nodes[0], REPOSITORIES, i) for i in range(4)]
         old = list(cluster.nodes)
@@ -182,7 +182,7 @@ def test_add_remove_and_replace_under_load(kraken, profile):
 @pytest.mark.parametrize("profile", PRODUCTION_IS_LONG)
 def test_one_comes_and_one_goes_at_once_also_if_who_goes_leads_group_0(kraken, profile):
     """Who goes keeps the old file and refuses who comes; as the leader of group 0 it lets another one lead."""
-    with profile(kraken, nodes=3, node_yaml=FAST) as cluster:
+    with profile(kraken, nodes=3, max_replica=3, node_yaml=FAST) as cluster:
         cluster.start()
         old = list(cluster.nodes)
         digests = [push_to_all(old[0], REPOSITORIES, i) for i in range(4)]
@@ -254,7 +254,7 @@ def test_a_ring_that_waits_is_forced(kraken, profile):
 
 
 def test_a_node_that_moves_to_another_address_keeps_its_folder_and_its_shards(kraken, profile):
-    with profile(kraken, nodes=3, node_yaml=FAST) as cluster:
+    with profile(kraken, nodes=3, max_replica=3, node_yaml=FAST) as cluster:
         cluster.start()
         digests = [push_to_all(cluster.nodes[0], REPOSITORIES, i) for i in range(4)]
         staying, moved = cluster.nodes[:2], cluster.nodes[2]
@@ -293,7 +293,7 @@ def test_a_node_that_moves_to_another_address_keeps_its_folder_and_its_shards(kr
 
 def test_a_lost_host_is_replaced_by_one_at_another_address(kraken, profile):
     """As the guide has it. The ring knows the new address only once it is settled, so everything must be brought there before."""
-    with profile(kraken, nodes=3, node_yaml=FAST, shards=16) as cluster:
+    with profile(kraken, nodes=3, max_replica=3, node_yaml=FAST, shards=16) as cluster:
         cluster.start()
         staying, lost = cluster.nodes[:2], cluster.nodes[2]
         contents = {staying[i % 2].push_blob("r/x", random_bytes(3_000, i)): i for i in range(12)}

@@ -91,7 +91,7 @@ def test_a_full_disk_is_told_in_the_same_words_everywhere(kraken: str) -> None:
 
 
 def test_only_what_is_true_is_promised(kraken: str) -> None:
-    with Cluster(kraken, nodes=3, max_replica=2) as cluster:
+    with Cluster(kraken, nodes=3, max_replica=2, shards=128) as cluster:
         cluster.start()
         first, second, third = cluster.nodes
         promise = "any one node may be down or lose its disk"
@@ -102,9 +102,9 @@ def test_only_what_is_true_is_promised(kraken: str) -> None:
         assert "any one node" not in words(cluster, second)
         assert "Problem: origin2: unreachable" in words(cluster, first)
         second.kill()
-        wait_for(lambda: first.metric("kraken_shards_without_leader") == cluster.shards + 1 and first.metric("kraken_ready") == 0, 60, "there is no quorum")
+        wait_for(lambda: first.metric("kraken_shards_without_leader") == 129 and first.metric("kraken_ready") == 0, 60, "there is no quorum")
         assert first.metric("kraken_problems", code="no_leader", severity="page") == 1
-        assert f"shards without a leader ({cluster.shards + 1} in total)" in words(cluster, first)
+        assert "shards without a leader (129 in total)" in words(cluster, first)
         for node in (second, third):
             node.start()
         cluster.wait_ready()

@@ -54,7 +54,11 @@ def restore(cluster, release):
     kept = unpack(cluster.folder, release)
     for node in cluster.nodes:
         Path(node.config).write_text(Path(cluster.folder, "node.yaml").read_text() + f"node: {{host: {node.host}}}\n")
-        node.environment["KRAKEN_DATA"] = node.folder
+        node.environment.update(KRAKEN_DATA=node.folder, KRAKEN_FOLDER=cluster.folder)
+    if Path(cluster.folder, "testfs21").exists():  # the release's backend
+        backend = TestFs(cluster)
+        backend.host, backend.root = f"{cluster.subnet.prefix}.21", f"{cluster.folder}/testfs21"
+        cluster.cleanup.callback(backend.start().stop)
     return kept
 
 

@@ -21,7 +21,7 @@ def parse_yaml(text: str) -> dict[str, Any]:
 def deployed_settings(kraken: str) -> dict[str, dict[str, Any]]:
     """By role, for an unchanged .env.template, without the lists of nodes. Callers must not modify the result."""
     with tempfile.TemporaryDirectory() as out:
-        command = [kraken, "config", "from-env", ROOT / "examples/distributed/.env.template", "--out", out, "--nodes", HOST, "--agents", HOST]
+        command = [kraken, "config", "from-env", f"{ROOT}/examples/distributed/.env.template", "--out", out, "--nodes", HOST, "--agents", HOST]
         result = subprocess.run(command, env={}, capture_output=True, text=True, check=False)
         assert result.returncode == 0, result.stderr
         settings = {role: parse_yaml(Path(out, role, HOST, "files", f"{role}.yaml").read_text()) for role in ("node", "agent")}

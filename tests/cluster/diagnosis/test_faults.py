@@ -170,7 +170,7 @@ def test_heal_starts_a_failed_unit_and_restores_a_replica(site: Site) -> None:
 
 def test_a_full_blob_disk(site: Site) -> None:
     node = site.nodes[1]
-    edit(node, r"(uploads\n  reserve:) 64MB", r"\1 900TB")
+    edit(node, r'(uploads", "reserve":) "64MB"', r"\1 900TB")
     restart(node)
     problem = sole_problem(site, "not_ready", r"uploads go to the other nodes.* free, reserve 900.0 TB; [\d.]+ TB short")
     assert problem["subject"] == f"origin1:{node.folder}/blobs"
@@ -325,7 +325,7 @@ def test_a_removed_node_is_no_problem_but_two_lost_disks_are(cluster: Production
     wait_healthy(cluster)
     *staying, removed = cluster.nodes
     for node in staying:
-        edit(node, rf"  {removed.host}:\n.*\n.*\n", "")
+        edit(node, rf', "{removed.host}": {{.*?}}', "")
         node.running.send_signal(signal.SIGHUP)
     wait_for(lambda: "safe to stop" in cluster.run("status").stdout or len(staying[0].status()["nodes"]) == 3, 120, "the node has left", interval=1)
     assert [node.status()["problems"] for node in staying] == [[], [], []]

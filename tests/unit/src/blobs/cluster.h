@@ -11,6 +11,7 @@
 #include <filesystem>
 #include <memory>
 #include <mutex>
+#include <mutex>
 #include <set>
 #include <string>
 #include <vector>
@@ -34,12 +35,17 @@ namespace kraken::blobs::test {
 class Wire final : public Peers {
  public:
   std::unique_ptr<Peers> inner;
-  std::set<std::string> down;
+  std::mutex mutex;
+  std::set<std::string> down;  // guarded by mutex
+  bool is_down(const std::string& label) {
+    const std::scoped_lock lock(mutex);
+    return down.contains(label);
+  }
   std::atomic<int> refuse_next{0};  // so many calls find nobody listening
 
 #define KR_WIRE_CALL(...)                                                                  \
   {                                                                                        \
-    if (down.contains(label)) co_return fail(Code::kUnavailable, "{} is down", label);    \
+    if (is_down(label)) co_return fail(Code::kUnavailable, "{} is down", label);           \
     if (refuse_next.fetch_sub(1) > 0) co_return fail(Code::kUnavailable, "{} does not listen yet", label);   \
     auto answer = co_await inner->__VA_ARGS__;                                             \
     co_return answer;                                                                      \
@@ -154,6 +160,7 @@ class Cluster {
   /// Nobody reaches the node, and it reaches nobody.
   void set_down(std::size_t index, bool down) {
     for (auto& node : nodes_) {
+      const std::scoped_lock lock(node->wire->mutex);
       if (down) {
         node->wire->down.insert(nodes_[index]->label);
       } else {
