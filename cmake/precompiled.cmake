@@ -7,7 +7,7 @@
 function(kraken_add_precompiled name code has_asio)
   set(source ${CMAKE_BINARY_DIR}/generated/${name}.cc)
   file(CONFIGURE OUTPUT ${source} CONTENT "")
-  add_library(${name} OBJECT EXCLUDE_FROM_ALL ${source})
+  add_library(${name} OBJECT ${source})  # part of `all`: clang-tidy needs it even if no user is built
   target_link_libraries(${name} PRIVATE kraken_options nlohmann_json::nlohmann_json $<${has_asio}:kraken_asio>)
   target_compile_options(${name} PRIVATE ${KRAKEN_OPTIONS_${code}} "SHELL:-Xclang -fno-pch-timestamp")
   set(header cmake/precompiled.h)
