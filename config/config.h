@@ -253,6 +253,7 @@ struct AgentConfig {
     std::string tags = "strict";
     std::string access = "host";
     std::vector<std::string> trusted_networks;
+    bool background_fill = true;
     std::uint64_t direct_max = 64 * kKiB;  // blobs up to this size come straight from a holder
   } agent;
   struct P2p {

@@ -477,6 +477,7 @@ std::vector<Option<AgentConfig>> make_agent_options() {
                                                                    "from a node's replica or the agent's cache, with the age in a Warning header.", "availability matters more than the newest tag"));
   KR_OPTION(agent.access, choice({"host", "repository", "user"}, "[Access control](../guides/authorization.md#agents) for clients on loopback and in `agent.trusted_networks`. With `host`, they pull with the agent's permissions. `repository` also never serves a blob under a repository name that no node has confirmed. With `user`, they need credentials like all other clients.", "tenants share the host"));
   KR_OPTION(agent.trusted_networks, list("Addresses or CIDR networks whose clients are treated like those on loopback: they need neither TLS nor credentials.", "the agent runs in a container with published ports"));
+  KR_OPTION(agent.background_fill, boolean("Download the rest of a layer of which clients have read only ranges, while nothing else is being downloaded.", "lazy clients should cause no traffic beyond their reads"));
   KR_OPTION(agent.direct_max, bytes(0, 1 * kGiB, "Maximum size of a blob that is fetched directly from a node over HTTP, bypassing the swarm."));
   KR_OPTION(p2p.encryption, choice({"on", "off"}, "Require mutual [TLS](../guides/tls.md) for peer-to-peer transfers. Enable it on all agents before the nodes.", "the network is not trusted"));
   KR_OPTION(p2p.grace, time(0, 365 * 24 * kHour, "How long this agent accepts an expired peer capability while no node is reachable. Capabilities expire one hour after they are issued."));
@@ -494,7 +495,7 @@ std::vector<Option<AgentConfig>> make_agent_options() {
   KR_OPTION(store.path, path("Data directory of the agent."));
   KR_OPTION(store.download_dir, path("Directory of downloads in progress. If empty, `download` in `store.path`."));
   KR_OPTION(store.cache_dir, path("Directory of cached blobs, on the same file system as `store.download_dir`. If empty, `cache` in `store.path`."));
-  KR_OPTION(store.reserve, bytes(0, kAny, "Free space to leave on the cache disk, as a size or a percentage such as `20%`. Checked every two seconds. The least recently used blobs are evicted first; a blob that still does not fit is streamed from the nodes without caching."));
+  KR_OPTION(store.reserve, bytes(0, kAny, "Free space to leave on the cache disk, as a size or a percentage such as `20%`. Checked every two seconds. The least recently used blobs are evicted first; a blob that still does not fit is shared without being cached."));
   KR_OPTION(store.size, bytes(0, kAny, "Maximum total size of the agent's blobs, enforced by evicting the least recently used. With 0, only "
                                        "`store.reserve` applies.", "other programs write to the same disk"));
   KR_OPTION(store.download_cleanup.ttl, time(kSecond, kAny, "Idle time after which an unfinished download is deleted."));

@@ -17,7 +17,7 @@
 #include "config/shared_secret.h"
 #include "src/access/gate.h"
 #include "src/agent/agent.h"
-#include "src/agent/joining.h"
+#include "src/agent/access/joining.h"
 #include "src/base/log.h"
 #include "src/base/log_file.h"
 #include "src/net/file_pool.h"

@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Self
 
-from tests.harness import require
+from tests.harness import require, require_program
 from tests.harness.netns import Network, Place, ip
 
 QUEUE_MS = 10
@@ -43,7 +43,9 @@ class Links(contextlib.ExitStack):
         super().__init__()
         self.nodes = [Place(f"kf{os.getpid()}n{i}", f"node{i}", f"10.1.0.{i + 1}") for i in range(nodes)]
         self.hosts = [Place(f"kf{os.getpid()}h{i}", f"host{i}", f"10.2.0.{i + 1}") for i in range(hosts)]
-        self.places = self.nodes + self.hosts
+        self.store = Place(f"kf{os.getpid()}s", "store", "10.3.0.1")  # an upstream or a bucket
+        self.places = [*self.nodes, *self.hosts, self.store]
+        self.counts_flows = False
 
     def connect(self) -> Self:
         reason = Network.missing()
@@ -77,10 +79,21 @@ class Links(contextlib.ExitStack):
             exempt = [f"rule add priority 1 {match} table main" for match in ("iif delay", "iif lo", "from 10.1.0.0/16 to 10.1.0.0/16")]
             batch("ip", ["link set delay up txqueuelen 20000", "route add default dev delay table 7", *exempt, "rule add priority 2 table 7"])
 
+    def count_flows(self) -> None:
+        """Needs iptables. For runs in which nodes also receive."""
+        for target in ("10.2.0.0/16", "10.1.0.0/16"):
+            subprocess.run([require_program("iptables"), "-A", "FORWARD", "-s", "10.1.0.0/16", "-d", target], check=True)
+        self.counts_flows = True
+
     def traffic(self) -> dict[str, float]:
         """Bytes on the wire so far. What nodes send each other cancels out."""
         rows = {name.strip(): fields.split() for name, _, fields in (line.partition(":") for line in Path("/proc/thread-self/net/dev").read_text(encoding="ascii").splitlines())}
-        return {
+        traffic: dict[str, float] = {
             "from_nodes": sum(int(rows[node.link][0]) - int(rows[node.link][8]) for node in self.nodes),
             "into_hosts": sum(int(rows[host.link][8]) for host in self.hosts),
         }
+        if self.counts_flows:
+            rules = subprocess.check_output(["iptables", "-nvxL", "FORWARD"], text=True).splitlines()[2:]
+            traffic["from_nodes"], traffic["between_nodes"] = (int(rule.split()[1]) for rule in rules)
+            traffic["from_store"] = int(rows[self.store.link][0])
+        return traffic

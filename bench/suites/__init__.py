@@ -49,6 +49,7 @@ BENCHMARKS: dict[str, Benchmark] = {
     "swarm/announces": tracker.large_swarm,
     "swarm/capped": capped.capped,
     **{f"fleet/{scenario.name}": scenario for scenario in fleet.SCENARIOS},
+    "fleet/lazy": fleet.lazy,
     "scale/agents": scale.agents,
     "scale/threads": scale.threads,
 }

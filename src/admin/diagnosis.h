@@ -4,7 +4,7 @@
 //   GET  /events[?limit=N]    {"events": [{time, node, code, subject, text}], "unanswered": [..]}, oldest first
 //   POST /status/check        each node commits an empty entry and reads: {"nodes": [{node, ok, seconds, why}]}
 //   GET  /pulls?blobs=HEX,..[&agent=NAME]
-//                             how agents served the blobs whose digests start so (src/agent/pull_log.h):
+//                             how agents served the blobs whose digests start so (src/agent/sources/pull_log.h):
 //                             {"agents": known, "asked", "pulls": [{agent, ..}], "unanswered": [..]}
 //   GET  /status/peer         this node only; see peer_watch.h
 //

@@ -8,22 +8,22 @@
 #include "http/client.h"
 #include "http/router.h"
 #include "http/server.h"
-#include "src/agent/aliases.h"
+#include "src/agent/names/aliases.h"
 #include "src/agent/api.h"
 #include "src/agent/blobs.h"
-#include "src/agent/client_guard.h"
-#include "src/agent/cluster.h"
+#include "src/agent/access/client_guard.h"
+#include "src/agent/cluster/cluster.h"
 #include "src/agent/condition.h"
-#include "src/agent/known_nodes.h"
-#include "src/agent/mirrors.h"
-#include "src/agent/neighbours.h"
-#include "src/agent/peer_access.h"
+#include "src/agent/cluster/known_nodes.h"
+#include "src/agent/names/mirrors.h"
+#include "src/agent/cluster/neighbours.h"
+#include "src/agent/access/peer_access.h"
 #include "src/agent/preheater.h"
 #include "src/agent/preload.h"
-#include "src/agent/referrers.h"
+#include "src/agent/names/referrers.h"
 #include "src/agent/scheduler_config.h"
-#include "src/agent/storage.h"
-#include "src/agent/trust_follower.h"
+#include "src/agent/cache/storage.h"
+#include "src/agent/access/trust_follower.h"
 #include "src/base/log.h"
 #include "src/base/metrics.h"
 #include "src/base/rng.h"
@@ -111,6 +111,7 @@ p2p::SchedulerOptions peer_options(const config::AgentConfig& config, net::OwnAd
                                    std::shared_ptr<const net::Certificates> certificates, net::Loops& loops) {
   auto options = scheduler_options(config.scheduler);
   options.loops = &loops;
+  options.fills_in_background = config.agent.background_fill;
   const net::ToldAddress told = own.told();
   options.host = told.text;
   options.listen = &own.listen();

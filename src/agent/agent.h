@@ -18,7 +18,7 @@ struct OwnAddressOptions;
 
 namespace kraken::agent {
 
-struct ClusterHosts;  // src/agent/cluster.h
+struct ClusterHosts;  // src/agent/cluster/cluster.h
 
 /// By which the agent's addresses are found.
 net::OwnAddressOptions address_options(const config::AgentConfig& config);

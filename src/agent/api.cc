@@ -8,6 +8,7 @@
 
 #include "http/errors.h"
 #include "http/router.h"
+#include "src/agent/sources/local_sources.h"
 #include "src/agent/scheduler_config.h"
 #include "src/base/vitals.h"
 #include "src/registry/answers.h"
@@ -117,7 +118,7 @@ net::Task<void> get_cached(Api api, http::Exchange& exchange) {
   KR_CO_TRY(const Digest digest, Digest::parse(exchange.param(0)));
   KR_CO_TRY(auto cached, co_await api.blobs->storage().open_cached(digest));
   if (!cached) co_return co_await exchange.reply(404);
-  co_return co_await send_blob(exchange, std::make_unique<BlobStream>(*api.blobs, "", digest, OpenBlob{.cached = std::move(cached)}));
+  co_return co_await send_blob(exchange, cached_source(api.blobs->storage(), *std::move(cached)));
 }
 
 net::Task<void> delete_blob(Api api, http::Exchange& exchange) {

@@ -4,6 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "src/agent/sources/download_source.h"
 #include "src/base/file.h"
 #include "src/base/log.h"
 #include "src/core/manifest_json.h"
@@ -19,8 +20,6 @@ namespace {
 constexpr Duration kNeighboursPatience = 3s;
 /// The same where neighbours are all that is known.
 constexpr Duration kSwarmPatience = 1min;
-/// Until the cluster has committed what it has just given.
-constexpr Duration kMetainfoMax = 1min;
 constexpr std::size_t kReadBytes = 256 * 1024;
 
 bool names_its_type(const std::string& manifest) {
@@ -31,123 +30,75 @@ bool names_its_type(const std::string& manifest) {
 
 }  // namespace
 
-net::Task<OpenBlob> Blobs::open_coming(std::string ns, Digest digest) {
-  KR_CO_TRY(auto response, co_await cluster_.coming(std::move(ns), digest));
-  co_return co_await open_answer(digest, std::move(response));
-}
-
-net::Task<OpenBlob> Blobs::open_named(std::string ns, Digest digest) {
-  KR_CO_CHECK(co_await check_name(ns, digest));
-  co_return co_await open_blob(std::move(ns), digest);
-}
-
-net::Task<OpenBlob> Blobs::open_arriving(std::string ns, Digest digest) {
-  auto response = co_await cluster_.arriving(http::Method::kGet, ns, digest);
-  if (response) co_return co_await open_answer(digest, *std::move(response));
-  if (response.error().code == Code::kPending) KR_CO_CHECK(co_await cluster_.metainfo_after_push(ns, digest));
-  co_return co_await open_named(std::move(ns), digest);  // a push may also have ended a moment ago
-}
-
-net::Task<OpenBlob> Blobs::open_answer(Digest digest, http::ClientResponse response) {
-  auto file = co_await storage_.begin(response.content_length.value_or(0));
-  if (!file) log::info("agent.not_kept", "digest={} error={}", digest.str(), file.error().to_string());
-  co_return OpenBlob{.coming = std::make_unique<Coming>(std::move(response), file ? *std::move(file) : nullptr)};
-}
-
-void Blobs::keep(std::string ns, Digest digest, std::shared_ptr<Incoming> file) {
-  if (file != nullptr) scope_.spawn("agent.keep", keep_now(std::move(ns), digest, std::move(file)));
-}
-
-net::Task<void> Blobs::keep_now(std::string ns, Digest digest, std::shared_ptr<Incoming> file) {
-  auto metainfo = co_await net::with_deadline(kMetainfoMax, cluster_.metainfo_after_push(ns, digest));
-  if (!metainfo && metainfo.error().code == Code::kNotFound) co_return Result<>();  // its push failed
-  if (!metainfo) log::info("agent.kept_for_itself", "digest={} error={}", digest.str(), metainfo.error().to_string());
-  KR_CO_CHECK(co_await file->keep(digest, metainfo ? std::make_shared<const MetaInfo>(*std::move(metainfo)) : nullptr));
-  if (metainfo) KR_CO_CHECK(co_await scheduler_.download(std::move(ns), digest));  // neighbours hear of it
-  co_return Result<>();
-}
-
-net::Task<std::optional<OpenBlob>> Blobs::open_here(Digest digest) {
+net::Task<SourcePtr> Blobs::open_here(Digest digest) {
   KR_CO_TRY(auto small, co_await small_.find(digest));
-  if (small) co_return OpenBlob{.small = std::move(small)};
+  if (small) co_return memory_source(std::move(small));
   KR_CO_TRY(auto cached, co_await storage_.open_cached(digest));
-  if (cached) co_return OpenBlob{.cached = std::move(cached)};
-  co_return std::nullopt;
+  co_return cached ? cached_source(storage_, *std::move(cached)) : nullptr;
 }
 
-net::Task<OpenBlob> Blobs::open_blob(std::string ns, Digest digest) {
-  KR_CO_TRY(auto metainfo, co_await images_.take(ns, digest));
+net::Task<SourcePtr> Blobs::open_blob(std::string ns, Digest digest, p2p::Medium medium, std::optional<Duration> patience) {
+  KR_CO_TRY(auto info, co_await images_.take(ns, digest));
   KR_CO_TRY(auto here, co_await open_here(digest));
-  if (here) co_return *std::move(here);
-  if (goes_direct() && !storage_.has_part(digest)) {
-    if (!metainfo) {
-      KR_CO_TRY(metainfo, co_await cluster_.metainfo_now(ns, digest));
-    }
-    if (!metainfo) {
-      auto coming = co_await open_coming(ns, digest);
-      if (coming || coming.error().code != Code::kPending) co_return coming;
-      KR_CO_TRY(metainfo, co_await cluster_.metainfo(ns, digest));
-    }
-    if (metainfo->length <= direct_max_ && metainfo->digest == digest) {
-      auto known = std::make_shared<const MetaInfo>(*metainfo);
-      auto fetched = co_await small_.fetch(ns, digest, direct_max_, known);
-      if (fetched) co_return OpenBlob{.small = *std::move(fetched)};
-      log::debug("agent.direct_failed", "digest={} error={}", digest.str(), fetched.error().to_string());
-    }
+  if (here) co_return here;
+  const auto is_small = [&] { return goes_direct() && info->metainfo.length <= direct_max_ && info->swarm() == digest && !storage_.has_part(digest); };
+  if (!info || (!info->is_hashed() && !is_small())) {
+    auto running = co_await scheduler_.join(ns, digest);
+    if (running) co_return co_await source_of(std::move(ns), std::move(running), patience);
+    auto described = co_await cluster_.describe_when_known(ns, digest);
+    if (described) info = *std::move(described);
+    if (!info && described.error().code == Code::kUnavailable && storage_.has_part(digest)) running = co_await scheduler_.resume(ns, digest);
+    if (running) co_return co_await source_of(std::move(ns), std::move(running), patience);
+    if (!info) co_return std::unexpected(described.error());
   }
-  auto download = co_await scheduler_.download(ns, digest, std::move(metainfo));
-  if (!download && download.error().code == Code::kDiskFull && cluster_.knows_origins()) co_return co_await pass_through(ns, digest);
-  if (!download) co_return std::unexpected(std::move(download).error());
-  co_return OpenBlob{.download = *std::move(download)};
-}
-
-net::Task<OpenBlob> Blobs::open_whole(std::string ns, Digest digest) {
-  KR_CO_CHECK(co_await cluster_.metainfo_after_push(ns, digest));
-  co_return co_await open_blob(std::move(ns), digest);
-}
-
-net::Task<OpenBlob> Blobs::pass_through(std::string ns, Digest digest) {
-  if (!cluster_.knows_origins()) co_return fail(Code::kDiskFull, "not enough space on the agent's disk for {}; free disk space, or set cluster.hosts to stream the blob from a node", digest.str());
-  KR_CO_TRY(auto metainfo, co_await cluster_.metainfo(ns, digest));
-  KR_CO_CHECK(metainfo.check());
-  if (metainfo.digest != digest) co_return fail(Code::kProtocol, "requested metainfo for {}, but the tracker returned metainfo for {}", digest.str(), metainfo.digest.str());
-  passed_total_.add();
-  log::info("agent.passing_through", "digest={} bytes={} not enough disk space to cache the blob", digest.str(), metainfo.length);
-  co_return OpenBlob{.passing = std::make_unique<PassThrough>(cluster_, passing_, std::move(ns), std::move(metainfo))};
-}
-
-net::Task<std::unique_ptr<registry::BlobSource>> Blobs::fetch(std::string ns, Digest digest, Duration patience) {
-  for (int attempt = 0;; ++attempt) {
-    KR_CO_TRY(auto blob, co_await open_blob(ns, digest));
-    if (blob.download) {
-      auto done = co_await blob.download->wait_complete(patience);
-      const Code code = done ? Code::kInternal : done.error().code;
-      if ((code == Code::kDigestMismatch || code == Code::kCorrupt) && attempt == 0) continue;
-      if (code == Code::kDiskFull) {
-        KR_CO_TRY(blob, co_await pass_through(ns, digest));
-      } else if (!done) {
-        co_return std::unexpected(std::move(done).error());
-      }
-    }
-    co_return std::make_unique<BlobStream>(*this, std::move(ns), digest, std::move(blob));
+  if (is_small()) {
+    auto fetched = co_await small_.fetch(ns, digest, direct_max_, info->growth ? nullptr : std::make_shared<const MetaInfo>(info->metainfo));
+    if (fetched) co_return memory_source(*std::move(fetched));
+    log::debug("agent.direct_failed", "digest={} error={}", digest.str(), fetched.error().to_string());
   }
+  auto download = co_await scheduler_.download(ns, *std::move(info), medium);
+  co_return co_await source_of(std::move(ns), std::move(download), patience);
+}
+
+net::Task<SourcePtr> Blobs::source_of(std::string ns, Result<std::shared_ptr<p2p::Download>> download, std::optional<Duration> patience) {
+  KR_CO_CHECK(download);
+  if ((*download)->is_window()) {
+    passed_total_.add();
+  } else if (patience) {
+    KR_CO_CHECK(co_await (*download)->wait_complete(*patience));
+  }
+  co_return std::make_unique<DownloadSource>(storage_, cluster_, std::move(ns), *std::move(download));
+}
+
+net::Task<SourcePtr> Blobs::open_named(std::string ns, Digest digest, p2p::Medium medium) {
+  auto named = co_await check_name(ns, digest);
+  if (named) co_return co_await open_blob(std::move(ns), digest, medium);
+  if (named.error().code != Code::kNotFound) co_return std::unexpected(std::move(named).error());
+  // It may be being pushed there. That opens the push's own swarm, and never the cache.
+  KR_CO_TRY(auto info, co_await cluster_.describe_when_known(ns, digest));
+  if (info.swarm() == digest) co_return co_await open_blob(std::move(ns), digest, medium);
+  auto download = co_await scheduler_.download(ns, std::move(info), medium);
+  co_return co_await source_of(std::move(ns), std::move(download), std::nullopt);
+}
+
+SourcePtr Blobs::stream_of(std::string ns, Digest digest, SourcePtr source) {
+  return std::make_unique<BlobStream>(std::move(source), [this, ns = std::move(ns), digest](p2p::Medium medium) { return open_named(ns, digest, medium); });
+}
+
+net::Task<SourcePtr> Blobs::fetch(std::string ns, Digest digest, Duration patience) {
+  auto source = co_await open_blob(ns, digest, p2p::Medium::kAny, patience);
+  const Code code = source ? Code::kInternal : source.error().code;
+  if (code == Code::kDigestMismatch || code == Code::kCorrupt || code == Code::kDiskFull)
+    source = co_await open_blob(ns, digest, code == Code::kDiskFull ? p2p::Medium::kMemory : p2p::Medium::kAny, patience);
+  if (!source) co_return source;
+  co_return stream_of(std::move(ns), digest, *std::move(source));
 }
 
 net::Task<void> Blobs::cache(std::string ns, Digest digest) {
-  if (!storage_.cached_bytes(digest)) KR_CO_CHECK(co_await cluster_.metainfo(ns, digest));  // waits for a backend
   KR_CO_CHECK(co_await fetch(std::move(ns), digest));
   KR_CO_CHECK(co_await small_.wait_kept(digest));
   if (!storage_.cached_bytes(digest)) co_return fail(Code::kDiskFull, "blob {} does not fit in the agent's cache", digest.str());
   co_return Result<>{};
-}
-
-net::Task<void> Blobs::check_holders(std::string ns, Digest digest) {
-  if (!cluster_.knows_origins()) co_return Result<>{};
-  const MonotonicTime heard = cluster_.heard();
-  const auto byte = co_await cluster_.part(std::move(ns), digest, 0, 1, 0);
-  // Nodes that are away say nothing about it: then neighbours are worth the wait.
-  if (byte || cluster_.heard() == heard) co_return Result<>{};
-  co_return fail(Code::kUnavailable, "no peer serves {}, and the nodes no longer have it: {}", digest.str(), byte.error().detail);
 }
 
 net::Task<void> Blobs::remove_blob(Digest digest) {
@@ -159,20 +110,20 @@ net::Task<void> Blobs::remove_blob(Digest digest) {
 net::Task<std::uint64_t> Blobs::stat(Repository repository, Digest digest) {
   KR_CO_CHECK(co_await check_name(repository.str(), digest));
   if (const auto bytes = storage_.cached_bytes(digest)) co_return *bytes;
-  KR_CO_TRY(const auto metainfo, co_await cluster_.metainfo(repository.str(), digest));
-  co_return metainfo.length;
+  KR_CO_TRY(const auto info, co_await cluster_.describe_when_known(repository.str(), digest, HashQuery::kNone));
+  if (info.swarm() != digest) co_return fail(Code::kNotFound, "blob {} is still being pushed", digest.str());
+  co_return info.metainfo.length;
 }
 
 net::Task<std::unique_ptr<registry::BlobSource>> Blobs::open(Repository repository, Digest digest) {
   const MonotonicTime start = system_clock().monotonic();
   const bool is_cached = storage_.cached_bytes(digest).has_value();
-  auto blob = co_await open_named(repository.str(), digest);
-  if (!blob && blob.error().code == Code::kNotFound) blob = co_await open_arriving(repository.str(), digest);
+  auto blob = co_await open_named(repository.str(), digest, p2p::Medium::kAny);
   if (!blob) {
     pulls_.record_failure(digest, start, blob.error());
     co_return std::unexpected(std::move(blob).error());
   }
-  co_return pulls_.track(digest, start, is_cached, std::make_unique<BlobStream>(*this, repository.str(), digest, *std::move(blob)));
+  co_return pulls_.track(digest, start, is_cached, stream_of(repository.str(), digest, *std::move(blob)));
 }
 
 net::Task<std::string> Blobs::read_all(std::unique_ptr<registry::BlobSource> source, std::uint64_t bytes_max) {
@@ -195,7 +146,7 @@ net::Task<std::string> Blobs::read(Repository repository, Digest digest, std::ui
   KR_CO_CHECK(co_await check_name(repository.str(), digest));
   KR_CO_TRY(auto here, co_await open_here(digest));
   if (here) {
-    auto source = std::make_unique<BlobStream>(*this, repository.str(), digest, *std::move(here));
+    auto source = stream_of(repository.str(), digest, std::move(here));
     co_return co_await read_all(std::move(source), bytes_max);
   }
   Duration patience = kSwarmPatience;

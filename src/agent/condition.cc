@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "src/agent/cluster.h"
+#include "src/agent/cluster/cluster.h"
 #include "src/base/file.h"
 #include "src/net/certificates.h"
 #include "src/p2p/scheduler.h"

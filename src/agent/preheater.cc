@@ -128,7 +128,7 @@ net::Task<> Preheater::download(Job& job) {
 net::Task<> Preheater::yield_to_pulls() {
   for (Duration waited{}; waited < kYieldMax; waited += 1s) {
     KR_CO_TRY(const auto torrents, co_await scheduler_.torrents());
-    if (std::ranges::all_of(torrents, &p2p::TorrentStatus::is_complete)) break;
+    if (std::ranges::none_of(torrents, &p2p::TorrentStatus::is_pulled)) break;
     KR_CO_CHECK(co_await net::sleep_for(1s));
   }
   co_return Result<>();

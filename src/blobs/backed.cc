@@ -2,15 +2,11 @@
 
 #include <algorithm>
 
-#include "src/base/integrity.h"
 #include "src/base/log.h"
 #include "src/blobs/backend_cache.h"
 #include "src/blobs/backing.h"
 #include "src/blobs/counters.h"
-#include "src/blobs/proof.h"
 #include "src/blobs/refresh.h"
-#include "src/blobs/resumed.h"
-#include "src/blobs/stall_watch.h"
 #include "src/metadata/lost.h"
 #include "storage/backend/backends.h"
 
@@ -99,9 +95,10 @@ net::Task<void> BackendCache::write_back_now(Digest digest, std::string name) {
 net::Task<void> BackendCache::refresh(std::string name, Digest digest, Duration patience) {
   if (options_.backends == nullptr) co_return fail(Code::kNotFound, "blob {} not found", digest.str());
   Error last{Code::kUnavailable, fmt::format("blob {}: all of its owners are unreachable", digest.str())};
-  for (const std::string& label : owners(digest)) {
-    auto got = co_await (label == options_.self ? refresh_here(name, digest, patience)
-                                                : peers_.refresh(label, name, digest, patience));
+  for (const std::string& label : fetchers(digest)) {
+    auto got = co_await (label == options_.self
+                             ? refresh_here(name, digest, patience)
+                             : resources_.while_responding(label, peers_.refresh(label, name, digest, patience)));
     if (got || !may_differ(got.error().code)) co_return got;
     last = std::move(got).error().within(label);
   }
@@ -188,13 +185,14 @@ net::Task<void> BackendCache::refresh_now(std::string name, Digest digest, std::
     KR_CO_TRY(const auto have, co_await replicas_.who_has(digest, found.row->holders));
     if (!have.empty()) co_return Result<>();
   }
-  KR_CO_TRY(const auto candidates, co_await locations(std::move(name), digest, found));
+  KR_CO_TRY(const auto candidates, co_await locations(name, digest, found));
   Result<> result = fail(Code::kNotFound, "blob {} not found", digest.str());
   for (const Location& from : candidates) {
-    const auto got = co_await fetch(from, digest, run);
+    Fetch transfer{name, from, from.place->layout.blob(from.name, digest), digest, found.readable(), run};
+    const auto got = co_await fetch(transfer);
     if (got || got.error().code == Code::kCancelled) co_return got;
     const Code code = got.error().code;
-    if (from.name.empty() && (code == Code::kNotFound || code == Code::kDigestMismatch))
+    if (from.name.empty() && !transfer.is_continued && (code == Code::kNotFound || code == Code::kDigestMismatch))
       KR_CO_CHECK(co_await note_loss(*from.place, digest));
     if (code != Code::kNotFound) result = failed(*from.place, got.error());
     if (run->fills) break;  // readers follow the upload that failed
@@ -202,65 +200,25 @@ net::Task<void> BackendCache::refresh_now(std::string name, Digest digest, std::
   co_return result;
 }
 
-/// A fetch must neither keep a deleted image's blob from being collected, nor give the blob to another repository.
-net::Task<UploadHints> BackendCache::hints_for(std::string name, Digest digest) {
-  UploadHints hints{.digest = digest, .bytes = std::nullopt, .is_kept = true};
-  if (auto repository = Repository::parse(name)) hints.repository = *std::move(repository);
-  if (!metadata_.collects()) co_return hints;
-  KR_CO_TRY(const auto needs, co_await metadata_.get_needs(digest));
-  if (!needs.refs.empty() || !needs.collection || needs.collection->is_kept) co_return hints;
-  hints.is_kept = false;
-  if (hints.repository) co_return hints;
-  KR_CO_TRY(const auto members, co_await metadata_.get_members(digest));
-  for (const Repository& member : members) {
-    KR_CO_TRY(const auto own, co_await metadata_.get_blob_in(member, digest));
-    if (own.readable()) hints.repository = member;
+net::Task<TorrentInfo> BackendCache::describe_fetch(HashRequest request) {
+  const std::string refresh = refresh_name(request.name, request.digest);
+  KR_CO_CHECK(refresh_failed(refresh));
+  const auto run = request.of == HashRequest::Of::kFetch
+                       ? runs_.begin(scope(), refresh, refresh_work(request.name, request.digest))
+                       : runs_.find(refresh);
+  if (!run) co_return fail(Code::kNotFound, "there is no {}", refresh);
+  for (;;) {
+    const std::uint64_t seen = run->changed.version();
+    if (run->ended) KR_CO_CHECK(run->result);
+    if (run->ended) co_return fail(Code::kConflict, "{} has ended", refresh);
+    if (run->fills && run->growing && !run->upload->abandoned)
+      co_return co_await run->growing->feed.read(request.query);
+    KR_CO_CHECK(run->check_progress(refresh));
+    const auto waited = co_await run->changed.wait(seen, HashFeed::kPollMax / 2);
+    if (!waited)
+      co_return fail(waited.error().code == Code::kCancelled ? Code::kCancelled : Code::kPending, "{} is in progress",
+                     refresh);
   }
-  co_return hints;
-}
-
-net::Task<void> BackendCache::fetch(Location from, Digest digest, std::shared_ptr<Run> run) {
-  const backend::Place* const place = from.place;
-  KR_CO_TRY(const bool is_purged, co_await is_being_purged(*place, metadata_, digest));
-  if (is_purged) co_return fail(Code::kNotFound, "blob {} not found", digest.str());
-  std::optional<StallWatch> watch(std::in_place, scope(), *place, run);
-  // An upstream is asked in the repository's name, so there the download is the proof.
-  if (const auto repository = Repository::parse(from.name); repository && place->is_written && metadata_.members_only())
-    KR_CO_CHECK(co_await prove(*place, metadata_, *repository, digest));
-
-  const std::string key = place->layout.blob(from.name, digest);
-  KR_CO_TRY(auto download, co_await place->backend->open(key, 0));
-  watch.reset();
-  KR_CO_TRY(UploadHints hints, co_await hints_for(from.name, digest));
-  hints.bytes = download->bytes;
-  KR_CO_TRY(const UploadId id, co_await uploads_.start_upload(hints));
-  if (hints.bytes) {
-    run->upload = uploads_.find(id);
-    run->fills = run->upload != nullptr;
-    run->changed.notify();
-  }
-  const auto object = std::make_shared<Resumed>(
-      [place, key](std::uint64_t offset) { return place->backend->open(key, offset); }, std::move(download));
-  BodyReader body = [object](std::span<char> into) { return object->read(into); };
-  auto bytes = co_await uploads_.append(id, std::nullopt, hints.bytes, std::move(body), Resent::kRefuse);
-  if (bytes) {
-    if (const auto committed = co_await uploads_.commit(id, digest); !committed)
-      bytes = std::unexpected(committed.error());
-  }
-  if (!bytes) {
-    [[maybe_unused]] const auto cancelled = co_await uploads_.cancel_upload(id);  // it may be gone already
-    if (bytes.error().code == Code::kDigestMismatch) {
-      integrity_failures("backend").add();
-      log::error("blobs.wrong_in_backend", "digest={} backend={} what=\"the stored object does not match its digest\"",
-                 digest.str(), place->name);
-    }
-    co_return std::unexpected(std::move(bytes).error());
-  }
-  counters().refreshed_bytes.add(static_cast<double>(*bytes));
-  if (const auto noted = co_await note_source(*place, metadata_, digest); !noted)
-    log::warn("blobs.refreshed_not_noted", "digest={} error=\"{}\"", digest.str(), noted.error().detail);
-  log::info("blobs.refreshed", "digest={} bytes={} backend={}", digest.str(), *bytes, place->name);
-  co_return Result<>();
 }
 
 net::Task<void> BackendCache::note_loss(const backend::Place& place, Digest digest) {

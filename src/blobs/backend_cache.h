@@ -1,10 +1,11 @@
 #pragma once
-// The nodes' disks as a cache of the backends: write-back and fetching (backed.cc, coming.cc), eviction (evict.cc) and
-// membership (members.cc). Private to src/blobs. Threads: any loop.
+// The nodes' disks as a cache of the backends: write-back and fetching (backed.cc, backend_fetch.cc, coming.cc),
+// eviction (evict.cc) and membership (members.cc). Private to src/blobs. Threads: any loop.
 
 #include "src/base/remembered.h"
+#include "src/blobs/piece_hashes.h"
 #include "src/blobs/replica_reader.h"
-#include "src/blobs/uploads.h"
+#include "src/blobs/swarm_copies.h"
 #include "storage/backend/backends.h"
 
 namespace kraken::blobs {
@@ -14,8 +15,14 @@ bool may_differ(Code code);
 
 class BackendCache : public Component {
  public:
-  BackendCache(Resources& resources, Replicas& replicas, Uploads& uploads, ReplicaReader& reader)
-      : Component(resources), replicas_(replicas), uploads_(uploads), reader_(reader) {}
+  BackendCache(Resources& resources, Replicas& replicas, Uploads& uploads, ReplicaReader& reader, PieceHashes& hashes,
+               SwarmCopies& copies)
+      : Component(resources),
+        replicas_(replicas),
+        uploads_(uploads),
+        reader_(reader),
+        hashes_(hashes),
+        copies_(copies) {}
 
   // See the methods of Service with these names.
   net::Task<void> write_back(Digest digest, std::string place);
@@ -31,6 +38,11 @@ class BackendCache : public Component {
   net::Task<bool> claim(Repository repository, Digest digest);
   net::Task<std::uint64_t> evict(Digest digest, Evictable what);
   std::vector<std::string> losses() const;
+  /// kConflict: the fetch has stored the blob.
+  net::Task<TorrentInfo> describe_fetch(HashRequest request);
+  /// `open_coming` without failover. Sets `relays` if the bytes come from another node.
+  net::Task<std::unique_ptr<Source>> open_at_fetcher(std::string name, Digest digest, std::uint64_t offset,
+                                                     std::optional<std::uint64_t> length, bool& relays);
   /// Forgets the losses that a push or a delete has since resolved. Runs until cancelled.
   net::Task<void> watch_losses();
 
@@ -44,6 +56,18 @@ class BackendCache : public Component {
     const backend::Place* place = nullptr;
     std::string name;  // the namespace; empty where the blob's record lists the place
   };
+  struct Fetch {
+    std::string name;  // that it was asked for in
+    Location from;
+    std::string key;
+    Digest digest;
+    bool has_record = false;
+    std::shared_ptr<Run> run;
+    std::shared_ptr<Session> session = nullptr;
+    std::unique_ptr<backend::Download> download = nullptr;
+    bool is_continued = false;  // from another node's fetch
+    bool is_duplicate() const { return run->fills && run->upload != session; }
+  };
   net::Task<void> write_back_now(Digest digest, std::string place);
   /// Requests with the same key share one fetch, and its failure.
   std::string refresh_name(const std::string& name, const Digest& digest) const;
@@ -53,16 +77,25 @@ class BackendCache : public Component {
   net::Task<void> refresh_now(std::string name, Digest digest, std::shared_ptr<Run> run);
   /// Where the blob may be, best first.
   net::Task<std::vector<Location>> locations(std::string name, Digest digest, metadata::BlobFound found);
-  net::Task<void> fetch(Location from, Digest digest, std::shared_ptr<Run> run);
+  net::Task<void> fetch(Fetch& fetch);
+  /// Until the backend has confirmed the blob and there is an upload for it.
+  net::Task<void> open(Fetch& fetch);
+  net::Task<void> learn_size(Fetch& fetch, Duration after);
+  net::Task<void> begin_upload(Fetch& fetch, std::optional<std::uint64_t> bytes);
+  net::Task<void> store(Fetch& fetch);
+  net::Task<void> await_other(Fetch& fetch);
   net::Task<UploadHints> hints_for(std::string name, Digest digest);
   net::Task<void> note_loss(const backend::Place& place, Digest digest);
 
   Replicas& replicas_;
   Uploads& uploads_;
   ReplicaReader& reader_;
+  PieceHashes& hashes_;
+  SwarmCopies& copies_;
   std::atomic<std::uint32_t> write_backs_{0};  // running on this node
   Remembered<Error> failures_{10'000};         // by refresh_name
   Remembered<bool> unrestorable_{10'000};      // the same; HEAD reports these missing, so that clients upload them
+  Remembered<bool> mismatched_{10'000};  // by digest: a backend has sent other bytes, so its ranges are not trusted
   mutable std::mutex mutex_;
   std::map<Digest, std::string> losses_;  // the backend's title; guarded by mutex_
 };

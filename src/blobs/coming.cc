@@ -5,28 +5,35 @@
 #include <algorithm>
 
 #include "src/blobs/backend_cache.h"
+#include "src/blobs/backend_ranges.h"
 
 namespace kraken::blobs {
 namespace {
 
 constexpr std::uint64_t kHeldBackBytes = 256 << 10;
-/// A blob for a whole fleet goes out once to a few, and from them, by the swarm, to all others.
-constexpr int kReadersMax = 8;
-constexpr Duration kSilenceMax = std::chrono::minutes(6);  // more than any backend may take for its next byte
-constexpr Duration kPusherSilenceMax = std::chrono::seconds(30);
+constexpr Duration kRangeWait =
+    std::chrono::milliseconds(50);  // for the fetch, before the backend is asked for a range
+constexpr int kReopensMax = 3;      // in a row
 
 /// From the upload on this node.
 class Growing final : public Source {
  public:
-  Growing(std::shared_ptr<Session> session, Duration patience)
-      : session_(std::move(session)), patience_(patience), is_admitted_(++session_->readers <= kReadersMax) {}
-  Growing(const Growing&) = delete;
-  Growing& operator=(const Growing&) = delete;
-  ~Growing() override { --session_->readers; }
+  /// With `ranges` it serves a lazy client, who gets unverified bytes also at the blob's end and ahead of the upload.
+  Growing(std::shared_ptr<Session> session, Duration patience, std::shared_ptr<BackendRanges> ranges = nullptr)
+      : session_(std::move(session)), patience_(patience), ranges_(std::move(ranges)) {
+    is_growing = true;
+  }
 
-  bool is_admitted() const { return is_admitted_; }
-
-  net::Task<Slice> next(std::span<char>) override {
+  net::Task<Slice> next(std::span<char> buffer) override {
+    if (ranges_ && !std::exchange(has_begun_, true) && is_ahead()) {
+      KR_CO_CHECK(co_await net::sleep_for(kRangeWait));
+      if (is_ahead()) content_ = (co_await ranges_->read(offset, length)).value_or(nullptr);
+    }
+    if (content_) {
+      const std::size_t bytes = content_->copy(buffer.data(), buffer.size(), given_);
+      given_ += bytes;
+      co_return Slice{.bytes = bytes};
+    }
     const std::uint64_t at = offset + given_;
     while (given_ < length) {
       const std::uint64_t seen = session_->grown.version();
@@ -36,7 +43,8 @@ class Growing final : public Source {
         co_return fail(Code::kUnavailable, "the transfer of blob {} was incomplete or failed verification",
                        session_->hints.digest->str());
       std::uint64_t there = session_->received.load(std::memory_order_acquire);
-      if (!is_checked) there = std::min(there, blob_bytes - std::min(blob_bytes, kHeldBackBytes));
+      if (!is_checked && (!ranges_ || there == blob_bytes))
+        there = std::min(there, blob_bytes - std::min(blob_bytes, kHeldBackBytes));
       if (there > at) {
         const std::uint64_t bytes = std::min(there - at, length - given_);
         given_ += bytes;
@@ -48,62 +56,135 @@ class Growing final : public Source {
   }
 
  private:
+  bool is_ahead() const { return offset + length > session_->received; }
+
   const std::shared_ptr<Session> session_;
   const Duration patience_;  // for its next byte
-  const bool is_admitted_;
+  const std::shared_ptr<BackendRanges> ranges_;
+  std::shared_ptr<const std::string> content_;  // from them
+  bool has_begun_ = false;
   std::uint64_t given_ = 0;
 };
 
 /// From the node that gets it.
 class Relayed final : public Source {
  public:
-  explicit Relayed(Coming coming) : stream_(std::move(coming.stream)) {
+  Relayed(const Resources& resources, std::string label, Coming coming)
+      : resources_(resources), label_(std::move(label)), stream_(std::move(coming.stream)) {
     blob_bytes = coming.blob_bytes;
     offset = coming.offset;
     length = coming.length;
   }
   net::Task<Slice> next(std::span<char> buffer) override {
-    KR_CO_TRY(const std::size_t got, co_await stream_->read(buffer));
+    KR_CO_TRY(const std::size_t got, co_await resources_.while_responding(label_, stream_->read(buffer)));
     co_return Slice{.fd = -1, .offset = 0, .bytes = got};
   }
 
  private:
+  const Resources& resources_;
+  const std::string label_;
   const std::unique_ptr<Stream> stream_;
+};
+
+/// Continues at the next node that fetches the blob. That may get other bytes, so a whole blob is hashed here too.
+class FailingOver final : public Source {
+ public:
+  FailingOver(BackendCache& cache, std::string name, Digest digest, bool is_bounded, std::unique_ptr<Source> first)
+      : Source(*first),
+        cache_(cache),
+        name_(std::move(name)),
+        digest_(digest),
+        is_bounded_(is_bounded),
+        current_(std::move(first)) {
+    is_growing = true;
+  }
+
+  net::Task<Slice> next(std::span<char> buffer) override {
+    if (given_ == length) co_return Slice{};
+    for (int reopens = 0; rest_.bytes == 0; ++reopens) {
+      const auto slice = co_await current_->next(buffer);
+      if (!slice && (slice.error().code == Code::kCancelled || reopens == kReopensMax)) co_return slice;
+      if (slice) {
+        rest_ = *slice;
+        break;
+      }
+      bool relays = false;
+      KR_CO_TRY(current_,
+                co_await cache_.open_at_fetcher(name_, digest_, offset + given_,
+                                                is_bounded_ ? std::optional(length - given_) : std::nullopt, relays));
+    }
+    const std::span<char> bytes = buffer.first(std::min({rest_.bytes, buffer.size(), length - given_}));
+    if (rest_.fd >= 0)
+      KR_CO_CHECK(file::read_at(rest_.fd, bytes, rest_.offset));  // just written or verified, so cached
+    rest_.offset += bytes.size();
+    rest_.bytes -= bytes.size();
+    given_ += bytes.size();
+    if (length == blob_bytes) hasher_.update({bytes.data(), bytes.size()});
+    if (given_ == blob_bytes && hasher_.finish() != digest_)
+      co_return fail(Code::kUnavailable, "blob {} failed verification", digest_.str());
+    co_return Slice{.bytes = bytes.size()};
+  }
+
+ private:
+  BackendCache& cache_;
+  const std::string name_;
+  const Digest digest_;
+  const bool is_bounded_;
+  std::unique_ptr<Source> current_;
+  Slice rest_;  // of what it gave last
+  std::uint64_t given_ = 0;
+  Sha256 hasher_;
 };
 
 }  // namespace
 
-Result<std::unique_ptr<Source>> Uploads::open_arriving(const Repository& repository, const Digest& digest) {
+Result<std::shared_ptr<Session>> Uploads::find_push(const Repository& repository, const Digest& digest) const {
   const MonotonicTime given_up = system_clock().monotonic() - kPusherSilenceMax;
   const std::scoped_lock lock(mutex_);
   // A client that lost its connection begins anew, and leaves the old upload behind.
   std::shared_ptr<Session> newest;
   for (const auto& session : placed_) {
     if (session->hints.digest != digest || session->hints.repository != repository) continue;
+    if (session->hints.origin != UploadHints::Origin::kPush) continue;
     if (!session->busy && session->touched < given_up) continue;
     if (!newest || std::pair(session->busy, session->touched) > std::pair(newest->busy, newest->touched))
       newest = session;
   }
   if (!newest) return fail(Code::kNotFound, "blob {} is not being pushed to this node", digest.str());
-  const std::uint64_t bytes = newest->hints.bytes.value_or(0);
-  auto growing = std::make_unique<Growing>(newest, kPusherSilenceMax);
-  if (bytes == 0 || !growing->is_admitted()) return fail(Code::kPending, "{} is being pushed", digest.str());
-  KR_CHECK(select(*growing, digest, bytes, 0, std::nullopt));
+  if (newest->hints.bytes.value_or(0) == 0 || newest->received == 0)
+    return fail(Code::kPending, "{} is being pushed", digest.str());
+  return newest;
+}
+
+Result<std::unique_ptr<Source>> Uploads::open_arriving(const Repository& repository, const Digest& digest) const {
+  KR_TRY(const auto session, find_push(repository, digest));
+  auto growing = std::make_unique<Growing>(session, kPusherSilenceMax);
+  KR_CHECK(select(*growing, digest, *session->hints.bytes, 0, std::nullopt));
   return growing;
 }
 
 net::Task<std::unique_ptr<Source>> BackendCache::open_coming(std::string name, Digest digest, std::uint64_t offset,
                                                              std::optional<std::uint64_t> length) {
+  bool relays = false;
+  KR_CO_TRY(auto source, co_await open_at_fetcher(name, digest, offset, length, relays));
+  if (!relays) co_return source;
+  const bool is_bounded = length && *length < source->blob_bytes;
+  co_return std::make_unique<FailingOver>(*this, std::move(name), digest, is_bounded, std::move(source));
+}
+
+net::Task<std::unique_ptr<Source>> BackendCache::open_at_fetcher(std::string name, Digest digest, std::uint64_t offset,
+                                                                 std::optional<std::uint64_t> length, bool& relays) {
   Error last{Code::kUnavailable, fmt::format("blob {}: all of its owners are unreachable", digest.str())};
-  for (const std::string& label : owners(digest)) {
+  for (const std::string& label : fetchers(digest)) {
     if (label == options_.self) {
       auto opened = co_await open_coming_here(name, digest, offset, length);
       if (opened || !may_differ(opened.error().code)) co_return opened;
       last = std::move(opened).error().within(label);
       continue;
     }
-    auto coming = co_await peers_.open_coming(label, name, digest, offset, length);
-    if (coming) co_return std::make_unique<Relayed>(*std::move(coming));
+    auto coming = co_await resources_.while_responding(label, peers_.open_coming(label, name, digest, offset, length));
+    relays = coming.has_value();
+    if (coming) co_return std::make_unique<Relayed>(resources_, label, *std::move(coming));
     if (!may_differ(coming.error().code)) co_return std::unexpected(std::move(coming).error());
     last = std::move(coming).error().within(label);
   }
@@ -122,10 +203,9 @@ net::Task<std::unique_ptr<Source>> BackendCache::open_coming_here(std::string na
   const MonotonicTime deadline = system_clock().monotonic() + options_.fetch_wait;
   for (;;) {
     const std::uint64_t seen = run->changed.version();
-    if (run->fills && !run->ended) {
-      auto growing = std::make_unique<Growing>(run->upload, kSilenceMax);
-      if (!growing->is_admitted())
-        co_return fail(Code::kPending, "{} is in progress and already has {} readers", refresh, kReadersMax);
+    if (run->fills && !run->ended && !run->upload->abandoned) {
+      const bool is_lazy = length && length != run->upload->hints.bytes;
+      auto growing = std::make_unique<Growing>(run->upload, options_.upload_ttl, is_lazy ? run->ranges : nullptr);
       KR_CO_CHECK(select(*growing, digest, *run->upload->hints.bytes, offset, length));
       co_return growing;
     }

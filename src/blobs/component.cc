@@ -7,6 +7,17 @@
 
 namespace kraken::blobs {
 
+namespace {
+
+std::vector<std::string> responding_first(const std::vector<std::string>& labels, const Options& options) {
+  std::vector<std::string> responding, silent;
+  for (const std::string& label : labels) (options.responds(label) ? responding : silent).push_back(label);
+  responding.insert(responding.end(), silent.begin(), silent.end());
+  return responding;
+}
+
+}  // namespace
+
 Resources::Resources(Options settings, const ring::CurrentRing& current_ring, blob::Store& files,
                      metadata::Client& client, Peers& other_nodes, net::Loops& loops)
     : options(std::move(settings)),
@@ -72,6 +83,12 @@ std::vector<std::string> Component::candidates(const Digest& digest, const metad
   }
   for (const std::string& label : owners(digest)) add(label);
   for (const metadata::Holder& holder : row.holders) add(holder.label);
+  return responding_first(labels, options_);
+}
+
+std::vector<std::string> Component::fetchers(const Digest& digest) const {
+  std::vector<std::string> labels = responding_first(ring_.get()->order(digest.shard_id()), options_);
+  labels.resize(std::min(labels.size(), options_.max_replica + 1));
   return labels;
 }
 

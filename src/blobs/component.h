@@ -13,6 +13,7 @@
 #include "src/metadata/client.h"
 #include "src/net/file_pool.h"
 #include "src/net/scope.h"
+#include "src/net/while_alive.h"
 
 namespace kraken::blobs {
 
@@ -21,12 +22,18 @@ struct Resources : std::enable_shared_from_this<Resources> {
   Resources(Options, const ring::CurrentRing&, blob::Store&, metadata::Client&, Peers&, net::Loops&);
   /// In turn, so that transfers use every core.
   net::Scope& scope() { return scopes[next_scope++ % scopes.size()]; }
+  /// A request to another node, which fails with kUnavailable if that node hangs.
+  template <class T>
+  net::Task<T> while_responding(const std::string& label, net::Task<T> request) const {
+    return net::while_alive([this, label] { return options.responds(label); }, std::move(request));
+  }
 
   const Options options;
   const ring::CurrentRing& ring;
   blob::Store& store;
   metadata::Client& metadata;
   Peers& peers;
+  JoinSwarm join_swarm;  // set before the first request; may be empty
   const std::shared_ptr<LargeBuffers> large_buffers = std::make_shared<LargeBuffers>();
   net::FilePool ingest_pool;
   net::FilePool file_pool;
@@ -51,6 +58,8 @@ class Component {
   }
   std::size_t owners_count() const { return std::min(options_.max_replica, ring_.get()->size()); }
   std::size_t write_quorum() const { return owners_count() / 2 + 1; }
+  /// Earlier releases know neither piece hashes nor growing blobs.
+  bool shares_growing_blobs() const { return metadata_.knows(4); }
 
  protected:
   /// A pointer to the component that keeps the whole service alive.
@@ -64,6 +73,8 @@ class Component {
   Ingest ingest_into(std::shared_ptr<blob::Upload> upload, std::shared_ptr<void> lease);
   /// Labels to ask for the bytes, holders first, then owners, without this node.
   std::vector<std::string> candidates(const Digest& digest, const metadata::BlobRow& row) const;
+  /// Who should fetch the blob from a backend: its owners, then other nodes, and last those that do not respond.
+  std::vector<std::string> fetchers(const Digest& digest) const;
   static std::string new_name();
   std::uint64_t blob_bytes_max() const;
   const PieceLengths& piece_lengths() const;

@@ -172,6 +172,24 @@ net::Task<void> coming(Service& service, http::Exchange& exchange) {
   co_return co_await send(exchange, 200, std::move(headers), *source);
 }
 
+net::Task<void> describe(Service& service, http::Exchange& exchange) {
+  const http::RequestHead& head = exchange.request();
+  KR_CO_TRY(const Digest digest, Digest::parse(exchange.param(0)));
+  KR_CO_TRY(const std::uint64_t of, number(head, "of"));
+  KR_CO_TRY(const std::uint64_t known, number(head, "known"));
+  if (of > static_cast<std::uint64_t>(HashRequest::Of::kPush)) co_return fail(Code::kUnsupported, "unknown value of={}", of);
+  HashRequest request{head.query("namespace").value_or(""), digest, static_cast<HashRequest::Of>(of), {static_cast<std::uint32_t>(known), head.query("wait") == "1"}};
+  KR_CO_TRY(const TorrentInfo info, co_await service.describe_here(std::move(request)));
+  co_return co_await exchange.reply(200, store_headers(service.store_id()), info.json());
+}
+
+net::Task<void> copy_from_swarm(Service& service, http::Exchange& exchange) {
+  KR_CO_TRY(const Digest digest, Digest::parse(exchange.param(0)));
+  KR_CO_TRY(std::string transfer, text(exchange.request(), "transfer"));
+  KR_CO_CHECK(co_await service.copy_here(exchange.request().query("namespace").value_or(""), digest, std::move(transfer)));
+  co_return co_await reply_store(exchange, service.store_id());
+}
+
 net::Task<void> release(Service& service, http::Exchange& exchange) {
   KR_CO_TRY(const Digest digest, Digest::parse(exchange.param(0)));
   std::vector<Digest> digests{digest};
@@ -224,6 +242,8 @@ void add_internal_routes(http::Router& router, Service& service) {
   add(Method::kPost, "/internal/v1/blobs/<digest>/write_back", write_back);
   add(Method::kPost, "/internal/v1/blobs/<digest>/refresh", refresh);
   add(Method::kGet, "/internal/v1/blobs/<digest>/coming", coming);
+  add(Method::kGet, "/internal/v1/blobs/<digest>/hashes", describe);
+  add(Method::kPost, "/internal/v1/blobs/<digest>/copy", copy_from_swarm);
   add(Method::kPost, "/internal/v1/blobs/<digest>/release", release);
   add(Method::kPut, "/internal/v1/transfers/<name>", stage);
   add(Method::kPost, "/internal/v1/transfers/<name>/place", place);

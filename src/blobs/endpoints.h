@@ -12,6 +12,8 @@
 //   POST   /internal/v1/blobs/{digest}/write_back?place=    this node's copy to that backend; 202 where it takes longer
 //   POST   /internal/v1/blobs/{digest}/refresh?namespace=&patience_ms=   from the backend into the cluster; the same
 //   GET    /internal/v1/blobs/{digest}/coming?namespace=&offset=[&length=]    the same, and the bytes as they come
+//   GET    /internal/v1/blobs/{digest}/hashes?namespace=&of=&known=&wait=     a HashRequest
+//   POST   /internal/v1/blobs/{digest}/copy?namespace=&transfer=              stage from the swarm; 202 where it takes longer
 //   POST   /internal/v1/blobs/{digest}/release?also=D,D..   unlink those that have no record
 //   PUT    /internal/v1/transfers/{name}[?digest={digest}]  stage
 //   POST   /internal/v1/transfers/{name}/place?digest={digest}

@@ -166,6 +166,11 @@ net::Task<void> Replicas::stage_here(std::string transfer, std::optional<Digest>
   co_return Result<>();
 }
 
+void Replicas::stage(std::string transfer, std::shared_ptr<blob::Upload> upload) {
+  const std::scoped_lock lock(mutex_);
+  staged_[std::move(transfer)] = std::make_shared<Staged>(std::nullopt, std::move(upload), system_clock().monotonic());
+}
+
 net::Task<StoreId> Replicas::place_here(std::string transfer, Digest digest) {
   std::shared_ptr<Staged> staged;
   {

@@ -9,8 +9,6 @@
 namespace kraken::blobs {
 namespace {
 
-// Below this a second round trip costs more than the overlap saves.
-constexpr std::uint64_t kFollowBytesMin = 1 << 20;
 // Each holds a connection to another node for as long as its client takes.
 constexpr std::uint32_t kFollowingMax = 64;
 constexpr Duration kClientPauseMax = std::chrono::seconds(30);
@@ -31,7 +29,9 @@ net::Task<std::uint64_t> until_received(std::shared_ptr<Session> session, std::u
 }  // namespace
 
 void Uploads::follow(const std::shared_ptr<Session>& session, std::optional<std::uint64_t> bytes) {
-  if (session->following || bytes.value_or(kFollowBytesMin) < kFollowBytesMin) return;
+  if (session->following || session->hints.origin == UploadHints::Origin::kSwarm ||
+      bytes.value_or(kFollowBytesMin) < kFollowBytesMin)
+    return;
   const std::optional<Digest>& digest = session->hints.digest;
   if (!digest && owners_count() < ring_.get()->size()) return;
   session->following = true;
@@ -45,6 +45,20 @@ void Uploads::follow(const std::shared_ptr<Session>& session, std::optional<std:
     session->followers.push_back(follower);
     scope().spawn("blobs.follow", run_follower(session, follower));
   }
+}
+
+void Uploads::copy_through_swarm(const std::shared_ptr<Session>& session, std::string name) {
+  session->swarm_namespace = std::move(name);
+  follow(session, session->hints.bytes);
+}
+
+net::Task<void> Uploads::await_swarm_copy(std::shared_ptr<Session> session, std::shared_ptr<Follower> follower) {
+  while (!session->abandoned || follower->is_needed) {
+    auto copying = peers_.copy(follower->label, *session->swarm_namespace, *follower->digest, follower->transfer);
+    const auto staged = co_await resources_.while_responding(follower->label, std::move(copying));
+    if (staged || staged.error().code != Code::kPending) co_return staged;
+  }
+  co_return fail(Code::kCancelled, "the upload was abandoned");
 }
 
 net::Task<void> Uploads::send_growing(std::shared_ptr<Session> session, std::shared_ptr<Follower> follower) {
@@ -64,7 +78,8 @@ net::Task<void> Uploads::send_growing(std::shared_ptr<Session> session, std::sha
 
 net::Task<void> Uploads::run_follower(std::shared_ptr<Session> session, std::shared_ptr<Follower> follower) {
   const auto self = retain(this);
-  follower->result = co_await send_growing(session, follower);
+  follower->result =
+      co_await (session->swarm_namespace ? await_swarm_copy(session, follower) : send_growing(session, follower));
   follower->ended = true;
   follower->ended_event.notify();
   if (!follower->result) {

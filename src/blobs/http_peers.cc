@@ -223,6 +223,22 @@ net::Task<Coming> HttpPeers::open_coming(std::string label, std::string name, Di
   co_return coming;
 }
 
+net::Task<TorrentInfo> HttpPeers::describe(std::string label, HashRequest request) {
+  Ask what{.target = fmt::format("{}/hashes?namespace={}&of={}&known={}&wait={:d}", blob_target(request.digest), http::query_escape(request.name),
+                                 static_cast<int>(request.of), request.query.known, request.query.waits),
+           .is_new = true};
+  KR_CO_TRY(auto response, co_await ask(std::move(label), std::move(what)));
+  KR_CO_TRY(const std::string json, co_await response.read_all(TorrentInfo::kJsonBytesMax));
+  co_return TorrentInfo::parse(json);
+}
+
+net::Task<void> HttpPeers::copy(std::string label, std::string name, Digest digest, std::string transfer) {
+  Ask what{.method = http::Method::kPost, .target = fmt::format("{}/copy?namespace={}&transfer={}", blob_target(digest), http::query_escape(name), transfer),
+           .timeout = kFetchTimeout, .is_new = true};
+  KR_CO_CHECK(co_await ask_store(std::move(label), std::move(what)));
+  co_return Result<>();
+}
+
 net::Task<void> HttpPeers::release(std::string label, std::vector<Digest> digests) {
   Ask what{.method = http::Method::kPost, .target = blob_target(digests.front()) + "/release"};
   for (std::size_t i = 1; i < digests.size(); ++i) what.target += (i == 1 ? "?also=" : ",") + digests[i].str();

@@ -2,8 +2,8 @@
 // The components behind Service. Each owns its state and refers only to those declared before it. Private to src/blobs.
 
 
-#include "src/blobs/backend_cache.h"
 #include "src/blobs/collector.h"
+#include "src/blobs/describer.h"
 
 namespace kraken::blobs {
 
@@ -18,7 +18,10 @@ class Service::Impl : public Resources {
                      .from_local_file = [this](Digest digest) { return uploads.push_again(digest); }}};
   Uploads uploads{*this, disk, replicas};
   ReplicaReader reader{*this, replicas};
-  BackendCache cache{*this, replicas, uploads, reader};
+  PieceHashes hashes{*this, replicas};
+  SwarmCopies copies{*this, replicas, uploads};
+  BackendCache cache{*this, replicas, uploads, reader, hashes, copies};
+  Describer describer{*this, uploads, reader, hashes, cache};
   Collector collector{*this};
 };
 

@@ -10,14 +10,20 @@ std::shared_ptr<const CachedMetaInfo> MetaInfoCache::get(const Digest& digest) {
   return found->second.value;
 }
 
-std::shared_ptr<const CachedMetaInfo> MetaInfoCache::put(MetaInfo metainfo) {
+std::shared_ptr<const CachedMetaInfo> MetaInfoCache::put(MetaInfo metainfo, std::vector<PieceHash> hashes) {
   const Digest digest = metainfo.digest;
   auto made = std::make_shared<CachedMetaInfo>();
   made->json = metainfo.json();
   made->metainfo = std::move(metainfo);
-  const std::size_t bytes = made->json.size() + made->metainfo.piece_sums.size() * 4 + 512;
+  made->hashes = std::move(hashes);
+  const std::size_t bytes = made->json.size() + made->metainfo.piece_sums.size() * 4 + made->hashes.size() * sizeof(PieceHash) + 512;
   const std::scoped_lock lock(mutex_);
-  if (const auto found = entries_.find(digest); found != entries_.end()) return found->second.value;
+  if (const auto found = entries_.find(digest); found != entries_.end()) {
+    if (made->hashes.empty()) return found->second.value;
+    bytes_ -= found->second.bytes;
+    order_.erase(found->second.used);
+    entries_.erase(found);
+  }
   order_.push_front(digest);
   entries_.emplace(digest, Entry{made, bytes, order_.begin()});
   bytes_ += bytes;

@@ -10,13 +10,14 @@
 #include <unordered_map>
 
 #include "src/core/digest.h"
-#include "src/core/metainfo.h"
+#include "src/core/torrent_info.h"
 
 namespace kraken::blobs {
 
 struct CachedMetaInfo {
   MetaInfo metainfo;
   std::string json;
+  std::vector<PieceHash> hashes;  // all, or none
 };
 
 class MetaInfoCache {
@@ -24,7 +25,7 @@ class MetaInfoCache {
   explicit MetaInfoCache(std::size_t bytes_max) : bytes_max_(bytes_max) {}
   /// nullptr where it is not there.
   std::shared_ptr<const CachedMetaInfo> get(const Digest& digest);
-  std::shared_ptr<const CachedMetaInfo> put(MetaInfo metainfo);
+  std::shared_ptr<const CachedMetaInfo> put(MetaInfo metainfo, std::vector<PieceHash> hashes = {});
 
  private:
   struct Entry {

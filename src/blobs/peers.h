@@ -16,6 +16,7 @@
 #include "src/core/digest.h"
 #include "src/core/midstates.h"
 #include "src/core/store_id.h"
+#include "src/core/torrent_info.h"
 #include "src/net/task.h"
 
 namespace kraken::blobs {
@@ -55,6 +56,21 @@ struct Coming {
 struct Held {
   StoreId store;
   std::uint64_t bytes = 0;
+};
+
+/// For the piece hashes of a node's own bytes.
+struct HashRequest {
+  /// The numbers are sent between nodes.
+  enum class Of : std::uint8_t {
+    kStored = 0,
+    kFetch = 1,  // from the namespace's backend, started if need be
+    kRunningFetch = 2,
+    kPush = 3,  // to that repository
+  };
+  std::string name;
+  Digest digest;
+  Of of = Of::kStored;
+  HashQuery query = {};
 };
 
 inline constexpr std::size_t kReleasedMax = 128;  // their names fit the head of a request
@@ -100,6 +116,10 @@ class Peers {
   /// The same, and the bytes [offset, offset + length) as they come: Service::open_coming_here.
   virtual net::Task<Coming> open_coming(std::string label, std::string name, Digest digest, std::uint64_t offset,
                                         std::optional<std::uint64_t> length) = 0;
+  /// kNotFound: the node has no such bytes. kPending: their size is not known yet. kConflict: their transfer has ended.
+  virtual net::Task<TorrentInfo> describe(std::string label, HashRequest request) = 0;
+  /// The node stages a growing blob from its swarm. kPending: ask again, or it gives up.
+  virtual net::Task<void> copy(std::string label, std::string name, Digest digest, std::string transfer) = 0;
   /// The records may be gone: the node looks, and unlinks the files of those that are. One to kReleasedMax of them.
   virtual net::Task<void> release(std::string label, std::vector<Digest> digests) = 0;
 };

@@ -287,6 +287,13 @@ net::Task<StoreId> Uploads::place_on(std::string label, std::shared_ptr<Session>
     KR_CO_CHECK(co_await file_pool_.run([upload] { return upload->place(); }));
     co_return store_.id();
   }
+  auto placing = place_remotely(label, session, digest);
+  if (session->hints.origin == UploadHints::Origin::kPush) co_return co_await std::move(placing);
+  co_return co_await resources_.while_responding(label, std::move(placing));  // pulls wait for this
+}
+
+net::Task<StoreId> Uploads::place_remotely(std::string label, std::shared_ptr<Session> session, Digest digest) {
+  const std::shared_ptr<blob::Upload> upload = session->upload;
   for (const auto& follower : session->followers) {
     if (follower->label != label) continue;
     follower->is_needed = true;

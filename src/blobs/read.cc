@@ -61,7 +61,7 @@ class Reading final : public Source {
     }
     for (;;) {
       if (!stream_) KR_CO_CHECK(co_await next_stream());
-      auto got = co_await stream_->read(buffer.first(std::min<std::uint64_t>(buffer.size(), left)));
+      auto got = co_await or_next(stream_->read(buffer.first(std::min<std::uint64_t>(buffer.size(), left))));
       if (got && *got > 0) {
         given_ += *got;
         co_return Slice{.fd = -1, .offset = 0, .bytes = *got};
@@ -72,6 +72,12 @@ class Reading final : public Source {
   }
 
  private:
+  /// Does not wait for a holder that hangs, unless it is the last.
+  template <class T>
+  net::Task<T> or_next(net::Task<T> request) {
+    return candidates_.empty() ? std::move(request) : resources_->while_responding(holder_, std::move(request));
+  }
+
   /// Checks the next window of the local file, unless it is.
   net::Task<void> check() {
     const std::uint64_t at = offset + given_;
@@ -90,9 +96,9 @@ class Reading final : public Source {
   net::Task<void> next_stream() {
     Error last{Code::kUnavailable, fmt::format("blob {}: all nodes that hold it are unreachable", metainfo_->metainfo.digest.str())};
     while (!candidates_.empty()) {
-      const std::string label = candidates_.front();
+      const std::string label = holder_ = candidates_.front();
       candidates_.erase(candidates_.begin());
-      auto opened = co_await resources_->peers.open(label, metainfo_->metainfo.digest, offset + given_, length - given_);
+      auto opened = co_await or_next(resources_->peers.open(label, metainfo_->metainfo.digest, offset + given_, length - given_));
       if (opened) {
         stream_ = *std::move(opened);
         co_return Result<>();
@@ -111,6 +117,7 @@ class Reading final : public Source {
   std::uint64_t checked_ = 0;  // [offset, checked_) of the local file is good
   std::uint64_t given_ = 0;
   std::vector<std::string> candidates_;
+  std::string holder_;  // of the stream
   std::unique_ptr<Stream> stream_;
 };
 

@@ -38,4 +38,23 @@ net::Task<std::unique_ptr<Source>> open_or_refresh(Service& blobs, Wanted wanted
   });
 }
 
+net::Task<std::uint64_t> size_or_refresh(Service& blobs, Wanted wanted, Duration patience) {
+  wanted.length = 0;
+  KR_CO_TRY(const auto nothing, co_await open_or_refresh(blobs, std::move(wanted), patience));
+  co_return nothing->blob_bytes;
+}
+
+net::Task<std::string> read_all(Source& source) {
+  std::string content(source.length, '\0');
+  for (std::span<char> rest(content); !rest.empty();) {
+    KR_CO_TRY(auto slice, co_await source.next(rest));
+    if (slice.fd >= 0) {  // in the page cache
+      KR_CO_TRY(slice.bytes, file::read_at(slice.fd, rest.first(slice.bytes), slice.offset));
+    }
+    if (slice.bytes == 0) co_return fail(Code::kCorrupt, "the blob is truncated");
+    rest = rest.subspan(slice.bytes);
+  }
+  co_return content;
+}
+
 }  // namespace kraken::blobs

@@ -31,6 +31,10 @@ struct Wanted {
 };
 /// As Service::open; what only a backend has is read while it comes from there. `patience`: where that cannot be.
 net::Task<std::unique_ptr<Source>> open_or_refresh(Service& blobs, Wanted wanted, Duration patience);
+/// The size of the blob that `open_or_refresh` would open.
+net::Task<std::uint64_t> size_or_refresh(Service& blobs, Wanted wanted, Duration patience);
+/// All of a short source.
+net::Task<std::string> read_all(Source& source);
 
 /// What `read` gives; where a backend may have what the cluster lacks, once more after the blob was got from there.
 /// `read` begins the same read each time.

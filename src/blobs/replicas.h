@@ -32,6 +32,8 @@ class Replicas : public Component {
   void damaged(const Digest& digest);
   net::Task<void> stage_here(std::string transfer, std::optional<Digest> digest, std::optional<std::uint64_t> bytes,
                              BodyReader body, Framing framing);
+  /// Bytes that this node got by itself. `place_here` checks their digest.
+  void stage(std::string transfer, std::shared_ptr<blob::Upload> upload);
   net::Task<StoreId> place_here(std::string transfer, Digest digest);
   void discard(const std::string& transfer);
   void discard_older_than(MonotonicTime limit);

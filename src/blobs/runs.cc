@@ -15,6 +15,12 @@ std::shared_ptr<Run> Runs::begin(net::Scope& scope, std::string name, Work work)
   return begun;
 }
 
+std::shared_ptr<Run> Runs::find(const std::string& name) {
+  const std::scoped_lock lock(mutex_);
+  const auto found = runs_.find(name);
+  return found == runs_.end() ? nullptr : found->second;
+}
+
 net::Task<void> Runs::join(net::Scope& scope, std::string name, Work work, Duration patience) {
   const std::shared_ptr<Run> joined = begin(scope, name, std::move(work));
   const MonotonicTime deadline = system_clock().monotonic() + patience;

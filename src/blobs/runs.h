@@ -15,14 +15,18 @@
 namespace kraken::blobs {
 
 struct Session;
+struct GrowingBlob;
+class BackendRanges;
 
 struct Run {
   net::Event changed;  // one of the flags
   std::atomic<bool> ended{false};
   Result<> result;  // read once ended
   std::atomic<bool> fills{false};
-  std::shared_ptr<Session> upload;   // read once it fills one
-  std::atomic<bool> stalled{false};  // see stall_watch.h
+  std::shared_ptr<Session> upload;        // read once it fills one
+  std::shared_ptr<GrowingBlob> growing;   // the same; may be null
+  std::shared_ptr<BackendRanges> ranges;  // the same; may be null
+  std::atomic<bool> stalled{false};       // see stall_watch.h
 
   Result<> check_progress(std::string_view name) const {
     if (stalled) return fail(Code::kDeadlineExceeded, "{}: the backend request timed out", name);
@@ -36,6 +40,8 @@ class Runs {
 
   /// The run of this name; where there is none, `work` is begun on `scope`.
   std::shared_ptr<Run> begin(net::Scope& scope, std::string name, Work work);
+  /// Null: there is none.
+  std::shared_ptr<Run> find(const std::string& name);
   /// What it ends with. kPending: not within `patience`, and it goes on.
   net::Task<void> join(net::Scope& scope, std::string name, Work work, Duration patience);
 

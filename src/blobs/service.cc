@@ -114,7 +114,14 @@ std::vector<std::string> Service::owners(const Digest& digest) const { return im
 std::shared_ptr<const ring::Ring> Service::ring() const { return impl_->ring.get(); }
 std::size_t Service::max_replica() const { return impl_->options.max_replica; }
 const std::string& Service::self() const { return impl_->options.self; }
-net::Task<void> Service::ensure_local(Digest digest) { return impl_->replicas.ensure_local(digest); }
+net::Task<void> Service::ensure_local(Digest digest) {
+  const MonotonicTime until = system_clock().monotonic() + impl_->options.fetch_wait / 2;
+  while (impl_->copies.has(digest)) {
+    if (system_clock().monotonic() > until) co_return fail(Code::kPending, "blob {} is being copied from its swarm", digest.str());
+    KR_CO_CHECK(co_await net::sleep_for(std::chrono::milliseconds(100)));
+  }
+  co_return co_await impl_->replicas.ensure_local(digest);
+}
 void Service::damaged(const Digest& digest) { impl_->replicas.damaged(digest); }
 net::Task<void> Service::remove(Digest digest) { return impl_->collector.remove(digest); }
 net::Task<void> Service::remove_from(Repository repository, Digest digest) {
@@ -216,6 +223,25 @@ net::Task<std::unique_ptr<Source>> Service::open_known(Known known, std::uint64_
 
 Result<std::unique_ptr<Source>> Service::open_arriving(const Repository& repository, const Digest& digest) {
   return impl_->uploads.open_arriving(repository, digest);
+}
+
+bool Service::shares_growing_blobs() const { return impl_->describer.shares_growing_blobs(); }
+net::Task<TorrentInfo> Service::describe(std::string name, Digest digest, HashQuery query) { return impl_->describer.describe(std::move(name), digest, query); }
+net::Task<TorrentInfo> Service::describe_stored(Known known) { return impl_->describer.describe_stored(std::move(known)); }
+net::Task<TorrentInfo> Service::describe_here(HashRequest request) { return impl_->describer.describe_here(std::move(request)); }
+std::shared_ptr<GrowingBlob> Service::growing(const Digest& swarm) const { return impl_->hashes.find(swarm); }
+void Service::set_swarm(JoinSwarm join) { impl_->join_swarm = std::move(join); }
+
+net::Task<void> Service::copy_here(std::string name, Digest digest, std::string transfer) {
+  return impl_->copies.copy_here(std::move(name), digest, std::move(transfer));
+}
+
+std::vector<std::string> Service::swarm_nodes(const TorrentInfo& growing) const {
+  std::vector<std::string> labels{growing.growth->source};
+  if (growing.swarm() != growing.metainfo.digest || growing.metainfo.length < kFollowBytesMin) return labels;
+  for (std::string& owner : owners(growing.metainfo.digest))
+    if (owner != labels.front() && impl_->options.responds(owner)) labels.push_back(std::move(owner));
+  return labels;
 }
 
 net::Task<bool> Service::admit(std::string name, Digest digest) {

@@ -22,6 +22,7 @@
 #include "src/base/clock.h"
 #include "src/base/error.h"
 #include "src/blobs/evictable.h"
+#include "src/blobs/hash_feed.h"
 #include "src/blobs/peers.h"
 #include "src/core/digest.h"
 #include "src/core/digest_name.h"
@@ -46,6 +47,9 @@ struct Task;
 
 namespace kraken::blobs {
 
+/// The other owners of a smaller blob get it only when it is whole: a second round trip would cost more than the overlap saves.
+inline constexpr std::uint64_t kFollowBytesMin = 1 << 20;
+
 struct Options {
   std::string self;                                // this node's label
   std::size_t max_replica = 3;
@@ -65,6 +69,7 @@ struct Options {
   const backend::Backends* backends = nullptr;     // outlives the service; null: there are none
   std::uint32_t write_backs_max = 8;               // of this node at a time
   std::uint64_t short_of_space_bytes = 1u << 30;   // with less than this above the reserve, space is short
+  std::function<bool(const std::string& label)> responds = [](const std::string&) { return true; };  // as of the last second
 };
 
 struct Stat {
@@ -86,10 +91,23 @@ class Source {
   std::uint64_t blob_bytes = 0;  // of the whole blob
   std::uint64_t offset = 0;      // [offset, offset + length) is what can be read
   std::uint64_t length = 0;
+  bool is_growing = false;       // its bytes are still arriving at the cluster
   /// In order from `offset`. Whatever it gives was checked against its piece sums. Damage or a holder that goes is made good
   /// from another holder while there is one; an error means that the rest cannot be had.
   virtual net::Task<Slice> next(std::span<char> buffer) = 0;
 };
+
+/// This node as a downloader in the swarm of a growing blob. One call at a time.
+class SwarmReader {
+ public:
+  virtual ~SwarmReader() = default;
+  virtual const MetaInfo& metainfo() const = 0;
+  /// In order. 0 at the end; kDeadlineExceeded if nothing arrives within `timeout`.
+  virtual net::Task<std::size_t> read(std::uint64_t offset, std::span<char> into, Duration timeout) = 0;
+  /// Disconnects at once, so that this node can become the swarm's source.
+  virtual net::Task<void> leave() = 0;
+};
+using JoinSwarm = std::function<net::Task<std::unique_ptr<SwarmReader>>(std::string name, Digest digest)>;
 
 /// A blob that a read has found: parts of it can be opened without another read.
 struct Known {
@@ -107,6 +125,8 @@ struct UploadHints {
   bool is_kept = false;                // also where no manifest will name it; so is what is for no repository
   bool sha512 = false;                 // it will be committed by its SHA-512: hashed while it comes
   std::optional<std::uint64_t> piece_length = std::nullopt;  // of a restored blob, to keep its infohash
+  enum class Origin : std::uint8_t { kPush, kBackend, kSwarm };
+  Origin origin = Origin::kPush;
 };
 
 /// Where there is room for what is uploaded to this node.
@@ -224,6 +244,22 @@ class Service {
   net::Task<std::shared_ptr<const MetaInfo>> metainfo(Digest digest);
   net::Task<std::shared_ptr<const std::string>> metainfo_json(Digest digest);
 
+  // The swarm.
+
+  /// False until every node runs a release that does; `describe` must not be called before.
+  bool shares_growing_blobs() const;
+  /// A blob as a reader of that namespace may have it: stored, in a backend, which starts its fetch, or being pushed. Without hashes only if
+  /// no holder responds. kPending: its size is not known yet. kUnavailable: trouble of the nodes; any other error is final for the transfer.
+  net::Task<TorrentInfo> describe(std::string name, Digest digest, HashQuery query);
+  /// With its hashes if they can be had at once. Never fetches.
+  net::Task<TorrentInfo> describe_stored(Known known);
+  /// The nodes in the swarm of a growing blob, its source first.
+  std::vector<std::string> swarm_nodes(const TorrentInfo& growing) const;
+  /// Null: this node is not the source of that swarm.
+  std::shared_ptr<GrowingBlob> growing(const Digest& swarm) const;
+  /// REQUIRES: before the first request. Usable until stop().
+  void set_swarm(JoinSwarm join);
+
   // Placement.
 
   /// The owners' labels, best first, whoever is up.
@@ -301,7 +337,7 @@ class Service {
   net::Task<std::unique_ptr<Source>> open_coming(std::string name, Digest digest, std::uint64_t offset,
                                                  std::optional<std::uint64_t> length);
   /// Such a source of what a client is pushing to that repository on this node. kNotFound: nobody is, or has said that it is this blob. kPending:
-  /// its size is not known, or enough others read it.
+  /// its size is not known.
   Result<std::unique_ptr<Source>> open_arriving(const Repository& repository, const Digest& digest);
 
   // The other node's side of Peers.
@@ -311,6 +347,8 @@ class Service {
   net::Task<std::unique_ptr<Source>> open_coming_here(std::string name, Digest digest, std::uint64_t offset,
                                                       std::optional<std::uint64_t> length);
 
+  net::Task<TorrentInfo> describe_here(HashRequest request);
+  net::Task<void> copy_here(std::string name, Digest digest, std::string transfer);
   StoreId store_id() const;
   net::Task<bool> has_room_here();
   net::Task<Held> have_here(Digest digest);

@@ -139,6 +139,7 @@ net::Task<UploadId> Uploads::start_upload(UploadHints hints) {
   const UploadId id = UploadId::make(options_.self, {random.data(), random.size()});
   auto session = std::make_shared<Session>();
   session->id = id;
+  session->swarm = Digest::of(new_name());
   session->hints = hints;
   session->touched = system_clock().monotonic();
   const std::scoped_lock lock(mutex_);
@@ -156,6 +157,19 @@ net::Task<UploadId> Uploads::start_upload(UploadHints hints) {
   begun_.push_back(id);
   sessions_.emplace(id, std::move(session));
   co_return id;
+}
+
+net::Task<std::shared_ptr<Session>> Uploads::start_internal(UploadHints hints) {
+  KR_CO_TRY(const UploadId id, co_await start_upload(std::move(hints)));
+  KR_CO_TRY(const Taken taken, co_await take(id, std::nullopt));
+  const Lease lease(retain(this), taken.session);
+  KR_CO_CHECK(co_await open_file(taken.session));
+  co_return taken.session;
+}
+
+void Uploads::replace_hints(Session& session, UploadHints hints) {
+  const std::scoped_lock lock(mutex_);
+  session.hints = std::move(hints);
 }
 
 std::shared_ptr<Session> Uploads::longest_idle() const {
@@ -264,6 +278,8 @@ net::Task<std::uint64_t> Uploads::receive(UploadId id, std::optional<std::uint64
   }
   follow(session, session->hints.bytes ? session->hints.bytes : then);
   Ingest to = ingest_into(session->upload, lease);
+  // The swarm can have a piece as soon as it is whole.
+  if (session->hints.origin == UploadHints::Origin::kBackend) to.span_bytes = std::min(to.span_bytes, session->hints.piece_length.value_or(to.span_bytes));
   to.grown = [session](std::uint64_t bytes) {
     session->received.store(bytes, std::memory_order_release);
     session->grown.notify();

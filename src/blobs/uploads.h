@@ -11,6 +11,9 @@
 
 namespace kraken::blobs {
 
+/// Readers give up on a push that sends nothing for so long.
+inline constexpr Duration kPusherSilenceMax = std::chrono::seconds(30);
+
 /// Sends a session's bytes to one other owner while they arrive.
 struct Follower {
   std::string label;
@@ -24,16 +27,17 @@ struct Follower {
 
 struct Session {
   UploadId id;
+  Digest swarm;                          // random; names the swarm of a push
   UploadHints hints;                     // whoever has the lease may add digest and bytes, under Uploads::mutex_
   std::shared_ptr<blob::Upload> upload;  // from the first bytes on
   std::atomic<std::uint64_t> received{0};
   net::Event grown;
   std::atomic<bool> complete{false};      // no more bytes come, and they are what the digest says
   std::atomic<bool> is_as_hinted{false};  // once complete: a client may commit something else than it announced
-  std::atomic<int> readers{0};            // while it grows
   std::atomic<bool> abandoned{false};
   std::vector<std::shared_ptr<Follower>> followers;  // set by the first append
   bool following = false;
+  std::optional<std::string> swarm_namespace;  // set: the followers take their copies from the swarm
   /// Where the body of a request began that got no good answer yet: it may come again. Of whoever has the lease.
   std::optional<std::uint64_t> unanswered;
   net::Event freed;  // no request works on it any more, or one has begun to store it
@@ -100,7 +104,14 @@ class Uploads : public Component {
   net::Task<bool> commit_named(UploadId id, DigestName name);
   net::Task<void> push_again(Digest digest);
   net::Task<StoreId> place_on(std::string label, std::shared_ptr<Session> session, Digest digest);
-  Result<std::unique_ptr<Source>> open_arriving(const Repository& repository, const Digest& digest);
+  Result<std::unique_ptr<Source>> open_arriving(const Repository& repository, const Digest& digest) const;
+  /// kNotFound: nobody pushes it here. kPending: its size is unknown.
+  Result<std::shared_ptr<Session>> find_push(const Repository& repository, const Digest& digest) const;
+  /// An upload that this node fills itself, with its file open.
+  net::Task<std::shared_ptr<Session>> start_internal(UploadHints hints);
+  /// These two are for the owner of such an upload, between its appends.
+  void replace_hints(Session& session, UploadHints hints);
+  void copy_through_swarm(const std::shared_ptr<Session>& session, std::string name);
   /// Null: there is none.
   std::shared_ptr<Session> find(const UploadId& id) const;
   /// How many sessions have bytes.
@@ -125,8 +136,10 @@ class Uploads : public Component {
   /// Begins the copies, if their owners can be known. `bytes`: so many the session will have at least.
   void follow(const std::shared_ptr<Session>& session, std::optional<std::uint64_t> bytes);
   net::Task<void> send_growing(std::shared_ptr<Session> session, std::shared_ptr<Follower> follower);
+  net::Task<void> await_swarm_copy(std::shared_ptr<Session> session, std::shared_ptr<Follower> follower);
   net::Task<void> run_follower(std::shared_ptr<Session> session, std::shared_ptr<Follower> follower);
 
+  net::Task<StoreId> place_remotely(std::string label, std::shared_ptr<Session> session, Digest digest);
   /// The SHA-256 of an upload that is to be committed by this name. All nodes know it by both from then on.
   net::Task<Digest> digest_of(UploadId id, DigestName name);
   /// What the commit that another request began answers.

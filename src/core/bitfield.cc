@@ -1,5 +1,6 @@
 #include "src/core/bitfield.h"
 
+#include <algorithm>
 #include <bit>
 
 #include "src/base/assert.h"
@@ -24,6 +25,35 @@ void Bitfield::set_all() {
   for (auto& word : words_) word = ~std::uint64_t{0};
   if (bits_ % 64 != 0) words_.back() = (std::uint64_t{1} << (bits_ % 64)) - 1;
   count_ = bits_;
+}
+
+void Bitfield::set_range(std::uint32_t first, std::uint32_t end) {
+  KR_ASSERT(end <= bits_);
+  while (first < end) {
+    const std::uint32_t bits = std::min(end - first, 64 - first % 64);
+    const std::uint64_t mask = ~std::uint64_t{0} >> (64 - bits) << (first % 64);
+    count_ += static_cast<std::uint32_t>(std::popcount(mask & ~words_[first / 64]));
+    words_[first / 64] |= mask;
+    first += bits;
+  }
+}
+
+void Bitfield::subtract(const Bitfield& other) {
+  count_ -= count_common(other);
+  for (std::size_t at = 0; at < words_.size(); ++at) words_[at] &= ~other.words_[at];
+}
+
+std::uint32_t Bitfield::count_common(const Bitfield& other) const {
+  KR_ASSERT(other.bits_ == bits_);
+  std::uint32_t common = 0;
+  for (std::size_t at = 0; at < words_.size(); ++at) common += static_cast<std::uint32_t>(std::popcount(words_[at] & other.words_[at]));
+  return common;
+}
+
+std::uint32_t Bitfield::first_set(std::uint32_t index) const {
+  for (; index < bits_; index += 64 - index % 64)
+    if (const std::uint64_t rest = words_[index / 64] >> (index % 64)) return index + static_cast<std::uint32_t>(std::countr_zero(rest));
+  return bits_;
 }
 
 std::string Bitfield::encode() const {

@@ -23,6 +23,14 @@ class Bitfield {
   bool test(std::uint32_t index) const { return (words_[index / 64] >> (index % 64) & 1) != 0; }
   void set(std::uint32_t index, bool value = true);
   void set_all();
+  /// Sets [first, end). REQUIRES: end <= size().
+  void set_range(std::uint32_t first, std::uint32_t end);
+  /// Clears what is set in `other`. REQUIRES: equal sizes.
+  void subtract(const Bitfield& other);
+  /// How many are set in both. REQUIRES: equal sizes.
+  std::uint32_t count_common(const Bitfield& other) const;
+  /// From `index` on; size() if there is none.
+  std::uint32_t first_set(std::uint32_t index) const;
   /// From `index` on; size() if there is none.
   std::uint32_t first_missing(std::uint32_t index) const {
     while (index < bits_ && test(index)) ++index;

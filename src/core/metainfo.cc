@@ -36,8 +36,9 @@ std::string MetaInfo::json() const {
   return text;
 }
 
-Result<MetaInfo> MetaInfo::parse(std::string_view json) {
-  const nlohmann::json document = nlohmann::json::parse(json, nullptr, false);
+Result<MetaInfo> MetaInfo::parse(std::string_view json) { return from_json(nlohmann::json::parse(json, nullptr, false)); }
+
+Result<MetaInfo> MetaInfo::from_json(const nlohmann::json& document) {
   const auto bad = [](std::string_view why) { return fail(Code::kInvalidArgument, "metainfo: {}", why); };
   if (!document.is_object() || !document.contains("Info") || !document["Info"].is_object()) return bad("\"Info\" is missing or not an object");
   const nlohmann::json& info = document["Info"];

@@ -24,6 +24,7 @@ struct MetaInfo {
 
   std::uint32_t piece_count() const { return static_cast<std::uint32_t>(piece_sums.size()); }
   std::uint64_t piece_offset(std::uint32_t piece) const { return piece * piece_length; }
+  std::uint32_t piece_at(std::uint64_t offset) const { return static_cast<std::uint32_t>(offset / piece_length); }
   /// Bytes of this piece. REQUIRES: piece < piece_count().
   std::uint64_t piece_bytes(std::uint32_t piece) const;
 
@@ -33,6 +34,7 @@ struct MetaInfo {
   std::string json() const;
   /// Unknown keys are ignored; counts and lengths must agree, at most kPiecesMax pieces.
   static Result<MetaInfo> parse(std::string_view json);
+  static Result<MetaInfo> from_json(const nlohmann::json& document);
   /// kInvalidArgument where piece_length is 0 or the count of sums is wrong, kTooLarge beyond kPiecesMax.
   Result<> check() const;
 

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <bit>
 #include <boost/endian/conversion.hpp>
 #include <cstring>
 #include <utility>
@@ -13,7 +14,7 @@
 namespace kraken {
 namespace {
 
-constexpr std::size_t kLaneBytes = Midstates::kSpanBytes / std::tuple_size_v<Sha256Lanes>;
+constexpr std::size_t kLaneBytes = Midstates::kLaneBytes;
 
 std::atomic<std::size_t> spans_kept{0};
 
@@ -70,8 +71,12 @@ std::optional<Sha256Lanes> Midstates::of(std::uint64_t span) const {
 
 void Midstates::set(std::uint64_t span, const Sha256Lanes& lanes) {
   const std::scoped_lock lock(mutex_);
-  if (spans_kept >= kSpansMax && !spans_.contains(span)) return;
-  if (spans_.insert_or_assign(span, lanes).second) ++spans_kept;
+  if (!spans_.insert_or_assign(span, lanes).second) return;
+  by_age_.push_back(span);
+  if (++spans_kept <= kSpansMax && spans_.size() <= spans_max_) return;
+  spans_.erase(by_age_.front());
+  by_age_.pop_front();
+  --spans_kept;
 }
 
 struct BlobHasher::Context : SHA256_CTX {
@@ -87,8 +92,8 @@ struct BlobHasher::Context : SHA256_CTX {
   Sha256Lanes noted{};  // of the span that is being hashed lane by lane
 };
 
-BlobHasher::BlobHasher(std::shared_ptr<Midstates> midstates)
-    : midstates_(std::move(midstates)), context_(std::make_unique<Context>()) {}
+BlobHasher::BlobHasher(std::shared_ptr<Midstates> midstates, Observer observer)
+    : midstates_(std::move(midstates)), observer_(std::move(observer)), context_(std::make_unique<Context>()) {}
 
 BlobHasher::~BlobHasher() = default;
 
@@ -101,13 +106,19 @@ void BlobHasher::update(std::string_view bytes) {
   }
 }
 
+void BlobHasher::start_at(std::uint64_t offset, const Sha256State& state) {
+  bytes_ = forked_at_ = offset;
+  forked_from_ = state;
+  context_->go_on_from(state, offset);
+}
+
+Sha256State BlobHasher::state() const { return context_->state(); }
+
 std::unique_ptr<BlobHasher> BlobHasher::fork(std::uint64_t offset) const {
   const auto lanes = midstates_->of(offset / Midstates::kSpanBytes);
   if (!lanes || offset % Midstates::kSpanBytes != 0) return nullptr;
   auto made = std::make_unique<BlobHasher>(midstates_);
-  made->bytes_ = made->forked_at_ = offset;
-  made->forked_from_ = lanes->front();
-  made->context_->go_on_from(lanes->front(), offset);
+  made->start_at(offset, lanes->front());
   return made;
 }
 
@@ -119,27 +130,39 @@ bool BlobHasher::join(const BlobHasher& fork) {
 }
 
 std::size_t BlobHasher::hash_span(std::string_view bytes) {
-  if (bytes_ % Midstates::kSpanBytes != 0 || bytes.size() < Midstates::kSpanBytes) return 0;
-  const std::optional<Sha256Lanes> begins = midstates_->of(bytes_ / Midstates::kSpanBytes);
-  if (!begins) return 0;
-  Sha256Lanes ends = *begins;
-  if (!sha256_lanes(ends, bytes.data(), kLaneBytes)) return 0;
+  const std::size_t first = bytes_ % Midstates::kSpanBytes / kLaneBytes;
+  const std::size_t count = std::bit_floor(std::min(bytes.size() / kLaneBytes, context_->noted.size() - first));
+  if (bytes_ % kLaneBytes != 0 || count * kLaneBytes < Midstates::kUsefulBytesMin || bytes_ < distrusted_until_)
+    return 0;
+  const std::optional<Sha256Lanes> span = midstates_->of(bytes_ / Midstates::kSpanBytes);
+  if (!span) return 0;
+  const auto begins = std::span(*span).subspan(first, count);
+  Sha256Lanes ends{};
+  std::ranges::copy(begins, ends.begin());
+  if (!sha256_lanes(ends, bytes.data(), kLaneBytes, count)) return 0;
   const bool is_one_chain =
-      begins->front() == context_->state() && std::equal(begins->begin() + 1, begins->end(), ends.begin());
-  (is_one_chain ? right_spans : wrong_spans).add();
-  if (!is_one_chain) return 0;
-  context_->go_on_from(ends.back(), bytes_ + Midstates::kSpanBytes);
-  return Midstates::kSpanBytes;
+      begins.front() == context_->state() && std::equal(begins.begin() + 1, begins.end(), ends.begin());
+  (is_one_chain ? right_spans : wrong_spans).add(static_cast<double>(count) / static_cast<double>(ends.size()));
+  if (!is_one_chain) {
+    distrusted_until_ = bytes_ + count * kLaneBytes;
+    return 0;
+  }
+  std::ranges::copy(begins, &context_->noted[first]);
+  context_->go_on_from(ends[count - 1], bytes_ + count * kLaneBytes);
+  if (observer_) std::ranges::for_each(std::span(ends).first(count), observer_);
+  return count * kLaneBytes;
 }
 
 std::size_t BlobHasher::hash_lane(std::string_view bytes) {
   if (bytes_ % kLaneBytes == 0) {
     const std::size_t lane = bytes_ % Midstates::kSpanBytes / kLaneBytes;
     context_->noted[lane] = context_->state();
-    if (lane + 1 == context_->noted.size()) midstates_->set(bytes_ / Midstates::kSpanBytes, context_->noted);
+    const bool has_all_lanes = lane + 1 == context_->noted.size() && bytes_ - forked_at_ >= lane * kLaneBytes;
+    if (has_all_lanes) midstates_->set(bytes_ / Midstates::kSpanBytes, context_->noted);
   }
   const std::size_t taken = std::min<std::size_t>(bytes.size(), kLaneBytes - bytes_ % kLaneBytes);
   SHA256_Update(context_.get(), bytes.data(), taken);
+  if (observer_ && (bytes_ + taken) % kLaneBytes == 0) observer_(context_->state());
   return taken;
 }
 

@@ -34,11 +34,12 @@ using Block = std::array<Word, 16>;
 KR_AVX512 Word rotated(Word word, int bits) { return word >> bits | word << (32 - bits); }
 
 /// The next block of every lane. Shuffling sixteen rows like a deck of cards, four times over, transposes them.
+template <std::size_t Count>
 KR_AVX512 Block load_block(const char* bytes, std::size_t lane_bytes) {
   Block rows;
 #pragma unroll
   for (std::size_t i = 0; i < rows.size(); ++i) {
-    std::memcpy(&rows[i], bytes + i * lane_bytes, sizeof(Word));
+    std::memcpy(&rows[i], bytes + i % Count * lane_bytes, sizeof(Word));
     rows[i] = (rotated(rows[i], 8) & 0xff00ff00) | (rotated(rows[i], 24) & 0x00ff00ff);  // from big-endian
   }
 #pragma unroll
@@ -77,11 +78,12 @@ KR_AVX512 void hash_block(State& state, Block schedule) {
   for (std::size_t i = 0; i < state.size(); ++i) state[i] += working[i];
 }
 
+template <std::size_t Count>
 KR_AVX512 [[gnu::flatten]] void hash_lanes(Sha256Lanes& lanes, const char* bytes, std::size_t lane_bytes) {
   State state{};
   for (std::size_t lane = 0; lane < lanes.size(); ++lane)
     for (std::size_t i = 0; i < state.size(); ++i) state[i][lane] = lanes[lane][i];
-  for (std::size_t at = 0; at < lane_bytes; at += 64) hash_block(state, load_block(bytes + at, lane_bytes));
+  for (std::size_t at = 0; at < lane_bytes; at += 64) hash_block(state, load_block<Count>(bytes + at, lane_bytes));
   for (std::size_t lane = 0; lane < lanes.size(); ++lane)
     for (std::size_t i = 0; i < state.size(); ++i) lanes[lane][i] = state[i][lane];
 }
@@ -153,22 +155,23 @@ bool has_sha_instructions() {
 
 }  // namespace
 
-bool sha256_lanes(Sha256Lanes& lanes, const char* bytes, std::size_t lane_bytes) {
-  if (!__builtin_cpu_supports("avx512bw")) return sha256_lanes_in_pairs(lanes, bytes, lane_bytes);
-  hash_lanes(lanes, bytes, lane_bytes);
-  return true;
+bool sha256_lanes(Sha256Lanes& lanes, const char* bytes, std::size_t lane_bytes, std::size_t count) {
+  const bool has_vectors = __builtin_cpu_supports("avx512bw");
+  if ((!has_vectors || count < lanes.size()) && sha256_lanes_in_pairs(lanes, bytes, lane_bytes, count)) return true;
+  if (has_vectors)
+    (count == 16 ? hash_lanes<16> : count == 8 ? hash_lanes<8> : hash_lanes<4>)(lanes, bytes, lane_bytes);
+  return has_vectors;
 }
 
-bool sha256_lanes_in_pairs(Sha256Lanes& lanes, const char* bytes, std::size_t lane_bytes) {
+bool sha256_lanes_in_pairs(Sha256Lanes& lanes, const char* bytes, std::size_t lane_bytes, std::size_t count) {
   static const bool can = has_sha_instructions();  // asking costs a virtual machine microseconds
   if (!can) return false;
-  for (std::size_t i = 0; i < lanes.size(); i += 2)
-    hash_pair(lanes[i], lanes[i + 1], bytes + i * lane_bytes, lane_bytes);
+  for (std::size_t i = 0; i < count; i += 2) hash_pair(lanes[i], lanes[i + 1], bytes + i * lane_bytes, lane_bytes);
   return true;
 }
 #else
-bool sha256_lanes_in_pairs(Sha256Lanes&, const char*, std::size_t) { return false; }
-bool sha256_lanes(Sha256Lanes&, const char*, std::size_t) { return false; }
+bool sha256_lanes_in_pairs(Sha256Lanes&, const char*, std::size_t, std::size_t) { return false; }
+bool sha256_lanes(Sha256Lanes&, const char*, std::size_t, std::size_t) { return false; }
 #endif
 
 }  // namespace kraken

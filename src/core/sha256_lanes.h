@@ -14,10 +14,11 @@ using Sha256Lanes = std::array<Sha256State, 16>;
 
 /// Takes the state of lane i over the `lane_bytes` that begin at bytes + i * lane_bytes. False, and nothing was done:
 /// this processor has neither AVX-512 nor the SHA instructions. REQUIRES: lane_bytes is a multiple of 64.
-bool sha256_lanes(Sha256Lanes& lanes, const char* bytes, std::size_t lane_bytes);
+/// Only the first `count` lanes are meaningful, which is 4, 8 or 16.
+bool sha256_lanes(Sha256Lanes& lanes, const char* bytes, std::size_t lane_bytes, std::size_t count = 16);
 
 /// The same, two lanes at a time by the SHA instructions, which is what sha256_lanes does without AVX-512. False where
 /// they are missing.
-bool sha256_lanes_in_pairs(Sha256Lanes& lanes, const char* bytes, std::size_t lane_bytes);
+bool sha256_lanes_in_pairs(Sha256Lanes& lanes, const char* bytes, std::size_t lane_bytes, std::size_t count = 16);
 
 }  // namespace kraken

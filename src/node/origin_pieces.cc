@@ -1,12 +1,14 @@
 #include "src/node/origin_pieces.h"
 
+#include "src/p2p/window.h"
+
 namespace kraken::node {
 namespace {
 
 class OriginTorrent final : public p2p::Torrent {
  public:
   OriginTorrent(blob::Blob blob, std::shared_ptr<const MetaInfo> metainfo, std::shared_ptr<blob::PieceChecks> checks,
-                std::shared_ptr<Midstates> midstates, blobs::Service& blobs)
+                std::unique_ptr<blob::MidstateLog> midstates, blobs::Service& blobs)
       : blob_(std::move(blob)), metainfo_(std::move(metainfo)), infohash_(metainfo_->infohash()), checks_(std::move(checks)),
         midstates_(std::move(midstates)), blobs_(blobs) {}
 
@@ -15,31 +17,56 @@ class OriginTorrent final : public p2p::Torrent {
   int fd() const override { return blob_.fd.get(); }
   Bitfield have() const override { return Bitfield(metainfo_->piece_count(), true); }
   bool finished() const override { return true; }
-  blob::PieceChecks& checks() const override { return *checks_; }
-  std::shared_ptr<Midstates> midstates() const override { return midstates_; }
+  blob::PieceChecks* checks() const override { return checks_.get(); }
+  const blob::MidstateLog* midstate_log() const override { return midstates_.get(); }
   void damaged(std::uint32_t) override { blobs_.damaged(blob_.digest); }
-
-  Result<> mark(std::uint32_t) override { return fail(Code::kUnsupported, "a node's blobs are read-only in the swarm"); }
-  Result<> finish() override { return fail(Code::kUnsupported, "a node's blobs are read-only in the swarm"); }
-  void discard() override {}
 
  private:
   const blob::Blob blob_;
   const std::shared_ptr<const MetaInfo> metainfo_;
   const InfoHash infohash_;
   const std::shared_ptr<blob::PieceChecks> checks_;
-  const std::shared_ptr<Midstates> midstates_;
+  const std::unique_ptr<blob::MidstateLog> midstates_;
   blobs::Service& blobs_;
+};
+
+class SourceTorrent final : public p2p::Torrent {
+ public:
+  explicit SourceTorrent(std::shared_ptr<blobs::GrowingBlob> blob) : blob_(std::move(blob)), infohash_(blob_->layout.infohash()) {}
+
+  const MetaInfo& metainfo() const override { return blob_->layout.metainfo; }
+  const InfoHash& infohash() const override { return infohash_; }
+  int fd() const override { return blob_->upload->fd(); }
+  Bitfield have() const override { return Bitfield(metainfo().piece_count()); }
+  bool finished() const override { return false; }
+  blob::PieceChecks* checks() const override { return nullptr; }
+  std::shared_ptr<Midstates> midstates() const override { return blob_->upload->midstates(); }
+  bool is_source() const override { return true; }
+
+  net::Task<std::optional<std::uint32_t>> wait_for_pieces(std::uint32_t known) override {
+    const auto info = co_await blob_->feed.read({.known = known, .waits = true});
+    if (!info && known == metainfo().piece_count()) co_return std::nullopt;
+    KR_CO_CHECK(info);
+    co_return info->hashes_end();
+  }
+
+ private:
+  const std::shared_ptr<blobs::GrowingBlob> blob_;
+  const InfoHash infohash_;
 };
 
 }  // namespace
 
 net::Task<std::shared_ptr<p2p::Torrent>> OriginPieces::find(Digest digest, std::string) {
+  if (auto growing = blobs_.growing(digest)) co_return std::make_shared<SourceTorrent>(std::move(growing));
+  KR_CO_CHECK(co_await pool_.run([&] { return store_.size_of(digest); }));
   KR_CO_TRY(auto metainfo, co_await blobs_.metainfo(digest));
   std::shared_ptr<blob::PieceChecks> checks;
-  auto opened = co_await pool_.run([this, &metainfo, &checks]() -> Result<blob::Blob> {
+  std::unique_ptr<blob::MidstateLog> midstates;
+  auto opened = co_await pool_.run([&]() -> Result<blob::Blob> {
     KR_TRY(blob::Blob blob, store_.open_blob(metainfo->digest));
     KR_TRY(checks, store_.checks(blob, *metainfo));
+    midstates = store_.open_midstates(digest);
     return blob;
   });
   if (!opened && opened.error().code == Code::kCorrupt) {
@@ -47,11 +74,15 @@ net::Task<std::shared_ptr<p2p::Torrent>> OriginPieces::find(Digest digest, std::
     co_return fail(Code::kNotFound, "{}", opened.error().detail);
   }
   if (!opened) co_return std::unexpected(std::move(opened).error());
-  co_return std::make_shared<OriginTorrent>(*std::move(opened), std::move(metainfo), std::move(checks), store_.midstates(digest), blobs_);
+  co_return std::make_shared<OriginTorrent>(*std::move(opened), std::move(metainfo), std::move(checks), std::move(midstates), blobs_);
 }
 
-net::Task<std::shared_ptr<p2p::Torrent>> OriginPieces::create(MetaInfo) {
-  co_return fail(Code::kUnsupported, "nodes do not download blobs from the swarm");
+net::Task<std::shared_ptr<p2p::Torrent>> OriginPieces::create(const TorrentInfo& info, p2p::Medium) {
+  const std::uint64_t bytes = std::min(info.metainfo.length, std::max<std::uint64_t>(256 << 20, 32 * info.metainfo.piece_length));
+  co_return co_await pool_.run([&]() -> Result<std::shared_ptr<p2p::Torrent>> {
+    KR_CHECK(store_.check_space(bytes + info.metainfo.length));
+    return p2p::open_window(info, store_.temporary_directory(), bytes, nullptr);
+  });
 }
 
 }  // namespace kraken::node

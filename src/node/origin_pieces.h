@@ -1,5 +1,6 @@
 #pragma once
-// The node's blobs as torrents: read-only and whole. A piece's sum is checked before it is first given (the disk may have
+// The node's blobs as torrents: stored ones, those that it is the source of, and windows for its copies of growing ones.
+// A piece's sum is checked before it is first given (the disk may have
 // decayed since), and a bad one sends the file back to be fetched again (blobs::Service). Threads: any.
 // Lifetime: service and store outlive the torrents.
 
@@ -15,7 +16,7 @@ class OriginPieces final : public p2p::PieceStore {
   OriginPieces(blobs::Service& blobs, blob::Store& store, net::FilePool& pool) : blobs_(blobs), store_(store), pool_(pool) {}
 
   net::Task<std::shared_ptr<p2p::Torrent>> find(Digest digest, std::string ns) override;
-  net::Task<std::shared_ptr<p2p::Torrent>> create(MetaInfo metainfo) override;
+  net::Task<std::shared_ptr<p2p::Torrent>> create(const TorrentInfo& info, p2p::Medium medium) override;
 
  private:
   blobs::Service& blobs_;

@@ -36,6 +36,7 @@ Result<void> Storage::open() {
   options.uploads_max = config_.blobs.uploads_max;
   options.backends = external_.backends.get();
   options.upload_ttl = config_.blobs.upload_ttl;
+  options.responds = [this](const std::string& label) { return metadata_.liveness->answers(label); };
   blobs = std::make_unique<blobs::Service>(std::move(options), membership_.ring(), *files, *metadata_.client, *peers,
                                            *runtime_.loops);
   registry_blobs = std::make_unique<proxy::ClusterBlobs>(*blobs, *runtime_.client, runtime_.label,

@@ -46,9 +46,16 @@ Swarm::Swarm(Runtime& runtime, Membership& membership, Metadata& metadata, Stora
     admission = std::make_unique<p2p::Admission>(
         runtime.certificates, [&runtime] { return p2p::Admission::Rule{.is_on = runtime.checks_peers}; });
     options.admission = admission.get();
+    options.sign_capability = [signer = std::make_shared<p2p::Capabilities>(runtime.certificates), id = options.peer_id,
+                               host = options.host](const Digest& swarm, const std::string& address) {
+      return signer->sign({"", swarm, id, {address, host}, system_clock().wall() + p2p::kCapabilityLasts}).value_or("");
+    };
   }
-  scheduler =
-      std::make_unique<p2p::Scheduler>(runtime.loops->next(), *runtime.pool, std::move(options), *pieces, nullptr);
+  copy_peer = std::make_unique<CopyPeer>(*storage.blobs, *holders, *runtime.pool);
+  scheduler = std::make_unique<p2p::Scheduler>(runtime.loops->next(), *runtime.pool, std::move(options), *pieces,
+                                               copy_peer.get());
+  storage.blobs->set_swarm(
+      [this](std::string name, Digest digest) { return copy_peer->join(*scheduler, std::move(name), digest); });
 }
 
 Result<> Swarm::start() {

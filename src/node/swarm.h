@@ -3,6 +3,7 @@
 
 #include <memory>
 
+#include "src/node/copy_peer.h"
 #include "src/node/origin_pieces.h"
 #include "src/node/storage.h"
 #include "src/p2p/scheduler.h"
@@ -25,6 +26,7 @@ struct Swarm {
   std::unique_ptr<p2p::Admission> admission;  // null without authentication
   std::unique_ptr<tracker::Batcher> batcher;
   std::unique_ptr<OriginPieces> pieces;
+  std::unique_ptr<CopyPeer> copy_peer;
   std::unique_ptr<p2p::Scheduler> scheduler;
 };
 

@@ -11,6 +11,7 @@
 #include "src/core/peer.h"
 #include "src/origin/handlers.h"
 #include "src/registry/answers.h"
+#include "src/registry/registry.h"
 
 #include <nlohmann/json.hpp>
 
@@ -87,11 +88,14 @@ net::Task<void> get_blob(Shared context, http::Exchange& exchange) {
   if (header || stale) {
     auto known = co_await (stale ? context->blobs.find_stale(digest, in) : context->blobs.find(digest, in));
     if (known) wanted.known = *std::move(known);
-    const bool may_come = !known && !header && known.error().code == Code::kNotFound && context->blobs.is_backed(wanted.name);
+    const bool may_come = !known && known.error().code == Code::kNotFound && context->blobs.is_backed(wanted.name);
     if (!known && !may_come) co_return std::unexpected(std::move(known).error());
   }
   if (header) {
-    const std::uint64_t bytes = wanted.known->bytes;
+    std::uint64_t bytes = wanted.known ? wanted.known->bytes : 0;
+    if (!wanted.known) {
+      KR_CO_TRY(bytes, co_await blobs::size_or_refresh(context->blobs, wanted, Duration::zero()));
+    }
     const auto range = http::parse_range(*header, bytes);
     if (!range) {
       headers.set("Content-Range", http::unsatisfied(bytes));
@@ -100,11 +104,12 @@ net::Task<void> get_blob(Shared context, http::Exchange& exchange) {
     if (*range) {
       headers.set("Content-Range", http::content_range(**range, bytes));
       wanted.offset = (*range)->offset;
-      wanted.length = (*range)->length;
+      if (registry::is_lazy_read(*header, {**range}, bytes) || wanted.offset + (*range)->length < bytes) wanted.length = (*range)->length;
     }
   }
-  const int status = wanted.length ? 206 : 200;
+  const int status = headers.has("Content-Range") ? 206 : 200;
   KR_CO_TRY(auto source, co_await blobs::open_or_refresh(context->blobs, std::move(wanted), Duration::zero()));
+  KR_CO_TRY(const auto stream, context->streams->admit(digest, *source));
   co_return co_await blobs::send(exchange, status, std::move(headers), *source);
 }
 
@@ -114,6 +119,7 @@ net::Task<void> arriving(Shared context, http::Exchange& exchange) {
   KR_CO_TRY(const Digest digest, digest_of(exchange, 1));
   KR_CO_TRY(const auto source, context->blobs.open_arriving(repository, digest));
   if (exchange.request().method == http::Method::kHead) co_return co_await reply_empty(exchange, 202);
+  KR_CO_TRY(const auto stream, context->streams->admit(digest, *source));
   co_return co_await blobs::send(exchange, 200, {{"Content-Type", "application/octet-stream"}}, *source);
 }
 

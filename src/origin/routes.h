@@ -10,6 +10,7 @@
 #include "src/base/error.h"
 #include "src/blobs/http_peers.h"
 #include "src/core/digest.h"
+#include "src/origin/stream_limit.h"
 
 namespace kraken::http {
 class Client;
@@ -39,6 +40,7 @@ struct Context {
   std::function<PeerContext()> peer_context;              // empty: 404
   /// Sends a blob to the origins of a remote. kDenied: they are no configured remote's. Empty: there are none.
   std::function<net::Task<void>(std::string name, Digest digest, std::string origin)> to_remote = {};
+  std::shared_ptr<StreamLimit> streams = std::make_shared<StreamLimit>();
 };
 
 enum class Door : std::uint8_t {

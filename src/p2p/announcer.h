@@ -1,12 +1,12 @@
 #pragma once
-// Announcer: what a scheduler asks of the cluster. Origins have none.
+// Announcer: what a scheduler asks of the cluster.
 
 #include <string>
 #include <vector>
 
 #include "src/core/digest.h"
-#include "src/core/metainfo.h"
 #include "src/core/peer.h"
+#include "src/core/torrent_info.h"
 #include "src/net/task.h"
 
 namespace kraken::p2p {
@@ -21,6 +21,7 @@ struct AnnounceReply {
 struct Claim {
   std::string repository = {};    // through which; "": not known
   bool wants_capability = false;  // for it
+  bool is_growing = false;        // the infohash is provisional
 };
 
 /// Called on the scheduler's loop, several at once. Each call ends by itself: it has its own deadlines and tries other
@@ -29,8 +30,8 @@ class Announcer {
  public:
   virtual ~Announcer() = default;
   virtual net::Task<AnnounceReply> announce(InfoHash infohash, Digest digest, PeerInfo self, Claim claim) = 0;
-  /// kNotFound where the cluster has no such blob; waits while the tracker says that it is still being fetched.
-  virtual net::Task<MetaInfo> metainfo(std::string ns, Digest digest) = 0;
+  /// kNotFound: the cluster has no such blob. kPending: its size is not known yet. kUnavailable may pass.
+  virtual net::Task<TorrentInfo> describe(std::string ns, Digest digest, HashQuery query) = 0;
   /// [offset, offset + bytes) of a blob from a node that holds it, unchecked. Another `attempt` begins with another node.
   virtual net::Task<std::string> part(std::string ns, Digest digest, std::uint64_t offset, std::uint64_t bytes, std::size_t attempt) = 0;
 };

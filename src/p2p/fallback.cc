@@ -1,4 +1,4 @@
-// The last resort of a stalled download: single pieces from a node, over HTTP.
+// Bytes from a node over HTTP: single pieces for a stalled download, and clients' small ranges.
 
 #include "src/base/log.h"
 #include "src/p2p/scheduler_impl.h"
@@ -14,7 +14,7 @@ net::Task<void> Scheduler::Impl::fall_back(SessionPtr session, std::uint32_t pie
   const auto fetched = co_await fetch_piece(session, piece);
   if (session->failed) co_return Result<>{};
   if (!fetched) {
-    ++session->failed_fetches;
+    if (fetched.error().code == Code::kCorrupt) ++session->failed_fetches;
     log::info("p2p.fallback_failed", "digest={} piece={} error={}", session->metainfo().digest.str(), piece,
               fetched.error().to_string());
   }
@@ -29,17 +29,32 @@ net::Task<void> Scheduler::Impl::fetch_piece(SessionPtr session, std::uint32_t p
   if (session->failed) co_return Result<>{};
   const MetaInfo& metainfo = session->metainfo();
   const std::uint64_t bytes = metainfo.piece_bytes(piece);
-  for (TokenBucket* bucket : {&session->ingress, &ingress}) KR_CO_CHECK(co_await pause(delay(*bucket, bytes)));
-  // Hosts spread over the nodes, and move on to the next after a failure.
-  const std::size_t attempt = static_cast<std::uint8_t>(options.peer_id.raw().back()) + session->failed_fetches;
-  KR_CO_TRY(const std::string content,
-            co_await announcer->part(session->ns, metainfo.digest, metainfo.piece_offset(piece), bytes, attempt));
-  if (crc32(content) != metainfo.piece_sums[piece]) co_return fail(Code::kCorrupt, "a node returned corrupt data");
+  KR_CO_TRY(const std::string content, co_await ask_node(session, {metainfo.piece_offset(piece), bytes}));
+  if (!session->is_hashed && crc32(content) != metainfo.piece_sums[piece])
+    co_return fail(Code::kCorrupt, "a node returned corrupt data");
   if (session->failed || !session->swarm.claim_fetched(piece)) co_return Result<>{};
   KR_CO_CHECK(co_await store_piece(session, piece, content));
   count_received(*session, true, bytes);
   counters.fallback.add(static_cast<double>(bytes));
   co_return Result<>{};
+}
+
+net::Task<std::string> Scheduler::Impl::fetch_range(SessionPtr session, ByteRange range) {
+  KR_CO_TRY(std::string content, co_await ask_node(session, range));
+  if (session->is_discarded) co_return std::unexpected(*session->failed);
+  count_received(*session, true, range.length);
+  session->range_bytes += range.length;
+  counters.ranges.add(static_cast<double>(range.length));
+  co_return content;
+}
+
+net::Task<std::string> Scheduler::Impl::ask_node(SessionPtr session, ByteRange range) {
+  for (TokenBucket* bucket : {&session->ingress, &ingress}) KR_CO_CHECK(co_await pause(delay(*bucket, range.length)));
+  // Hosts spread over the nodes, and move on to the next after a failure.
+  const std::size_t attempt = static_cast<std::uint8_t>(options.peer_id.raw().back()) + session->failed_fetches;
+  auto content = co_await announcer->part(session->ns, session->metainfo().digest, range.offset, range.length, attempt);
+  if (!content) ++session->failed_fetches;
+  co_return content;
 }
 
 }  // namespace kraken::p2p

@@ -18,6 +18,7 @@ constexpr std::uint32_t kHandshakesMax = 256;
 constexpr std::uint64_t kWorthALoopBytes = 512 * 1024;  // shorter pieces cost less to copy than to hand to another loop
 constexpr std::size_t kDeferredMax = 32;          // frames
 constexpr Duration kTellEvery = 1s;               // of peers without a right: there may be a fleet of them
+constexpr Duration kOwnerJoinsWithin = 500ms;
 constexpr std::string_view kPartText = "reading / writing chunk of piece not supported";
 
 /// With the address at the other end of the socket.
@@ -42,10 +43,9 @@ void Scheduler::Impl::breach(const PeerInfo& peer, const Violation& violation) {
   log::info("p2p.breach", "peer={} ip={} reason={} detail={}", peer.peer_id.hex(), peer.ip, name_of(violation.breach), violation.detail);
 }
 
-Handshake Scheduler::Impl::handshake_of(const Session& session, bool with_namespace) const {
-  Handshake made{session.torrent->infohash(), session.metainfo().digest, options.peer_id, session.swarm.have().encode(),
-                 with_namespace ? session.ns : std::string(), {}};
-  if (!session.swarm.is_verified()) made.capability = session.capability;
+Handshake Scheduler::Impl::handshake_of(const Session& session, const Wire& wire, bool with_namespace) const {
+  Handshake made{session.infohash, session.name, options.peer_id, session.swarm.shown().encode(), with_namespace ? session.ns : std::string(), {}};
+  if (!session.swarm.is_verified()) made.capability = options.sign_capability ? options.sign_capability(session.name, wire.local_address()) : session.capability;
   for (const auto& [peer, bitfield] : session.swarm.neighbours()) made.neighbours.emplace_back(peer, bitfield.encode());
   return made;
 }
@@ -112,8 +112,17 @@ net::Task<void> Scheduler::Impl::shake_inbound(std::shared_ptr<Wire> wire) {
   }
   // Before anything is looked up: who has no right learns nothing of what is here.
   if (!admits(handshake.digest, peer, handshake.capability)) co_return Result<>{};
-  KR_CO_TRY(const SessionPtr session, co_await session_for(handshake.ns, handshake.digest, false));
-  auto bitfield = check(handshake, session->metainfo(), session->torrent->infohash());
+  auto found = co_await session_for({handshake.ns, handshake.digest});
+  // Agents hear of a growing blob at the same moment as its other owners, and may be quicker.
+  for (Duration waited{}; !found && options.origin && announcer != nullptr && waited < kOwnerJoinsWithin; waited += 20ms) {
+    KR_CO_CHECK(co_await net::sleep_for(20ms));
+    if (sessions.contains(handshake.digest)) found = sessions[handshake.digest];
+  }
+  KR_CO_TRY(const SessionPtr session, std::move(found));
+  if (session->trusts_only_nodes()) co_return Result<>{};
+  // Hosts learn at different times that a blob has stopped growing, so both of its infohashes are accepted and echoed.
+  const bool is_alias = session->began_growing || handshake.infohash == provisional_infohash(session->name, session->metainfo());
+  auto bitfield = check(handshake, session->name, is_alias ? handshake.infohash : session->infohash, session->metainfo().piece_count());
   if (!bitfield) {
     breach(peer, bitfield.error());
     co_return Result<>{};
@@ -126,7 +135,9 @@ net::Task<void> Scheduler::Impl::shake_inbound(std::shared_ptr<Wire> wire) {
     settle(session);
     co_return Result<>{};
   }
-  queue(*link, handshake_of(*session, false));
+  Handshake reply = handshake_of(*session, *wire, false);
+  reply.infohash = handshake.infohash;
+  queue(*link, reply);
   adopt(std::move(link));
   co_return Result<>{};
 }
@@ -150,7 +161,8 @@ net::Task<void> Scheduler::Impl::shake_outbound(SessionPtr session, PeerInfo pee
   KR_CO_CHECK(wire->move_to(loop_for_handshake()));
   KR_CO_CHECK(note_denial(peer, co_await wire->run(options.encryption.dialled(wire->stream(), peer))));
   const Bitfield shown = session->swarm.have();
-  KR_CO_CHECK(co_await wire->write(encode(handshake_of(*session, true))));
+  const Handshake own = handshake_of(*session, *wire, true);
+  KR_CO_CHECK(co_await wire->write(encode(own)));
   const auto frame = co_await wire->read_message();
   if (!frame) {
     if (frame.error().code == Code::kClosed) failure = swarm::DialFailure::kRefused;
@@ -167,12 +179,12 @@ net::Task<void> Scheduler::Impl::shake_outbound(SessionPtr session, PeerInfo pee
   if (handshake == nullptr) co_return refuse({Breach::kBadHandshake, "the first message is not a handshake"});
   if (handshake->peer_id != peer.peer_id)
     co_return refuse({Breach::kWrongPeer, fmt::format("unexpected peer ID {}", handshake->peer_id.hex())});
-  auto bitfield = check(*handshake, session->metainfo(), session->torrent->infohash());
+  auto bitfield = check(*handshake, own.digest, own.infohash, shown.size());
   if (!bitfield) co_return refuse(bitfield.error());
-  // Who has all of it takes nothing, and shows nothing.
+  // Who has all of it takes nothing, and shows nothing. The tracker vouches for a node.
   const bool has_all = bitfield->all();
   const bool is_asked = options.admission != nullptr && options.admission->is_on();
-  const bool may_take = !is_asked || (!has_all && admits(handshake->digest, as_it_comes(*wire, peer), handshake->capability));
+  const bool may_take = !is_asked || (!has_all && (peer.origin || admits(handshake->digest, as_it_comes(*wire, peer), handshake->capability)));
   if (!may_take && !has_all) {
     failure = swarm::DialFailure::kRefused;
     co_return fail(Code::kDenied, "the peer is not authorized to download the blob");
@@ -240,7 +252,8 @@ std::optional<Violation> Scheduler::Impl::handle(const LinkPtr& link, const Mess
       queue(*link, PieceError{request->piece, std::string(kPartText)});
     } else if (!swarm.have().test(request->piece)) {
       queue(*link, PieceError{request->piece, "piece not available"});
-    } else if (!giver.requested(now(), link->id, request->piece, swarm.share_of(link->id), request->length, std::hash<SessionPtr>{}(link->session))) {
+    } else if (!giver.requested(now(), link->id, request->piece, swarm.share_of(link->id), request->length, std::hash<SessionPtr>{}(link->session),
+                                swarm.requested(now(), link->id, request->piece))) {
       return Violation{Breach::kTooManyRequests, "too many pending requests"};
     }
   } else if (const auto* announced = std::get_if<AnnouncePiece>(&message)) {

@@ -1,6 +1,6 @@
 #pragma once
-// PieceStore: where a host keeps the pieces of torrents. An agent has its own files (src/agent/storage.h); a node shows
-// its blob store, read-only and always complete.
+// PieceStore: where a host keeps the pieces of torrents. An agent has its own files (src/agent/cache/storage.h); a node shows
+// its blob store and the blobs that it is receiving.
 
 #include <cstdint>
 #include <memory>
@@ -10,7 +10,9 @@
 #include "src/core/digest.h"
 #include "src/core/metainfo.h"
 #include "src/core/midstates.h"
+#include "src/core/torrent_info.h"
 #include "src/net/task.h"
+#include "storage/blob/midstate_log.h"
 #include "storage/blob/piece_checks.h"
 
 namespace kraken::p2p {
@@ -27,35 +29,47 @@ class Torrent {
   /// The pieces that may be used, as they were when the torrent was opened.
   virtual Bitfield have() const = 0;
   /// What of the file may be given as it is. When it is `damaged`, the scheduler opens the torrent anew at its next use.
-  virtual blob::PieceChecks& checks() const = 0;
+  /// Null for a source.
+  virtual blob::PieceChecks* checks() const = 0;
   /// Those that are known when it is opened.
   virtual std::shared_ptr<Midstates> midstates() const { return std::make_shared<Midstates>(); }
+  /// Where further ones are stored, or null.
+  virtual const blob::MidstateLog* midstate_log() const { return nullptr; }
   /// A piece that was to be given did not match its sum; the peer got an ERROR.
   virtual void damaged(std::uint32_t) {}
   /// The whole is this host's, its SHA-256 was checked: have() is all, and nothing below is called.
   virtual bool finished() const = 0;
 
   // Only where it was not finished:
+  /// How many pieces the file may hold at a time (window.h). 0: the blob is kept whole.
+  virtual std::uint32_t window() const { return 0; }
+  /// Whether something else fills the file, in order, for this host to be the source of a growing blob.
+  virtual bool is_source() const { return false; }
+  /// Of a source, on a loop: waits briefly for more than `known` pieces, and returns their number. nullopt: it has all,
+  /// and has stopped being the only source.
+  virtual net::Task<std::optional<std::uint32_t>> wait_for_pieces(std::uint32_t /*known*/) { co_return std::nullopt; }
   /// The one that was kept last (capability.h), as it was when the torrent was opened; "": none.
   virtual std::string capability() const { return {}; }
   /// Beside the blob, for as long as that is here.
   virtual Result<> keep_capability(const std::string&) { return {}; }
   /// The piece has been written to fd and its sum matched; remembered across restarts.
-  virtual Result<> mark(std::uint32_t piece) = 0;
+  virtual Result<> mark(std::uint32_t /*piece*/) { return {}; }
   /// All pieces are marked and the SHA-256 matched: the blob becomes this host's.
-  virtual Result<> finish() = 0;
+  virtual Result<> finish() { return {}; }
   /// Forgets it, file and metainfo.
-  virtual void discard() = 0;
+  virtual Result<> discard() { return {}; }
 };
+
+enum class Medium : std::uint8_t { kAny, kMemory };
 
 class PieceStore {
  public:
   virtual ~PieceStore() = default;
   /// For a peer's handshake: kNotFound where this host has nothing of it, or the whole of a blob without metainfo.
   virtual net::Task<std::shared_ptr<Torrent>> find(Digest digest, std::string ns) = 0;
-  /// For a download: the torrent with the pieces that are here already. kUnsupported where the store is read-only.
+  /// For a download: the torrent with the pieces that are here already, or a window.
   /// Never called twice for a digest while a torrent of it is alive.
-  virtual net::Task<std::shared_ptr<Torrent>> create(MetaInfo metainfo) = 0;
+  virtual net::Task<std::shared_ptr<Torrent>> create(const TorrentInfo& info, Medium medium) = 0;
 };
 
 }  // namespace kraken::p2p

@@ -211,10 +211,10 @@ std::optional<Violation> check(const Message& message, const MetaInfo& metainfo)
       message);
 }
 
-Decoded<Bitfield> check(const Handshake& handshake, const MetaInfo& metainfo, const InfoHash& infohash) {
-  if (handshake.infohash != infohash || handshake.digest != metainfo.digest)
+Decoded<Bitfield> check(const Handshake& handshake, const Digest& name, const InfoHash& infohash, std::uint32_t pieces) {
+  if (handshake.infohash != infohash || handshake.digest != name)
     return violation(Breach::kWrongTorrent, "infohash {} of blob {}", handshake.infohash.hex(), handshake.digest.hex());
-  auto bitfield = Bitfield::decode(handshake.bitfield, metainfo.piece_count());
+  auto bitfield = Bitfield::decode(handshake.bitfield, pieces);
   if (!bitfield) return violation(Breach::kBadHandshake, "{}", bitfield.error().detail);
   return *std::move(bitfield);
 }

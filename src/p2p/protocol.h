@@ -98,6 +98,6 @@ Decoded<Message> decode(std::string_view frame);
 /// well-formed: it is answered with an ERROR, as stock answers it.
 std::optional<Violation> check(const Message& message, const MetaInfo& metainfo);
 /// A handshake against the torrent: its bitfield, or what is wrong.
-Decoded<Bitfield> check(const Handshake& handshake, const MetaInfo& metainfo, const InfoHash& infohash);
+Decoded<Bitfield> check(const Handshake& handshake, const Digest& name, const InfoHash& infohash, std::uint32_t pieces);
 
 }  // namespace kraken::p2p

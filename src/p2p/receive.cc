@@ -5,22 +5,30 @@
 #include "src/base/integrity.h"
 #include "src/base/log.h"
 #include "src/net/io.h"
+#include "src/p2p/piece_proof.h"
 #include "src/p2p/scheduler_impl.h"
 
 // A piece's way from the socket to the file: read into a buffer on the loop, summed and written by the torrent's one writer, for which up to
 // kJobsMax buffers of a connection wait. The piece's sum is put together from the buffers' sums. The writer keeps the order, so what a
 // connection wrote before its piece was given to another never lands on that one's bytes. A connection reads its next piece while the last
-// one lands: to wait there for another thread, once a piece, would cost a third of its rate.
+// one lands: to wait there for another thread, once a piece, would cost a third of its rate. Pieces are hashed side by side, on any thread of
+// the pool.
 
 namespace kraken::p2p {
 
 using namespace std::chrono_literals;
 
 struct Receipt {
+  Receipt(const Session& session, std::uint32_t piece) {
+    if (session.is_hashed && piece < session.info.hashes_end()) proof.emplace(session.info, piece, session.midstates);
+  }
+
+  std::optional<PieceProof> proof;  // none: the CRC-32 decides
   // The writer's while anything is pending.
   std::vector<std::uint32_t> sums;  // of the buffers, in order
   std::uint32_t sum = 0;            // of all of them
   Result<> written;
+  bool is_good = false;
   std::atomic<std::uint32_t> pending{0};
   std::atomic<bool> is_held_up{false};  // the connection waits for kJobsFew; else only the last buffer is worth waking the loop
   net::Event landed;
@@ -31,6 +39,8 @@ namespace {
 
 constexpr std::uint32_t kJobsMax = 4;
 constexpr std::uint32_t kJobsFew = 2;  // from here on a connection that had to wait reads again
+constexpr std::size_t kLandingMax = 8;  // pieces of a connection
+constexpr std::uint64_t kWorthAThreadBytes = 128 * 1024;
 constexpr Duration kDiskPatience = 1h;
 static_assert(BufferPool::kBufferBytes == blob::PieceChecks::kUnitBytes, "the sums of a piece's buffers are those of its units");
 
@@ -44,25 +54,42 @@ struct Chunk {
   std::shared_ptr<Receipt> receipt;
 };
 
-/// On the pool. With its last buffer a piece that is right is marked too, which saves it a second way there and back.
+/// On the pool.
 Result<> write(const Chunk& chunk) {
   Receipt& receipt = *chunk.receipt;
-  Torrent& torrent = *chunk.torrent;
   const std::string_view bytes(chunk.buffer.span().data(), chunk.bytes);
   receipt.sum = crc32_combine(receipt.sum, receipt.sums.emplace_back(crc32(bytes)), bytes.size());
-  KR_CHECK(file::write_at(torrent.fd(), bytes, chunk.file_offset));
-  if (chunk.is_last && receipt.sum == torrent.metainfo().piece_sums[chunk.piece]) return torrent.mark(chunk.piece);
-  return {};
+  return file::write_at(chunk.torrent->fd(), bytes, chunk.file_offset);
+}
+
+/// On the pool, after a piece's last buffer. A good piece is marked too, which saves it a second way there and back.
+Result<> verify(const Chunk& last) {
+  Receipt& receipt = *last.receipt;
+  Torrent& torrent = *last.torrent;
+  if (!receipt.proof) {
+    receipt.is_good = receipt.sum == torrent.metainfo().piece_sums[last.piece];
+  } else if (receipt.sums.size() == 1) {
+    receipt.is_good = receipt.proof->matches({last.buffer.span().data(), last.bytes});
+  } else {
+    KR_TRY(receipt.is_good, receipt.proof->matches_file(torrent.fd()));
+  }
+  return receipt.is_good ? torrent.mark(last.piece) : Result<>{};
 }
 
 /// False: the pool is full.
-bool post_chunk(net::Strand& writer, const std::shared_ptr<Chunk>& chunk) {
+bool post_chunk(net::Strand& writer, net::FilePool& pool, const std::shared_ptr<Chunk>& chunk) {
   ++chunk->receipt->pending;
-  const bool is_taken = writer.post([chunk] {
+  const auto end = [chunk] {
     Receipt& receipt = *chunk->receipt;
-    if (receipt.written) receipt.written = write(*chunk);
+    if (receipt.written && chunk->is_last) receipt.written = verify(*chunk);
     chunk->buffer = {};
     if (const std::uint32_t left = --receipt.pending; left == 0 || (left == kJobsFew && receipt.is_held_up)) receipt.landed.notify();
+  };
+  const bool is_taken = writer.post([chunk, end, &pool] {
+    Receipt& receipt = *chunk->receipt;
+    if (receipt.written) receipt.written = write(*chunk);
+    const bool is_long = chunk->is_last && receipt.proof && chunk->torrent->metainfo().piece_length >= kWorthAThreadBytes;
+    if (!is_long || !pool.post(end)) end();
   });
   if (!is_taken) --chunk->receipt->pending;
   return is_taken;
@@ -94,13 +121,15 @@ net::Task<std::optional<Violation>> Scheduler::Impl::receive(LinkPtr link, Piece
   const SessionPtr session = link->session;
   const std::uint32_t piece = payload.piece;
   // Else the verdict on the first bytes would be taken for one on these.
-  if (link->landing == piece) KR_CO_CHECK(co_await until_judged(link));
+  if (link->landing.contains(piece)) KR_CO_CHECK(co_await until_judged(link));
   const auto verdict = session->swarm.payload_begins(now(), link->id, piece);
   if (!verdict) co_return Violation{Breach::kUnasked, fmt::format("unrequested payload for piece {}", piece)};
   settle(session);
-  const auto receipt = std::make_shared<Receipt>();
+  const auto receipt = std::make_shared<Receipt>(*session, piece);
   receipt->is_wanted = *verdict == swarm::Payload::kTake;
   const std::uint64_t start = session->metainfo().piece_offset(piece);
+  const ByteRange hinted = midstate_range(session->metainfo(), piece);
+  if (receipt->is_wanted) session->midstates->decode(hinted.offset, hinted.length, payload.midstates);
   for (std::uint64_t offset = 0; offset < payload.length;) {
     const std::size_t bytes = static_cast<std::size_t>(std::min<std::uint64_t>(payload.length - offset, BufferPool::kBufferBytes));
     if (receipt->pending == kJobsMax) KR_CO_CHECK(co_await until_landed(receipt, kJobsFew));
@@ -112,20 +141,20 @@ net::Task<std::optional<Violation>> Scheduler::Impl::receive(LinkPtr link, Piece
     const auto chunk = std::make_shared<Chunk>(Chunk{std::move(buffer), bytes, start + offset, offset + bytes == payload.length, piece, session->torrent, receipt});
     for (;;) {
       receipt->is_wanted = receipt->is_wanted && !session->failed && session->swarm.may_write(link->id, piece);
-      if (!receipt->is_wanted || post_chunk(*session->writer, chunk)) break;
+      if (!receipt->is_wanted || post_chunk(*session->writer, pool, chunk)) break;
       KR_CO_CHECK(co_await net::sleep_for(2ms));
     }
     offset += bytes;
   }
   session->swarm.payload_ends(now(), link->id);
-  KR_CO_CHECK(co_await until_judged(link));
-  link->landing = piece;
+  KR_CO_CHECK(co_await until_judged(link, kLandingMax - 1));
+  link->landing.insert(piece);
   scope.spawn("p2p.land", land(link, payload, receipt));
   co_return std::optional<Violation>{};
 }
 
-net::Task<void> Scheduler::Impl::until_judged(LinkPtr link) {
-  while (link->landing && !link->closed) KR_CO_CHECK(co_await link->landed.wait(link->landed.version(), kDiskPatience));
+net::Task<void> Scheduler::Impl::until_judged(LinkPtr link, std::size_t landing_max) {
+  while (link->landing.size() > landing_max && !link->closed) KR_CO_CHECK(co_await link->landed.wait(link->landed.version(), kDiskPatience));
   co_return Result<>{};
 }
 
@@ -135,7 +164,7 @@ net::Task<void> Scheduler::Impl::land(LinkPtr link, PiecePayload payload, std::s
   } else {
     close(link);
   }
-  link->landing.reset();
+  link->landing.erase(payload.piece);
   link->landed.notify();
   settle(link->session);
   co_return Result<>{};
@@ -152,7 +181,7 @@ void Scheduler::Impl::judge(const LinkPtr& link, const PiecePayload& payload, co
     return;
   }
   const PeerInfo& peer = link->peer;
-  if (receipt.sum != session->metainfo().piece_sums[piece]) {
+  if (!receipt.is_good) {
     ++totals.bad_pieces;
     integrity_failures("piece").add();
     counters.bad_pieces.add();
@@ -162,27 +191,28 @@ void Scheduler::Impl::judge(const LinkPtr& link, const PiecePayload& payload, co
   count_received(*session, peer.origin, payload.length);
   link->bytes_from += payload.length;
   if (!peer.origin) session->contributors.insert(peer.peer_id);
-  session->torrent->checks().arrived(piece, receipt.sums);
-  session->midstates->decode(session->metainfo().piece_offset(piece), payload.length, payload.midstates);
+  session->has_unproven_pieces |= !peer.origin;
+  session->torrent->checks()->arrived(piece, receipt.sums);
   session->swarm.piece_good(now(), link->id, piece);
   note_progress(*session);
 }
 
 net::Task<void> Scheduler::Impl::store_piece(SessionPtr session, std::uint32_t piece, std::string_view content) {
-  const auto receipt = std::make_shared<Receipt>();
+  const auto receipt = std::make_shared<Receipt>(*session, piece);
   for (std::uint64_t offset = session->metainfo().piece_offset(piece); !content.empty();) {
     if (receipt->pending == kJobsMax) KR_CO_CHECK(co_await until_landed(receipt, kJobsFew));
     KR_CO_TRY(auto buffer, co_await buffers.acquire());
     const std::size_t bytes = content.copy(buffer.span().data(), BufferPool::kBufferBytes);
     content.remove_prefix(bytes);
     const auto chunk = std::make_shared<Chunk>(Chunk{std::move(buffer), bytes, offset, content.empty(), piece, session->torrent, receipt});
-    while (!session->failed && !post_chunk(*session->writer, chunk)) KR_CO_CHECK(co_await net::sleep_for(2ms));
+    while (!session->failed && !post_chunk(*session->writer, pool, chunk)) KR_CO_CHECK(co_await net::sleep_for(2ms));
     offset += bytes;
   }
   KR_CO_CHECK(co_await until_landed(receipt, 0));
   if (!receipt->written) fail_session(session, receipt->written.error().within("writing a piece"));
   if (session->failed) co_return std::unexpected(*session->failed);
-  session->torrent->checks().arrived(piece, receipt->sums);
+  if (!receipt->is_good) co_return fail(Code::kCorrupt, "a node returned corrupt data");
+  session->torrent->checks()->arrived(piece, receipt->sums);
   session->moved_at.store(now(), std::memory_order_relaxed);
   co_return Result<>{};
 }

@@ -14,6 +14,7 @@ using namespace std::chrono_literals;
 namespace {
 
 constexpr Duration kGivingFor = 2s;  // a peer that takes piece after piece asks again sooner
+constexpr Duration kWindowLingerMax = 30s;
 
 }  // namespace
 
@@ -21,6 +22,7 @@ Metrics::Metrics()
     : from_origins(metrics::counter("kr_p2p_received_bytes_total", "Piece bytes received and verified, by source", {{"from", "origin"}})),
       from_peers(metrics::counter("kr_p2p_received_bytes_total", "Piece bytes received and verified, by source", {{"from", "peer"}})),
       fallback(metrics::counter("kraken_p2p_fallback_bytes_total", "Piece bytes fetched from nodes over HTTP because a peer-to-peer download stalled")),
+      ranges(metrics::counter("kraken_p2p_range_bytes_total", "Bytes of clients' ranges fetched from nodes over HTTP instead of as whole pieces")),
       given(metrics::counter("kr_p2p_given_bytes_total", "Piece bytes sent to peers")),
       pieces_given(metrics::counter("kr_p2p_given_pieces_total", "Pieces sent to peers")),
       bad_pieces(metrics::counter("kr_p2p_bad_pieces_total", "Received pieces that failed their checksum; their senders are banned")),
@@ -49,88 +51,20 @@ Scheduler::Impl::Impl(net::Loop& on, net::FilePool& files, SchedulerOptions with
       ingress(options.ingress_bytes_per_second),
       scope(on.executor()) {}
 
-namespace {
-
-class Handle final : public Download {
- public:
-  Handle(Scheduler::Impl& impl, SessionPtr session)
-      : impl_(impl), executor_(impl.loop.executor()), session_(std::move(session)), reader_(session_->next_reader++) {
-    ++session_->readers;
-  }
-  ~Handle() override {
-    boost::asio::post(executor_, [session = std::move(session_), reader = reader_] {
-      --session->readers;
-      session->swarm.reader_at({}, reader, std::nullopt);
-      session->used_at = system_clock().monotonic();
-    });
-  }
-  Handle(const Handle&) = delete;
-  Handle& operator=(const Handle&) = delete;
-
-  const MetaInfo& metainfo() const override { return session_->metainfo(); }
-  int fd() const override { return session_->torrent->fd(); }
-  blob::PieceChecks& checks() const override { return session_->torrent->checks(); }
-  bool complete() const override { return session_->torrent->finished(); }
-  MonotonicTime moved_at() const override { return session_->moved_at.load(std::memory_order_relaxed); }
-  bool has_peers() const override { return session_->has_links.load(std::memory_order_relaxed); }
-
-  void want(std::uint64_t offset, std::uint64_t bytes) override {
-    const auto first = static_cast<std::uint32_t>(offset / metainfo().piece_length);
-    const auto last = static_cast<std::uint32_t>((offset + bytes - 1) / metainfo().piece_length);
-    boost::asio::post(executor_, [session = session_, reader = reader_, first, last] { session->swarm.reader_wants(reader, first, last + 1); });
-  }
-  net::Task<std::uint64_t> readable(std::uint64_t offset, Duration timeout) override {
-    return net::on(executor_, readable_here(offset, timeout));
-  }
-  net::Task<void> wait_complete(Duration timeout) override { return net::on(executor_, wait_here(timeout)); }
-
- private:
-  net::Task<std::uint64_t> readable_here(std::uint64_t offset, Duration timeout) {
-    const auto& metainfo = session_->metainfo();
-    if (offset >= metainfo.length) co_return std::uint64_t{0};
-    const MonotonicTime deadline = impl_.now() + timeout;
-    for (;;) {
-      const auto seen = session_->changed.version();
-      if (const std::uint64_t bytes = Scheduler::Impl::readable(*session_, offset); bytes > 0) co_return bytes;
-      if (session_->failed) co_return std::unexpected(*session_->failed);
-      const auto piece = static_cast<std::uint32_t>(offset / metainfo.piece_length);
-      session_->swarm.reader_at(impl_.now(), reader_, piece);
-      const Duration left = deadline - impl_.now();
-      if (left <= Duration::zero()) co_return fail(Code::kDeadlineExceeded, "timed out waiting for a piece of {}", metainfo.digest.str());
-      auto waited = co_await session_->changed.wait(seen, left);
-      if (!waited && waited.error().code == Code::kCancelled) co_return std::unexpected(waited.error());
-    }
-  }
-  net::Task<void> wait_here(Duration timeout) {
-    const MonotonicTime deadline = impl_.now() + timeout;
-    for (;;) {
-      const auto seen = session_->changed.version();
-      if (session_->swarm.is_verified()) co_return Result<>{};
-      if (session_->failed) co_return std::unexpected(*session_->failed);
-      const Duration left = deadline - impl_.now();
-      if (left <= Duration::zero())
-        co_return fail(Code::kDeadlineExceeded, "timed out downloading {}", session_->metainfo().digest.str());
-      auto waited = co_await session_->changed.wait(seen, left);
-      if (!waited && waited.error().code == Code::kCancelled) co_return std::unexpected(waited.error());
-    }
-  }
-
-  Scheduler::Impl& impl_;
-  net::Executor executor_;
-  SessionPtr session_;
-  std::uint32_t reader_;
-};
-
-}  // namespace
-
-net::Task<std::shared_ptr<Download>> Scheduler::Impl::download_here(std::string ns, Digest digest, std::optional<MetaInfo> known) {
-  KR_CO_TRY(auto session, co_await session_for(std::move(ns), digest, true, std::move(known)));
-  session->used_at = now();
-  co_return std::static_pointer_cast<Download>(std::make_shared<Handle>(*this, std::move(session)));
+bool Scheduler::Impl::is_idle(const Session& session) const {
+  if (!session.readers.empty()) return false;
+  const MonotonicTime time = now();
+  if (session.is_window()) return time - std::max(session.read_at, session.given_at) > kGivingFor || time - session.read_at > kWindowLingerMax;
+  if (session.torrent->is_source()) return session.swarm.is_verified() && session.links.empty();  // the stored blob replaces it
+  if (time - session.used_at <= options.seeder_tti) return false;
+  if (session.downloading && !session.swarm.is_verified()) return session.is_lazy() && !options.fills_in_background;
+  return session.links.empty();
 }
 
 void Scheduler::Impl::tick_session(const SessionPtr& session) {
   const MonotonicTime time = now();
+  if (session->needs_plan) plan(session);
+  if (session->swarm.needed().count() == 0) session->progress_at = time;
   if (session->swarm.next_tick() <= time) {
     session->swarm.tick(time);
     settle(session);
@@ -144,10 +78,9 @@ void Scheduler::Impl::tick_session(const SessionPtr& session) {
   for (const auto& [id, link] : session->links)
     if (session->swarm.is_verified() && !link->upload && time - link->active_at > options.seeder_tti) silent.push_back(link);
   for (const LinkPtr& link : silent) close(link);
-  const bool idle = session->links.empty() && session->readers == 0 && time - session->used_at > options.seeder_tti;
-  // A part that nobody downloads ends too, and with it the task that waits to hash it.
-  if (idle && session->swarm.is_verified()) forget(session);
-  else if (idle && !session->downloading) fail_session(session, Error{Code::kCancelled, "the torrent is idle"});
+  if (!is_idle(*session)) return;
+  session->downloading = false;  // so it does not count as a failure
+  fail_session(session, Error{Code::kCancelled, "the torrent is idle"});
 }
 
 net::Task<void> Scheduler::Impl::tick_loop() {
@@ -163,6 +96,7 @@ net::Task<void> Scheduler::Impl::tick_loop() {
       next = std::min(next, session->swarm.next_tick());
     }
     all.clear();  // else a torrent that is removed meanwhile keeps its file open, and this loop has to free its pages
+    choose_filling();
     give();
     if (now() - trimmed > 5s) {
       buffers.trim();
@@ -217,11 +151,24 @@ void Scheduler::stop() {
   impl_->scope.stop_and_wait(0ms);
 }
 
-net::Task<std::shared_ptr<Download>> Scheduler::download(std::string ns, Digest digest, std::optional<MetaInfo> known) {
-  return net::on(impl_->loop.executor(), impl_->download_here(std::move(ns), digest, std::move(known)));
+namespace {
+
+net::Task<std::shared_ptr<Download>> download_here(Scheduler::Impl* impl, Scheduler::Impl::Request request) {
+  if (impl->announcer == nullptr) co_return fail(Code::kUnsupported, "this host only seeds blobs and cannot download them");
+  KR_CO_TRY(auto session, co_await impl->session_for(std::move(request)));
+  if (session->torrent->is_source()) co_return fail(Code::kConflict, "this host is the blob's source");
+  co_return impl->add_reader(std::move(session));
 }
 
-namespace {
+net::Task<std::shared_ptr<Download>> join_here(Scheduler::Impl* impl, std::string ns, Digest digest) {
+  const auto found = impl->sessions.find(digest);
+  if (found == impl->sessions.end() || !found->second->downloading || found->second->ns != ns || found->second->metainfo().digest != digest ||
+      found->second->swarm.is_verified() || found->second->torrent->checks()->damaged())
+    co_return fail(Code::kNotFound, "{} is not being downloaded", digest.str());
+  co_return impl->add_reader(found->second);
+}
+
+net::Task<void> throttle_here(Scheduler::Impl* impl, std::uint64_t bytes) { co_return co_await impl->pause(impl->delay(impl->ingress, bytes)); }
 
 net::Task<void> remove_here(Scheduler::Impl* impl, Digest digest) {
   impl->suspects.erase(digest);
@@ -237,7 +184,8 @@ net::Task<std::set<Digest>> in_use_here(Scheduler::Impl* impl) {
   std::set<Digest> used;
   for (const auto& [digest, session] : impl->sessions) {
     const bool gives = std::ranges::any_of(session->links, [](const auto& entry) { return entry.second->upload.has_value(); });
-    if (session->readers > 0 || gives || impl->now() - session->given_at < kGivingFor) used.insert(digest);
+    const bool is_pulled = session->downloading && !session->swarm.is_verified() && !session->is_lazy();
+    if (!session->readers.empty() || is_pulled || gives || impl->now() - session->given_at < kGivingFor) used.insert({digest, session->first_name});
   }
   for (const auto& [digest, under_way] : impl->opening) used.insert(digest);
   co_return used;
@@ -249,7 +197,7 @@ net::Task<std::vector<BlacklistEntry>> blacklist_here(Scheduler::Impl* impl) {
   std::vector<BlacklistEntry> all;
   for (const auto& [digest, session] : impl->sessions)
     for (const auto& entry : session->swarm.blacklist(impl->now()))
-      all.push_back({entry.peer, session->torrent->infohash(), entry.remaining});
+      all.push_back({entry.peer, session->infohash, entry.remaining});
   co_return all;
 }
 
@@ -289,6 +237,8 @@ net::Task<void> reconfigure_here(Scheduler::Impl* impl, SchedulerOptions options
   options.loops = impl->options.loops;
   options.admission = impl->options.admission;
   options.encryption = impl->options.encryption;
+  options.fills_in_background = impl->options.fills_in_background;
+  options.sign_capability = impl->options.sign_capability;
   impl->options = options;
   impl->egress = TokenBucket(options.egress_bytes_per_second);
   impl->ingress = TokenBucket(options.ingress_bytes_per_second);
@@ -303,6 +253,21 @@ net::Task<void> reconfigure_here(Scheduler::Impl* impl, SchedulerOptions options
 net::Task<SchedulerOptions> options_here(Scheduler::Impl* impl) { co_return impl->options; }
 
 }  // namespace
+
+net::Task<std::shared_ptr<Download>> Scheduler::download(std::string ns, TorrentInfo info, Medium medium) {
+  const Digest name = info.swarm();
+  return net::on(impl_->loop.executor(), download_here(impl_.get(), {std::move(ns), name, true, std::move(info), medium}));
+}
+
+net::Task<std::shared_ptr<Download>> Scheduler::join(std::string ns, Digest digest) {
+  return net::on(impl_->loop.executor(), join_here(impl_.get(), std::move(ns), digest));
+}
+
+net::Task<std::shared_ptr<Download>> Scheduler::resume(std::string ns, Digest digest) {
+  return net::on(impl_->loop.executor(), download_here(impl_.get(), {std::move(ns), digest, true}));
+}
+
+net::Task<void> Scheduler::throttle(std::uint64_t bytes) { return net::on(impl_->loop.executor(), throttle_here(impl_.get(), bytes)); }
 
 net::Task<void> Scheduler::remove(Digest digest) { return net::on(impl_->loop.executor(), remove_here(impl_.get(), digest)); }
 

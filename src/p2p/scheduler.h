@@ -1,12 +1,14 @@
 #pragma once
 // Scheduler: the peer of this process. Listens, dials, shakes hands, receives pieces into files and gives pieces out by
-// sendfile, for all torrents, as swarm::Swarm and swarm::Giver decide. An origin's has no announcer: it only serves.
+// sendfile, for all torrents, as swarm::Swarm and swarm::Giver decide. Every download goes through it, whether its pieces come from
+// peers, from nodes over HTTP or from the disk.
 //
 // Threads: its state belongs to one loop; connections use all of `loops`; checking, hashing and file writing run on the pool. The public functions
 // may be called from any loop. Memory: received bytes pass through at most `buffers_max` buffers of 256 KiB; no piece
 // is ever held whole.
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <set>
 #include <string>
@@ -17,6 +19,7 @@
 #include "src/net/task.h"
 #include "src/p2p/admission.h"
 #include "src/p2p/announcer.h"
+#include "src/p2p/download.h"
 #include "src/p2p/encryption.h"
 #include "src/p2p/piece_store.h"
 #include "src/p2p/swarm/giver.h"
@@ -51,6 +54,9 @@ struct SchedulerOptions {
   const Admission* admission = nullptr;            // who may have pieces; null: whoever asks. Outlives the scheduler
   net::Loops* loops = nullptr;                     // null: only the scheduler's own. Outlives the scheduler
   Encryption encryption;
+  bool fills_in_background = true;                 // blobs of which only ranges were read
+  /// Of a node, which needs no tracker for it: a capability for this host at that local address.
+  std::function<std::string(const Digest& swarm, const std::string& address)> sign_capability;
 };
 
 struct SchedulerStats {
@@ -80,6 +86,7 @@ struct TorrentStatus {
   std::uint64_t bytes_from_peers = 0;
   std::uint64_t bytes_given = 0;
   bool is_complete = false;
+  bool is_pulled = false;  // incomplete, and a client reads it
   std::string map;        // swarm/piece_map.h
   std::string waits_for;  // in words; "": nothing but the next piece
   std::vector<Neighbour> neighbours;
@@ -89,30 +96,6 @@ struct BlacklistEntry {
   PeerId peer_id;
   InfoHash infohash;
   Duration remaining;
-};
-
-/// One reader of a torrent on this host, while it arrives or after. Keeps the torrent and its file open.
-/// Threads: from any loop, one call at a time.
-class Download {
- public:
-  virtual ~Download() = default;
-  virtual const MetaInfo& metainfo() const = 0;
-  virtual int fd() const = 0;
-  /// What of the file may go out as it is.
-  virtual blob::PieceChecks& checks() const = 0;
-  virtual bool complete() const = 0;
-  /// When bytes of any piece last came, or were hashed.
-  virtual MonotonicTime moved_at() const = 0;
-  /// Whether any is connected, be it a node.
-  virtual bool has_peers() const = 0;
-  /// The reader wants just these bytes, so they come before all others. REQUIRES: they are some, and of the blob.
-  virtual void want(std::uint64_t offset, std::uint64_t bytes) = 0;
-  /// How many bytes from `offset` on may be handed out now, at least one: pieces that were checked, one of them only
-  /// after the SHA-256 of the whole matched. Pieces from `offset` on are fetched first from now on. 0 only at the end
-  /// of the blob. Fails with what the download failed with, or kDeadlineExceeded if nothing came within `timeout`.
-  virtual net::Task<std::uint64_t> readable(std::uint64_t offset, Duration timeout) = 0;
-  /// Until all of it is here and its SHA-256 matched.
-  virtual net::Task<void> wait_complete(Duration timeout) = 0;
 };
 
 class Scheduler {
@@ -130,11 +113,17 @@ class Scheduler {
   /// Closes everything and waits. Not on a loop; repeating it is harmless.
   void stop();
 
-  /// Joins or starts the download of a blob. kNotFound where the cluster has none. `known` saves asking the tracker.
-  net::Task<std::shared_ptr<Download>> download(std::string ns, Digest digest, std::optional<MetaInfo> known = {});
+  /// Joins or starts the download of a blob, as a node has described it for this namespace.
+  net::Task<std::shared_ptr<Download>> download(std::string ns, TorrentInfo info, Medium medium = Medium::kAny);
+  /// Joins a download that runs for the same namespace. kNotFound: there is none.
+  net::Task<std::shared_ptr<Download>> join(std::string ns, Digest digest);
+  /// Continues with the metainfo in the store, when no node responds. kNotFound: there is none.
+  net::Task<std::shared_ptr<Download>> resume(std::string ns, Digest digest);
+  /// Counts bytes that came from a node outside any download against the ingress limit, and waits accordingly.
+  net::Task<void> throttle(std::uint64_t bytes);
   /// Stops the torrent, closes its connections; downloads of it fail with kCancelled. The file is the caller's business.
   net::Task<void> remove(Digest digest);
-  /// Blobs that somebody reads here, or that a peer was given a piece of within the last seconds.
+  /// Blobs that somebody reads or wants whole here, or that a peer was given a piece of within the last seconds.
   net::Task<std::set<Digest>> in_use();
   /// Ends when the loop has run it: the health probe.
   net::Task<void> probe(Duration timeout);

@@ -1,6 +1,5 @@
 #pragma once
-// Scheduler::Impl, in parts: scheduler.cc (the public functions, time), sessions.cc (torrents, what Swarm decided),
-// links.cc (accept, dial, handshake, messages), upload.cc, receive.cc (pieces from socket to file), verify.cc (the SHA-256).
+// Scheduler::Impl, whose functions are grouped by the files that define them. README.md says what each file does.
 
 #include <array>
 #include <atomic>
@@ -27,6 +26,7 @@ struct Metrics {
   metrics::Counter& from_origins;
   metrics::Counter& from_peers;
   metrics::Counter& fallback;
+  metrics::Counter& ranges;
   metrics::Counter& given;
   metrics::Counter& pieces_given;
   metrics::Counter& bad_pieces;
@@ -46,6 +46,16 @@ using LinkPtr = std::shared_ptr<Link>;
 
 struct Receipt;
 
+/// Runs a job on the pool, however long that is full.
+template <class Job>
+auto run_patiently(net::FilePool& pool, Job job) -> decltype(pool.run(job)) {
+  for (;;) {
+    auto result = co_await pool.run(job);
+    if (result || result.error().code != Code::kOverloaded) co_return result;
+    KR_CO_CHECK(co_await net::sleep_for(std::chrono::milliseconds(2)));
+  }
+}
+
 struct Scheduler::Impl {
   Impl(net::Loop& on, net::FilePool& files, SchedulerOptions with, PieceStore& in, Announcer* through);
 
@@ -53,13 +63,39 @@ struct Scheduler::Impl {
   MonotonicTime now() const { return system_clock().monotonic(); }
   net::Task<void> tick_loop();
   void tick_session(const SessionPtr& session);
-  net::Task<std::shared_ptr<Download>> download_here(std::string ns, Digest digest, std::optional<MetaInfo> known);
+  /// Whether nothing is left to do for it.
+  bool is_idle(const Session& session) const;
+
+  // --- download.cc
+  std::shared_ptr<Download> add_reader(SessionPtr session);
+
+  // --- plan.cc
+  /// Tells the swarm which pieces are wanted.
+  void plan(const SessionPtr& session);
+  /// Returns the pieces that the readers need next, and erases others to make room.
+  static Bitfield move_window(Session& session);
+  void note_demand(const SessionPtr& session, Interest interest);
+  void choose_filling();
+
+  // --- growth.cc
+  net::Task<void> follow_store(SessionPtr session);
+  net::Task<void> follow_tracker(SessionPtr session);
+  Result<> apply(const SessionPtr& session, TorrentInfo update);
 
   // --- sessions.cc
-  /// The session of a digest if there is one, else made of what the store has or, for a download, the tracker knows.
-  net::Task<SessionPtr> session_for(std::string ns, Digest digest, bool download, std::optional<MetaInfo> known = {});
-  net::Task<SessionPtr> open_session(std::string ns, Digest digest, bool download, std::optional<MetaInfo> known = {});
-  SessionPtr make_session(std::shared_ptr<Torrent> torrent, std::string ns);
+  struct Request {
+    std::string ns;
+    Digest name;
+    bool download = false;  // else it is for a peer
+    std::optional<TorrentInfo> info = std::nullopt;
+    Medium medium = Medium::kAny;
+  };
+  /// The session of that name if there is one, else a new one.
+  net::Task<SessionPtr> session_for(Request request);
+  net::Task<std::shared_ptr<Torrent>> open_torrent(const Request& request);
+  SessionPtr start_session(std::shared_ptr<Torrent> torrent, Request request);
+  /// Fails the session and removes its pieces.
+  net::Task<void> discard(SessionPtr session, Error error);
   /// Carries out what the swarm decided.
   void settle(const SessionPtr& session);
   void fail_session(const SessionPtr& session, Error error);
@@ -70,8 +106,6 @@ struct Scheduler::Impl {
   Duration delay(TokenBucket& bucket, std::uint64_t bytes) const;
   static net::Task<void> pause(Duration delay);
   void advance_prefix(Session& session);
-  /// How many bytes from `offset` on a reader may have.
-  static std::uint64_t readable(Session& session, std::uint64_t offset);
 
   // --- links.cc
   net::Task<void> accept_loop();
@@ -81,7 +115,7 @@ struct Scheduler::Impl {
   net::Loop& loop_for(const Session& session);
   net::Task<void> outbound(SessionPtr session, PeerInfo peer);
   net::Task<void> shake_outbound(SessionPtr session, PeerInfo peer, swarm::DialFailure& failure);
-  Handshake handshake_of(const Session& session, bool with_namespace) const;
+  Handshake handshake_of(const Session& session, const Wire& wire, bool with_namespace) const;
   void adopt(LinkPtr link);
   net::Task<void> read_loop(LinkPtr link);
   net::Task<void> write_loop(LinkPtr link);
@@ -101,18 +135,21 @@ struct Scheduler::Impl {
   std::uint64_t uplink_backlog();
   net::Task<void> send_piece(LinkPtr link, std::uint32_t piece);
   net::Task<void> send_payload(LinkPtr link, std::uint32_t piece);
+  net::Task<void> send_bytes(LinkPtr link, std::string head, std::uint64_t offset, std::uint64_t bytes);
 
   // --- verify.cc
   net::Task<void> hash_loop(SessionPtr session);
+  net::Task<void> check_loop(SessionPtr session);
+  net::Task<void> finish(SessionPtr session);
 
   // --- receive.cc
   net::Task<std::optional<Violation>> receive(LinkPtr link, PiecePayload payload);
   net::Task<void> land(LinkPtr link, PiecePayload payload, std::shared_ptr<Receipt> receipt);
   void judge(const LinkPtr& link, const PiecePayload& payload, const Receipt& receipt);
-  /// Until the piece that was read last has its verdict.
-  static net::Task<void> until_judged(LinkPtr link);
+  /// Until at most so many pieces wait for their verdict.
+  static net::Task<void> until_judged(LinkPtr link, std::size_t landing_max = 0);
   net::Task<void> read_chunk(LinkPtr link, std::span<char> into);
-  /// Writes a whole piece whose checksum matched. A write error fails the session.
+  /// Verifies and writes a whole piece. A write error fails the session.
   net::Task<void> store_piece(SessionPtr session, std::uint32_t piece, std::string_view content);
   void count_received(Session& session, bool from_origin, std::uint64_t bytes);
   /// The swarm has a new piece: wakes the readers and the hasher.
@@ -121,6 +158,8 @@ struct Scheduler::Impl {
   // --- fallback.cc
   net::Task<void> fall_back(SessionPtr session, std::uint32_t piece);
   net::Task<void> fetch_piece(SessionPtr session, std::uint32_t piece);
+  net::Task<std::string> fetch_range(SessionPtr session, ByteRange range);
+  net::Task<std::string> ask_node(SessionPtr session, ByteRange range);
 
   net::Loop& loop;
   net::FilePool& pool;
@@ -134,10 +173,12 @@ struct Scheduler::Impl {
   TokenBucket egress;
   TokenBucket ingress;
   std::map<Digest, SessionPtr> sessions;
+  std::weak_ptr<Session> filling;  // in the background
+  MonotonicTime demanded_at{};     // a client last waited for something
   struct Opening {
     bool download = false;
     net::Event done;
-    std::optional<Result<SessionPtr>> result;
+    std::optional<Error> error;
   };
   std::map<Digest, std::shared_ptr<Opening>> opening;
   std::map<Digest, std::set<PeerId>> suspects;  // who gave to a blob that came out wrong

@@ -38,7 +38,7 @@ struct Link {
   std::uint64_t upload_left = 0;              // its bytes that have not been written
   bool has_upload_begun = false;
   net::Event wake;                            // out or upload or closed changed
-  std::optional<std::uint32_t> landing;       // the piece that has been read, and whose verdict waits for the writer
+  std::set<std::uint32_t> landing;            // pieces that have been read, and wait for their verdict
   net::Event landed;
   bool closed = false;
   bool may_take = true;                       // pieces, by what it showed
@@ -47,31 +47,57 @@ struct Link {
   std::uint64_t bytes_to = 0;
 };
 
+/// What one reader wants.
+struct Demand {
+  std::optional<std::uint32_t> position = std::nullopt;  // the piece that it reads
+  std::optional<Bitfield> ranges = std::nullopt;         // their pieces; none: all from its position on
+};
+
+/// The most that any reader has asked for so far.
+enum class Interest : std::uint8_t { kUnknown, kRanges, kWhole };
+
 struct Session {
   Session(std::shared_ptr<Torrent> of, swarm::Swarm made) : torrent(std::move(of)), swarm(std::move(made)) {}
 
   const MetaInfo& metainfo() const { return torrent->metainfo(); }
+  bool is_window() const { return torrent->window() > 0; }
+  /// Without hashes, a range can be verified only with the whole blob.
+  bool is_lazy() const { return interest == Interest::kRanges && is_hashed; }
+  /// And a window not at all.
+  bool trusts_only_nodes() const { return is_window() && !is_hashed; }
 
   std::shared_ptr<Torrent> torrent;
   const std::shared_ptr<Midstates> midstates = torrent->midstates();  // they come and go with the pieces
   swarm::Swarm swarm;
   std::string ns;
+  Digest name;                                 // in handshakes and in the scheduler's table: TorrentInfo::swarm()
+  Digest first_name;                           // which the store keeps using
+  InfoHash infohash;                           // that it announces and dials with
+  TorrentInfo info;                            // of a download, with all hashes that are known
+  bool is_hashed = false;                      // constant
+  bool began_growing = false;                  // so peers may know a final infohash that this host does not
+  bool has_unproven_pieces = false;            // from agents or from the disk
+  Bitfield unchecked;                          // pieces that the disk claims to have
+  Interest interest = Interest::kUnknown;
+  bool needs_plan = false;
+  bool has_announced = false;
+  bool is_discarded = false;
   std::string capability;                      // for givers to see; "": none
   MonotonicTime renew_at{};                    // from then on the tracker is asked for a fresh one
   std::map<swarm::ConnectionId, std::shared_ptr<Link>> links;
   net::Event changed;                          // a piece came, the whole was verified, or it failed
   std::optional<Error> failed;
   bool downloading = false;
-  std::uint32_t readers = 0;                   // handles that are alive
+  std::map<std::uint32_t, Demand> readers;     // handles that are alive, oldest first
   std::uint32_t next_reader = 0;
   std::uint32_t prefix = 0;                    // pieces [0, prefix) are here
   std::atomic<std::uint64_t> prefix_bytes{0};  // theirs; for the thread that hashes
-  std::uint32_t held_back = 0;                 // the piece that no reader gets before the whole was verified
   std::shared_ptr<net::Strand> writer;         // null where the torrent was whole when it was opened
   std::set<PeerId> contributors;               // agents whose pieces are in the file
   std::uint64_t bytes_from_origins = 0;
   std::uint64_t bytes_from_peers = 0;
   std::uint64_t bytes_given = 0;
+  std::uint64_t range_bytes = 0;               // read from nodes, and not stored
   std::size_t failed_fetches = 0;              // of the HTTP fallback
   std::string announce_error;                  // of the last announce; "": it was answered
   TokenBucket egress;                          // of this torrent alone
@@ -80,6 +106,7 @@ struct Session {
   std::atomic<MonotonicTime> moved_at{};       // bytes came or were hashed; readers look at it from their own loops
   std::atomic<bool> has_links{false};          // and at this
   MonotonicTime used_at{};
+  MonotonicTime read_at{};                     // a reader left
   MonotonicTime given_at{};                    // a piece to a peer
 };
 

@@ -18,90 +18,108 @@ constexpr std::size_t kQueuedFramesMax = 10000;     // as stock; a peer that rea
 
 }  // namespace
 
-net::Task<SessionPtr> Scheduler::Impl::session_for(std::string ns, Digest digest, bool download, std::optional<MetaInfo> known) {
+net::Task<SessionPtr> Scheduler::Impl::session_for(Request request) {
+  const Digest name = request.name;
   for (;;) {
     if (stopped) co_return fail(Code::kCancelled, "stopping");
-    if (const auto found = sessions.find(digest); found != sessions.end()) {
+    if (const auto found = sessions.find(name); found != sessions.end()) {
       const SessionPtr session = found->second;
-      if (session->torrent->checks().damaged()) {
+      if (session->torrent->is_source()) co_return session;
+      if (session->torrent->checks()->damaged()) {
         // Opened anew, the store keeps what of the file is right; only the rest is fetched.
-        fail_session(session, Error{Code::kCorrupt, fmt::format("blob {} is corrupt on disk", digest.str())});
-        continue;
+        fail_session(session, Error{Code::kCorrupt, fmt::format("blob {} is corrupt on disk", name.str())});
+      } else if (request.download && !session->downloading && !session->swarm.is_verified()) {
+        fail_session(session, Error{Code::kCancelled, "reopened for a download"});
+      } else {
+        co_return session;
       }
-      if (download && !session->downloading && !session->swarm.is_verified()) {
-        session->downloading = true;
-        session->ns = ns;
-        session->progress_at = now();
-        session->swarm.start(now());
-        settle(session);
-        busy.notify();
-      }
-      co_return session;
     }
-    if (const auto other = opening.find(digest); other != opening.end()) {
-      // Somebody opens it already. An inbound peer that found nothing says nothing about a download: look again.
-      const auto under_way = other->second;
-      const auto seen = under_way->done.version();
-      if (!under_way->result) {
-        auto waited = co_await under_way->done.wait(seen, 15min);
-        if (!waited) co_return std::unexpected(waited.error());
-      }
-      if (under_way->result && !*under_way->result && (under_way->download || !download))
-        co_return std::unexpected(under_way->result->error());
-      continue;
-    }
-    const auto mine = std::make_shared<Opening>();
-    mine->download = download;
-    opening[digest] = mine;
-    auto opened = co_await open_session(ns, digest, download, known);
-    opening.erase(digest);
-    if (opened) {
-      sessions[digest] = *opened;
-      counters.torrents.set(static_cast<double>(sessions.size()));
-      if (!(*opened)->swarm.is_verified()) scope.spawn("p2p.hash", hash_loop(*opened));
-      busy.notify();
-    }
-    mine->result = opened;
-    mine->done.notify();
-    if (!opened) co_return std::unexpected(opened.error());
+    const auto other = opening.find(name);
+    if (other == opening.end()) break;
+    // Somebody opens it already. An inbound peer that found nothing says nothing about a download: look again.
+    const auto under_way = other->second;
+    KR_CO_CHECK(co_await under_way->done.wait(under_way->done.version(), 15min));
+    if (under_way->error && (under_way->download || !request.download)) co_return std::unexpected(*under_way->error);
   }
-}
-
-net::Task<SessionPtr> Scheduler::Impl::open_session(std::string ns, Digest digest, bool download, std::optional<MetaInfo> known) {
-  auto torrent = co_await store.find(digest, ns);
-  if (!torrent) {
-    if (!download || torrent.error().code != Code::kNotFound) co_return std::unexpected(torrent.error());
-    if (announcer == nullptr) co_return fail(Code::kUnsupported, "this host only seeds blobs and cannot download them");
-    if (!known) {
-      KR_CO_TRY(known, co_await announcer->metainfo(ns, digest));
-    }
-    MetaInfo& metainfo = *known;
-    if (metainfo.digest != digest)
-      co_return fail(Code::kProtocol, "requested metainfo for {}, but the tracker returned metainfo for {}", digest.str(), metainfo.digest.str());
-    KR_CO_CHECK(metainfo.check());
-    torrent = co_await store.create(std::move(metainfo));
-    if (!torrent) co_return std::unexpected(torrent.error());
-  }
+  const auto mine = opening[name] = std::make_shared<Opening>();
+  mine->download = request.info.has_value();
+  auto torrent = co_await open_torrent(request);
   // The wire has 31 bits for a piece's length.
-  if ((*torrent)->metainfo().piece_length > INT32_MAX)
-    co_return fail(Code::kUnsupported, "pieces of {} bytes are too long for the peer protocol", (*torrent)->metainfo().piece_length);
-  co_return make_session(*std::move(torrent), std::move(ns));
+  if (torrent && (*torrent)->metainfo().piece_length > INT32_MAX)
+    torrent = fail(Code::kUnsupported, "pieces of {} bytes are too long for the peer protocol", (*torrent)->metainfo().piece_length);
+  if (stopped) torrent = fail(Code::kCancelled, "stopping");
+  opening.erase(name);
+  if (!torrent && torrent.error().code != Code::kCancelled) mine->error = torrent.error();
+  const auto session = torrent ? Result<SessionPtr>(start_session(*std::move(torrent), std::move(request))) : std::unexpected(torrent.error());
+  mine->done.notify();
+  co_return session;
 }
 
-SessionPtr Scheduler::Impl::make_session(std::shared_ptr<Torrent> torrent, std::string ns) {
+net::Task<std::shared_ptr<Torrent>> Scheduler::Impl::open_torrent(const Request& request) {
+  if (request.medium == Medium::kAny) {
+    auto found = co_await store.find(request.name, request.ns);
+    if (!request.info || (!found && found.error().code != Code::kNotFound)) co_return found;
+    if (found) {
+      const MetaInfo& stored = (*found)->metainfo();
+      const MetaInfo& current = request.info->metainfo;
+      if ((*found)->finished() || (stored.length == current.length && stored.piece_length == current.piece_length)) co_return found;
+      KR_CO_CHECK(co_await pool.run([torrent = *found] { return torrent->discard(); }));
+    }
+  }
+  KR_CO_CHECK(request.info->metainfo.check());
+  co_return co_await store.create(*request.info, request.medium);
+}
+
+SessionPtr Scheduler::Impl::start_session(std::shared_ptr<Torrent> torrent, Request request) {
   const bool finished = torrent->finished();
-  swarm::Swarm made(options.swarm, options.peer_id, torrent->have(), finished, announcer != nullptr, random_seed());
-  if (const auto found = suspects.find(torrent->metainfo().digest); found != suspects.end())
+  const bool downloads = request.download && !finished && !torrent->is_source();
+  const bool is_hashed = downloads && request.info && request.info->is_hashed();
+  const Bitfield none(torrent->metainfo().piece_count());
+  swarm::Swarm made(options.swarm, options.peer_id, is_hashed ? none : torrent->have(), finished, downloads, random_seed());
+  if (const auto found = suspects.find(request.name); found != suspects.end() && !is_hashed)
     for (const PeerId& peer : found->second) made.ban(peer);
-  auto session = std::make_shared<Session>(std::move(torrent), std::move(made));
-  session->ns = std::move(ns);
-  if (!finished) session->capability = session->torrent->capability();
-  if (!finished) session->writer = std::make_shared<net::Strand>(pool);
-  session->used_at = session->progress_at = now();
-  session->held_back = std::max(session->metainfo().piece_count(), 1U) - 1;
+  const auto session = sessions[request.name] = std::make_shared<Session>(torrent, std::move(made));
+  counters.torrents.set(static_cast<double>(sessions.size()));
+  session->ns = std::move(request.ns);
+  session->name = session->first_name = request.name;
+  session->downloading = downloads;
+  session->is_hashed = is_hashed;
+  if (is_hashed) session->info = *std::move(request.info);
+  session->infohash = session->info.growth ? session->info.infohash() : torrent->infohash();
+  session->began_growing = session->info.growth || torrent->is_source();
+  session->unchecked = is_hashed ? torrent->have() : none;
+  session->has_unproven_pieces = session->swarm.have().count() > 0;
+  if (!finished) session->capability = torrent->capability();
+  session->used_at = session->read_at = session->progress_at = now();
   set_limits(*session);
   advance_prefix(*session);
+  if (torrent->is_source()) {
+    session->swarm.start_as_source(now());
+    scope.spawn("p2p.source", follow_store(session));
+  } else if (downloads) {
+    session->writer = std::make_shared<net::Strand>(pool);
+    session->swarm.start(now());
+    plan(session);
+    if (!session->is_window()) scope.spawn("p2p.verify", is_hashed ? check_loop(session) : hash_loop(session));
+    if (session->info.growth) scope.spawn("p2p.follow", follow_tracker(session));
+  } else {
+    session->swarm.want(now(), none);
+  }
+  busy.notify();
   return session;
+}
+
+net::Task<void> Scheduler::Impl::discard(SessionPtr session, Error error) {
+  // Its name stays taken meanwhile, or a new download would lose its file.
+  const auto blocker = std::make_shared<Opening>();
+  const Digest name = session->name;
+  opening[name] = blocker;
+  session->is_discarded = true;
+  fail_session(session, std::move(error));
+  const auto removed = co_await run_patiently(pool, [torrent = session->torrent] { return torrent->discard(); });
+  opening.erase(name);
+  blocker->done.notify();
+  co_return removed;
 }
 
 void Scheduler::Impl::set_limits(Session& session) const {
@@ -121,23 +139,6 @@ net::Task<void> Scheduler::Impl::pause(Duration delay) {
 void Scheduler::Impl::advance_prefix(Session& session) {
   session.prefix = session.swarm.have().first_missing(session.prefix);
   session.prefix_bytes = std::min(session.metainfo().length, session.metainfo().piece_offset(session.prefix));
-}
-
-std::uint64_t Scheduler::Impl::readable(Session& session, std::uint64_t offset) {
-  const MetaInfo& metainfo = session.metainfo();
-  if (offset >= metainfo.length) return 0;
-  if (session.swarm.is_verified()) return metainfo.length - offset;
-  // One piece is held back until the whole was verified, so that nobody ever has all the bytes of a wrong blob. It is the last, until somebody
-  // reads there first, as for a table of contents: then one that has not come yet takes its place.
-  const Bitfield& have = session.swarm.have();
-  const auto first = static_cast<std::uint32_t>(offset / metainfo.piece_length);
-  for (std::uint32_t other = have.size(); first == session.held_back && other-- > session.prefix;)
-    if (!have.test(other)) session.held_back = other;
-  const std::uint32_t limit = first <= session.held_back ? session.held_back : have.size();
-  std::uint32_t piece = std::max(first, session.prefix);
-  while (piece < limit && have.test(piece)) ++piece;
-  const std::uint64_t end = std::min(metainfo.piece_offset(std::min(piece, limit)), metainfo.length);
-  return end > offset ? end - offset : 0;
 }
 
 void Scheduler::Impl::settle(const SessionPtr& session) {
@@ -161,12 +162,15 @@ void Scheduler::Impl::settle(const SessionPtr& session) {
         // A peer that has the piece needs the news only to rank this host's next request.
         const bool can_wait = !session->swarm.peer_lacks(have->connection, have->piece);
         if (const LinkPtr link = link_of(have->connection)) queue(*link, AnnouncePiece{have->piece}, can_wait);
+      } else if (const auto* dropped = std::get_if<swarm::SendDropped>(&action)) {
+        giver.cancelled(dropped->connection, dropped->piece);
+        send(dropped->connection, PieceError{dropped->piece, "piece not available"});
       } else if (const auto* complete = std::get_if<swarm::SendComplete>(&action)) {
         send(complete->connection, Complete{});
       } else if (const auto* closing = std::get_if<swarm::Close>(&action)) {
         const LinkPtr link = link_of(closing->connection);
         if (!link) continue;
-        log::debug("p2p.closed", "peer={} infohash={} reason={}", link->peer.peer_id.hex(), session->torrent->infohash().hex(),
+        log::debug("p2p.closed", "peer={} infohash={} reason={}", link->peer.peer_id.hex(), session->infohash.hex(),
                    swarm::name_of(closing->reason));
         close(link);
       } else if (const auto* announcement = std::get_if<swarm::Announce>(&action)) {
@@ -193,15 +197,16 @@ void Scheduler::Impl::fail_session(const SessionPtr& session, Error error) {
 }
 
 void Scheduler::Impl::forget(const SessionPtr& session) {
-  const auto found = sessions.find(session->metainfo().digest);
+  const auto found = sessions.find(session->name);
   if (found != sessions.end() && found->second == session) sessions.erase(found);
   counters.torrents.set(static_cast<double>(sessions.size()));
 }
 
 net::Task<void> Scheduler::Impl::announce(SessionPtr session, bool complete) {
+  if (complete && session->info.growth) co_return Result<>{};  // follow_tracker does it once the blob is stored
   const PeerInfo self{options.peer_id, options.host, options.port, options.origin, complete};
-  Claim claim{.repository = session->ns, .wants_capability = !complete && now() >= session->renew_at};
-  auto reply = co_await announcer->announce(session->torrent->infohash(), session->metainfo().digest, self, std::move(claim));
+  Claim claim{.repository = session->ns, .wants_capability = !complete && now() >= session->renew_at, .is_growing = session->info.growth.has_value()};
+  auto reply = co_await announcer->announce(session->infohash, session->metainfo().digest, self, std::move(claim));
   if (complete || session->failed) co_return Result<>{};
   const bool has_moved = self.peer_id != options.peer_id || self.ip != options.host;  // it would be for another peer
   if (reply && !reply->capability.empty() && !has_moved) {
@@ -211,7 +216,9 @@ net::Task<void> Scheduler::Impl::announce(SessionPtr session, bool complete) {
     scope.spawn("p2p.keep_capability", pool.run(std::move(keep)));
   }
   session->announce_error = reply ? "" : reply.error().detail;
+  if (!std::exchange(session->has_announced, true)) session->changed.notify();
   if (reply) {
+    if (session->trusts_only_nodes()) std::erase_if(reply->peers, [](const PeerInfo& peer) { return !peer.origin; });
     session->swarm.handout(now(), reply->peers, reply->interval);
   } else {
     log::debug("p2p.announce_failed", "digest={} error={}", session->metainfo().digest.str(), reply.error().to_string());

@@ -9,8 +9,10 @@ namespace {
 
 std::string what_it_waits_for(const Session& session) {
   if (session.swarm.is_verified()) return {};
-  if (session.swarm.has_all()) return "SHA-256 verification";
+  if (session.torrent->is_source()) return "its source";
   if (!session.downloading) return "a client request";
+  if (session.swarm.has_all() && !session.is_window()) return "SHA-256 verification";
+  if (session.swarm.needed().count() == 0) return session.info.growth ? "its source" : "a client request";
   if (session.swarm.useful() > 0) return {};
   if (!session.announce_error.empty()) return "a tracker: " + session.announce_error;
   return session.links.empty() ? "a reachable peer" : "a peer that has the missing pieces";
@@ -27,6 +29,7 @@ TorrentStatus status_of(const Session& session) {
                        .bytes_from_peers = session.bytes_from_peers,
                        .bytes_given = session.bytes_given,
                        .is_complete = session.swarm.is_verified(),
+                       .is_pulled = !session.swarm.is_verified() && !session.readers.empty(),
                        .map = swarm::piece_map(have),
                        .waits_for = what_it_waits_for(session),
                        .neighbours = {}};
@@ -40,7 +43,7 @@ TorrentStatus status_of(const Session& session) {
 net::Task<std::vector<TorrentStatus>> torrents_here(const Scheduler::Impl* impl, std::optional<Digest> only) {
   std::vector<TorrentStatus> all;
   for (const auto& [digest, session] : impl->sessions)
-    if (!only || digest == *only) all.push_back(status_of(*session));
+    if (!only || session->metainfo().digest == *only) all.push_back(status_of(*session));
   co_return all;
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "src/base/log.h"
+#include "src/p2p/piece_proof.h"
 #include "src/p2p/scheduler_impl.h"
 
 namespace kraken::p2p {
@@ -15,15 +16,23 @@ constexpr std::uint64_t kSendBytes = 1 << 20;        // between two reports of a
 constexpr std::uint64_t kQuantumBytes = 256 * 1024;  // the same under a rate limit
 constexpr std::uint64_t kMessageBytes = 2048;        // less than this at the device is not part of a piece
 
-/// Checks a piece that has to be read from the disk.
-net::Task<void> load_piece(net::FilePool& pool, Torrent& torrent, std::uint64_t offset, std::uint64_t bytes) {
-  if (torrent.checks().ready(torrent.fd(), offset, bytes)) co_return Result<>{};
-  auto job = [&] { return torrent.checks().make_ready(torrent.fd(), offset, bytes); };
-  for (;;) {
-    const auto checked = co_await pool.run(job);
-    if (checked || checked.error().code != Code::kOverloaded) co_return checked;
-    KR_CO_CHECK(co_await net::sleep_for(2ms));
-  }
+/// Checks a piece that has to be read from the disk, and loads its midstates. kNotFound: a window has moved past it.
+net::Task<void> load_piece(net::FilePool& pool, Session& session, std::uint32_t piece) {
+  if (!session.swarm.have().test(piece)) co_return fail(Code::kNotFound, "piece not available");
+  const Torrent& torrent = *session.torrent;
+  const std::uint64_t offset = session.metainfo().piece_offset(piece);
+  const std::uint64_t bytes = session.metainfo().piece_bytes(piece);
+  const ByteRange hinted = midstate_range(session.metainfo(), piece);
+  const std::uint64_t span = offset / Midstates::kSpanBytes;
+  const bool loads = torrent.midstate_log() != nullptr &&
+                     std::min(hinted.end(), session.metainfo().length) >= (span + 1) * Midstates::kSpanBytes &&
+                     !session.midstates->of(span);
+  blob::PieceChecks* const checks = torrent.checks();
+  if (checks == nullptr || (!loads && checks->ready(torrent.fd(), offset, bytes))) co_return Result<>{};
+  co_return co_await run_patiently(pool, [&] {
+    if (loads) torrent.midstate_log()->load(*session.midstates, hinted.offset, hinted.length);
+    return checks->make_ready(torrent.fd(), offset, bytes);
+  });
 }
 
 }  // namespace
@@ -73,7 +82,7 @@ net::Task<void> Scheduler::Impl::send_piece(LinkPtr link, std::uint32_t piece) {
   const SessionPtr session = link->session;
   const std::uint64_t bytes = session->metainfo().piece_bytes(piece);
   link->has_upload_begun = true;
-  const auto loaded = co_await load_piece(pool, *session->torrent, session->metainfo().piece_offset(piece), bytes);
+  const auto loaded = co_await load_piece(pool, *session, piece);
   if (loaded) {
     KR_CO_CHECK(co_await send_payload(link, piece));
     link->active_at = session->used_at = session->given_at = now();
@@ -87,6 +96,8 @@ net::Task<void> Scheduler::Impl::send_piece(LinkPtr link, std::uint32_t piece) {
     giver.awaited(link->id, session->swarm.first_missing_of(link->id));
   } else if (loaded.error().code == Code::kCancelled) {
     co_return loaded;
+  } else if (loaded.error().code == Code::kNotFound) {
+    queue(*link, PieceError{piece, loaded.error().detail});
   } else {
     log::error("p2p.damaged", "digest={} piece={} error={}", session->metainfo().digest.str(), piece,
                loaded.error().to_string());
@@ -105,8 +116,9 @@ net::Task<void> Scheduler::Impl::send_payload(LinkPtr link, std::uint32_t piece)
   Session& session = *link->session;
   std::uint64_t offset = session.metainfo().piece_offset(piece);
   std::uint64_t& left = link->upload_left;
-  std::string head =
-      encode(PiecePayload{piece, static_cast<std::uint32_t>(left), session.midstates->encode(offset, left)});
+  const ByteRange hinted = midstate_range(session.metainfo(), piece);
+  std::string head = encode(
+      PiecePayload{piece, static_cast<std::uint32_t>(left), session.midstates->encode(hinted.offset, hinted.length)});
   while (left > 0) {
     std::uint64_t step = std::min(left, kSendBytes);
     if (egress.limited() || session.egress.limited()) {
@@ -118,12 +130,22 @@ net::Task<void> Scheduler::Impl::send_payload(LinkPtr link, std::uint32_t piece)
       giver.progress(now() + wait, link->id);  // it keeps its slot: another upload would only share the same limit
       KR_CO_CHECK(co_await pause(wait));
     }
-    KR_CO_CHECK(co_await link->wire->send_file(std::exchange(head, {}), pool, session.torrent->fd(), offset, step));
+    KR_CO_CHECK(co_await send_bytes(link, std::exchange(head, {}), offset, step));
     offset += step;
     left -= step;
     giver.progress(now(), link->id);
   }
   co_return Result<>{};
+}
+
+net::Task<void> Scheduler::Impl::send_bytes(LinkPtr link, std::string head, std::uint64_t offset, std::uint64_t bytes) {
+  const Torrent& torrent = *link->session->torrent;
+  const bool may_be_erased = torrent.window() > 0 && torrent.window() < torrent.metainfo().piece_count();
+  if (!may_be_erased) co_return co_await link->wire->send_file(std::move(head), pool, torrent.fd(), offset, bytes);
+  head.resize(head.size() + bytes);
+  KR_CO_CHECK(
+      co_await run_patiently(pool, [&] { return file::read_at(torrent.fd(), std::span(head).last(bytes), offset); }));
+  co_return co_await link->wire->write(std::move(head));
 }
 
 }  // namespace kraken::p2p

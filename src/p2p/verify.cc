@@ -1,11 +1,12 @@
-// The SHA-256 of a download: its file is read back in order while later pieces arrive, and kept only if it matches.
+// From the pieces on disk to a verified blob. With piece hashes, only what an earlier download left has to be read.
+// Without them, the whole file is read back in order while later pieces arrive, and kept only if it matches.
 
 #include <algorithm>
 #include <vector>
 
-#include "src/base/file.h"
 #include "src/base/log.h"
 #include "src/net/parallel.h"
+#include "src/p2p/piece_proof.h"
 #include "src/p2p/scheduler_impl.h"
 
 namespace kraken::p2p {
@@ -22,26 +23,17 @@ constexpr std::size_t kSuspectsMax = 64;            // blobs
 /// Reads [offset, offset + length) back into the hasher. What has left the page cache is compared as it comes back:
 /// readers may be sent it from there. kCorrupt if the disk gives other bytes than came.
 Result<> hash_range(BlobHasher& hasher, Torrent& torrent, std::uint64_t offset, std::uint64_t length) {
-  thread_local std::vector<char> buffer(Midstates::kSpanBytes);
   const std::uint64_t piece_length = torrent.metainfo().piece_length;
-  if (!torrent.checks().ready(torrent.fd(), offset, length))
+  if (!torrent.checks()->ready(torrent.fd(), offset, length))
     for (std::uint64_t piece = offset / piece_length; piece <= (offset + length - 1) / piece_length; ++piece)
-      KR_CHECK(torrent.checks().check(torrent.fd(), static_cast<std::uint32_t>(piece)));
-  while (length > 0) {
-    const std::size_t want = std::min<std::uint64_t>(length, buffer.size() - offset % buffer.size());
-    KR_TRY(const std::size_t got, file::read_at(torrent.fd(), std::span(buffer).first(want), offset));
-    if (got == 0) return fail(Code::kCorrupt, "the file is truncated by {} bytes", length);
-    hasher.update(std::string_view(buffer.data(), got));
-    offset += got;
-    length -= got;
-  }
-  return {};
+      KR_CHECK(torrent.checks()->check(torrent.fd(), static_cast<std::uint32_t>(piece)));
+  return blob::hash_file(hasher, torrent.fd(), offset + length);
 }
 
 /// Of a file that came out wrong: kCorrupt if a piece no longer matches its sum, which it did when it came.
 Result<> find_damage(Torrent& torrent) {
   for (std::uint32_t piece = 0; piece < torrent.metainfo().piece_count(); ++piece)
-    KR_CHECK(torrent.checks().check(torrent.fd(), piece));
+    KR_CHECK(torrent.checks()->check(torrent.fd(), piece));
   return {};
 }
 
@@ -107,35 +99,64 @@ net::Task<void> Scheduler::Impl::hash_loop(SessionPtr session) {
     }
   }
   // Every byte was hashed, so every piece is here.
-  const bool good = hasher.finish() == metainfo.digest;
-  auto finish = [torrent, good]() -> Result<> {
-    if (good) return torrent->finish();
-    KR_CHECK(find_damage(*torrent));
-    torrent->discard();
-    return {};
-  };
-  auto finished = co_await pool.run(finish);
+  if (hasher.finish() == metainfo.digest) co_return co_await finish(session);
+  const auto intact = co_await run_patiently(pool, [torrent] { return find_damage(*torrent); });
   if (session->failed) co_return Result<>{};
-  if (!good && !finished) {
+  if (!intact) {
     // This host's disk did it, and no sender is to blame.
-    log::error("p2p.damaged", "digest={} error={}", metainfo.digest.str(), finished.error().to_string());
-    fail_session(session, finished.error());
+    log::error("p2p.damaged", "digest={} error={}", metainfo.digest.str(), intact.error().to_string());
+    fail_session(session, intact.error());
     co_return Result<>{};
   }
-  if (!good) {
-    log::warn("p2p.digest_mismatch", "digest={} senders={}", metainfo.digest.str(), session->contributors.size());
-    if (suspects.size() >= kSuspectsMax) suspects.erase(suspects.begin());
-    suspects[metainfo.digest].insert(session->contributors.begin(), session->contributors.end());
-    fail_session(session, Error{Code::kDigestMismatch,
-                                fmt::format("digest mismatch in downloaded blob {}; the download was discarded",
-                                            metainfo.digest.str())});
-    co_return Result<>{};
+  log::warn("p2p.digest_mismatch", "digest={} senders={}", metainfo.digest.str(), session->contributors.size());
+  if (suspects.size() >= kSuspectsMax) suspects.erase(suspects.begin());
+  suspects[metainfo.digest].insert(session->contributors.begin(), session->contributors.end());
+  co_return co_await discard(
+      session, {Code::kDigestMismatch, fmt::format("digest mismatch in downloaded blob {}; the download was discarded",
+                                                   metainfo.digest.str())});
+}
+
+net::Task<void> Scheduler::Impl::check_loop(SessionPtr session) {
+  const std::size_t threads = options.loops == nullptr ? 1 : options.loops->size();
+  Bitfield& unchecked = session->unchecked;
+  while (!session->failed && !session->swarm.has_all()) {
+    std::vector<net::Task<bool>> checks;
+    for (std::uint32_t piece = unchecked.first_set(0);
+         piece < session->info.hashes_end() && checks.size() < 2 * threads; piece = unchecked.first_set(piece + 1)) {
+      checks.push_back(run_patiently(pool,
+                                     [torrent = session->torrent, piece,
+                                      proof = PieceProof(session->info, piece, session->midstates)]() -> Result<bool> {
+                                       KR_CHECK(torrent->checks()->compare(torrent->fd(), piece));
+                                       return proof.matches_file(torrent->fd());
+                                     }));
+    }
+    if (checks.empty()) {
+      const auto waited = co_await session->changed.wait(session->changed.version(), 1h);
+      if (!waited && waited.error().code == Code::kCancelled) co_return Result<>{};
+      continue;
+    }
+    const auto results = co_await net::parallel(std::move(checks), threads);
+    for (const auto& is_good : results) {
+      const std::uint32_t piece = unchecked.first_set(0);
+      unchecked.set(piece, false);
+      if (is_good.value_or(false)) session->swarm.add_local(now(), piece);
+    }
+    session->moved_at.store(now(), std::memory_order_relaxed);
+    note_progress(*session);
+    plan(session);
   }
+  co_return co_await finish(session);
+}
+
+net::Task<void> Scheduler::Impl::finish(SessionPtr session) {
+  if (session->failed) co_return Result<>{};
+  const auto finished = co_await run_patiently(pool, [torrent = session->torrent] { return torrent->finish(); });
+  if (session->failed) co_return Result<>{};
   if (!finished) {
     fail_session(session, finished.error());
     co_return Result<>{};
   }
-  suspects.erase(metainfo.digest);
+  suspects.erase(session->name);
   counters.downloads_done.add();
   session->swarm.verified(now());
   session->used_at = now();

@@ -24,6 +24,7 @@ constexpr Duration kWriteTimeout = std::chrono::seconds(60);
 Wire::Wire(net::Socket socket) : stream_(std::move(socket)), fd_(stream_.socket().native_handle()) {
   boost::system::error_code ignored;  // the first read reports it
   remote_address_ = stream_.socket().remote_endpoint(ignored).address().to_string();
+  local_address_ = stream_.socket().local_endpoint(ignored).address().to_string();
 }
 
 Result<> Wire::move_to(net::Loop& loop) {

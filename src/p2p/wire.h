@@ -26,6 +26,7 @@ class Wire : public std::enable_shared_from_this<Wire> {
   }
   net::Stream& stream() { return stream_; }
   const std::string& remote_address() const { return remote_address_; }
+  const std::string& local_address() const { return local_address_; }
 
   /// The outer error is the connection's, the inner one the peer's.
   net::Task<Decoded<Message>> read_message();
@@ -56,6 +57,7 @@ class Wire : public std::enable_shared_from_this<Wire> {
   net::Stream stream_;
   const int fd_;
   std::string remote_address_;
+  std::string local_address_;
   net::Loop* other_loop_ = nullptr;
   std::size_t wake_bytes_ = 1;
   // [begin_, end_) has been read from the stream and not consumed.

@@ -28,22 +28,39 @@ class ClusterSource final : public registry::BlobSource {
     co_return Result<>{};
   }
 
+  net::Task<> expect(std::vector<http::Range>) override {
+    is_lazy_ = true;
+    co_return Result<>{};
+  }
+
+  /// A small blob is verified before its first byte goes out, and a failure can then have a status.
+  net::Task<bool> is_slow() override {
+    KR_CO_CHECK(co_await open());
+    co_return source_->is_growing && bytes_ >= blobs::kFollowBytesMin;
+  }
+
   net::Task<registry::Slice> next(std::span<char> buffer) override {
-    if (!source_) {
-      blobs::Wanted wanted{.name = repository_.str(), .digest = digest_, .offset = first_, .length = count_, .in = repository_, .known = known_};
-      KR_CO_TRY(source_, co_await blobs::open_or_refresh(blobs_, std::move(wanted), blobs::kRefreshMax));
-    }
+    if (!source_) KR_CO_CHECK(co_await open());
     KR_CO_TRY(const auto slice, co_await source_->next(buffer));
     co_return registry::Slice{slice.fd, slice.offset, slice.bytes};
   }
 
  private:
+  net::Task<> open() {
+    if (source_) co_return Result<>{};
+    blobs::Wanted wanted{.name = repository_.str(), .digest = digest_, .offset = first_, .in = repository_, .known = known_};
+    if (is_lazy_ || first_ + count_ < bytes_) wanted.length = count_;
+    KR_CO_TRY(source_, co_await blobs::open_or_refresh(blobs_, std::move(wanted), blobs::kRefreshMax));
+    co_return Result<>{};
+  }
+
   blobs::Service& blobs_;
   const Repository repository_;
   const Digest digest_;
   const std::uint64_t bytes_;
   std::uint64_t first_ = 0;
   std::uint64_t count_;
+  bool is_lazy_ = false;
   std::unique_ptr<blobs::Source> source_;
   std::optional<blobs::Known> known_;
 };

@@ -23,9 +23,19 @@ http::Headers blob_headers(const http::Exchange& exchange, const Digest& digest)
   return headers;
 }
 
-/// The `bytes` that were selected of `source`; `slice` is the first that it gave.
+/// Until the first bytes are there the client can still be told what is wrong. Empty: they are not worth waiting for.
+net::Task<Slice> first_slice(BlobSource& source, std::span<char> buffer) {
+  KR_CO_TRY(const bool is_slow, co_await source.is_slow());
+  if (is_slow) co_return Slice{};
+  co_return co_await source.next(buffer);
+}
+
+/// The `bytes` that were selected of `source`; `slice` is the first that it gave, if any.
 net::Task<> write_selected(http::Exchange& exchange, BlobSource& source, Slice slice, std::span<char> buffer, std::uint64_t bytes) {
   std::uint64_t sent = 0;
+  if (slice.bytes == 0) {
+    KR_CO_TRY(slice, co_await source.next(buffer));
+  }
   while (slice.bytes > 0) {
     if (slice.fd >= 0) {
       KR_CO_CHECK(co_await exchange.write_file(slice.fd, slice.offset, slice.bytes));
@@ -69,6 +79,7 @@ net::Task<> Handlers::send_blob(http::Exchange& exchange, BlobSource& source, co
       refusal.headers.add("Content-Range", http::unsatisfied(source.bytes()));
       co_return co_await send(exchange, std::move(refusal));
     }
+    if (is_lazy_read(header, *asked, source.bytes())) KR_CO_CHECK(co_await source.expect(*asked));
     if (asked->size() > 1) co_return co_await send_parts(exchange, source, std::move(headers), std::move(*asked));
     if (!asked->empty()) {
       range = asked->front();
@@ -82,8 +93,7 @@ net::Task<> Handlers::send_blob(http::Exchange& exchange, BlobSource& source, co
   const std::uint64_t buffer_bytes = std::min(range.length, kBufferBytes);
   const auto buffer = std::make_unique_for_overwrite<char[]>(buffer_bytes);
   const std::span<char> into(buffer.get(), buffer_bytes);
-  const auto slice = co_await source.next(into);
-  // Until the first bytes are there the client can still be told what is wrong.
+  const auto slice = co_await first_slice(source, into);
   if (!slice) co_return co_await send(exchange, answer_of(slice.error(), kBlobErrors));
   if (slice->fd >= 0 && slice->bytes == range.length)
     co_return co_await exchange.reply_file(status, std::move(headers), slice->fd, slice->offset, slice->bytes);
@@ -112,7 +122,7 @@ net::Task<> Handlers::send_parts(http::Exchange& exchange, BlobSource& source, h
   const std::span<char> into(buffer.get(), kBufferBytes);
   for (std::size_t i = 0; i < ranges.size(); ++i) {
     KR_CO_CHECK(co_await source.select(ranges[i].offset, ranges[i].length));
-    const auto slice = co_await source.next(into);
+    const auto slice = co_await (i == 0 ? first_slice(source, into) : source.next(into));
     if (!slice && i == 0) co_return co_await send(exchange, answer_of(slice.error(), kBlobErrors));
     if (!slice) co_return std::unexpected(slice.error());
     if (i == 0) KR_CO_CHECK(co_await exchange.start(206, headers, bytes));

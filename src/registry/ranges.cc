@@ -48,4 +48,12 @@ Result<std::vector<http::Range>> parse_ranges(std::string_view header, std::uint
   return joined;
 }
 
+bool is_lazy_read(std::string_view header, const std::vector<http::Range>& ranges, std::uint64_t blob_bytes) {
+  if (ranges.empty()) return false;
+  if (ranges.back().offset + ranges.back().length < blob_bytes) return true;
+  std::uint64_t asked = 0;
+  for (const http::Range& range : ranges) asked += range.length;
+  return ranges.size() > 1 ? asked < blob_bytes : !header.ends_with('-') && asked <= blob_bytes / 4;
+}
+
 }  // namespace kraken::registry

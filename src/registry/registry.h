@@ -19,6 +19,7 @@
 #include <variant>
 #include <vector>
 
+#include "http/range.h"
 #include "src/base/clock.h"
 #include "src/core/digest.h"
 #include "src/core/digest_name.h"
@@ -50,12 +51,19 @@ struct Slice {
   std::uint64_t bytes = 0;
 };
 
+/// Whether these ranges of a Range header are a part of the blob, and not the rest of an interrupted download.
+bool is_lazy_read(std::string_view header, const std::vector<http::Range>& ranges, std::uint64_t blob_bytes);
+
 /// One blob being sent to one client. One owner, one call at a time.
 class BlobSource {
  public:
   virtual ~BlobSource() = default;
   /// Of the whole blob.
   virtual std::uint64_t bytes() const = 0;
+  /// A lazy client will `select` just these ascending ranges. It verifies them itself, so they need not wait for the blob's digest.
+  virtual net::Task<> expect(std::vector<http::Range> /*ranges*/) { co_return Result<>{}; }
+  /// Before the first `next`: whether its bytes are on their way but will take a while, so that the headers should go ahead.
+  virtual net::Task<bool> is_slow() { co_return false; }
   /// What `next` gives from here on: [first, first + count). Without it, everything. May be called again at any time.
   /// REQUIRES: first + count <= bytes().
   virtual net::Task<> select(std::uint64_t first, std::uint64_t count) = 0;

@@ -43,8 +43,8 @@ Result<std::optional<std::string>> text_of(const json& object, const char* key) 
   return std::optional<std::string>(found->get<std::string>());
 }
 
-bool wants_capability(const json& object) {
-  const auto found = object.find("capability");
+bool is_true(const json& object, const char* key) {
+  const auto found = object.find(key);
   return found != object.end() && found->is_boolean() && found->get<bool>();
 }
 
@@ -90,7 +90,8 @@ Result<Announce> parse_announce(std::string_view body) {
   if (ns) {
     KR_TRY(announce.ns, Namespace::parse(*ns));
   }
-  announce.wants_capability = wants_capability(object);
+  announce.wants_capability = is_true(object, "capability");
+  announce.is_growing = is_true(object, "growing");
   return announce;
 }
 
@@ -106,7 +107,7 @@ Result<DigestAnnounce> parse_digest_announce(std::string_view body) {
   KR_TRY(const auto ns, text_of(object, "namespace"));
   if (!ns) return fail(Code::kInvalidArgument, "announce: \"namespace\" is missing");
   KR_TRY(announce.ns, Namespace::parse(*ns));
-  announce.wants_capability = wants_capability(object);
+  announce.wants_capability = is_true(object, "capability");
   return announce;
 }
 
@@ -140,6 +141,7 @@ Result<Lookup> parse_lookup(std::string_view body) {
     lookup.digests.push_back(digest);
   }
   if (const json& bytes = object["content_max"]; bytes.is_number_unsigned()) lookup.content_max = bytes.get<std::uint64_t>();
+  lookup.with_hashes = is_true(object, "hashes");
   return lookup;
 }
 

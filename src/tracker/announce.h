@@ -22,10 +22,11 @@ struct Announce {
   PeerInfo peer;
   std::optional<Namespace> ns = std::nullopt;  // through which the blob is pulled; stock's agents do not say it
   bool wants_capability = false;               // for it (grants.h)
+  bool is_growing = false;                     // the infohash is provisional
 };
 
 /// {"name":"<hex>","digest":"sha256:.."|null,"info_hash":[20],"peer":{..}}; the digest is `digest`, else `name`.
-/// Ours may add "namespace":"..","capability":true.
+/// Ours may add "namespace":"..","capability":true,"growing":true.
 Result<Announce> parse_announce(std::string_view body);
 
 /// Our own: {"namespace":"..","digest":"sha256:..","peer":{..},"capability"?:true}.
@@ -44,10 +45,11 @@ struct Seeds {
 };
 Result<Seeds> parse_seeds(std::string_view body);
 
-/// {"digests":["sha256:.."],"content_max"?:<bytes>}
+/// {"digests":["sha256:.."],"content_max"?:<bytes>,"hashes"?:true}
 struct Lookup {
   std::vector<Digest> digests;
   std::uint64_t content_max = 0;
+  bool with_hashes = false;
 };
 Result<Lookup> parse_lookup(std::string_view body);
 

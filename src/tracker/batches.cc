@@ -10,12 +10,13 @@ namespace kraken::tracker {
 namespace {
 
 constexpr std::size_t kSeedsBytesMax = 256 << 10;
-constexpr std::size_t kLookupResponseBytes = 128 << 10;  // no further blob is added beyond this
+constexpr std::size_t kLookupResponseBytes = 512 << 10;  // no further blob is added beyond this
 constexpr std::uint64_t kContentBytesMax = 16 << 10;
 constexpr std::size_t kReadsAtOnce = 8;
 
 std::string entry_json(const MetaInfoSource::Blob& blob) {
-  if (!blob.content) return fmt::format(R"({{"metainfo":{}}})", blob.metainfo->json);
+  if (!blob.content)
+    return fmt::format(R"({{"metainfo":{}}})", blob.hashed_json.empty() ? blob.metainfo->json : blob.hashed_json);
   return fmt::format(R"({{"metainfo":{},"content":"{}"}})", blob.metainfo->json, base64(*blob.content));
 }
 
@@ -28,7 +29,8 @@ net::Task<> look_up(http::Exchange& exchange, MetaInfoSource& source) {
   for (auto digest = lookup.digests.begin(); digest != lookup.digests.end() && blobs.size() < kLookupResponseBytes;) {
     std::vector<net::Task<MetaInfoSource::Blob>> reads;
     while (digest != lookup.digests.end() && reads.size() < kReadsAtOnce)
-      reads.push_back(source.at_hand(ns, *digest++, std::min(lookup.content_max, kContentBytesMax)));
+      reads.push_back(
+          source.at_hand(ns, *digest++, std::min(lookup.content_max, kContentBytesMax), lookup.with_hashes));
     const auto results = co_await net::parallel(std::move(reads), kReadsAtOnce);
     for (const auto& blob : results)
       if (blob && blobs.size() < kLookupResponseBytes) blobs += (blobs.empty() ? "" : ",") + entry_json(*blob);

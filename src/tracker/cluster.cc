@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "src/base/file.h"
 #include "src/blobs/refresh.h"
 #include "src/net/deadline.h"
 
@@ -54,6 +53,13 @@ net::Task<std::vector<PeerInfo>> ClusterHolders::holders(Digest digest) {
   co_return peers;
 }
 
+std::vector<PeerInfo> ClusterHolders::of_growing(const std::vector<std::string>& labels) const {
+  std::vector<PeerInfo> peers;
+  for (const std::string& label : labels)
+    if (const auto at = addresses_(label)) peers.push_back({peer_id_of_address(at->host, at->port), at->host, at->port, true, label == labels.front()});
+  return peers;
+}
+
 ClusterMetaInfo::ClusterMetaInfo(blobs::Service& blobs, std::size_t bytes_max) : blobs_(blobs), bytes_max_(bytes_max) {}
 
 net::Task<std::shared_ptr<const CachedMetaInfo>> ClusterMetaInfo::metainfo(Namespace ns, Digest digest) {
@@ -66,23 +72,28 @@ net::Task<std::shared_ptr<const CachedMetaInfo>> ClusterMetaInfo::metainfo(Names
   co_return known;
 }
 
-net::Task<MetaInfoSource::Blob> ClusterMetaInfo::at_hand(Namespace ns, Digest digest, std::uint64_t content_max) {
+net::Task<MetaInfoSource::Described> ClusterMetaInfo::describe(Namespace ns, Digest digest, HashQuery query) {
+  if (!blobs_.shares_growing_blobs()) co_return co_await MetaInfoSource::describe(std::move(ns), digest, query);
+  Described described;
+  KR_CO_TRY(described.info, co_await blobs_.describe(ns.str(), digest, query));
+  if (described.info.growth) described.nodes = blobs_.swarm_nodes(described.info);
+  co_return described;
+}
+
+net::Task<MetaInfoSource::Blob> ClusterMetaInfo::at_hand(Namespace ns, Digest digest, std::uint64_t content_max, bool with_hashes) {
   KR_CO_TRY(auto repository, Repository::parse(ns.str()));
   KR_CO_TRY(const auto known, co_await blobs_.find_stale(digest, std::move(repository)));
   KR_CO_TRY(const bool is_evicted, co_await blobs_.is_only_elsewhere(digest));
   if (is_evicted) co_return fail(Code::kNotFound, "no node holds {}", digest.str());
   Blob blob;
   KR_CO_TRY(blob.metainfo, co_await known_metainfo(std::move(ns), digest));
+  if (with_hashes && known.bytes > content_max) {
+    KR_CO_TRY(const TorrentInfo info, co_await blobs_.describe_stored(known));
+    blob.hashed_json = info.json();
+  }
   if (known.bytes > content_max) co_return blob;
   KR_CO_TRY(const auto source, co_await blobs_.open_known(known, 0, std::nullopt));
-  for (std::span<char> rest(blob.content.emplace(known.bytes, '\0')); !rest.empty();) {
-    KR_CO_TRY(auto slice, co_await source->next(rest));
-    if (slice.fd >= 0) {  // in the page cache
-      KR_CO_TRY(slice.bytes, file::read_at(slice.fd, rest.first(slice.bytes), slice.offset));
-    }
-    if (slice.bytes == 0) co_return fail(Code::kCorrupt, "blob {} is truncated", digest.str());
-    rest = rest.subspan(slice.bytes);
-  }
+  KR_CO_TRY(blob.content, co_await blobs::read_all(*source));
   co_return blob;
 }
 

@@ -34,6 +34,7 @@ class ClusterHolders final : public HolderDirectory {
   ClusterHolders(Options options, const ring::CurrentRing& ring, ring::Addresses addresses, metadata::Client& metadata,
                  std::function<bool(const std::string& label)> healthy, const Clock& clock = system_clock());
   net::Task<std::vector<PeerInfo>> holders(Digest digest) override;
+  std::vector<PeerInfo> of_growing(const std::vector<std::string>& labels) const override;
 
  private:
   struct Known {
@@ -57,7 +58,8 @@ class ClusterMetaInfo final : public MetaInfoSource {
  public:
   explicit ClusterMetaInfo(blobs::Service& blobs, std::size_t bytes_max = 8u << 20);
   net::Task<std::shared_ptr<const CachedMetaInfo>> metainfo(Namespace ns, Digest digest) override;
-  net::Task<Blob> at_hand(Namespace ns, Digest digest, std::uint64_t content_max) override;
+  net::Task<Described> describe(Namespace ns, Digest digest, HashQuery query) override;
+  net::Task<Blob> at_hand(Namespace ns, Digest digest, std::uint64_t content_max, bool with_hashes) override;
 
  private:
   using Kept = std::shared_ptr<const CachedMetaInfo>;

@@ -52,8 +52,14 @@ net::Task<std::string> Grants::examine(const http::RequestHead& head, Announce a
   const WallTime now = system_clock().wall();
   std::string name(Digest::of(fmt::format("{}@{}", repository, announce.digest.str())).raw());
   auto infohash = members_.find(name, now);
-  if (!infohash && announce.peer.complete) {  // an idle agent's report must not bring an evicted blob back
-    KR_CO_TRY(const auto blob, co_await metainfo_.at_hand(*announce.ns, announce.digest, 0));
+  Digest swarm = announce.digest;
+  if (announce.is_growing) {
+    KR_CO_TRY(const auto described,
+              co_await metainfo_.describe(*announce.ns, announce.digest, {.known = HashQuery::kNone}));
+    swarm = described.info.swarm();
+    infohash = provisional_infohash(swarm, described.info.metainfo);
+  } else if (!infohash && announce.peer.complete) {  // an idle agent's report must not bring an evicted blob back
+    KR_CO_TRY(const auto blob, co_await metainfo_.at_hand(*announce.ns, announce.digest, 0, false));
     infohash = blob.metainfo->infohash;
   } else if (!infohash) {
     KR_CO_TRY(const auto known, co_await metainfo_.metainfo(*announce.ns, announce.digest));
@@ -66,7 +72,7 @@ net::Task<std::string> Grants::examine(const http::RequestHead& head, Announce a
   if (!announce.wants_capability) co_return std::string();
   // Neighbours see the same address as this node, unless there is a translation on the way that the agent names.
   co_return capabilities_.sign({.repository = repository,
-                                .digest = announce.digest,
+                                .digest = swarm,
                                 .peer_id = announce.peer.peer_id,
                                 .addresses = {head.remote_address, announce.peer.ip},
                                 .until = now + p2p::kCapabilityLasts});

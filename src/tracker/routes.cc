@@ -1,6 +1,7 @@
 #include "src/tracker/routes.h"
 
 #include <algorithm>
+#include <charconv>
 
 #include "http/errors.h"
 #include "http/exchange.h"
@@ -34,7 +35,8 @@ class Handlers {
 
  private:
   net::Task<> announce(http::Exchange& exchange, bool infohash_in_path);
-  net::Task<std::vector<PeerInfo>> handout(InfoHash infohash, Digest digest, PeerInfo peer, bool ours);
+  net::Task<> describe(http::Exchange& exchange, Namespace ns, Digest digest, std::string known);
+  net::Task<std::vector<PeerInfo>> handout(InfoHash infohash, Digest digest, PeerInfo peer, bool ours, std::vector<std::string> growing_at);
 
   net::Task<std::string> grant(const http::RequestHead& head, Announce announce) {
     if (deps_.grants == nullptr) co_return std::string();
@@ -44,9 +46,13 @@ class Handlers {
   const Deps deps_;
 };
 
-net::Task<std::vector<PeerInfo>> Handlers::handout(InfoHash infohash, Digest digest, PeerInfo peer, bool ours) {
+net::Task<std::vector<PeerInfo>> Handlers::handout(InfoHash infohash, Digest digest, PeerInfo peer, bool ours, std::vector<std::string> growing_at) {
   auto others = deps_.peers->announce(infohash, digest, peer, peer.complete ? 0 : deps_.announce_limit);
   if (peer.complete) co_return std::vector<PeerInfo>{};
+  if (!growing_at.empty()) {
+    std::ranges::move(deps_.holders->of_growing(growing_at), std::back_inserter(others.peers));
+    co_return std::move(others.peers);
+  }
   std::vector<PeerInfo> peers;
   // Without the directory an announce still finds the agents.
   if (auto holders = co_await deps_.holders->holders(digest); holders) peers = std::move(*holders);
@@ -79,7 +85,13 @@ net::Task<> Handlers::announce(http::Exchange& exchange, bool infohash_in_path) 
   const bool complete = parsed->peer.complete;
   auto capability = co_await grant(exchange.request(), *parsed);
   if (!capability) co_return co_await refuse(exchange, capability.error());
-  auto chosen = co_await handout(*parsed->infohash, parsed->digest, std::move(parsed->peer), ours);
+  std::vector<std::string> growing_at;
+  if (parsed->is_growing && parsed->ns && (deps_.guard == nullptr || deps_.guard->may(exchange.request(), http::Verb::kPull, parsed->ns->str()))) {
+    auto described = co_await deps_.metainfo->describe(*parsed->ns, parsed->digest, {.known = HashQuery::kNone});
+    if (!described) co_return co_await refuse(exchange, described.error());
+    growing_at = std::move(described->nodes);
+  }
+  auto chosen = co_await handout(*parsed->infohash, parsed->digest, std::move(parsed->peer), ours, std::move(growing_at));
   if (!chosen) co_return co_await refuse(exchange, chosen.error());
   auto json = announce_json(complete || chosen->empty() ? nullptr : &*chosen, deps_.announce_interval, nullptr, *capability);
   co_return co_await exchange.reply(200, text_headers(), std::move(json));
@@ -103,11 +115,22 @@ net::Task<> Handlers::announce_digest(http::Exchange& exchange) {
   const bool complete = parsed->peer.complete;
   auto capability = co_await grant(exchange.request(), {parsed->digest, metainfo.infohash, parsed->peer, parsed->ns, parsed->wants_capability});
   if (!capability) co_return co_await refuse(exchange, capability.error());
-  auto chosen = co_await handout(metainfo.infohash, parsed->digest, std::move(parsed->peer), true);
+  auto chosen = co_await handout(metainfo.infohash, parsed->digest, std::move(parsed->peer), true, {});
   if (!chosen) co_return co_await refuse(exchange, chosen.error());
   auto json = announce_json(complete || chosen->empty() ? nullptr : &*chosen, deps_.announce_interval, &metainfo.json, *capability);
   http::Headers headers{{"Content-Type", "application/json"}};
   co_return co_await exchange.reply(200, std::move(headers), std::move(json));
+}
+
+net::Task<> Handlers::describe(http::Exchange& exchange, Namespace ns, Digest digest, std::string known) {
+  HashQuery query{.waits = exchange.request().query("wait") == "true"};
+  const auto [end, ec] = std::from_chars(known.data(), known.data() + known.size(), query.known);
+  if (ec != std::errc() || end != known.data() + known.size()) co_return co_await refuse(exchange, {Code::kInvalidArgument, "hashes must be a number of pieces"});
+  const auto described = co_await deps_.metainfo->describe(std::move(ns), digest, query);
+  if (described) co_return co_await exchange.reply(200, {{"Content-Type", "application/json"}}, described->info.json());
+  // The backend has failed, so the downloader need not try other nodes.
+  const bool is_final = query.waits && described.error().code == Code::kDeadlineExceeded;
+  co_return co_await (is_final ? exchange.reply(409, text_headers(), described.error().detail) : refuse(exchange, described.error()));
 }
 
 net::Task<> Handlers::metainfo(http::Exchange& exchange) {
@@ -118,6 +141,7 @@ net::Task<> Handlers::metainfo(http::Exchange& exchange) {
     const Error error{Code::kInvalidArgument, "parse digest: " + digest.error().detail};
     co_return co_await refuse(exchange, error);
   }
+  if (const auto known = exchange.request().query("hashes")) co_return co_await describe(exchange, *ns, *digest, *known);
   const auto found = co_await deps_.metainfo->metainfo(*ns, *digest);
   if (found) {
     http::Headers headers{{"Content-Type", "application/json"}};

@@ -22,6 +22,7 @@
 
 #include "src/core/metainfo.h"
 #include "src/core/names.h"
+#include "src/core/torrent_info.h"
 #include "src/net/task.h"
 #include "src/tracker/handout.h"
 #include "src/tracker/peer_index.h"
@@ -44,6 +45,8 @@ class HolderDirectory {
   virtual ~HolderDirectory() = default;
   /// Best first (ring order); from memory or the local replica, never waiting for a quorum. Empty: nobody is known.
   virtual net::Task<std::vector<PeerInfo>> holders(Digest digest) = 0;
+  /// The nodes of a growing blob, given its source first. Only that one is marked as complete.
+  virtual std::vector<PeerInfo> of_growing(const std::vector<std::string>& /*labels*/) const { return {}; }
 };
 
 /// Immutable, so it may be cached for ever; both forms of the same metainfo.
@@ -59,12 +62,23 @@ class MetaInfoSource {
   /// kNotFound, kPending (being fetched from a backend: 202), kUnavailable.
   virtual net::Task<std::shared_ptr<const CachedMetaInfo>> metainfo(Namespace ns, Digest digest) = 0;
 
+  struct Described {
+    TorrentInfo info;
+    std::vector<std::string> nodes = {};  // if it is growing: their labels, the source first
+  };
+  /// As blobs::Service::describe. By default the metainfo alone.
+  virtual net::Task<Described> describe(Namespace ns, Digest digest, HashQuery /*query*/) {
+    KR_CO_TRY(const auto known, co_await metainfo(std::move(ns), digest));
+    co_return Described{{known->metainfo}};
+  }
+
   struct Blob {
     std::shared_ptr<const CachedMetaInfo> metainfo;
     std::optional<std::string> content;  // of a blob up to `content_max` bytes
+    std::string hashed_json = {};        // the metainfo with piece hashes, if asked for
   };
   /// A blob that the repository has and a node holds. Never fetches from a backend: nobody may pull this blob.
-  virtual net::Task<Blob> at_hand(Namespace ns, Digest digest, std::uint64_t content_max) = 0;
+  virtual net::Task<Blob> at_hand(Namespace ns, Digest digest, std::uint64_t content_max, bool with_hashes) = 0;
 };
 
 struct Deps {

@@ -28,6 +28,10 @@ net::Task<std::vector<std::string>> Backend::names(std::string prefix, std::stri
   co_return std::vector<std::string>(found.begin(), found.end());
 }
 
+net::Task<std::unique_ptr<Download>> Backend::open_range(std::string key, std::uint64_t offset, std::uint64_t) {
+  return open(std::move(key), offset);
+}
+
 net::Task<std::string> Backend::read_small(std::string key, std::size_t bytes_max) {
   KR_CO_TRY(auto download, co_await open(key, 0));
   auto content = co_await backend::read_small(std::move(download), bytes_max);

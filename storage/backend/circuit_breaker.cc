@@ -107,6 +107,14 @@ net::Task<std::unique_ptr<Download>> CircuitBreaker::open(std::string key, std::
   co_return std::make_unique<Transfer>(std::move(download), std::move(slot), reads_);
 }
 
+net::Task<std::unique_ptr<Download>> CircuitBreaker::open_range(std::string key, std::uint64_t offset,
+                                                                std::uint64_t length) {
+  KR_CO_CHECK(check_answering());
+  KR_CO_TRY(Slots::Slot slot, co_await small_slots_.take());
+  KR_CO_TRY(auto download, co_await ask(inner_->open_range(std::move(key), offset, length)));
+  co_return std::make_unique<Transfer>(std::move(download), std::move(slot), reads_);
+}
+
 net::Task<std::string> CircuitBreaker::read_small(std::string key, std::size_t bytes_max) {
   return ask(inner_->read_small(std::move(key), bytes_max));
 }

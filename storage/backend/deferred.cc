@@ -22,6 +22,11 @@ net::Task<std::unique_ptr<Download>> Deferred::open(std::string key, std::uint64
   co_return co_await backend->open(std::move(key), offset);
 }
 
+net::Task<std::unique_ptr<Download>> Deferred::open_range(std::string key, std::uint64_t offset, std::uint64_t length) {
+  KR_CO_TRY(Backend* const backend, get());
+  co_return co_await backend->open_range(std::move(key), offset, length);
+}
+
 net::Task<std::string> Deferred::read_small(std::string key, std::size_t bytes_max) {
   KR_CO_TRY(Backend* const backend, get());
   co_return co_await backend->read_small(std::move(key), bytes_max);

@@ -72,12 +72,12 @@ PieceChecks::PieceChecks(const MetaInfo& metainfo)
       compared_(metainfo.piece_count()),
       unit_sums_(metainfo.piece_count() * units_per_piece_) {}
 
-PieceChecks::PieceChecks(std::uint64_t length)
+PieceChecks::PieceChecks(std::uint64_t length, std::uint64_t piece_length)
     : length_(length),
-      piece_length_(kUnitBytes),
-      units_per_piece_(1),
-      compared_(static_cast<std::uint32_t>(units_in(length))),
-      unit_sums_(units_in(length)) {}
+      piece_length_(piece_length),
+      units_per_piece_(units_in(piece_length)),
+      compared_(static_cast<std::uint32_t>((length + piece_length - 1) / piece_length)),
+      unit_sums_(compared_.size() * units_per_piece_) {}
 
 void PieceChecks::without_readahead(int fd) { (void)::posix_fadvise(fd, 0, 0, POSIX_FADV_RANDOM); }
 
@@ -157,7 +157,8 @@ Result<std::size_t> PieceChecks::read(int fd, std::uint64_t offset, std::span<ch
 }
 
 Result<> PieceChecks::compare(int fd, std::uint32_t piece) {
-  if (piece_sums_.empty()) return fail(Code::kInternal, "cannot verify a single piece of a blob without metainfo");
+  const auto expected = piece_sums_.empty() ? sum_of(piece) : piece_sums_[piece];
+  if (!expected) return fail(Code::kCorrupt, "piece {} has no checksum", piece);
   const Reading reading(*this, piece);
   std::vector<std::uint32_t> sums;
   std::uint32_t sum = 0;
@@ -165,7 +166,7 @@ Result<> PieceChecks::compare(int fd, std::uint32_t piece) {
     sums.push_back(crc32(bytes));
     sum = sums.size() == 1 ? sums.back() : crc32_combine(sum, sums.back(), bytes.size());
   });
-  if (read && sum != piece_sums_[piece]) read = fail(Code::kCorrupt, "checksum mismatch in piece {}", piece);
+  if (read && sum != expected) read = fail(Code::kCorrupt, "checksum mismatch in piece {}", piece);
   if (read) {
     arrived(piece, sums);
   } else {
@@ -219,6 +220,16 @@ void PieceChecks::arrived(std::uint32_t piece, std::span<const std::uint32_t> su
   std::scoped_lock lock(mutex_);
   std::ranges::copy(sums, unit_sums_.begin() + static_cast<std::ptrdiff_t>(first_unit(piece)));
   compared_.set(piece);
+}
+
+std::optional<std::uint32_t> PieceChecks::sum_of(std::uint32_t piece) const {
+  const std::scoped_lock lock(mutex_);
+  if (!compared_.test(piece)) return std::nullopt;
+  std::uint32_t sum = 0;
+  std::size_t unit = first_unit(piece);
+  for (std::uint64_t at = piece * piece_length_; at < piece_end(piece); at += kUnitBytes)
+    sum = crc32_combine(sum, unit_sums_[unit++], std::min(kUnitBytes, piece_end(piece) - at));
+  return sum;
 }
 
 }  // namespace kraken::blob

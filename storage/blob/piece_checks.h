@@ -19,6 +19,7 @@
 #include <atomic>
 #include <cstdint>
 #include <mutex>
+#include <optional>
 #include <span>
 #include <vector>
 
@@ -34,8 +35,8 @@ class PieceChecks {
 
   /// Nothing was compared yet.
   explicit PieceChecks(const MetaInfo& metainfo);
-  /// Of a blob without metainfo: `verify` comes before anything else.
-  explicit PieceChecks(std::uint64_t length);
+  /// Of a blob without piece sums: `verify`, or `arrived` for a piece, comes before anything else.
+  explicit PieceChecks(std::uint64_t length, std::uint64_t piece_length = kUnitBytes);
   PieceChecks(const PieceChecks&) = delete;
   PieceChecks& operator=(const PieceChecks&) = delete;
 
@@ -65,6 +66,8 @@ class PieceChecks {
   Result<> compare(int fd, std::uint32_t piece);
   /// A piece was received, compared and written; `sums` are its units'.
   void arrived(std::uint32_t piece, std::span<const std::uint32_t> sums);
+  /// Its CRC-32, if it has arrived or was compared.
+  std::optional<std::uint32_t> sum_of(std::uint32_t piece) const;
 
  private:
   class Reading;

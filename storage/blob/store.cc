@@ -24,10 +24,6 @@ namespace {
 // Each has a window in the disk's queue: fewer leave the disk idle during a flush, and a sync of the log waits behind more.
 constexpr std::size_t kSyncThreads = 3;
 constexpr std::size_t kComparedMax = 1024;  // blobs of which is remembered what was compared
-// The blobs whose midstates are remembered. A shorter one is hashed within milliseconds anyhow, and half of the spans that
-// a process keeps are left to uploads.
-constexpr std::uint64_t kPlacedBytesMin = 4 << 20;
-constexpr std::uint64_t kPlacedBytesMax = Midstates::kSpansMax / 2 * Midstates::kSpanBytes;
 
 /// What must stay the same for a file's checked pieces to count.
 struct FileState {
@@ -208,6 +204,7 @@ bool Store::has(const Digest& digest) const { return size_of(digest).has_value()
 
 Result<> Store::remove_orphan(const Digest& digest) {
   const std::filesystem::path path = path_of(digest);
+  ::unlink(midstates_path(digest).c_str());
   if (::unlink(path.c_str()) != 0) return fail_errno(errno, fmt::format("remove {}", path.string()));
   doubt(digest);
   return {};
@@ -222,6 +219,7 @@ Result<> Store::set_aside(const Digest& digest) {
   const std::filesystem::path path = path_of(digest);
   std::filesystem::path aside = path;
   aside += ".damaged";
+  ::unlink(midstates_path(digest).c_str());
   if (::rename(path.c_str(), aside.c_str()) != 0) return fail_errno(errno, fmt::format("rename {}", path.string()));
   integrity_failures("blob").add();
   log::error("blob.damaged", "digest={} kept={}", digest.str(), aside.string());
@@ -229,21 +227,9 @@ Result<> Store::set_aside(const Digest& digest) {
   return options_.sync ? file::sync_folder(path.parent_path()) : Result<>{};
 }
 
-void Store::remember(const Digest& digest, std::uint64_t bytes, std::shared_ptr<Midstates> midstates) {
-  if (bytes < kPlacedBytesMin || bytes > kPlacedBytesMax) return;
-  const std::scoped_lock lock(mutex_);
-  placed_.push_front({digest, bytes, std::move(midstates)});
-  placed_bytes_ += bytes;
-  while (placed_bytes_ > kPlacedBytesMax) {
-    placed_bytes_ -= placed_.back().bytes;
-    placed_.pop_back();
-  }
-}
-
-std::shared_ptr<Midstates> Store::midstates(const Digest& digest) {
-  const std::scoped_lock lock(mutex_);
-  const auto found = std::ranges::find(placed_, digest, &Placed::digest);
-  return found == placed_.end() ? std::make_shared<Midstates>() : found->midstates;
+std::unique_ptr<MidstateLog> Store::open_midstates(const Digest& digest) const {
+  auto fd = file::open(midstates_path(digest), O_RDONLY);
+  return fd ? std::make_unique<MidstateLog>(*std::move(fd)) : nullptr;
 }
 
 void Store::doubt(const Digest& digest) {

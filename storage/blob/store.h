@@ -4,6 +4,7 @@
 //   <path>/store_id              32 hex digits, random, made at the first open: the store's name in the metadata
 //   <path>/<hh>/<hh>/<64 hex>    a blob: whole, its SHA-256 was checked before it got this name, synced
 //   <path>/<hh>/<hh>/<64 hex>.damaged   a blob that failed a check; never served, kept for the operator
+//   <path>/<hh>/<hh>/<64 hex>.midstates   optional, and removed with its blob (midstate_log.h)
 //   <uploads_path>/<name>        an upload in progress; every one found at open is removed
 //
 // A name under <path> exists only after the file's bytes and then the folder were synced (Options::sync). The store knows
@@ -13,7 +14,6 @@
 #include <atomic>
 #include <bitset>
 #include <cstdint>
-#include <deque>
 #include <filesystem>
 #include <functional>
 #include <memory>
@@ -33,6 +33,7 @@
 #include "src/core/metainfo.h"
 #include "src/core/midstates.h"
 #include "src/core/store_id.h"
+#include "storage/blob/midstate_log.h"
 #include "storage/blob/piece_checks.h"
 
 namespace kraken::blob {
@@ -94,6 +95,8 @@ class Upload {
   std::uint64_t bytes() const { return bytes_; }
   /// Of what was hashed, and for what will be. Any thread.
   const std::shared_ptr<Midstates>& midstates() const { return midstates_; }
+  /// Of what was hashed. Any thread.
+  const MidstateLog& midstate_log() const { return log_; }
   /// Ends the upload: kDigestMismatch (with both digests) if the bytes are not `expected`'s. May be asked again after a
   /// mismatch. Does not wait for the disk.
   Result<> finish(const Digest& expected);
@@ -133,8 +136,9 @@ class Upload {
   std::uint64_t allocated_bytes_ = 0;  // what of them lies behind the end is given back with the last byte
   std::shared_ptr<Writeback> writeback_;
   std::uint64_t bytes_ = 0;
-  const std::shared_ptr<Midstates> midstates_ = std::make_shared<Midstates>();
-  BlobHasher sha_{midstates_};
+  const std::shared_ptr<Midstates> midstates_ = std::make_shared<Midstates>(Midstates::kSpansMax);
+  MidstateLog log_{path_.string().append(MidstateLog::kSuffix)};
+  BlobHasher sha_{midstates_, [this](const Sha256State& state) { log_.append(state); }};
   std::optional<PieceSummer> summer_{std::in_place};
   std::optional<Sha512> sha512_;        // where it was expected before the first byte
   std::optional<DigestName> name512_;   // of all bytes, once asked
@@ -196,8 +200,11 @@ class Store {
   /// read and compared with its pieces' sums. kCorrupt names the first bad piece.
   Result<> verify(const Blob& blob, const MetaInfo& metainfo, std::uint64_t offset, std::uint64_t length);
 
-  /// Known of the blobs that were placed last, since this store was opened; of others none is.
-  std::shared_ptr<Midstates> midstates(const Digest& digest);
+  /// Null if the blob has none.
+  std::unique_ptr<MidstateLog> open_midstates(const Digest& digest) const;
+  std::filesystem::path midstates_path(const Digest& digest) const { return path_of(digest) += MidstateLog::kSuffix; }
+  /// For temporary files, which the next `open` removes.
+  const std::filesystem::path& temporary_directory() const { return options_.uploads_path; }
 
   /// The next verify reads every piece again: somebody found one damaged.
   void doubt(const Digest& digest);
@@ -214,7 +221,6 @@ class Store {
   Result<> load_id();
   Result<> remove_leftovers();
   Result<> make_folder_of(const Digest& digest);
-  void remember(const Digest& digest, std::uint64_t bytes, std::shared_ptr<Midstates> midstates);
   void keep_recent(const Digest& digest, int fd, std::uint64_t bytes) const;
 
   Options options_;
@@ -227,13 +233,6 @@ class Store {
   std::mutex mutex_;  // all below
   std::bitset<65536> folders_;  // by the digest's first 16 bits: known to be there, durably
   std::unordered_map<Digest, Compared> compared_;
-  struct Placed {
-    Digest digest;
-    std::uint64_t bytes = 0;
-    std::shared_ptr<Midstates> midstates;
-  };
-  std::deque<Placed> placed_;  // the last first
-  std::uint64_t placed_bytes_ = 0;
 };
 
 }  // namespace kraken::blob

@@ -200,7 +200,7 @@ Result<> Upload::place() {
     if (!synced && !was_there && ::unlink(target.c_str()) != 0) log::warn("blob.not_removed", "path={} errno={}", target.string(), errno);
     if (!synced) return synced;
   }
-  store_.remember(*finished_, bytes_, midstates_);
+  log_.keep_as(store_.midstates_path(*finished_));
   store_.keep_recent(*finished_, fd(), bytes_);
   placed_ = true;
   lost_ = false;

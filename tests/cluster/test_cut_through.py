@@ -11,6 +11,7 @@ from tests.harness import Agent, Cluster, Node, digest_of, random_bytes, request
 
 BYTES = 8 << 20
 HALF = BYTES // 2
+EARLY = HALF - 32  # an agent holds a few bytes back, to keep the connection alive
 
 
 def send_half(node: Node, port: int, method: str, target: str, content: bytes, **headers: str) -> Callable[[], int]:
@@ -76,16 +77,16 @@ def test_agents_pull_what_is_still_being_pushed(kraken: str) -> None:
             content = random_bytes(BYTES, node.name)
             digest = digest_of(content)
             send_rest = push(node, digest, content)
-            pulls = [begin_pull(first, digest) for _ in range(8)]
-            assert all(pull.read(HALF) == content[:HALF] for pull in pulls)
-            one_too_many = pool.submit(second.pull_blob, "r/x", digest)
-            a_range = pool.submit(second.registry, "GET", f"/v2/r/x/blobs/{digest}", headers={"Range": "bytes=0-9"})
+            pulls = [begin_pull(agent, digest) for agent in (first, second) * 5]
+            assert all(pull.read(EARLY) == content[:EARLY] for pull in pulls)
+            assert second.registry("GET", f"/v2/r/x/blobs/{digest}", headers={"Range": "bytes=0-9"}).body == content[:10]
+            the_end = pool.submit(second.registry, "GET", f"/v2/r/x/blobs/{digest}", headers={"Range": "bytes=-10"})
             assert second.registry("GET", f"/v2/r/other/blobs/{digest}").status == 404
             assert node.registry("HEAD", f"/v2/r/x/blobs/{digest}").status == 404, "no pusher may count on it yet"
-            assert not one_too_many.done() and not a_range.done()
+            assert not the_end.done()
             assert send_rest() in (200, 201)
-            assert all(pull.read() == content[HALF:] for pull in pulls)
-            assert one_too_many.result() == content and a_range.result().body == content[:10]
+            assert all(pull.read() == content[EARLY:] for pull in pulls)
+            assert the_end.result().body == content[-10:]
             wait_for(lambda digest=digest: digest.encode() in first.api("GET", "/x/swarm").body, 30, "the agent gives it on")
             until_no_upload_is_left(cluster)
 

@@ -20,7 +20,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     if (const auto* request = std::get_if<p2p::PieceRequest>(&*message))
       require(!is_valid || request->piece < metainfo.piece_count());
     if (const auto* handshake = std::get_if<p2p::Handshake>(&*message))
-      ignore(p2p::check(*handshake, metainfo, handshake->infohash));
+      ignore(p2p::check(*handshake, metainfo.digest, handshake->infohash, metainfo.piece_count()));
   }
   for (const std::uint32_t bits : {0U, 3U, 64U, 65U})
     if (const auto field = Bitfield::decode(text, bits))

@@ -2,6 +2,7 @@
 
 import http.server
 import json
+import re
 import ssl
 import subprocess
 import threading
@@ -69,6 +70,9 @@ class Upstream:
         self.tags: dict[str, str] = {}
         self.blob_reads = 0
         self.bytes_sent = 0
+        self.resumed_at: list[int] = []  # where open-ended ranges began
+        self.second_halves = threading.Event()  # while it is clear, responses without a range stop in the middle
+        self.second_halves.set()
         upstream = self
 
         class Handler(http.server.BaseHTTPRequestHandler):
@@ -91,6 +95,7 @@ class Upstream:
         threading.Thread(target=self.server.serve_forever, daemon=True).start()
 
     def close(self) -> None:
+        self.second_halves.set()
         self.server.shutdown()
         self.server.server_close()
 
@@ -135,9 +140,13 @@ class Upstream:
             content = bytes(reversed(content))
         kind = "application/octet-stream" if is_blob else OCI_MANIFEST
         self.blob_reads += 1 if is_blob and with_body else 0
-        return self.reply(
-            exchange, 200, content, {"Content-Type": kind, "Docker-Content-Digest": digest}, with_body, 1000 if fault == "slow" else self.rate, fault == "cut"
-        )
+        headers = {"Content-Type": kind, "Docker-Content-Digest": digest}
+        if part := re.fullmatch(r"bytes=(\d+)-(\d*)", exchange.headers.get("Range", "") if is_blob and not fault else ""):
+            first, last = int(part[1]), int(part[2] or len(content) - 1)
+            self.resumed_at += [] if part[2] else [first]
+            headers["Content-Range"] = f"bytes {first}-{last}/{len(content)}"
+            content = content[first : last + 1]
+        return self.reply(exchange, 206 if part else 200, content, headers, with_body, 1000 if fault == "slow" else self.rate, fault == "cut")
 
     def reply(
         self,
@@ -160,6 +169,8 @@ class Upstream:
         step = max(1, rate // 20) if rate else 1 << 20
         try:
             for at in range(0, end, step):
+                if status == 200 and at >= end / 2:
+                    self.second_halves.wait()
                 exchange.wfile.write(body[at : min(at + step, end)])
                 self.bytes_sent += min(step, end - at)
                 if rate:

@@ -26,11 +26,11 @@ struct alignas(64) Connection {
   // What every piece and every announced piece looks at shares one line of the processor's cache.
   Bitfield bitfield;
   MonotonicTime heard{};            // anything at all
-  std::uint32_t useful_pieces = 0;  // it has and this host lacks
+  std::uint32_t useful_pieces = 0;  // it has and this host needs
   std::uint32_t first_missing = 0;  // in its bitfield
   std::uint32_t asked = 0;          // outstanding.size()
   std::uint8_t in_transit = 0;      // requests beyond its share, to cover the round trip
-  bool origin = false;
+  bool origin = false;              // a node that seeds; one that downloads counts as an agent
   bool outgoing = false;
   bool done = false;     // it said that it has everything; a full bitfield may still be under way to it
   bool erred = false;    // it took back a piece that it had shown
@@ -49,8 +49,9 @@ struct alignas(64) Connection {
   bool misses_cancels = false;      // it has sent what was taken away from it, as stock always does
   MonotonicTime suspect_since{};
   MonotonicTime rests_until{};
-  Duration round_trip{};  // without queueing
-  RecentSum delivered;    // pieces per round trip
+  MonotonicTime passed_over_until{};  // it ignored an offer (offers.h)
+  Duration round_trip{};              // without queueing
+  RecentSum delivered;                // pieces per round trip
   PeerId peer_id;
 
   /// The window is twice what arrives in a round trip, so it grows until the link limits the rate.
@@ -76,6 +77,9 @@ struct alignas(64) Connection {
     if (owed.size() == kOwedMax) owed.erase(owed.begin());
     owed.push_back(piece);
   }
+  bool is_leecher() const { return !done && !origin; }
+  /// The node that a growing blob comes from.
+  bool is_source() const { return !done && origin; }
   bool trusted() const { return !suspect && !slow; }
   bool useful() const { return useful_pieces > 0 && trusted(); }
 };

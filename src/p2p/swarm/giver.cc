@@ -1,10 +1,12 @@
 #include "src/p2p/swarm/giver.h"
 
 #include <algorithm>
+#include <tuple>
 
 namespace kraken::p2p::swarm {
 
-bool Giver::requested(MonotonicTime now, ConnectionId connection, std::uint32_t piece, double share, std::uint64_t bytes, std::size_t torrent) {
+bool Giver::requested(MonotonicTime now, ConnectionId connection, std::uint32_t piece, double share, std::uint64_t bytes, std::size_t torrent,
+                      bool is_only_copy) {
   std::uint32_t count = 0;
   auto oldest = waiting_.end();
   for (auto one = waiting_.begin(); one != waiting_.end(); ++one) {
@@ -19,7 +21,7 @@ bool Giver::requested(MonotonicTime now, ConnectionId connection, std::uint32_t 
     if (now - oldest->asked < options_.expired_after) return false;
     waiting_.erase(oldest);
   }
-  waiting_.push_back({connection, piece, static_cast<std::uint32_t>(bytes), static_cast<float>(share), false, now, torrent});
+  waiting_.push_back({connection, piece, static_cast<std::uint32_t>(bytes), static_cast<float>(share), false, is_only_copy, now, torrent});
   return true;
 }
 
@@ -68,9 +70,10 @@ void Giver::charge(const Waiting& request) {
 
 std::vector<Giver::Waiting>::iterator Giver::next(MonotonicTime now) {
   auto best = waiting_.end();
-  std::pair<std::uint64_t, float> least{UINT64_MAX, 0};
+  std::tuple<bool, std::uint64_t, float> least{true, UINT64_MAX, 0};
   for (auto one = waiting_.begin(); one != waiting_.end(); ++one) {
-    const std::pair rank{lead_of(one->torrent), one->awaited && now - one->asked >= options_.awaited_after ? -1 : one->share};
+    const bool is_urgent = one->is_only_copy || (one->awaited && now - one->asked >= options_.awaited_after);
+    const std::tuple rank{!one->is_only_copy, lead_of(one->torrent), is_urgent ? -1 : one->share};
     if (rank >= least || std::ranges::find(sending_, one->connection, &Sending::connection) != sending_.end()) continue;
     best = one;
     least = rank;

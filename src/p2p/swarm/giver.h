@@ -37,7 +37,9 @@ class Giver {
 
   /// False: too many wait for this connection that its peer can still be counting on; of those it has given up the oldest
   /// makes room. A request that waits already is not queued twice. `torrent` is any number that tells torrents apart.
-  bool requested(MonotonicTime now, ConnectionId connection, std::uint32_t piece, double share, std::uint64_t bytes = 0, std::size_t torrent = 0);
+  /// `is_only_copy`: the swarm has no other way to get this piece, so it goes before all others.
+  bool requested(MonotonicTime now, ConnectionId connection, std::uint32_t piece, double share, std::uint64_t bytes = 0, std::size_t torrent = 0,
+                 bool is_only_copy = false);
   void cancelled(ConnectionId connection, std::uint32_t piece);
   void share_changed(ConnectionId connection, double share);
   /// This is the first piece that the peer lacks. Nothing happens unless it has asked for it.
@@ -66,6 +68,7 @@ class Giver {
     std::uint32_t bytes;
     float share;
     bool awaited;
+    bool is_only_copy;
     MonotonicTime asked;  // last
     std::size_t torrent;
   };

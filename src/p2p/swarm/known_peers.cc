@@ -75,12 +75,18 @@ std::vector<PeerInfo> KnownPeers::choose(MonotonicTime now, const Options& optio
 std::optional<PeerInfo> KnownPeers::choose_node() {
   Known* best = nullptr;
   for (auto& [id, known] : known_) {
-    if (!known.info.origin || banned(id)) continue;
+    if (!known.info.origin || !known.info.complete || banned(id)) continue;
     if (known.dialing || known.connected) return std::nullopt;
     if (best == nullptr || known.paused_at < best->paused_at) best = &known;
   }
   if (best == nullptr) return std::nullopt;
   return begin_dial(*best);
+}
+
+void KnownPeers::forget_nodes() {
+  for (auto& [id, known] : known_)
+    if (known.info.origin && known.dialing) dial_ended(known);
+  std::erase_if(known_, [](const auto& entry) { return entry.second.info.origin; });
 }
 
 bool KnownPeers::knows_node() const {

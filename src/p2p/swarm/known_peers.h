@@ -39,6 +39,8 @@ class KnownPeers {
   /// The node that failed longest ago, whatever its pause; none while one is connected or being dialled.
   std::optional<PeerInfo> choose_node();
   bool knows_node() const;
+  /// REQUIRES: none is connected.
+  void forget_nodes();
   /// Agents that were last reported as incomplete.
   std::size_t downloaders() const;
   std::size_t dialing() const { return dialing_; }

@@ -152,6 +152,12 @@ std::optional<std::uint32_t> PieceChoice::choose(MonotonicTime now, const Option
     if (const auto piece = lowest(theirs, ranges_.begin()->second.end, count)) return piece;
   if (!strict && turn_.of > 1 && theirs.all())
     if (const auto piece = in_turn(rng)) return piece;
+  // A window moves only when its front is complete.
+  for (const auto& [number, reader] : readers_) {
+    if (window_ == 0 || theirs.all()) break;
+    const Range front{.first = reader.head, .end = std::min(reader.head + window_ / 3, count)};
+    if (const auto piece = rarest(theirs, front, options.candidates_max, rng)) return piece;
+  }
   // A blob is hashed and unpacked in order. By rarity alone its front has holes until the very end, and all of that
   // work would follow the last piece. Seeders are left out: many hosts would ask them for the same few pieces.
   const auto slack = std::max(kSlackMin, static_cast<std::uint32_t>(options.slack * count));
@@ -160,6 +166,12 @@ std::optional<std::uint32_t> PieceChoice::choose(MonotonicTime now, const Option
     if (const auto piece = rarest(theirs, overdue, options.candidates_max, rng)) return piece;
   }
   return rarest(theirs, {.first = 0, .end = count}, options.candidates_max, rng);
+}
+
+std::optional<std::uint32_t> PieceChoice::only_at(const Bitfield& theirs) const {
+  auto piece = lowest(theirs, 0, theirs.size());
+  while (piece && leechers_having_[*piece] > 0) piece = lowest(theirs, *piece + 1, theirs.size());
+  return piece;
 }
 
 std::uint64_t PieceChoice::open_in(std::uint32_t word, Range range) const {

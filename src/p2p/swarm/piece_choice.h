@@ -20,7 +20,7 @@ class PieceChoice {
   /// All that is missing in `have` is open.
   explicit PieceChoice(const Bitfield& have);
 
-  /// Open: neither here nor asked for.
+  /// Open: needed, and not asked for.
   bool is_open(std::uint32_t piece) const { return (open_[piece / 64] >> (piece % 64) & 1) != 0; }
   void set_open(std::uint32_t piece, bool open);
   std::uint32_t open_count() const { return open_count_; }
@@ -52,6 +52,11 @@ class PieceChoice {
   /// Too many fetch to know each other.
   bool is_in_fleet() const { return turn_.of == 0; }
 
+  /// The first open piece of `theirs` that no other neighbour has.
+  std::optional<std::uint32_t> only_at(const Bitfield& theirs) const;
+  /// Only a moving window is kept, which reaches `pieces` ahead of the readers.
+  void set_window(std::uint32_t pieces) { window_ = pieces; }
+
   /// Of what `giver` has; nullopt: nothing of it is open. `alone`: no other leecher is about to be connected.
   std::optional<std::uint32_t> choose(MonotonicTime now, const Options& options, Duration usual_service, bool alone,
                                       const Bitfield& have, const Connection& giver, Rng& rng);
@@ -80,6 +85,7 @@ class PieceChoice {
   std::uint32_t open_count_ = 0;
   std::vector<std::uint16_t> leechers_having_;  // empty on a host that lacks nothing
   std::uint32_t leechers_ = 0;
+  std::uint32_t window_ = 0;
   Turn turn_;
   std::map<std::uint32_t, Reader> readers_;
   std::map<std::uint32_t, Range> ranges_;  // by reader

@@ -1,7 +1,6 @@
 #include "src/p2p/swarm/swarm.h"
 
 #include <algorithm>
-#include <bit>
 #include <utility>
 
 #include "src/base/assert.h"
@@ -29,6 +28,7 @@ std::string_view name_of(CloseReason reason) {
 
 Swarm::Swarm(Options options, PeerId self, Bitfield have, bool is_verified, bool dials, std::uint64_t seed)
     : have_(std::move(have)),
+      needed_(have_.size(), true),
       dials_(dials),
       verified_(is_verified),
       choice_(have_),
@@ -41,6 +41,7 @@ Swarm::Swarm(Options options, PeerId self, Bitfield have, bool is_verified, bool
       receiver_(verified_ ? 0 : have_.size(), kNobody),
       next_tick_(MonotonicTime::max()) {
   KR_ASSERT(!verified_ || have_.all());
+  needed_.subtract(have_);
 }
 
 // --- small things
@@ -83,6 +84,7 @@ std::vector<std::pair<PeerId, Bitfield>> Swarm::neighbours() const {
 AnnounceTimer::State Swarm::announce_state(MonotonicTime now) const {
   using enum AnnounceTimer::State;
   const bool has_few = connections_.size() * 2 < options_.dial_until;
+  if (needed_.count() == 0) return has_few ? kFewPeers : kHealthy;
   if (has_few && useful() == 0 && !(peers_.dialing() > 0 && peers_.knows_node())) return kIsolated;
   if (stall_.is_stalled(now)) return kStalled;
   return has_few ? kFewPeers : kHealthy;
@@ -148,7 +150,7 @@ bool Swarm::connected(MonotonicTime now, ConnectionId id, const PeerInfo& peer, 
 
   Connection connection;
   connection.peer_id = peer.peer_id;
-  connection.origin = peer.origin;
+  connection.origin = peer.origin && (peer.complete || bitfield.all());
   has_met_origin_ |= peer.origin;
   connection.outgoing = outgoing;
   connection.round_trip = round_trip;
@@ -156,13 +158,13 @@ bool Swarm::connected(MonotonicTime now, ConnectionId id, const PeerInfo& peer, 
   connection.heard = connection.paid = now;
   connection.done = connection.bitfield.all();
   connection.first_missing = connection.bitfield.first_missing(0);
-  for (std::size_t word = 0; word < have_.word_count(); ++word)
-    connection.useful_pieces += static_cast<std::uint32_t>(std::popcount(connection.bitfield.word(word) & ~have_.word(word)));
-  if (!connection.done) choice_.leecher_came(connection.bitfield);
+  connection.useful_pieces = connection.bitfield.count_common(needed_);
+  if (connection.is_leecher()) choice_.leecher_came(connection.bitfield);
   peers_.connected(peer, outgoing);
   if (connection.done) peers_.completed(peer.peer_id);
   choice_.set_turn(peers_.turn(options_));
   connections_.add(id, std::move(connection));
+  make_offers(now);
   ask_all(now);
   return true;
 }
@@ -170,7 +172,7 @@ bool Swarm::connected(MonotonicTime now, ConnectionId id, const PeerInfo& peer, 
 void Swarm::drop(MonotonicTime now, ConnectionId id, Duration pause) {
   const auto connection = connections_.extract(id);
   if (!connection) return;
-  if (!connection->done) choice_.leecher_left(connection->bitfield);
+  if (connection->is_leecher()) choice_.leecher_left(connection->bitfield);
   for (const Outstanding& request : connection->outstanding) release(id, request.piece);
   peers_.dropped(now, options_, connection->peer_id, pause);
 }
@@ -195,8 +197,8 @@ void Swarm::learn(Connection& connection, std::uint32_t piece) {
   if (connection.bitfield.test(piece)) return;
   connection.bitfield.set(piece);
   if (piece == connection.first_missing) connection.first_missing = connection.bitfield.first_missing(piece);
-  connection.useful_pieces += have_.test(piece) ? 0 : 1;
-  if (!connection.done) choice_.leecher_has(piece);
+  connection.useful_pieces += needed_.test(piece) ? 1 : 0;
+  if (connection.is_leecher()) choice_.leecher_has(piece);
 }
 
 void Swarm::peer_has(MonotonicTime now, ConnectionId id, std::uint32_t piece) {
@@ -206,7 +208,7 @@ void Swarm::peer_has(MonotonicTime now, ConnectionId id, std::uint32_t piece) {
   learn(*connection, piece);
   if (has_met_origin_) spare_origin(now, id, *connection, piece);
   // Only this neighbour can be asked for more than before.
-  if (connection->queued() < limit_each_ && choice_.is_open(piece)) ask_all(now);
+  if ((connection->queued() < limit_each_ || connection->is_source()) && choice_.is_open(piece)) ask_all(now);
 }
 
 void Swarm::gave(MonotonicTime now, ConnectionId id, std::uint32_t piece) {
@@ -214,6 +216,8 @@ void Swarm::gave(MonotonicTime now, ConnectionId id, std::uint32_t piece) {
   if (connection == nullptr) return;
   connection->heard = now;
   learn(*connection, piece);
+  if (offers_) offers_->sent(now, piece);
+  make_offers(now);
 }
 
 void Swarm::peer_complete(MonotonicTime now, ConnectionId id) {
@@ -222,12 +226,12 @@ void Swarm::peer_complete(MonotonicTime now, ConnectionId id) {
   connection->heard = now;
   if (verified_) return close(now, id, CloseReason::kBothComplete, Duration::zero());
   if (!connection->done) {
-    choice_.leecher_left(connection->bitfield);
+    if (connection->is_leecher()) choice_.leecher_left(connection->bitfield);
     connection->done = true;
     peers_.completed(connection->peer_id);
     choice_.set_turn(peers_.turn(options_));
     connection->bitfield.set_all();
-    connection->useful_pieces = have_.size() - have_.count();
+    connection->useful_pieces = needed_.count();
   }
   ask_all(now);
 }
@@ -242,16 +246,12 @@ void Swarm::peer_error(MonotonicTime now, ConnectionId id, std::uint32_t piece) 
   std::erase(connection->owed, piece);
   release(id, piece);
   // It has not what it said: not asked again for this piece unless it announces it anew.
-  if (asked && connection->bitfield.test(piece)) {
+  if (connection->bitfield.test(piece)) {
     connection->bitfield.set(piece, false);
-    if (connection->done) {
-      connection->done = false;
-      choice_.leecher_came(connection->bitfield);
-    } else {
-      choice_.leecher_lost(piece);
-    }
-    if (!have_.test(piece)) --connection->useful_pieces;
-    connection->erred = true;
+    if (connection->is_leecher()) choice_.leecher_lost(piece);
+    if (std::exchange(connection->done, false) && connection->is_leecher()) choice_.leecher_came(connection->bitfield);
+    if (needed_.test(piece)) --connection->useful_pieces;
+    connection->erred |= asked;
   }
   ask_all(now);
 }
@@ -327,7 +327,7 @@ void Swarm::piece_good(MonotonicTime now, ConnectionId id, std::uint32_t piece) 
   connection->count_delivery(now);
   connection->forget_request(piece);
   stall_.reset(now);
-  if (connection->done) stall_.seeder_delivered();
+  if (!connection->is_leecher()) stall_.seeder_delivered();
   add_piece(now, id, piece);
 }
 
@@ -336,11 +336,13 @@ void Swarm::add_piece(MonotonicTime now, ConnectionId from, std::uint32_t piece)
   holder_[piece] = kNobody;
   choice_.set_open(piece, false);
   have_.set(piece);
+  const bool was_needed = needed_.test(piece);
+  needed_.set(piece, false);
   std::erase(moved_, piece);
   ++stats_.good_pieces;
   for (std::size_t at = 0; at < connections_.size(); ++at) {
     Connection& neighbour = connections_[at];
-    if (neighbour.bitfield.test(piece) && neighbour.useful_pieces > 0) --neighbour.useful_pieces;
+    if (was_needed && neighbour.bitfield.test(piece)) --neighbour.useful_pieces;
     if (connections_.id(at) != from) actions_.emplace_back(SendHave{connections_.id(at), piece});
   }
   ask_all(now);
@@ -369,6 +371,7 @@ void Swarm::verified(MonotonicTime now) {
   KR_ASSERT(have_.all());
   if (verified_) return;
   verified_ = true;
+  offers_.reset();
   next_tick_ = MonotonicTime::max();
   std::vector<ConnectionId> done;
   for (std::size_t at = 0; at < connections_.size(); ++at) {
@@ -393,11 +396,12 @@ void Swarm::release(ConnectionId id, std::uint32_t piece) {
   if (have_.test(piece) || holder_[piece] != id.value()) return;
   holder_[piece] = kNobody;
   receiver_[piece] = kNobody;
-  choice_.set_open(piece, true);
+  choice_.set_open(piece, needed_.test(piece));
 }
 
 void Swarm::ask_all(MonotonicTime now) {
   if (verified_ || choice_.open_count() == 0 || connections_.empty()) return;
+  if (has_met_origin_ && !is_background_) accept_offers(now);
   // Where other agents are connected, origins get their share of the requests in all, not each: what an agent can give,
   // an origin need not send twice (the bar: 1.5 copies for three agents at once).
   std::uint32_t useful_ones = 0;
@@ -406,6 +410,7 @@ void Swarm::ask_all(MonotonicTime now) {
   std::size_t at_origins = 0;
   for (std::size_t at = 0; at < connections_.size(); ++at) {
     const Connection& connection = connections_[at];
+    if (is_background_ && connection.asked > 0) return;
     if (connection.useful()) ++useful_ones;
     if (connection.origin) {
       at_origins += connection.queued();
@@ -436,6 +441,7 @@ void Swarm::ask_all(MonotonicTime now) {
       Connection& connection = connections_[at];
       while (connection.queued() < depth && !(connection.origin && at_origins >= origins_limit)) {
         if (!ask(now, connections_.id(at), connection)) break;
+        if (is_background_) return;
         if (connection.origin && connection.queued() > 0) ++at_origins;
       }
     }
@@ -467,10 +473,12 @@ void Swarm::tick(MonotonicTime now) {
     return;
   }
   next_tick_ = now + kTick;
+  make_offers(now);
   if (have_.all()) return;
   watch_silence(now);
   const Duration patience = options_.reader_wait(options_.hurry_after, 4 * silence_.usual_service());
-  for (const std::uint32_t piece : choice_.awaited(now, patience, have_)) hurry(now, piece);
+  for (const std::uint32_t piece : choice_.awaited(now, patience, have_))
+    if (needed_.test(piece)) hurry(now, piece);
   ask_all(now);
   dial(now);
   watch_stall(now);

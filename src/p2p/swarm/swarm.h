@@ -21,6 +21,7 @@
 #include "src/p2p/swarm/announce_timer.h"
 #include "src/p2p/swarm/connection.h"
 #include "src/p2p/swarm/known_peers.h"
+#include "src/p2p/swarm/offers.h"
 #include "src/p2p/swarm/options.h"
 #include "src/p2p/swarm/piece_choice.h"
 #include "src/p2p/swarm/silence.h"
@@ -52,6 +53,11 @@ struct SendHave {
   ConnectionId connection;
   std::uint32_t piece;
 };
+/// This host no longer has the piece.
+struct SendDropped {
+  ConnectionId connection;
+  std::uint32_t piece;
+};
 struct SendComplete {
   ConnectionId connection;
 };
@@ -67,7 +73,7 @@ struct Announce {
 struct FetchPiece {
   std::uint32_t piece;
 };
-using Action = std::variant<Dial, SendRequest, SendCancel, SendHave, SendComplete, Close, Announce, FetchPiece>;
+using Action = std::variant<Dial, SendRequest, SendCancel, SendHave, SendDropped, SendComplete, Close, Announce, FetchPiece>;
 
 enum class DialFailure : std::uint8_t {
   kRefused,   // closed without an answer to the handshake: full, as stock says it
@@ -116,7 +122,7 @@ class Swarm {
   /// The step after that: what peer_has will look at.
   void prefetch(ConnectionId id, std::uint32_t piece) const {
     if (const Connection* connection = connections_.find(id)) connection->bitfield.prefetch(piece);
-    have_.prefetch(piece);
+    needed_.prefetch(piece);
     choice_.prefetch(piece);
   }
   void peer_complete(MonotonicTime now, ConnectionId id);
@@ -146,6 +152,20 @@ class Swarm {
   /// It has asked for just the pieces [first, end), which come first. REQUIRES: first < end <= piece count.
   void reader_wants(std::uint32_t reader, std::uint32_t first, std::uint32_t end) { choice_.reader_wants(reader, first, end); }
 
+  /// Only these pieces are requested from now on; at first all are. `is_background`: one at a time.
+  void want(MonotonicTime now, Bitfield wanted, bool is_background = false);
+  void set_window(std::uint32_t pieces) { choice_.set_window(pieces); }
+  /// A piece has appeared on this host's disk. REQUIRES: it was never wanted.
+  void add_local(MonotonicTime now, std::uint32_t piece);
+  /// A piece is removed to make room. REQUIRES: it is here, and not wanted.
+  void remove_local(std::uint32_t piece);
+  /// This host is the source of a growing blob (offers.h), whose pieces come in order by `add_local`. Replaces `start`.
+  void start_as_source(MonotonicTime now);
+  /// Another node has become the source: forgets all nodes, and asks the tracker again. REQUIRES: none is connected.
+  void source_changed();
+  /// A peer has requested a piece. True: no other peer can get it before this request is served.
+  bool requested(MonotonicTime now, ConnectionId id, std::uint32_t piece);
+
   void tick(MonotonicTime now);
 
   // --- outputs
@@ -157,6 +177,14 @@ class Swarm {
   MonotonicTime next_tick() const { return next_tick_; }
 
   const Bitfield& have() const { return have_; }
+  /// What a handshake says that this host has.
+  Bitfield shown() const;
+  /// Wanted, and not here.
+  const Bitfield& needed() const { return needed_; }
+  /// Whether a responsive neighbour has it.
+  bool is_available(std::uint32_t piece) const { return other_has(ConnectionId(kNobody), piece); }
+  /// Other agents that are known to download the blob.
+  std::size_t downloaders() const { return peers_.downloaders(); }
   bool has_all() const { return have_.all(); }
   bool is_verified() const { return verified_; }
   std::size_t connections() const { return connections_.size(); }
@@ -187,6 +215,8 @@ class Swarm {
   void learn(Connection& connection, std::uint32_t piece);
   void add_piece(MonotonicTime now, ConnectionId from, std::uint32_t piece);
   void ask_all(MonotonicTime now);
+  void accept_offers(MonotonicTime now);
+  void make_offers(MonotonicTime now);
   bool ask(MonotonicTime now, ConnectionId id, Connection& connection);
   void request(MonotonicTime now, ConnectionId id, Connection& connection, std::uint32_t piece);
   void withdraw(ConnectionId id, Connection& connection, std::uint32_t piece);
@@ -206,6 +236,7 @@ class Swarm {
   // First what an announced piece looks at, which most messages are.
   ByConnection<Connection> connections_;
   Bitfield have_;
+  Bitfield needed_;
   std::vector<Action> actions_;
   std::uint32_t limit_each_ = 1;         // requests of one connection, when they were last counted
   bool dials_;
@@ -222,6 +253,9 @@ class Swarm {
   std::vector<std::uint32_t> receiver_;  // piece -> connection whose bytes are being written
   std::vector<std::size_t> order_;       // of ask_all, kept for its room
   std::vector<std::uint32_t> moved_;     // missing pieces, once for each time that hurry broke them off
+  std::vector<std::uint32_t> to_relay_;  // pieces that the source gave to this host alone, and nobody has requested yet
+  std::optional<Offers> offers_;         // of a source
+  bool is_background_ = false;
   AnnounceTimer announces_;
   bool started_ = false;
   MonotonicTime next_tick_{};

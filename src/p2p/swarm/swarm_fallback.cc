@@ -5,7 +5,7 @@
 namespace kraken::p2p::swarm {
 
 void Swarm::watch_stall(MonotonicTime now) {
-  if (!dials_ || have_.all()) return;
+  if (!dials_ || needed_.count() == 0) return;
   if (stall_.should_dial(now, connections_.empty())) {
     if (auto node = peers_.choose_node()) {
       stall_.dialed(now);
@@ -15,7 +15,8 @@ void Swarm::watch_stall(MonotonicTime now) {
   if (stall_.should_fetch(now, peers_.downloaders(), useful() == 0)) {
     stall_.fetch_began();
     const auto awaited = choice_.awaited(now, Duration::zero(), have_);
-    actions_.emplace_back(FetchPiece{awaited.empty() ? have_.first_missing(0) : awaited.front()});
+    actions_.emplace_back(
+        FetchPiece{awaited.empty() || !needed_.test(awaited.front()) ? needed_.first_set(0) : awaited.front()});
   }
 }
 

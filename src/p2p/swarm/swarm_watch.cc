@@ -62,14 +62,15 @@ void Swarm::hurry(MonotonicTime now, std::uint32_t piece) {
 
 /// A neighbour has got this piece. A whole fleet wants the few pieces of a range at once, and its requests wait long at
 /// the origins, which would send each many times: one that still waits goes to the neighbour, and the origin is asked
-/// for another. Now and then it comes from both.
+/// for another. Now and then it comes from both. The source of a growing blob is always spared like this.
 void Swarm::spare_origin(MonotonicTime now, ConnectionId id, Connection& neighbour, std::uint32_t piece) {
-  if (verified_ || !choice_.is_in_fleet() || !choice_.is_in_range(piece) || receiver_[piece] != kNobody ||
-      neighbour.origin)
-    return;
+  if (verified_ || receiver_[piece] != kNobody || neighbour.origin) return;
   const ConnectionId holder(holder_[piece]);
   Connection* origin = connections_.find(holder);
-  if (origin == nullptr || !origin->origin || origin->misses_cancels || origin->spared == kSparedMax) return;
+  if (origin == nullptr || !origin->origin) return;
+  const bool is_crowded =
+      choice_.is_in_fleet() && choice_.is_in_range(piece) && !origin->misses_cancels && origin->spared < kSparedMax;
+  if (!is_crowded && !origin->is_source()) return;
   if (!neighbour.trusted() || neighbour.asked > limit_each_) return;
   ++origin->spared;
   withdraw(holder, *origin, piece);

@@ -113,6 +113,13 @@ net::Task<std::unique_ptr<Download>> Registry::open(std::string key, std::uint64
   co_return co_await body_of(*std::move(response), skipped);
 }
 
+net::Task<std::unique_ptr<Download>> Registry::open_range(std::string key, std::uint64_t offset, std::uint64_t length) {
+  const http::Headers range{{"Range", fmt::format("bytes={}-{}", offset, offset + length - 1)}};
+  KR_CO_TRY(auto response, co_await get(http::Method::kGet, std::move(key), range));
+  if (response.status != 206) co_return fail(Code::kUnsupported, "the backend ignores ranges");
+  co_return co_await body_of(std::move(response), 0);
+}
+
 net::Task<std::vector<std::string>> Registry::names(std::string prefix, std::string after, std::size_t limit) {
   auto listing =
       prefix.ends_with("/tags/") ? tags(prefix, after, limit) : referrers(prefix.substr(0, prefix.size() - 1));

@@ -21,6 +21,7 @@ class Registry final : public Backend {
   net::Task<Object> stat(std::string key) override;
   /// Of a tag: its manifest's digest as text.
   net::Task<std::unique_ptr<Download>> open(std::string key, std::uint64_t offset) override;
+  net::Task<std::unique_ptr<Download>> open_range(std::string key, std::uint64_t offset, std::uint64_t length) override;
   /// Of tags, or of referrers.
   net::Task<std::vector<std::string>> names(std::string prefix, std::string after, std::size_t limit) override;
   net::Task<void> ping(std::string absent_key) override;

@@ -66,6 +66,14 @@ net::Task<std::unique_ptr<Download>> S3::open(std::string key, std::uint64_t off
   co_return co_await body_of(std::move(response), is_from_offset ? 0 : offset);
 }
 
+net::Task<std::unique_ptr<Download>> S3::open_range(std::string key, std::uint64_t offset, std::uint64_t length) {
+  S3Request request{.key = key};
+  request.headers.set("Range", fmt::format("bytes={}-{}", offset, offset + length - 1));
+  KR_CO_TRY(auto response, co_await service_.ask(std::move(request)));
+  if (response.status != 206) co_return fail(Code::kUnsupported, "the backend ignores ranges");
+  co_return co_await body_of(std::move(response), 0);
+}
+
 net::Task<KeyPage> S3::page(KeysAsked asked) {
   S3Request request{.query = {{"list-type", "2"}, {"encoding-type", "url"}, {"prefix", asked.prefix}}};
   request.query.emplace_back("max-keys", std::to_string(std::min(asked.limit, kPageKeysMax)));

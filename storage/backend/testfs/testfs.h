@@ -12,6 +12,9 @@ class TestFs final : public Backend {
   explicit TestFs(HttpService service) : service_(std::move(service)) {}
   net::Task<Object> stat(std::string key) override;
   net::Task<std::unique_ptr<Download>> open(std::string key, std::uint64_t offset) override;
+  net::Task<std::unique_ptr<Download>> open_range(std::string, std::uint64_t, std::uint64_t) override {
+    co_return fail(Code::kUnsupported, "testfs does not serve ranges");
+  }
   net::Task<std::vector<std::string>> list(std::string prefix, std::size_t limit) override;
   net::Task<std::vector<std::string>> names(std::string prefix, std::string after, std::size_t limit) override;
   net::Task<void> write(std::string key, File file) override;

@@ -27,8 +27,6 @@ pytestmark = [pytest.mark.full, pytest.mark.slow]
 class Site(Production):
     """Repositories under s3/ go to a bucket of their own."""
 
-    eviction = Production.eviction | {"idle": "1h"}  # an evicted layer is streamed by HTTP, outside the agent's bandwidth limit
-
     def _start_services(self):
         settings = super()._start_services()
         self.bucket = ObjectStore(f"{self.subnet.prefix}.203")

@@ -26,7 +26,7 @@ constexpr Duration kDialTimeout = 5s;
 constexpr std::size_t kHandedOut = 50;
 constexpr Duration kAnnounceInterval = 3s;
 constexpr std::uint32_t kReader = 1;
-constexpr std::size_t kHotBytes = 320;  // of a Swarm
+constexpr std::size_t kHotBytes = 384;  // of a Swarm
 
 PeerId make_id(Rng& rng, std::uint32_t number) {
   PeerId::Raw raw{};
@@ -92,13 +92,15 @@ void Fleet::add_host(std::uint32_t number) {
   host.origin = origin;
   host.up = shape_.bytes_per_second / 1e9;
   const bool reads = !origin && rng_.chance(shape_.readers);
+  const bool holds = origin && !is_cold();
   for (Layer& layer : layers_) {
     members_.push_back(
-        {.swarm = swarm::Swarm(shape_.swarm, host.id, Bitfield(layer.pieces, origin), origin, !origin, rng_.next()),
+        {.swarm = swarm::Swarm(shape_.swarm, host.id, Bitfield(layer.pieces, holds), holds, !origin, rng_.next()),
          .host = number,
          .reads = reads,
          .handed_out = {}});
-    if (origin) layer.holders.push_back({host.id, "host", 1, true, true});
+    if (holds || (origin && members_.size() - 1 == source_of(static_cast<std::uint32_t>(&layer - layers_.data()))))
+      layer.holders.push_back({host.id, "host", 1, true, true});
   }
   if (origin) {
     host.joined = true;
@@ -207,6 +209,10 @@ void Fleet::happen(const Queue::Event& event) {
       return arrived(a, b);
     case Kind::kChecked:
       return checked(a, b);
+    case Kind::kGrow:
+      return grow(a);
+    case Kind::kPoll:
+      return poll(a);
     case Kind::kRestart:
       return restart_nodes();
     case Kind::kFetched:
@@ -232,6 +238,7 @@ void Fleet::pull_next_layer(std::uint32_t host) {
   if (member.reads) member.swarm.reader_at(queue_.now(), kReader, 0);
   if (layer.first_pieces > 0) member.swarm.reader_wants(kReader, 0, layer.first_pieces);
   member.swarm.start(queue_.now());
+  if (is_cold()) begin_cold(number);
   settle(number);
 }
 
@@ -265,7 +272,7 @@ void Fleet::settle(std::uint32_t number) {
     for (const swarm::Action& action : actions_) carry_out(number, action);
     open_note_ = UINT32_MAX;
   }
-  if (member.swarm.has_all() && !member.swarm.is_verified()) {
+  if (member.swarm.has_all() && !member.swarm.is_verified() && !hosts_[member.host].origin) {
     complete(number);
     return settle(number);
   }
@@ -361,8 +368,8 @@ void Fleet::dial(std::uint32_t from, std::uint32_t to) {
     opener.swarm.dial_failed(queue_.now(), there.id, swarm::DialFailure::kRefused);
     return settle(from);
   }
-  const PeerInfo acceptor_info{there.id, "host", 1, there.origin, acceptor.swarm.is_verified()};
-  if (!opener.swarm.connected(queue_.now(), ConnectionId(end + 1), acceptor_info, true, acceptor.swarm.have(),
+  const PeerInfo acceptor_info{there.id, "host", 1, there.origin, there.origin || acceptor.swarm.is_verified()};
+  if (!opener.swarm.connected(queue_.now(), ConnectionId(end + 1), acceptor_info, true, acceptor.swarm.shown(),
                               2 * shape_.latency))
     hang_up(end + 1);
   settle(to);

@@ -83,6 +83,8 @@ class Fleet {
     kRestart,      // of all nodes
     kFetched,      // member, piece
     kFetchFailed,  // member, piece
+    kGrow,         // layer
+    kPoll,         // member
   };
   using Queue = EventQueue<Kind>;
 
@@ -153,6 +155,7 @@ class Fleet {
     std::uint32_t pieces = 0;
     std::uint32_t first_pieces = 0;  // that are asked for as a range
     std::vector<PeerInfo> holders;
+    bool is_requested = false;  // from the upstream
 
     std::uint64_t bytes_of(std::uint32_t piece) const { return std::min(piece_bytes, bytes - piece * piece_bytes); }
     std::uint64_t quantum_of(std::uint32_t piece) const { return bytes_of(piece) / quanta; }
@@ -196,6 +199,17 @@ class Fleet {
   void trickle(std::uint32_t host);
   void checked(std::uint32_t end, std::uint32_t parcel);
 
+  // cold.cc
+  bool is_cold() const { return shape_.upstream_per_second > 0; }
+  /// A member.
+  std::uint32_t source_of(std::uint32_t layer) const {
+    return static_cast<std::uint32_t>(layer % shape_.origins * layers_.size() + layer);
+  }
+  void begin_cold(std::uint32_t member);
+  void fetch_next_piece(std::uint32_t layer);
+  void grow(std::uint32_t layer);
+  void poll(std::uint32_t member);
+
   // outage.cc
   void restart_nodes();
   bool nodes_are_up() const { return queue_.now() >= nodes_up_at_; }
@@ -227,6 +241,7 @@ class Fleet {
   double zone_link_speed_;        // bytes per nanosecond
   std::uint32_t unfinished_ = 0;  // hosts
   MonotonicTime nodes_up_at_{};
+  MonotonicTime upstream_free_{};
   Measured result_;
   std::ostream* recording_ = nullptr;
   Duration look_every_{};

@@ -35,6 +35,27 @@ TEST(SwarmSim, ASeedDecidesTheRun) {
   EXPECT_NE(times(first), times(Fleet(small(40), 8).run(60s)));
 }
 
+TEST(SwarmSim, AGrowingLayerSpreadsAsFastAsItsOnlySourceGetsIt) {
+  Shape shape = small(100);
+  shape.layers = {600'000'000};  // two seconds
+  shape.upstream_per_second = shape.bytes_per_second;
+  shape.vanish = 0.05;
+  const Measured measured = Fleet(shape, 1).run(60s);
+  EXPECT_LT(measured.copies, 1.5);
+  EXPECT_EQ(measured.fetches, 0U);
+  for (const Outcome& host : measured.hosts) EXPECT_TRUE(host.vanished || host.completed.value_or(60s) < 3500ms);
+}
+
+TEST(SwarmSim, ASlowUpstreamIsNoStallAndCausesNoExtraCopies) {
+  Shape shape = small(30);
+  shape.layers = {10 << 20};
+  shape.upstream_per_second = 20'000;  // 52 s for each piece
+  const Measured measured = Fleet(shape, 1).run(600s);
+  EXPECT_LT(measured.copies, 1.3);
+  EXPECT_EQ(measured.fetches, 0U);
+  for (const Outcome& host : measured.hosts) EXPECT_TRUE(host.completed);
+}
+
 TEST(SwarmSim, ARecordingShowsHostsFillALongBlobFromItsFront) {
   Shape shape = small(60);
   shape.layers = {500 << 20};

@@ -36,6 +36,14 @@ std::vector<Shape> make_shapes() {
   image.bars = {.p99 = 1.15};
   all.push_back(image);
 
+  Shape cold = image;
+  cold.name = "cold";
+  cold.what = "the same image while the nodes fetch it from an upstream at 1 Gbit/s";
+  cold.upstream_per_second = cold.bytes_per_second;
+  cold.bars = {.last = 1.5};
+  cold.copies_max = 4;
+  all.push_back(cold);
+
   Shape failing = fleet;
   failing.name = "slow-givers";
   failing.what = "the same; 20 % give at 1 % of their speed after a while, 5 % vanish";

@@ -30,6 +30,7 @@ struct Shape {
   std::uint32_t parallel = 3;           // layers that a client pulls at a time, in order
   std::uint64_t piece_bytes = 1 << 20;  // 0: the nodes' default for each layer
   double bytes_per_second = 300e6;      // of each host, in and out each
+  double upstream_per_second = 0;       // bytes; 0: the nodes hold the layers
   double hashed_per_second = 1.5e9;     // bytes of each layer, in order
   Duration latency = std::chrono::microseconds(250);
   Duration burst{};  // of a link's time that was not used may be made up for, as under a limit of the agent's own

@@ -37,7 +37,8 @@ void Fleet::request(std::uint32_t end, std::uint32_t piece) {
   if (!is_alive(end)) return;
   Host& host = host_of(end);
   host.giver.requested(queue_.now(), ConnectionId(end), piece, member_of(end).swarm.share_of(ConnectionId(end)),
-                       layer_of(ends_[end].member).bytes_of(piece), ends_[end].member);
+                       layer_of(ends_[end].member).bytes_of(piece), ends_[end].member,
+                       member_of(end).swarm.requested(queue_.now(), ConnectionId(end), piece));
   host.giver.awaited(ConnectionId(end), member_of(end).swarm.first_missing_of(ConnectionId(end)));
   give(ends_[end].host);
 }

@@ -320,7 +320,7 @@ TEST(Agent, WhatTheDiskHasNoRoomForGoesThroughWithoutBeingKept) {
   EXPECT_TRUE(range.body == blob.substr(1'000'000, 1'000'000));
   EXPECT_EQ(agent.registry(kGet, "/v2/library/app/blobs/" + small.str()).body, manifest);
   EXPECT_EQ(agent.registry(kGet, "/v2/library/app/manifests/" + small.str()).body, manifest);
-  EXPECT_EQ(cluster.origin.stats().bytes_given, 0U);
+  EXPECT_GE(cluster.origin.stats().bytes_given, blob.size());
   std::size_t files = 0;
   for (const auto& entry : std::filesystem::recursive_directory_iterator(agent.own.path())) files += entry.is_regular_file() ? 1 : 0;
   EXPECT_EQ(files, 0U);

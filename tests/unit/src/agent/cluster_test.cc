@@ -1,4 +1,4 @@
-#include "src/agent/cluster.h"
+#include "src/agent/cluster/cluster.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "src/agent/eviction.h"
+#include "src/agent/cache/eviction.h"
 
 #include <gtest/gtest.h>
 

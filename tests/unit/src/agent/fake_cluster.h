@@ -15,8 +15,8 @@
 #include "http/router.h"
 #include "http/server.h"
 #include "src/agent/agent.h"
-#include "src/agent/cluster.h"
-#include "src/agent/first_bytes.h"
+#include "src/agent/cluster/cluster.h"
+#include "src/agent/sources/first_bytes.h"
 #include "src/registry/answers.h"
 #include "tests/unit/src/p2p/test_peers.h"
 

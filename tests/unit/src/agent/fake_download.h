@@ -15,7 +15,10 @@ class FakeDownload final : public p2p::Download {
   bool complete() const override { return here == kLength; }
   MonotonicTime moved_at() const override { return system_clock().monotonic() - still_for; }
   bool has_peers() const override { return peers; }
-  void want(std::uint64_t, std::uint64_t) override {}
+  bool is_window() const override { return false; }
+  bool is_hashed() const override { return true; }
+  net::Task<std::vector<p2p::ByteRange>> want(std::vector<p2p::ByteRange> ranges, bool) override { co_return ranges; }
+  net::Task<std::string> read_from_node(p2p::ByteRange) override { co_return fail(error, "no node"); }
   net::Task<std::uint64_t> readable(std::uint64_t offset, Duration timeout) override {
     if (offset < here) co_return here - offset;
     waited = timeout;

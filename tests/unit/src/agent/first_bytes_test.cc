@@ -1,4 +1,4 @@
-#include "src/agent/first_bytes.h"
+#include "src/agent/sources/first_bytes.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "src/agent/hosts.h"
+#include "src/agent/cluster/hosts.h"
 
 #include <gtest/gtest.h>
 

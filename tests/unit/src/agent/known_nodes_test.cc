@@ -1,4 +1,4 @@
-#include "src/agent/known_nodes.h"
+#include "src/agent/cluster/known_nodes.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

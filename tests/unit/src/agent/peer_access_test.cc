@@ -1,4 +1,4 @@
-#include "src/agent/peer_access.h"
+#include "src/agent/access/peer_access.h"
 
 #include <gtest/gtest.h>
 

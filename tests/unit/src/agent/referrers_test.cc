@@ -1,4 +1,4 @@
-#include "src/agent/referrers.h"
+#include "src/agent/names/referrers.h"
 
 #include <fstream>
 

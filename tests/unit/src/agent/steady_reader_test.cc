@@ -1,4 +1,4 @@
-#include "src/agent/steady_reader.h"
+#include "src/agent/sources/steady_reader.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "src/agent/storage.h"
+#include "src/agent/cache/storage.h"
 
 #include <gtest/gtest.h>
 
@@ -39,10 +39,10 @@ class StorageTest : public ::testing::Test {
     ASSERT_TRUE(file::write_at(torrent.fd(), bytes, metainfo.piece_offset(piece)));
     ASSERT_TRUE(torrent.mark(piece));
     const std::uint32_t sum = crc32(bytes);
-    torrent.checks().arrived(piece, std::span(&sum, 1));
+    torrent.checks()->arrived(piece, std::span(&sum, 1));
   }
   void download_all() {
-    auto torrent = run(storage->create(metainfo));
+    auto torrent = run(storage->create({metainfo}, p2p::Medium::kAny));
     ASSERT_TRUE(torrent);
     for (std::uint32_t piece = 0; piece < metainfo.piece_count(); ++piece) write_piece(**torrent, piece);
     ASSERT_TRUE((*torrent)->finish());
@@ -79,7 +79,7 @@ class StorageTest : public ::testing::Test {
 TEST_F(StorageTest, AKilledDownloadGoesOnFromThePiecesItHasAndDamagedOnesAreFetchedAgain) {
   open();
   {
-    auto torrent = run(storage->create(metainfo));
+    auto torrent = run(storage->create({metainfo}, p2p::Medium::kAny));
     ASSERT_TRUE(torrent);
     for (const std::uint32_t piece : {0U, 2U, 5U}) write_piece(**torrent, piece);
   }
@@ -100,7 +100,7 @@ TEST_F(StorageTest, AKilledDownloadGoesOnFromThePiecesItHasAndDamagedOnesAreFetc
 TEST_F(StorageTest, AfterACleanStopPiecesAreTakenAsMarked) {
   open();
   {
-    auto torrent = run(storage->create(metainfo));
+    auto torrent = run(storage->create({metainfo}, p2p::Medium::kAny));
     ASSERT_TRUE(torrent);
     for (const std::uint32_t piece : {1U, 3U}) write_piece(**torrent, piece);
   }
@@ -130,7 +130,7 @@ TEST_F(StorageTest, AFinishedBlobIsMovedToTheCacheInStocksLayout) {
 
 TEST_F(StorageTest, ARightToTheBlobStaysWithItAcrossRestartsAndDamage) {
   open();
-  ASSERT_TRUE(run(storage->create(metainfo)).value()->keep_capability("granted"));
+  ASSERT_TRUE(run(storage->create({metainfo}, p2p::Medium::kAny)).value()->keep_capability("granted"));
   open();
   auto part = run(storage->find(metainfo.digest, ""));
   ASSERT_TRUE(part);
@@ -143,7 +143,7 @@ TEST_F(StorageTest, ARightToTheBlobStaysWithItAcrossRestartsAndDamage) {
   flip(cache_folder() / "data", 5);
   open();
   EXPECT_FALSE(run(storage->open_cached(metainfo.digest)).value());
-  EXPECT_EQ(run(storage->create(metainfo)).value()->capability(), "again");
+  EXPECT_EQ(run(storage->create({metainfo}, p2p::Medium::kAny)).value()->capability(), "again");
   ASSERT_TRUE(run(storage->remove(metainfo.digest)));
   EXPECT_FALSE(fs::exists(part_folder()));
 }
@@ -247,13 +247,13 @@ TEST_F(StorageTest, AWallClockThatJumpedCleansNothing) {
   }
 }
 
-TEST_F(StorageTest, AFullDiskRefusesWhatDoesNotFitBesideItsReserve) {
+TEST_F(StorageTest, AFullDiskDoesNotCacheWhatDoesNotFitBesideItsReserve) {
   auto opened = Storage::open({folder.path() / "download", folder.path() / "cache", {.bytes = UINT64_MAX / 4}, 24h, 24h}, pool);
   ASSERT_TRUE(opened);
   storage = *std::move(opened);
-  auto torrent = run(storage->create(metainfo));
-  ASSERT_FALSE(torrent);
-  EXPECT_EQ(torrent.error().code, Code::kDiskFull);
+  auto torrent = run(storage->create({metainfo}, p2p::Medium::kAny));
+  EXPECT_GT(torrent.value()->window(), 0U);
+  EXPECT_FALSE(storage->has_part(metainfo.digest));
 }
 
 TEST_F(StorageTest, OfADamagedBlobOnlyTheWrongPieceIsMissing) {
@@ -279,7 +279,7 @@ TEST_F(StorageTest, OfADamagedBlobOnlyTheWrongPieceIsMissing) {
   ASSERT_TRUE(gone);
   EXPECT_FALSE(*gone);
   EXPECT_EQ(run(storage->find(metainfo.digest, "ns")).error().code, Code::kNotFound);
-  auto torrent = run(storage->create(metainfo));
+  auto torrent = run(storage->create({metainfo}, p2p::Medium::kAny));
   ASSERT_TRUE(torrent);
   const Bitfield have = (*torrent)->have();
   EXPECT_EQ(have.count(), metainfo.piece_count() - 1);
@@ -342,15 +342,14 @@ TEST_F(RoomTest, ForABlobThatNeverFitsNothingGoes) {
   open(24h, 300);
   const Digest a = put('a');
   ASSERT_GT(metainfo.length, 300U);
-  const auto torrent = run(storage->create(metainfo));
-  ASSERT_FALSE(torrent);
-  EXPECT_EQ(torrent.error().code, Code::kDiskFull);
+  const auto torrent = run(storage->create({metainfo}, p2p::Medium::kAny));
+  EXPECT_GT(torrent.value()->window(), 0U);
   EXPECT_TRUE(has(a));
 }
 
 TEST_F(RoomTest, ADownloadCountsWholeFromItsBeginningAndAnAbandonedOneMakesRoom) {
   open(24h, metainfo.length + 50);
-  auto torrent = run(storage->create(metainfo));
+  auto torrent = run(storage->create({metainfo}, p2p::Medium::kAny));
   ASSERT_TRUE(torrent);
   put('a');
   EXPECT_EQ(last.error().code, Code::kDiskFull);
@@ -376,7 +375,7 @@ TEST_F(RoomTest, ACacheThatIsTooLargeForItsNewLimitShrinksToIt) {
 
 TEST_F(StorageTest, APartWhoseMetainfoIsDamagedIsDropped) {
   open();
-  ASSERT_TRUE(run(storage->create(metainfo)));
+  ASSERT_TRUE(run(storage->create({metainfo}, p2p::Medium::kAny)));
   ASSERT_TRUE(file::replace(part_folder() / "_torrentmeta", "{"));
   auto torrent = run(storage->find(metainfo.digest, "ns"));
   ASSERT_FALSE(torrent);

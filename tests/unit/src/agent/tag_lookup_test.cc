@@ -1,6 +1,6 @@
 // Pulls by tag while the cluster has no quorum, or does not answer at all.
 
-#include "src/agent/tag_lookup.h"
+#include "src/agent/names/tag_lookup.h"
 
 #include <gtest/gtest.h>
 

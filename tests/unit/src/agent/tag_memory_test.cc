@@ -1,4 +1,4 @@
-#include "src/agent/tag_memory.h"
+#include "src/agent/names/tag_memory.h"
 
 #include <gtest/gtest.h>
 

@@ -148,13 +148,30 @@ TEST(Midstates, WhatIsUnknownOrOfAnotherLengthIsLeftOut) {
   EXPECT_EQ(midstates.encode(0, 2 * kSpan), second_alone);
 }
 
+TEST(Midstates, PartOfASpanUsesItsLanesAndSurvivesAWrongOne) {
+  std::string content(2 * kSpan, '\0');
+  for (std::size_t at = 0; at < content.size(); ++at) content[at] = static_cast<char>(at % 251);
+  for (const std::size_t step : {kSpan / 2, kSpan / 4, kSpan * 3 / 8}) {
+    const auto midstates = std::make_shared<Midstates>();
+    std::vector<Sha256State> expected, observed;
+    BlobHasher(midstates, [&](const Sha256State& state) { expected.push_back(state); }).update(content);
+    Sha256Lanes wrong = *midstates->of(1);
+    ++wrong[9][0];
+    midstates->set(1, wrong);
+    BlobHasher hasher(midstates, [&](const Sha256State& state) { observed.push_back(state); });
+    for (std::size_t at = 0; at < content.size(); at += step) hasher.update(std::string_view(content).substr(at, step));
+    EXPECT_EQ(hasher.finish(), Digest::of(content));
+    EXPECT_EQ(observed, expected);
+  }
+}
+
 TEST(Midstates, AProcessKeepsSoManyAndNoMore) {
   Midstates later;
   {
-    Midstates many;
+    Midstates many(SIZE_MAX);
     for (std::size_t span = 0; span <= Midstates::kSpansMax; ++span) many.set(span, {});
-    EXPECT_TRUE(many.of(Midstates::kSpansMax - 1));
-    EXPECT_FALSE(many.of(Midstates::kSpansMax));
+    EXPECT_TRUE(many.of(1));
+    EXPECT_FALSE(many.of(0));
     later.set(0, {});
     EXPECT_FALSE(later.of(0));
   }

@@ -95,7 +95,7 @@ TEST(Protocol, EveryRecordedConversationFitsItsTorrent) {
       auto message = decode_frame(bytes_of(recorded.at("frame_hex").get<std::string>()));
       ASSERT_TRUE(message);
       if (const auto* handshake = std::get_if<Handshake>(&*message)) {
-        auto bitfield = check(*handshake, metainfo, metainfo.infohash());
+        auto bitfield = check(*handshake, metainfo.digest, metainfo.infohash(), metainfo.piece_count());
         ASSERT_TRUE(bitfield) << bitfield.error().detail;
         EXPECT_EQ(bitfield->size(), metainfo.piece_count());
         EXPECT_LT(i, 2U);
@@ -185,17 +185,17 @@ TEST(Protocol, AHandshakeOfAnotherTorrentOrBitfieldIsAViolation) {
   const MetaInfo metainfo = make_metainfo(std::string(10, 'x'), 4);
   const InfoHash infohash = metainfo.infohash();
   Handshake good{infohash, metainfo.digest, PeerId(), Bitfield(3).encode(), "ns", {}};
-  EXPECT_TRUE(check(good, metainfo, infohash));
+  EXPECT_TRUE(check(good, metainfo.digest, infohash, metainfo.piece_count()));
   Handshake other = good;
   other.infohash = InfoHash();
-  EXPECT_EQ(check(other, metainfo, infohash).error().breach, Breach::kWrongTorrent);
+  EXPECT_EQ(check(other, metainfo.digest, infohash, metainfo.piece_count()).error().breach, Breach::kWrongTorrent);
   other = good;
   other.digest = Digest::of("y");
-  EXPECT_EQ(check(other, metainfo, infohash).error().breach, Breach::kWrongTorrent);
+  EXPECT_EQ(check(other, metainfo.digest, infohash, metainfo.piece_count()).error().breach, Breach::kWrongTorrent);
   for (const std::string& bits : {std::string(), Bitfield(4).encode(), Bitfield(2).encode(), Bitfield(3).encode() + "x", std::string(7, '\0')}) {
     other = good;
     other.bitfield = bits;
-    EXPECT_EQ(check(other, metainfo, infohash).error().breach, Breach::kBadHandshake);
+    EXPECT_EQ(check(other, metainfo.digest, infohash, metainfo.piece_count()).error().breach, Breach::kBadHandshake);
   }
 }
 

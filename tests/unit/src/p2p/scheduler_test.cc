@@ -107,6 +107,7 @@ TEST(Scheduler, ABacklogIsHashedByManyThreadsEvenIfOneOfThemGetsAWrongMidstate) 
   const std::string content(41 << 20, 'x');
   const MetaInfo metainfo = make_metainfo(content, 1 << 20);
   const auto torrent = agent.store.put_part(metainfo, content, Bitfield(41, true), false);
+  tracker.know(metainfo);
   BlobHasher(torrent->midstates()).update(content);
   torrent->midstates()->set((16 << 20) / Midstates::kSpanBytes, *torrent->midstates()->of(1));
   const auto done = agent.wait(agent.download(metainfo.digest).value(), 5min);
@@ -174,7 +175,7 @@ TEST(Scheduler, APieceThatWentBadOnThisHostsDiskIsNoSendersFault) {
   const auto done = agent.wait(*handle);
   ASSERT_FALSE(done);
   EXPECT_EQ(done.error().code, Code::kCorrupt);
-  EXPECT_TRUE(part->checks().damaged());
+  EXPECT_TRUE(part->checks()->damaged());
   EXPECT_FALSE(part->discarded) << "the other pieces are right";
 }
 
@@ -184,15 +185,15 @@ TEST(Scheduler, APeerThatSendsWrongBytesIsBannedAndTheDownloadCompletes) {
   Peer origin(nullptr);
   Peer agent(&tracker);
   const Blob blob(24 * 64 * 1024, 64 * 1024);
-  offer(tracker, origin, blob);
   offer(tracker, liar, blob, false);
   liar.store.put(blob.metainfo, random_blob(blob.content.size(), 99));
   auto handle = agent.download(blob.metainfo.digest);
   ASSERT_TRUE(handle);
+  ASSERT_TRUE(eventually([&] { return agent.stats().bad_pieces > 0; }));
+  offer(tracker, origin, blob);
   auto done = agent.wait(*handle);
   ASSERT_TRUE(done) << done.error().to_string();
   EXPECT_EQ(agent.store.read(blob.metainfo.digest), blob.content);
-  EXPECT_GE(agent.stats().bad_pieces, 1U);
   EXPECT_EQ(agent.stats().bytes_from_peers, 0U);
 }
 
@@ -212,6 +213,51 @@ TEST(Scheduler, ABlobWhosePiecesMatchButNotItsDigestIsDiscardedAndNeverHandedOut
   auto last = net::block_on(agent.loop.executor(), (*handle)->readable(blob.metainfo.piece_offset(4), 1s));
   EXPECT_FALSE(last);
   EXPECT_FALSE((*handle)->complete());
+}
+
+/// Other bytes in every piece, with the same CRC-32: the difference is its generator polynomial.
+std::string forged(const Blob& blob) {
+  constexpr std::string_view kPolynomial = "\x41\x06\x71\xdb\x01";
+  std::string content = blob.content;
+  for (std::size_t at = 0; at < content.size(); at += blob.metainfo.piece_length)
+    for (std::size_t i = 0; i < kPolynomial.size(); ++i) content[at + i] ^= kPolynomial[i];
+  EXPECT_EQ(make_metainfo(content, blob.metainfo.piece_length).piece_sums, blob.metainfo.piece_sums);
+  return content;
+}
+
+TEST(Scheduler, NoRangeIsServedFromAForgedPiece) {
+  for (const auto& [piece_length, is_hashed] : {std::pair{32U << 10, true}, {512U << 10, true}, {32U << 10, false}}) {
+    MemoryTracker tracker;
+    Peer forger(nullptr);
+    Peer origin(nullptr);
+    Peer agent(&tracker);
+    const Blob blob(3 * piece_length, piece_length);
+    forger.store.put(blob.metainfo, forged(blob));
+    tracker.know(blob.metainfo, is_hashed ? piece_hashes(blob.content, piece_length) : std::vector<PieceHash>());
+    const auto handle = agent.download(blob.metainfo.digest).value();
+    ASSERT_TRUE(net::block_on(agent.loop.executor(), handle->want({{piece_length, 10}}, false)));
+    tracker.add(blob.infohash, forger.info(true));
+    if (is_hashed) {
+      ASSERT_TRUE(eventually([&] { return agent.stats().bad_pieces > 0; }));
+      offer(tracker, origin, blob);
+    }
+    const auto bytes = net::block_on(agent.loop.executor(), handle->readable(piece_length, 30s));
+    ASSERT_EQ(bytes.has_value(), is_hashed);
+    if (is_hashed) EXPECT_EQ(agent.store.read(blob.metainfo.digest).substr(piece_length, 10), blob.content.substr(piece_length, 10));
+  }
+}
+
+TEST(Scheduler, PiecesOnTheDiskMustMatchTheirHashesToo) {
+  MemoryTracker tracker;
+  Peer origin(nullptr);
+  Peer agent(&tracker);
+  const Blob blob(8 << 16, 1 << 16);
+  offer(tracker, origin, blob);
+  tracker.know(blob.metainfo, piece_hashes(blob.content, 1 << 16));
+  agent.store.put_part(blob.metainfo, forged(blob).substr(0, 3 << 16) + blob.content.substr(3 << 16), Bitfield(8, true), false);
+  ASSERT_TRUE(agent.wait(agent.download(blob.metainfo.digest).value()));
+  EXPECT_TRUE(agent.store.read(blob.metainfo.digest) == blob.content);
+  EXPECT_EQ(agent.stats().bytes_from_origins, 3U << 16);
 }
 
 TEST(Scheduler, AnOriginChecksAPieceBeforeItGivesItAndSaysWhenItIsDamaged) {

@@ -32,6 +32,16 @@ inline std::string random_blob(std::size_t bytes, std::uint64_t seed) {
   return blob;
 }
 
+inline std::vector<PieceHash> piece_hashes(std::string_view blob, std::size_t piece_length) {
+  BlobHasher hasher(std::make_shared<Midstates>());
+  std::vector<PieceHash> hashes;
+  for (std::size_t at = 0; at < blob.size(); at += piece_length) {
+    hasher.update(blob.substr(at, piece_length));
+    hashes.push_back(hasher.bytes() < blob.size() ? hasher.state() : last_piece_hash(hasher.finish()));
+  }
+  return hashes;
+}
+
 using kraken::test::TemporaryFolder;
 
 class FileTorrent final : public Torrent {
@@ -47,7 +57,7 @@ class FileTorrent final : public Torrent {
   const InfoHash& infohash() const override { return infohash_; }
   int fd() const override { return fd_.get(); }
   Bitfield have() const override { return have_; }
-  blob::PieceChecks& checks() const override { return checks_; }
+  blob::PieceChecks* checks() const override { return &checks_; }
   std::shared_ptr<Midstates> midstates() const override { return midstates_; }
   void damaged(std::uint32_t) override { ++damage; }
   bool finished() const override { return finished_; }
@@ -59,7 +69,10 @@ class FileTorrent final : public Torrent {
     finished_ = true;
     return {};
   }
-  void discard() override { discarded = true; }
+  Result<> discard() override {
+    discarded = true;
+    return {};
+  }
 
   std::atomic<int> damage{0};
   std::atomic<int> marks{0};
@@ -84,7 +97,7 @@ class FileStore final : public PieceStore {
       const auto content = bytes.substr(metainfo.piece_offset(piece), metainfo.piece_bytes(piece));
       std::vector<std::uint32_t> sums;
       for (std::size_t at = 0; at < content.size(); at += blob::PieceChecks::kUnitBytes) sums.push_back(crc32(content.substr(at, blob::PieceChecks::kUnitBytes)));
-      torrent->checks().arrived(piece, sums);
+      torrent->checks()->arrived(piece, sums);
     }
     return torrent;
   }
@@ -104,7 +117,8 @@ class FileStore final : public PieceStore {
     if (found == torrents_.end() || found->second->discarded) co_return fail(Code::kNotFound, "no {}", digest.str());
     co_return std::static_pointer_cast<Torrent>(found->second);
   }
-  net::Task<std::shared_ptr<Torrent>> create(MetaInfo metainfo) override {
+  net::Task<std::shared_ptr<Torrent>> create(const TorrentInfo& info, Medium) override {
+    const MetaInfo& metainfo = info.metainfo;
     const Bitfield none(metainfo.piece_count());
     co_return std::static_pointer_cast<Torrent>(put_part(metainfo, "", none, false));
   }
@@ -125,9 +139,10 @@ class MemoryTracker final : public Announcer {
     std::scoped_lock lock(mutex_);
     peers_[infohash][peer.peer_id] = std::move(peer);
   }
-  void know(const MetaInfo& metainfo) {
+  /// Without hashes it is a tracker of an earlier release.
+  void know(const MetaInfo& metainfo, std::vector<PieceHash> hashes = {}) {
     std::scoped_lock lock(mutex_);
-    metainfos_[metainfo.digest] = metainfo;
+    metainfos_[metainfo.digest] = {.metainfo = metainfo, .hashes = std::move(hashes)};
   }
   net::Task<AnnounceReply> announce(InfoHash infohash, Digest digest, PeerInfo self, Claim claim) override {
     std::scoped_lock lock(mutex_);
@@ -138,7 +153,7 @@ class MemoryTracker final : public Announcer {
       if (id != self.peer_id) reply.peers.push_back(peer);
     co_return reply;
   }
-  net::Task<MetaInfo> metainfo(std::string, Digest digest) override {
+  net::Task<TorrentInfo> describe(std::string, Digest digest, HashQuery) override {
     std::scoped_lock lock(mutex_);
     const auto found = metainfos_.find(digest);
     if (found == metainfos_.end()) co_return fail(Code::kNotFound, "no metainfo of {}", digest.str());
@@ -150,11 +165,11 @@ class MemoryTracker final : public Announcer {
  private:
   std::mutex mutex_;
   std::map<InfoHash, std::map<PeerId, PeerInfo>> peers_;
-  std::map<Digest, MetaInfo> metainfos_;
+  std::map<Digest, TorrentInfo> metainfos_;
 };
 
 struct Peer {
-  explicit Peer(MemoryTracker* tracker, SchedulerOptions options = {}) {
+  explicit Peer(MemoryTracker* tracker, SchedulerOptions options = {}) : announcer(tracker) {
     options.peer_id = random_peer_id();
     options.origin = tracker == nullptr;
     options.loops = &loops;
@@ -166,13 +181,15 @@ struct Peer {
   void stop() { scheduler->stop(); }
   PeerInfo info(bool complete) const { return {id, "127.0.0.1", scheduler->port(), is_origin, complete}; }
   Result<std::shared_ptr<Download>> download(const Digest& digest) {
-    return net::block_on(loop.executor(), scheduler->download("test/ns", digest));
+    KR_TRY(auto info, net::block_on(loop.executor(), announcer->describe("test/ns", digest, {})));
+    return net::block_on(loop.executor(), scheduler->download("test/ns", std::move(info)));
   }
   Result<> wait(const std::shared_ptr<Download>& handle, Duration timeout = 60s) {
     return net::block_on(loop.executor(), handle->wait_complete(timeout));
   }
   SchedulerStats stats() { return net::block_on(loop.executor(), scheduler->stats()).value_or(SchedulerStats{}); }
 
+  MemoryTracker* announcer;
   net::Loops loops{3, "p2p"};
   net::Loop& loop = loops.at(0);
   net::FilePool pool{2, 256};

@@ -48,7 +48,7 @@ class FakeMetaInfo final : public MetaInfoSource {
     if (found == known.end()) co_return fail(Code::kNotFound, "no blob {}", digest.str());
     co_return found->second;
   }
-  net::Task<Blob> at_hand(Namespace ns, Digest digest, std::uint64_t) override {
+  net::Task<Blob> at_hand(Namespace ns, Digest digest, std::uint64_t, bool) override {
     KR_CO_TRY(auto found, co_await metainfo(std::move(ns), digest));
     co_return Blob{std::move(found), std::nullopt};
   }

@@ -89,17 +89,28 @@ TEST_F(StoreTest, ASmallIntactBlobIsInMemoryOnceItWasPlacedOrRead) {
   EXPECT_FALSE(store_->recent(Digest::of(large)));
 }
 
-TEST_F(StoreTest, TheMidstatesOfALargeBlobAreKnownUntilTheStoreIsOpenedAgain) {
+TEST_F(StoreTest, MidstatesSurviveARestartShowDamageAndGoWithTheirBlob) {
   const std::string large = bytes(4u << 20);
-  const std::string small = bytes(1u << 20);
+  const MetaInfo metainfo = make_metainfo(large, 1u << 20);
   put(large);
-  put(small);
+  put(bytes(100'000));
+  open();
+  EXPECT_FALSE(store_->open_midstates(Digest::of(bytes(100'000))));
+  const auto log = store_->open_midstates(metainfo.digest);
+  ASSERT_TRUE(log);
   const auto expected = std::make_shared<Midstates>();
   BlobHasher(expected).update(large);
-  EXPECT_TRUE(store_->midstates(Digest::of(large))->encode(0, large.size()) == expected->encode(0, large.size()));
-  EXPECT_FALSE(store_->midstates(Digest::of(small))->of(0));
-  open();
-  EXPECT_FALSE(store_->midstates(Digest::of(large))->of(0));
+  Midstates loaded;
+  log->load(loaded, 0, large.size());
+  EXPECT_TRUE(loaded.encode(0, large.size()) == expected->encode(0, large.size()));
+  EXPECT_EQ(log->hashes(metainfo, 2, 4).value(), (std::vector{expected->of(6)->front(), last_piece_hash(metainfo.digest)}));
+
+  const auto path = store_->midstates_path(metainfo.digest);
+  EXPECT_EQ(std::filesystem::file_size(path), 128U * 36);
+  ASSERT_TRUE(file::write_at(file::open(path, O_WRONLY)->get(), "rot", 31 * 36));
+  EXPECT_EQ(log->hashes(metainfo, 0, 4).error().code, Code::kCorrupt);
+  ASSERT_TRUE(store_->remove(metainfo.digest));
+  EXPECT_FALSE(std::filesystem::exists(path));
 }
 
 TEST_F(StoreTest, AnUploadBecomesABlobWithItsSums) {

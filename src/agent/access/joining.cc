@@ -1,0 +1,322 @@
+#include "src/agent/access/joining.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "config/host.h"
+#include "http/client.h"
+#include "http/errors.h"
+#include "src/agent/cluster/known_nodes.h"
+#include "src/base/file.h"
+#include "src/base/log.h"
+#include "src/base/rng.h"
+#include "src/core/base64.h"
+#include "src/core/json_text.h"
+#include "src/net/deadline.h"
+#include "src/net/file_pool.h"
+#include "src/net/issue.h"
+#include "src/net/signature.h"
+#include "src/net/x509.h"
+
+namespace kraken::agent {
+
+using namespace std::chrono_literals;
+using nlohmann::json;
+using std::filesystem::path;
+
+namespace {
+
+constexpr Duration kTryMax = 40s;  // a node has a thousand agents wait for twenty seconds
+constexpr Duration kJoinMax = 10min;
+constexpr Duration kPauseMin = 1s;
+constexpr Duration kPauseMax = 30s;
+constexpr Duration kLookEvery = 1min;
+constexpr Duration kCompareEvery = 5min;  // with the cluster's CAs
+constexpr Duration kRenewalPauseMax = 1h;
+constexpr std::size_t kAnswerBytesMax = 1 << 20;
+constexpr std::string_view kAgentsAuthority = "/agents-ca";
+
+/// Whether the same may succeed later, or at another node.
+bool may_help(const Error& error) {
+  return error.code != Code::kDenied && error.code != Code::kInvalidArgument && error.code != Code::kUnsupported &&
+         error.code != Code::kCancelled;
+}
+
+}  // namespace
+
+/// What is in the folder.
+struct Joining::Held {
+  bool is_there = false;
+  bool is_joined = false;  // made by the authority for agents, and not by hand
+  WallTime from;
+  WallTime until;
+  bool lives(WallTime now) const { return is_there && now < until; }
+};
+
+net::Task<Joining::Held> Joining::held() {
+  const auto look = [this]() -> Result<Held> {
+    const auto file = net::PemFile::read(path(options_.folder) / "agent.crt");
+    const auto facts = file ? net::read_certificates(*file) : std::unexpected(file.error());
+    if (!facts) return Held{};
+    return Held{.is_there = true,
+                .is_joined = facts->size() > 1 && facts->at(1).identity.ends_with(kAgentsAuthority),
+                .from = facts->front().from,
+                .until = facts->front().until};
+  };
+  return pool_.run(look);
+}
+
+/// The first time it is made. A try that is repeated has the same one, by which the cluster knows it again.
+net::Task<net::PemFile> Joining::key() {
+  const auto find = [this]() -> Result<net::PemFile> {
+    const path file = path(options_.folder) / "agent.key";
+    std::error_code ec;
+    if (std::filesystem::exists(file, ec)) return net::PemFile::read(file);
+    KR_TRY(const std::string made, net::make_key());
+    KR_CHECK(file::make_folders(options_.folder));
+    KR_CHECK(file::replace(file, made, 0600));
+    return net::PemFile{.path = file, .text = made};
+  };
+  return pool_.run(find);
+}
+
+/// POSTs `body` to /join, or without one GETs it.
+net::Task<json> Joining::ask(net::HostPort node, std::string body, std::shared_ptr<const net::TlsClient> tls) {
+  http::Client client(pool_);  // of its own: no connection that was not checked serves what has to be
+  http::ClientRequest request{.method = body.empty() ? http::Method::kGet : http::Method::kPost,
+                              .host = node.host,
+                              .port = node.port,
+                              .tls = std::move(tls),
+                              .target = "/join",
+                              .headers = {{"Content-Type", "application/json"}},
+                              .body = std::move(body),
+                              .timeout = kTryMax};
+  const std::string name = config::host_with_port(node.host, node.port);
+  auto response = co_await client.send(std::move(request));
+  if (!response) co_return std::unexpected(std::move(response).error().within(name));
+  KR_CO_TRY(const std::string text, co_await response->read_all(kAnswerBytesMax));
+  if (response->status == 404)
+    co_return fail(Code::kUnsupported, "{} runs a release without agent enrollment; upgrade the node", name);
+  if (response->status != 200) co_return fail(http::code_of(response->status), "{}: {}", name, text);
+  json answer = json::parse(text, nullptr, false);
+  if (!answer.is_object())
+    co_return fail(Code::kProtocol, "{} did not return a JSON object; check that it is a Kraken node", name);
+  co_return answer;
+}
+
+/// Nothing is believed of the node, and nothing told to it, before it has shown to be of the cluster that was meant.
+net::Task<void> Joining::join_at(net::HostPort node) {
+  KR_CO_TRY(const auto onlooker, net::TlsClient::make_onlooker());
+  KR_CO_TRY(const json shown, co_await ask(node, {}, onlooker));
+  const std::string name = config::host_with_port(node.host, node.port);
+  const net::PemFile authority{.path = "the CA certificate of " + name, .text = text_at(shown, "authority")};
+  KR_CO_TRY(const auto facts, net::read_certificates(authority));
+  // The fingerprint covers one certificate, and all of them would be trusted.
+  if (facts.size() != 1)
+    co_return fail(Code::kDenied, "{} presented {} CA certificates instead of one, so no secret was sent", name,
+                   facts.size());
+  const std::string& fingerprint = facts.front().fingerprint;
+  if (options_.token && options_.token->authority != fingerprint)
+    co_return fail(
+        Code::kDenied,
+        "{} is not in the cluster that issued the token, so the token was not sent: its CA has SHA-256 fingerprint {}",
+        name, fingerprint);
+  const net::TlsFiles trusted{.certificate = {}, .key = {}, .passphrase = {}, .authorities = {authority}};
+  KR_CO_TRY(const auto tls, net::TlsClient::make(trusted, false, config::kNodesName));
+
+  KR_CO_TRY(const net::PemFile own, co_await key());
+  KR_CO_TRY(const std::string request, net::ask_for_certificate(own));
+  json body{{"request", request}, {"label", options_.label}, {"addresses", options_.addresses}};
+  std::string expected;
+  if (options_.token) {
+    body["token"] = options_.token->id;
+    body["secret"] = options_.token->secret;
+  } else {
+    const auto prove = [&]() -> Result<std::pair<std::string, std::string>> {
+      const SharedSecret secret(options_.shared_secret);
+      return std::pair(secret.proof(SharedSecret::Side::kAgent, fingerprint, request),
+                       secret.proof(SharedSecret::Side::kNode, fingerprint, request));
+    };
+    KR_CO_TRY(auto proofs, co_await pool_.run(prove));
+    body["proof"] = std::move(proofs.first);
+    expected = std::move(proofs.second);
+  }
+  KR_CO_TRY(const json answer, co_await ask(node, body.dump(), tls));
+  if (!options_.token && !equal_secrets(text_at(answer, "proof"), expected))
+    co_return fail(Code::kDenied, "{} is not trusted: it did not prove that it has the shared secret (AUTH_SECRET)",
+                   name);
+  co_return co_await take(answer, {authority});
+}
+
+net::Task<net::TlsFiles> Joining::own_files() {
+  const auto read = [this]() -> Result<net::TlsFiles> {
+    const path folder(options_.folder);
+    net::TlsFiles own;
+    KR_TRY(own.certificate, net::PemFile::read(folder / "agent.crt"));
+    KR_TRY(own.key, net::PemFile::read(folder / "agent.key"));
+    KR_TRY(net::PemFile authority, net::PemFile::read(folder / "ca.crt"));
+    own.authorities.push_back(std::move(authority));
+    return own;
+  };
+  return pool_.run(read);
+}
+
+/// Whether a renewal would bring other CAs, or a server certificate in place of an earlier release's.
+net::Task<bool> Joining::is_outdated() {
+  KR_CO_TRY(const net::TlsFiles own, co_await own_files());
+  KR_CO_TRY(const auto chain, net::read_certificates(own.certificate));
+  KR_CO_TRY(const auto tls, net::TlsClient::make(own, false, config::kNodesName));
+  KR_CO_TRY(const auto nodes,
+            co_await pool_.run([this]() -> Result<std::vector<net::HostPort>> { return options_.nodes(); }));
+  for (const net::HostPort& node : nodes) {
+    const auto current = co_await ask(node, {}, tls);
+    if (!current && current.error().code == Code::kCancelled) co_return std::unexpected(current.error());
+    if (!current || text_at(*current, "issuer").empty()) continue;
+    co_return text_at(*current, "issuer") != chain.back().fingerprint ||
+        text_at(*current, "authorities") != own.authorities.front().text ||
+        !net::names_host(own.certificate, config::kAgentsName);
+  }
+  co_return false;
+}
+
+net::Task<void> Joining::renew_at(net::HostPort node) {
+  KR_CO_TRY(const net::TlsFiles own, co_await own_files());
+  KR_CO_TRY(const auto tls, net::TlsClient::make(own, false, config::kNodesName));
+  KR_CO_TRY(const std::string request, net::ask_for_certificate(own.key));
+  KR_CO_TRY(const std::string signature, net::sign(own, request));
+  const json body{{"request", request},
+                  {"certificate", own.certificate.text},
+                  {"signature", base64(signature)},
+                  {"addresses", options_.addresses}};
+  KR_CO_TRY(const json answer, co_await ask(node, body.dump(), tls));
+  co_return co_await take(answer, own.authorities);
+}
+
+/// Into the folder, if it is what was asked for. The certificate comes last: without it the rest counts for nothing.
+net::Task<void> Joining::take(const json& answer, std::vector<net::PemFile> trusted) {
+  const auto write = [&]() -> Result<> {
+    const path folder(options_.folder);
+    const net::PemFile made{.path = "the new certificate", .text = text_at(answer, "certificate")};
+    KR_TRY(const net::PemFile own, net::PemFile::read(folder / "agent.key"));
+    KR_TRY(const bool is_ours, net::is_key_of(own, {}, made));
+    if (!is_ours) return fail(Code::kProtocol, "the issued certificate does not match this agent's key");
+    if (const std::string why = net::why_not_trusted(made, trusted, false, system_clock().wall()); !why.empty())
+      return fail(Code::kProtocol, "the issued certificate is invalid: {}; check that the clocks are synchronized",
+                  why);
+    KR_CHECK(file::replace(folder / "ca.crt", text_at(answer, "authorities")));
+    return file::replace(folder / "agent.crt", made.text);
+  };
+  co_return co_await pool_.run(write);
+}
+
+net::Task<void> Joining::ask_all(bool renews) {
+  Error last{Code::kInvalidArgument, "no node is configured; pass --join HOST or set cluster.hosts"};
+  const auto list = [this]() -> Result<std::vector<net::HostPort>> { return options_.nodes(); };
+  KR_CO_TRY(const auto nodes, co_await pool_.run(list));
+  for (const net::HostPort& node : nodes) {
+    auto done = co_await net::with_deadline(kTryMax, renews ? renew_at(node) : join_at(node), "join");
+    if (done) co_return Result<>{};
+    last = std::move(done).error();
+    // Another node may have the authority that this one lacks.
+    if (!may_help(last) && last.code != Code::kUnsupported) break;
+  }
+  co_return std::unexpected(std::move(last));
+}
+
+net::Task<void> Joining::join() {
+  const MonotonicTime end = system_clock().monotonic() + kJoinMax;
+  for (Duration pause = kPauseMin;; pause = std::min(pause * 2, kPauseMax)) {
+    KR_CO_TRY(const Held held, co_await this->held());
+    if (held.lives(system_clock().wall())) co_return Result<>{};
+    if (!options_.token && options_.shared_secret.empty())
+      co_return fail(Code::kInvalidArgument,
+                     "{} has no certificate yet; pass --token with a join token from `kraken cert token --agents`",
+                     options_.folder);
+    const auto done = co_await ask_all(false);
+    if (done) {
+      log::info("agent.joined", "label={} folder={}", options_.label, options_.folder);
+      co_return Result<>{};
+    }
+    if (!may_help(done.error()) || system_clock().monotonic() + pause > end) co_return done;
+    log::warn("agent.not_joined", "again_in_s={} error=\"{}\"", pause / 1s, done.error().detail);
+    KR_CO_CHECK(co_await net::sleep_for(pause));
+  }
+}
+
+/// By the certificate while it lives. Where that is in vain, as for one whose name another host has taken, by what it
+/// joined with.
+net::Task<void> Joining::renew(bool lives) {
+  const bool can_join = options_.token || !options_.shared_secret.empty();
+  if (lives) {
+    auto renewed = co_await ask_all(true);
+    if (renewed || renewed.error().code != Code::kDenied || !can_join) co_return renewed;
+  }
+  if (!can_join)
+    co_return fail(Code::kDenied,
+                   "the agent's certificate has expired; enroll again with `kraken agent --join HOST --token TOKEN`");
+  co_return co_await ask_all(false);
+}
+
+net::Task<void> Joining::keep(std::function<void()> taken) {
+  Rng rng(random_seed());
+  const double share = 0.6 + rng.unit() / 15;  // up to two thirds: not all that joined together at the same moment
+  const auto tell = [&taken]() -> Result<> {
+    taken();
+    return {};
+  };
+  Duration pause = kPauseMin;
+  Duration after_failure = kLookEvery;
+  MonotonicTime next_comparison = system_clock().monotonic();
+  for (;;) {
+    KR_CO_CHECK(co_await net::sleep_for(pause));
+    pause = kLookEvery;
+    KR_CO_TRY(const Held held, co_await this->held());
+    const WallTime now = system_clock().wall();
+    if (!held.is_joined) continue;
+    if (std::chrono::duration<double>(now - held.from) < (held.until - held.from) * share) {
+      if (system_clock().monotonic() < next_comparison) continue;
+      next_comparison = system_clock().monotonic() + kCompareEvery;
+      const auto outdated = co_await is_outdated();
+      if (!outdated && outdated.error().code == Code::kCancelled) co_return std::unexpected(outdated.error());
+      if (!outdated.value_or(false)) continue;
+    }
+    const auto renewed = co_await renew(held.lives(now));
+    if (renewed) {
+      log::info("agent.certificate_renewed", "label={}", options_.label);
+      after_failure = kLookEvery;
+      KR_CO_CHECK(co_await pool_.run(tell));
+      continue;
+    }
+    if (renewed.error().code == Code::kCancelled) co_return renewed;
+    log::warn("agent.certificate_not_renewed", "again_in_s={} error=\"{}\"", after_failure / 1s,
+              renewed.error().detail);
+    pause = std::exchange(after_failure, std::min(after_failure * 2, kRenewalPauseMax));
+  }
+}
+
+std::vector<net::HostPort> nodes_to_join(const config::AgentConfig& config, const std::string& named) {
+  std::vector<net::HostPort> nodes;
+  const std::uint16_t port = config.node_ports.proxy;
+  const auto add = [&nodes, port](const std::string& text, bool has_own_port) {
+    const auto parsed = net::parse_host_port(text);
+    nodes.push_back(parsed ? net::HostPort{parsed->host, has_own_port ? parsed->port : port}
+                           : net::HostPort{std::string(config::without_brackets(text)), port});
+  };
+  for (const std::string& host : config.build_index.hosts) add(host, true);  // which answers here as well
+  for (const auto* hosts : {&config.cluster.hosts, &config.cluster.members})
+    for (const std::string& host : *hosts) add(host, false);
+  if (!config.cluster.dns.empty()) add(config.cluster.dns, false);
+  // Thousands of agents have the same list.
+  if (!nodes.empty())
+    std::ranges::rotate(nodes, nodes.begin() + static_cast<std::ptrdiff_t>(random_seed() % nodes.size()));
+  if (!named.empty()) {
+    add(named, true);
+    std::ranges::rotate(nodes, nodes.end() - 1);
+  }
+  KnownNodes(config).append_to(nodes, port, random_seed());
+  return nodes;
+}
+
+}  // namespace kraken::agent

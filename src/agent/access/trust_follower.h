@@ -1,0 +1,36 @@
+#pragma once
+// Keeps an agent's copy of the cluster's revocations and node labels, by which it judges nodes, peers and capabilities.
+// Threads: one loop.
+
+#include <filesystem>
+#include <string>
+
+#include "src/agent/access/peer_access.h"
+#include "src/agent/cluster/cluster.h"
+#include "src/base/rng.h"
+#include "src/net/file_pool.h"
+#include "src/net/trust.h"
+
+namespace kraken::agent {
+
+class TrustFollower {
+ public:
+  /// Applies the copy in `file`. References outlive it. Blocks.
+  TrustFollower(net::Trust& trust, Cluster& cluster, net::FilePool& pool, std::filesystem::path file);
+
+  /// Polls the nodes while the cluster has access control, until cancelled.
+  net::Task<void> run(const PeerAccess& peer_access);
+
+ private:
+  Result<> apply(const std::string& text);
+  net::Task<void> poll();
+
+  net::Trust& trust_;
+  Cluster& cluster_;
+  net::FilePool& pool_;
+  const std::filesystem::path file_;
+  std::string applied_;                // SHA-256 of the text
+  std::size_t polls_ = random_seed();  // selects the node: a revoked one would not report itself
+};
+
+}  // namespace kraken::agent

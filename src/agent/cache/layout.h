@@ -1,0 +1,43 @@
+#pragma once
+// Where the agent's files lie, in stock's layout (src/agent/cache/storage.h), and the mark of a clean stop. Threads:
+// any; all of these may block.
+
+#include <filesystem>
+#include <functional>
+#include <set>
+#include <string_view>
+
+#include "src/core/digest.h"
+#include "src/core/metainfo.h"
+
+namespace kraken::agent {
+
+inline constexpr std::string_view kDataName = "data";
+inline constexpr std::string_view kMetaName = "_torrentmeta";
+inline constexpr std::string_view kStatusName = "_status";
+inline constexpr std::string_view kCapabilityName = "_capability";
+
+std::filesystem::path folder_of(const std::filesystem::path& top, const Digest& digest);
+
+/// Calls `take` for every folder <top>/aa/bb/<hex>.
+void walk(const std::filesystem::path& top,
+          const std::function<void(const std::filesystem::path&, const Digest&)>& take);
+
+/// kNotFound where there is none, kCorrupt where it is another blob's.
+Result<MetaInfo> read_metainfo(const std::filesystem::path& folder, const Digest& digest);
+Result<> write_metainfo(const std::filesystem::path& folder, const MetaInfo& metainfo);
+
+/// The text that shows neighbours that this agent may have the blob (p2p/capability.h); "": there is none.
+std::string read_capability(const std::filesystem::path& folder);
+
+/// What the last stop left: whether it was clean and of this boot, and which blobs were in doubt even so.
+struct StopMark {
+  bool clean = false;
+  std::set<Digest> doubted;
+};
+
+/// Takes the mark away: only the next clean stop leaves another.
+StopMark take_stop_mark(const std::filesystem::path& cache_dir);
+Result<> leave_stop_mark(const std::filesystem::path& cache_dir, const std::set<Digest>& doubted);
+
+}  // namespace kraken::agent

@@ -1,0 +1,97 @@
+#include "src/agent/cluster/hosts.h"
+
+#include <algorithm>
+
+#include "src/agent/cluster/known_nodes.h"
+#include "src/ring/hrw.h"
+
+namespace kraken::agent {
+
+using namespace std::chrono_literals;
+
+namespace {
+
+constexpr Duration kFailedFor = 5s;
+constexpr Duration kFailedMost = 1min;
+constexpr Duration kFirstLookUp = 2s;
+
+std::string text_of(const net::HostPort& host) { return fmt::format("{}:{}", host.host, host.port); }
+MonotonicTime now() { return system_clock().monotonic(); }
+
+std::vector<net::HostPort> by_rendezvous(const std::vector<net::HostPort>& hosts, std::size_t prefix) {
+  std::vector<ring::Node> nodes;
+  for (const net::HostPort& host : hosts) nodes.push_back({.label = text_of(host)});
+  const std::string shard_id{static_cast<char>(prefix >> 8), static_cast<char>(prefix)};
+  std::vector<net::HostPort> order;
+  for (const std::size_t index : ring::order(nodes, shard_id)) order.push_back(hosts[index]);
+  return order;
+}
+
+}  // namespace
+
+void Failures::add(const std::string& host, MonotonicTime now) {
+  const std::scoped_lock lock(mutex_);
+  std::erase_if(hosts_, [now](const auto& one) { return one.second.until + kFailedMost < now; });
+  Failure& failure = hosts_[host];
+  if (now < failure.until) return;  // asked last, and in vain: nothing new
+  failure.pause = std::clamp<Duration>(2 * failure.pause, kFailedFor, kFailedMost);
+  failure.until = now + failure.pause;
+}
+
+void Failures::remove(const std::string& host) {
+  const std::scoped_lock lock(mutex_);
+  hosts_.erase(host);
+}
+
+bool Failures::has(const std::string& host, MonotonicTime now) const {
+  const std::scoped_lock lock(mutex_);
+  const auto found = hosts_.find(host);
+  return found != hosts_.end() && now < found->second.until;
+}
+
+net::Task<void> Hosts::look_up() {
+  bool known = false;
+  {
+    std::scoped_lock lock(mutex_);
+    known = !hosts_.empty();
+  }
+  const auto addresses = co_await names_->addresses(name_, known ? Duration::zero() : kFirstLookUp, every_);
+  std::scoped_lock lock(mutex_);
+  if (!addresses && hosts_.empty())
+    co_return std::unexpected(addresses.error().within(fmt::format("cluster.dns {}", name_)));
+  if (!addresses) co_return Result<>{};
+  hosts_.clear();
+  for (const auto& address : *addresses) hosts_.push_back({address.to_string(), port_});
+  std::ranges::sort(hosts_, {}, text_of);
+  co_return Result<>{};
+}
+
+net::Task<std::vector<net::HostPort>> Hosts::in_order(std::size_t key) {
+  if (names_ != nullptr) KR_CO_CHECK(co_await look_up());
+  std::scoped_lock lock(mutex_);
+  if (hosts_.empty()) co_return fail(Code::kUnavailable, "no cluster host is configured; set cluster.hosts");
+  std::vector<net::HostPort> order = is_hashed_ ? by_rendezvous(hosts_, key) : hosts_;
+  if (!is_hashed_) std::ranges::rotate(order, order.begin() + static_cast<std::ptrdiff_t>(key % order.size()));
+  if (known_) known_->append_to(order, order.front().port, key);
+  // Last of all who failed in this very role: a host may have several ports of it.
+  const auto rank_of = [this, at = now()](const net::HostPort& host) {
+    return failures_->has(text_of(host), at) ? 2 : failures_->has(host.host, at) ? 1 : 0;
+  };
+  std::vector<net::HostPort> ranked;
+  for (const int rank : {0, 1, 2})
+    std::ranges::copy_if(order, std::back_inserter(ranked),
+                         [&](const net::HostPort& host) { return rank_of(host) == rank; });
+  co_return ranked;
+}
+
+void Hosts::worked(const net::HostPort& host) {
+  failures_->remove(host.host);
+  failures_->remove(text_of(host));
+}
+
+void Hosts::failed(const net::HostPort& host) {
+  failures_->add(host.host, now());
+  failures_->add(text_of(host), now());
+}
+
+}  // namespace kraken::agent

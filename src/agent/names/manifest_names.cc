@@ -1,0 +1,78 @@
+#include "src/agent/names/manifest_names.h"
+
+#include <algorithm>
+
+#include "src/base/clock.h"
+
+namespace kraken::agent {
+
+using namespace std::chrono_literals;
+
+namespace {
+
+constexpr Duration kFresh = 1min;
+
+std::string name_of(const Repository& repository, const Digest& digest) {
+  return repository.str() + "@" + digest.str();
+}
+
+MonotonicTime now() { return system_clock().monotonic(); }
+
+}  // namespace
+
+net::Task<void> ManifestNames::check(Repository repository, Digest digest) {
+  const std::string name = name_of(repository, digest);
+  {
+    std::scoped_lock lock(mutex_);
+    const auto known = known_.find(name);
+    if (known != known_.end() && known->second.confirmed + kFresh > now()) co_return Result<>{};
+  }
+  if (!co_await tags_.check_cluster()) co_return Result<>{};
+  const auto type = co_await cluster_.manifest_type(std::move(repository), digest);
+  if (type) learn(name, *type, now());
+  if (type || type.error().code != Code::kNotFound) co_return Result<>{};
+  {
+    std::scoped_lock lock(mutex_);
+    known_.erase(name);
+  }
+  co_return std::unexpected(type.error());
+}
+
+net::Task<std::string> ManifestNames::type(Repository repository, Digest digest, std::string guess) {
+  const std::string name = name_of(repository, digest);
+  {
+    std::scoped_lock lock(mutex_);
+    if (const auto known = known_.find(name); known != known_.end() && !known->second.type.empty())
+      co_return known->second.type;
+  }
+  auto type = co_await cluster_.manifest_type(std::move(repository), digest);
+  if (!type) co_return guess;
+  learn(name, *type, now());
+  co_return *std::move(type);
+}
+
+void ManifestNames::confirm(const Repository& repository, const Digest& digest) {
+  learn(name_of(repository, digest), "", now());
+}
+
+void ManifestNames::add_children(const Repository& repository, const Digest& digest, const Manifest& manifest) {
+  if (!manifest.is_index) return;
+  MonotonicTime confirmed;
+  {
+    std::scoped_lock lock(mutex_);
+    const auto known = known_.find(name_of(repository, digest));
+    if (known == known_.end()) return;
+    confirmed = known->second.confirmed;
+  }
+  for (const Descriptor& child : manifest.references) learn(name_of(repository, child.digest), "", confirmed);
+}
+
+void ManifestNames::learn(const std::string& name, std::string type, MonotonicTime confirmed) {
+  std::scoped_lock lock(mutex_);
+  if (known_.size() >= kMax && !known_.contains(name)) known_.erase(known_.begin());
+  Known& known = known_[name];
+  known.confirmed = std::max(known.confirmed, confirmed);
+  if (!type.empty()) known.type = std::move(type);
+}
+
+}  // namespace kraken::agent

@@ -1,0 +1,46 @@
+#pragma once
+// What the cluster says of a manifest that is asked for by its digest: whether the repository has it, and what type it
+// was pushed as. An agent's cache knows no repositories, so without this it would answer 200 where a node answers 404.
+//
+// A pull finds each digest in what it read just before, so nothing is asked for what the cluster confirmed, or a
+// manifest named, within a minute. Where no node answers, the cache decides alone. Threads: any loop.
+
+#include <map>
+#include <mutex>
+#include <string>
+
+#include "src/agent/cluster/cluster.h"
+#include "src/agent/names/tag_lookup.h"
+#include "src/core/manifest.h"
+
+namespace kraken::agent {
+
+class ManifestNames {
+ public:
+  ManifestNames(Cluster& cluster, TagLookup& tags) : cluster_(cluster), tags_(tags) {}
+
+  /// kNotFound: the repository has no such manifest.
+  net::Task<void> check(Repository repository, Digest digest);
+  /// For a manifest that does not say its type itself; `guess` where no node says it.
+  net::Task<std::string> type(Repository repository, Digest digest, std::string guess);
+  /// The cluster has just said that a tag of the repository points there.
+  void confirm(const Repository& repository, const Digest& digest);
+  /// What a manifest names is in its repository as surely as the manifest is.
+  void add_children(const Repository& repository, const Digest& digest, const Manifest& manifest);
+
+ private:
+  static constexpr std::size_t kMax = 10'000;
+
+  struct Known {
+    std::string type;  // "": not asked for
+    MonotonicTime confirmed{};
+  };
+  void learn(const std::string& name, std::string type, MonotonicTime confirmed);
+
+  Cluster& cluster_;
+  TagLookup& tags_;
+  std::mutex mutex_;
+  std::map<std::string, Known> known_;  // by repository@digest; at most kMax
+};
+
+}  // namespace kraken::agent

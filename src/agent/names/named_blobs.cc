@@ -1,0 +1,56 @@
+#include "src/agent/names/named_blobs.h"
+
+#include "src/net/deadline.h"
+
+namespace kraken::agent {
+namespace {
+
+constexpr std::chrono::minutes kFresh{1};
+constexpr Duration kRetryAfterTimeout = std::chrono::seconds(10);
+constexpr Duration kPatience = std::chrono::seconds(30);
+constexpr Duration kGlance = std::chrono::seconds(1);  // where an older answer will do
+
+std::string key_of(const std::string& repository, const Digest& digest) {
+  return std::string(Digest::of(fmt::format("{}@{}", repository, digest.str())).raw());
+}
+
+}  // namespace
+
+void NamedBlobs::record(const std::string& repository, const Digest& digest, Result<> outcome) {
+  const WallTime now = system_clock().wall();
+  const WallTime until = now + kFresh + std::chrono::duration_cast<WallTime::duration>(grace_);
+  verdicts_.add(key_of(repository, digest), {now, std::move(outcome)}, until, now);
+}
+
+net::Task<void> NamedBlobs::check(std::string repository, Digest digest) {
+  if (!is_on_) co_return Result<>{};
+  co_return co_await confirm(std::move(repository), digest, Unconfirmed::kRefuse);
+}
+
+net::Task<void> NamedBlobs::confirm(std::string repository, Digest digest, Unconfirmed unconfirmed) {
+  const WallTime now = system_clock().wall();
+  const auto last = verdicts_.find(key_of(repository, digest), now);
+  if (last && last->outcome && now < last->given + kFresh) co_return Result<>{};
+
+  const bool has_fallback = (last && last->outcome) || unconfirmed == Unconfirmed::kServe;
+  if (has_fallback && system_clock().monotonic() < retry_at_.load()) co_return last ? last->outcome : Result<>{};
+  auto info = co_await net::with_deadline(has_fallback ? kGlance : kPatience,
+                                          cluster_.describe(repository, digest, {.known = HashQuery::kNone}));
+  if (!info && info.error().code == Code::kPending) {
+    if (has_fallback) co_return last ? last->outcome : Result<>{};
+    info = co_await cluster_.describe_when_known(repository, digest, HashQuery::kNone);
+  }
+  if (info && info->swarm() != digest) info = fail(Code::kNotFound, "blob {} is still being pushed", digest.str());
+  const Result<> outcome = info ? Result<>{} : std::unexpected(info.error());
+  if (!outcome && (outcome.error().code == Code::kUnavailable || outcome.error().code == Code::kDeadlineExceeded)) {
+    if (outcome.error().code == Code::kDeadlineExceeded) retry_at_ = system_clock().monotonic() + kRetryAfterTimeout;
+    if (last) co_return last->outcome;
+    if (has_fallback) co_return Result<>{};
+    co_return fail(Code::kUnavailable, "{}", outcome.error().detail);
+  }
+  if (!outcome && outcome.error().code != Code::kNotFound && outcome.error().code != Code::kDenied) co_return outcome;
+  record(repository, digest, outcome);
+  co_return outcome;
+}
+
+}  // namespace kraken::agent

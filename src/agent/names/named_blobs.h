@@ -1,0 +1,44 @@
+#pragma once
+// Whether a blob may be served under a repository's name. The cache knows only digests, so a node is asked, and asked
+// again after a minute. While no node responds, its last verdict holds for p2p.grace, or until the agent restarts.
+// Threads: any loop.
+
+#include <atomic>
+#include <string>
+
+#include "src/agent/cluster/cluster.h"
+#include "src/base/remembered.h"
+
+namespace kraken::agent {
+
+class NamedBlobs {
+ public:
+  /// `is_on`: `agent.access` is `repository`. The cluster outlives it.
+  NamedBlobs(Cluster& cluster, bool is_on, Duration grace) : cluster_(cluster), is_on_(is_on), grace_(grace) {}
+
+  /// What to do with a name that no node has confirmed or refused, if none responds.
+  enum class Unconfirmed : std::uint8_t { kRefuse, kServe };
+
+  /// kNotFound: the repository does not have the blob. kDenied: this agent may not pull it. kUnavailable.
+  net::Task<void> confirm(std::string repository, Digest digest, Unconfirmed unconfirmed);
+  /// `confirm`, if `is_on`.
+  net::Task<void> check(std::string repository, Digest digest);
+  /// A node has just given this verdict.
+  void record(const std::string& repository, const Digest& digest, Result<> outcome);
+
+ private:
+  static constexpr std::size_t kMost = 100'000;
+
+  struct Verdict {
+    WallTime given;
+    Result<> outcome;
+  };
+
+  Cluster& cluster_;
+  const bool is_on_;
+  const Duration grace_;
+  std::atomic<MonotonicTime> retry_at_{MonotonicTime::min()};  // after a timeout
+  Remembered<Verdict> verdicts_{kMost};                        // by the hash of both names
+};
+
+}  // namespace kraken::agent

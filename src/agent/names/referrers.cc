@@ -1,0 +1,126 @@
+#include "src/agent/names/referrers.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <charconv>
+#include <nlohmann/json.hpp>
+
+#include "src/agent/unix_age.h"
+#include "src/base/file.h"
+#include "src/base/log.h"
+
+namespace kraken::agent {
+
+namespace {
+
+constexpr std::size_t kListBytesMax = 8u << 20;
+constexpr std::size_t kSumDigits = 8;
+
+std::string text_of(const nlohmann::json& object, const char* name) {
+  const auto found = object.find(name);
+  return found != object.end() && found->is_string() ? found->get<std::string>() : std::string();
+}
+
+Result<std::vector<registry::Referrer>> parse(const std::string& json) {
+  const nlohmann::json index = nlohmann::json::parse(json, nullptr, false);
+  const auto entries = index.is_object() ? index.find("manifests") : index.end();
+  if (!index.is_object() || entries == index.end() || !entries->is_array())
+    return fail(Code::kProtocol, "referrers: the response is not an image index");
+  std::vector<registry::Referrer> listed;
+  for (const nlohmann::json& entry : *entries) {
+    if (!entry.is_object()) return fail(Code::kProtocol, "referrers: an entry is not a JSON object");
+    KR_TRY(const DigestName name, DigestName::parse(text_of(entry, "digest")));
+    registry::Referrer one{.digest = name.key(),
+                           .media_type = text_of(entry, "mediaType"),
+                           .size = 0,
+                           .artifact_type = text_of(entry, "artifactType"),
+                           .annotations = {}};
+    if (const auto size = entry.find("size"); size != entry.end() && size->is_number_unsigned())
+      one.size = size->get<std::uint64_t>();
+    if (const auto annotations = entry.find("annotations"); annotations != entry.end())
+      one.annotations = annotations->dump();
+    if (name.is_sha512()) one.pushed_as = name;
+    listed.push_back(std::move(one));
+  }
+  return listed;
+}
+
+}  // namespace
+
+Referrers::Referrers(Cluster& cluster, net::FilePool& pool, std::filesystem::path folder, std::size_t files_max)
+    : cluster_(cluster), pool_(pool), folder_(std::move(folder)), files_max_(files_max) {}
+
+net::Task<registry::ReferrersPage> Referrers::list(Repository repository, DigestName subject,
+                                                   std::optional<DigestName> after) {
+  const std::string name =
+      Digest::of(fmt::format("{} {} {}", repository.str(), subject.str(), after ? after->str() : "")).hex();
+  registry::ReferrersPage page;
+  auto said = co_await cluster_.referrers(repository, subject, after);
+  if (said) {
+    KR_CO_TRY(page.referrers, parse(said->json));
+    page.more = said->more;
+    page.stale = said->stale;
+    if (!said->stale) pool_.post([this, name, json = std::move(said->json)] { keep(name, json); });
+    co_return page;
+  }
+  if (said.error().code != Code::kUnavailable) co_return std::unexpected(std::move(said).error());
+  auto known = co_await pool_.run([this, &name] { return kept(name); });
+  if (!known)
+    co_return fail(Code::kUnavailable, "referrers of {}: {}, and this agent has no cached list", subject.str(),
+                   said.error().detail);
+  KR_CO_TRY(page.referrers, parse(known->json));
+  page.stale = registry::Staleness{.age = known->age, .remembered = true};
+  co_return page;
+}
+
+// ---- on the pool
+
+void Referrers::keep(const std::string& name, const std::string& json) {
+  const std::string rest = fmt::format("{}\n{}", unix_seconds(), json);
+  const std::string content = fmt::format("{:08x} {}", crc32(rest), rest);
+  const std::filesystem::path path = folder_ / name;
+  // One name for each writer: two may keep the same list at once.
+  const std::filesystem::path next = folder_ / fmt::format("{}.{}", name, written_.fetch_add(1));
+  const auto write = [&]() -> Result<> {
+    KR_CHECK(file::make_folders(folder_));
+    KR_TRY(const UniqueFd fd, file::open(next, O_WRONLY | O_CREAT | O_TRUNC));
+    KR_CHECK(file::write_at(fd.get(), content, 0));
+    std::error_code ec;
+    std::filesystem::rename(next, path, ec);
+    return ec ? fail_errno(ec.value(), fmt::format("rename {}", next.string())) : Result<>();
+  };
+  if (const auto written = write(); !written) {
+    ::unlink(next.c_str());
+    log::debug("agent.referrers_not_kept", "file={} error=\"{}\"", path.string(), written.error().detail);
+  }
+  if (written_ % 256 == 0) drop_oldest();
+}
+
+Result<Referrers::Kept> Referrers::kept(const std::string& name) const {
+  KR_TRY(const std::string content, file::read_all(folder_ / name, kListBytesMax));
+  const std::size_t end = content.find('\n');
+  std::uint32_t sum = 0;
+  std::int64_t seconds = 0;
+  const char* const begin = content.data();
+  if (end == std::string::npos || end <= kSumDigits + 1 ||
+      std::from_chars(begin, begin + kSumDigits, sum, 16).ptr != begin + kSumDigits ||
+      std::from_chars(begin + kSumDigits + 1, begin + end, seconds).ptr != begin + end ||
+      crc32(std::string_view(content).substr(kSumDigits + 1)) != sum)
+    return fail(Code::kCorrupt, "{}: checksum mismatch", name);
+  return Kept{.json = content.substr(end + 1), .age = age_of(seconds)};
+}
+
+void Referrers::drop_oldest() const {
+  std::vector<std::pair<std::filesystem::file_time_type, std::filesystem::path>> files;
+  std::error_code ec;
+  for (std::filesystem::directory_iterator at(folder_, ec), last; !ec && at != last; at.increment(ec))
+    files.emplace_back(at->last_write_time(ec), at->path());
+  if (files.size() <= files_max_) return;
+  std::ranges::sort(files);
+  files.resize(files.size() - files_max_);
+  for (const auto& [time, path] : files) std::filesystem::remove(path, ec);
+}
+
+}  // namespace kraken::agent

@@ -1,0 +1,83 @@
+#pragma once
+// What a tag points to, as this agent can say it. The cluster decides, and what it confirmed is remembered
+// (tag_memory.h).
+//
+// Strictly (`agent.tags: strict`), nothing else is an answer. `stale_without_quorum` falls back within a second to a
+// node's replica or the remembered value, whichever was confirmed later. Without either, it continues as a strict
+// lookup, so it never fails where that succeeds. A tag that the cluster says is gone is forgotten.
+//
+// Once no node answers, requests that have a fallback stop waiting: one probe at a time finds out whether a node is
+// back, and only the request that starts it waits a moment.
+//
+// Threads: any loop.
+
+#include <atomic>
+#include <string>
+
+#include "src/agent/cluster/cluster.h"
+#include "src/agent/names/tag_memory.h"
+#include "src/base/metrics.h"
+#include "src/net/event.h"
+#include "src/net/file_pool.h"
+#include "src/net/scope.h"
+
+namespace kraken::agent {
+
+class TagLookup {
+ public:
+  /// All that is passed outlives it.
+  TagLookup(Cluster& cluster, TagMemory& memory, net::FilePool& pool, net::Executor executor, bool without_quorum);
+
+  struct Found {
+    Digest digest;
+    std::optional<registry::Staleness> stale;            // none: linearizable
+    std::optional<DigestName> pushed_as = std::nullopt;  // as registry::TagValue has it; what is remembered has none
+    std::string manifest = {};                           // as Cluster::Tag has it
+  };
+  enum class Want : std::uint8_t { kDigest, kManifestToo };
+  /// kNotFound: a linearizable read found no such tag. kUnavailable.
+  net::Task<Found> find(QualifiedTag tag, Want want = Want::kDigest);
+  /// Never falls back.
+  net::Task<Found> find_strict(QualifiedTag tag, Want want = Want::kDigest);
+  /// Whatever a replica has or this agent remembers, without asking for a quorum.
+  net::Task<Found> find_stale(QualifiedTag tag);
+  /// As registry::Tags.
+  net::Task<registry::Page> tags(Repository repository, std::string after, std::size_t count);
+  net::Task<registry::Page> catalog(std::string after, std::size_t count);
+  /// kUnavailable if no node answers promptly; never in strict mode. Only for requests that have a fallback, because a
+  /// slow node may still answer.
+  net::Task<void> check_cluster();
+
+  /// Not on a loop. Nothing may be called afterwards.
+  void stop();
+
+ private:
+  /// For Cluster::tag. A manifest that this agent remembers for the tag is most likely in its cache.
+  std::string known_manifest(const QualifiedTag& tag, Want want) const;
+  net::Task<Found> find_now(QualifiedTag tag, Want want);
+  net::Task<void> look();
+  net::Task<void> refresh(QualifiedTag tag);
+  void set_silent(bool silent);
+  /// The tag stood there, or nowhere, so long ago.
+  void learn(const QualifiedTag& tag, const std::optional<Digest>& digest, Duration age = Duration::zero());
+  net::Task<void> save();
+  /// The later one of what a replica said, if one did, and what is remembered.
+  Result<Found> best(const QualifiedTag& tag, const Result<Cluster::Tag>& said);
+
+  Cluster& cluster_;
+  TagMemory& memory_;
+  net::FilePool& pool_;
+  const bool without_quorum_;
+  metrics::Counter& stale_total_ =
+      metrics::counter("kr_agent_stale_tags_total",
+                       "Tag lookups that the agent served without confirmation by a quorum, and so possibly stale");
+  std::atomic<bool> silent_{false};  // no node answered the last question
+  std::atomic<bool> looking_{false};
+  std::atomic<bool> refreshing_{false};
+  std::atomic<bool> saving_{false};
+  std::atomic<MonotonicTime::rep> told_{0};  // when the log last named a tag that may be old
+  net::Event looked_;
+  net::Scope scope_;
+};
+
+}  // namespace kraken::agent

@@ -1,0 +1,115 @@
+#include "src/agent/sources/download_source.h"
+
+#include "src/base/log.h"
+#include "src/net/deadline.h"
+
+namespace kraken::agent {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr Duration kHeadersAfter = 1s;
+constexpr Duration kCheckSourcesAfter = 15s;
+constexpr Duration kStandstillMax = 6min;  // the scheduler normally gives up earlier
+
+}  // namespace
+
+net::Task<> DownloadSource::expect(std::vector<http::Range> ranges) {
+  for (const http::Range& range : ranges) ranges_.push_back({range.offset, range.length});
+  KR_CO_TRY(const auto direct, co_await download_->want(ranges_, cluster_.knows_origins()));
+  node_ranges_.emplace(*download_, direct);
+  co_return Result<>{};
+}
+
+net::Task<> DownloadSource::select(std::uint64_t first, std::uint64_t count) {
+  at_ = first;
+  end_ = first + count;
+  first_bytes_.reset();
+  co_return Result<>{};
+}
+
+net::Task<bool> DownloadSource::is_slow() {
+  KR_CO_TRY(const std::string_view direct, co_await from_node());
+  while (direct.empty() && system_clock().monotonic() - opened_at_ < kCheckSourcesAfter) {
+    const auto bytes = co_await download_->readable(at_, kHeadersAfter);
+    if (bytes || bytes.error().code != Code::kDeadlineExceeded) break;
+    if (download_->moved_at() + kHeadersAfter >= opened_at_) co_return true;
+  }
+  KR_CO_CHECK(co_await check_sources());
+  co_return false;
+}
+
+net::Task<std::string_view> DownloadSource::from_node() {
+  if (!node_ranges_) co_return std::string_view();
+  const auto bytes = co_await node_ranges_->at(at_);
+  if (bytes) co_return bytes->substr(0, end_ - at_);
+  log::debug("agent.range_failed", "error={}", bytes.error().to_string());
+  node_ranges_.reset();
+  KR_CO_CHECK(co_await download_->want(ranges_, false));
+  co_return std::string_view();
+}
+
+net::Task<registry::Slice> DownloadSource::next(std::span<char> buffer) {
+  if (at_ == end_) co_return registry::Slice{};
+  KR_CO_TRY(const std::string_view direct, co_await from_node());
+  if (const std::size_t bytes = direct.copy(buffer.data(), buffer.size())) {
+    at_ += bytes;
+    co_return registry::Slice{.bytes = bytes};
+  }
+  const auto ask_node = [this](std::uint64_t offset, std::uint64_t bytes, std::size_t attempt) {
+    // A whole fleet may ask at one instant, so each process begins with a node of its own.
+    static const std::size_t own = random_seed();
+    return cluster_.part(ns_, download_->metainfo().digest, offset, bytes, own + attempt);
+  };
+  if (!first_bytes_) first_bytes_.emplace(at_, end_, ask_node, FirstBytes::Options{});
+  KR_CO_TRY(const auto byte, co_await first_bytes_->next(*download_));
+  if (byte) {
+    buffer[0] = *byte;
+    co_return registry::Slice{.bytes = 1};
+  }
+  while (first_bytes_->is_ahead()) {
+    // No other source may continue after bytes that were never compared.
+    const auto read = co_await from_pieces(buffer);
+    const auto left = read ? first_bytes_->catch_up(buffer.first(read->bytes)) : std::unexpected(read.error());
+    if (!left) co_return fail(Code::kUnavailable, "{}", left.error().detail);
+    if (*left > 0) co_return registry::Slice{.bytes = *left};
+  }
+  co_return co_await from_pieces(buffer);
+}
+
+net::Task<registry::Slice> DownloadSource::from_pieces(std::span<char> buffer) {
+  KR_CO_TRY(const std::uint64_t readable, co_await wait_for_bytes());
+  const bool must_copy = download_->is_window() || first_bytes_->is_ahead();
+  KR_CO_TRY(const auto slice,
+            co_await slice_of_file(storage_, download_->fd(), download_->checks(), {at_, readable}, buffer, must_copy));
+  if (download_->is_window() && !download_->is_hashed() && hashed_ == at_) {
+    hasher_.update({buffer.data(), slice.bytes});
+    hashed_ += slice.bytes;
+    const Digest& digest = download_->metainfo().digest;
+    if (hashed_ == bytes() && hasher_.finish() != digest)
+      co_return fail(Code::kDigestMismatch, "digest mismatch in downloaded blob {}", digest.str());
+  }
+  at_ += slice.bytes;
+  co_return slice;
+}
+
+net::Task<std::uint64_t> DownloadSource::wait_for_bytes() {
+  for (const MonotonicTime began = system_clock().monotonic();;) {
+    const auto readable = co_await reader_.readable(at_, end_, kHeadersAfter);
+    if (readable || readable.error().code != Code::kDeadlineExceeded) co_return readable;
+    if (system_clock().monotonic() - std::max(began, download_->moved_at()) > kStandstillMax) co_return readable;
+    KR_CO_CHECK(co_await check_sources());
+  }
+}
+
+net::Task<void> DownloadSource::check_sources() {
+  const bool is_due = system_clock().monotonic() - std::max(opened_at_, download_->moved_at()) >= kCheckSourcesAfter;
+  if (!is_due || !cluster_.knows_origins() || download_->has_peers() || std::exchange(has_checked_sources_, true))
+    co_return Result<>{};
+  const Digest& digest = download_->metainfo().digest;
+  const auto byte = co_await net::with_deadline(3s, cluster_.part(ns_, digest, 0, 1, 0));
+  if (byte) co_return Result<>{};
+  co_return fail(Code::kUnavailable, "no peer serves {}, and no node does: {}", digest.str(), byte.error().detail);
+}
+
+}  // namespace kraken::agent

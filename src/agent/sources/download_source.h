@@ -1,0 +1,50 @@
+#pragma once
+// A blob that is being downloaded, for one client. Threads: one owner, on any loop.
+
+#include "src/agent/cluster/cluster.h"
+#include "src/agent/sources/first_bytes.h"
+#include "src/agent/sources/local_sources.h"
+#include "src/agent/sources/node_ranges.h"
+
+namespace kraken::agent {
+
+class DownloadSource final : public registry::BlobSource {
+ public:
+  DownloadSource(Storage& storage, Cluster& cluster, std::string ns, std::shared_ptr<p2p::Download> download)
+      : storage_(storage),
+        cluster_(cluster),
+        ns_(std::move(ns)),
+        download_(std::move(download)),
+        end_(download_->metainfo().length) {}
+
+  std::uint64_t bytes() const override { return download_->metainfo().length; }
+  net::Task<> expect(std::vector<http::Range> ranges) override;
+  net::Task<> select(std::uint64_t first, std::uint64_t count) override;
+  net::Task<bool> is_slow() override;
+  net::Task<registry::Slice> next(std::span<char> buffer) override;
+
+ private:
+  /// The next bytes, if they come from a node. If no node delivers, all ranges come as pieces from then on.
+  net::Task<std::string_view> from_node();
+  net::Task<registry::Slice> from_pieces(std::span<char> buffer);
+  net::Task<std::uint64_t> wait_for_bytes();
+  /// After nothing has arrived for a while: whether anybody can be expected to deliver.
+  net::Task<void> check_sources();
+
+  Storage& storage_;
+  Cluster& cluster_;
+  const std::string ns_;
+  const std::shared_ptr<p2p::Download> download_;
+  SteadyReader reader_{*download_, {}};
+  std::optional<FirstBytes> first_bytes_;  // of what was selected; `at_` does not count them
+  std::vector<p2p::ByteRange> ranges_;
+  std::optional<NodeRanges> node_ranges_;
+  Sha256 hasher_;  // for a window without piece hashes, which nothing else verifies
+  std::uint64_t hashed_ = 0;
+  std::uint64_t at_ = 0;
+  std::uint64_t end_;
+  const MonotonicTime opened_at_ = system_clock().monotonic();
+  bool has_checked_sources_ = false;
+};
+
+}  // namespace kraken::agent

@@ -1,0 +1,111 @@
+#include "src/core/torrent_info.h"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+
+#include "src/base/codec.h"
+#include "src/core/base64.h"
+
+namespace kraken {
+namespace {
+
+Result<TorrentInfo> parse_growing(nlohmann::json& fields) {
+  if (!fields.is_object() || !fields["Name"].is_string() || !fields["Swarm"].is_string() ||
+      !fields["Source"].is_string() || !fields["Length"].is_number_unsigned() ||
+      !fields["PieceLength"].is_number_unsigned())
+    return fail(Code::kInvalidArgument, "metainfo: \"Growing\" is incomplete");
+  KR_TRY(const Digest digest, Digest::from_hex(fields["Name"].get<std::string>()));
+  KR_TRY(const Digest swarm, Digest::from_hex(fields["Swarm"].get<std::string>()));
+  return TorrentInfo::growing(digest, fields["Length"].get<std::uint64_t>(), fields["PieceLength"].get<std::uint64_t>(),
+                              {swarm, fields["Source"].get<std::string>()});
+}
+
+}  // namespace
+
+PieceHash last_piece_hash(const Digest& digest) { return decode_hashes(digest.raw()).front(); }
+
+std::string encode_hashes(std::span<const PieceHash> hashes) {
+  Writer out;
+  for (const PieceHash& hash : hashes)
+    for (const std::uint32_t word : hash) out.u32(word);
+  return out.take();
+}
+
+std::vector<PieceHash> decode_hashes(std::string_view bytes) {
+  Reader in(bytes);
+  std::vector<PieceHash> hashes(bytes.size() / sizeof(PieceHash));
+  for (PieceHash& hash : hashes)
+    for (std::uint32_t& word : hash) word = in.u32();
+  return hashes;
+}
+
+InfoHash provisional_infohash(const Digest& swarm, const MetaInfo& metainfo) {
+  return MetaInfo{swarm, metainfo.length, metainfo.piece_length, {}}.infohash();
+}
+
+InfoHash TorrentInfo::infohash() const {
+  return growth ? provisional_infohash(growth->swarm, metainfo) : metainfo.infohash();
+}
+
+Result<TorrentInfo> TorrentInfo::growing(Digest digest, std::uint64_t length, std::uint64_t piece_length,
+                                         Growth growth) {
+  if (length == 0 || piece_length == 0 || piece_length % PieceSummer::kUnitBytes != 0)
+    return fail(Code::kInvalidArgument, "metainfo: cannot hash {} bytes in pieces of {}", length, piece_length);
+  TorrentInfo info{{digest, length, piece_length, {}}, std::move(growth)};
+  info.metainfo.piece_sums.resize(std::min((length - 1) / piece_length + 1, kPiecesMax));
+  KR_CHECK(info.metainfo.check());
+  return info;
+}
+
+Result<TorrentInfo> TorrentInfo::parse(std::string_view json) {
+  auto document = nlohmann::json::parse(json, nullptr, false);
+  TorrentInfo info;
+  if (document.contains("Growing")) {
+    KR_TRY(info, parse_growing(document["Growing"]));
+  } else {
+    KR_TRY(info.metainfo, MetaInfo::from_json(document));
+  }
+  if (!document["Hashes"].is_string() || !document["First"].is_number_unsigned()) return info;
+  const auto bytes = from_base64(document["Hashes"].get_ref<const std::string&>());
+  const auto first = document["First"].get<std::uint64_t>();
+  const std::uint64_t pieces = info.metainfo.piece_count();
+  if (!bytes || bytes->size() % sizeof(PieceHash) != 0 || first > pieces ||
+      bytes->size() / sizeof(PieceHash) > pieces - first)
+    return fail(Code::kInvalidArgument, "metainfo: \"Hashes\" does not fit its {} pieces", pieces);
+  info.first = static_cast<std::uint32_t>(first);
+  info.hashes = decode_hashes(*bytes);
+  return info;
+}
+
+std::string TorrentInfo::json() const {
+  std::string text =
+      !growth ? metainfo.json()
+              : fmt::format(R"({{"Growing":{{"PieceLength":{},"Name":"{}","Length":{},"Swarm":"{}","Source":{}}}}})",
+                            metainfo.piece_length, metainfo.digest.hex(), metainfo.length, growth->swarm.hex(),
+                            nlohmann::json(growth->source).dump());
+  if (!hashes.empty())
+    text.insert(text.size() - 1, fmt::format(R"(,"First":{},"Hashes":"{}")", first, base64(encode_hashes(hashes))));
+  return text;
+}
+
+TorrentInfo TorrentInfo::after(std::uint32_t known) const {
+  const std::uint32_t from = std::max(std::min(known, hashes_end()), 1U) - 1;
+  return {metainfo, growth, from, {hashes.begin() + from, hashes.end()}};
+}
+
+Result<> TorrentInfo::extend(TorrentInfo update) {
+  // A hash covers all pieces before it, so comparing one is enough.
+  const std::uint32_t common = std::min(hashes_end(), update.hashes_end());
+  const bool is_same =
+      update.metainfo.digest == metainfo.digest && update.metainfo.length == metainfo.length &&
+      update.metainfo.piece_length == metainfo.piece_length &&
+      (common > update.first ? hashes[common - 1] == update.hashes[common - 1 - update.first] : update.first == 0);
+  if (!is_same)
+    return fail(Code::kDigestMismatch, "the source of blob {} now has different content", metainfo.digest.str());
+  hashes.insert(hashes.end(), update.hashes.begin() + (common - update.first), update.hashes.end());
+  metainfo = std::move(update.metainfo);
+  growth = std::move(update.growth);
+  return {};
+}
+
+}  // namespace kraken

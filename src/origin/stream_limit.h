@@ -1,0 +1,32 @@
+#pragma once
+// Agents before 0.4.0 take a private stream of a growing blob. Only a few may; the others wait for its swarm.
+// Threads: any.
+
+#include <map>
+#include <memory>
+#include <mutex>
+
+#include "src/blobs/service.h"
+
+namespace kraken::origin {
+
+class StreamLimit {
+ public:
+  /// To be held while the source is sent. kPending: too many are.
+  Result<std::shared_ptr<const char>> admit(const Digest& digest, const blobs::Source& source) {
+    constexpr long kStreamsMax = 8;
+    if (!source.is_growing || source.length != source.blob_bytes || source.length < blobs::kFollowBytesMin)
+      return nullptr;
+    const std::scoped_lock lock(mutex_);
+    std::erase_if(streams_, [](const auto& entry) { return entry.second.use_count() == 1; });
+    const auto& token = streams_.try_emplace(digest, std::make_shared<const char>()).first->second;
+    if (token.use_count() > kStreamsMax) return fail(Code::kPending, "{} is still arriving", digest.str());
+    return token;
+  }
+
+ private:
+  std::mutex mutex_;
+  std::map<Digest, std::shared_ptr<const char>> streams_;
+};
+
+}  // namespace kraken::origin

@@ -1,0 +1,167 @@
+// A reader's view of a session: which bytes it may have, and where its ranges should come from.
+
+#include <algorithm>
+
+#include "src/net/deadline.h"
+#include "src/p2p/scheduler_impl.h"
+
+namespace kraken::p2p {
+namespace {
+
+constexpr std::size_t kCrowd = 3;  // with so many other downloaders, sharing a range is worth its pieces,
+constexpr std::uint64_t kCrowdPieceMax = 1 << 20;  // up to this length
+constexpr std::uint64_t kRangeBytesMax = 4 << 20;
+constexpr Duration kFirstAnnounceWait = std::chrono::milliseconds(200);
+
+/// Whether its pieces may be served before the whole blob is verified. CRC-32 does not stop a peer from forging one.
+bool has_trusted_pieces(const Session& session) { return session.is_hashed || !session.has_unproven_pieces; }
+
+std::uint64_t readable_bytes(const Session& session, const Demand& demand, std::uint64_t offset) {
+  const MetaInfo& metainfo = session.metainfo();
+  if (session.swarm.is_verified()) return metainfo.length - offset;
+  const Bitfield& have = session.swarm.have();
+  const std::uint32_t first = metainfo.piece_at(offset);
+  std::uint32_t end = first;
+  if (session.is_window()) {
+    end += have.test(first) ? 1 : 0;  // so that the window moves with every piece
+  } else if (!demand.ranges || has_trusted_pieces(session)) {
+    end = have.first_missing(std::max(first, session.prefix));
+    // Nobody may get all of a wrong blob. A complete one is also in the cache before its response ends.
+    if (!demand.ranges && (!session.is_hashed || have.all())) end = std::min(end, have.size() - 1);
+  }
+  return end > first ? std::min(metainfo.piece_offset(end), metainfo.length) - offset : 0;
+}
+
+/// Those of the ranges whose pieces cannot be had yet, or would cost much more than the ranges themselves.
+std::vector<ByteRange> better_from_nodes(const Session& session, const std::vector<ByteRange>& ranges) {
+  if (session.swarm.is_verified()) return {};
+  const MetaInfo& metainfo = session.metainfo();
+  if (!session.is_hashed) return ranges;
+  std::vector<ByteRange> incomplete;
+  Bitfield missing(metainfo.piece_count());
+  std::uint64_t asked = 0;
+  bool is_ahead = false;
+  for (const ByteRange& range : ranges) {
+    const std::uint32_t first = session.swarm.have().first_missing(metainfo.piece_at(range.offset));
+    const std::uint32_t last = metainfo.piece_at(range.end() - 1);
+    if (first > last) continue;
+    incomplete.push_back(range);
+    missing.set_range(first, last + 1);
+    asked += range.length;
+    is_ahead |= session.info.growth && (last >= session.info.hashes_end() || !session.swarm.is_available(last));
+  }
+  const bool is_shared = session.swarm.downloaders() >= kCrowd && metainfo.piece_length <= kCrowdPieceMax;
+  const bool is_wasteful = missing.count() * metainfo.piece_length > asked + asked / 2;
+  // Some clients read a whole blob as ranges.
+  const bool is_bulk = session.range_bytes + asked > std::max(metainfo.length / 4, kCrowdPieceMax) ||
+                       asked > incomplete.size() * kRangeBytesMax;
+  if (is_bulk || (!is_ahead && (is_shared || !is_wasteful))) incomplete.clear();
+  return incomplete;
+}
+
+class Handle final : public Download {
+ public:
+  Handle(Scheduler::Impl& impl, SessionPtr session)
+      : impl_(impl), executor_(impl.loop.executor()), session_(std::move(session)), reader_(session_->next_reader++) {
+    session_->readers[reader_] = {};
+  }
+  ~Handle() override {
+    boost::asio::post(executor_, [session = std::move(session_), reader = reader_] {
+      session->readers.erase(reader);
+      session->swarm.reader_at({}, reader, std::nullopt);
+      session->used_at = session->read_at = system_clock().monotonic();
+      session->needs_plan = true;
+    });
+  }
+  Handle(const Handle&) = delete;
+  Handle& operator=(const Handle&) = delete;
+
+  const MetaInfo& metainfo() const override { return session_->metainfo(); }
+  int fd() const override { return session_->torrent->fd(); }
+  blob::PieceChecks& checks() const override { return *session_->torrent->checks(); }
+  bool complete() const override { return session_->torrent->finished(); }
+  bool is_window() const override { return session_->is_window(); }
+  bool is_hashed() const override { return session_->is_hashed; }
+  MonotonicTime moved_at() const override { return session_->moved_at.load(std::memory_order_relaxed); }
+  bool has_peers() const override { return session_->has_links.load(std::memory_order_relaxed); }
+
+  net::Task<std::vector<ByteRange>> want(std::vector<ByteRange> ranges, bool may_use_nodes) override {
+    return net::on(executor_, want_here(std::move(ranges), may_use_nodes));
+  }
+  net::Task<std::string> read_from_node(ByteRange range) override {
+    return net::on(executor_, impl_.fetch_range(session_, range));
+  }
+  net::Task<std::uint64_t> readable(std::uint64_t offset, Duration timeout) override {
+    return net::on(executor_, readable_here(offset, timeout));
+  }
+  net::Task<void> wait_complete(Duration timeout) override { return net::on(executor_, wait_here(timeout)); }
+
+ private:
+  Demand& demand() { return session_->readers[reader_]; }
+
+  net::Task<void> until(std::function<bool()> condition, Duration timeout) {
+    const MonotonicTime deadline = impl_.now() + timeout;
+    for (;;) {
+      if (session_->failed && (session_->is_discarded || !condition())) co_return std::unexpected(*session_->failed);
+      if (condition()) co_return Result<>{};
+      const Duration left = deadline - impl_.now();
+      if (left <= Duration::zero())
+        co_return fail(Code::kDeadlineExceeded, "timed out downloading {}", metainfo().digest.str());
+      const auto waited = co_await session_->changed.wait(session_->changed.version(), left);
+      if (!waited && waited.error().code == Code::kCancelled) co_return waited;
+    }
+  }
+
+  net::Task<std::vector<ByteRange>> want_here(std::vector<ByteRange> ranges, bool may_use_nodes) {
+    demand() = {.ranges = Bitfield(metainfo().piece_count())};
+    impl_.note_demand(session_, Interest::kRanges);
+    std::vector<ByteRange> from_nodes;
+    if (may_use_nodes) {
+      // The first response of the tracker tells whether a fleet reads this blob.
+      const auto waited =
+          co_await until([this] { return session_->has_announced || session_->swarm.has_all(); }, kFirstAnnounceWait);
+      if (!waited && waited.error().code == Code::kCancelled) co_return std::unexpected(waited.error());
+      from_nodes = better_from_nodes(*session_, ranges);
+    }
+    for (const ByteRange& range : ranges)
+      if (!std::ranges::binary_search(from_nodes, range.offset, {}, &ByteRange::offset))
+        demand().ranges->set_range(metainfo().piece_at(range.offset), metainfo().piece_at(range.end() - 1) + 1);
+    impl_.plan(session_);
+    co_return from_nodes;
+  }
+
+  net::Task<std::uint64_t> readable_here(std::uint64_t offset, Duration timeout) {
+    if (offset >= metainfo().length) co_return std::uint64_t{0};
+    const std::uint32_t piece = metainfo().piece_at(offset);
+    const auto before = std::exchange(demand().position, piece);
+    session_->swarm.reader_at(impl_.now(), reader_, piece);
+    if (const auto& ranges = demand().ranges) {
+      session_->swarm.reader_wants(reader_, piece, ranges->first_missing(piece + 1));
+    } else if (!before) {
+      impl_.note_demand(session_, Interest::kWhole);
+    }
+    if (session_->is_window() && before != piece) impl_.plan(session_);
+    std::uint64_t bytes = 0;
+    KR_CO_CHECK(co_await until([&] { return (bytes = readable_bytes(*session_, demand(), offset)) > 0; }, timeout));
+    co_return bytes;
+  }
+
+  net::Task<void> wait_here(Duration timeout) {
+    impl_.note_demand(session_, Interest::kWhole);
+    co_return co_await until([this] { return session_->swarm.is_verified(); }, timeout);
+  }
+
+  Scheduler::Impl& impl_;
+  net::Executor executor_;
+  SessionPtr session_;
+  std::uint32_t reader_;
+};
+
+}  // namespace
+
+std::shared_ptr<Download> Scheduler::Impl::add_reader(SessionPtr session) {
+  session->used_at = now();
+  return std::make_shared<Handle>(*this, std::move(session));
+}
+
+}  // namespace kraken::p2p
