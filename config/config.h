@@ -110,6 +110,7 @@ struct NodeConfig {
     std::string host = "127.0.0.1";
     std::string label;
     std::string tags = "strict";
+    std::string zone;
   } node;
   Cluster cluster;
   std::vector<HashstateEntry> hashstate;  // in order of host

@@ -353,6 +353,7 @@ std::vector<Option<NodeConfig>> make_node_options() {
   Table<NodeConfig> table;
   KR_OPTION(node.host, text("Address or host name that the node's ports bind, in addition to loopback. With 127.0.0.1, or a name that resolves only to loopback, the node also binds the local address that routes to the other nodes.", "the host has several networks; 0.0.0.0 binds every interface"));
   KR_OPTION(node.label, text("This node's label in `hashstate`. If empty, the entry that matches `node.host`, the host name or a local address."));
+  KR_OPTION(node.zone, text("Name of this node's network [zone](../guides/agents.md#zones). Agents in the same zone prefer this node.", "the nodes run in several availability zones"));
   KR_OPTION(node.tags, choice({"strict", "stale_without_quorum"}, "How tag pulls, tag lists and the catalog behave without a quorum. `strict` returns 503. `stale_without_quorum` responds within a second from the local replica, with its age in a Warning header.", "availability matters more than the newest tag"));
   KR_OPTION(hashstate, reloads({Kind::kHashstate, "Cluster membership, as a map of host to `{label, weight}`. The label is the node's permanent name; "
                                           "the weight sets its share of blob storage. Must match on all nodes.", "a node is added, replaced or gets another disk"}));

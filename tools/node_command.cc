@@ -60,7 +60,7 @@ constexpr StockOption kNodeOptions[] = {{"--peer-ip", "node.host", "Override nod
                                         {"--peer-port", "origin.peer_port", "Override origin.peer_port"},
                                         {"--blobserver-port", "origin.port", "Override origin.port"},
                                         {"--port", nullptr, kPortsAreKeys},
-                                        {"--zone", nullptr, kNoLabel},
+                                        {"--zone", "node.zone", "Override node.zone"},
                                         {"--cluster", nullptr, kNoLabel},
                                         {"--mutex-profile-fraction", nullptr, kNoMutexes}};
 constexpr StockOption kAgentOptions[] = {{"--peer-ip", "agent.peer_host", "Override agent.peer_host"},

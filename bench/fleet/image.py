@@ -3,11 +3,12 @@
 import contextlib
 import hashlib
 import http.client
+import json
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 
-from tests.harness import ACCEPT, Node, random_bytes, request
+from tests.harness import ACCEPT, Node, random_bytes
 
 REPOSITORY = "bench/app"
 LAYERS = (29_000_000, 3_500_000, 12_000_000, 250, 1_400_000, 100, 2000, 22_000_000, 600_000, 32_000, 6_000_000, 1200, 180_000, 900_000, 400)
@@ -20,20 +21,30 @@ def push(node: Node, tag: str, sizes: Sequence[int]) -> list[str]:
 
 
 def pull(host: str, port: int, tag: str) -> float:
-    """Verifies every blob and retries nothing. Returns the monotonic time of the end."""
+    """Verifies every blob and retries nothing. Returns the seconds that it took."""
+    start = time.monotonic()
+    idle: list[http.client.HTTPConnection] = []
+
+    def send(method: str, path: str, consume: Callable[[bytes], None]) -> http.client.HTTPResponse:
+        connection = idle.pop()
+        connection.request(method, f"/v2/{REPOSITORY}/{path}", headers={"Accept": ACCEPT})
+        with connection.getresponse() as response:
+            assert response.status == 200, (response.status, path)
+            while data := response.read1(1 << 18):
+                consume(data)
+        idle.append(connection)
+        return response
 
     def fetch(digest: str) -> None:
-        with contextlib.closing(http.client.HTTPConnection(host, port, timeout=600)) as connection:
-            connection.request("GET", f"/v2/{REPOSITORY}/blobs/{digest}")
-            response, checksum = connection.getresponse(), hashlib.sha256()
-            while data := response.read1(1 << 18):
-                checksum.update(data)
-        assert f"sha256:{checksum.hexdigest()}" == digest, (response.status, digest)
+        checksum = hashlib.sha256()
+        send("GET", f"blobs/{digest}", checksum.update)
+        assert f"sha256:{checksum.hexdigest()}" == digest
 
-    resolved = request("HEAD", host, port, f"/v2/{REPOSITORY}/manifests/{tag}", headers={"Accept": ACCEPT})
-    assert resolved.status == 200, resolved
-    manifest = request("GET", host, port, f"/v2/{REPOSITORY}/manifests/{resolved.headers['Docker-Content-Digest']}", headers={"Accept": ACCEPT}).json()
-    fetch(manifest["config"]["digest"])
-    with ThreadPoolExecutor(LAYERS_AT_ONCE) as pool:
+    with contextlib.ExitStack() as stack, ThreadPoolExecutor(LAYERS_AT_ONCE) as pool:
+        idle += [stack.enter_context(contextlib.closing(http.client.HTTPConnection(host, port, timeout=600))) for _ in range(LAYERS_AT_ONCE)]
+        body = bytearray()
+        send("GET", "manifests/" + send("HEAD", f"manifests/{tag}", body.extend).headers["Docker-Content-Digest"], body.extend)
+        manifest = json.loads(body)
+        fetch(manifest["config"]["digest"])
         list(pool.map(fetch, [layer["digest"] for layer in manifest["layers"]]))
-    return time.monotonic()
+    return time.monotonic() - start

@@ -5,7 +5,7 @@ import ctypes
 import os
 import subprocess
 import sys
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import Self
 
@@ -45,7 +45,7 @@ class Links(contextlib.ExitStack):
         self.hosts = [Place(f"kf{os.getpid()}h{i}", f"host{i}", f"10.2.0.{i + 1}") for i in range(hosts)]
         self.store = Place(f"kf{os.getpid()}s", "store", "10.3.0.1")  # an upstream or a bucket
         self.places = [*self.nodes, *self.hosts, self.store]
-        self.counts_flows = False
+        self.flows: list[str] = []  # the counter of each iptables rule
 
     def connect(self) -> Self:
         reason = Network.missing()
@@ -66,7 +66,7 @@ class Links(contextlib.ExitStack):
 
     def limit(self, mbit: float, round_trip_ms: float) -> None:
         """The round trip is added to all traffic except that between nodes."""
-        bucket = f"root tbf rate {mbit}mbit burst {BURST_BYTES} latency {QUEUE_MS + round_trip_ms}ms"
+        bucket = f"root tbf rate {mbit}mbit burst {max(BURST_BYTES, int(mbit * 500))} latency {QUEUE_MS + round_trip_ms}ms"
         batch("tc", (f"qdisc add dev {place.link} {bucket}" for place in self.places))
         for place in self.places:
             with inside(place.name):
@@ -79,11 +79,19 @@ class Links(contextlib.ExitStack):
             exempt = [f"rule add priority 1 {match} table main" for match in ("iif delay", "iif lo", "from 10.1.0.0/16 to 10.1.0.0/16")]
             batch("ip", ["link set delay up txqueuelen 20000", "route add default dev delay table 7", *exempt, "rule add priority 2 table 7"])
 
-    def count_flows(self) -> None:
-        """Needs iptables. For runs in which nodes also receive."""
-        for target in ("10.2.0.0/16", "10.1.0.0/16"):
-            subprocess.run([require_program("iptables"), "-A", "FORWARD", "-s", "10.1.0.0/16", "-d", target], check=True)
-        self.counts_flows = True
+    def count(self, name: str, sources: Iterable[Place], targets: Iterable[Place]) -> None:
+        """Adds a counter to `traffic`, or replaces one. Needs iptables."""
+        addresses = [[place.address for place in places] for places in (sources, targets)]
+        subprocess.run([require_program("iptables"), "-A", "FORWARD", "-s", ",".join(addresses[0]), "-d", ",".join(addresses[1])], check=True)
+        self.flows += [name] * len(addresses[0]) * len(addresses[1])
+
+    @contextlib.contextmanager
+    def vanished(self, places: Sequence[Place]) -> Iterator[None]:
+        """Their packets are dropped silently, in both directions."""
+        rules = [f"{side} {place.address} blackhole" for place in places for side in ("from", "to")]
+        batch("ip", (f"rule add {rule}" for rule in rules))
+        yield
+        batch("ip", (f"rule del {rule}" for rule in rules))
 
     def traffic(self) -> dict[str, float]:
         """Bytes on the wire so far. What nodes send each other cancels out."""
@@ -91,9 +99,10 @@ class Links(contextlib.ExitStack):
         traffic: dict[str, float] = {
             "from_nodes": sum(int(rows[node.link][0]) - int(rows[node.link][8]) for node in self.nodes),
             "into_hosts": sum(int(rows[host.link][8]) for host in self.hosts),
+            "from_store": int(rows[self.store.link][0]),
         }
-        if self.counts_flows:
-            rules = subprocess.check_output(["iptables", "-nvxL", "FORWARD"], text=True).splitlines()[2:]
-            traffic["from_nodes"], traffic["between_nodes"] = (int(rule.split()[1]) for rule in rules)
-            traffic["from_store"] = int(rows[self.store.link][0])
+        traffic |= dict.fromkeys(self.flows, 0)
+        rules = subprocess.check_output(["iptables", "-nvxL", "FORWARD"], text=True).splitlines()[2:] if self.flows else []
+        for name, rule in zip(self.flows, rules, strict=True):
+            traffic[name] += int(rule.split()[1])
         return traffic

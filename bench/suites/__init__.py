@@ -50,6 +50,8 @@ BENCHMARKS: dict[str, Benchmark] = {
     "swarm/capped": capped.capped,
     **{f"fleet/{scenario.name}": scenario for scenario in fleet.SCENARIOS},
     "fleet/lazy": fleet.lazy,
+    "fleet/round_trips": fleet.round_trips,
+    "fleet/cpu": fleet.cpu,
     "scale/agents": scale.agents,
     "scale/threads": scale.threads,
 }

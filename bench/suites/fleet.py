@@ -22,24 +22,27 @@ from tests.harness.processes import Process
 NODES = 3
 TCP_PAYLOAD = 1448 / 1514
 UNITS = {"last": "x lower bound", "copies": "from nodes", "ingress": "x image", "requests": "per host", "busy": "% of the CPU"}
-COLD_UNITS = {"between_nodes": "copies", "from_store": "copies"}
+FLOWS = ("between_nodes", "from_store", "across_zones")  # reported where a scenario has a target for them
 
 
 @dataclass(frozen=True, eq=False)
 class Scenario:
     name: str
     hosts: int
-    mbit: float  # low enough for two cores
+    mbit: float  # low enough for two cores; 0: unlimited
     layers: Sequence[int]
     targets: dict[str, float]
     round_trip_ms: float = 0
     is_secure: bool = False
     store: str = ""  # "upstream" or "bucket": only that has the image
     cache_bytes: int = 0
+    zones: int = 0
+    spread: float = 0  # lower bounds over which the hosts start; each is timed from its own start
+    vanishing: int = 0  # hosts that lose their link halfway; they are not timed
 
     def __call__(self, context: Context) -> Iterator[Figure]:
         ours = measure(context, self, context.kraken)
-        for key, unit in (UNITS | (COLD_UNITS if self.store else {})).items():
+        for key, unit in (UNITS | {flow: "copies" for flow in FLOWS if flow in self.targets}).items():
             yield Figure(f"fleet/{self.name}_{key}", unit, [run[key] for run in ours], target={"busy": 80, **self.targets}.get(key), at_most=True)
         if context.options.no_peers or self.store or self.cache_bytes:
             return
@@ -51,10 +54,15 @@ class Scenario:
 
 SCENARIOS = (
     Scenario("16", 16, 30, image.LAYERS, {"last": 1.15, "copies": 3.5, "ingress": 1.05, "requests": 20}),
-    Scenario("64", 64, 7, image.LAYERS, {"last": 1.3, "copies": 4, "ingress": 1.05}),
+    Scenario("64", 64, 7, image.LAYERS, {"last": 1.15, "copies": 4, "ingress": 1.05}),
     *(Scenario(f"cold_{store}", 16, 30, image.LAYERS, {"last": 1.3, "copies": 4, "between_nodes": 2.5, "from_store": 1.05}, store=store) for store in ("upstream", "bucket")),
     Scenario("cold_64", 64, 7, image.LAYERS, {"last": 1.5}, store="upstream"),
     Scenario("oversized", 8, 60, [140_000_000], {"last": 1.5, "copies": 4.5}, cache_bytes=100_000_000),
+    Scenario("zones_12", 12, 30, image.LAYERS, {"last": 1.25, "across_zones": 4.5}, zones=3),
+    Scenario("zones_36", 36, 12, image.LAYERS, {"last": 1.25, "across_zones": 4.5}, zones=3),
+    Scenario("zones_in_turn", 12, 200, image.LAYERS, {"last": 1.25, "across_zones": 4.5}, zones=3, spread=15),
+    Scenario("spread", 16, 30, image.LAYERS, {"last": 1.25}, spread=1),
+    Scenario("vanishing", 16, 30, image.LAYERS, {"last": 1.25}, vanishing=4),
     Scenario("secure", 8, 32, image.LAYERS, {"last": 1.25}, round_trip_ms=20, is_secure=True),
     Scenario("3500kb", 100, 4, [3_500_000], {"last": 3, "copies": 8}),
     Scenario("900kb", 100, 4, [900_000], {"last": 6, "copies": 15}),
@@ -64,8 +72,10 @@ SCENARIOS = (
 class Deployed(Cluster):
     """The installers' agent settings that affect a pull. Nodes keep three copies, which is the harder case."""
 
+    zones = 0
+
     def agent_section(self, process: Process) -> str:
-        return super().agent_section(process) + "  tags: stale_without_quorum\n"
+        return super().agent_section(process) + "  tags: stale_without_quorum\n" + (f"  zone: z{process.index % self.zones}\n" if self.zones else "")
 
 
 def start_secured(cluster: Cluster, links: Links) -> None:
@@ -93,9 +103,14 @@ def start_registries(cluster: Cluster, links: Links) -> None:
         cold.start_registry(cluster, place)
 
 
+def cpu_seconds(process: Process) -> float:
+    assert process.process
+    return sum(int(path.read_text(encoding="ascii").split()[0]) for path in Path(f"/proc/{process.process.pid}/task").glob("*/schedstat")) / 1e9
+
+
 def counters(cluster: Cluster, links: Links) -> dict[str, float]:
     requests = sum(node.metric("kr_http_requests_total") - node.metric("kr_http_requests_total", server="admin") for node in cluster.nodes if node.process)
-    return {"requests": requests, **links.traffic()}
+    return {"requests": requests, "agent_cpu": sum(cpu_seconds(agent) for agent in cluster.agents), **links.traffic()}
 
 
 def idle_and_all_ticks() -> tuple[int, int]:
@@ -105,36 +120,47 @@ def idle_and_all_ticks() -> tuple[int, int]:
 
 def race(cluster: Cluster, links: Links, scenario: Scenario, mbit: float, tag: str) -> dict[str, float]:
     def pull(index: int) -> float:
+        time.sleep(bound * scenario.spread * index / scenario.hosts)
         server = ("127.0.0.1", Agent.registry_port) if cluster.agents else (cluster.nodes[index % NODES].host, REGISTRY_PORT)
         with inside(links.hosts[index].name):
             return image.pull(*server, tag)
 
     size = sum(scenario.layers)
+    bound = size * 8 / (mbit * 1e6 * TCP_PAYLOAD) if mbit else 1
     with touched_memory(size * scenario.hosts), ThreadPoolExecutor(scenario.hosts) as pool:
         before = counters(cluster, links)
-        ticks_before, start = idle_and_all_ticks(), time.monotonic()
-        seconds = max(pool.map(pull, range(scenario.hosts))) - start
+        ticks_before = idle_and_all_ticks()
+        pulls = [pool.submit(pull, index) for index in range(scenario.hosts)]
+        time.sleep(bound / 2 if scenario.vanishing else 0)
+        with links.vanished(links.hosts[: scenario.vanishing]):
+            seconds = max(one.result() for one in pulls[scenario.vanishing :])
         idle, ticks = (now - then for now, then in zip(idle_and_all_ticks(), ticks_before, strict=True))
     time.sleep(0.5)  # the agents' final reports count too
     used = {key: value - before[key] for key, value in counters(cluster, links).items()}
     return {
-        "last": seconds / (size * 8 / (mbit * 1e6 * TCP_PAYLOAD)),
+        "seconds": seconds,
+        "last": seconds / bound,
+        "agent_cpu": used["agent_cpu"] / (size * scenario.hosts / 1e9),
         "copies": used["from_nodes"] / size,
-        **{key: used.get(key, 0) / size for key in COLD_UNITS},
+        **{key: used.get(key, 0) / size for key in FLOWS},
         "ingress": used["into_hosts"] / size / scenario.hosts,
         "requests": used["requests"] / scenario.hosts,
         "busy": 100 * (1 - idle / ticks),
     }
 
 
-def measure(context: Context, scenario: Scenario, binary: str | None) -> list[dict[str, float]]:
+def measure(context: Context, scenario: Scenario, binary: str | None, runs: int = 0) -> list[dict[str, float]]:
     """Without a binary, docker-registry serves the hosts directly, over plain HTTP."""
-    tags, mbit = [f"v{run}" for run in range(context.runs)], context.options.mbit or scenario.mbit
+    tags, mbit = [f"v{run}" for run in range(runs or context.runs)], context.options.mbit or scenario.mbit
     with (
         Links(NODES, scenario.hosts) as links,
         Deployed(binary or context.kraken, agents=scenario.hosts if binary else 0, node_yaml=PLAIN_HTTP, agent_yaml=PLAIN_HTTP) as cluster,
     ):
         links.connect()
+        cluster.zones = scenario.zones
+        for zone in range(scenario.zones):
+            near = links.nodes[zone :: scenario.zones] + links.hosts[zone :: scenario.zones]
+            links.count("across_zones", near, [place for place in links.nodes + links.hosts if place not in near])
         if scenario.cache_bytes:
             cluster.agent_yaml = f"  size: {scenario.cache_bytes}\n{cluster.agent_yaml}"
         if scenario.store:
@@ -147,12 +173,29 @@ def measure(context: Context, scenario: Scenario, binary: str | None) -> list[di
             start_in(cluster, links.nodes + links.hosts)
         if scenario.store:
             cold.fill_store(cluster, links.store, scenario.store, tags, scenario.layers)
-            links.count_flows()
+            links.count("from_nodes", links.nodes, links.hosts)
+            links.count("between_nodes", links.nodes, links.nodes)
         else:
             digests = [digest for tag in tags for digest in image.push(cluster.nodes[0], tag, scenario.layers)]
             wait_for(lambda: not binary or all(node.has_file(digest) for node in cluster.nodes for digest in digests), 120, "every node has the image")
-        links.limit(mbit, scenario.round_trip_ms)
+        if mbit:
+            links.limit(mbit, scenario.round_trip_ms)
         return [race(cluster, links, scenario, mbit, tag) for tag in tags]
+
+
+def round_trips(context: Context) -> Iterator[Figure]:
+    """On a link so long and fast that only round trips count. Every run has a new agent, without connections to peers."""
+    scenario = Scenario("", 1, 10_000, image.LAYERS, {}, round_trip_ms=200)
+    ours, theirs = ([measure(context, scenario, binary, 1)[0]["seconds"] / 0.2 for _ in range(context.runs)] for binary in (context.kraken, None))
+    yield Figure("fleet/round_trips", "per image", ours, theirs, peer="docker-registry", target=1, at_most=True)
+
+
+def cpu(context: Context) -> Iterator[Figure]:
+    """Four agents on unlimited links."""
+    for name, is_secure in (("plain", False), ("encrypted", True)):
+        scenario = Scenario("", 4, 0, image.LAYERS, {}, is_secure=is_secure)
+        ours, theirs = ([run["agent_cpu"] for run in measure(context, scenario, binary)] for binary in context.binaries())
+        yield Figure(f"fleet/agent_cpu_{name}", "s/GB", ours, theirs, peer="released", target=0.7, at_most=True)
 
 
 def lazy(context: Context) -> Iterator[Figure]:

@@ -33,7 +33,7 @@
 #include "src/net/loop.h"
 #include "src/net/own_address.h"
 #include "src/net/scope.h"
-#include "src/p2p/swarm/zone.h"
+#include "src/core/zone.h"
 #include "src/registry/answers.h"
 #include "src/registry/registry.h"
 
@@ -104,7 +104,7 @@ Result<ClusterHosts> cluster_hosts(const config::AgentConfig& config) {
 PeerId peer_id(const config::AgentConfig& config, const net::ToldAddress& told) {
   const bool is_own = !told.text.empty() && !told.is_local && config.agent.peer_port != 0;
   const PeerId id = is_own && config.peer_id_factory != "random" ? peer_id_of_address(told.text, config.agent.peer_port) : random_peer_id();
-  return p2p::swarm::in_zone(id, config.agent.zone);
+  return in_zone(id, config.agent.zone);
 }
 
 p2p::SchedulerOptions peer_options(const config::AgentConfig& config, net::OwnAddress& own, const p2p::Admission& admission,
@@ -117,6 +117,7 @@ p2p::SchedulerOptions peer_options(const config::AgentConfig& config, net::OwnAd
   options.listen = &own.listen();
   options.port = config.agent.peer_port;
   options.peer_id = peer_id(config, told);
+  options.zone = Zone::named(config.agent.zone);
   options.admission = &admission;
   options.encryption = {.certificates = std::move(certificates), .is_on = config.p2p.encryption == "on"};
   return options;
@@ -153,12 +154,12 @@ class Running final : public Agent {
         peer_access_(std::filesystem::path(config_.cache_dir()) / kPeerAccessName, config_.p2p.grace, !certificates_->identity().empty()),
         trust_follower_(certificates_->trust(), cluster_, pool, std::filesystem::path(config_.cache_dir()) / kTrustName),
         seeding_(cluster_, *storage_, config_.agent.direct_max),
-        neighbours_(cluster_, peer_access_, seeding_),
+        named_blobs_(cluster_, config_.agent.access == "repository", config_.p2p.grace),
+        neighbours_(cluster_, peer_access_, outage_access_, seeding_),
         admission_(certificates_, [this] { return peer_access_.rule(cluster_.heard(), system_clock().monotonic()); }),
         options_(peer_options(config_, *own_, admission_, certificates_, loops)),
         scheduler_(loops.at(loops.size() - 1), pool, options_, *storage_, &neighbours_),
-        named_blobs_(cluster_, config_.agent.access == "repository", config_.p2p.grace),
-        blobs_(*storage_, scheduler_, cluster_, tags_, named_blobs_, config_.agent.direct_max, loops.at(0).executor()),
+        blobs_(*storage_, scheduler_, cluster_, neighbours_, tags_, named_blobs_, config_.agent.direct_max, loops.at(0).executor()),
         condition_(cluster_, scheduler_, config_.cache_dir(), config_.store.reserve, config_.scheduler.probe_timeout),
         scope_(loops.at(0).executor()) {}
   ~Running() override { stop(); }
@@ -168,6 +169,7 @@ class Running final : public Agent {
     condition_.set_certificates(certificates_);
     KR_CHECK(scheduler_.start());
     storage_->attach(scheduler_);
+    neighbours_.set_self(self(false));
     Api api{&blobs_, &condition_, &tags_, &scheduler_, config_.scheduler.probe_timeout, {}};
     api.preload = [this](QualifiedTag tag, std::string runtime, std::string ns) { return preload(std::move(tag), std::move(runtime), std::move(ns)); };
 
@@ -187,7 +189,8 @@ class Running final : public Agent {
     add_routes(api_routes, api);
     api_ = std::make_unique<http::Server>(loops_, pool_, std::move(api_routes), limits, write_error, "agent_api", security);
     KR_CHECK(api_->listen(own_->listen(), config_.agent.server_port));
-    scope_.spawn("agent.announce", seeding_.run([this] { return PeerInfo{options_.peer_id, options_.host, scheduler_.port(), false, true}; }));
+    scope_.spawn("agent.announce", seeding_.run([this] { return self(true); }));
+    scope_.spawn("agent.outage_access", outage_access_.run([this] { return self(false); }));
     scope_.spawn("agent.own_address", own_->watch(own_->told(), [this](net::ToldAddress told) { return move(std::move(told)); }));
     scope_.spawn("agent.clean", clean_loop());
     scope_.spawn("agent.reserve", reserve_loop());
@@ -228,12 +231,15 @@ class Running final : public Agent {
   }
 
  private:
+  PeerInfo self(bool is_complete) const { return {options_.peer_id, options_.host, scheduler_.port(), false, is_complete}; }
+
   /// Neighbours are told another address from now on.
   net::Task<void> move(net::ToldAddress told) {
     options_.host = told.text;
     if (config_.peer_id_factory != "random") options_.peer_id = peer_id(config_, told);
     log::info("agent.moved", "told={} peer_id={}", told.text.empty() ? "unknown" : told.text, options_.peer_id.hex());
     seeding_.refresh_soon();
+    neighbours_.set_self(self(false));
     co_return co_await scheduler_.move(options_.host, options_.peer_id);
   }
 
@@ -336,11 +342,12 @@ class Running final : public Agent {
   PeerAccess peer_access_;
   TrustFollower trust_follower_;
   Seeding seeding_;
+  NamedBlobs named_blobs_;
+  OutageAccess outage_access_{cluster_, named_blobs_};
   Neighbours neighbours_;
   const p2p::Admission admission_;
   p2p::SchedulerOptions options_;  // host and peer_id change on the loop of scope_
   p2p::Scheduler scheduler_;
-  NamedBlobs named_blobs_;
   Blobs blobs_;
   Condition condition_;
   Preheater preheater_{cluster_, blobs_, aliases_, scheduler_};

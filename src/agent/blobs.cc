@@ -41,33 +41,48 @@ net::Task<SourcePtr> Blobs::open_blob(std::string ns, Digest digest, p2p::Medium
   KR_CO_TRY(auto info, co_await images_.take(ns, digest));
   KR_CO_TRY(auto here, co_await open_here(digest));
   if (here) co_return here;
+  KR_CO_TRY(auto opened, co_await or_from_peers(open_with_nodes(ns, digest, std::move(info), medium), cluster_, scheduler_, ns, digest));
+  co_return co_await source_of(std::move(ns), std::move(opened), patience);
+}
+
+net::Task<Opened> Blobs::open_with_nodes(std::string ns, Digest digest, std::optional<TorrentInfo> info, p2p::Medium medium) {
   const auto is_small = [&] { return goes_direct() && info->metainfo.length <= direct_max_ && info->swarm() == digest && !storage_.has_part(digest); };
   if (!info || (!info->is_hashed() && !is_small())) {
-    auto running = co_await scheduler_.join(ns, digest);
-    if (running) co_return co_await source_of(std::move(ns), std::move(running), patience);
+    if (auto running = co_await scheduler_.join(ns, digest)) co_return running;
     auto described = co_await cluster_.describe_when_known(ns, digest);
     if (described) info = *std::move(described);
-    if (!info && described.error().code == Code::kUnavailable && storage_.has_part(digest)) running = co_await scheduler_.resume(ns, digest);
-    if (running) co_return co_await source_of(std::move(ns), std::move(running), patience);
     if (!info) co_return std::unexpected(described.error());
+    if (described && info->swarm() == digest && !info->growth) named_.record(ns, digest, {});
   }
   if (is_small()) {
     auto fetched = co_await small_.fetch(ns, digest, direct_max_, info->growth ? nullptr : std::make_shared<const MetaInfo>(info->metainfo));
-    if (fetched) co_return memory_source(*std::move(fetched));
+    if (fetched || fetched.error().code == Code::kCancelled) co_return fetched;
     log::debug("agent.direct_failed", "digest={} error={}", digest.str(), fetched.error().to_string());
+    KR_CO_TRY(const bool is_down, co_await cluster_.is_down());
+    if (is_down) co_return fetched;
   }
-  auto download = co_await scheduler_.download(ns, *std::move(info), medium);
-  co_return co_await source_of(std::move(ns), std::move(download), patience);
+  co_return co_await scheduler_.download(std::move(ns), *std::move(info), medium);
 }
 
-net::Task<SourcePtr> Blobs::source_of(std::string ns, Result<std::shared_ptr<p2p::Download>> download, std::optional<Duration> patience) {
-  KR_CO_CHECK(download);
-  if ((*download)->is_window()) {
+/// A manifest is small: straight from a holder, without asking for its metainfo first.
+net::Task<Opened> Blobs::open_manifest(std::string ns, Digest digest, std::uint64_t bytes_max) {
+  if (goes_direct()) {
+    auto fetched = co_await small_.fetch(ns, digest, bytes_max, nullptr);
+    if (fetched) co_return fetched;
+    if (const Code code = fetched.error().code; code == Code::kNotFound || code == Code::kTooLarge || code == Code::kCancelled) co_return fetched;
+  }
+  co_return co_await open_with_nodes(std::move(ns), digest, std::nullopt, p2p::Medium::kAny);
+}
+
+net::Task<SourcePtr> Blobs::source_of(std::string ns, Opened opened, std::optional<Duration> patience) {
+  if (auto* bytes = std::get_if<SmallBlobs::Bytes>(&opened)) co_return memory_source(std::move(*bytes));
+  auto download = std::get<std::shared_ptr<p2p::Download>>(std::move(opened));
+  if (download->is_window()) {
     passed_total_.add();
   } else if (patience) {
-    KR_CO_CHECK(co_await (*download)->wait_complete(*patience));
+    KR_CO_CHECK(co_await download->wait_complete(*patience));
   }
-  co_return std::make_unique<DownloadSource>(storage_, cluster_, std::move(ns), *std::move(download));
+  co_return std::make_unique<DownloadSource>(storage_, cluster_, std::move(ns), std::move(download));
 }
 
 net::Task<SourcePtr> Blobs::open_named(std::string ns, Digest digest, p2p::Medium medium) {
@@ -77,7 +92,7 @@ net::Task<SourcePtr> Blobs::open_named(std::string ns, Digest digest, p2p::Mediu
   // It may be being pushed there. That opens the push's own swarm, and never the cache.
   KR_CO_TRY(auto info, co_await cluster_.describe_when_known(ns, digest));
   if (info.swarm() == digest) co_return co_await open_blob(std::move(ns), digest, medium);
-  auto download = co_await scheduler_.download(ns, std::move(info), medium);
+  KR_CO_TRY(auto download, co_await scheduler_.download(ns, std::move(info), medium));
   co_return co_await source_of(std::move(ns), std::move(download), std::nullopt);
 }
 
@@ -149,15 +164,10 @@ net::Task<std::string> Blobs::read(Repository repository, Digest digest, std::ui
     auto source = stream_of(repository.str(), digest, std::move(here));
     co_return co_await read_all(std::move(source), bytes_max);
   }
-  Duration patience = kSwarmPatience;
-  if (goes_direct()) {
-    // A manifest is small: straight from a holder, without asking for its metainfo first.
-    auto fetched = co_await small_.fetch(repository.str(), digest, bytes_max, nullptr);
-    if (!fetched && (fetched.error().code == Code::kNotFound || fetched.error().code == Code::kTooLarge)) co_return std::unexpected(fetched.error());
-    if (fetched) co_return **fetched;
-    patience = kNeighboursPatience;
-  }
-  auto source = co_await fetch(repository.str(), digest, patience);
+  const std::string& ns = repository.str();
+  KR_CO_TRY(auto opened, co_await or_from_peers(open_manifest(ns, digest, bytes_max), cluster_, scheduler_, ns, digest));
+  auto source = co_await source_of(ns, std::move(opened), goes_direct() ? kNeighboursPatience : kSwarmPatience);
+  if (!source && source.error().code != Code::kDeadlineExceeded) source = co_await fetch(ns, digest, kNeighboursPatience);
   if (!source && source.error().code == Code::kDeadlineExceeded) co_return fail(Code::kUnavailable, "timed out fetching {} from nodes and peers", digest.str());
   if (!source) co_return std::unexpected(std::move(source).error());
   co_return co_await read_all(*std::move(source), bytes_max);
@@ -199,7 +209,7 @@ net::Task<registry::ManifestContent> Blobs::content_of(Repository repository, Ta
   // By digest anything may be asked for here; what is no manifest is unknown as one.
   auto manifest = Manifest::parse(*body, "");
   if (!manifest) co_return fail(Code::kNotFound, "{} is not a manifest: {}", digest.str(), manifest.error().detail);
-  if (is_new && !found.stale && goes_direct()) images_.begin(repository.str(), *manifest, direct_max_);
+  if (is_new && !found.stale && goes_direct()) images_.begin(repository.str(), digest, *manifest, direct_max_);
   if (tagged && !found.stale) names_.confirm(repository, digest);
   names_.add_children(repository, digest, *manifest);
   std::string type = std::move(manifest->media_type);

@@ -11,6 +11,7 @@
 #include "src/agent/sources/image_lookup.h"
 #include "src/agent/names/manifest_names.h"
 #include "src/agent/names/named_blobs.h"
+#include "src/agent/sources/outage.h"
 #include "src/agent/sources/pull_log.h"
 #include "src/agent/sources/small_blobs.h"
 #include "src/agent/cache/storage.h"
@@ -24,8 +25,8 @@ namespace kraken::agent {
 
 class Blobs final : public registry::BlobReader, public registry::Manifests, public registry::Tags {
  public:
-  Blobs(Storage& storage, p2p::Scheduler& scheduler, Cluster& cluster, TagLookup& tags, NamedBlobs& named, std::uint64_t direct_max, net::Executor executor)
-      : storage_(storage), scheduler_(scheduler), cluster_(cluster), tags_(tags), named_(named), direct_max_(direct_max), scope_(std::move(executor)) {}
+  Blobs(Storage& storage, p2p::Scheduler& scheduler, Cluster& cluster, Neighbours& neighbours, TagLookup& tags, NamedBlobs& named, std::uint64_t direct_max, net::Executor executor)
+      : storage_(storage), scheduler_(scheduler), cluster_(cluster), neighbours_(neighbours), tags_(tags), named_(named), direct_max_(direct_max), scope_(std::move(executor)) {}
   /// Not on a loop; before what was passed goes. What clients were just given has a moment to reach the disk.
   void stop() { scope_.stop_and_wait(std::chrono::seconds(1)); }
 
@@ -62,7 +63,9 @@ class Blobs final : public registry::BlobReader, public registry::Manifests, pub
   net::Task<SourcePtr> open_here(Digest digest);
   /// Starts fetching what is not here. kNotFound: the cluster has no such blob. With `patience`, waits so long until a download is complete.
   net::Task<SourcePtr> open_blob(std::string ns, Digest digest, p2p::Medium medium = p2p::Medium::kAny, std::optional<Duration> patience = {});
-  net::Task<SourcePtr> source_of(std::string ns, Result<std::shared_ptr<p2p::Download>> download, std::optional<Duration> patience);
+  net::Task<Opened> open_with_nodes(std::string ns, Digest digest, std::optional<TorrentInfo> info, p2p::Medium medium);
+  net::Task<Opened> open_manifest(std::string ns, Digest digest, std::uint64_t bytes_max);
+  net::Task<SourcePtr> source_of(std::string ns, Opened opened, std::optional<Duration> patience);
   /// Adds failover, for which the name is checked again.
   SourcePtr stream_of(std::string ns, Digest digest, SourcePtr source);
   net::Task<SourcePtr> open_named(std::string ns, Digest digest, p2p::Medium medium);
@@ -71,6 +74,7 @@ class Blobs final : public registry::BlobReader, public registry::Manifests, pub
   Storage& storage_;
   p2p::Scheduler& scheduler_;
   Cluster& cluster_;
+  Neighbours& neighbours_;
   TagLookup& tags_;
   NamedBlobs& named_;
   std::uint64_t direct_max_;
@@ -78,8 +82,8 @@ class Blobs final : public registry::BlobReader, public registry::Manifests, pub
       metrics::counter("kr_agent_passed_through_total", "Blobs that the agent streamed to a client without caching them, for lack of disk space");
   PullLog pulls_;
   SmallBlobs small_{storage_, cluster_, scheduler_, scope_};
-  ImageLookup images_{storage_, cluster_, small_, named_, scope_};
-  ManifestNames names_{cluster_, tags_};
+  ImageLookup images_{storage_, cluster_, neighbours_, small_, named_, scope_};
+  ManifestNames names_{cluster_, tags_, named_};
   net::Scope scope_;
 };
 

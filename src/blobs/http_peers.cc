@@ -1,6 +1,7 @@
 #include "src/blobs/http_peers.h"
 
 #include <charconv>
+#include <nlohmann/json.hpp>
 
 #include "http/errors.h"
 #include "http/url.h"
@@ -117,6 +118,15 @@ net::Task<HttpPeers::Seen> HttpPeers::look(std::string label) {
   const bool evicts = response.headers.has(kEvictsHeader);
   KR_CO_CHECK(co_await response.read_all(64 * 1024));
   co_return Seen{.store = store, .evicts = evicts};
+}
+
+net::Task<std::string> HttpPeers::zone(std::string label) {
+  Ask what{.target = "/internal/peercontext", .timeout = std::chrono::seconds(3), .probe = true};
+  KR_CO_TRY(auto response, co_await ask(std::move(label), std::move(what)));
+  KR_CO_TRY(const std::string body, co_await response.read_all(64 * 1024));
+  auto context = nlohmann::json::parse(body, nullptr, false);
+  if (!context.is_object() || !context["zone"].is_string()) co_return fail(Code::kProtocol, "the peer context has no zone");
+  co_return context["zone"].get<std::string>();
 }
 
 net::Task<bool> HttpPeers::has_room(std::string label) {

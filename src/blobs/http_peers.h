@@ -39,6 +39,8 @@ class HttpPeers final : public Peers {
   net::Task<TorrentInfo> describe(std::string label, HashRequest request) override;
   net::Task<void> copy(std::string label, std::string name, Digest digest, std::string transfer) override;
   net::Task<void> release(std::string label, std::vector<Digest> digests) override;
+  /// Its node.zone.
+  net::Task<std::string> zone(std::string label);
 
  private:
   struct Ask {

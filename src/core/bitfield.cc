@@ -77,4 +77,9 @@ Result<Bitfield> Bitfield::decode(std::string_view bytes, std::uint32_t bits) {
   return made;
 }
 
+void Bitfield::keep_pattern(std::uint64_t pattern) {
+  count_ = 0;
+  for (std::uint64_t& word : words_) count_ += static_cast<std::uint32_t>(std::popcount(word &= pattern));
+}
+
 }  // namespace kraken

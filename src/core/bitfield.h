@@ -27,6 +27,8 @@ class Bitfield {
   void set_range(std::uint32_t first, std::uint32_t end);
   /// Clears what is set in `other`. REQUIRES: equal sizes.
   void subtract(const Bitfield& other);
+  /// Keeps index i only if bit i mod 64 of `pattern` is set.
+  void keep_pattern(std::uint64_t pattern);
   /// How many are set in both. REQUIRES: equal sizes.
   std::uint32_t count_common(const Bitfield& other) const;
   /// From `index` on; size() if there is none.

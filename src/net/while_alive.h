@@ -32,7 +32,7 @@ Task<T> while_alive(std::function<bool()> is_alive, Task<T> task) {
   alarm->disarm();
   auto outcome = detail::outcome(exception, std::move(result));
   if (alarm->fired && !outcome && outcome.error().code == Code::kCancelled)
-    co_return fail(Code::kUnavailable, "it has stopped responding");
+    co_return fail(Code::kUnavailable, "no response");
   co_return outcome;
 }
 

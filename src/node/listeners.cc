@@ -124,7 +124,7 @@ void Servers::make_servers() {
   const origin::PeerContext context{.ip = membership_.own_host(),
                                     .port = config_.origin.peer_port,
                                     .peer_id_hex = peer_id_of_address(membership_.own_host(), config_.origin.peer_port).hex(),
-                                    .zone = {},
+                                    .zone = config_.node.zone,
                                     .cluster = {}};
   origin.peer_context = [context] { return context; };
   origin.to_remote = [this](std::string name, Digest digest, std::string to) {

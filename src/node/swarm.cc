@@ -18,7 +18,8 @@ void set_limits(p2p::SchedulerOptions& options, const config::Scheduler& schedul
 
 }  // namespace
 
-Swarm::Swarm(Runtime& runtime, Membership& membership, Metadata& metadata, Storage& storage) {
+Swarm::Swarm(Runtime& runtime, Membership& membership, Metadata& metadata, Storage& storage)
+    : config_(runtime.config), membership_(membership), storage_(storage), scope_(runtime.loops->next().executor()) {
   const config::NodeConfig& config = runtime.config;
   tracker::ClusterHolders::Options placement;
   placement.max_replica = config.hashring.max_replica;
@@ -36,6 +37,7 @@ Swarm::Swarm(Runtime& runtime, Membership& membership, Metadata& metadata, Stora
   options.port = config.origin.peer_port;
   options.peer_id = peer_id_of_address(membership.own_host(), config.origin.peer_port);
   options.origin = true;
+  options.zone = Zone::named(config.node.zone);
   options.loops = runtime.loops.get();
   options.encryption = {.certificates = runtime.certificates, .is_on = config.p2p.encryption == "on"};
   set_limits(options, config.origin.scheduler);
@@ -61,10 +63,24 @@ Swarm::Swarm(Runtime& runtime, Membership& membership, Metadata& metadata, Stora
 Result<> Swarm::start() {
   KR_CHECK(scheduler->start());
   batcher->start();
+  if (!config_.node.zone.empty()) scope_.spawn("node.zones", learn_zones());
   return {};
 }
 
+net::Task<void> Swarm::learn_zones() {
+  for (Duration pause = std::chrono::milliseconds(250);;
+       pause = std::min<Duration>(2 * pause, std::chrono::seconds(30))) {
+    KR_CO_CHECK(co_await net::sleep_for(pause));
+    const auto ring = membership_.ring().get();
+    for (const auto& member : ring->members()) {
+      const auto zone = co_await storage_.peers->zone(member.label);
+      if (zone) holders->set_zone(member.label, Zone::named(*zone));
+    }
+  }
+}
+
 void Swarm::stop() {
+  scope_.stop_and_wait();
   scheduler->stop();
   batcher->stop();
 }

@@ -3,6 +3,7 @@
 
 #include <memory>
 
+#include "src/net/scope.h"
 #include "src/node/copy_peer.h"
 #include "src/node/origin_pieces.h"
 #include "src/node/storage.h"
@@ -28,6 +29,14 @@ struct Swarm {
   std::unique_ptr<OriginPieces> pieces;
   std::unique_ptr<CopyPeer> copy_peer;
   std::unique_ptr<p2p::Scheduler> scheduler;
+
+ private:
+  net::Task<void> learn_zones();
+
+  const config::NodeConfig& config_;
+  Membership& membership_;
+  Storage& storage_;
+  net::Scope scope_;
 };
 
 }  // namespace kraken::node

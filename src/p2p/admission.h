@@ -5,6 +5,7 @@
 #include <chrono>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "src/p2p/capability.h"
@@ -23,7 +24,9 @@ class Admission {
 
   bool is_on() const { return rule_().is_on; }
   /// kDenied says why the peer gets nothing of the blob. `peer.ip` is the address from which it comes.
-  Result<> check(const Digest& digest, const PeerInfo& peer, const std::string& shown, WallTime now) const;
+  /// For an outage capability, returns its repository: the caller must check the other two conditions.
+  Result<std::optional<std::string>> check(const Digest& digest, const PeerInfo& peer, const std::string& shown,
+                                           WallTime now) const;
 
  private:
   const Capabilities capabilities_;

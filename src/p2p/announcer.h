@@ -15,6 +15,7 @@ struct AnnounceReply {
   std::vector<PeerInfo> peers;
   Duration interval{};  // zero: the tracker did not say
   std::string capability = {};  // for neighbours to see (capability.h); "": none was wanted, or nobody wants one
+  bool is_for_image = false;    // its agents pull the same image, and may not have reached this blob yet
 };
 
 /// By what right this host has the blob, or fetches it.
@@ -34,6 +35,10 @@ class Announcer {
   virtual net::Task<TorrentInfo> describe(std::string ns, Digest digest, HashQuery query) = 0;
   /// [offset, offset + bytes) of a blob from a node that holds it, unchecked. Another `attempt` begins with another node.
   virtual net::Task<std::string> part(std::string ns, Digest digest, std::uint64_t offset, std::uint64_t bytes, std::size_t attempt) = 0;
+  /// This host's outage capability (capability.h) for a repository, or "".
+  virtual std::string outage_capability(const std::string& /*ns*/) { return {}; }
+  /// Whether a peer's outage capability applies: no node responds, and its repository has the blob.
+  virtual net::Task<bool> honours_outage_capability(std::string /*repository*/, Digest /*digest*/) { co_return false; }
 };
 
 }  // namespace kraken::p2p

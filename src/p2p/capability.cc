@@ -1,6 +1,7 @@
 #include "src/p2p/capability.h"
 
 #include <algorithm>
+#include <sstream>
 
 #include "src/base/codec.h"
 #include "src/core/base64.h"
@@ -14,6 +15,8 @@ using std::chrono::seconds;
 
 /// The same keys sign tokens (src/access/tokens.h), which never begin so.
 constexpr std::string_view kKind = "kraken capability 1\n";
+/// The holder is written as one more address, which earlier releases read and ignore. No real one contains a space.
+constexpr std::string_view kHolderMark = "holder ";
 constexpr std::size_t kSignatureBytes = 64;
 constexpr std::size_t kTextBytesMax = 8 * 1024;
 constexpr std::size_t kKnownMax = 10'000;
@@ -33,8 +36,9 @@ std::string_view plain(std::string_view address) {
 std::string written(const Capability& capability) {
   Writer out;
   out.raw(kKind).bytes(capability.repository).raw(capability.digest.raw()).raw(capability.peer_id.raw());
-  out.u32(static_cast<std::uint32_t>(capability.addresses.size()));
+  out.u32(static_cast<std::uint32_t>(capability.addresses.size()) + (capability.holder.empty() ? 0 : 1));
   for (const std::string& address : capability.addresses) out.bytes(plain(address));
+  if (!capability.holder.empty()) out.bytes(std::string(kHolderMark) + capability.holder);
   return out.i64(number_of(capability.until)).take();
 }
 
@@ -47,6 +51,10 @@ Result<Capability> capability_in(std::string_view said) {
   const std::string_view peer = in.raw(out.peer_id.raw().size());
   const std::uint32_t addresses = in.count(sizeof(std::uint32_t));
   for (std::uint32_t i = 0; i < addresses; ++i) out.addresses.emplace_back(in.bytes());
+  if (addresses > 0 && out.addresses.back().starts_with(kHolderMark)) {
+    out.holder = out.addresses.back().substr(kHolderMark.size());
+    out.addresses.pop_back();
+  }
   out.until = WallTime(seconds(std::clamp<std::int64_t>(in.i64(), 0, number_of(WallTime::max()) / 2)));
   KR_CHECK(in.finish("capability"));
   KR_TRY(out.digest, Digest::from_raw(digest));
@@ -54,10 +62,22 @@ Result<Capability> capability_in(std::string_view said) {
   return out;
 }
 
+net::CertificateFacts parse_holder(const std::string& holder) {
+  net::CertificateFacts certificate;
+  std::int64_t from = 0;
+  std::istringstream(holder) >> certificate.key >> from >> certificate.identity;
+  certificate.from = WallTime(seconds(from));
+  return certificate;
+}
+
 }  // namespace
 
+std::string describe_holder(const net::CertificateFacts& certificate) {
+  return fmt::format("{} {} {}", certificate.key, number_of(certificate.from), certificate.identity);
+}
+
 std::string Capability::why_not(const Digest& blob, const PeerId& peer, std::string_view address) const {
-  if (digest != blob) return "it was issued for another blob";
+  if (digest != blob && !is_for_outage()) return "it was issued for another blob";
   if (peer_id != peer) return "it was issued to another peer";
   if (std::ranges::find(addresses, plain(address)) == addresses.end())
     return fmt::format("it was issued to a peer at {}", fmt::join(addresses, " or "));
@@ -107,7 +127,10 @@ Result<Capability> Capabilities::verify(const std::string& text, WallTime now) c
   const auto own = net::Identity::parse(certificates_->identity());
   if (!own || !own->has_mate(signer.identity, "node"))
     return fail(Code::kDenied, "the capability was signed by {}, which is not a node of this cluster", signer.identity);
-  return capability_in(said);
+  KR_TRY(Capability capability, capability_in(said));
+  const net::CertificateFacts holder = parse_holder(capability.holder);
+  if (certificates_->trust().is_revoked({&holder, 1})) return fail(Code::kDenied, "the peer's certificate was revoked");
+  return capability;
 }
 
 Result<Capability> Capabilities::read(const std::string& text, WallTime now) const {

@@ -20,6 +20,7 @@
 #include "src/core/peer.h"
 #include "src/net/certificates.h"
 #include "src/net/public_key.h"
+#include "src/net/x509.h"
 
 namespace kraken::p2p {
 
@@ -27,15 +28,21 @@ inline constexpr std::chrono::hours kCapabilityLasts{1};
 
 struct Capability {
   std::string repository;  // through which the peer may read the blob
-  Digest digest;
+  Digest digest;           // all zero in an outage capability
   PeerId peer_id;
   std::vector<std::string> addresses;  // of the peer: as the node saw it, and as it says itself
   WallTime until;                      // in whole seconds
+  std::string holder = {};             // describe_holder() of the certificate that requested it, if any
 
+  /// Covers every blob of `repository`, or of all repositories if that is empty, but only while no node responds.
+  bool is_for_outage() const { return digest == Digest(); }
   /// Why it gives that peer, who comes from this address, nothing of the blob; "": it does.
   std::string why_not(const Digest& blob, const PeerId& peer, std::string_view address) const;
   friend bool operator==(const Capability&, const Capability&) = default;
 };
+
+/// As much of a certificate as revocations refer to.
+std::string describe_holder(const net::CertificateFacts& certificate);
 
 class Capabilities {
  public:
@@ -43,7 +50,7 @@ class Capabilities {
   explicit Capabilities(std::shared_ptr<const net::Certificates> certificates);
 
   Result<std::string> sign(const Capability& capability) const;
-  /// kDenied: no node of this cluster has signed it. One that has ended is read as well.
+  /// kDenied: no node of this cluster has signed it, or its holder was revoked. One that has ended is read as well.
   Result<Capability> read(const std::string& text, WallTime now) const;
 
  private:

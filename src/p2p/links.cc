@@ -1,10 +1,7 @@
 #include <algorithm>
 
 #include "src/base/assert.h"
-#include "src/base/file.h"
 #include "src/base/log.h"
-#include "src/net/deadline.h"
-#include "src/net/dial.h"
 #include "src/net/io.h"
 #include "src/p2p/scheduler_impl.h"
 
@@ -14,18 +11,10 @@ using namespace std::chrono_literals;
 
 namespace {
 
-constexpr std::uint32_t kHandshakesMax = 256;
 constexpr std::uint64_t kWorthALoopBytes = 512 * 1024;  // shorter pieces cost less to copy than to hand to another loop
 constexpr std::size_t kDeferredMax = 32;          // frames
 constexpr Duration kTellEvery = 1s;               // of peers without a right: there may be a fleet of them
-constexpr Duration kOwnerJoinsWithin = 500ms;
 constexpr std::string_view kPartText = "reading / writing chunk of piece not supported";
-
-/// With the address at the other end of the socket.
-PeerInfo as_it_comes(const Wire& wire, PeerInfo peer) {
-  peer.ip = wire.remote_address();
-  return peer;
-}
 
 }  // namespace
 
@@ -43,18 +32,71 @@ void Scheduler::Impl::breach(const PeerInfo& peer, const Violation& violation) {
   log::info("p2p.breach", "peer={} ip={} reason={} detail={}", peer.peer_id.hex(), peer.ip, name_of(violation.breach), violation.detail);
 }
 
-Handshake Scheduler::Impl::handshake_of(const Session& session, const Wire& wire, bool with_namespace) const {
-  Handshake made{session.infohash, session.name, options.peer_id, session.swarm.shown().encode(), with_namespace ? session.ns : std::string(), {}};
+Handshake Scheduler::Impl::handshake_for(const Digest& name) const {
+  Handshake made;
+  made.digest = name;
+  made.peer_id = options.peer_id;
+  made.requests_max = options.giver.waiting_each_max;
+  made.zone = options.zone;
+  return made;
+}
+
+Handshake Scheduler::Impl::handshake_of(const Session& session, const Wire& wire, bool is_dialler) const {
+  Handshake made = handshake_for(session.name);
+  made.infohash = session.infohash;
+  made.bitfield = session.swarm.shown().encode();
+  if (is_dialler) made.ns = session.ns;
+  if (is_dialler && !options.origin) {
+    made.host = options.host;
+    made.port = options.port;
+  }
   if (!session.swarm.is_verified()) made.capability = options.sign_capability ? options.sign_capability(session.name, wire.local_address()) : session.capability;
   for (const auto& [peer, bitfield] : session.swarm.neighbours()) made.neighbours.emplace_back(peer, bitfield.encode());
   return made;
 }
 
-bool Scheduler::Impl::admits(const Digest& digest, const PeerInfo& peer, const std::string& capability) {
-  if (options.admission == nullptr) return true;
+net::Task<void> Scheduler::Impl::admit(Digest digest, PeerInfo peer, std::string capability) {
+  if (options.admission == nullptr) co_return Result<>{};
   auto checked = options.admission->check(digest, peer, capability, system_clock().wall());
-  if (!checked) checked = fail(Code::kDenied, "{}: {}", digest.str(), checked.error().detail);
-  return note_denial(peer, std::move(checked)).has_value();
+  if (checked && *checked) {
+    Result<bool> applies = false;
+    if (announcer != nullptr) applies = co_await announcer->honours_outage_capability(**checked, digest);
+    if (!applies.value_or(false)) checked = fail(Code::kDenied, "the peer's capability covers only blobs of its repository, and only while all nodes are down");
+  }
+  co_return checked ? Result<>{} : note_denial(peer, fail(Code::kDenied, "{}: {}", digest.str(), checked.error().detail));
+}
+
+/// A capability may expire, or its holder be revoked, in the middle of a blob.
+void Scheduler::Impl::close_unauthorized() {
+  if (options.admission == nullptr) return;
+  std::vector<LinkPtr> denied;
+  for (const auto& [id, link] : links) {
+    if (link->capability.empty()) continue;
+    const PeerInfo peer{link->peer.peer_id, link->wire->remote_address()};
+    const auto checked = options.admission->check(link->name, peer, link->capability, system_clock().wall());
+    if (!checked && !note_denial(peer, std::unexpected(checked.error()))) denied.push_back(link);
+  }
+  for (const LinkPtr& link : denied) {
+    close(link);
+    settle(link->session);
+  }
+}
+
+/// A swarm waits long for a silent peer, which may only be busy. TCP knows sooner when a host is gone, and that holds for all blobs.
+void Scheduler::Impl::close_unreachable() {
+  std::set<PeerId> lost;
+  for (const auto& [id, link] : links) {
+    if (!link->out.empty()) link->wake.notify();  // deferred messages serve as probes
+    if (link->session->links.size() > 1 && link->wire->is_unreachable()) lost.insert(link->peer.peer_id);
+  }
+  if (lost.empty()) return;
+  for (const auto& [id, link] : std::map(links)) {
+    if (!lost.contains(link->peer.peer_id)) continue;
+    log::debug("p2p.unreachable", "peer={} ip={}", link->peer.peer_id.hex(), link->peer.ip);
+    contacts.lost(now(), link->peer.peer_id);
+    close(link);
+    settle(link->session);
+  }
 }
 
 Result<> Scheduler::Impl::note_denial(const PeerInfo& peer, Result<> result) {
@@ -66,144 +108,14 @@ Result<> Scheduler::Impl::note_denial(const PeerInfo& peer, Result<> result) {
   return result;
 }
 
-net::Task<void> Scheduler::Impl::accept_loop() {
-  while (!stopped) {
-    auto socket = co_await acceptor.accept(loop.executor());
-    if (!socket) {
-      if (socket.error().code == Code::kCancelled) co_return Result<>{};
-      log::warn("p2p.accept_failed", "error={}", socket.error().to_string());
-      KR_CO_CHECK(co_await net::sleep_for(100ms));
-      continue;
-    }
-    if (links.size() >= options.connections_max || handshakes >= kHandshakesMax) {
-      counters.refused.add();
-      continue;
-    }
-    scope.spawn("p2p.inbound", inbound(*std::move(socket)));
-  }
-  co_return Result<>{};
-}
-
-net::Task<void> Scheduler::Impl::inbound(net::Socket socket) {
-  ++handshakes;
-  // Every refusal is a silent close, as stock's: there is no message for it.
-  auto shaken = co_await net::with_deadline(options.handshake_timeout, shake_inbound(std::make_shared<Wire>(std::move(socket))), "handshake");
-  --handshakes;
-  if (!shaken) log::debug("p2p.inbound_failed", "error={}", shaken.error().to_string());
-  co_return Result<>{};
-}
-
-net::Task<void> Scheduler::Impl::shake_inbound(std::shared_ptr<Wire> wire) {
-  PeerInfo peer = as_it_comes(*wire, {});
-  KR_CO_CHECK(wire->move_to(loop_for_handshake()));
-  KR_CO_CHECK(note_denial(peer, co_await wire->run(options.encryption.accepted(wire->stream()))));
-  KR_CO_TRY(auto message, co_await wire->read_message());
-  if (message && !std::holds_alternative<Handshake>(*message))
-    message = std::unexpected(Violation{Breach::kBadHandshake, "the first message is not a handshake"});
-  if (!message) {
-    breach(peer, message.error());
-    co_return Result<>{};
-  }
-  const auto& handshake = std::get<Handshake>(*message);
-  peer.peer_id = handshake.peer_id;
-  if (handshake.peer_id == options.peer_id) {
-    breach(peer, {Breach::kWrongPeer, "the peer uses this host's peer ID"});
-    co_return Result<>{};
-  }
-  // Before anything is looked up: who has no right learns nothing of what is here.
-  if (!admits(handshake.digest, peer, handshake.capability)) co_return Result<>{};
-  auto found = co_await session_for({handshake.ns, handshake.digest});
-  // Agents hear of a growing blob at the same moment as its other owners, and may be quicker.
-  for (Duration waited{}; !found && options.origin && announcer != nullptr && waited < kOwnerJoinsWithin; waited += 20ms) {
-    KR_CO_CHECK(co_await net::sleep_for(20ms));
-    if (sessions.contains(handshake.digest)) found = sessions[handshake.digest];
-  }
-  KR_CO_TRY(const SessionPtr session, std::move(found));
-  if (session->trusts_only_nodes()) co_return Result<>{};
-  // Hosts learn at different times that a blob has stopped growing, so both of its infohashes are accepted and echoed.
-  const bool is_alias = session->began_growing || handshake.infohash == provisional_infohash(session->name, session->metainfo());
-  auto bitfield = check(handshake, session->name, is_alias ? handshake.infohash : session->infohash, session->metainfo().piece_count());
-  if (!bitfield) {
-    breach(peer, bitfield.error());
-    co_return Result<>{};
-  }
-  KR_CO_CHECK(wire->move_to(loop_for(*session)));
-  auto link = std::make_shared<Link>(swarm::ConnectionId(next_connection++), wire, session);
-  link->peer = peer;
-  if (!session->swarm.connected(now(), link->id, peer, false, *std::move(bitfield), wire->round_trip())) {
-    counters.refused.add();
-    settle(session);
-    co_return Result<>{};
-  }
-  Handshake reply = handshake_of(*session, *wire, false);
-  reply.infohash = handshake.infohash;
-  queue(*link, reply);
-  adopt(std::move(link));
-  co_return Result<>{};
-}
-
-net::Task<void> Scheduler::Impl::outbound(SessionPtr session, PeerInfo peer) {
-  auto failure = swarm::DialFailure::kFailed;
-  auto shaking = shake_outbound(session, peer, failure);  // NOLINT: `failure` lives until it is awaited below
-  auto shaken = co_await net::with_deadline(options.handshake_timeout * 2, std::move(shaking), "dial");
-  if (!shaken) {
-    counters.dials_failed.add();
-    log::debug("p2p.dial_failed", "peer={} at={}:{} error={}", peer.peer_id.hex(), peer.ip, peer.port, shaken.error().to_string());
-    session->swarm.dial_failed(now(), peer.peer_id, failure);
-    settle(session);
-  }
-  co_return Result<>{};
-}
-
-net::Task<void> Scheduler::Impl::shake_outbound(SessionPtr session, PeerInfo peer, swarm::DialFailure& failure) {
-  KR_CO_TRY(auto socket, co_await net::dial(peer.ip, peer.port, options.handshake_timeout));
-  const auto wire = std::make_shared<Wire>(std::move(socket));
-  KR_CO_CHECK(wire->move_to(loop_for_handshake()));
-  KR_CO_CHECK(note_denial(peer, co_await wire->run(options.encryption.dialled(wire->stream(), peer))));
-  const Bitfield shown = session->swarm.have();
-  const Handshake own = handshake_of(*session, *wire, true);
-  KR_CO_CHECK(co_await wire->write(encode(own)));
-  const auto frame = co_await wire->read_message();
-  if (!frame) {
-    if (frame.error().code == Code::kClosed) failure = swarm::DialFailure::kRefused;
-    co_return std::unexpected(frame.error());
-  }
-  const auto refuse = [&](const Violation& violation) {
-    failure = swarm::DialFailure::kProtocol;
-    breach(peer, violation);
-    return fail(Code::kProtocol, "{}: {}", name_of(violation.breach), violation.detail);
-  };
-  const Decoded<Message>& message = *frame;
-  if (!message) co_return refuse(message.error());
-  const auto* handshake = std::get_if<Handshake>(&*message);
-  if (handshake == nullptr) co_return refuse({Breach::kBadHandshake, "the first message is not a handshake"});
-  if (handshake->peer_id != peer.peer_id)
-    co_return refuse({Breach::kWrongPeer, fmt::format("unexpected peer ID {}", handshake->peer_id.hex())});
-  auto bitfield = check(*handshake, own.digest, own.infohash, shown.size());
-  if (!bitfield) co_return refuse(bitfield.error());
-  // Who has all of it takes nothing, and shows nothing. The tracker vouches for a node.
-  const bool has_all = bitfield->all();
-  const bool is_asked = options.admission != nullptr && options.admission->is_on();
-  const bool may_take = !is_asked || (!has_all && (peer.origin || admits(handshake->digest, as_it_comes(*wire, peer), handshake->capability)));
-  if (!may_take && !has_all) {
-    failure = swarm::DialFailure::kRefused;
-    co_return fail(Code::kDenied, "the peer is not authorized to download the blob");
-  }
-  if (session->failed) co_return Result<>{};
-  KR_CO_CHECK(wire->move_to(loop_for(*session)));
-  auto link = std::make_shared<Link>(swarm::ConnectionId(next_connection++), wire, session);
-  link->peer = peer;
-  link->may_take = may_take;
-  if (session->swarm.connected(now(), link->id, peer, true, *std::move(bitfield), wire->round_trip())) {
-    // What arrived during the handshake.
-    for (std::uint32_t piece = 0; piece < shown.size(); ++piece)
-      if (session->swarm.have().test(piece) && !shown.test(piece)) queue(*link, AnnouncePiece{piece});
-    if (session->swarm.is_verified()) queue(*link, Complete{});
-    adopt(std::move(link));
-  } else {
-    settle(session);
-  }
-  co_return Result<>{};
+Result<LinkPtr> Scheduler::Impl::make_link(std::shared_ptr<Wire> wire, SessionPtr session, PeerInfo peer, const Handshake& theirs) {
+  KR_CHECK(wire->move_to(loop_for(*session)));
+  auto link = std::make_shared<Link>(swarm::ConnectionId(next_connection++), std::move(wire), std::move(session));
+  link->name = theirs.digest;
+  link->is_reusable = theirs.requests_max > 0;
+  link->crosses_zones = are_apart(options.zone, theirs.zone.is_known() ? theirs.zone : Zone::of(peer.peer_id));
+  link->peer = std::move(peer);
+  return link;
 }
 
 void Scheduler::Impl::adopt(LinkPtr link) {
@@ -220,12 +132,25 @@ void Scheduler::Impl::adopt(LinkPtr link) {
 
 void Scheduler::Impl::close(const LinkPtr& link) {
   if (link->closed) return;
+  link->wire->close();
+  link->out.clear();
+  detach(link);
+}
+
+void Scheduler::Impl::release(const LinkPtr& link, std::uint32_t in_transit) {
+  if (link->closed || !link->is_reusable || stopped) return close(link);
+  queue(*link, Release{});
+  link->drain = std::make_shared<Drain>();
+  detach(link);
+  if (!link->is_outgoing) return await_next(link->wire, link->drain);
+  contacts.keep(now(), {link->peer, link->wire, link->drain, in_transit * link->session->metainfo().piece_length});
+}
+
+void Scheduler::Impl::detach(const LinkPtr& link) {
   link->closed = true;
   std::erase(uploading, link);
-  link->wire->close();
   link->wake.notify();
   link->landed.notify();
-  link->out.clear();
   giver.disconnected(link->id);
   links.erase(link->id);
   link->session->links.erase(link->id);
@@ -274,9 +199,10 @@ std::optional<Violation> Scheduler::Impl::handle(const LinkPtr& link, const Mess
 
 net::Task<void> Scheduler::Impl::read_loop(LinkPtr link) {
   const SessionPtr session = link->session;
-  while (!link->closed) {
+  bool is_released = false;
+  while (!is_released && (!link->closed || link->drain)) {
     auto frame = co_await link->wire->read_message();
-    if (!frame || link->closed) break;
+    if (!frame || (link->closed && !link->drain)) break;
     const Decoded<Message>& message = *frame;
     std::optional<Violation> violation;
     if (!message) {
@@ -286,7 +212,9 @@ net::Task<void> Scheduler::Impl::read_loop(LinkPtr link) {
         auto received = co_await receive(link, *payload);
         if (!received) break;
         violation = *received;
-      } else {
+      } else if (std::holds_alternative<Release>(*message)) {
+        is_released = true;
+      } else if (!link->closed) {
         violation = handle(link, *message);
       }
     }
@@ -297,33 +225,36 @@ net::Task<void> Scheduler::Impl::read_loop(LinkPtr link) {
     settle(session);
   }
   (void)co_await until_judged(link);  // what a giver sent before it left is worth keeping
-  close(link);
+  if (!is_released) link->wire->close();
+  is_released ? release(link) : close(link);
+  if (link->drain) link->drain->read.count_down();
   settle(session);
   co_return Result<>{};
 }
 
 net::Task<void> Scheduler::Impl::write_loop(LinkPtr link) {
   const SessionPtr session = link->session;
-  while (!link->closed) {
+  Result<> sent;
+  while (sent && !(link->closed && link->out.empty())) {
     const auto seen = link->wake.version();
     if (!link->out.empty()) {
       std::string batch;
       for (const std::string& frame : link->out) batch += frame;
       link->out.clear();
-      const auto written = co_await link->wire->write(std::move(batch));
-      if (!written) break;
+      sent = co_await link->wire->write(std::move(batch));
     } else if (link->upload) {
-      auto sent = co_await send_piece(link, *link->upload);
-      if (!sent) {
-        log::debug("p2p.send_failed", "peer={} error={}", link->peer.peer_id.hex(), sent.error().to_string());
-        break;
-      }
+      sent = co_await send_piece(link, *link->upload);
     } else {
       auto waited = co_await link->wake.wait(seen, 1h);
-      if (!waited && waited.error().code == Code::kCancelled) break;
+      if (!waited && waited.error().code == Code::kCancelled) sent = waited;
     }
   }
-  close(link);
+  if (!sent) {
+    log::debug("p2p.send_failed", "peer={} error={}", link->peer.peer_id.hex(), sent.error().to_string());
+    link->wire->close();
+    close(link);
+  }
+  if (link->drain) link->drain->written.count_down();
   settle(session);
   co_return Result<>{};
 }

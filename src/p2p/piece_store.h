@@ -67,6 +67,8 @@ class PieceStore {
   virtual ~PieceStore() = default;
   /// For a peer's handshake: kNotFound where this host has nothing of it, or the whole of a blob without metainfo.
   virtual net::Task<std::shared_ptr<Torrent>> find(Digest digest, std::string ns) = 0;
+  /// For a peer's query: the metainfo of a whole blob, which `find` then opens.
+  virtual net::Task<MetaInfo> describe(Digest digest) { co_return fail(Code::kNotFound, "{} is not offered", digest.str()); }
   /// For a download: the torrent with the pieces that are here already, or a window.
   /// Never called twice for a digest while a torrent of it is alive.
   virtual net::Task<std::shared_ptr<Torrent>> create(const TorrentInfo& info, Medium medium) = 0;

@@ -36,6 +36,16 @@ void fill(wire::Message& out, const Handshake& handshake) {
   body.set_bitfield_bytes(handshake.bitfield);
   body.set_ns(handshake.ns);
   body.set_capability(handshake.capability);
+  body.set_requests_max(handshake.requests_max);
+  body.set_host(handshake.host);
+  body.set_port(handshake.port);
+  body.set_zone(handshake.zone.hash);
+  body.set_is_query(handshake.is_query);
+  if (const auto& metainfo = handshake.metainfo) {
+    body.mutable_metainfo()->set_length(metainfo->length);
+    body.mutable_metainfo()->set_piece_length(metainfo->piece_length);
+    body.mutable_metainfo()->mutable_piece_sums()->Add(metainfo->piece_sums.begin(), metainfo->piece_sums.end());
+  }
   std::size_t bytes = out.ByteSizeLong();
   for (const auto& [peer, bitfield] : handshake.neighbours) {
     bytes += bitfield.size() + 60;  // key, value and their tags and lengths, at most
@@ -67,6 +77,17 @@ Decoded<Message> decode_handshake(const wire::BitfieldBody& body) {
   handshake.bitfield = body.bitfield_bytes();
   handshake.ns = body.ns();
   handshake.capability = body.capability();
+  handshake.requests_max = body.requests_max();
+  handshake.host = body.host().substr(0, 255);
+  handshake.port = static_cast<std::uint16_t>(body.port());
+  handshake.zone = {body.zone()};
+  handshake.is_query = body.is_query();
+  if (const auto& sent = body.metainfo(); body.has_metainfo()) {
+    handshake.metainfo = {*digest, sent.length(), sent.piece_length(), {sent.piece_sums().begin(), sent.piece_sums().end()}};
+    // An empty blob has no last piece to hold back until its digest is verified.
+    if (sent.piece_sums().empty() || sent.piece_length() > INT32_MAX || !handshake.metainfo->check())
+      return violation(Breach::kBadHandshake, "invalid metainfo");
+  }
   for (const auto& [peer, bitfield] : body.remote_bitfield_bytes()) {
     const auto id = PeerId::parse(peer);
     if (!id) return violation(Breach::kBadHandshake, "a remote peer id is not 40 hexadecimal digits");
@@ -115,6 +136,7 @@ std::string encode(const Message& message) {
                    out.mutable_error()->set_index(to_wire(error.piece));
                  },
                  [&](const Complete&) { out.set_type(wire::Message::COMPLETE); },
+                 [&](const Release&) { out.set_type(wire::Message::RELEASE); },
                  [&](const Unknown&) { KR_ASSERT(false && "an unknown message is never sent"); },
              },
              message);
@@ -176,6 +198,7 @@ Decoded<Message> decode(std::string_view frame) {
       return PieceError{*index, in.error().error()};
     }
     case wire::Message::COMPLETE: return Complete{};  // stock sends it without its body
+    case wire::Message::RELEASE: return Release{};
     default: return Unknown{};
   }
 }

@@ -18,12 +18,14 @@
 #include "src/core/digest.h"
 #include "src/core/metainfo.h"
 #include "src/core/peer.h"
+#include "src/core/zone.h"
 
 namespace kraken::p2p {
 
 /// Longer frames are refused, as stock does.
 inline constexpr std::size_t kFrameBytesMax = 32 * 1024;
 inline constexpr std::size_t kFrameHeadBytes = 4;
+inline constexpr std::uint32_t kQueryPiecesMax = 8000;  // their sums fit in a frame
 
 /// Stock's BITFIELD, the first message each way.
 struct Handshake {
@@ -34,6 +36,12 @@ struct Handshake {
   std::string ns;         // of the download; empty in an answer
   std::vector<std::pair<PeerId, std::string>> neighbours;  // coded bitfields of whom the sender is connected to
   std::string capability = {};  // that it may have the blob (capability.h); empty: it shows none
+  std::uint32_t requests_max = 0;  // unanswered ones that the sender accepts; 0: it predates this and the following fields, and Release
+  std::string host = {};           // of a dialling agent, as it announces them
+  std::uint16_t port = 0;
+  Zone zone = {};
+  bool is_query = false;           // asks only for the metainfo; infohash and bitfield mean nothing
+  std::optional<MetaInfo> metainfo = std::nullopt;  // the response to that; at most kQueryPiecesMax pieces
 };
 struct PieceRequest {
   std::uint32_t piece = 0;
@@ -56,10 +64,12 @@ struct PieceError {
   std::string text;
 };
 struct Complete {};
+/// The sender has no more to say about this blob, or refuses its handshake. The connection stays open for another.
+struct Release {};
 /// A type that a later version may have: skipped.
 struct Unknown {};
 
-using Message = std::variant<Handshake, PieceRequest, PiecePayload, AnnouncePiece, CancelPiece, PieceError, Complete, Unknown>;
+using Message = std::variant<Handshake, PieceRequest, PiecePayload, AnnouncePiece, CancelPiece, PieceError, Complete, Release, Unknown>;
 
 /// Why a connection is closed; the label `reason` of kr_p2p_protocol_violations_total.
 enum class Breach : std::uint8_t {

@@ -32,6 +32,7 @@ struct Receipt {
   std::atomic<std::uint32_t> pending{0};
   std::atomic<bool> is_held_up{false};  // the connection waits for kJobsFew; else only the last buffer is worth waking the loop
   net::Event landed;
+  bool is_behind = false;  // earlier pieces are still landing, so another thread is worth waking for its hash
   bool is_wanted = true;  // the loop's: no buffer was left out
 };
 
@@ -88,7 +89,7 @@ bool post_chunk(net::Strand& writer, net::FilePool& pool, const std::shared_ptr<
   const bool is_taken = writer.post([chunk, end, &pool] {
     Receipt& receipt = *chunk->receipt;
     if (receipt.written) receipt.written = write(*chunk);
-    const bool is_long = chunk->is_last && receipt.proof && chunk->torrent->metainfo().piece_length >= kWorthAThreadBytes;
+    const bool is_long = chunk->is_last && receipt.proof && receipt.is_behind && chunk->torrent->metainfo().piece_length >= kWorthAThreadBytes;
     if (!is_long || !pool.post(end)) end();
   });
   if (!is_taken) --chunk->receipt->pending;
@@ -127,6 +128,7 @@ net::Task<std::optional<Violation>> Scheduler::Impl::receive(LinkPtr link, Piece
   settle(session);
   const auto receipt = std::make_shared<Receipt>(*session, piece);
   receipt->is_wanted = *verdict == swarm::Payload::kTake;
+  receipt->is_behind = std::ranges::any_of(session->links, [](const auto& entry) { return !entry.second->landing.empty(); });
   const std::uint64_t start = session->metainfo().piece_offset(piece);
   const ByteRange hinted = midstate_range(session->metainfo(), piece);
   if (receipt->is_wanted) session->midstates->decode(hinted.offset, hinted.length, payload.midstates);
@@ -190,6 +192,7 @@ void Scheduler::Impl::judge(const LinkPtr& link, const PiecePayload& payload, co
   }
   count_received(*session, peer.origin, payload.length);
   link->bytes_from += payload.length;
+  if (link->crosses_zones) counters.across_zones.add(payload.length);
   if (!peer.origin) session->contributors.insert(peer.peer_id);
   session->has_unproven_pieces |= !peer.origin;
   session->torrent->checks()->arrived(piece, receipt.sums);

@@ -23,16 +23,19 @@ Metrics::Metrics()
       from_peers(metrics::counter("kr_p2p_received_bytes_total", "Piece bytes received and verified, by source", {{"from", "peer"}})),
       fallback(metrics::counter("kraken_p2p_fallback_bytes_total", "Piece bytes fetched from nodes over HTTP because a peer-to-peer download stalled")),
       ranges(metrics::counter("kraken_p2p_range_bytes_total", "Bytes of clients' ranges fetched from nodes over HTTP instead of as whole pieces")),
+      across_zones(metrics::counter("kraken_p2p_cross_zone_bytes_total", "Piece bytes received from agents and nodes that name another zone")),
       given(metrics::counter("kr_p2p_given_bytes_total", "Piece bytes sent to peers")),
       pieces_given(metrics::counter("kr_p2p_given_pieces_total", "Pieces sent to peers")),
       bad_pieces(metrics::counter("kr_p2p_bad_pieces_total", "Received pieces that failed their checksum; their senders are banned")),
       discarded(metrics::counter("kr_p2p_discarded_pieces_total", "Received pieces discarded as duplicates")),
       dials_failed(metrics::counter("kr_p2p_dials_failed_total", "Failed outgoing peer connections")),
+      dialled(metrics::counter("kraken_p2p_handshakes_total", "Outgoing peer handshakes, by connection", {{"connection", "new"}})),
+      reused(metrics::counter("kraken_p2p_handshakes_total", "Outgoing peer handshakes, by connection", {{"connection", "reused"}})),
       refused(metrics::counter("kr_p2p_refused_total", "Peer handshakes rejected for lack of connection capacity")),
       denied(metrics::counter("kraken_p2p_denied_total", "Peer handshakes rejected for a missing or invalid capability or certificate")),
       downloads_done(metrics::counter("kr_p2p_downloads_total", "Finished peer-to-peer downloads, by result", {{"result", "done"}})),
       downloads_failed(metrics::counter("kr_p2p_downloads_total", "Finished peer-to-peer downloads, by result", {{"result", "failed"}})),
-      links(metrics::gauge("kr_p2p_connections", "Open peer connections")),
+      links(metrics::gauge("kr_p2p_connections", "Peer connections that carry a blob")),
       torrents(metrics::gauge("kr_p2p_torrents", "Torrents in memory")) {
   for (std::size_t i = 0; i < kBreachCount; ++i)
     breaches[i] = &metrics::counter("kr_p2p_protocol_violations_total", "Peer connections closed because of a protocol violation",
@@ -85,6 +88,7 @@ void Scheduler::Impl::tick_session(const SessionPtr& session) {
 
 net::Task<void> Scheduler::Impl::tick_loop() {
   MonotonicTime trimmed = now();
+  MonotonicTime checked = now();
   while (!stopped) {
     const auto seen = busy.version();
     MonotonicTime next = now() + 1s;
@@ -98,7 +102,13 @@ net::Task<void> Scheduler::Impl::tick_loop() {
     all.clear();  // else a torrent that is removed meanwhile keeps its file open, and this loop has to free its pages
     choose_filling();
     give();
+    if (now() - checked > 500ms) {
+      close_unauthorized();
+      close_unreachable();
+      checked = now();
+    }
     if (now() - trimmed > 5s) {
+      contacts.close_idle(now() - Contacts::kIdleMax);
       buffers.trim();
       trimmed = now();
     }
@@ -133,6 +143,14 @@ std::uint16_t Scheduler::port() const { return impl_->bound_port; }
 
 namespace {
 
+void close_all(Scheduler::Impl* impl) {
+  std::vector<LinkPtr> all;
+  for (const auto& [id, link] : impl->links) all.push_back(link);
+  for (const LinkPtr& link : all) impl->close(link);
+  impl->contacts.close_idle(MonotonicTime::max());
+  for (const auto& wire : std::exchange(impl->awaiting, {})) wire->close();
+}
+
 net::Task<void> shut(Scheduler::Impl* impl) {
   impl->stopped = true;
   impl->acceptor.close();
@@ -140,6 +158,7 @@ net::Task<void> shut(Scheduler::Impl* impl) {
   std::vector<SessionPtr> all;
   for (const auto& [digest, session] : impl->sessions) all.push_back(session);
   for (const SessionPtr& session : all) impl->fail_session(session, Error{Code::kCancelled, "stopping"});
+  close_all(impl);
   co_return Result<>{};
 }
 
@@ -208,12 +227,6 @@ net::Task<SchedulerStats> stats_here(Scheduler::Impl* impl) {
   co_return stats;
 }
 
-void close_all(Scheduler::Impl* impl) {
-  std::vector<LinkPtr> all;
-  for (const auto& [id, link] : impl->links) all.push_back(link);
-  for (const LinkPtr& link : all) impl->close(link);
-}
-
 net::Task<void> move_here(Scheduler::Impl* impl, std::string host, PeerId peer_id) {
   impl->options.host = std::move(host);
   for (const auto& [digest, session] : impl->sessions) {  // theirs name the address
@@ -233,6 +246,7 @@ net::Task<void> reconfigure_here(Scheduler::Impl* impl, SchedulerOptions options
   options.port = impl->options.port;
   options.peer_id = impl->options.peer_id;
   options.origin = impl->options.origin;
+  options.zone = impl->options.zone;
   options.buffers_max = impl->options.buffers_max;
   options.loops = impl->options.loops;
   options.admission = impl->options.admission;
@@ -265,6 +279,10 @@ net::Task<std::shared_ptr<Download>> Scheduler::join(std::string ns, Digest dige
 
 net::Task<std::shared_ptr<Download>> Scheduler::resume(std::string ns, Digest digest) {
   return net::on(impl_->loop.executor(), download_here(impl_.get(), {std::move(ns), digest, true}));
+}
+
+net::Task<std::shared_ptr<Download>> Scheduler::download_from_contacts(std::string ns, Digest digest) {
+  return net::on(impl_->loop.executor(), impl_->download_from_contacts(std::move(ns), digest));
 }
 
 net::Task<void> Scheduler::throttle(std::uint64_t bytes) { return net::on(impl_->loop.executor(), throttle_here(impl_.get(), bytes)); }

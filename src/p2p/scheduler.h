@@ -40,6 +40,7 @@ struct SchedulerOptions {
   std::uint16_t port = 0;           // 0: any, for tests
   PeerId peer_id;
   bool origin = false;
+  Zone zone;
   swarm::Options swarm;
   swarm::GiverOptions giver;
   Duration handshake_timeout = std::chrono::seconds(5);
@@ -119,6 +120,8 @@ class Scheduler {
   net::Task<std::shared_ptr<Download>> join(std::string ns, Digest digest);
   /// Continues with the metainfo in the store, when no node responds. kNotFound: there is none.
   net::Task<std::shared_ptr<Download>> resume(std::string ns, Digest digest);
+  /// Downloads from the agents that this host has met before, when no node responds. kNotFound: none offers the blob.
+  net::Task<std::shared_ptr<Download>> download_from_contacts(std::string ns, Digest digest);
   /// Counts bytes that came from a node outside any download against the ingress limit, and waits accordingly.
   net::Task<void> throttle(std::uint64_t bytes);
   /// Stops the torrent, closes its connections; downloads of it fail with kCancelled. The file is the caller's business.

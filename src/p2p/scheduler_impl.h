@@ -27,11 +27,14 @@ struct Metrics {
   metrics::Counter& from_peers;
   metrics::Counter& fallback;
   metrics::Counter& ranges;
+  metrics::Counter& across_zones;
   metrics::Counter& given;
   metrics::Counter& pieces_given;
   metrics::Counter& bad_pieces;
   metrics::Counter& discarded;
   metrics::Counter& dials_failed;
+  metrics::Counter& dialled;
+  metrics::Counter& reused;
   metrics::Counter& refused;
   metrics::Counter& denied;
   metrics::Counter& downloads_done;
@@ -107,15 +110,42 @@ struct Scheduler::Impl {
   static net::Task<void> pause(Duration delay);
   void advance_prefix(Session& session);
 
-  // --- links.cc
+  // --- inbound.cc
   net::Task<void> accept_loop();
   net::Task<void> inbound(net::Socket socket);
-  net::Task<void> shake_inbound(std::shared_ptr<Wire> wire);
+  net::Task<void> secure_and_respond(std::shared_ptr<Wire> wire);
+  /// Waits for another handshake on an accepted connection.
+  void await_next(std::shared_ptr<Wire> wire, std::shared_ptr<Drain> drain = nullptr);
+  net::Task<void> respond_again(std::shared_ptr<Wire> wire, std::shared_ptr<Drain> drain);
+  net::Task<void> respond(std::shared_ptr<Wire> wire, Decoded<Message> message);
+  /// False: refused.
+  net::Task<bool> accept_link(std::shared_ptr<Wire> wire, PeerInfo peer, Handshake handshake);
+
+  // --- outbound.cc
+  struct Response {
+    Contacts::Idle connection;
+    Handshake handshake;
+  };
+  /// Sends a handshake on an idle connection, or else a new one. kNotFound, kClosed: refused, with and without a Release.
+  net::Task<Response> exchange(PeerInfo peer, std::function<Handshake(const Wire&)> make);
+  net::Task<void> outbound(SessionPtr session, PeerInfo peer);
+  net::Task<void> open_link(SessionPtr session, PeerInfo peer);
+
+  // --- outage.cc
+  struct Search;
+  net::Task<std::shared_ptr<Download>> download_from_contacts(std::string ns, Digest digest);
+  net::Task<void> query(PeerInfo peer, std::shared_ptr<Search> search);
+  net::Task<Message> answer_query(Handshake query);
+  /// Lets a download go on without a tracker.
+  void turn_to(const SessionPtr& session, const std::vector<PeerInfo>& agents);
+
+  // --- links.cc
   net::Loop& loop_for_handshake();
   net::Loop& loop_for(const Session& session);
-  net::Task<void> outbound(SessionPtr session, PeerInfo peer);
-  net::Task<void> shake_outbound(SessionPtr session, PeerInfo peer, swarm::DialFailure& failure);
-  Handshake handshake_of(const Session& session, const Wire& wire, bool with_namespace) const;
+  /// Without what belongs to a session.
+  Handshake handshake_for(const Digest& name) const;
+  Handshake handshake_of(const Session& session, const Wire& wire, bool is_dialler) const;
+  Result<LinkPtr> make_link(std::shared_ptr<Wire> wire, SessionPtr session, PeerInfo peer, const Handshake& theirs);
   void adopt(LinkPtr link);
   net::Task<void> read_loop(LinkPtr link);
   net::Task<void> write_loop(LinkPtr link);
@@ -123,9 +153,14 @@ struct Scheduler::Impl {
   /// `can_wait`: it goes out with the next message.
   void queue(Link& link, const Message& message, bool can_wait = false);
   void close(const LinkPtr& link);
+  /// Like `close`, but keeps the connection if the peer can.
+  void release(const LinkPtr& link, std::uint32_t in_transit = 0);
+  void detach(const LinkPtr& link);
+  void close_unauthorized();
+  void close_unreachable();
   void breach(const PeerInfo& peer, const Violation& violation);
   /// Whether the peer may have pieces of the blob; counted where not.
-  bool admits(const Digest& digest, const PeerInfo& peer, const std::string& capability);
+  net::Task<void> admit(Digest digest, PeerInfo peer, std::string capability);
   /// Passes the result on; a kDenied is counted, and now and then logged.
   Result<> note_denial(const PeerInfo& peer, Result<> result);
 
@@ -183,6 +218,8 @@ struct Scheduler::Impl {
   std::map<Digest, std::shared_ptr<Opening>> opening;
   std::map<Digest, std::set<PeerId>> suspects;  // who gave to a blob that came out wrong
   std::map<swarm::ConnectionId, LinkPtr> links;
+  Contacts contacts;
+  std::deque<std::shared_ptr<Wire>> awaiting;   // accepted connections between two blobs, oldest first
   std::uint32_t handshakes = 0;                 // under way, inbound
   net::Semaphore fetches{4, 4096};              // of the HTTP fallback; each holds one piece in memory
   std::vector<LinkPtr> uploading;               // until the kernel has sent their pieces

@@ -1,5 +1,5 @@
 #pragma once
-// What the scheduler keeps in memory: a Session for each torrent in use, a Link for each connection. Internal to p2p;
+// What the scheduler keeps in memory: a Session for each torrent in use, a Link for each connection while it carries one. Internal to p2p;
 // everything here belongs to the scheduler's loop.
 
 #include <boost/asio/ip/tcp.hpp>
@@ -16,6 +16,7 @@
 #include "src/core/digest.h"
 #include "src/net/event.h"
 #include "src/net/strand.h"
+#include "src/p2p/contacts.h"
 #include "src/p2p/piece_store.h"
 #include "src/p2p/protocol.h"
 #include "src/p2p/swarm/swarm.h"
@@ -42,6 +43,12 @@ struct Link {
   net::Event landed;
   bool closed = false;
   bool may_take = true;                       // pieces, by what it showed
+  Digest name;                                // in the handshake
+  std::string capability;                     // that it showed, if one was required
+  bool is_outgoing = false;
+  bool is_reusable = false;                   // the peer knows Release
+  bool crosses_zones = false;
+  std::shared_ptr<Drain> drain;               // once it is closed by a Release
   MonotonicTime active_at{};
   std::uint64_t bytes_from = 0;               // of good pieces
   std::uint64_t bytes_to = 0;

@@ -28,6 +28,8 @@ net::Task<SessionPtr> Scheduler::Impl::session_for(Request request) {
       if (session->torrent->checks()->damaged()) {
         // Opened anew, the store keeps what of the file is right; only the rest is fetched.
         fail_session(session, Error{Code::kCorrupt, fmt::format("blob {} is corrupt on disk", name.str())});
+      } else if (request.info && request.info->is_hashed() && !session->is_hashed && !session->swarm.is_verified() && session->metainfo() != request.info->metainfo) {
+        fail_session(session, Error{Code::kDigestMismatch, fmt::format("a node describes {} differently", name.str())});
       } else if (request.download && !session->downloading && !session->swarm.is_verified()) {
         fail_session(session, Error{Code::kCancelled, "reopened for a download"});
       } else {
@@ -62,7 +64,8 @@ net::Task<std::shared_ptr<Torrent>> Scheduler::Impl::open_torrent(const Request&
     if (found) {
       const MetaInfo& stored = (*found)->metainfo();
       const MetaInfo& current = request.info->metainfo;
-      if ((*found)->finished() || (stored.length == current.length && stored.piece_length == current.piece_length)) co_return found;
+      const bool has_same_pieces = stored.length == current.length && stored.piece_length == current.piece_length;
+      if ((*found)->finished() || (request.info->growth ? has_same_pieces : stored == current)) co_return found;
       KR_CO_CHECK(co_await pool.run([torrent = *found] { return torrent->discard(); }));
     }
   }
@@ -172,7 +175,8 @@ void Scheduler::Impl::settle(const SessionPtr& session) {
         if (!link) continue;
         log::debug("p2p.closed", "peer={} infohash={} reason={}", link->peer.peer_id.hex(), session->infohash.hex(),
                    swarm::name_of(closing->reason));
-        close(link);
+        const bool is_healthy = closing->reason != swarm::CloseReason::kBadPiece && closing->reason != swarm::CloseReason::kSilent;
+        is_healthy ? release(link, closing->in_transit) : close(link);
       } else if (const auto* announcement = std::get_if<swarm::Announce>(&action)) {
         if (announcer != nullptr) scope.spawn("p2p.announce", announce(session, announcement->complete));
       } else if (const auto* fetch = std::get_if<swarm::FetchPiece>(&action)) {
@@ -219,10 +223,15 @@ net::Task<void> Scheduler::Impl::announce(SessionPtr session, bool complete) {
   if (!std::exchange(session->has_announced, true)) session->changed.notify();
   if (reply) {
     if (session->trusts_only_nodes()) std::erase_if(reply->peers, [](const PeerInfo& peer) { return !peer.origin; });
-    session->swarm.handout(now(), reply->peers, reply->interval);
+    const bool adds_contacts = reply->is_for_image && !session->trusts_only_nodes();
+    session->swarm.handout(now(), reply->peers, reply->interval, adds_contacts ? contacts.recent_agents(now(), session->ns) : std::vector<PeerInfo>());
+  } else if (reply.error().code == Code::kDenied && !session->capability.empty() && !session->swarm.has_all()) {
+    fail_session(session, reply.error());  // the permission was withdrawn
+    co_return Result<>{};
   } else {
     log::debug("p2p.announce_failed", "digest={} error={}", session->metainfo().digest.str(), reply.error().to_string());
     session->swarm.announce_failed(now());
+    if (reply.error().code == Code::kUnavailable) turn_to(session, contacts.agents());
   }
   settle(session);
   co_return Result<>{};

@@ -28,6 +28,7 @@ Wire::Wire(net::Socket socket) : stream_(std::move(socket)), fd_(stream_.socket(
 }
 
 Result<> Wire::move_to(net::Loop& loop) {
+  if (is_closed_) return fail(Code::kClosed, "the connection was closed");
   net::Loop* const other = loop.is_current() ? nullptr : &loop;
   if (other != other_loop_) KR_CHECK(stream_.move_to(loop.executor()));
   other_loop_ = other;
@@ -35,6 +36,7 @@ Result<> Wire::move_to(net::Loop& loop) {
 }
 
 void Wire::close() {
+  if (std::exchange(is_closed_, true)) return;
   auto close_socket = [self = shared_from_this()] {
     boost::system::error_code ignored;
     self->stream_.socket().close(ignored);
@@ -63,6 +65,7 @@ net::Task<void> Wire::fill(std::size_t bytes) {
 }
 
 net::Task<Decoded<Message>> Wire::read_message() {
+  if (is_closed_) co_return fail(Code::kClosed, "the connection was closed");
   if (end_ - begin_ < kFrameHeadBytes) KR_CO_CHECK(co_await run(fill(kFrameHeadBytes)));
   const auto length = decode_frame_head({inbox_.data() + begin_, kFrameHeadBytes});
   if (!length) co_return Decoded<Message>(std::unexpected(length.error()));
@@ -124,6 +127,13 @@ Duration Wire::round_trip() const {
   socklen_t size = sizeof info;
   if (::getsockopt(fd_, IPPROTO_TCP, TCP_INFO, &info, &size) != 0 || info.min_rtt == UINT32_MAX) return {};
   return std::chrono::microseconds(info.min_rtt);
+}
+
+bool Wire::is_unreachable() const {
+  constexpr std::uint8_t kTimeoutsInARow = 3;
+  tcp_info info{};
+  socklen_t size = sizeof info;
+  return ::getsockopt(fd_, IPPROTO_TCP, TCP_INFO, &info, &size) == 0 && info.tcpi_retransmits >= kTimeoutsInARow;
 }
 
 Wire::SendQueue Wire::send_queue() const {

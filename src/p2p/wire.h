@@ -35,11 +35,13 @@ class Wire : public std::enable_shared_from_this<Wire> {
   net::Task<void> write(std::string bytes);
   /// `head`, which may be empty, and then a range of the file.
   net::Task<void> send_file(std::string head, net::FilePool& pool, int fd, std::uint64_t offset, std::uint64_t bytes);
-  /// Pending reads and writes fail. The two functions below may not be called afterwards.
+  /// Pending reads and writes fail. The functions below may not be called afterwards.
   void close();
 
   /// The least that the kernel has measured, or zero.
   Duration round_trip() const;
+  /// The other host has stopped acknowledging packets, which a busy or slow one does not.
+  bool is_unreachable() const;
   struct SendQueue {
     std::uint64_t at_device = 0;  // bytes that TCP has released and the network interface has not sent
     std::uint64_t in_socket = 0;  // bytes that TCP has not released
@@ -59,6 +61,7 @@ class Wire : public std::enable_shared_from_this<Wire> {
   std::string remote_address_;
   std::string local_address_;
   net::Loop* other_loop_ = nullptr;
+  bool is_closed_ = false;
   std::size_t wake_bytes_ = 1;
   // [begin_, end_) has been read from the stream and not consumed.
   std::string inbox_;

@@ -145,6 +145,33 @@ Result<Lookup> parse_lookup(std::string_view body) {
   return lookup;
 }
 
+Result<ImageAnnounce> parse_image_announce(std::string_view body) {
+  KR_TRY(const auto object, parse_object(body));
+  ImageAnnounce announce;
+  KR_TRY(announce.peer, parse_peer(object));
+  announce.peer.complete = false;
+  KR_TRY(const auto image, text_of(object, "image"));
+  KR_TRY(announce.image, Digest::parse(image.value_or("")));
+  KR_TRY(auto lookup, parse_lookup(body));
+  announce.digests = std::move(lookup.digests);
+  announce.wants_capability = is_true(object, "capability");
+  return announce;
+}
+
+Result<OutageRequest> parse_outage_request(std::string_view body) {
+  constexpr std::size_t kNamespacesMax = 64;
+  KR_TRY(auto object, parse_object(body));
+  OutageRequest request;
+  KR_TRY(request.peer, parse_peer(object));
+  const json& names = object["namespaces"];
+  if (!names.is_array() || names.size() > kNamespacesMax) return fail(Code::kInvalidArgument, "\"namespaces\" must be an array of at most {} names", kNamespacesMax);
+  for (const json& name : names) {
+    KR_TRY(auto ns, Namespace::parse(name.is_string() ? name.get<std::string>() : ""));
+    request.namespaces.push_back(std::move(ns));
+  }
+  return request;
+}
+
 std::string announce_json(const std::vector<PeerInfo>* peers, Duration interval, const std::string* metainfo, std::string_view capability) {
   fmt::memory_buffer out;
   const auto literal = [&out](std::string_view text) { out.append(text.data(), text.data() + text.size()); };

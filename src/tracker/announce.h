@@ -53,6 +53,22 @@ struct Lookup {
 };
 Result<Lookup> parse_lookup(std::string_view body);
 
+/// {"peer":{..},"image":"sha256:..","digests":["sha256:.."],"capability"?:true}
+struct ImageAnnounce {
+  PeerInfo peer;
+  Digest image;
+  std::vector<Digest> digests;
+  bool wants_capability = false;
+};
+Result<ImageAnnounce> parse_image_announce(std::string_view body);
+
+/// {"peer":{..},"namespaces":[".."]}
+struct OutageRequest {
+  PeerInfo peer;
+  std::vector<Namespace> namespaces;
+};
+Result<OutageRequest> parse_outage_request(std::string_view body);
+
 /// {"peers":[..]|null,"interval":<ns>} and a newline; with `metainfo`, its JSON as one more member, and so a capability
 /// that is not empty. nullptr: null.
 std::string announce_json(const std::vector<PeerInfo>* peers, Duration interval, const std::string* metainfo,

@@ -1,5 +1,7 @@
 #include "src/tracker/batches.h"
 
+#include <nlohmann/json.hpp>
+
 #include "http/router.h"
 #include "src/core/base64.h"
 #include "src/net/parallel.h"
@@ -13,6 +15,7 @@ constexpr std::size_t kSeedsBytesMax = 256 << 10;
 constexpr std::size_t kLookupResponseBytes = 512 << 10;  // no further blob is added beyond this
 constexpr std::uint64_t kContentBytesMax = 16 << 10;
 constexpr std::size_t kReadsAtOnce = 8;
+constexpr std::size_t kAgentsPerBlob = 8;  // besides those of the image
 
 std::string entry_json(const MetaInfoSource::Blob& blob) {
   if (!blob.content)
@@ -38,6 +41,60 @@ net::Task<> look_up(http::Exchange& exchange, MetaInfoSource& source) {
   co_return co_await exchange.reply(200, {{"Content-Type", "application/json"}}, R"({"blobs":[)" + blobs + "]}\n");
 }
 
+/// What a host needs for one blob besides the image's agents: a node, other agents that have the blob, and a
+/// capability.
+net::Task<std::string> blob_handout(const http::RequestHead& head, const Deps& deps, const Namespace& ns,
+                                    const ImageAnnounce& announce, std::size_t image_agents, Digest digest) {
+  KR_CO_TRY(const auto blob, co_await deps.metainfo->at_hand(ns, digest, 0, false));
+  KR_CO_TRY(auto holders, co_await deps.holders->holders(digest));
+  const Zone zone = Zone::of(announce.peer.peer_id);
+  Handout others =
+      deps.peers->sample(blob.metainfo->infohash, announce.peer.peer_id, sample_size(zone, kAgentsPerBlob));
+  keep_near(others.peers, zone, kAgentsPerBlob);
+  others.peers_known = std::max(others.peers_known, image_agents);
+  // The same order for all layers, so that a host keeps its connection to one node.
+  std::ranges::sort(holders, {},
+                    [&](const PeerInfo& holder) { return Digest::of(announce.image.hex() + holder.peer_id.hex()); });
+  const auto peers = peers_for_ours(std::move(others), std::move(holders),
+                                    [&](const PeerInfo& holder) { return deps.holders->is_in_zone(holder, zone); });
+  std::string capability;
+  if (deps.grants != nullptr && announce.wants_capability) {
+    KR_CO_TRY(capability, deps.grants->sign(head, announce.peer, ns.str(), digest));
+  }
+  co_return fmt::format(R"("{}":{})", digest.str(), announce_json(&peers, deps.announce_interval, nullptr, capability));
+}
+
+/// Like `look_up`, it leaves out blobs that are not at hand.
+net::Task<> announce_image(http::Exchange& exchange, Deps deps) {
+  KR_CO_TRY(const auto ns, Namespace::parse(exchange.param(0)));
+  KR_CO_TRY(const auto body, co_await exchange.read_all(kAnnounceBytesMax));
+  KR_CO_TRY(const ImageAnnounce announce, parse_image_announce(body));
+  // The repository is part of the key: the permission covers no other.
+  const InfoHash swarm = provisional_infohash(Digest::of(ns.str() + "@" + announce.image.str()), {});
+  const Zone zone = Zone::of(announce.peer.peer_id);
+  Handout agents = deps.peers->announce(swarm, announce.image, announce.peer, sample_size(zone, deps.announce_limit));
+  keep_near(agents.peers, zone, deps.announce_limit);
+  std::vector<net::Task<std::string>> handouts;
+  handouts.reserve(announce.digests.size());
+  for (const Digest& digest : announce.digests)
+    handouts.push_back(blob_handout(exchange.request(), deps, ns, announce, agents.peers_known, digest));
+  const auto results = co_await net::parallel(std::move(handouts), kReadsAtOnce);
+  std::string blobs;
+  for (const auto& blob : results)
+    if (blob) blobs += (blobs.empty() ? "" : ",") + *blob;
+  co_return co_await exchange.reply(200, {{"Content-Type", "application/json"}},
+                                    fmt::format(R"({{"image":{},"blobs":{{{}}}}})",
+                                                announce_json(&agents.peers, deps.announce_interval, nullptr), blobs));
+}
+
+net::Task<> grant_for_outage(http::Exchange& exchange, const Grants* grants) {
+  KR_CO_TRY(const auto body, co_await exchange.read_all(kAnnounceBytesMax));
+  KR_CO_TRY(const OutageRequest request, parse_outage_request(body));
+  auto granted = nlohmann::json::object();
+  if (grants != nullptr) granted = grants->for_outage(exchange.request(), request);
+  co_return co_await exchange.reply(200, {{"Content-Type", "application/json"}}, granted.dump());
+}
+
 net::Task<> add_seeds(http::Exchange& exchange, PeerIndex& peers, Grants* grants) {
   KR_CO_TRY(const auto body, co_await exchange.read_all(kSeedsBytesMax));
   KR_CO_TRY(const Seeds seeds, parse_seeds(body));
@@ -60,6 +117,10 @@ net::Task<> add_seeds(http::Exchange& exchange, PeerIndex& peers, Grants* grants
 void add_batch_routes(http::Router& router, Deps deps) {
   router.add(http::Method::kPost, "/namespace/<ns>/lookup", http::Need::right(http::Verb::kPull),
              [deps](http::Exchange& exchange) { return look_up(exchange, *deps.metainfo); });
+  router.add(http::Method::kPost, "/namespace/<ns>/announce", http::Need::right(http::Verb::kPull),
+             [deps](http::Exchange& exchange) { return announce_image(exchange, deps); });
+  router.add(http::Method::kPost, "/capabilities", http::Need::a_name(),
+             [deps](http::Exchange& exchange) { return grant_for_outage(exchange, deps.grants); });
   router.add(http::Method::kPost, "/seeds", http::Need::a_name(),
              [deps](http::Exchange& exchange) { return add_seeds(exchange, *deps.peers, deps.grants); });
 }

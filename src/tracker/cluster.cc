@@ -60,6 +60,20 @@ std::vector<PeerInfo> ClusterHolders::of_growing(const std::vector<std::string>&
   return peers;
 }
 
+bool ClusterHolders::is_in_zone(const PeerInfo& holder, Zone zone) const {
+  if (!zone.is_known()) return false;
+  const std::lock_guard lock(mutex_);
+  const auto found = zones_.find(holder.peer_id);
+  return found != zones_.end() && found->second == zone;
+}
+
+void ClusterHolders::set_zone(const std::string& label, Zone zone) {
+  const auto at = addresses_(label);
+  const std::lock_guard lock(mutex_);
+  if (zones_.size() >= options_.entries_max) zones_.clear();
+  if (at) zones_[peer_id_of_address(at->host, at->port)] = zone;
+}
+
 ClusterMetaInfo::ClusterMetaInfo(blobs::Service& blobs, std::size_t bytes_max) : blobs_(blobs), bytes_max_(bytes_max) {}
 
 net::Task<std::shared_ptr<const CachedMetaInfo>> ClusterMetaInfo::metainfo(Namespace ns, Digest digest) {

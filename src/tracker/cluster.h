@@ -35,6 +35,8 @@ class ClusterHolders final : public HolderDirectory {
                  std::function<bool(const std::string& label)> healthy, const Clock& clock = system_clock());
   net::Task<std::vector<PeerInfo>> holders(Digest digest) override;
   std::vector<PeerInfo> of_growing(const std::vector<std::string>& labels) const override;
+  bool is_in_zone(const PeerInfo& holder, Zone zone) const override;
+  void set_zone(const std::string& label, Zone zone);
 
  private:
   struct Known {
@@ -49,8 +51,9 @@ class ClusterHolders final : public HolderDirectory {
   metadata::Client& metadata_;
   const std::function<bool(const std::string& label)> healthy_;
   const Clock& clock_;
-  std::mutex mutex_;
+  mutable std::mutex mutex_;
   std::unordered_map<Digest, Known> known_;
+  std::unordered_map<PeerId, Zone> zones_;
 };
 
 /// Metainfo from the blob service, with its infohash and JSON kept: least recently used out, at most about `bytes_max`.

@@ -70,12 +70,31 @@ net::Task<std::string> Grants::examine(const http::RequestHead& head, Announce a
   if (announce.infohash != infohash)
     co_return fail(Code::kNotFound, "the infohash does not match blob {}", announce.digest.str());
   if (!announce.wants_capability) co_return std::string();
+  co_return sign(head, announce.peer, repository, swarm);
+}
+
+Result<std::string> Grants::sign(const http::RequestHead& head, const PeerInfo& peer, std::string repository,
+                                 const Digest& digest) const {
   // Neighbours see the same address as this node, unless there is a translation on the way that the agent names.
-  co_return capabilities_.sign({.repository = repository,
-                                .digest = swarm,
-                                .peer_id = announce.peer.peer_id,
-                                .addresses = {head.remote_address, announce.peer.ip},
-                                .until = now + p2p::kCapabilityLasts});
+  return capabilities_.sign({.repository = std::move(repository),
+                             .digest = digest,
+                             .peer_id = peer.peer_id,
+                             .addresses = {head.remote_address, peer.ip},
+                             .until = system_clock().wall() + p2p::kCapabilityLasts,
+                             .holder = head.certificate ? p2p::describe_holder(head.certificate->chain.front()) : ""});
+}
+
+std::map<std::string, std::string> Grants::for_outage(const http::RequestHead& head,
+                                                      const OutageRequest& request) const {
+  std::map<std::string, std::string> granted;
+  const auto add = [&](const std::string& repository) {
+    if (!guard_.may(head, http::Verb::kPull, repository)) return;
+    if (auto capability = sign(head, request.peer, repository, Digest())) granted[repository] = *std::move(capability);
+  };
+  add(std::string(http::kEveryRepository));
+  if (!granted.empty()) return granted;
+  for (const Namespace& ns : request.namespaces) add(ns.str());
+  return granted;
 }
 
 }  // namespace kraken::tracker

@@ -6,6 +6,7 @@
 // of his last capability. Threads: any.
 
 #include <functional>
+#include <map>
 #include <string>
 
 #include "src/base/remembered.h"
@@ -33,6 +34,11 @@ class Grants {
   /// A capability, if the announce wants one. kDenied, kNotFound: he gets no peers, and is not told whether there are
   /// any. Without p2p.access these are no errors.
   net::Task<std::string> grant(const http::RequestHead& head, Announce announce);
+  /// REQUIRES: the requester may pull `repository`, which has the blob.
+  Result<std::string> sign(const http::RequestHead& head, const PeerInfo& peer, std::string repository,
+                           const Digest& digest) const;
+  /// Outage capabilities by repository, for those that the requester may pull; one for "" if it may pull all.
+  std::map<std::string, std::string> for_outage(const http::RequestHead& head, const OutageRequest& request) const;
 
  private:
   net::Task<std::string> examine(const http::RequestHead& head, Announce announce);

@@ -36,7 +36,23 @@ Result<Policy> parse_policy(std::string_view text) {
               text);
 }
 
-std::vector<PeerInfo> peers_for_ours(Handout handout, std::vector<PeerInfo> holders) {
+std::size_t sample_size(Zone asker, std::size_t limit) { return asker.is_known() ? 3 * limit : limit; }
+
+void keep_near(std::vector<PeerInfo>& agents, Zone asker, std::size_t limit) {
+  if (agents.size() <= limit) return;
+  const auto far =
+      std::ranges::partition(agents, [&](const PeerInfo& one) { return !are_apart(asker, Zone::of(one.peer_id)); });
+  agents.erase(
+      std::min(far.begin(), agents.begin() + static_cast<std::ptrdiff_t>(limit - std::min(limit / 4, far.size()))),
+      far.begin());
+  agents.resize(limit);
+}
+
+std::vector<PeerInfo> peers_for_ours(Handout handout, std::vector<PeerInfo> holders,
+                                     const std::function<bool(const PeerInfo&)>& is_near) {
+  // An agent that asks again may have failed to reach the near one.
+  if (is_near && handout.asker_age < kHolderTurn && std::ranges::any_of(holders, is_near))
+    std::erase_if(holders, std::not_fn(is_near));
   choose_holders(holders, handout);
   holders.insert(holders.end(), handout.peers.begin(), handout.peers.end());
   return holders;

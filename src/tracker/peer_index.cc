@@ -204,7 +204,6 @@ void PeerIndex::refresh(const InfoHash& infohash, const PeerInfo& peer) {
 Handout PeerIndex::announce(const InfoHash& infohash, const Digest& digest, const PeerInfo& peer, std::size_t count) {
   const auto now = clock_.monotonic();
   make_room(now);
-  Handout handout;
   auto& stripe = stripe_of(infohash);
   const std::lock_guard lock(stripe.mutex);
   auto& entry = update(stripe, infohash, peer, now);
@@ -217,11 +216,25 @@ Handout PeerIndex::announce(const InfoHash& infohash, const Digest& digest, cons
   if (is_sampled && !logged && !queued && enqueue(digest, PeerRecord{infohash, peer.peer_id, peer.ip, peer.port, peer.complete, ttl}))
     entry.queued_at = now;
 
+  Handout handout = draw(stripe, swarm, peer.peer_id, count, now);
   handout.asker_age = now - entry.first_announce;
-  const std::size_t self = swarm.find(peer.peer_id);
-  const std::size_t others = swarm.entries.size() - 1;
+  return handout;
+}
+
+Handout PeerIndex::sample(const InfoHash& infohash, const PeerId& asker, std::size_t count) {
+  auto& stripe = stripe_of(infohash);
+  const std::lock_guard lock(stripe.mutex);
+  const auto found = stripe.swarms.find(infohash);
+  return found == stripe.swarms.end() ? Handout() : draw(stripe, found->second, asker, count, clock_.monotonic());
+}
+
+Handout PeerIndex::draw(Stripe& stripe, const Swarm& swarm, const PeerId& asker, std::size_t count, MonotonicTime now) {
+  const std::size_t self = swarm.find(asker);
+  const bool is_entered = self < swarm.entries.size();
+  const std::size_t others = swarm.entries.size() - (is_entered ? 1 : 0);
+  Handout handout;
   handout.peers_known = others;
-  handout.complete_known = swarm.complete - (peer.complete ? 1 : 0);
+  handout.complete_known = swarm.complete - (is_entered && swarm.entries[self].complete ? 1 : 0);
   const auto entry_of = [&](std::size_t other) -> const Entry& { return swarm.entries[other < self ? other : other + 1]; };
   const auto give = [&](std::size_t other) {
     const Entry& chosen = entry_of(other);

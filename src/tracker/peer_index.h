@@ -69,6 +69,8 @@ class PeerIndex {
   /// from the HolderDirectory. The record is queued for the log unless an identical one is there with more than half
   /// its time.
   Handout announce(const InfoHash& infohash, const Digest& digest, const PeerInfo& peer, std::size_t count);
+  /// The same for a peer that is not entered.
+  Handout sample(const InfoHash& infohash, const PeerId& asker, std::size_t count);
   /// Enters or renews a peer in memory only, so that an idle fleet writes nothing to the log.
   void refresh(const InfoHash& infohash, const PeerInfo& peer);
 
@@ -101,6 +103,7 @@ class PeerIndex {
   Stripe& stripe_of(const InfoHash& infohash) const;
   Entry& enter(Stripe& stripe, const InfoHash& infohash, const PeerId& peer);
   Entry& update(Stripe& stripe, const InfoHash& infohash, const PeerInfo& peer, MonotonicTime now);
+  static Handout draw(Stripe& stripe, const Swarm& swarm, const PeerId& asker, std::size_t count, MonotonicTime now);
   void make_room_for_seeder(Stripe& stripe, const InfoHash& infohash, const PeerId& peer);
   void erase(Swarm& swarm, std::size_t at);
   void make_room(MonotonicTime now);

@@ -47,8 +47,10 @@ class Handlers {
 };
 
 net::Task<std::vector<PeerInfo>> Handlers::handout(InfoHash infohash, Digest digest, PeerInfo peer, bool ours, std::vector<std::string> growing_at) {
-  auto others = deps_.peers->announce(infohash, digest, peer, peer.complete ? 0 : deps_.announce_limit);
+  const Zone zone = Zone::of(peer.peer_id);
+  auto others = deps_.peers->announce(infohash, digest, peer, peer.complete ? 0 : sample_size(zone, deps_.announce_limit));
   if (peer.complete) co_return std::vector<PeerInfo>{};
+  keep_near(others.peers, zone, deps_.announce_limit);
   if (!growing_at.empty()) {
     std::ranges::move(deps_.holders->of_growing(growing_at), std::back_inserter(others.peers));
     co_return std::move(others.peers);
@@ -58,7 +60,8 @@ net::Task<std::vector<PeerInfo>> Handlers::handout(InfoHash infohash, Digest dig
   if (auto holders = co_await deps_.holders->holders(digest); holders) peers = std::move(*holders);
   std::erase_if(peers, [&peer](const PeerInfo& holder) { return holder.peer_id == peer.peer_id; });
   if (peers.size() > kHoldersMax) peers.resize(kHoldersMax);
-  co_return ours ? peers_for_ours(std::move(others), std::move(peers)) : peers_for_stock(std::move(others), std::move(peers), deps_.policy);
+  const auto is_near = [&](const PeerInfo& holder) { return deps_.holders->is_in_zone(holder, zone); };
+  co_return ours ? peers_for_ours(std::move(others), std::move(peers), is_near) : peers_for_stock(std::move(others), std::move(peers), deps_.policy);
 }
 
 net::Task<> Handlers::announce(http::Exchange& exchange, bool infohash_in_path) {

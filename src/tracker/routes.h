@@ -47,6 +47,7 @@ class HolderDirectory {
   virtual net::Task<std::vector<PeerInfo>> holders(Digest digest) = 0;
   /// The nodes of a growing blob, given its source first. Only that one is marked as complete.
   virtual std::vector<PeerInfo> of_growing(const std::vector<std::string>& /*labels*/) const { return {}; }
+  virtual bool is_in_zone(const PeerInfo& /*holder*/, Zone /*zone*/) const { return false; }
 };
 
 /// Immutable, so it may be cached for ever; both forms of the same metainfo.

@@ -54,7 +54,7 @@ class Site(Production):
     def describe(self, blob: Blob) -> dict:
         target = f"/namespace/{blob.repository.replace('/', '%2F')}/blobs/{blob.digest}/metainfo?hashes=0"
         answer = request("GET", self.nodes[0].host, 15003, target)
-        return json.loads(answer.body) if answer.status == 200 else {}
+        return json.loads(answer.body) if answer.status == 200 else {"Pending": True} if answer.status == 202 else {}
 
     def prepare(self, is_corrupt: bool = False) -> Node:
         """Leaves the upstream's responses and the pushes half done. Returns the node that fetches the largest blob."""
@@ -74,7 +74,7 @@ class Site(Production):
         fetcher = next(one for one in self.nodes if f"origin{one.index}" == label)
         other = next(one for one in self.nodes if one is not fetcher)
         self.pushes = [self.pool.submit(self.push_slowly, other, blob, blob.wrong if is_corrupt else blob.content) for blob in self.of("being pushed")]
-        wait_for(lambda: all(self.describe(blob) for blob in self.of("being pushed")[1:]), 30, "the pushes begin")
+        wait_for(lambda: all(self.describe(blob) for blob in self.of("being pushed")), 30, "the pushes begin")
         return fetcher
 
     def push_slowly(self, node: Node, blob: Blob, content: bytes) -> int:
@@ -112,6 +112,8 @@ def read(agent: Agent, blob: Blob, how: str) -> str:
                 body += response.read()
             except UNREACHABLE as error:
                 return "timed out" if isinstance(error, TimeoutError) else "failed: cut off"
+        if len(body) < int(response.headers["Content-Length"]):
+            return "failed: cut off"
         if response.status >= 300:
             return f"failed: {response.status} {body!r}"
         if body != blob.content[first:end]:

@@ -266,6 +266,18 @@ Result<std::shared_ptr<p2p::Torrent>> Storage::Impl::find(const std::shared_ptr<
   return std::make_shared<StoredTorrent>(self, TorrentInfo{*std::move(metainfo)}, std::move(whole->checks), std::move(*whole->fd), UniqueFd(), all, true);
 }
 
+Result<MetaInfo> Storage::Impl::describe(const Digest& digest) {
+  constexpr std::uint64_t kOnePieceMax = 4 << 20;
+  const fs::path folder = folder_of(options.cache_dir, digest);
+  std::scoped_lock on_disk(disk);
+  if (auto stored = read_metainfo(folder, digest)) return stored;
+  KR_TRY(const std::string content, file::read_all(folder / kDataName, kOnePieceMax));
+  const MetaInfo made = make_metainfo(content, kOnePieceMax);
+  if (made.digest != digest) return fail(Code::kCorrupt, "blob {} is corrupt on disk", digest.str());
+  KR_CHECK(write_metainfo(folder, made));
+  return made;
+}
+
 Result<std::shared_ptr<p2p::Torrent>> Storage::Impl::open_part(const std::shared_ptr<Impl>& self, const Digest& digest) {
   bool trusted = false;
   {
@@ -433,6 +445,11 @@ net::Task<std::shared_ptr<p2p::Torrent>> Storage::create(const TorrentInfo& info
   co_return co_await make_window(impl, info, medium);
 }
 
+net::Task<MetaInfo> Storage::describe(Digest digest) {
+  if (!cached_bytes(digest)) co_return fail(Code::kNotFound, "blob {} is not in the cache", digest.str());
+  co_return co_await impl_->pool.run([impl = impl_, digest] { return impl->describe(digest); });
+}
+
 net::Task<std::optional<CachedBlob>> Storage::open_cached(Digest digest) {
   auto impl = impl_;
   {
@@ -513,10 +530,12 @@ net::Task<InfoHash> Storage::infohash(Digest digest) {
   co_return co_await impl->pool.run(job);
 }
 
-std::uint64_t Storage::cached_total() const {
-  std::scoped_lock lock(impl_->mutex);
+std::uint64_t Storage::cached_total() const { return impl_->cached_total(); }
+
+std::uint64_t Storage::Impl::cached_total() {
+  std::scoped_lock lock(mutex);
   std::uint64_t total = 0;
-  for (const auto& [digest, entry] : impl_->cached) total += entry.bytes;
+  for (const auto& [digest, entry] : cached) total += entry.bytes;
   return total;
 }
 

@@ -66,6 +66,8 @@ class Storage final : public p2p::PieceStore {
 
   net::Task<std::shared_ptr<p2p::Torrent>> find(Digest digest, std::string ns) override;
   net::Task<std::shared_ptr<p2p::Torrent>> create(const TorrentInfo& info, p2p::Medium medium) override;
+  /// Manifests are cached without metainfo, and get it here.
+  net::Task<MetaInfo> describe(Digest digest) override;
 
   /// nullopt: it is not here as a whole.
   net::Task<std::optional<CachedBlob>> open_cached(Digest digest);

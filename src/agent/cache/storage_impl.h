@@ -68,6 +68,8 @@ struct Storage::Impl {
   Result<std::shared_ptr<p2p::Torrent>> find(const std::shared_ptr<Impl>& self, const Digest& digest);
   Result<std::shared_ptr<p2p::Torrent>> open_part(const std::shared_ptr<Impl>& self, const Digest& digest);
   Result<std::shared_ptr<p2p::Torrent>> create(const std::shared_ptr<Impl>& self, const TorrentInfo& info, Claim claim);
+  Result<MetaInfo> describe(const Digest& digest);
+  std::uint64_t cached_total();
   Result<std::optional<CachedBlob>> open_cached(const Digest& digest);
   /// Whether nobody wrote to the file since it had this stamp.
   bool unchanged(const Digest& digest, int fd, const FileStamp& stamp);

@@ -9,6 +9,7 @@ namespace kraken::agent {
 namespace {
 
 constexpr std::uint64_t kUsefulPieces = 64;
+constexpr std::uint64_t kEvictedShare = 10;           // at most this part of the cache makes way for a window
 constexpr std::uint64_t kWindowMemoryMax = 64 << 20;  // of all together
 constexpr std::uint64_t kMemoryShares = 4;            // one takes this part of what is left
 constexpr Duration kMemoryWait = std::chrono::minutes(15);
@@ -18,7 +19,8 @@ using TorrentPtr = std::shared_ptr<p2p::Torrent>;
 net::Task<TorrentPtr> on_disk(std::shared_ptr<Storage::Impl> impl, const TorrentInfo& info) {
   const MetaInfo& metainfo = info.metainfo;
   KR_CO_TRY(const std::uint64_t unused, co_await impl->pool.run([&] { return impl->unused_bytes(); }));
-  const std::uint64_t useful = kUsefulPieces * metainfo.piece_length;
+  const std::uint64_t useful =
+      std::min(kUsefulPieces * metainfo.piece_length, unused + impl->cached_total() / kEvictedShare);
   // Cached blobs are evicted only for what memory could not hold.
   const std::uint64_t least =
       std::max(kWindowMemoryMax / kMemoryShares + 1, p2p::kWindowPiecesMin * metainfo.piece_length);

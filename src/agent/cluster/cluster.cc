@@ -106,6 +106,10 @@ net::Task<p2p::AnnounceReply> Cluster::announce(InfoHash infohash, Digest digest
   if (answer->status != 200) co_return std::unexpected(http::error_from(answer->status, answer->body, "announce"));
   const nlohmann::json reply = nlohmann::json::parse(answer->body, nullptr, false);
   if (!reply.is_object()) co_return fail(Code::kProtocol, "announce: the response is not a JSON object");
+  co_return parse_reply(reply);
+}
+
+p2p::AnnounceReply Cluster::parse_reply(const nlohmann::json& reply) {
   p2p::AnnounceReply out;
   if (const auto interval = reply.find("interval"); interval != reply.end() && interval->is_number_integer())
     out.interval = Duration(interval->get<std::int64_t>());
@@ -115,7 +119,7 @@ net::Task<p2p::AnnounceReply> Cluster::announce(InfoHash infohash, Digest digest
     for (const nlohmann::json& entry : *peers)
       if (auto parsed = PeerInfo::from_json(entry)) out.peers.push_back(*std::move(parsed));
   }
-  co_return out;
+  return out;
 }
 
 net::Task<TorrentInfo> Cluster::describe(std::string ns, Digest digest, HashQuery query) {
@@ -349,6 +353,16 @@ net::Task<void> Cluster::answers() {
   Ask question{.target = "/readiness", .each = 250ms, .all = 3s, .rounds = 2, .take_any = true};
   KR_CO_CHECK(co_await ask(*hosts_.build_indexes, std::move(question)));
   co_return Result<>{};
+}
+
+net::Task<bool> Cluster::is_down() {
+  if (const MonotonicTime found = found_down_; found > heard() && now() < found + 10s) co_return true;
+  const MonotonicTime began = now();
+  const auto answered = co_await answers();
+  if (answered || heard() >= began) co_return false;
+  if (answered.error().code == Code::kCancelled) co_return std::unexpected(answered.error());
+  found_down_ = now();
+  co_return true;
 }
 
 net::Task<void> Cluster::build_index_ready() {

@@ -7,6 +7,7 @@
 // a host, and in each further round four times as long. A response that has begun gets that time anew with every byte.
 
 #include <atomic>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -43,6 +44,12 @@ class Cluster final : public p2p::Announcer {
   };
   /// Those of the blobs that the nodes have at hand. Fails with trackers of earlier releases.
   net::Task<std::vector<LookedUp>> look_up(std::string ns, std::vector<Digest> digests, std::uint64_t content_max);
+  struct ImageReply {
+    std::vector<PeerInfo> agents;  // that pull the image
+    std::map<Digest, p2p::AnnounceReply> blobs;
+  };
+  /// Fails with trackers of earlier releases.
+  net::Task<ImageReply> announce_image(std::string ns, Digest image, std::vector<Digest> digests, PeerInfo self, bool wants_capability);
   struct Seed {
     Digest digest;
     InfoHash infohash;
@@ -85,6 +92,8 @@ class Cluster final : public p2p::Announcer {
   MonotonicTime heard() const { return MonotonicTime(heard_.load()); }
   /// Asks for any answer of any node, errors too. kUnavailable within 3 s.
   net::Task<void> answers();
+  /// Whether `answers` fails, or has just failed with nothing heard since.
+  net::Task<bool> is_down();
   /// The whole of a small blob from a node that holds it, checked against its digest. kTooLarge beyond.
   net::Task<std::string> blob(std::string ns, Digest digest, std::uint64_t bytes_max);
   net::Task<std::string> part(std::string ns, Digest digest, std::uint64_t offset, std::uint64_t bytes, std::size_t attempt) override;
@@ -121,6 +130,7 @@ class Cluster final : public p2p::Announcer {
   };
   /// The first answer below 500 (and not 404 with a Warning, which says that a backend did not answer).
   net::Task<Answer> ask(Hosts& hosts, Ask ask);
+  static p2p::AnnounceReply parse_reply(const nlohmann::json& reply);
   net::Task<void> announce_batch(PeerInfo self, std::span<const Seed> seeds, bool is_refresh);
   net::Task<Tag> ask_tag(QualifiedTag tag, Ask question);
   net::Task<Answer> ask_one(net::HostPort host, Ask ask, Duration limit);
@@ -128,6 +138,7 @@ class Cluster final : public p2p::Announcer {
   http::Client& client_;
   ClusterHosts hosts_;
   std::atomic<MonotonicTime::rep> heard_{MonotonicTime::min().count()};
+  std::atomic<MonotonicTime> found_down_{MonotonicTime::min()};
   const std::size_t own_key_ = random_seed();  // spreads a fleet over the nodes
 };
 

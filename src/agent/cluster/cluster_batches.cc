@@ -23,7 +23,7 @@ net::Task<std::vector<Cluster::LookedUp>> Cluster::look_up(std::string ns, std::
                .key = own_key_,
                .bytes_max = 4 << 20,
                .each = 500ms,
-               .all = 1s};
+               .all = 2s};
   KR_CO_TRY(const auto answer, co_await ask(*hosts_.trackers, std::move(question)));
   if (answer.status != 200) co_return std::unexpected(http::error_from(answer.status, answer.body, "lookup"));
   auto response = nlohmann::json::parse(answer.body, nullptr, false);
@@ -37,6 +37,20 @@ net::Task<std::vector<Cluster::LookedUp>> Cluster::look_up(std::string ns, std::
     if (blob.content && Digest::of(*blob.content) != blob.info.metainfo.digest) blob.content.reset();
   }
   co_return found;
+}
+
+net::Task<Cluster::ImageReply> Cluster::announce_image(std::string ns, Digest image, std::vector<Digest> digests,
+                                                       PeerInfo self, bool wants_capability) {
+  nlohmann::ordered_json body{{"peer", self.json()}, {"image", image.str()}, {"capability", wants_capability}};
+  for (const Digest& digest : digests) body["digests"].push_back(digest.str());
+  KR_CO_TRY(const std::string text, co_await post_tracker(fmt::format("/namespace/{}/announce", http::path_escape(ns)),
+                                                          body.dump(), 1s, 2s, image.prefix()));
+  auto response = nlohmann::json::parse(text, nullptr, false);
+  if (!response.is_object()) co_return fail(Code::kProtocol, "announce: the response is not a JSON object");
+  ImageReply reply{parse_reply(response["image"]).peers, {}};
+  for (const Digest& digest : digests)
+    if (response["blobs"].contains(digest.str())) reply.blobs[digest] = parse_reply(response["blobs"][digest.str()]);
+  co_return reply;
 }
 
 net::Task<void> Cluster::announce_seeds(PeerInfo self, std::vector<Seed> seeds, bool is_refresh) {

@@ -2,16 +2,24 @@
 // The tracker as the swarm sees it, by way of the cluster: only addresses that a neighbour can dial pass, in both
 // directions, and a repository's name only where the cluster asks who comes or the blob is growing. Threads: any loop.
 
+#include "src/agent/access/outage_access.h"
 #include "src/agent/access/peer_access.h"
+#include "src/agent/cluster/image_announces.h"
 #include "src/agent/cluster/seeding.h"
+#include "src/net/scope.h"
 #include "src/p2p/announcer.h"
 
 namespace kraken::agent {
 
 class Neighbours final : public p2p::Announcer {
  public:
-  Neighbours(p2p::Announcer& cluster, const PeerAccess& access, Seeding& seeding)
-      : cluster_(cluster), access_(access), seeding_(seeding) {}
+  Neighbours(Cluster& cluster, const PeerAccess& access, OutageAccess& outage, Seeding& seeding)
+      : cluster_(cluster), access_(access), outage_(outage), seeding_(seeding) {}
+
+  /// This host as peers see it.
+  void set_self(PeerInfo self);
+  /// The response replaces the first announce of each layer.
+  void announce_image(net::Scope& scope, std::string ns, Digest image, std::vector<Digest> layers);
 
   /// kUnavailable while `self` has no address: this host has no way to the cluster yet. A complete blob is left to
   /// Seeding.
@@ -23,11 +31,19 @@ class Neighbours final : public p2p::Announcer {
                               std::size_t attempt) override {
     return cluster_.part(std::move(ns), digest, offset, bytes, attempt);
   }
+  std::string outage_capability(const std::string& ns) override { return outage_.capability(ns); }
+  net::Task<bool> honours_outage_capability(std::string repository, Digest digest) override {
+    return outage_.honours(std::move(repository), digest);
+  }
 
  private:
-  p2p::Announcer& cluster_;
+  Cluster& cluster_;
   const PeerAccess& access_;
+  OutageAccess& outage_;
   Seeding& seeding_;
+  ImageAnnounces images_{cluster_};
+  std::mutex mutex_;
+  PeerInfo self_;
 };
 
 }  // namespace kraken::agent

@@ -28,7 +28,8 @@ net::Task<void> ManifestNames::check(Repository repository, Digest digest) {
     if (known != known_.end() && known->second.confirmed + kFresh > now()) co_return Result<>{};
   }
   if (!co_await tags_.check_cluster()) co_return Result<>{};
-  const auto type = co_await cluster_.manifest_type(std::move(repository), digest);
+  const auto type = co_await cluster_.manifest_type(repository, digest);
+  if (type) blobs_.record(repository.str(), digest, {});
   if (type) learn(name, *type, now());
   if (type || type.error().code != Code::kNotFound) co_return Result<>{};
   {
@@ -52,6 +53,7 @@ net::Task<std::string> ManifestNames::type(Repository repository, Digest digest,
 }
 
 void ManifestNames::confirm(const Repository& repository, const Digest& digest) {
+  blobs_.record(repository.str(), digest, {});
   learn(name_of(repository, digest), "", now());
 }
 

@@ -10,6 +10,7 @@
 #include <string>
 
 #include "src/agent/cluster/cluster.h"
+#include "src/agent/names/named_blobs.h"
 #include "src/agent/names/tag_lookup.h"
 #include "src/core/manifest.h"
 
@@ -17,7 +18,7 @@ namespace kraken::agent {
 
 class ManifestNames {
  public:
-  ManifestNames(Cluster& cluster, TagLookup& tags) : cluster_(cluster), tags_(tags) {}
+  ManifestNames(Cluster& cluster, TagLookup& tags, NamedBlobs& blobs) : cluster_(cluster), tags_(tags), blobs_(blobs) {}
 
   /// kNotFound: the repository has no such manifest.
   net::Task<void> check(Repository repository, Digest digest);
@@ -39,6 +40,7 @@ class ManifestNames {
 
   Cluster& cluster_;
   TagLookup& tags_;
+  NamedBlobs& blobs_;
   std::mutex mutex_;
   std::map<std::string, Known> known_;  // by repository@digest; at most kMax
 };

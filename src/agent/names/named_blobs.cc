@@ -22,6 +22,11 @@ void NamedBlobs::record(const std::string& repository, const Digest& digest, Res
   verdicts_.add(key_of(repository, digest), {now, std::move(outcome)}, until, now);
 }
 
+bool NamedBlobs::was_confirmed(const std::string& repository, const Digest& digest) const {
+  const auto last = verdicts_.find(key_of(repository, digest), system_clock().wall());
+  return last && last->outcome;
+}
+
 net::Task<void> NamedBlobs::check(std::string repository, Digest digest) {
   if (!is_on_) co_return Result<>{};
   co_return co_await confirm(std::move(repository), digest, Unconfirmed::kRefuse);

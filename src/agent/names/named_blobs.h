@@ -23,6 +23,8 @@ class NamedBlobs {
   net::Task<void> confirm(std::string repository, Digest digest, Unconfirmed unconfirmed);
   /// `confirm`, if `is_on`.
   net::Task<void> check(std::string repository, Digest digest);
+  /// By the last verdict, without asking.
+  bool was_confirmed(const std::string& repository, const Digest& digest) const;
   /// A node has just given this verdict.
   void record(const std::string& repository, const Digest& digest, Result<> outcome);
 

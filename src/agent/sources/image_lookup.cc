@@ -14,13 +14,16 @@ constexpr Duration kLookupTimeout = std::chrono::seconds(2);
 
 }  // namespace
 
-void ImageLookup::begin(std::string ns, const Manifest& manifest, std::uint64_t content_max) {
+void ImageLookup::begin(std::string ns, const Digest& digest, const Manifest& manifest, std::uint64_t content_max) {
   if (manifest.is_index) return;  // a host wants only one of its images
   auto image = std::make_shared<Image>();
+  std::vector<Digest> layers;
   for (const Descriptor& blob : manifest.references) {
     if (image->digests.size() == kBlobsPerImageMax) break;
     const bool is_here = storage_.cached_bytes(blob.digest) || storage_.has_part(blob.digest);
-    if (!blob.sha512 && !is_here && !image_with(ns, blob.digest)) image->digests.push_back(blob.digest);
+    if (blob.sha512 || is_here || image_with(ns, blob.digest)) continue;
+    image->digests.push_back(blob.digest);
+    if (blob.size > content_max) layers.push_back(blob.digest);
   }
   if (image->digests.empty()) return;
   image->ns = std::move(ns);
@@ -30,7 +33,8 @@ void ImageLookup::begin(std::string ns, const Manifest& manifest, std::uint64_t 
     if (images_.size() == kImagesMax) images_.pop_back();
     images_.push_front(image);
   }
-  scope_.spawn("agent.look_up", look_up(std::move(image), content_max));
+  scope_.spawn("agent.look_up", look_up(image, content_max));
+  if (!layers.empty()) neighbours_.announce_image(scope_, image->ns, digest, std::move(layers));
 }
 
 net::Task<void> ImageLookup::look_up(std::shared_ptr<Image> image, std::uint64_t content_max) {

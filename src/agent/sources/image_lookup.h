@@ -8,6 +8,7 @@
 #include <memory>
 #include <mutex>
 
+#include "src/agent/cluster/neighbours.h"
 #include "src/agent/names/named_blobs.h"
 #include "src/agent/sources/small_blobs.h"
 #include "src/core/manifest.h"
@@ -16,12 +17,13 @@ namespace kraken::agent {
 
 class ImageLookup {
  public:
-  /// All five outlive it; `scope` stops before it is destroyed.
-  ImageLookup(Storage& storage, Cluster& cluster, SmallBlobs& small, NamedBlobs& names, net::Scope& scope)
-      : storage_(storage), cluster_(cluster), small_(small), names_(names), scope_(scope) {}
+  /// The references outlive it; `scope` stops before it is destroyed.
+  ImageLookup(Storage& storage, Cluster& cluster, Neighbours& neighbours, SmallBlobs& small, NamedBlobs& names,
+              net::Scope& scope)
+      : storage_(storage), cluster_(cluster), neighbours_(neighbours), small_(small), names_(names), scope_(scope) {}
 
-  /// Content, of blobs up to `content_max` bytes, goes to SmallBlobs.
-  void begin(std::string ns, const Manifest& manifest, std::uint64_t content_max);
+  /// Content, of blobs up to `content_max` bytes, goes to SmallBlobs. Larger ones are announced.
+  void begin(std::string ns, const Digest& digest, const Manifest& manifest, std::uint64_t content_max);
   /// Waits for a recent lookup that covers the blob. Returns its metainfo only once, so that a retry asks the nodes.
   net::Task<std::optional<TorrentInfo>> take(std::string ns, Digest digest);
 
@@ -38,6 +40,7 @@ class ImageLookup {
 
   Storage& storage_;
   Cluster& cluster_;
+  Neighbours& neighbours_;
   SmallBlobs& small_;
   NamedBlobs& names_;
   net::Scope& scope_;

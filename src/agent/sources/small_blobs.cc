@@ -92,6 +92,8 @@ net::Task<SmallBlobs::Bytes> SmallBlobs::fetch(std::string ns, Digest digest, st
   auto [flight, is_mine] = join(digest);
   if (!is_mine) {
     KR_CO_CHECK(co_await wait(flight, false, kFlightMax));
+    if (!*flight->result && flight->result->error().code == Code::kCancelled)
+      co_return fail(Code::kUnavailable, "the request for {} was cancelled", digest.str());
     co_return *flight->result;
   }
   KR_CO_TRY(const Bytes bytes, co_await land(flight, std::move(ns), digest, bytes_max));

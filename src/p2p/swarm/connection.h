@@ -12,6 +12,7 @@
 
 #include "src/core/bitfield.h"
 #include "src/core/peer.h"
+#include "src/core/zone.h"
 #include "src/p2p/swarm/options.h"
 #include "src/p2p/swarm/recent_sum.h"
 
@@ -20,6 +21,14 @@ namespace kraken::p2p::swarm {
 struct Outstanding {
   std::uint32_t piece;
   MonotonicTime since;
+};
+
+/// What is known about the way to a peer when a blob's handshake ends.
+struct Path {
+  Duration round_trip{};  // without queueing
+  Zone zone = {};         // the peer's, if its ID has none
+  std::uint32_t requests_max = kLegacyRequestsMax;
+  std::uint32_t in_transit = 0;  // pieces, by what the previous blob reached
 };
 
 struct alignas(64) Connection {
@@ -31,13 +40,15 @@ struct alignas(64) Connection {
   std::uint32_t asked = 0;          // outstanding.size()
   std::uint8_t in_transit = 0;      // requests beyond its share, to cover the round trip
   bool origin = false;              // a node that seeds; one that downloads counts as an agent
-  bool outgoing = false;
-  bool done = false;     // it said that it has everything; a full bitfield may still be under way to it
-  bool erred = false;    // it took back a piece that it had shown
-  bool suspect = false;  // silent: gets no requests until it is heard or the limit has passed
-  bool slow = false;     // it took too long for a piece: asked only where nobody else has any, until it has rested
+  bool is_far = false;              // in another zone
+  bool done = false;                // it said that it has everything; a full bitfield may still be under way to it
+  bool erred = false;               // it took back a piece that it had shown
+  bool suspect = false;             // silent: gets no requests until it is heard or the limit has passed
+  bool slow = false;  // it took too long for a piece: asked only where nobody else has any, until it has rested
 
   std::vector<Outstanding> outstanding;
+  bool outgoing = false;
+  std::uint32_t in_transit_max = 0;
   MonotonicTime paid{};                        // bytes of a piece
   MonotonicTime last_piece{};                  // one of its pieces was good
   MonotonicTime last_payload_began{};          // of those that have ended
@@ -54,11 +65,17 @@ struct alignas(64) Connection {
   RecentSum delivered;                // pieces per round trip
   PeerId peer_id;
 
+  void set_path(MonotonicTime now, const Path& path) {
+    constexpr std::uint32_t kShareMax = 6;
+    round_trip = path.round_trip;
+    in_transit_max = std::clamp(path.requests_max, kLegacyRequestsMax, kRequestsMax) - kShareMax;
+    in_transit = static_cast<std::uint8_t>(std::min(path.in_transit, in_transit_max));
+    delivered.add(now, round_trip, in_transit / 2.0);
+  }
   /// The window is twice what arrives in a round trip, so it grows until the link limits the rate.
   void count_delivery(MonotonicTime now) {
-    constexpr double kInTransitMax = 10;     // a peer accepts 16 requests in all
     const Duration loaded = 3 * round_trip;  // with the queues of busy links
-    in_transit = static_cast<std::uint8_t>(std::min(2 * delivered.at(now, loaded), kInTransitMax));
+    in_transit = static_cast<std::uint8_t>(std::min<double>(2 * delivered.at(now, loaded), in_transit_max));
     delivered.add(now, loaded, 1);
   }
   /// Requests that wait at the peer, roughly.
@@ -73,7 +90,7 @@ struct alignas(64) Connection {
   }
   /// What was cancelled in time is never answered, so the oldest makes room.
   void add_owed(std::uint32_t piece) {
-    constexpr std::size_t kOwedMax = 64;
+    constexpr std::size_t kOwedMax = std::size_t{2} * kRequestsMax;
     if (owed.size() == kOwedMax) owed.erase(owed.begin());
     owed.push_back(piece);
   }

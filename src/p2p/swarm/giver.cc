@@ -6,7 +6,7 @@
 namespace kraken::p2p::swarm {
 
 bool Giver::requested(MonotonicTime now, ConnectionId connection, std::uint32_t piece, double share, std::uint64_t bytes, std::size_t torrent,
-                      bool is_only_copy) {
+                      Scarcity scarcity) {
   std::uint32_t count = 0;
   auto oldest = waiting_.end();
   for (auto one = waiting_.begin(); one != waiting_.end(); ++one) {
@@ -21,7 +21,7 @@ bool Giver::requested(MonotonicTime now, ConnectionId connection, std::uint32_t 
     if (now - oldest->asked < options_.expired_after) return false;
     waiting_.erase(oldest);
   }
-  waiting_.push_back({connection, piece, static_cast<std::uint32_t>(bytes), static_cast<float>(share), false, is_only_copy, now, torrent});
+  waiting_.push_back({connection, piece, static_cast<std::uint32_t>(bytes), static_cast<float>(share), false, scarcity, now, torrent});
   return true;
 }
 
@@ -70,10 +70,11 @@ void Giver::charge(const Waiting& request) {
 
 std::vector<Giver::Waiting>::iterator Giver::next(MonotonicTime now) {
   auto best = waiting_.end();
-  std::tuple<bool, std::uint64_t, float> least{true, UINT64_MAX, 0};
+  std::tuple<Scarcity, std::uint64_t, float> least{Scarcity::kCommon, UINT64_MAX, 0};
   for (auto one = waiting_.begin(); one != waiting_.end(); ++one) {
-    const bool is_urgent = one->is_only_copy || (one->awaited && now - one->asked >= options_.awaited_after);
-    const std::tuple rank{!one->is_only_copy, lead_of(one->torrent), is_urgent ? -1 : one->share};
+    const bool is_urgent = one->scarcity == Scarcity::kOnlyCopy || (one->awaited && now - one->asked >= options_.awaited_after);
+    const bool is_promoted = is_urgent || now - one->asked >= options_.yields_max;
+    const std::tuple rank{is_promoted ? std::min(one->scarcity, Scarcity::kRare) : one->scarcity, lead_of(one->torrent), is_urgent ? -1 : one->share};
     if (rank >= least || std::ranges::find(sending_, one->connection, &Sending::connection) != sending_.end()) continue;
     best = one;
     least = rank;

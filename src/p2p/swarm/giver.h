@@ -17,13 +17,14 @@ namespace kraken::p2p::swarm {
 struct GiverOptions {
   std::uint32_t slots = 4;             // uploads under way that make progress
   std::uint32_t uploads_max = 64;      // under way at all
-  std::uint32_t waiting_each_max = 16; // requests of one connection; a peer that sends more at once breaks the rules
+  std::uint32_t waiting_each_max = kRequestsMax; // requests of one connection; a peer that sends more at once breaks the rules
   Duration expired_after = std::chrono::seconds(4);  // stock gives a request up after this, or more, and asks for others
   /// Blobs with longer pieces have so many that early forwarding gains little, and it matters more that a slow host shows as one.
   std::uint32_t paced_below = 1 << 20;
   Duration blocked_after = std::chrono::milliseconds(20);
   /// Not at once: every request of a peer that fetches in order is awaited, and a few such would take all slots.
   Duration awaited_after = std::chrono::milliseconds(100);
+  Duration yields_max = std::chrono::seconds(2);  // a common piece to rare ones
 };
 
 struct Upload {
@@ -37,9 +38,9 @@ class Giver {
 
   /// False: too many wait for this connection that its peer can still be counting on; of those it has given up the oldest
   /// makes room. A request that waits already is not queued twice. `torrent` is any number that tells torrents apart.
-  /// `is_only_copy`: the swarm has no other way to get this piece, so it goes before all others.
+  /// Scarce pieces go first: hosts that started early can get theirs from few peers, and late ones from many.
   bool requested(MonotonicTime now, ConnectionId connection, std::uint32_t piece, double share, std::uint64_t bytes = 0, std::size_t torrent = 0,
-                 bool is_only_copy = false);
+                 Scarcity scarcity = Scarcity::kCommon);
   void cancelled(ConnectionId connection, std::uint32_t piece);
   void share_changed(ConnectionId connection, double share);
   /// This is the first piece that the peer lacks. Nothing happens unless it has asked for it.
@@ -68,7 +69,7 @@ class Giver {
     std::uint32_t bytes;
     float share;
     bool awaited;
-    bool is_only_copy;
+    Scarcity scarcity;
     MonotonicTime asked;  // last
     std::size_t torrent;
   };

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "src/p2p/swarm/zone.h"
+#include "src/core/zone.h"
 
 namespace kraken::p2p::swarm {
 
@@ -53,6 +53,22 @@ bool KnownPeers::learn(MonotonicTime now, const std::vector<PeerInfo>& peers) {
   return news;
 }
 
+void KnownPeers::prefer(const std::vector<PeerInfo>& peers) {
+  for (const PeerInfo& peer : peers) {
+    if (!known_.contains(peer.peer_id) && (peer.peer_id == self_ || known_.size() >= kKnownMax)) continue;
+    Known& known = known_[peer.peer_id];
+    if (known.info.port == 0) known.info = peer;
+    known.is_preferred = true;
+  }
+}
+
+bool KnownPeers::dials_own_zone() const {
+  return dialing_ > 0 && std::ranges::any_of(known_, [this](const auto& entry) {
+           return entry.second.dialing && entry.second.failures == 0 && !entry.second.info.origin &&
+                  !are_apart(self_, entry.first);
+         });
+}
+
 std::vector<PeerInfo> KnownPeers::choose(MonotonicTime now, const Options& options, std::size_t count, bool lonely,
                                          Rng& rng) {
   std::vector<Known*> candidates;
@@ -62,6 +78,12 @@ std::vector<PeerInfo> KnownPeers::choose(MonotonicTime now, const Options& optio
       candidates.push_back(&known);
   }
   for (std::size_t i = candidates.size(); i > 1; --i) std::swap(candidates[i - 1], candidates[rng.below(i)]);
+  // Nodes keep their places, so that their share of the connections stays the same.
+  for (auto next = candidates.begin(), one = next; one != candidates.end(); ++one) {
+    if (!(*one)->is_preferred || (*one)->info.origin || (*one)->failures > 0) continue;
+    while ((*next)->info.origin) ++next;
+    std::iter_swap(next++, one);
+  }
   // Not a node: a whole fleet starts lonely, and would queue there for the same pieces.
   if (lonely)
     std::ranges::partition(candidates, [](const Known* known) { return known->info.complete && !known->info.origin; });

@@ -33,12 +33,16 @@ class KnownPeers {
 
   /// What the tracker said. Whether anybody of it is new.
   bool learn(MonotonicTime now, const std::vector<PeerInfo>& peers);
+  /// Adds agents that are dialled before others.
+  void prefer(const std::vector<PeerInfo>& peers);
   /// Up to `count` that may be dialled now, by chance; they count as being dialled from now on. `lonely`: nobody useful
   /// is connected, so those that failed are tried again sooner, and complete agents first.
   std::vector<PeerInfo> choose(MonotonicTime now, const Options& options, std::size_t count, bool lonely, Rng& rng);
   /// The node that failed longest ago, whatever its pause; none while one is connected or being dialled.
   std::optional<PeerInfo> choose_node();
   bool knows_node() const;
+  /// Whether an agent that is not in another zone is being dialled.
+  bool dials_own_zone() const;
   /// REQUIRES: none is connected.
   void forget_nodes();
   /// Agents that were last reported as incomplete.
@@ -66,6 +70,7 @@ class KnownPeers {
     bool dialing = false;
     bool dialed_leecher = false;
     bool connected = false;
+    bool is_preferred = false;
     std::uint32_t failures = 0;
     MonotonicTime paused_at{};
     MonotonicTime not_before{};

@@ -14,6 +14,13 @@ using namespace std::chrono_literals;
 /// A connection of this torrent, unique in the process.
 using ConnectionId = Strong<std::uint32_t, struct ConnectionIdTag>;
 
+/// Unanswered requests that one connection may carry: to this release, and to earlier ones or Uber Kraken.
+inline constexpr std::uint32_t kRequestsMax = 192;
+inline constexpr std::uint32_t kLegacyRequestsMax = 16;
+
+/// How hard a requested piece is to get elsewhere, hardest first.
+enum class Scarcity : std::uint8_t { kOnlyCopy, kRare, kCommon };
+
 /// A host's place, by peer id, among the few that fetch a blob.
 struct Turn {
   std::uint32_t place = 0;

@@ -122,8 +122,8 @@ std::optional<std::uint32_t> PieceChoice::for_fleet(const Options& options, cons
 }
 
 std::optional<std::uint32_t> PieceChoice::choose(MonotonicTime now, const Options& options, Duration usual_service,
-                                                 bool alone, const Bitfield& have, const Connection& giver, Rng& rng) {
-  const Bitfield& theirs = giver.bitfield;
+                                                 bool alone, const Bitfield& have, const Connection& giver,
+                                                 const Bitfield& theirs, Rng& rng) {
   const std::uint32_t count = have.size();
   const bool strict = alone && leechers_ == 0;
   for (auto& [number, reader] : readers_) {
@@ -131,7 +131,7 @@ std::optional<std::uint32_t> PieceChoice::choose(MonotonicTime now, const Option
     // With other leechers about, only what the reader has waited for comes out of turn: hosts that all read in order
     // would all ask for the same pieces, and the swarm would have nothing to exchange.
     if (!strict && now - reader.head_since < options.reader_wait(options.urgent_after, usual_service * 2)) continue;
-    if (!strict && giver.origin && leaves_to_another(now, options, usual_service, head)) continue;
+    if (!strict && giver.origin && !giver.is_far && leaves_to_another(now, options, usual_service, head)) continue;
     const std::uint32_t end = (strict && ranges_.empty()) || head == count ? count : head + 1;
     if (const auto piece = lowest(theirs, head, end)) return piece;
   }

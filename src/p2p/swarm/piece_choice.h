@@ -57,9 +57,10 @@ class PieceChoice {
   /// Only a moving window is kept, which reaches `pieces` ahead of the readers.
   void set_window(std::uint32_t pieces) { window_ = pieces; }
 
-  /// Of what `giver` has; nullopt: nothing of it is open. `alone`: no other leecher is about to be connected.
+  /// Of `theirs`, which `giver` has; nullopt: nothing of it is open. `alone`: no other leecher is about to be
+  /// connected.
   std::optional<std::uint32_t> choose(MonotonicTime now, const Options& options, Duration usual_service, bool alone,
-                                      const Bitfield& have, const Connection& giver, Rng& rng);
+                                      const Bitfield& have, const Connection& giver, const Bitfield& theirs, Rng& rng);
 
  private:
   struct Reader {

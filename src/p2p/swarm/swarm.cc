@@ -108,8 +108,13 @@ void Swarm::start(MonotonicTime now) {
   next_tick_ = now + kTick;
 }
 
-void Swarm::handout(MonotonicTime now, const std::vector<PeerInfo>& peers, Duration interval) {
+void Swarm::handout(MonotonicTime now, const std::vector<PeerInfo>& peers, Duration interval, const std::vector<PeerInfo>& suggested) {
   announces_.ended(now, peers_.learn(now, peers), interval, rng_.unit());
+  suggest(now, suggested);
+}
+
+void Swarm::suggest(MonotonicTime now, const std::vector<PeerInfo>& peers) {
+  peers_.prefer(peers);
   choice_.set_turn(peers_.turn(options_));
   dial(now);
 }
@@ -126,10 +131,13 @@ void Swarm::dial(MonotonicTime now) {
 
 void Swarm::dial_failed(MonotonicTime now, const PeerId& peer, DialFailure failure) {
   const Duration pause = failure == DialFailure::kRefused ? options_.refused_pause : options_.failed_pause;
-  if (peers_.dial_failed(now, options_, peer, pause)) dial(now);
+  if (!peers_.dial_failed(now, options_, peer, pause)) return;
+  choice_.set_turn(peers_.turn(options_));
+  dial(now);
+  if (abstains_since_) ask_all(now);
 }
 
-bool Swarm::connected(MonotonicTime now, ConnectionId id, const PeerInfo& peer, bool outgoing, Bitfield bitfield, Duration round_trip) {
+bool Swarm::connected(MonotonicTime now, ConnectionId id, const PeerInfo& peer, bool outgoing, Bitfield bitfield, const Path& path) {
   KR_ASSERT(bitfield.size() == have_.size());
   if (outgoing) peers_.dial_answered(peer.peer_id);
   if (peer.peer_id == self_ || peers_.banned(peer.peer_id)) return false;
@@ -153,7 +161,10 @@ bool Swarm::connected(MonotonicTime now, ConnectionId id, const PeerInfo& peer, 
   connection.origin = peer.origin && (peer.complete || bitfield.all());
   has_met_origin_ |= peer.origin;
   connection.outgoing = outgoing;
-  connection.round_trip = round_trip;
+  connection.set_path(now, path);
+  // A node that does not name its zone is probably in another.
+  const Zone zone = Zone::of(self_);
+  connection.is_far = peer.origin ? zone.is_known() && zone != path.zone : are_apart(self_, peer.peer_id);
   connection.bitfield = std::move(bitfield);
   connection.heard = connection.paid = now;
   connection.done = connection.bitfield.all();
@@ -187,7 +198,7 @@ void Swarm::disconnected(MonotonicTime now, ConnectionId id) {
 }
 
 void Swarm::close(MonotonicTime now, ConnectionId id, CloseReason reason, Duration duration) {
-  actions_.emplace_back(Close{id, reason});
+  actions_.emplace_back(Close{id, reason, connections_.find(id)->in_transit});
   drop(now, id, duration);
 }
 
@@ -340,6 +351,7 @@ void Swarm::add_piece(MonotonicTime now, ConnectionId from, std::uint32_t piece)
   needed_.set(piece, false);
   std::erase(moved_, piece);
   ++stats_.good_pieces;
+  abstains_since_.reset();
   for (std::size_t at = 0; at < connections_.size(); ++at) {
     Connection& neighbour = connections_[at];
     if (was_needed && neighbour.bitfield.test(piece)) --neighbour.useful_pieces;
@@ -405,6 +417,7 @@ void Swarm::ask_all(MonotonicTime now) {
   // Where other agents are connected, origins get their share of the requests in all, not each: what an agent can give,
   // an origin need not send twice (the bar: 1.5 copies for three agents at once).
   std::uint32_t useful_ones = 0;
+  std::uint32_t sharers = 0;
   std::size_t agents = 0;
   std::size_t giving = 0;
   std::size_t at_origins = 0;
@@ -412,6 +425,7 @@ void Swarm::ask_all(MonotonicTime now) {
     const Connection& connection = connections_[at];
     if (is_background_ && connection.asked > 0) return;
     if (connection.useful()) ++useful_ones;
+    if (connection.useful() && (!connection.is_far || connection.asked > 0)) ++sharers;
     if (connection.origin) {
       at_origins += connection.queued();
     } else if (connection.trusted()) {
@@ -419,7 +433,7 @@ void Swarm::ask_all(MonotonicTime now) {
       if (connection.useful_pieces > 0) ++giving;
     }
   }
-  const std::uint32_t sharers = std::max(useful_ones, 1U);
+  sharers = std::max(sharers, 1U);
   limit_each_ = std::clamp((options_.outstanding + sharers - 1) / sharers, 1U, options_.outstanding_each_max);
   // Also while those agents have nothing new: without it, a burst of requests to origins whenever that happens makes a
   // good part of all copies.
@@ -450,8 +464,9 @@ void Swarm::ask_all(MonotonicTime now) {
 
 bool Swarm::ask(MonotonicTime now, ConnectionId id, Connection& connection) {
   const bool alone = peers_.dialing_leechers() == 0;
+  const Bitfield allowed = connection.is_far ? importable(now, connection) : Bitfield();
   const auto piece =
-      choice_.choose(now, options_, silence_.usual_service(), alone, have_, connection, rng_);
+      choice_.choose(now, options_, silence_.usual_service(), alone, have_, connection, connection.is_far ? allowed : connection.bitfield, rng_);
   if (!piece) return false;
   request(now, id, connection, *piece);
   return true;

@@ -64,6 +64,7 @@ struct SendComplete {
 struct Close {
   ConnectionId connection;
   CloseReason reason;
+  std::uint32_t in_transit = 0;  // for the next blob's Path
 };
 /// Ask the tracker; the answer comes back by `handout` or `announce_failed`.
 struct Announce {
@@ -105,12 +106,14 @@ class Swarm {
   void start(MonotonicTime now);
   /// Never connected to, for this torrent.
   void ban(const PeerId& peer) { peers_.ban(peer); }
-  void handout(MonotonicTime now, const std::vector<PeerInfo>& peers, Duration interval);
+  void handout(MonotonicTime now, const std::vector<PeerInfo>& peers, Duration interval, const std::vector<PeerInfo>& suggested = {});
   void announce_failed(MonotonicTime now);
+  /// Agents that this host knows from other blobs. They are dialled first, since a connection may still be open.
+  void suggest(MonotonicTime now, const std::vector<PeerInfo>& peers);
 
   /// A connection whose handshake has arrived: kept under `id`, or refused (the caller closes it silently). A refusal
   /// has reasons of capacity or identity alone. REQUIRES: bitfield.size() is the torrent's, id is new.
-  bool connected(MonotonicTime now, ConnectionId id, const PeerInfo& peer, bool outgoing, Bitfield bitfield, Duration round_trip = {});
+  bool connected(MonotonicTime now, ConnectionId id, const PeerInfo& peer, bool outgoing, Bitfield bitfield, const Path& path = {});
   void dial_failed(MonotonicTime now, const PeerId& peer, DialFailure failure);
   /// The connection is gone, for whatever reason. Its requests go to others.
   void disconnected(MonotonicTime now, ConnectionId id);
@@ -163,8 +166,8 @@ class Swarm {
   void start_as_source(MonotonicTime now);
   /// Another node has become the source: forgets all nodes, and asks the tracker again. REQUIRES: none is connected.
   void source_changed();
-  /// A peer has requested a piece. True: no other peer can get it before this request is served.
-  bool requested(MonotonicTime now, ConnectionId id, std::uint32_t piece);
+  /// A peer has requested a piece.
+  Scarcity requested(MonotonicTime now, ConnectionId id, std::uint32_t piece);
 
   void tick(MonotonicTime now);
 
@@ -218,6 +221,8 @@ class Swarm {
   void accept_offers(MonotonicTime now);
   void make_offers(MonotonicTime now);
   bool ask(MonotonicTime now, ConnectionId id, Connection& connection);
+  Bitfield importable(MonotonicTime now, const Connection& far);
+  std::uint64_t own_imports() const;
   void request(MonotonicTime now, ConnectionId id, Connection& connection, std::uint32_t piece);
   void withdraw(ConnectionId id, Connection& connection, std::uint32_t piece);
   void spare_origin(MonotonicTime now, ConnectionId id, Connection& neighbour, std::uint32_t piece);
@@ -256,6 +261,8 @@ class Swarm {
   std::vector<std::uint32_t> to_relay_;  // pieces that the source gave to this host alone, and nobody has requested yet
   std::optional<Offers> offers_;         // of a source
   bool is_background_ = false;
+  std::optional<MonotonicTime> abstains_since_;  // from importing its neighbours' pieces; reset by every piece
+  bool imports_for_others_ = false;
   AnnounceTimer announces_;
   bool started_ = false;
   MonotonicTime next_tick_{};

@@ -63,8 +63,13 @@ Bitfield Swarm::shown() const {
   return published;
 }
 
-bool Swarm::requested(MonotonicTime now, ConnectionId id, std::uint32_t piece) {
-  return offers_ ? offers_->requested(now, id, piece) : std::erase(to_relay_, piece) > 0;
+Scarcity Swarm::requested(MonotonicTime now, ConnectionId id, std::uint32_t piece) {
+  if (offers_ ? offers_->requested(now, id, piece) : std::erase(to_relay_, piece) > 0) return Scarcity::kOnlyCopy;
+  if (offers_ || verified_) return Scarcity::kCommon;
+  std::size_t holders = 0;
+  for (std::size_t at = 0; at < connections_.size(); ++at)
+    holders += !connections_[at].origin && connections_[at].bitfield.test(piece) ? 1 : 0;
+  return 3 * holders <= connections_.size() ? Scarcity::kRare : Scarcity::kCommon;
 }
 
 void Swarm::make_offers(MonotonicTime now) {

@@ -50,6 +50,7 @@ void Swarm::hurry(MonotonicTime now, std::uint32_t piece) {
     const Connection& other = connections_[at];
     if (&other == late || !other.trusted() || !other.bitfield.test(piece) || other.asked > limit_each_) continue;
     if (other.origin && choice_.leaves_to_another(now, options_, silence_.usual_service(), piece)) continue;
+    if (other.is_far && !importable(now, other).test(piece)) continue;
     const bool sends_in_vain = other.payload_since && !other.receiving;
     if (sends_in_vain || std::ranges::find(other.owed, piece) != other.owed.end()) continue;
     if (!best || other.last_payload_began > connections_[*best].last_payload_began) best = at;

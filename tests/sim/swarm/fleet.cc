@@ -8,7 +8,7 @@
 
 #include "config/config.h"
 #include "src/core/metainfo.h"
-#include "src/p2p/swarm/zone.h"
+#include "src/core/zone.h"
 #include "src/tracker/handout.h"
 
 namespace kraken::swarm_sim {
@@ -24,6 +24,8 @@ constexpr Duration kHandshakeTakes = 250us;  // besides two round trips
 constexpr Duration kCompletionDelay = 2s;    // agents report completed layers in batches
 constexpr Duration kDialTimeout = 5s;
 constexpr std::size_t kHandedOut = 50;
+constexpr std::size_t kAgentsPerBlob = 8;
+constexpr std::size_t kContactsMax = 64;
 constexpr Duration kAnnounceInterval = 3s;
 constexpr std::uint32_t kReader = 1;
 constexpr std::size_t kHotBytes = 384;  // of a Swarm
@@ -87,7 +89,7 @@ void Fleet::add_host(std::uint32_t number) {
   const bool origin = number < shape_.origins;
   Host& host = hosts_.emplace_back();
   const bool says_zone = shape_.zones > 1 && shape_.knows_zones && !origin;
-  host.id = swarm::in_zone(make_id(rng_, number), says_zone ? std::to_string(number % shape_.zones) : "");
+  host.id = in_zone(make_id(rng_, number), says_zone ? std::to_string(number % shape_.zones) : "");
   host.giver = swarm::Giver(shape_.giver);
   host.origin = origin;
   host.up = shape_.bytes_per_second / 1e9;
@@ -178,7 +180,9 @@ void Fleet::happen(const Queue::Event& event) {
       return announce(a, b != 0);
     case Kind::kHandout:
       if (hosts_[members_[a].host].gone) return;
-      members_[a].swarm.handout(queue_.now(), members_[a].handed_out, kAnnounceInterval);
+      members_[a].swarm.handout(
+          queue_.now(), members_[a].handed_out, kAnnounceInterval,
+          goes_with_image(members_[a]) ? hosts_[members_[a].host].contacts : std::vector<PeerInfo>());
       return settle(a);
     case Kind::kDial:
       return dial(a, b);
@@ -326,10 +330,16 @@ void Fleet::carry_out(std::uint32_t number, const swarm::Action& action) {
   } else if (const auto* dial = std::get_if<swarm::Dial>(&action)) {
     const std::size_t layer = number % layers_.size();
     const auto to = static_cast<std::uint32_t>(number_of(dial->peer.peer_id) * layers_.size() + layer);
-    queue_.after(kHandshakeTakes + 4 * shape_.latency, Kind::kDial, number, to);
+    const bool is_reused = !hosts_[members_[number].host].idle.extract(members_[to].host).empty();
+    queue_.after(kHandshakeTakes + (is_reused ? 2 : 4) * shape_.latency, Kind::kDial, number, to);
   } else if (const auto* announce = std::get_if<swarm::Announce>(&action)) {
-    queue_.after(announce->complete ? kCompletionDelay : kTrackerTakes + shape_.latency, Kind::kAnnounce, number,
-                 announce->complete ? 1 : 0);
+    Member& member = members_[number];
+    ++member.announces;
+    const bool is_known = goes_with_image(member) && hosts_[member.host].image;
+    queue_.after(announce->complete ? kCompletionDelay
+                 : is_known         ? 0s
+                                    : kTrackerTakes + shape_.latency,
+                 Kind::kAnnounce, number, announce->complete ? 1 : 0);
   } else if (const auto* wanted = std::get_if<swarm::FetchPiece>(&action)) {
     fetch(number, wanted->piece);
   }
@@ -337,18 +347,44 @@ void Fleet::carry_out(std::uint32_t number, const swarm::Action& action) {
 
 // --- the tracker
 
+bool Fleet::goes_with_image(const Member& member) const { return member.announces == 1 && !is_cold(); }
+
 void Fleet::announce(std::uint32_t number, bool complete) {
   Member& member = members_[number];
   if (!nodes_are_up()) return member.swarm.announce_failed(queue_.now());
   const Layer& layer = layers_[number % layers_.size()];
   const PeerInfo self{hosts_[member.host].id, "host", 1, false, complete};
-  auto handout = index_.announce(layer.infohash, {}, self, complete ? 0 : kHandedOut);
-  if (complete) return;
-  member.handed_out = tracker::peers_for_ours(std::move(handout), layer.holders);
-  queue_.after(kTrackerTakes + shape_.latency, Kind::kHandout, number);
+  const Zone zone = Zone::of(self.peer_id);
+  const auto enter = [&](const InfoHash& swarm) {
+    auto handout = index_.announce(swarm, {}, self, complete ? 0 : tracker::sample_size(zone, kHandedOut));
+    tracker::keep_near(handout.peers, zone, kHandedOut);
+    return handout;
+  };
+  if (!goes_with_image(member)) {
+    member.handed_out = tracker::peers_for_ours(enter(layer.infohash), layer.holders);
+    if (!complete) queue_.after(kTrackerTakes + shape_.latency, Kind::kHandout, number);
+    return;
+  }
+  auto& image = hosts_[member.host].image;
+  queue_.after(image ? 0s : kTrackerTakes + shape_.latency, Kind::kHandout, number);
+  if (!image) image = enter(InfoHash(InfoHash::Raw{0, 1}));
+  auto others = index_.sample(layer.infohash, self.peer_id, tracker::sample_size(zone, kAgentsPerBlob));
+  tracker::keep_near(others.peers, zone, kAgentsPerBlob);
+  others.peers_known = std::max(others.peers_known, image->peers_known);
+  member.handed_out = image->peers;
+  std::ranges::move(tracker::peers_for_ours(std::move(others), layer.holders), std::back_inserter(member.handed_out));
 }
 
 // --- connections
+
+void Fleet::meet(std::uint32_t host, std::uint32_t other) {
+  if (hosts_[other].origin || layers_.size() == 1) return;
+  auto& contacts = hosts_[host].contacts;
+  const PeerInfo peer{hosts_[other].id, "host", 1, false, false};
+  std::erase(contacts, peer);
+  if (contacts.size() == kContactsMax) contacts.erase(contacts.begin());
+  contacts.push_back(peer);
+}
 
 void Fleet::dial(std::uint32_t from, std::uint32_t to) {
   Member& opener = members_[from];
@@ -362,15 +398,19 @@ void Fleet::dial(std::uint32_t from, std::uint32_t to) {
   ends_.push_back({.member = to, .host = acceptor.host});
   ends_.push_back({.member = from, .host = opener.host});
   const PeerInfo opener_info{here.id, "host", 0, false, false};
-  if (!acceptor.swarm.connected(queue_.now(), ConnectionId(end), opener_info, false, opener.swarm.have(),
-                                2 * shape_.latency)) {
+  const swarm::Path path{.round_trip = 2 * shape_.latency, .requests_max = swarm::kRequestsMax};
+  meet(acceptor.host, opener.host);
+  const bool has_blob = there.origin || acceptor.announces > 0;
+  if (!has_blob ||
+      !acceptor.swarm.connected(queue_.now(), ConnectionId(end), opener_info, false, opener.swarm.have(), path)) {
+    hosts_[opener.host].idle.insert(acceptor.host);
     ends_.resize(end);
     opener.swarm.dial_failed(queue_.now(), there.id, swarm::DialFailure::kRefused);
     return settle(from);
   }
+  meet(opener.host, acceptor.host);
   const PeerInfo acceptor_info{there.id, "host", 1, there.origin, there.origin || acceptor.swarm.is_verified()};
-  if (!opener.swarm.connected(queue_.now(), ConnectionId(end + 1), acceptor_info, true, acceptor.swarm.shown(),
-                              2 * shape_.latency))
+  if (!opener.swarm.connected(queue_.now(), ConnectionId(end + 1), acceptor_info, true, acceptor.swarm.shown(), path))
     hang_up(end + 1);
   settle(to);
   settle(from);
@@ -378,6 +418,7 @@ void Fleet::dial(std::uint32_t from, std::uint32_t to) {
 
 void Fleet::hang_up(std::uint32_t end) {
   if (!ends_[end].open) return;
+  if (ends_[end ^ 1].open) host_of(end | 1).idle.insert(ends_[end & ~1U].host);
   ends_[end].open = false;
   host_of(end).giver.disconnected(ConnectionId(end));
   queue_.after(shape_.latency, Kind::kHangUp, end ^ 1);

@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <iosfwd>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "src/base/clock.h"
@@ -111,6 +112,7 @@ class Fleet {
     bool reads = false;
     bool ticks = false;  // a tick is on its way
     std::vector<PeerInfo> handed_out;
+    std::uint32_t announces = 0;
   };
   struct Host {
     PeerId id;
@@ -130,6 +132,9 @@ class Fleet {
     MonotonicTime downlink_free{};
     MonotonicTime gives_at = MonotonicTime::max();
     std::uint64_t bytes_given = 0;
+    std::optional<tracker::Handout> image = std::nullopt;  // the response to its one announce
+    std::vector<PeerInfo> contacts = {};
+    std::multiset<std::uint32_t> idle = {};  // hosts to which it has an unused connection
   };
   /// A piece that was announced to several neighbours at once.
   struct Note {
@@ -182,6 +187,8 @@ class Fleet {
   void read_on(Member& member);
   void announce(std::uint32_t member, bool complete);
   void dial(std::uint32_t from, std::uint32_t to);
+  void meet(std::uint32_t host, std::uint32_t other);
+  bool goes_with_image(const Member& member) const;
   void hang_up(std::uint32_t end);
   void forget_end(std::uint32_t end);
   void tell(std::uint32_t end, std::uint32_t piece);

@@ -44,6 +44,22 @@ std::vector<Shape> make_shapes() {
   cold.copies_max = 4;
   all.push_back(cold);
 
+  Shape rolling = image;
+  rolling.name = "rolling";
+  rolling.what = "a tenth of that image to 16 hosts at 30 Mbit/s, whose starts are spread over the length of one pull";
+  rolling.hosts = 16;
+  for (std::uint64_t& bytes : rolling.layers) bytes /= 10;
+  rolling.bytes_per_second = 3.75e6;
+  rolling.bars = {.last = 1.25};
+  Shape shrinking = rolling;
+  rolling.joins_within = seconds(20);
+  all.push_back(rolling);
+
+  shrinking.name = "shrinking";
+  shrinking.what = "the same hosts start together, and a quarter vanish";
+  shrinking.vanish = 0.25;
+  all.push_back(shrinking);
+
   Shape failing = fleet;
   failing.name = "slow-givers";
   failing.what = "the same; 20 % give at 1 % of their speed after a while, 5 % vanish";

@@ -229,15 +229,16 @@ TEST_F(HostilePeer, APartThatOnlyAPeerAskedForLeavesMemoryAgain) {
 }
 
 TEST_F(HostilePeer, OneThatAsksForMoreThanMayWaitIsClosed) {
-  const std::string many(40 * 64 * 1024, 'x');
+  constexpr std::uint32_t kPieces = 2 * swarm::kRequestsMax;
+  const std::string many(kPieces * 64 * 1024, 'x');
   const MetaInfo large = make_metainfo(many, 64 * 1024);
   seeder.store.put(large, many);
   const double before = breaches("too_many_requests");
   RawPeer peer(seeder.scheduler->port());
-  peer.send(encode(Handshake{large.infohash(), large.digest, random_peer_id(), Bitfield(40).encode(), "", {}}));
+  peer.send(encode(Handshake{large.infohash(), large.digest, random_peer_id(), Bitfield(kPieces).encode(), "", {}}));
   ASSERT_TRUE(peer.read_message());
   std::string requests;
-  for (std::uint32_t piece = 0; piece < 40; ++piece) requests += encode(PieceRequest{piece, 0, 64 * 1024});
+  for (std::uint32_t piece = 0; piece < kPieces; ++piece) requests += encode(PieceRequest{piece, 0, 64 * 1024});
   peer.send(requests);
   EXPECT_TRUE(peer.closed());
   EXPECT_TRUE(eventually([&] { return breaches("too_many_requests") == before + 1; }));

@@ -127,10 +127,10 @@ TEST(Giver, CancelledAndDisconnectedRequestsAreNotServed) {
 
 TEST(Giver, BoundsWhatOneConnectionMayHaveWaiting) {
   Giver giver;
-  for (std::uint32_t piece = 0; piece < 16; ++piece) EXPECT_TRUE(giver.requested(1s, id(1), piece, 0));
+  for (std::uint32_t piece = 0; piece < kRequestsMax; ++piece) EXPECT_TRUE(giver.requested(1s, id(1), piece, 0));
   EXPECT_TRUE(giver.requested(1s, id(1), 3, 0));  // waits already
-  EXPECT_FALSE(giver.requested(1s, id(1), 16, 0));
-  EXPECT_TRUE(giver.requested(1s, id(2), 16, 0));
+  EXPECT_FALSE(giver.requested(1s, id(1), kRequestsMax, 0));
+  EXPECT_TRUE(giver.requested(1s, id(2), kRequestsMax, 0));
 }
 
 TEST(Giver, CountsOnlyRequestsThatTheirPeerHasNotGivenUp) {

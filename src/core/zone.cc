@@ -1,20 +1,15 @@
-#include "src/p2p/swarm/zone.h"
+#include "src/core/zone.h"
 
 #include <cctype>
 #include <string>
 
 #include "src/core/digest.h"
 
-namespace kraken::p2p::swarm {
+namespace kraken {
 namespace {
 
 constexpr std::string_view kZoneMark = "zone";
 constexpr std::size_t kZoneBytes = 4;
-
-/// "": none.
-std::string_view zone_of(const PeerId& id) {
-  return id.raw().starts_with(kZoneMark) ? id.raw().substr(kZoneMark.size(), kZoneBytes) : std::string_view();
-}
 
 }  // namespace
 
@@ -28,8 +23,14 @@ PeerId in_zone(const PeerId& id, std::string_view zone) {
   return PeerId::from_raw(raw).value();
 }
 
-bool are_apart(const PeerId& one, const PeerId& other) {
-  return !zone_of(one).empty() && !zone_of(other).empty() && zone_of(one) != zone_of(other);
+Zone Zone::named(std::string_view name) { return of(in_zone({}, name)); }
+
+Zone Zone::of(const PeerId& id) {
+  Zone zone;
+  if (!id.raw().starts_with(kZoneMark)) return zone;
+  for (const char byte : id.raw().substr(kZoneMark.size(), kZoneBytes))
+    zone.hash = zone.hash << 8 | static_cast<std::uint8_t>(byte);
+  return zone;
 }
 
-}  // namespace kraken::p2p::swarm
+}  // namespace kraken

@@ -1,0 +1,53 @@
+#include "src/agent/sources/outage.h"
+
+#include "src/net/while_alive.h"
+
+namespace kraken::agent {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr Duration kPeersAfter = 1500ms;
+constexpr Duration kSilenceMax = 12s;  // while_alive adds two
+
+struct Search {
+  bool has_begun = false;
+  net::Latch ended{1};
+  std::shared_ptr<p2p::Download> download;
+};
+
+net::Task<void> ask_peers(std::shared_ptr<Search> search, p2p::Scheduler& scheduler, std::string ns, Digest digest) {
+  auto download = co_await scheduler.download_from_contacts(ns, digest);
+  if (!download) download = co_await scheduler.resume(std::move(ns), digest);
+  search->download = download.value_or(nullptr);
+  search->ended.count_down();
+  co_return Result<>{};
+}
+
+}  // namespace
+
+net::Task<Opened> or_from_peers(net::Task<Opened> from_nodes, Cluster& cluster, p2p::Scheduler& scheduler,
+                                std::string ns, Digest digest) {
+  const MonotonicTime began = system_clock().monotonic();
+  const auto search = std::make_shared<Search>();
+  net::Scope scope(co_await boost::asio::this_coro::executor);
+  const auto begin_search = [&] {
+    if (!std::exchange(search->has_begun, true))
+      scope.spawn("agent.ask_peers", ask_peers(search, scheduler, ns, digest));
+  };
+  const auto is_worth_waiting = [&] {
+    const Duration silence = system_clock().monotonic() - std::max(began, cluster.heard());
+    if (silence >= kPeersAfter) begin_search();
+    return !search->download && silence < kSilenceMax;
+  };
+  auto opened = co_await net::while_alive(is_worth_waiting, std::move(from_nodes));
+  if (!opened && opened.error().code == Code::kUnavailable) {
+    begin_search();
+    (void)co_await search->ended.wait(kSilenceMax);
+    if (search->download) opened = search->download;
+  }
+  if (search->has_begun) (void)co_await scope.stop();
+  co_return opened;
+}
+
+}  // namespace kraken::agent
