@@ -194,7 +194,11 @@ struct NodeConfig {
   } admin;
   struct Install {
     std::string package;  // a digest
+    std::vector<std::string> defaults;
   } install;
+  struct Enrollment {
+    Duration grace = 60 * 24h;
+  } enrollment;
   std::vector<Backend> backends;
   std::vector<Remote> remotes;
   struct Origin {
@@ -236,6 +240,8 @@ struct NodeConfig {
   struct Registry {
     std::vector<std::string> sparse_indexes;
     bool reject_unknown_ns = false;
+    std::vector<std::string> names;
+    std::vector<std::string> mirrors;
   } registry;
 
   /// blobs.uploads_path, or the folder `uploads` beside blobs.path.
@@ -256,6 +262,7 @@ struct AgentConfig {
     std::vector<std::string> trusted_networks;
     bool background_fill = true;
     std::uint64_t direct_max = 64 * kKiB;  // blobs up to this size come straight from a holder
+    Duration drain = 1min;
   } agent;
   struct P2p {
     Duration grace = 24h;

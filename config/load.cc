@@ -12,6 +12,7 @@
 #include "config/host_list.h"
 #include "config/options.h"
 #include "config/pitfalls.h"
+#include "config/registry_name.h"
 #include "config/stock.h"
 #include "config/values.h"
 #include "src/core/repository_pattern.h"
@@ -364,6 +365,13 @@ Result<> check(const NodeConfig& config) {
   for (const std::string& pattern : config.registry.sparse_indexes)
     if (auto parsed = RepositoryPattern::parse(pattern); !parsed)
       return fail(Code::kInvalidArgument, "registry.sparse_indexes: {}; an example is \"mirror/**\"", parsed.error().detail);
+  for (const std::string& name : config.registry.names)
+    if (auto valid = check_registry_name(name); !valid) return std::unexpected(valid.error().within("registry.names"));
+  for (const std::string& name : config.registry.mirrors)
+    if (auto valid = check_mirror_name(name); !valid) return std::unexpected(valid.error().within("registry.mirrors"));
+  for (const std::string& line : config.install.defaults)
+    if (const auto end = line.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ_"); end == 0 || end == std::string::npos || line[end] != '=')
+      return fail(Code::kInvalidArgument, "install.defaults: \"{}\" is not NAME=value", line);
   KR_CHECK(members(config));
   return {};
 }

@@ -45,6 +45,7 @@ Result<std::uint64_t> parse_number(Kind kind, const std::string& text) {
 
 Result<std::string> scalar_of(const Tree& tree) {
   if (tree.kind == Tree::Kind::kScalar) return tree.scalar;
+  if (tree.kind == Tree::Kind::kNull) return fail(Code::kInvalidArgument, "has an empty value");
   return fail(Code::kInvalidArgument, "must be a single value, not a {}", tree.kind == Tree::Kind::kMap ? "map" : "list");
 }
 
@@ -435,6 +436,8 @@ std::vector<Option<NodeConfig>> make_node_options() {
   KR_OPTION(p2p.encryption, choice({"on", "off"}, "Require mutual [TLS](../guides/tls.md) for peer-to-peer transfers. Enable it on all agents before the nodes.", "the network is not trusted"));
   KR_OPTION(p2p.access, reloads(choice({"on", "off"}, "With authentication enabled, serve pieces only to peers that present a capability for the blob; see [authorization](../guides/authorization.md). With `off`, any peer can download private images. Agents apply a change within 30 seconds. Must match on all nodes.", "the swarm includes Uber Kraken agents, or older agents without capabilities")));
   KR_OPTION(install.package, reloads(text("Digest of the Debian package in the repository `kraken/dist` that `GET /install` installs, and serves without authentication. The [deployment scripts](../start/ssh.md) set it. If empty, `/install` returns 404.")));
+  KR_OPTION(install.defaults, reloads(list("Defaults for the variables of the `/install` script, as `NAME=value`. They are public. The deployment scripts set them.")));
+  KR_OPTION(enrollment.grace, time(0, 365 * 24 * kHour, "How long after its certificate has expired an agent may still [renew it](../guides/agent-enrollment.md). An expired certificate is accepted for nothing else."));
   KR_OPTION(admin.port, port("Port for health checks, metrics, status and the admin API."));
   KR_OPTION(backends, {Kind::kBackends, "[Storage backends](../guides/backends.md) that receive pushed content and supply content the cluster lacks. The first entry whose `namespace` matches the repository applies. Must match on all nodes.", "images must outlive the cluster, or you need a pull-through cache"});
   KR_OPTION(remotes, {Kind::kRemotes, "[Replication](../guides/replication.md) targets, as `name: {address, type, match, deletes, security}` or, in Uber Kraken's format, `host:port: [expression]`. Must match on all nodes.", "another site needs the same images"});
@@ -459,7 +462,9 @@ std::vector<Option<NodeConfig>> make_node_options() {
   KR_OPTION(registry.sparse_indexes, list("Repository patterns, such as `mirror/**`, in which an image index may reference platforms that "
                                           "were never pushed. Those platforms return 404; other repositories reject such an index. `*` "
                                           "matches within one path component, `**` across several. Must match on all nodes.", "a mirror copies only some platforms of an image"));
-  KR_OPTION(registry.reject_unknown_ns, boolean("Return 404 when a pull's `?ns=` is neither the address nor an alias of an upstream registry. By "
+  KR_OPTION(registry.names, reloads(list("Names of this cluster in image references, as `HOST[:PORT]`. [Runtimes](../start/runtimes.md) pull them through their agent. Must match on all nodes.")));
+  KR_OPTION(registry.mirrors, reloads(list("Registries to [cache](../guides/pull-through-cache.md) and to pull through the agents, as `[http://]HOST[:PORT]`. With `*`, runtimes try the agent for all registries, and get 404 for those that are no upstream. Must match on all nodes.")));
+  KR_OPTION(registry.reject_unknown_ns, boolean("Return 404 when a pull's `?ns=` names neither this cluster nor an upstream registry. By "
                                              "default the parameter is then ignored. Agents follow the nodes' setting."));
   return table.take();
 }
@@ -470,6 +475,7 @@ std::vector<Option<AgentConfig>> make_agent_options() {
   KR_OPTION(agent.zone, text("Name of this host's network zone. The agent prefers peers in the same zone; see [swarm](../design/swarm.md).", "links between data centers or availability zones are slow or metered"));
   KR_OPTION(agent.label, text("Name of this agent in `kraken status`. If empty, the host name.", "several agents run on one host"));
   KR_OPTION(agent.peer_host, text("Address advertised to peers for `agent.peer_port`. If empty, `agent.host` or the local address that routes to the cluster.", "the agent runs in a container or behind NAT; use the external address"));
+  KR_OPTION(agent.drain, time(0, kHour, "How long a stopping agent keeps serving while pulls are running. `http.drain` follows.", "pulls take longer"));
   KR_OPTION(agent.registry_port, port("Port for the registry API (pull only)."));
   KR_OPTION(agent.peer_port, port("Port for the peer-to-peer protocol."));
   KR_OPTION(agent.server_port, port("Port for the agent API, health checks and metrics."));

@@ -2,6 +2,7 @@
 
 #include <yaml-cpp/yaml.h>
 
+#include <nlohmann/json.hpp>
 #include <set>
 
 namespace kraken::config {
@@ -62,7 +63,25 @@ class YamlMerger {
   int values_ = 0;
 };
 
+nlohmann::json json_of_yaml(const YAML::Node& node) {
+  if (node.IsScalar()) return node.Scalar();
+  nlohmann::json out;
+  for (const auto& entry : node) {
+    if (node.IsMap()) {
+      out[entry.first.Scalar()] = json_of_yaml(entry.second);
+    } else {
+      out.push_back(json_of_yaml(entry));
+    }
+  }
+  return out;
+}
+
 }  // namespace
+
+Result<std::string> yaml_as_json(const std::string& text) {
+  KR_CHECK(merge_yaml(text, ""));  // bounds the depth and the size
+  return json_of_yaml(YAML::Load(text)).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+}
 
 Result<std::string> merge_yaml(const std::string& base, const std::string& overlay) {
   try {

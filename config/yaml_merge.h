@@ -11,4 +11,7 @@ namespace kraken::config {
 /// The result is in block style, without comments. kInvalidArgument unless each document is a map or empty.
 Result<std::string> merge_yaml(const std::string& base, const std::string& overlay);
 
+/// The document as JSON, with every scalar as a string. Fails like merge_yaml.
+Result<std::string> yaml_as_json(const std::string& text);
+
 }  // namespace kraken::config

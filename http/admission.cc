@@ -16,7 +16,8 @@ constexpr std::string_view kJoin = "/join";    // where agents get the certifica
 
 /// For probes and new hosts, which do not have the CA.
 bool is_served_without_tls(std::string_view path) {
-  static constexpr std::array<std::string_view, 5> kPaths = {"/health", "/readiness", "/livez", "/readyz", "/install"};
+  static constexpr std::array<std::string_view, 6> kPaths = {"/health", "/readiness", "/livez",
+                                                             "/readyz", "/servingz",  "/install"};
   return std::ranges::find(kPaths, path) != kPaths.end();
 }
 

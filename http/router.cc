@@ -94,6 +94,14 @@ void Router::merge(const Router& other) {
   }
 }
 
+void Router::wrap(const std::function<Handler(Handler)>& wrapper) {
+  for (auto& route : routes_) {
+    auto wrapped = std::make_shared<Route>(*route);
+    wrapped->handler = wrapper(route->handler);
+    route = std::move(wrapped);
+  }
+}
+
 std::vector<Router::Entry> Router::entries() const {
   std::vector<Entry> out;
   for (const auto& route : routes_) out.push_back({route->method, route->pattern, route->need});

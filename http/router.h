@@ -35,6 +35,8 @@ class Router {
   void add(Method method, std::string pattern, Handler handler) { add(method, std::move(pattern), Need{}, std::move(handler)); }
   /// All routes of `other` too, behind the ones that are here.
   void merge(const Router& other);
+  /// Replaces each handler that was added so far by what `wrapper` makes of it.
+  void wrap(const std::function<Handler(Handler)>& wrapper);
 
   struct Match {
     const Handler* handler = nullptr;   // null: see the rest

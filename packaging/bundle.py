@@ -3,7 +3,7 @@
 
 usage: bundle.py PREFIX       PREFIX/bin/kraken exists; patchelf(1) is installed
 
-glibc stays the host's: it belongs to the kernel and the name service there. bundle.py --host-libraries PREFIX prints the files that are left out.
+The result runs on glibc 2.34 or later. glibc and libgcc stay the host's: they belong to the kernel and the name service there. bundle.py --host-libraries PREFIX prints the files that are left out.
 """
 import os
 import re
@@ -11,7 +11,10 @@ import shutil
 import subprocess
 import sys
 
-GLIBC = re.compile(r"^(ld-linux.*|lib(c|m|dl|rt|pthread|resolv))\.so\.\d+$")
+GLIBC = re.compile(r"^(ld-linux.*|lib(c|m|dl|rt|pthread|resolv|gcc_s))\.so\.\d+$")
+GLIBC_MINOR_MAX = 34
+COMPAT = "libkraken-compat.so"
+COMPAT_SYMBOLS = {"arc4random", "arc4random_buf"}
 
 
 def libraries(binary: str) -> dict[str, str]:
@@ -22,6 +25,42 @@ def libraries(binary: str) -> dict[str, str]:
         raise SystemExit(f"bundle.py: {binary} needs {', '.join(missing)}, which this host lacks")
     return {os.path.basename(name): path for name, path in re.findall(r"^\s*(\S+)(?: => (\S+))? \(0x", said, re.MULTILINE) if path} | {
         os.path.basename(path): path for path in re.findall(r"^\s*(/\S+) \(0x", said, re.MULTILINE)}
+
+
+def lower_glibc(path: str) -> bool:
+    """Drops the file's need for a newer glibc. Returns whether it needs COMPAT instead."""
+    symbols = subprocess.check_output(["readelf", "--wide", "--dyn-syms", path], text=True)
+    newer = {name for name, minor in re.findall(r"UND (\w+)@GLIBC_2\.(\d+)", symbols) if int(minor) > GLIBC_MINOR_MAX}
+    if newer - COMPAT_SYMBOLS:
+        raise SystemExit(f"bundle.py: {path} needs {', '.join(sorted(newer - COMPAT_SYMBOLS))}, which glibc 2.{GLIBC_MINOR_MAX} lacks")
+    if not newer:
+        return False
+    # The loader checks each required version, used or not. Those that are too new become copies of the oldest.
+    needs = subprocess.check_output(["readelf", "--version-info", path], text=True, env={**os.environ, "LC_ALL": "C"}).partition("Version needs section")[2]
+    section = int(re.findall(r"Offset: (\w+)", needs)[0], 16)
+    of_libc = needs.partition("File: libc.so.6")[2].partition("File:")[0]
+    entries = sorted((int(minor), section + int(offset, 16)) for offset, minor in re.findall(r"(\w+): +Name: GLIBC_2\.(\d+)", of_libc))
+    with open(path, "r+b") as file:
+        for minor, offset in entries:
+            for field in (0, 8) if minor > GLIBC_MINOR_MAX else ():  # vna_hash and vna_name
+                os.pwrite(file.fileno(), os.pread(file.fileno(), 4, entries[0][1] + field), offset + field)
+    for name in sorted(newer):
+        subprocess.run(["patchelf", "--clear-symbol-version", name, path], check=True)
+    return True
+
+
+def relocate(path: str, search_path: str) -> None:
+    if lower_glibc(path):
+        subprocess.run(["patchelf", "--add-needed", COMPAT, path], check=True)
+    subprocess.run(["patchelf", "--set-rpath", search_path, path], check=True)
+
+
+def add_copyright(prefix: str, paths: list[str]) -> None:
+    found = subprocess.check_output(["dpkg-query", "--search", *("*" + os.path.realpath(path).removeprefix("/usr") for path in paths)], text=True)
+    folder = os.path.join(prefix, "share", "doc", "kraken", "libraries")
+    os.makedirs(folder, exist_ok=True)
+    for owner in re.findall(r"^([^\s:]+):", found, re.MULTILINE):
+        shutil.copyfile(f"/usr/share/doc/{owner}/copyright", os.path.join(folder, owner))
 
 
 def bundle(prefix: str) -> None:
@@ -35,8 +74,12 @@ def bundle(prefix: str) -> None:
         copy = os.path.join(folder, name)
         shutil.copyfile(path, copy)  # follows the link: one file under the name that is asked for
         os.chmod(copy, 0o644)
-        subprocess.run(["patchelf", "--set-rpath", "$ORIGIN", copy], check=True)
-    subprocess.run(["patchelf", "--set-rpath", "$ORIGIN/../lib/kraken", binary], check=True)
+        relocate(copy, "$ORIGIN")
+    relocate(binary, "$ORIGIN/../lib/kraken")
+    source, compat = os.path.join(os.path.dirname(__file__), "glibc_compat.c"), os.path.join(folder, COMPAT)
+    subprocess.run(["clang-19", "-shared", "-fPIC", "-O2", "-s", "-Wl,-z,relro,-z,now", "-o", compat, source], check=True)
+    os.chmod(compat, 0o644)
+    add_copyright(prefix, [path for name, path in needed.items() if not GLIBC.match(name)])
 
 
 def main() -> None:

@@ -1,16 +1,22 @@
 # Over plain HTTP this script can be tampered with. On an untrusted network, fetch it over HTTPS or use deploy_agent.sh.
 #
 # Makes this host a Kraken agent: curl -fsSL http://NODE:5000/install | bash [-s -- --dry-run | --uninstall | --no-runtime]
-# Reads KRAKEN_TOKEN or AUTH_SECRET, VM_IP, VM_ID, CACHE_SIZE, AGENT_{REGISTRY,PEER,SERVER}_PORT and MIRROR_REGISTRIES.
+# Reads KRAKEN_TOKEN or AUTH_SECRET, VM_IP, VM_ID, CACHE_{SIZE,RESERVE}, AGENT_{REGISTRY,PEER,SERVER}_PORT and MIRROR_REGISTRIES.
+# The cluster supplies their defaults. MIRROR_REGISTRIES adds to the cluster's list.
 # The body is one group, which Bash parses whole before it runs any of it.
 # shellcheck shell=bash disable=SC2154 # the node fills in the cluster's settings
 {
   set -euo pipefail
   # CLUSTER SETTINGS
+  for default in "${defaults[@]}"; do
+    name=${default%%=*}
+    [ -n "${!name:-}" ] || printf -v "$name" %s "${default#*=}"
+  done
   config=/etc/kraken/agent.yaml
   header="# Written by Kraken's install script."
   ports=("${AGENT_REGISTRY_PORT:-16000}" "${AGENT_PEER_PORT:-16001}" "${AGENT_SERVER_PORT:-16002}")
   token=${KRAKEN_TOKEN:-} secret=${AUTH_SECRET:-} dry_run='' uninstall='' runtime=yes restart='' steps=0
+  [ "${CONFIGURE_RUNTIMES:-}" != false ] || runtime=''
 
   die() { echo "error: $1" >&2 && exit "${2:-1}"; }
   as_root() { if [ "$EUID" = 0 ]; then "$@"; else sudo "$@"; fi; }
@@ -24,7 +30,7 @@
 
   check_host() {
     local port
-    [[ ${CACHE_SIZE:-0} =~ ^[0-9.]+\ ?([KMGTkmgt]i?)?[Bb]?$ ]] || die "CACHE_SIZE must be a size such as 10GB"
+    [[ ${CACHE_SIZE:-0} =~ ^(0|[0-9]{7,}|[0-9.]+\ ?([KMGTkmgt]i?[Bb]?|[Bb]))$ ]] || die "CACHE_SIZE must be a size such as 10GB"
     [[ -z ${VM_IP:-} || " $(hostname -I) " = *" $VM_IP "* ]] || die "VM_IP $VM_IP is not an address of this host"
     systemctl is-active --quiet kraken-agent && return
     for port in "${ports[@]}"; do
@@ -42,6 +48,17 @@
       die "the join token does not match this cluster's CA"
   }
 
+  unpack_package() {
+    local offset=8 name size
+    # A .deb is an ar archive, whose members have a header of 60 bytes.
+    while read -r name _ _ _ _ size _ < <(tail -c +$((offset + 1)) "$work/kraken.deb" | head -c 60) && [[ $name != data.tar* ]]; do
+      offset=$((offset + 60 + size + size % 2))
+    done
+    dd if="$work/kraken.deb" bs=1M iflag=skip_bytes,count_bytes skip=$((offset + 60)) count="$size" status=none | tar -xzp --no-overwrite-dir -C "$work"
+  }
+
+  remove_package() { if [ -e /usr/lib/kraken/version ]; then as_root /usr/share/kraken/setup purge; else apt_get purge kraken; fi; }
+
   install_package() {
     local registry from options=(install --reinstall --allow-downgrades --no-install-recommends "$work/kraken.deb")
     echo "$ca" >"$work/ca.crt"
@@ -52,13 +69,17 @@
       curl -fsS --noproxy '*' --connect-timeout 5 --speed-time 30 -o "$work/kraken.deb" "${from[@]}" &&
         sha256sum --check --status <<<"$sha256  $work/kraken.deb" && break
     done
-    apt_get "${options[@]}" 2>/dev/null || { apt_get update && apt_get "${options[@]}"; } || die "the package was not installed"
+    if command -v apt-get >/dev/null; then
+      apt_get "${options[@]}" 2>/dev/null || { apt_get update && apt_get "${options[@]}"; }
+    else
+      unpack_package && as_root sh "$work/usr/share/kraken/setup" install
+    fi || die "the package was not installed"
     as_root rm -f /etc/kraken/.agent.started
     as_root tee /etc/kraken/.package <<<"$sha256" >/dev/null
   }
 
   write_config() {
-    kraken config check --kind agent "$work/agent.yaml" >/dev/null || die "check VM_IP, VM_ID, CACHE_SIZE and the ports"
+    kraken config check --kind agent "$work/agent.yaml" >/dev/null || die "check VM_IP, VM_ID, CACHE_SIZE, CACHE_RESERVE and the ports"
     as_root rm -f /etc/kraken/.agent.started
     as_root install -m 644 "$work/agent.yaml" "$config"
   }
@@ -91,14 +112,14 @@
       *) die "unknown option $argument; use --dry-run, --uninstall or --no-runtime" 2 ;;
     esac
   done
-  { command -v apt-get >/dev/null && [ -d /run/systemd/system ]; } || die "this script requires apt and systemd"
+  [ -d /run/systemd/system ] || die "this script requires systemd"
   as_root true || die "run this script as root or with permission to use sudo"
 
   if [ -n "$uninstall" ]; then
     command -v kraken >/dev/null || die "Kraken is not installed"
     step "restore the container runtimes' settings" as_root kraken runtime remove --yes
     step "stop the agent" as_root systemctl disable --quiet --now kraken-agent
-    [ -e /etc/kraken/node.yaml ] || step "remove the package, keeping /var/lib/kraken" apt_get purge kraken
+    [ -e /etc/kraken/node.yaml ] || step "remove the package, keeping /var/lib/kraken" remove_package
     exit
   fi
 
@@ -115,7 +136,7 @@ agent:
   registry_port: ${ports[0]}
   peer_port: ${ports[1]}
   server_port: ${ports[2]}
-store: {size: "${CACHE_SIZE:-0}"}
+store: {size: "${CACHE_SIZE:-0}", reserve: "${CACHE_RESERVE:-20%}"}
 $cluster_yaml
 END
   if ! command -v kraken >/dev/null || ! as_root grep -qsx "$sha256" /etc/kraken/.package; then
@@ -132,6 +153,7 @@ END
   fi
   step "pull a test image" test_pull
   IFS=', ' read -ra mirrored <<<"${MIRROR_REGISTRIES:-}"
-  [ -z "$runtime" ] || step "configure the container runtimes" as_root kraken runtime configure --yes --registry "${registries[@]}" "${mirrored[@]}"
+  [ -e /var/lib/kraken-runtime ] && [ -z "${MIRROR_REGISTRIES:-}" ] || mirrored+=("${registries[@]}")
+  [ -z "$runtime" ] || step "configure the container runtimes" as_root kraken runtime configure --yes --with-cluster-list ${mirrored:+--registry "${mirrored[@]}"}
   step "run kraken doctor" as_root kraken doctor
 }

@@ -16,10 +16,10 @@ KRAKEN_PACKAGES=("${KRAKEN_BUILD_PACKAGES[@]}" llvm-19 libclang-rt-19-dev libgte
 KRAKEN_TEST_PACKAGES=(python3-pytest python3-pytest-timeout python3-pytest-xdist python3-markdown-it python3-selenium python3-yaml
   tinyproxy-bin libnss-wrapper rocksdb-tools redis-tools mariadb-server-core mariadb-client-core)
 # For scripts/test --full: linters, a browser, Prometheus, and the tools that build and test packages.
-KRAKEN_CHECK_PACKAGES=(clang-format-19 clang-tidy-19 debhelper patchelf lintian systemd systemd-container dbus
+KRAKEN_CHECK_PACKAGES=(clang-format-19 clang-tidy-19 debhelper rpm patchelf lintian systemd systemd-container dbus
   shellcheck openssh-server sudo nginx libnginx-mod-stream chromium chromium-driver fonts-inter-variable prometheus)
 # For scripts/test --long: container runtimes, and the contents of stand-in images.
-KRAKEN_LONG_PACKAGES=(docker.io containerd podman runc containernetworking-plugins iptables busybox-static)
+KRAKEN_LONG_PACKAGES=(docker.io containerd podman runc containernetworking-plugins iptables busybox-static debootstrap)
 
 say() { printf '%s\n' "$*" >&2; }
 die() {
@@ -62,6 +62,10 @@ install_packages() {
   local missing
   mapfile -t missing < <(missing_packages "$@")
   [ "${#missing[@]}" -eq 0 ] && return 0
+  grep -qsx 'VERSION_CODENAME=bookworm' /etc/os-release || die "Kraken builds on Debian 12. On this system, build its packages in a container:
+  podman build --file packaging/Containerfile --output dist .     (or docker build)
+They run on any Linux with glibc 2.34; see docs/start/install.md. To run the quickstart with the unpacked tarball and skopeo:
+  python3 scripts/quickstart.py --kraken DIRECTORY/bin/kraken --folder .quickstart"
   command -v apt-get >/dev/null || die "these Debian 12 packages are missing and there is no apt-get to install them: ${missing[*]}"
   [ "$(id -u)" -eq 0 ] || command -v sudo >/dev/null || die "these packages are missing: ${missing[*]}; as root, run: apt-get install ${missing[*]}"
   say "Installing from Debian: ${missing[*]}"

@@ -6,12 +6,13 @@ kraken_library(kraken_tools
     status_command.cc swarm_command.cc task_command.cc testfs.cc testfs_command.cc user_command.cc watchers.cc words.cc
     canary_command.cc health_command.cc kubernetes.cc
     backup_command.cc backup_drill.cc
-    deploy/cert_commands.cc deploy/env_file.cc deploy/facts.cc deploy/pki.cc deploy/plan.cc deploy/render.cc deploy/site.cc deploy/site_commands.cc
+    deploy/cert_commands.cc deploy/chart_check.cc deploy/directories.cc deploy/env_file.cc deploy/facts.cc deploy/pki.cc deploy/plan.cc deploy/render.cc deploy/site.cc deploy/site_commands.cc
     admin_session.cc catalog_command.cc preheat_command.cc
     diagnose/bundle_command.cc diagnose/cluster_view.cc diagnose/events_command.cc diagnose/explain_pull_command.cc diagnose/heal_command.cc diagnose/help_command.cc
     diagnose/redactor.cc diagnose/top_command.cc diagnose/tune_command.cc doctor_runtime.cc
     inspect/check.cc inspect/inspect_command.cc inspect/rows.cc inspect/source.cc
-    runtime/edits.cc runtime/host_files.cc runtime/runtime_command.cc
+    runtime/changes.cc runtime/containerd.cc runtime/containers.cc runtime/docker.cc runtime/edits.cc runtime/host_files.cc runtime/hosts_directories.cc
+    runtime/rancher.cc runtime/runtime_command.cc runtime/selection.cc runtime/toml_text.cc
   DEPS
     kraken_src_node kraken_src_access kraken_src_agent kraken_src_admin kraken_storage_kv_rocksdb kraken_http kraken_src_net kraken_config kraken_src_core kraken_src_ring kraken_src_metadata kraken_storage_backend kraken_storage_blob
     kraken_consensus_group

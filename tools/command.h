@@ -78,6 +78,7 @@ void add_cert_revoke(CLI::App& cert, Invocation& invocation);
 void add_cert_automation(CLI::App& cert, Invocation& invocation);
 void add_config_from_env(CLI::App& config, Invocation& invocation);
 void add_rollout_next(CLI::App& rollout, Invocation& invocation);
+void add_rollout_check(CLI::App& rollout, Invocation& invocation);
 void add_health(CLI::App& app, Invocation& invocation);
 void add_canary(CLI::App& app, Invocation& invocation);
 void add_runtime(CLI::App& app, Invocation& invocation);

@@ -7,7 +7,8 @@
 
 #include "tools/command.h"
 #include "tools/doctor.h"
-#include "tools/runtime/edits.h"
+#include "tools/runtime/changes.h"
+#include "tools/runtime/selection.h"
 
 namespace kraken::tools::doctor {
 namespace {
@@ -22,10 +23,19 @@ Result<> check_containerd(const runtime::HostFiles& files, const std::string& ma
     findings.add(
         {found.registries.empty() ? Finding::Kind::kNote : Finding::Kind::kBad, "containerd", text, id, kConfigure});
   };
-  if (found.config_path.empty()) {
+  if (found.config_path.empty() && found.has_old_mirrors) {
+    findings.add({Finding::Kind::kGood, "containerd",
+                  fmt::format("uses the agent for {}", fmt::join(found.registries, ", ")), "D44"});
+  } else if (found.config_path.empty()) {
     add("D40", main_file + " sets no config_path, so containerd may ignore all hosts.toml files");
-  } else if (found.config_path.contains(':')) {
-    add("D41", fmt::format("config_path = \"{}\" in {} lists several directories, so containerd 2.2 skips every mirror",
+  } else if (found.may_ignore_list && !files.written("containerd").empty()) {  // `configure` could not change that
+    findings.add(
+        {Finding::Kind::kNote, "containerd",
+         "version 2.1 and later ignore a config_path with several directories; set use_local_image_pull = true",
+         "D41"});
+  } else if (found.may_ignore_list) {
+    add("D41", fmt::format("config_path = \"{}\" in {} lists several directories without use_local_image_pull, so "
+                           "containerd 2.2 skips every mirror",
                            found.config_path, main_file));
   } else if (found.has_old_mirrors) {
     add("D42", main_file + " has both config_path and registry.mirrors, which containerd rejects; remove the mirrors");
@@ -58,6 +68,20 @@ Result<> check_mirror(const runtime::HostFiles& files, const runtime::Runtime& o
   return {};
 }
 
+/// Of the runtimes that `kraken runtime configure` has set up.
+Result<> check_drift(const runtime::HostFiles& files, std::uint16_t port, Findings& findings) {
+  std::vector<std::string> configured;
+  for (const runtime::Runtime& one : runtime::runtimes())
+    if (!files.written(one.name).empty()) configured.push_back(one.name);
+  if (configured.empty()) return {};
+  KR_TRY(const auto selection, runtime::select_registries(files, port, {}, true));
+  KR_TRY(const auto changes, runtime::plan_changes(files, configured, &selection.mirror));
+  for (const runtime::FileChange& change : changes.files)
+    findings.add({Finding::Kind::kBad, change.runtime->name,
+                  change.path + " does not match the list of mirrored registries", "D43", kConfigure});
+  return {};
+}
+
 }  // namespace
 
 void check_runtimes(const std::filesystem::path& root, std::uint16_t port, Findings& findings) {
@@ -68,6 +92,8 @@ void check_runtimes(const std::filesystem::path& root, std::uint16_t port, Findi
     if (const auto checked = check_mirror(*files, one, port, findings); !checked)
       findings.skipped("runtime", checked.error().detail);
   }
+  if (const auto checked = check_drift(*files, port, findings); !checked)
+    findings.skipped("runtime", checked.error().detail);
 }
 
 void check_bypass(const std::filesystem::path& root, const std::string& metrics, Findings& findings) {

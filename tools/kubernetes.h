@@ -10,7 +10,10 @@ namespace kraken::tools {
 /// POSTs `body`, or GETs without one. `group` is a path such as "apis/apps/v1". Any status is a success.
 Result<Reply> call_kubernetes(const std::string& group, const std::string& resource, std::string body = {});
 
-/// Until a pod is ready on every worker that should have one.
+/// Succeeds also if the node lacks the taint.
+Result<> remove_taint(const std::string& node, const std::string& key);
+
+/// Until a pod is ready on every worker that should have one. Skips and names workers that do not respond.
 Result<> wait_for_daemon_set(const std::string& name, Duration timeout);
 
 }  // namespace kraken::tools

@@ -237,7 +237,7 @@ int run_node(const Words& words) {
     };
     const auto apply = [&](const config::Reloaded& reloaded) {
       log::change(level_of(running.log), format_of(running.log));
-      node->set_install_package(running.install.package);
+      node->reload_agent_settings(running);
       if (reloaded.has_changed("origin.scheduler.") || reloaded.has_changed("access.") || reloaded.has_changed("p2p.")) node->reload(running);
     };
     const char* signal = wait_for_stop([&] {
@@ -338,6 +338,8 @@ int run_agent(const Words& words) {
   });
   log::info("agent.stopping", "signal={}", signal);
   tell_service_manager("STOPPING=1");
+  tell_service_manager(fmt::format("EXTEND_TIMEOUT_USEC={}", (config.agent.drain + config.http.drain + std::chrono::minutes(1)) / std::chrono::microseconds(1)));
+  agent->finish_pulls();
   keeping.stop_and_wait();
   agent->stop();
   log::info("agent.stopped", "host={}", config.agent.host);

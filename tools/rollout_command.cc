@@ -94,8 +94,9 @@ void add_rollout(CLI::App& app, Invocation& invocation) {
       "See docs/operations/upgrade.md.");
   command->require_subcommand(0, 1);
   add_rollout_next(*command, invocation);
+  add_rollout_check(*command, invocation);
   command->callback([&invocation, words, command] {
-    if (!command->got_subcommand("next"))
+    if (command->get_subcommands().empty())
       invocation.run = [&invocation, words] { return run(*words, invocation.output); };
   });
 }

@@ -9,7 +9,7 @@ cluster:
 
 store:
   path: /var/lib/kraken/agent
-  reserve: 5GB
+  reserve: 20%                    # the kubelet evicts pods when less than 15% of the disk is free
 
 tls:
   server:

@@ -2,10 +2,22 @@
 image: ""
 imagePullSecrets: []
 clusterDomain: cluster.local
+# For the `condition` of a parent chart. This chart ignores it.
+enabled: true
+
+# The nodes' account, for example for a cloud identity.
+serviceAccount:
+  create: false
+  name: ""
+  annotations: {}
 
 node:
+  # With false, only agents are installed. They need agent.joinSecret and agent.config.cluster.
+  enabled: true
   # 1, or 3 and more.
   replicas: 3
+  # With 1, the last node hands its data to the others, after which `replicas` can be lowered.
+  draining: 0
   storage: 100Gi
   storageClass: ""
   # Use `required` in production. `preferred` lets nodes share a worker, which is then a single point of failure.
@@ -16,6 +28,14 @@ node:
     requests: {cpu: 200m, memory: 256Mi}
   nodeSelector: {}
   tolerations: []
+  # Each entry defaults to these pods, maxSkew 1 and ScheduleAnyway.
+  topologySpreadConstraints:
+    - topologyKey: topology.kubernetes.io/zone
+  priorityClassName: ""
+  podAnnotations: {}
+  podLabels: {}
+  extraVolumes: []
+  extraVolumeMounts: []
   # Sources of variables for ${NAME} in `config`, such as a Secret with a backend's credentials.
   envFrom: []
   # Merged over the generated node.yaml. access.rules are added to those for admin and the agents.
@@ -25,6 +45,8 @@ agent:
   # The cache and the agent's certificate, on each worker. It is kept at uninstallation.
   hostPath: /var/lib/kraken-agent
   cacheSize: 10GB
+  # The part of the disk that the cache leaves free. The kubelet evicts pods below 15%.
+  cacheReserve: 20%
   priorityClassName: system-node-critical
   resources:
     requests: {cpu: 100m, memory: 128Mi}
@@ -32,20 +54,48 @@ agent:
     kubernetes.io/os: linux
   tolerations:
     - operator: Exists
+  podAnnotations: {}
+  podLabels: {}
+  extraVolumes: []
+  extraVolumeMounts: []
+  # Keep it above agent.drain and http.drain of `config` together.
+  terminationGracePeriodSeconds: 90
+  # Without nodes: a Secret with the cluster's AUTH_SECRET as `join.secret`, and any short name for it as `id`.
+  joinSecret: ""
   # Merged over the generated agent.yaml.
   config: {}
 
 runtime:
   # containerd, crio, k3s, rke2, or none to leave the workers' files alone.
   name: containerd
-  # Registries to pull through the agent, besides this one.
+  # Registries that the nodes cache and the workers pull through the agent, such as [docker.io, ghcr.io, quay.io].
+  # With "*", workers try the agent for all others too.
   registries: []
+  # The key of a taint that new workers start with. It is removed when the worker's mirror is ready.
+  startupTaint: ""
+  # Restore the workers' files at uninstallation. Set it to false if you apply the output of `helm template`.
+  cleanup: true
 
 service:
   type: ClusterIP
+  port: 5000
+  # 0 lets Kubernetes choose.
+  nodePort: 0
   annotations: {}
-  # Further names and addresses of the registry, for the nodes' certificates.
+  # Further names and addresses of the registry, for the nodes' certificates and the workers' mirrors.
   hosts: []
+
+# The controller must use HTTPS to the nodes and allow large bodies. The annotations for ingress-nginx are included.
+ingress:
+  enabled: false
+  host: ""
+  className: ""
+  tlsSecret: ""
+  annotations: {}
+
+# Admits pods with a system priority class on GKE.
+resourceQuota:
+  enabled: true
 
 # Limits the Raft port to the nodes.
 networkPolicy:

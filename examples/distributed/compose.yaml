@@ -78,7 +78,7 @@ services:
     <<: *daemon
     container_name: kraken-agent
     command: agent --config=/etc/kraken/agent.yaml
-    environment: {GATEWAY: "${KRAKEN_SUBNET:-172.29.0}.1"}
+    environment: {GATEWAY: "${KRAKEN_SUBNET:-172.29.0}.1", CACHE_RESERVE: "${CACHE_RESERVE:-20%}"}
     configs: [{source: agent, target: /etc/kraken/agent.yaml}]
     volumes: ["agent:/var/lib/kraken"]
     ports: ["127.0.0.1:16000:16000"]

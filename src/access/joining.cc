@@ -43,6 +43,8 @@ std::string without_zone(std::string address) {
 Joining::Joining(const Options& options, std::shared_ptr<const net::Certificates> certificates, SharedRows& rows,
                  net::FilePool& pool, net::Executor loop)
     : folder_(options.folder),
+      grace_(options.grace),
+      has_revocations_(options.has_revocations),
       node_addresses_(options.node_addresses),
       shared_(secret_of(options.shared_secret)),
       certificates_(std::move(certificates)),
@@ -101,16 +103,27 @@ net::Task<std::string> Joining::issuer() const {
 
 /// An agent goes on by the certificate that it has.
 Result<Joining::Right> Joining::right_of_certificate(const Asked& asked) const {
+  if (!has_revocations_()) return fail(Code::kUnavailable, "this node has not loaded the revoked certificates yet");
   const net::PemFile chain{.path = "the agent's certificate", .text = asked.certificate};
-  KR_TRY(const std::string identity, net::signer_of(asked.request, asked.signature, chain,
-                                                    certificates_->files().authorities, system_clock().wall()));
-  KR_TRY(const auto facts, net::read_certificates(chain));
+  const auto read = net::read_certificates(chain);
+  if (!read) return fail(Code::kDenied, "{}", read.error().detail);
+  const auto& facts = *read;
+  const WallTime now = system_clock().wall();
+  const WallTime expiry = facts.front().until;
+  if (expiry <= now - grace_)
+    return fail(Code::kDenied, "the certificate has expired, and enrollment.grace has passed");
+  const bool has_expired = expiry <= now;
+  KR_TRY(const std::string identity,
+         net::signer_of(asked.request, asked.signature, chain, certificates_->files().authorities,
+                        has_expired ? expiry - std::chrono::seconds(1) : now));
   if (certificates_->trust().is_revoked(facts))
     return fail(Code::kDenied, "the certificate of {} was revoked", identity);
   const auto own = net::Identity::parse(certificates_->identity());
   if (!own || !own->has_mate(identity, "agent"))
     return fail(Code::kDenied, "{} is not an agent of this cluster", identity);
-  return Right{.label = net::Identity::parse(identity)->label, .by = "its certificate"};
+  return Right{.label = net::Identity::parse(identity)->label,
+               .by = has_expired ? "its expired certificate" : "its certificate",
+               .expired_key = has_expired ? facts.front().key : ""};
 }
 
 net::Task<Joining::Right> Joining::right_of(const Asked& asked, std::string address) {
@@ -169,7 +182,14 @@ std::vector<std::string> Joining::addresses_for(const Asked& asked, const std::s
 /// Takes the name, and a use of the token. The use goes first: one may be lost, but none is taken twice.
 net::Task<void> Joining::settle(const Right& right, const std::string& key, WallTime until) {
   const WallTime now = system_clock().wall();
-  KR_CO_TRY(const AgentNames::Seen seen, co_await names_.look(right.label, now));
+  KR_CO_TRY(const AgentNames::Seen seen,
+            co_await names_.look(right.label, right.expired_key.empty() ? now : now - grace_));
+  // The revocation of a replaced key expires with its certificate, so only the last holder of a name may return.
+  if (!right.expired_key.empty() && (!seen.holder || seen.holder->key != right.expired_key))
+    co_return fail(
+        Code::kDenied,
+        "the certificate of agent {} has expired, and its key no longer holds that name; enroll again with a new token",
+        right.label);
   const bool is_repeated = seen.holder && seen.holder->key == key;
   if (seen.holder && !is_repeated && !right.replaces)
     co_return fail(Code::kDenied,
@@ -259,7 +279,7 @@ net::Task<void> Joining::watch() {
         Duration(static_cast<Duration::rep>(rng.unit() * static_cast<double>(kForgetEvery.count())))));
     const WallTime now = system_clock().wall();
     (void)co_await tokens_.forget(now);  // without a quorum: the next time
-    (void)co_await names_.forget(now);
+    (void)co_await names_.forget(now - grace_);
   }
 }
 

@@ -31,6 +31,8 @@ class Joining {
     std::string shared_secret;  // "": agents join by tokens alone
     /// The addresses of all nodes, which no agent's certificate may contain.
     std::function<std::vector<std::string>()> node_addresses = nullptr;
+    Duration grace{};                                             // enrollment.grace
+    std::function<bool()> has_revocations = [] { return true; };  // false until the node has loaded them
   };
   /// All of them outlive it. `loop`: where agents wait for their turn.
   Joining(const Options& options, std::shared_ptr<const net::Certificates> certificates, SharedRows& rows,
@@ -79,10 +81,11 @@ class Joining {
   /// As whom somebody may join.
   struct Right {
     std::string label;
-    std::string by;          // for the log
-    std::string token = {};  // the id of one that loses a use; "": none does
-    std::string proof = {};  // for one who has to know that we have the shared secret too
-    bool replaces = false;   // another host that has the name
+    std::string by;                // for the log
+    std::string token = {};        // the id of one that loses a use; "": none does
+    std::string proof = {};        // for one who has to know that we have the shared secret too
+    bool replaces = false;         // another host that has the name
+    std::string expired_key = {};  // of an expired certificate that is being renewed
   };
   net::Task<Joined> in_turn(Asked asked, std::string address);
   net::Task<Right> right_of(const Asked& asked, std::string address);
@@ -93,6 +96,8 @@ class Joining {
   net::Task<void> reserve(std::string name, AgentNames::Holder holder);
 
   const std::string folder_;
+  const Duration grace_;
+  const std::function<bool()> has_revocations_;
   const std::function<std::vector<std::string>()> node_addresses_;
   const std::unique_ptr<const SharedSecret> shared_;  // null: there is none
   const std::shared_ptr<const net::Certificates> certificates_;

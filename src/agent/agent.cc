@@ -21,6 +21,7 @@
 #include "src/agent/preheater.h"
 #include "src/agent/preload.h"
 #include "src/agent/names/referrers.h"
+#include "src/agent/running_pulls.h"
 #include "src/agent/scheduler_config.h"
 #include "src/agent/cache/storage.h"
 #include "src/agent/access/trust_follower.h"
@@ -181,6 +182,8 @@ class Running final : public Agent {
     add_token_route(registry_routes, *guard);
     registry::add_routes(registry_routes, {.reader = &blobs_, .manifests = &blobs_, .tags = &blobs_, .referrers = &referrers_, .aliases = &aliases_, .mirrors = &mirrors_},
                          registry::Mode::kPullOnly);
+    registry_routes.wrap(running_pulls_.counter());
+    add_registries_route(registry_routes, cluster_);
     add_health(registry_routes, api);
     registry_ = std::make_unique<http::Server>(loops_, pool_, std::move(registry_routes), limits, write_error, "agent_registry", security);
     KR_CHECK(registry_->listen(own_->listen(), config_.agent.registry_port));
@@ -209,6 +212,10 @@ class Running final : public Agent {
   }
 
   void read_certificates() override { certificates_->refresh(); }
+
+  void finish_pulls() override {
+    if (!running_pulls_.wait(config_.agent.drain)) log::warn("agent.pulls_interrupted", "drain_s={}", config_.agent.drain / 1s);
+  }
 
   void stop() override {
     if (stopped_) return;
@@ -339,6 +346,7 @@ class Running final : public Agent {
   Referrers referrers_;
   Aliases aliases_;
   Mirrors mirrors_;
+  RunningPulls running_pulls_;
   PeerAccess peer_access_;
   TrustFollower trust_follower_;
   Seeding seeding_;

@@ -37,6 +37,8 @@ class Agent {
   virtual void reload(const config::AgentConfig& config) = 0;
   /// Looks at once whether the files of certificates have changed. Between start and stop.
   virtual void read_certificates() = 0;
+  /// Keeps serving while pulls are running, up to agent.drain. Not on a loop.
+  virtual void finish_pulls() = 0;
   /// Drains up to http.drain, stops, and leaves the mark of a clean stop. Not on a loop. Repeating it is harmless.
   virtual void stop() = 0;
 

@@ -52,6 +52,7 @@ Result<std::string> decide_media_type(const json& document, std::string_view con
 
 Result<> collect(const json& document, const char* key, bool manifests, Manifest& into, std::set<Digest>& seen) {
   const auto list = document.find(key);
+  if (list != document.end() && list->is_null()) return {};  // how Go writes an empty list
   if (list == document.end() || !list->is_array()) return bad(fmt::format("\"{}\" is missing or not an array", key));
   if (list->size() > kManifestReferencesMax) return fail(Code::kTooLarge, "manifest: more than {} references", kManifestReferencesMax);
   for (const json& object : *list) {

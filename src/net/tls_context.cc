@@ -11,6 +11,7 @@
 #include "src/base/file.h"
 #include "src/net/chain.h"
 #include "src/net/openssl.h"
+#include "src/net/system_roots.h"
 #include "src/net/tls.h"
 
 namespace kraken::net {
@@ -161,7 +162,7 @@ Result<std::shared_ptr<const TlsClient>> TlsClient::make(const TlsFiles& files, 
                                                          std::shared_ptr<const Trust> trust, Servers servers) {
   Context context = make_context(TLS_client_method());
   if (!context) return fail(Code::kInternal, "TLS: {}", reason());
-  if (system_roots) SSL_CTX_set_default_verify_paths(context.get());
+  if (system_roots) add_system_roots(SSL_CTX_get_cert_store(context.get()));
   SSL_CTX_set_verify(context.get(), SSL_VERIFY_PEER, nullptr);
   KR_CHECK(add_authorities(context.get(), files.authorities, false));
   KR_CHECK(show(context.get(), files));

@@ -12,6 +12,7 @@
 #include "src/net/chain.h"
 #include "src/net/identity.h"
 #include "src/net/openssl.h"
+#include "src/net/system_roots.h"
 
 namespace kraken::net {
 
@@ -118,7 +119,7 @@ std::string why_not_trusted(const PemFile& file, const std::vector<PemFile>& aut
   if (chain.empty()) return "no certificate";
   const Store store(X509_STORE_new());
   X509_STORE_set_verify_cb(store.get(), openssl::check_signers);
-  if (system_roots) X509_STORE_set_default_paths(store.get());
+  if (system_roots) add_system_roots(store.get());
   for (const PemFile& authority : authorities)
     for (const Certificate& one : certificates_of(authority)) X509_STORE_add_cert(store.get(), one.get());
   const std::unique_ptr<STACK_OF(X509), void (*)(STACK_OF(X509)*)> between(

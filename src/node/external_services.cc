@@ -7,8 +7,9 @@ ExternalServices::ExternalServices(Runtime& runtime)
       remotes(std::make_unique<const remotes::Remotes>(runtime.config)),
       endpoints(std::make_unique<const remotes::Endpoints>(runtime.config.notifications.endpoints)) {
   auto configured = backend::Backends::make(runtime.config, *client, *runtime.pool);
-  if (configured.empty()) return;
-  backends = std::make_unique<const backend::Backends>(std::move(configured));
+  // A cluster with a list of registries can get its first mirror by a reload.
+  if (configured.empty() && runtime.config.registry.names.empty() && runtime.config.registry.mirrors.empty()) return;
+  backends = std::make_unique<backend::Backends>(std::move(configured));
   backend_health = std::make_unique<backend::HealthProbe>(*backends);
 }
 

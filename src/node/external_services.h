@@ -16,7 +16,7 @@ struct ExternalServices {
   explicit ExternalServices(Runtime& runtime);
 
   std::unique_ptr<http::Client> client;
-  std::unique_ptr<const backend::Backends> backends;     // null if none is configured
+  std::unique_ptr<backend::Backends> backends;           // null if none is configured
   std::unique_ptr<backend::HealthProbe> backend_health;  // null without backends
   std::unique_ptr<const remotes::Remotes> remotes;
   std::unique_ptr<const remotes::Endpoints> endpoints;

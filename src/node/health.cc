@@ -40,6 +40,21 @@ std::string Health::not_ready() const {
   return absent.empty() ? waits_for : fmt::format("{}; not connected to {}", waits_for, absent);
 }
 
+std::string Health::not_serving() {
+  constexpr Duration kStartMax = std::chrono::seconds(30);  // until then, a missing leader is part of starting
+  std::string why = not_ready();
+  if (why.empty()) was_serving_ = true;
+  if (why.empty() || !is_listening() || (runtime_.gate && runtime_.gate->shared_state().empty())) return why;
+  const std::string shards = metadata_.groups->not_ready();
+  const bool has_started =
+      was_serving_ || (shards.ends_with("has no leader") && system_clock().monotonic() - opened_ > kStartMax);
+  if (shards.empty() || !has_started || metadata_.groups->membership().standing != "member") return why;
+  const auto ring = membership_.ring().get();
+  const auto reached = std::ranges::count_if(
+      ring->members(), [this](const ring::Member& member) { return metadata_.liveness->up(member.label); });
+  return 2 * static_cast<std::size_t>(reached) >= ring->size() ? "" : why;
+}
+
 std::string Health::takes_no_pushes() const {
   for (const FullDisk& disk : full_disks())
     if (!disk.others_have_room)

@@ -28,6 +28,9 @@ class Health {
   bool is_listening() const { return listening_ && !stopping_; }
   /// The reason, or empty if the node is ready.
   std::string not_ready() const;
+  /// Like not_ready, for load balancers. It overlooks shards without a leader while this node reaches half of the ring,
+  /// because no other node would serve them either.
+  std::string not_serving();
   /// The reason, or empty if the node accepts pushes.
   std::string takes_no_pushes() const;
   admin::Condition condition() const;
@@ -55,6 +58,8 @@ class Health {
   const config::NodeConfig& config_ = runtime_.config;
   std::atomic<bool> listening_{false};
   std::atomic<bool> stopping_{false};
+  std::atomic<bool> was_serving_{false};
+  const MonotonicTime opened_ = system_clock().monotonic();
   mutable std::mutex settings_mutex_;
   std::map<std::string, std::string> settings_ = config::shared_values(config_);
 };

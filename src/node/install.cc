@@ -27,10 +27,10 @@ net::Task<void> send_script(http::Exchange& exchange, Result<Installer> installe
   for (const std::string& host : installer->nodes)
     registries.push_back(config::host_with_port(host, proxy.balanced_port != 0 ? proxy.balanced_port : proxy.port));
   std::string script(kInstallScript);
-  script.replace(
-      script.find(kSettingsMarker), kSettingsMarker.size(),
-      fmt::format("registries={}\n  sha256={}\n  ca={}\n  cluster_yaml={}\n", shell_array(registries),
-                  installer->package.hex(), shell_quote(installer->ca), shell_quote(agent_yaml(*installer))));
+  script.replace(script.find(kSettingsMarker), kSettingsMarker.size(),
+                 fmt::format("defaults={}\n  registries={}\n  sha256={}\n  ca={}\n  cluster_yaml={}\n",
+                             shell_array(installer->defaults), shell_array(registries), installer->package.hex(),
+                             shell_quote(installer->ca), shell_quote(agent_yaml(*installer))));
   http::Headers headers{{"Content-Type", "text/plain; charset=utf-8"}, {"Cache-Control", "no-store"}};
   co_return co_await exchange.reply(200, std::move(headers), std::move(script));
 }

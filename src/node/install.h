@@ -19,6 +19,7 @@ struct Installer {
   std::vector<std::string> nodes = {};
   std::string ca = {};  // PEM; empty without TLS
   Digest package = {};
+  std::vector<std::string> defaults = {};  // NAME=value
 };
 
 /// `blobs` outlives the router. `installer` is called for each request, on any loop.

@@ -63,6 +63,10 @@ http::Router Servers::admin_router() {
   health.measure = [this] { admin::measure(status_); };
   admin::add_diagnosis_routes(router, status_);
   admin::add_process_routes(router, std::move(health));
+  router.add(http::Method::kGet, "/servingz", http::Need::nothing(), [this](http::Exchange& exchange) {
+    const std::string why = health_.not_serving();
+    return exchange.reply(why.empty() ? 200 : 503, {{"Content-Type", "text/plain; charset=utf-8"}}, (why.empty() ? "OK" : why) + "\n");
+  });
   admin::add_ring_routes(router, *metadata_.groups, runtime_.label);
   admin::RepairDeps repair;
   repair.repair = jobs_.repair.get();
@@ -170,6 +174,7 @@ void Servers::make_servers() {
   registry::add_referrers_route(index_routes, proxy.registry);  // for agents
   registry::add_digest_route(index_routes, proxy.registry);     // the same
   registry::add_mirror_route(index_routes, proxy.registry);     // the same
+  add_registries_route(index_routes, *mirrors_);                // the same
   registry::add_manifest_reads(index_routes, proxy.registry);   // for agents, where the build-index's API does not say enough
   access::add_join_routes(index_routes, *joining_, runtime_.gate != nullptr);  // the proxy's port has it from here
   http::add_health(index_routes, ready);

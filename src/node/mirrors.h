@@ -1,5 +1,9 @@
 #pragma once
-// Resolves `?ns=` by this node's backends. Threads: any.
+// Which registries this cluster answers for: its own names and its upstreams. Threads: any.
+
+#include <functional>
+#include <mutex>
+#include <set>
 
 #include "src/registry/registry.h"
 #include "storage/backend/backends.h"
@@ -8,22 +12,27 @@ namespace kraken::node {
 
 class Mirrors final : public registry::Mirrors {
  public:
-  /// `backends` outlives this; null: there are none.
-  Mirrors(const backend::Backends* backends, bool rejects_unknown)
-      : backends_(backends), rejects_unknown_(rejects_unknown) {}
+  /// `backends` outlives this; null: there are none. `own_hosts` gives the hosts of the ring and of the certificates.
+  Mirrors(backend::Backends* backends, const config::NodeConfig& config,
+          std::function<std::vector<std::string>()> own_hosts);
 
-  net::Task<std::optional<Repository>> find(std::string host, Repository repository) override {
-    if (backends_ != nullptr) {
-      KR_CO_TRY(auto local, backends_->mirror_of(host, repository));
-      if (local) co_return local;
-    }
-    if (rejects_unknown_) co_return fail(Code::kNotFound, "no upstream registry is configured for this `ns`");
-    co_return std::nullopt;
-  }
+  void reload(const config::NodeConfig::Registry& settings);
+  net::Task<std::optional<Repository>> find(std::string host, Repository repository) override;
+  /// The JSON of GET /registries (docs/reference/http-api.md).
+  std::string describe() const;
 
  private:
-  const backend::Backends* const backends_;
-  const bool rejects_unknown_;
+  /// Both require mutex_.
+  std::set<std::string> own_names() const;
+  bool rejects_unknown() const;
+
+  backend::Backends* const backends_;
+  const config::NodeConfig::Proxy ports_;
+  const std::function<std::vector<std::string>()> own_hosts_;
+  mutable std::mutex mutex_;
+  config::NodeConfig::Registry settings_;  // guarded by mutex_
 };
+
+void add_registries_route(http::Router& router, const Mirrors& mirrors);
 
 }  // namespace kraken::node

@@ -105,7 +105,10 @@ void Node::reload(const config::NodeConfig& config) {
 Result<> Node::set_hashstate(const config::NodeConfig& config) {
   return impl_->membership->set_hashstate(config, *impl_->metadata->groups);
 }
-void Node::set_install_package(std::string digest) { impl_->servers->set_install_package(std::move(digest)); }
+void Node::reload_agent_settings(const config::NodeConfig& config) {
+  impl_->servers->reload(config);
+  impl_->health->reload(config);
+}
 net::Loops& Node::loops() { return *impl_->runtime->loops; }
 void Node::read_certificates() { impl_->runtime->read_certificates(); }
 void Node::stop() { impl_->stop(); }

@@ -38,7 +38,7 @@ class Node {
   void reload(const config::NodeConfig& config);
   /// Takes the hashstate, unless it changes this node's label or address. An error changes nothing. Between start and stop.
   Result<> set_hashstate(const config::NodeConfig& config);
-  void set_install_package(std::string digest);
+  void reload_agent_settings(const config::NodeConfig& config);
   net::Loops& loops();
   /// Looks at once whether the files of certificates have changed. Between start and stop.
   void read_certificates();

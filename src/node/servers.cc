@@ -13,15 +13,24 @@ Result<> Servers::open() {
   shared_settings_ = std::make_unique<SharedSettings>(*metadata_.client);
   KR_TRY(const std::string shared_secret, config::shared_secret());
   joining_ = std::make_unique<access::Joining>(
-      access::Joining::Options{.folder = config_.tls.dir,
-                               .shared_secret = shared_secret,
-                               .node_addresses = [this] { return membership_.node_addresses(); }},
+      access::Joining::Options{
+          .folder = config_.tls.dir,
+          .shared_secret = shared_secret,
+          .node_addresses = [this] { return membership_.node_addresses(); },
+          .grace = config_.enrollment.grace,
+          .has_revocations = [this] { return !runtime_.gate || !runtime_.gate->shared_state().empty(); }},
       runtime_.certificates, *shared_settings_, *runtime_.pool, runtime_.loops->at(0).executor());
   registry_manifests_ = std::make_unique<proxy::ClusterManifests>(
       *metadata_.client, *storage_.registry_blobs, *storage_.registry_blobs,
       config_.node.tags == registry::kTagsWithoutQuorum, storage_.backend_names.get());
   registry_aliases_ = std::make_unique<proxy::ClusterAliases>(*metadata_.client);
-  mirrors_ = std::make_unique<Mirrors>(external_.backends.get(), config_.registry.reject_unknown_ns);
+  mirrors_ = std::make_unique<Mirrors>(external_.backends.get(), config_, [this] {
+    std::vector<std::string> hosts;
+    for (const config::Member& member : membership_.hashstate()) hosts.push_back(member.host);
+    if (const auto own = net::read_certificates(runtime_.certificates->files().certificate))
+      std::ranges::copy(own->front().hosts, std::back_inserter(hosts));
+    return hosts;
+  });
   registry_replicas_ = std::make_unique<proxy::ClusterReplicas>(*metadata_.client);
   registry_referrers_ = std::make_unique<proxy::ClusterReferrers>(*metadata_.client, *registry_manifests_,
                                                                   config_.node.tags == registry::kTagsWithoutQuorum);
@@ -130,9 +139,10 @@ void Servers::stop() {
 
 void Servers::stop_admin() { admin_server_->stop(std::chrono::milliseconds(200)); }
 
-void Servers::set_install_package(std::string digest) {
+void Servers::reload(const config::NodeConfig& config) {
+  mirrors_->reload(config.registry);
   const std::scoped_lock lock(install_mutex_);
-  install_package_ = std::move(digest);
+  install_ = config.install;
 }
 
 Result<Installer> Servers::installer() const {
@@ -143,9 +153,10 @@ Result<Installer> Servers::installer() const {
     KR_TRY(out.ca, joining_->authority());
   }
   const std::scoped_lock lock(install_mutex_);
-  if (install_package_.empty())
+  if (install_.package.empty())
     return fail(Code::kNotFound, "install.package is not set on this node; see docs/start/ssh.md");
-  KR_TRY(out.package, Digest::parse(install_package_));
+  KR_TRY(out.package, Digest::parse(install_.package));
+  out.defaults = install_.defaults;
   return out;
 }
 

@@ -41,7 +41,7 @@ class Servers {
   /// Gives running requests http.drain to finish.
   void stop();
   void stop_admin();
-  void set_install_package(std::string digest);
+  void reload(const config::NodeConfig& config);
 
  private:
   void make_servers();
@@ -62,7 +62,7 @@ class Servers {
   const config::NodeConfig& config_ = runtime_.config;
   const http::Limits http_limits_ = http::limits_of(config_.http);  // one body budget for all ports
   mutable std::mutex install_mutex_;
-  std::string install_package_ = config_.install.package;
+  config::NodeConfig::Install install_ = config_.install;
   std::unique_ptr<SharedSettings> shared_settings_;
   std::unique_ptr<access::Joining> joining_;
   std::unique_ptr<proxy::ClusterManifests> registry_manifests_;

@@ -1,9 +1,10 @@
-// containerd's `?ns=HOST` (docs/guides/pull-through-cache.md).
+// Pulls that name an upstream registry (docs/guides/pull-through-cache.md).
 
 #include "http/guard.h"
 #include "http/router.h"
 #include "http/url.h"
 #include "src/registry/handlers.h"
+#include "src/registry/mirror_request.h"
 
 namespace kraken::registry {
 namespace {
@@ -18,15 +19,13 @@ net::Task<> get_mirror(http::Exchange& exchange, Mirrors& mirrors) {
 }  // namespace
 
 bool Handlers::selects_upstream(const http::RequestHead& request) const {
-  const bool reads = request.method == http::Method::kGet || request.method == http::Method::kHead;
-  return interfaces_.mirrors != nullptr && reads && !request.query_string.empty() &&
-         !request.query("ns").value_or("").empty();
+  return interfaces_.mirrors != nullptr && names_registry(request);
 }
 
 net::Task<std::optional<Repository>> Handlers::mirror_of(const http::RequestHead& request) {
   const auto asked = Repository::parse(request.params.at(0));
   if (!asked || !selects_upstream(request)) co_return std::nullopt;
-  KR_CO_TRY(auto local, co_await interfaces_.mirrors->find(*request.query("ns"), *asked));
+  KR_CO_TRY(auto local, co_await resolve_mirror(*interfaces_.mirrors, request));
   // The guard has seen only the name in the path.
   if (local && *local != *asked && interfaces_.guard != nullptr &&
       !interfaces_.guard->may(request, http::Verb::kPull, local->str()))
@@ -35,9 +34,8 @@ net::Task<std::optional<Repository>> Handlers::mirror_of(const http::RequestHead
 }
 
 std::string link_as_asked(const http::RequestHead& request, std::string link) {
-  const auto host = request.query("ns");
-  if (!host) return link;
-  link.insert(link.find('>'), "&ns=" + http::query_escape(*host));
+  if (!names_registry(request)) return link;
+  if (const auto host = request.query("ns")) link.insert(link.find('>'), "&ns=" + http::query_escape(*host));
   return "<" + request.path + link.substr(link.find('?'));
 }
 

@@ -4,7 +4,10 @@
 
 #include <algorithm>
 #include <cctype>
+#include <map>
+#include <mutex>
 
+#include "config/registry_name.h"
 #include "http/client.h"
 #include "src/base/log.h"
 #include "storage/backend/circuit_breaker.h"
@@ -21,6 +24,7 @@ struct Backends::Entry {
   const Place* place = nullptr;         // null: what belongs here is kept nowhere else
   Deferred* deferred = nullptr;         // the place's backend, if its first setup failed
   std::vector<std::string> hosts = {};  // as Traits has them
+  bool needs_selector = false;
 
   /// REQUIRES: an upstream.
   std::string selector() const {
@@ -34,9 +38,21 @@ struct Backends::Entry {
     if (name.starts_with(kUpstreamSelector)) {
       if (hosts.empty() || !name.starts_with(selector())) return false;
       name.remove_prefix(name.find('/') + 1);
+    } else if (needs_selector) {
+      return false;
     }
     return re2::RE2::PartialMatch(re2::StringPiece(name.data(), name.size()), *pattern);
   }
+};
+
+struct Backends::Mirrored {
+  Mirrored(http::Client& with_client, net::FilePool& with_files) : client(with_client), files(with_files) {}
+
+  http::Client& client;
+  net::FilePool& files;
+  std::mutex mutex;
+  std::map<std::string, Backends> by_address;  // one entry each; all that were configured since the start
+  std::vector<const Entry*> current;
 };
 
 namespace {
@@ -78,50 +94,109 @@ Backends::Backends(Backends&&) noexcept = default;
 Backends& Backends::operator=(Backends&&) noexcept = default;
 Backends::~Backends() = default;
 
+void Backends::add(const config::Backend& entry, bool blobs, bool tags, http::Client& client, net::FilePool& files,
+                   std::size_t nodes) {
+  Entry made;
+  made.pattern = std::make_unique<re2::RE2>(entry.names, re2::RE2::Quiet);
+  if (!made.pattern->ok()) return;  // said when the configuration was read
+  made.keeps_blobs = blobs && entry.keeps_blobs();
+  made.keeps_tags = tags && entry.keeps_tags();
+  const auto sends = pace_of(entry.bandwidth.egress_bits_per_sec, nodes);
+  if (sends != nullptr) clients_.push_back(std::make_unique<http::Client>(files, http::outbound(sends)));
+  const Means means{.client = sends == nullptr ? client : *clients_.back(),
+                    .files = files,
+                    .writes = sends,
+                    .slots = std::make_shared<Slots>(entry.concurrency)};
+  auto backend = make_backend(entry, means);
+  if (!backend) {
+    log::error("backend.not_used", "backend={} namespace={} error=\"{}\"", entry.name, entry.names,
+               backend.error().detail);
+    auto deferred = std::make_unique<Deferred>([entry, means] { return make_backend(entry, means); });
+    made.deferred = deferred.get();
+    backend = std::move(deferred);
+  }
+  if (*backend != nullptr) {
+    Traits traits = traits_of(entry);
+    made.hosts = std::move(traits.hosts);
+    const std::string name = (entry.durable.value_or(traits.is_durable) ? "" : "~") + entry.name;
+    auto watched = std::make_unique<CircuitBreaker>(*std::move(backend), means.slots,
+                                                    pace_of(entry.bandwidth.ingress_bits_per_sec, nodes));
+    places_.push_back(std::make_unique<const Place>(
+        name, traits.is_written, made.keeps_blobs, made.keeps_tags, entry.must_ready, std::move(traits.layout),
+        std::move(watched), entry.deletes, entry.purges && traits.is_written && made.keeps_blobs,
+        std::holds_alternative<config::ShadowBackend>(entry.settings)));
+    made.place = places_.back().get();
+  }
+  entries_.push_back(std::move(made));
+}
+
 Backends Backends::make(const config::NodeConfig& config, http::Client& client, net::FilePool& files) {
   shadow_differences();
   Backends out;
   const std::size_t nodes = std::max<std::size_t>(config.hashstate.size(), 1);
   const auto add = [&](const std::vector<config::Backend>& entries, bool blobs, bool tags) {
     for (const config::Backend& entry : entries) {
-      Entry made;
-      made.pattern = std::make_unique<re2::RE2>(entry.names, re2::RE2::Quiet);
-      if (!made.pattern->ok()) continue;  // said when the configuration was read
-      made.keeps_blobs = blobs && entry.keeps_blobs();
-      made.keeps_tags = tags && entry.keeps_tags();
-      const auto sends = pace_of(entry.bandwidth.egress_bits_per_sec, nodes);
-      if (sends != nullptr) out.clients_.push_back(std::make_unique<http::Client>(files, http::outbound(sends)));
-      const Means means{.client = sends == nullptr ? client : *out.clients_.back(),
-                        .files = files,
-                        .writes = sends,
-                        .slots = std::make_shared<Slots>(entry.concurrency)};
-      auto backend = make_backend(entry, means);
-      if (!backend) {
-        log::error("backend.not_used", "backend={} namespace={} error=\"{}\"", entry.name, entry.names,
-                   backend.error().detail);
-        auto deferred = std::make_unique<Deferred>([entry, means] { return make_backend(entry, means); });
-        made.deferred = deferred.get();
-        backend = std::move(deferred);
-      }
-      if (*backend != nullptr) {
-        Traits traits = traits_of(entry);
-        made.hosts = std::move(traits.hosts);
-        const std::string name = (entry.durable.value_or(traits.is_durable) ? "" : "~") + entry.name;
-        auto watched = std::make_unique<CircuitBreaker>(*std::move(backend), means.slots,
-                                                        pace_of(entry.bandwidth.ingress_bits_per_sec, nodes));
-        out.places_.push_back(std::make_unique<const Place>(
-            name, traits.is_written, made.keeps_blobs, made.keeps_tags, entry.must_ready, std::move(traits.layout),
-            std::move(watched), entry.deletes, entry.purges && traits.is_written && made.keeps_blobs,
-            std::holds_alternative<config::ShadowBackend>(entry.settings)));
-        made.place = out.places_.back().get();
-      }
-      out.entries_.push_back(std::move(made));
+      out.add(entry, blobs, tags, client, files, nodes);
     }
   };
   add(config.origin.backends, true, false);
   add(config.build_index.backends, false, true);
   add(config.backends, true, true);
+  out.mirrored_ = std::make_unique<Mirrored>(client, files);
+  out.set_mirrors(config.registry.mirrors);
   return out;
+}
+
+void Backends::set_mirrors(const std::vector<std::string>& addresses) {
+  std::set<std::string> taken{config::kEveryRegistry};
+  for (const Entry& entry : entries_) taken.insert(entry.hosts.begin(), entry.hosts.end());
+  const std::scoped_lock lock(mirrored_->mutex);
+  mirrored_->current.clear();
+  for (const std::string& address : addresses) {
+    if (!taken.insert(canonical_host(address)).second) continue;
+    Backends& one = mirrored_->by_address[address];
+    if (one.entries_.empty()) {
+      config::Backend entry;
+      entry.type = "registry_blob";
+      entry.name = "registry:" + address;
+      entry.settings.emplace<config::RegistryBackend>().address = address;
+      one.add(entry, true, true, mirrored_->client, mirrored_->files, 1);
+      one.entries_.front().needs_selector = true;
+    }
+    mirrored_->current.push_back(&one.entries_.front());
+  }
+}
+
+const Place* Backends::find(const auto& is_wanted) const {
+  for (const Entry& entry : entries_)
+    if (is_wanted(entry)) return entry.place;
+  if (!mirrored_) return nullptr;
+  const std::scoped_lock lock(mirrored_->mutex);
+  for (const Entry* entry : mirrored_->current)
+    if (is_wanted(*entry)) return entry->place;
+  return nullptr;
+}
+
+std::vector<const Backends::Entry*> Backends::all_entries() const {
+  std::vector<const Entry*> all;
+  find([&all](const Entry& entry) {
+    all.push_back(&entry);
+    return false;
+  });
+  return all;
+}
+
+std::vector<const Place*> Backends::places() const {
+  std::vector<const Place*> all;
+  for (const Entry* entry : all_entries())
+    if (entry->place != nullptr) all.push_back(entry->place);
+  return all;
+}
+
+std::set<std::string> Backends::upstream_hosts() const {
+  std::set<std::string> hosts;
+  for (const Entry* entry : all_entries()) hosts.insert(entry->hosts.begin(), entry->hosts.end());
+  return hosts;
 }
 
 Backends Backends::one(const std::string& pattern, std::unique_ptr<const Place> place) {
@@ -135,16 +210,12 @@ Backends Backends::one(const std::string& pattern, std::unique_ptr<const Place> 
 }
 
 const Place* Backends::for_blobs(std::string_view name) const {
-  const auto found =
-      std::ranges::find_if(entries_, [&](const Entry& entry) { return entry.keeps_blobs && entry.matches(name); });
-  return found == entries_.end() ? nullptr : found->place;
+  return find([&](const Entry& entry) { return entry.keeps_blobs && entry.matches(name); });
 }
 
 const Place* Backends::for_tag(const Repository& repository, const TagName& tag) const {
   const std::string name = repository.str() + ":" + tag.str();
-  const auto found =
-      std::ranges::find_if(entries_, [&](const Entry& entry) { return entry.keeps_tags && entry.matches(name); });
-  return found == entries_.end() ? nullptr : found->place;
+  return find([&](const Entry& entry) { return entry.keeps_tags && entry.matches(name); });
 }
 
 std::vector<const Place*> Backends::for_tags() const {
@@ -156,10 +227,8 @@ std::vector<const Place*> Backends::for_tags() const {
 
 const Place* Backends::named(std::string_view name) const {
   // Two entries on one server, for blobs and for tags, may have one name and different layouts.
-  const auto found = std::ranges::find_if(entries_, [&](const Entry& entry) {
-    return entry.keeps_blobs && entry.place != nullptr && entry.place->name == name;
-  });
-  return found == entries_.end() ? nullptr : found->place;
+  return find(
+      [&](const Entry& entry) { return entry.keeps_blobs && entry.place != nullptr && entry.place->name == name; });
 }
 
 const Place* Backends::for_tags(const Repository& repository) const {
@@ -168,10 +237,11 @@ const Place* Backends::for_tags(const Repository& repository) const {
 
 Result<std::optional<Repository>> Backends::mirror_of(std::string_view host, const Repository& repository) const {
   const std::string wanted = canonical_host(host);
-  const auto is_wanted = [&](const Entry& entry) { return std::ranges::count(entry.hosts, wanted) > 0; };
-  if (std::ranges::none_of(entries_, is_wanted)) return std::nullopt;
-  for (const Entry& entry : entries_) {
-    if (!is_wanted(entry)) continue;
+  std::vector<const Entry*> candidates = all_entries();
+  std::erase_if(candidates, [&](const Entry* entry) { return std::ranges::count(entry->hosts, wanted) == 0; });
+  if (candidates.empty()) return std::nullopt;
+  for (const Entry* candidate : candidates) {
+    const Entry& entry = *candidate;
     const std::string prefixed = entry.place->layout.root() + repository.str();
     for (const std::string& name : {prefixed, entry.selector() + prefixed}) {
       const auto local = Repository::parse(name);
@@ -183,10 +253,10 @@ Result<std::optional<Repository>> Backends::mirror_of(std::string_view host, con
 
 std::vector<std::string> Backends::setup_failures() const {
   std::vector<std::string> failures;
-  for (const Entry& entry : entries_) {
-    if (entry.deferred == nullptr) continue;
-    if (const auto backend = entry.deferred->get(); !backend)
-      failures.push_back(fmt::format("{} is down: {}", entry.place->title(), backend.error().detail));
+  for (const Entry* entry : all_entries()) {
+    if (entry->deferred == nullptr) continue;
+    if (const auto backend = entry->deferred->get(); !backend)
+      failures.push_back(fmt::format("{} is down: {}", entry->place->title(), backend.error().detail));
   }
   return failures;
 }

@@ -1,9 +1,9 @@
 #pragma once
 // Which backend keeps what: the entries of the configuration, ready for use. The first entry whose pattern is found in
-// a name counts, as in stock Kraken; where it is one that keeps nothing, no later one is looked at. Threads: any;
-// constant once made.
+// a name counts, as in stock Kraken; where it is one that keeps nothing, no later one is looked at. Threads: any.
 
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -73,11 +73,24 @@ class Backends {
   Result<std::optional<Repository>> mirror_of(std::string_view host, const Repository& repository) const;
   /// One message for each backend that cannot be set up.
   std::vector<std::string> setup_failures() const;
-  bool empty() const { return places_.empty(); }
-  const std::vector<std::unique_ptr<const Place>>& places() const { return places_; }
+  bool empty() const { return places().empty(); }
+  std::vector<const Place*> places() const;
+  /// The hosts that `mirror_of` knows.
+  std::set<std::string> upstream_hosts() const;
+  /// Replaces the upstreams of registry.mirrors. Each is an anonymous one for `ns--HOST/`, unless an entry names that
+  /// host. A removed place stays valid for the requests that use it. REQUIRES: made by `make`.
+  void set_mirrors(const std::vector<std::string>& addresses);
 
  private:
   struct Entry;
+  struct Mirrored;
+  void add(const config::Backend& entry, bool blobs, bool tags, http::Client& client, net::FilePool& files,
+           std::size_t nodes);
+  /// The first match among the configured entries, then among the mirrors.
+  const Place* find(const auto& is_wanted) const;
+  std::vector<const Entry*> all_entries() const;
+
+  std::unique_ptr<Mirrored> mirrored_;
   std::vector<std::unique_ptr<http::Client>> clients_;  // of entries with a limited bandwidth
   std::vector<Entry> entries_;                          // in their order
   std::vector<std::unique_ptr<const Place>> places_;

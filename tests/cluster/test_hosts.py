@@ -17,7 +17,7 @@ AGENTS = ["app1", "app2", "app3"]
 def example(role, folder):
     with open(os.path.join(ROOT, "config", "examples", f"{role}.yaml"), encoding="utf-8") as file:
         text = file.read()
-    text = re.sub(r"reserve: \d+GB", "reserve: 64MB", text).replace("/var/lib/kraken", folder)
+    text = re.sub(r"reserve: \d+(GB|%)", "reserve: 64MB", text).replace("/var/lib/kraken", folder)
     return re.sub(r"hosts: \[.*\]", f"hosts: [{', '.join(NODES)}]", text)
 
 

@@ -212,7 +212,7 @@ def test_a_certificate_is_renewed_and_one_that_ended_is_not_the_end(kraken: str)
         check_pull(cluster.nodes[0], agent, 3)
         assert agent.stop() == 0
 
-        write(certificate, cluster.sign(key, identity[0], -8 * DAY, -1 * DAY))
+        write(certificate, cluster.sign(key, identity[0], -68 * DAY, -61 * DAY))  # beyond enrollment.grace
         agent.start()
         wait_for(lambda: "certificate has expired; enroll again with `kraken agent --join HOST --token TOKEN`" in agent.log_text(), 60, "the log says what to do")
         assert agent.stop() == 0

@@ -70,6 +70,7 @@ class Sandbox(contextlib.ExitStack):
         self.callback(shutil.rmtree, self.directory)
         self.path = [Path(kraken).parent, "/usr/sbin", "/usr/bin"]
         self.environment = {"HOME": self.directory, "KRAKEN": kraken, "PYTHONPATH": ROOT, "TMPDIR": "/run"}
+        self.environment["CACHE_RESERVE"] = "64MB"  # whatever share of this machine's disk is free
         self.groups = [parent / self.directory.name for parent in own_cgroups()]
         try:
             self._boot()

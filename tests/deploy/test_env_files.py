@@ -4,6 +4,7 @@ import json
 import subprocess
 
 import pytest
+import yaml
 
 
 @pytest.fixture
@@ -39,6 +40,8 @@ def test_invalid_files_name_the_cause_and_write_nothing(from_env, tmp_path):
         "CLUSTER_NODE_2: b": "expected NAME=value",
         "PROXY_PORT=70000": "from 1 to 65535",
         "CACHE_SIZE=lots": "CACHE_SIZE",
+        "CACHE_SIZE=10": "needs a unit",
+        "CACHE_RESERVE=120%": "CACHE_RESERVE",
         "AUTH_SECRET=your-secret-key": "publicly documented",
         "AUTH_SECRET=abc$hunter2": "single quotes",
         "CERT_PATH=absent.crt": "does not exist",
@@ -67,3 +70,33 @@ def test_own_settings_are_merged_and_validated(from_env, tmp_path):
     for own, cause in {"blob: {path: /x}": "blobs", "hashstate: {b: {label: b}}": "contradicts", "a: &a [*a]": "nested", "a: [": "own.yaml"}.items():
         (tmp_path / "own.yaml").write_text(own)
         assert cause in from_env(text, code=3)
+
+
+def rendered(directory, role):
+    return yaml.safe_load((directory / f"out/{role}/a/files/{role}.yaml").read_text())
+
+
+def test_agents_reserve_a_fifth_of_the_disk_if_their_release_can(from_env, tmp_path):
+    from_env("CLUSTER_NODE_1=a\nAGENT_HOSTS=a")
+    assert rendered(tmp_path, "agent")["store"] == {"reserve": "20%"}
+    (tmp_path / "kraken_0.3.0_amd64.deb").touch()
+    from_env("CLUSTER_NODE_1=a\nAGENT_HOSTS=a\nKRAKEN_VERSION=0.3.0\nPACKAGE_DIR=.")
+    assert "store" not in rendered(tmp_path, "agent")
+
+
+def test_one_line_lists_the_mirrors_and_old_names_stay(from_env, tmp_path):
+    from_env("CLUSTER_NODE_1=old")
+    from_env("CLUSTER_NODE_1=a\nMIRROR_REGISTRIES=docker.io, ghcr.io, *")
+    assert rendered(tmp_path, "node")["registry"] == {"names": ["a:5000", "old:5000"], "mirrors": ["docker.io", "ghcr.io", "*"]}
+
+
+def test_agents_can_be_listed_in_a_file(from_env, tmp_path):
+    (tmp_path / "agents").write_text("\ufeffb # first\r\n\r\n  c, d\r\na")
+    from_env("CLUSTER_NODE_1=a\nAGENT_HOSTS=a\nAGENT_HOSTS_FILE=agents")
+    assert sorted(path.name for path in (tmp_path / "out/agent").iterdir()) == list("abcd")
+
+
+def test_a_secret_goes_only_to_the_role_that_uses_it(from_env, tmp_path):
+    (tmp_path / "own.yaml").write_text("cluster: {token: '${TOKEN}'} # ${UNUSED}")
+    from_env("CLUSTER_NODE_1=a\nAGENT_HOSTS=a\nNODE_CONFIG=own.yaml\nTOKEN='a $b'", UNUSED="x")
+    assert [(tmp_path / f"out/{role}/a/variables").read_text() for role in ("node", "agent")] == ["TOKEN='a $b'\n", ""]

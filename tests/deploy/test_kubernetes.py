@@ -5,10 +5,12 @@ import pytest
 from tests.deploy import kubernetes
 from tests.deploy.images import hello_image
 from tests.harness import ROOT
+from tests.harness.released import released_binary
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(2400), pytest.mark.needs("containerd", "runc", "iptables", "busybox", "skopeo")]
 CHART = ROOT / "deploy/helm"
 REGISTRY = "kraken.default.svc.cluster.local:5000"
+UPGRADE = f"helm upgrade kraken {CHART} --reuse-values --set"
 CONTAINERS = "kubectl get pod kraken-{0,1,2} -o jsonpath='{.items[*].status.containerStatuses[*].containerID}'"
 
 
@@ -21,15 +23,17 @@ def test_install_grow_lose_a_volume_and_uninstall(sandbox, image):
     def push(name):
         run(f"skopeo copy --quiet --dest-cert-dir trust --dest-creds admin:$(cat password) oci:{hello_image(sandbox.directory / name)} docker://{REGISTRY}/{name}:v1")
 
-    def start_pod(name):  # the worker has no CA and no password, so only the agent can serve it
-        run(f"kubectl run {name} --restart Never --image {REGISTRY}/{name}:v1; kubectl wait --timeout 120s --for jsonpath={{.status.phase}}=Succeeded pod/{name}")
+    def start_pod(name, registry=REGISTRY):  # the worker has no CA and no password, so only the agent can serve it
+        run(f"kubectl run {name} --restart Never --image {registry}/{name}:v1; kubectl wait --timeout 120s --for jsonpath={{.status.phase}}=Succeeded pod/{name}")
         assert run(f"kubectl logs {name}; kubectl delete pod {name}").startswith("hello\n")
 
     def wait_until_redundant(count):
         sandbox.wait(f"sleep 3; kubectl exec kraken-0 -- kraken status | grep '^{count} nodes.*may be down or lose its disk'", 400)
 
-    install = f"helm install kraken {CHART} --set image=localhost/kraken:1 --wait"
-    run(install)
+    install = f"helm install kraken {CHART} --set image=localhost/kraken:1,agent.cacheReserve=64MB --wait"
+    run(f"{install} --set service.hosts={{registry.test}},runtime.startupTaint=kraken.io/starting")
+    run("kubectl taint node sandbox kraken.io/starting:NoSchedule")
+    sandbox.wait("kubectl logs daemonset/kraken-agent -c runtime | grep 'keeping the taint'")
     sandbox.wait("kubectl logs daemonset/kraken-agent -c runtime | grep 'restart containerd'")
     run("kill $(cat containerd.pid); tail --pid $(cat containerd.pid) -f /dev/null")
     sandbox.start("containerd", "exec containerd")
@@ -38,12 +42,18 @@ def test_install_grow_lose_a_volume_and_uninstall(sandbox, image):
     sandbox.wait(f"curl -fs http://{REGISTRY}/health; kubectl exec daemonset/kraken-agent -- kraken health --local")
     for name in ("first", "second", "third"):
         push(name)
-    start_pod("first")
+    start_pod("first", "registry.test:5000")  # scheduled only once the taint is gone
     run("helm test kraken")
 
     containers = run(CONTAINERS)
     run(f"helm upgrade kraken {CHART} --reuse-values --set node.replicas=4 --wait")
     wait_until_redundant(4)
+    assert "which is still in the ring" in run("helm rollback kraken 1", code=1)
+    run("helm rollback kraken 2")  # ends the pending one
+    assert "formt" in run(f"{UPGRADE} node.config.log.formt=json", code=1)
+    assert "formt" not in run("kubectl get configmap kraken-node -o yaml")
+    run(f"{UPGRADE} runtime.registries={{quay.io}}")
+    sandbox.wait("test -e /etc/containerd/certs.d/quay.io/hosts.toml")
     assert run(CONTAINERS) == containers != ""
 
     run("kubectl delete pvc data-kraken-1 --wait=false; kubectl delete pod kraken-1")
@@ -54,10 +64,32 @@ def test_install_grow_lose_a_volume_and_uninstall(sandbox, image):
     run(f"helm upgrade kraken {CHART} --reuse-values --set node.config.log.format=json,networkPolicy.enabled=true; kubectl rollout status statefulset/kraken")
     assert run("kubectl logs kraken-0 --tail 1").startswith("{")
 
-    run("helm uninstall kraken --wait")
+    run(f"{UPGRADE} node.draining=1")
+    sandbox.wait("sleep 3; kubectl exec kraken-0 -- kraken status | grep 'safe to stop'", 400)
+    run(f"kubectl exec kraken-0 -- kraken repair; {UPGRADE} node.draining=0,node.replicas=3 --wait; kubectl delete pvc data-kraken-3")
+    wait_until_redundant(3)
+    run(f"kubectl delete statefulset kraken --cascade=orphan; {UPGRADE} node.storage=200Gi --wait")
+
+    run("echo '{apiVersion: v1, kind: Node, metadata: {name: dead, labels: {kubernetes.io/os: linux}}}' | sed '1i ---' | kubectl create --validate=false -f -")
+    assert "did not start their pod: dead" in run("helm uninstall kraken --wait; kubectl delete node dead")
     assert run("ls /etc/containerd; cat /etc/containerd/config.toml") == "config.toml\n" + kubernetes.CONTAINERD
     sandbox.wait('test -z "$(kubectl get pods,daemonsets,jobs,roles -o name)"')
 
-    run(f"{install} --set node.replicas=4")
+    run(install)
     sandbox.wait(f"test -e /etc/containerd/certs.d/{REGISTRY}/hosts.toml")
     start_pod("third")
+
+
+def test_the_last_release_is_upgraded_with_its_values(sandbox, image):
+    kubernetes.start(sandbox)
+    sandbox.callback(lambda: print(sandbox.attempt("kubectl get pods; tail -n 8 /var/log/pods/*/*/*").stdout))
+    sandbox.run(f"""mkdir root; tar -C root -xf $(ls -Sd {image}/blobs/sha256/* | sed -n 1p)
+        mv {released_binary(str(sandbox.directory), "aaa4420")} root/usr/bin/kraken; patchelf --set-rpath /usr/lib/kraken root/usr/bin/kraken
+        python3 {ROOT}/packaging/image.py --root root --to old --tag 1 --version 0.3.0 --seconds 0; git -C {ROOT} archive aaa4420 deploy/helm | tar -x""")
+    kubernetes.load(sandbox, "old", "localhost/old")
+    kubernetes.load(sandbox, image, "localhost/kraken")
+    sandbox.run("helm install kraken deploy/helm --set image=localhost/old:1,runtime.registries={quay.io} --wait")
+    sandbox.wait("test -e /etc/containerd/certs.d/quay.io/hosts.toml")
+    sandbox.run(f"{UPGRADE} image=localhost/kraken:1; kubectl rollout status statefulset/kraken")
+    sandbox.wait("grep Upstream-Only /etc/containerd/certs.d/quay.io/hosts.toml")
+    sandbox.run("helm test kraken")

@@ -8,17 +8,22 @@ import tomllib
 
 import pytest
 
+from tests.harness.released import released_binary
+
 CONFIG = "etc/containerd/config.toml"
 HOSTS = "etc/containerd/certs.d/docker.io/hosts.toml"
 V2, V3 = "io.containerd.grpc.v1.cri", "io.containerd.cri.v1.images"
+WITH_PATH = f'version = 2\n[plugins."{V2}".registry]\nconfig_path = "/etc/containerd/certs.d"\n'
 
 
 class AgentHandler(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
+        body = json.dumps(self.server.cluster).encode()
         self.send_response(200)
         self.send_header(self.server.header, "sha256:0")
-        self.send_header("Content-Length", "0")
+        self.send_header("Content-Length", str(len(body)))
         self.end_headers()
+        self.wfile.write(body)
 
 
 class Host:
@@ -48,6 +53,7 @@ class Host:
 def host(kraken, tmp_path):
     with http.server.HTTPServer(("127.0.0.1", 0), AgentHandler) as server:
         server.header = "Docker-Content-Digest"
+        server.cluster = {"registries": [], "names": ["kraken.test"], "upstreams": ["docker.io", "quay.io"], "rejects_unknown": False}
         thread = threading.Thread(target=server.serve_forever, args=[0.01])
         thread.start()
         yield Host(kraken, tmp_path, server)
@@ -63,7 +69,7 @@ def host(kraken, tmp_path):
         pytest.param(V2, f'version = 2\r\n[plugins."{V2}".registry]\r\n\tconfig_path = "" # none\r\n[plugins."{V2}".registry.mirrors]\r\n', id="crlf"),
         pytest.param(V2, f'version = 2\n[plugins."{V2}".registry]', id="no-key"),
         pytest.param(V2, f'version = 2\n[plugins."{V2}".registry.configs.a.auth]\nusername = "u"\n', id="implicit-table"),
-        pytest.param(V3, f"version = 3\n[plugins.'{V3}'.registry]\nconfig_path = '/etc/containerd/certs.d:/etc/docker/certs.d'\n", id="two-directories"),
+        pytest.param(V3, f"version = 3\n[plugins.'{V3}'.registry]\nconfig_path = ''\n", id="version-3"),
     ],
 )
 def test_containerd_gets_one_config_path(host, plugin, text):
@@ -78,6 +84,7 @@ def test_containerd_gets_one_config_path(host, plugin, text):
 
 @pytest.mark.sanitized
 def test_existing_settings_are_merged_and_restored(host):
+    host.write(CONFIG, WITH_PATH)
     host.write(HOSTS, 'server = "https://hub"\n[host."https://z"]\nca = "z.crt"\n[host."https://a"]\n')
     host.write("etc/containerd/certs.d/quay.io/ca.crt", "")
     host.write("etc/managed.json", '{"debug":true,"registry-mirrors":["https://old"]}')
@@ -92,15 +99,16 @@ def test_existing_settings_are_merged_and_restored(host):
 
     url = f"http://{host.agent}"
     assert list(tomllib.loads(host.read(HOSTS))["host"]) == [url, "https://z", "https://a"]
+    assert tomllib.loads(host.read(HOSTS))["host"][url]["capabilities"] == ["pull"]
     assert tomllib.loads(host.read("etc/containerd/certs.d/quay.io/hosts.toml"))["ca"] == ["/etc/containerd/certs.d/quay.io/ca.crt"]
-    assert json.loads(host.read("etc/managed.json")) == {"debug": True, "registry-mirrors": [url, "https://old"]}
+    assert json.loads(host.read("etc/managed.json")) == {"debug": True, "registry-mirrors": ["https://old", f"http://[::ffff:127.0.0.1]:{host.server.server_port}"]}
     quay = tomllib.loads(host.read("etc/containers/registries.conf.d/50-kraken.conf"))["registry"][1]
-    assert quay["insecure"] and [mirror["location"] for mirror in quay["mirror"]] == [host.agent, "old"]
+    assert quay["insecure"] and [mirror["location"] for mirror in quay["mirror"]] == [f"{host.agent}/kraken--digests/quay.io", "old", f"{host.agent}/kraken--mirror/quay.io"]
     k3s = " ".join(host.read("etc/rancher/k3s/registries.yaml").split())
-    assert f'endpoint: - "{url}" - "https://old" "*": ~' in k3s and 'password: "0123"' in k3s
+    assert f'endpoint: - "{url}/v2/kraken--digests/docker.io" - "https://old" "*": ~' in k3s and 'password: "0123"' in k3s
 
     host.run("configure --yes --registry quay.io")
-    assert url not in host.read(HOSTS) + host.read("etc/managed.json")
+    assert "127.0.0.1" not in host.read(HOSTS) + host.read("etc/managed.json")
     host.run("remove --yes")
     assert host.snapshot() == before
 
@@ -116,12 +124,64 @@ def test_remove_leaves_a_file_that_others_changed(host):
 
 def test_a_refusal_changes_nothing(host):
     host.write("etc/docker/daemon.json", "{,}")
-    host.write(CONFIG, f'version = 2\n[plugins."{V2}".registry.mirrors."docker.io"]\nendpoint = ["https://old"]\n')
+    host.write(CONFIG, f'{WITH_PATH}[plugins."{V2}".registry.mirrors."docker.io"]\nendpoint = ["https://old"]\n')
     before = host.snapshot()
     assert "registry.mirrors" in host.run("configure --yes", code=1)
     assert "daemon.json" in host.run("configure --yes --runtime k3s docker", code=1)
     assert "--yes" in host.run("configure --runtime k3s", code=1)
     host.run("configure --yes --registry ../x", code=2)
+    host.server.cluster = None
+    assert "before 0.4.0" in host.run("configure --yes --runtime k3s", code=4)
     host.server.header = "Another-Server"
     assert "no agent serves pulls" in host.run("configure --yes --runtime k3s", code=4)
     assert host.snapshot() == before
+
+
+@pytest.mark.parametrize(
+    ("path", "text", "cause"),
+    [
+        (HOSTS, '[host."https://ignored-so-far"]', "could activate the mirror"),
+        (CONFIG, 'imports = ["absent.toml"]', "cannot read /etc/containerd/absent.toml"),
+        ("etc/default/docker", "DOCKER_OPTS=--registry-mirror=https://old", "dockerd would not start"),
+        ("etc/containers/policy.json", '{"transports": {"docker": {"docker.io/team": [{"type": "signedBy"}]}}}', "requires signatures"),
+        ("etc/rancher/k3s/config.yaml", "disable-default-registry-endpoint: true", "only source"),
+        ("etc/containers/registries.conf.d/99.conf", '[[registry]]\nprefix = ""\nlocation = "docker.io"', "would override"),
+    ],
+)
+def test_settings_that_a_mirror_would_break_are_refused(host, path, text, cause):
+    host.write(path, text)
+    before = host.snapshot()
+    assert cause in host.run("configure --yes --runtime containerd docker podman k3s", code=1)
+    assert host.snapshot() == before
+
+
+def test_a_failed_write_undoes_the_earlier_ones(host):
+    host.write(CONFIG, WITH_PATH)
+    (host.root / "etc/docker").symlink_to("absent/directory")
+    before = host.snapshot()
+    assert "--- /etc/docker/daemon.json" in host.run("configure --yes --runtime containerd docker", code=1)
+    assert host.snapshot() == before
+
+
+def mirrored(host):
+    return {path.name for path in (host.root / "etc/containerd/certs.d").iterdir()}
+
+
+def test_a_host_follows_the_cluster_and_remembers_its_own_choice(host):
+    host.server.cluster["registries"] = ["kraken.test", "quay.io"]
+    host.run("configure --yes --runtime containerd --with-cluster-list --registry own.test")
+    host.run("check")
+    host.server.cluster["registries"] = ["kraken.test", "docker.io"]
+    host.run("check", code=1)
+    host.run("configure --yes")
+    assert mirrored(host) == {"kraken.test", "docker.io", "own.test"}
+    host.run("remove --yes")
+    assert not (host.root / "var/lib/kraken-runtime").exists()
+
+
+def test_names_that_the_last_release_mirrored_keep_their_images(host, tmp_path_factory):
+    old = Host(released_binary(str(tmp_path_factory.mktemp("old")), "aaa4420"), host.root, host.server)
+    old.run("configure --yes --runtime containerd podman k3s --registry alias.test quay.io")
+    assert "own images keep answering" in host.run("configure --yes")
+    only_upstream = {name: "Upstream-Only" in host.read(HOSTS.replace("docker.io", name)) for name in mirrored(host)}
+    assert only_upstream == {"alias.test": False, "quay.io": True}

@@ -27,7 +27,7 @@ def start_hub(sandbox):
 
 def test_pulls_use_the_swarm_and_fall_back(sandbox, deb):
     node, agent = boot(sandbox, deb, 2)
-    write_env(sandbox, [node])
+    write_env(sandbox, [node], REGISTRY_NAMES="docker.io")
     sandbox.run(f"./scripts/production_deploy.sh; scp {deb} {agent}:")
     token = node.run("sudo kraken cert token --agents").strip()
     agent.run(f"printf 'KRAKEN_JOIN={node}\\nKRAKEN_TOKEN={token}\\n' | sudo tee /etc/default/kraken >/dev/null; sudo dpkg -i kraken_*.deb")

@@ -101,7 +101,7 @@ def test_a_truncated_install_script_runs_nothing(site):
     script = site.run(f"curl -fsS http://{site.nodes[0]}:5000/install").rstrip()
 
     def runs(text):  # the option ends it before it could change this machine
-        return "TRACE" in subprocess.run(["bash", "-s", "--", "--invalid"], input="PS4=TRACE; set -x\n" + text, capture_output=True, text=True, check=False).stderr
+        return "TRACE" in subprocess.run(["bash", "-s", "--", "--invalid"], input="PS4=TRACE; set -x\n" + text, capture_output=True, errors="replace", check=False).stderr
 
     assert runs(script)
     cuts = {*range(0, len(script), 53), *range(len(script) - 20, len(script)), *(i for i, c in enumerate(script) if c == "\n")}

@@ -8,10 +8,11 @@ import sys
 import pytest
 
 from tests.deploy.hosts import boot, write_env
-from tests.harness.released import LATEST, released_binary
+from tests.harness.released import released_binary
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(1800), pytest.mark.needs("systemd-nspawn", "sshd", "sudo")]
 DEPLOY = "./scripts/production_deploy.sh"
+EARLY = "3a4cc6c"  # has the version 0.1.0; test_ssh_checks.py upgrades from 0.3.0
 
 
 @pytest.fixture(autouse=True)
@@ -33,9 +34,10 @@ def status(sandbox):
 
 def add_released_package(sandbox, deb):
     """Today's package with the released binary, which feeds no watchdog."""
-    version = f"0.1.0+git1.{LATEST}"
+    version = f"0.1.0+git1.{EARLY}"
     sandbox.run(f"""mkdir dist; cp {deb} dist; dpkg-deb -R {deb} old
-        mv {released_binary(str(sandbox.directory), LATEST)} old/usr/bin/kraken
+        mv {released_binary(str(sandbox.directory), EARLY)} old/usr/bin/kraken
+        patchelf --set-rpath '$ORIGIN/../lib/kraken' old/usr/bin/kraken
         sed -i /^WatchdogSec/d old/lib/systemd/system/*
         sed -i 's/^Version: .*/Version: {version}/' old/DEBIAN/control
         dpkg-deb -Zgzip -z1 -b old dist""")
@@ -50,8 +52,8 @@ def test_upgrade_interruptions_and_rollback(sandbox, deb):
     def old_nodes():
         return [node["version"] for node in status(sandbox)["nodes"]].count("0.1.0")
 
-    sandbox.run(f"KRAKEN_VERSION={LATEST} timeout -s KILL 3 {DEPLOY}; exit", code=137)
-    sandbox.run(f"KRAKEN_VERSION={LATEST} {DEPLOY}")
+    sandbox.run(f"KRAKEN_VERSION={EARLY} timeout -s KILL 3 {DEPLOY}; exit", code=137)
+    sandbox.run(f"KRAKEN_VERSION={EARLY} {DEPLOY}")
     assert old_nodes() == 3
     with losing_no_request(sandbox, nodes):
         assert "kraken rollout finish" in sandbox.run(DEPLOY)
@@ -66,9 +68,9 @@ def test_upgrade_interruptions_and_rollback(sandbox, deb):
         assert result.returncode == 0 and interruptions >= 3 and old_nodes() == 0
 
         pids = [node.main_pid() for node in nodes[1:]]
-        sandbox.write("broken.yaml", "blobs: {path: /usr/read-only}\n")
+        sandbox.write("broken.yaml", "node: {host: 10.88.0.99}\n")
         output = sandbox.run(f"NODE_CONFIG=broken.yaml {DEPLOY}", code=1)
-        assert "/usr/read-only" in output and f"stopped at {nodes[0]}" in output
+        assert "10.88.0.99" in output and f"stopped at {nodes[0]}" in output
         sandbox.run(DEPLOY)
         assert [node.main_pid() for node in nodes[1:]] == pids
     nodes[0].run("sudo kraken rollout finish")

@@ -20,7 +20,7 @@ def helm(verb, values, *options):
 def test_the_scripts_pass_shellcheck():
     scripts = [path for path in (ROOT / "examples/distributed").rglob("*.sh") if path.parent.name != "state"]
     assert len(scripts) > 10
-    subprocess.run(["shellcheck", "--external-sources", *scripts, ROOT / "packaging/install_agent.sh"], check=True)
+    subprocess.run(["shellcheck", "--external-sources", *scripts, ROOT / "packaging/install_agent.sh", ROOT / "packaging/setup"], check=True)
 
 
 def test_the_chart_passes_helm_lint():
@@ -46,3 +46,30 @@ def test_the_chart_names_invalid_values():
     for values, name in {"nod.replicas=3": "nod", "node.replicas=2": "replicas", "runtime.name=rkt": "runtime", "image=": "set `image`"}.items():
         result = helm("template", values)
         assert result.returncode != 0 and name in result.stdout
+
+
+def resources(values):
+    result = helm("template", values)
+    assert result.returncode == 0, result.stdout
+    return {(item["kind"], item["metadata"]["name"].removeprefix("release-name")): item for item in yaml.safe_load_all(result.stdout) if item}
+
+
+def test_the_chart_takes_the_usual_values():
+    made = resources(
+        "enabled=true,serviceAccount.create=true,node.priorityClassName=high,node.podAnnotations.a=b,agent.cacheSize=10Gi,service.port=443,"
+        "node.extraVolumes[0].name=backups,node.extraVolumeMounts[0].name=backups,ingress.enabled=true,ingress.host=example.org,runtime.cleanup=false"
+    )
+    template = made["StatefulSet", ""]["spec"]["template"]
+    pod = template["spec"]
+    assert (pod["serviceAccountName"], pod["priorityClassName"], template["metadata"]["annotations"]["a"]) == ("release-name", "high", "b")
+    assert {"name": "backups"} in pod["volumes"] and {"name": "backups"} in pod["containers"][0]["volumeMounts"]
+    assert pod["topologySpreadConstraints"][0]["topologyKey"] == "topology.kubernetes.io/zone"
+    assert made["Service", ""]["spec"]["ports"][0]["port"] == 443
+    assert "example.org" in yaml.safe_load(made["ConfigMap", "-node"]["data"]["node.yaml"])["registry"]["names"]
+    assert yaml.safe_load(made["ConfigMap", "-agent"]["data"]["agent.yaml"])["store"].items() >= {"size": "10GiB", "reserve": "20%"}.items()
+    assert {("Ingress", ""), ("ResourceQuota", "")} <= set(made) and ("DaemonSet", "-cleanup") not in made
+
+
+def test_a_release_of_agents_needs_no_nodes_and_no_ca():
+    made = resources("node.enabled=false,agent.joinSecret=join,agent.config.cluster.hosts={node1}")
+    assert ("DaemonSet", "-agent") in made and ("StatefulSet", "") not in made and "-pki" not in str(made)

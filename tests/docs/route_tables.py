@@ -239,6 +239,8 @@ class Reader:
             target.routes[require(str, method).upper(), require(str, pattern)] = None if rejects else permission
         elif isinstance(target, Router) and name == "merge":
             target.routes = require(Router, arguments[0]).routes | target.routes
+        elif isinstance(target, Router) and name == "wrap":
+            pass  # changes only the handlers
         elif callee == "std::make_unique<http::Server>":
             _loops, _pool, router, _limits, _error_writer, server, security = arguments
             routes = {route: permission for route, permission in require(Router, router).routes.items() if permission}

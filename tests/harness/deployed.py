@@ -26,6 +26,7 @@ def deployed_settings(kraken: str) -> dict[str, dict[str, Any]]:
         assert result.returncode == 0, result.stderr
         settings = {role: parse_yaml(Path(out, role, HOST, "files", f"{role}.yaml").read_text()) for role in ("node", "agent")}
     del settings["node"]["hashstate"], settings["agent"]["cluster"]["hosts"]
+    settings["node"].pop("registry", None)  # the names of those nodes
     return settings
 
 

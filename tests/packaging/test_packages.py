@@ -270,6 +270,9 @@ def test_the_tarball_runs_wherever_it_is_put(work: str) -> None:
         os.makedirs(os.path.dirname(folder + path), exist_ok=True)
         shutil.copyfile(path, folder + path)
         os.chmod(folder + path, 0o755)
+    for path in (f"{top}/bin/kraken", *glob.glob(f"{top}/lib/kraken/*")):
+        needs = subprocess.check_output(["readelf", "--version-info", path], text=True).partition("Version needs")[2]
+        assert max(map(int, re.findall(r"GLIBC_2\.(\d+)", needs)), default=0) <= 34, path
     os.makedirs(f"{folder}/srv/somewhere")
     os.rename(top, f"{folder}/srv/somewhere/else")
     root = Root(folder)

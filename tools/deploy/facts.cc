@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <cstring>
 #include <sstream>
@@ -12,9 +13,11 @@ namespace kraken::tools::deploy {
 
 Facts::Facts(const std::string& report) {
   std::istringstream lines(report);
-  for (std::string line; std::getline(lines, line);)
+  for (std::string line; std::getline(lines, line);) {
+    if (line.starts_with("problem=")) problems_.push_back(line.substr(line.find('=') + 1));
     if (const auto equals = line.find('='); equals != std::string::npos)
       values_[line.substr(0, equals)] = line.substr(equals + 1);
+  }
   auto parsed = nlohmann::json::parse(get("status"), nullptr, false);
   if (!parsed.contains("nodes")) return;
   status_ = std::move(parsed);
@@ -25,7 +28,7 @@ Facts::Facts(const std::string& report) {
 std::string Facts::get(const std::string& name) const { return values_.contains(name) ? values_.at(name) : ""; }
 
 std::vector<std::string> obstacles(const Goal& goal, const HostGoal& host, const Facts& facts, bool is_node) {
-  constexpr const char* kGlibcMin = "2.36";
+  const bool needs_debian = is_before_0_4(goal.version);
   constexpr long long kFreeMegabytesMin = 2048;  // the default reserves and ballast, and the package
   std::vector<std::string> found;
   const auto add = [&](const std::string& text) { found.push_back(host.host + ": " + text); };
@@ -36,9 +39,10 @@ std::vector<std::string> obstacles(const Goal& goal, const HostGoal& host, const
     return found;
   }
   if (facts.get("systemd") != "yes" || facts.get("architecture") != goal.architecture ||
-      ::strverscmp(facts.get("glibc").c_str(), kGlibcMin) < 0)
-    add(fmt::format("the package requires Debian 12 on {} with systemd, but the host runs {}", goal.architecture,
-                    facts.get("os")));
+      ::strverscmp(facts.get("glibc").c_str(), needs_debian ? "2.36" : "2.34") < 0)
+    add(fmt::format("the package requires {} on {} with systemd, but the host runs {}",
+                    needs_debian ? "Debian 12" : "glibc 2.34 or later", goal.architecture, facts.get("os")));
+  std::ranges::for_each(facts.problems(), add);
   for (const int port : host.ports)
     if (const std::string holder = facts.get(fmt::format("port_{}", port)); !holder.empty())
       add(fmt::format("port {} is in use by {}; stop that program, or choose another port", port, holder));

@@ -16,6 +16,7 @@ class Facts {
 
   /// Empty if it was not reported.
   std::string get(const std::string& name) const;
+  const std::vector<std::string>& problems() const { return problems_; }
   bool is_running() const { return get("unit") == "active"; }
   /// The node's `kraken status -o json`, and its own row in it. Empty objects if it does not respond.
   const nlohmann::json& status() const { return status_; }
@@ -23,6 +24,7 @@ class Facts {
 
  private:
   std::map<std::string, std::string> values_;
+  std::vector<std::string> problems_;
   nlohmann::json status_ = nlohmann::json::object();
   nlohmann::json self_ = nlohmann::json::object();
 };

@@ -32,6 +32,9 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Goal, version, architecture, package, ca, mem
 /// Releases before 0.3.0 all have this version. They cannot reload a hashstate.
 inline bool is_early_release(std::string_view version) { return version.starts_with("0.1.0"); }
 
+/// These reject the settings that 0.4.0 added.
+inline bool is_before_0_4(std::string_view version) { return is_early_release(version) || version.starts_with("0.3."); }
+
 /// True for a release that this binary does not know.
 inline bool supports_cluster_version(std::string_view release, std::uint32_t cluster_version) {
   if (is_early_release(release)) return cluster_version <= 2;

@@ -53,6 +53,7 @@ class NodePlanner {
     std::vector<std::string> errors = conflicts();
     for (const HostGoal& node : goal_.nodes)
       std::ranges::move(obstacles(goal_, node, of(node), true), std::back_inserter(errors));
+    if (!errors.empty() && are_only_unreachable(errors.size())) return Plan{{}, {}, errors};
     if (!errors.empty()) return fail(Code::kConflict, "{}", fmt::join(errors, "\n"));
 
     HostGoals install, start, reload, restart;
@@ -99,6 +100,19 @@ class NodePlanner {
   const Facts& of(const HostGoal& node) const { return facts_.at(node.host); }
   bool is_ready(const HostGoal& node) const { return of(node).self().value("ready", false); }
   bool can_reload(const HostGoal& node) const { return !is_early_release(of(node).self().value("version", "")); }
+
+  /// Whether that many members, a minority, cannot be reached, and the others need no step. Agents can then go ahead.
+  bool are_only_unreachable(std::size_t count) const {
+    std::size_t unreachable = 0;
+    for (const HostGoal& node : goal_.nodes) {
+      if (!of(node).get("error").empty() && ring_.contains(node.label)) {
+        ++unreachable;
+      } else if (!is_ready(node) || needs_restart(goal_, node, of(node)) || of(node).get("files") != node.files) {
+        return false;
+      }
+    }
+    return unreachable == count && 2 * count < goal_.nodes.size();
+  }
 
   /// Whether the ring has the label with other data than this host's.
   bool is_replacement(const HostGoal& node) const {

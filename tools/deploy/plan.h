@@ -21,7 +21,7 @@ struct Step {
 struct Plan {
   std::vector<Step> steps;
   std::string waits_for;              // before the first step or, without steps, before the rollout is done
-  std::vector<std::string> left_out;  // agents, with the reasons
+  std::vector<std::string> left_out;  // hosts, with the reasons
 };
 
 using FactsByHost = std::map<std::string, Facts>;

@@ -1,6 +1,8 @@
 #include "tools/deploy/render.h"
 
 #include <algorithm>
+#include <set>
+#include <sstream>
 
 #include "config/load.h"
 #include "config/yaml_merge.h"
@@ -10,6 +12,7 @@
 #include "src/node/install.h"
 #include "tools/artifact.h"
 #include "tools/caller.h"
+#include "tools/deploy/directories.h"
 #include "tools/deploy/pki.h"
 #include "tools/host_config.h"
 
@@ -41,6 +44,7 @@ class Renderer {
   Result<Goal> run(const fs::path& packages) {
     if (!packages.empty()) KR_CHECK(add_package(packages));
     if (site_.flag("ENABLE_TLS")) KR_CHECK(add_pki());
+    KR_CHECK(add_registries());
     for (const auto& [label, host] : site_.nodes)
       if (site_.own_label.empty() || site_.own_label == label) KR_CHECK(add_node(label, host));
     for (const std::string& host : site_.agents) KR_CHECK(add_agent(host));
@@ -102,6 +106,32 @@ class Renderer {
     return {};
   }
 
+  /// Images stay named after former nodes and load balancers, so the file `names` only grows.
+  Result<> add_registries() {
+    mirrors_ = site_.list("MIRROR_REGISTRIES");
+    std::ranges::replace(mirrors_, "_default", "*");
+    std::istringstream earlier(read_input(out_ / "names").value_or(""));
+    for (std::string name; earlier >> name;)
+      if (std::ranges::count(mirrors_, name) == 0) names_.insert(name);
+    for (const auto& current : {endpoints(hosts_, "LB_PROXY_PORT"), site_.list("CLUSTER_LB_PROXY")})
+      names_.insert(current.begin(), current.end());
+    KR_CHECK(write_output(out_ / "names", fmt::format("{}\n", fmt::join(names_, "\n"))));
+    for (const std::string& name : site_.list("REGISTRY_NAMES")) names_.insert(name);
+    return {};
+  }
+
+  /// What the cluster tells its agents and their installers.
+  void add_agent_settings(json& node) const {
+    node["registry"]["names"] = names_;
+    if (!mirrors_.empty()) node["registry"]["mirrors"] = mirrors_;
+    if (goal_.package.empty()) return;
+    json& defaults = node["install"]["defaults"];
+    defaults.push_back(fmt::format("CONFIGURE_RUNTIMES={}", site_.flag("CONFIGURE_RUNTIMES")));
+    for (const char* name :
+         {"CACHE_SIZE", "CACHE_RESERVE", "AGENT_REGISTRY_PORT", "AGENT_PEER_PORT", "AGENT_SERVER_PORT"})
+      if (!site_.text(name).empty()) defaults.push_back(fmt::format("{}={}", name, site_.text(name)));
+  }
+
   json node_settings(const std::string& label) const {
     json out;
     out["node"]["label"] = label;
@@ -154,6 +184,7 @@ class Renderer {
       reloadable["hashstate"][address] = {{"label", member}, {"weight", 100}};
     if (!goal_.package.empty() && !is_early_release(goal_.version))
       reloadable["install"]["package"] = "sha256:" + goal_.package;
+    if (!is_before_0_4(goal_.version)) add_agent_settings(reloadable);
     KR_TRY(FileSet files, node_credentials(label, host));
     KR_TRY(HostGoal goal, write_host("node", host, node_settings(label), reloadable, std::move(files)));
     KR_TRY(const auto loaded, config::load_node(load_options("node", host)));
@@ -168,7 +199,8 @@ class Renderer {
                   node.origin.port,     node.origin.peer_port, node.tracker.port, node.tracker.balanced_port,
                   node.build_index.port};
     goal_.nodes.push_back(goal);
-    return write_host_settings("node", goal, node.admin.port, node.proxy.port, node.backup.to.directory);
+    KR_TRY(const std::string directories, directory_settings(node));
+    return write_host_settings("node", goal, node.admin.port, node.proxy.port, directories);
   }
 
   Result<> add_agent(const std::string& host) {
@@ -183,6 +215,8 @@ class Renderer {
                          {"server_port", site_.number("AGENT_SERVER_PORT")}};
     settings["tls"] = tls_settings(kJoinedFolder);
     if (!site_.text("CACHE_SIZE").empty()) settings["store"]["size"] = site_.text("CACHE_SIZE");
+    const std::string reserve = site_.text("CACHE_RESERVE").empty() ? "20%" : site_.text("CACHE_RESERVE");
+    if (!reserve.ends_with('%') || !is_before_0_4(goal_.version)) settings["store"]["reserve"] = reserve;
     const config::AgentConfig::NodePorts standard;  // left out, because earlier releases lack these keys
     for (const auto& [key, variable, port] :
          {std::tuple("proxy", "PROXY_PORT", standard.proxy), std::tuple("origin", "ORIGIN_PORT", standard.origin),
@@ -191,10 +225,12 @@ class Renderer {
       if (site_.number(variable) != port) settings["node_ports"][key] = site_.number(variable);
 
     FileSet files;
-    if (site_.flag("CONFIGURE_RUNTIMES") && !is_early_release(goal_.version))
-      for (const auto& names :
-           {endpoints(hosts_, "LB_PROXY_PORT"), site_.list("CLUSTER_LB_PROXY"), site_.list("MIRROR_REGISTRIES")})
-        for (const std::string& name : names) files["mirrored-registries"] += name + "\n";
+    if (site_.flag("CONFIGURE_RUNTIMES") && !is_early_release(goal_.version)) {
+      std::string& list = files["mirrored-registries"];  // 0.3.0 cannot ask the cluster
+      for (const std::string& name : names_) list += name + "\n";
+      for (const std::string& name : mirrors_)
+        if (name != "*" || !is_before_0_4(goal_.version)) list += name.substr(name.rfind('/') + 1) + "\n";
+    }
     json learned;  // a running agent follows the ring
     learned["cluster"]["hosts"] = hosts_;
     KR_TRY(HostGoal goal, write_host("agent", host, settings, learned, std::move(files)));
@@ -203,7 +239,8 @@ class Renderer {
     goal.label = host;
     goal.ports = {agent.registry_port, agent.peer_port, agent.server_port};
     goal_.agents.push_back(goal);
-    return write_host_settings("agent", goal, agent.server_port, agent.registry_port);
+    KR_TRY(const std::string directories, directory_settings(loaded.config));
+    return write_host_settings("agent", goal, agent.server_port, agent.registry_port, directories);
   }
 
   /// A change of `settings` needs a restart; one of `live` or `files` does not.
@@ -214,7 +251,7 @@ class Renderer {
     HostGoal goal;
     goal.host = host;
     goal.has_own_settings = !own_path.empty();
-    goal.started = Digest::of(goal_.package + host + settings.dump() + own + shared_secret()).hex();
+    goal.started = Digest::of(goal_.package + host + settings.dump() + own + shared_secret() + variables(role)).hex();
     settings.update(live);
     const auto yaml = config::merge_yaml(settings.dump(), own);
     if (!yaml) return std::unexpected(yaml.error().within(own_path));
@@ -230,14 +267,27 @@ class Renderer {
   }
 
   Result<> write_host_settings(const std::string& role, const HostGoal& goal, int health_port, int registry_port,
-                               const std::string& backup_directory = "") const {
+                               const std::string& directories) const {
+    KR_CHECK(write_output(out_ / role / goal.host / "variables", variables(role)));
     KR_CHECK(write_output(out_ / role / goal.host / "secret", shared_secret()));
     return write_output(
         out_ / role / goal.host / "settings",
-        fmt::format(
-            "role={}\nversion={}\npackage={}\nstarted={}\nhealth_port={}\nregistry_port={}\nnodes={}\nbackup_dir={}\n",
-            role, shell_quote(goal_.version), goal_.package, goal.started, health_port, registry_port,
-            shell_array(hosts_), shell_quote(backup_directory)));
+        fmt::format("role={}\nversion={}\npackage={}\nstarted={}\nhealth_port={}\nregistry_port={}\nnodes={}\n{}", role,
+                    shell_quote(goal_.version), goal_.package, goal.started, health_port, registry_port,
+                    shell_array(hosts_), directories));
+  }
+
+  /// Lines for a systemd EnvironmentFile.
+  std::string variables(const std::string& role) const {
+    std::string lines;
+    for (const auto& [name, value] : site_.secrets.at(role)) {
+      const char quote = value.contains('\'') ? '"' : '\'';
+      lines += name + '=' + quote;
+      for (const char c : value)
+        lines += quote == '"' && (c == '"' || c == '\\') ? std::string{'\\', c} : std::string{c};
+      lines += {quote, '\n'};
+    }
+    return lines;
   }
 
   std::string shared_secret() const { return site_.flag("ENABLE_AUTH") ? site_.text("AUTH_SECRET") : ""; }
@@ -245,7 +295,8 @@ class Renderer {
   config::LoadOptions load_options(const std::string& role, const std::string& host) const {
     config::LoadOptions options;
     options.file = out_ / role / host / "files" / (role + ".yaml");
-    options.environment = [host](const std::string& name) {
+    options.environment = [host, secrets = site_.secrets.at(role)](const std::string& name) {
+      if (secrets.contains(name)) return std::optional(secrets.at(name));
       return name == "KRAKEN_HOST" ? std::optional(host) : service_variable(name);
     };
     return options;
@@ -263,11 +314,11 @@ class Renderer {
     std::ranges::replace_if(tag, [](char c) { return c == '+' || c == '~' || c == ':'; }, '-');
     return fmt::format(
         "nodes={}\nagents={}\nregistries={}\ntrackers={}\nagent_registries={}\nscheme={}\npackage_tag={}\nssh_user={}"
-        "\nssh_options={}\n",
+        "\nssh_options={}\nagent_port={}\n",
         shell_array(deployed), shell_array(site_.agents), shell_array(endpoints(hosts_, "LB_PROXY_PORT")),
         shell_array(endpoints(hosts_, "LB_TRACKER_PORT")), shell_array(endpoints(site_.agents, "AGENT_REGISTRY_PORT")),
         site_.flag("ENABLE_TLS") ? "https" : "http", shell_quote(tag), shell_quote(site_.text("SSH_USER")),
-        shell_quote(site_.text("SSH_OPTS")));
+        shell_quote(site_.text("SSH_OPTS")), site_.number("AGENT_REGISTRY_PORT"));
   }
 
   std::string nginx_conf() const {
@@ -288,6 +339,8 @@ class Renderer {
   const fs::path out_;
   const fs::path pki_;
   std::vector<std::string> hosts_;
+  std::set<std::string> names_;
+  std::vector<std::string> mirrors_;
   Goal goal_;
 };
 

@@ -1,7 +1,8 @@
 #pragma once
 // Writes everything that the deployment scripts carry to hosts:
 //
-//   pki/                     credentials (pki.h); the only part that cannot be generated again
+//   pki/                     credentials (pki.h), which cannot be generated again
+//   names                    all names that the registry has had; read, then extended
 //   node/HOST/, agent/HOST/  files/ for /etc/kraken, their SHA256SUMS, and `settings` for scripts/host.sh
 //   package/                 the Debian package as an OCI layout; kraken.deb links to it
 //   goal.json, site.sh       the site for `rollout next` and for the scripts

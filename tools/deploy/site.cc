@@ -6,15 +6,17 @@
 #include <sstream>
 
 #include "config/host.h"
+#include "config/registry_name.h"
 #include "config/shared_secret.h"
 #include "config/values.h"
+#include "config/yaml_merge.h"
 #include "src/base/file.h"
 #include "tools/caller.h"
 
 namespace kraken::tools::deploy {
 namespace {
 
-enum class ValueType { kText, kFlag, kNumber, kSize, kPath, kHost, kHosts, kEndpoints, kUnused };
+enum class ValueType { kText, kFlag, kNumber, kSize, kDiskAmount, kPath, kHost, kHosts, kEndpoints, kMirrors, kUnused };
 
 struct Variable {
   ValueType type;
@@ -32,6 +34,7 @@ std::map<std::string, Variable> known_variables() {
       {"NODE_ID", {kNumber}},
       {"NODE_IP", {kHost}},
       {"AGENT_HOSTS", {kHosts}},
+      {"AGENT_HOSTS_FILE", {kPath}},
       {"SSH_USER", {kText}},
       {"SSH_OPTS", {kText}},
       {"KRAKEN_VERSION", {kText}},
@@ -45,10 +48,12 @@ std::map<std::string, Variable> known_variables() {
       {"NODE_CONFIG", {kPath}},
       {"AGENT_CONFIG", {kPath}},
       {"CACHE_SIZE", {kSize}},
+      {"CACHE_RESERVE", {kDiskAmount}},
       {"VM_IP", {kHost}},
       {"VM_ID", {kText}},
       {"CONFIGURE_RUNTIMES", {kFlag, "true"}},
-      {"MIRROR_REGISTRIES", {kEndpoints}},
+      {"MIRROR_REGISTRIES", {kMirrors}},
+      {"REGISTRY_NAMES", {kEndpoints}},
       {"CLUSTER_LB_PROXY", {kEndpoints}},
       {"CLUSTER_LB_TRACKER", {kEndpoints}},
       {"PROXY_PORT", {kNumber, "15000"}},
@@ -92,7 +97,13 @@ Result<> check_host_name(const std::string& host) {
 Result<> check_value(ValueType type, const std::string& value) {
   using enum ValueType;
   if (type == kFlag) KR_CHECK(config::parse_boolean(value));
-  if (type == kSize) KR_CHECK(config::parse_bytes(value));
+  if (type == kDiskAmount && value.ends_with('%')) {
+    KR_CHECK(config::parse_disk_amount(value));
+  } else if (type == kSize || type == kDiskAmount) {
+    KR_TRY(const std::uint64_t bytes, config::parse_bytes(value));
+    if (bytes > 0 && bytes < 1'000'000 && std::isdigit(static_cast<unsigned char>(value.back())) != 0)
+      return fail(Code::kInvalidArgument, "{0} needs a unit, as in {0}GB", value);
+  }
   if (type == kHost) KR_CHECK(check_host_name(value));
   if (std::error_code ec; type == kPath && !std::filesystem::exists(value, ec))
     return fail(Code::kInvalidArgument, "{} does not exist", value);
@@ -100,6 +111,7 @@ Result<> check_value(ValueType type, const std::string& value) {
     return fail(Code::kInvalidArgument, "\"{}\" is not a number from 1 to 65535", value);
   for (const std::string& item : split_list(value)) {
     if (type == kHosts) KR_CHECK(check_host_name(item));
+    if (type == kMirrors && item != "_default") KR_CHECK(config::check_mirror_name(item));
     if (type != kEndpoints) continue;
     KR_TRY(const Target target, parse_target(item, 0));
     KR_CHECK(check_host_name(item.contains('/') ? item : target.host));
@@ -138,11 +150,57 @@ Result<Assignments> gather_assignments(const SiteSources& sources, const std::ma
       warnings.push_back(
           fmt::format("the arguments override {} at {}; update it", node_variable(number), before.origin));
   }
+  if (!sources.agents.empty()) all.erase("AGENT_HOSTS_FILE");
   if (!sources.agents.empty()) all["AGENT_HOSTS"] = {fmt::to_string(fmt::join(sources.agents, " ")), "arguments"};
   return all;
 }
 
+/// Appends AGENT_HOSTS_FILE to AGENT_HOSTS.
+Result<> read_host_file(Site& site) {
+  const std::string& path = site.text("AGENT_HOSTS_FILE");
+  if (path.empty()) return {};
+  KR_TRY(std::string text, file::read_all(path, 4 << 20));
+  if (text.contains('\0')) return fail(Code::kInvalidArgument, "{} is UTF-16 or binary; save it as UTF-8", path);
+  if (text.starts_with("\xEF\xBB\xBF")) text.erase(0, 3);
+  std::ranges::replace(text, '\r', '\n');
+  std::istringstream lines(text);
+  for (std::string line; std::getline(lines, line);) {
+    line.resize(std::min(line.find('#'), line.size()));
+    if (const auto valid = check_value(ValueType::kHosts, line); !valid)
+      return std::unexpected(valid.error().within(path));
+    site.values["AGENT_HOSTS"] += " " + line;
+  }
+  return {};
+}
+
+/// Finds the values of ${NAME} in NODE_CONFIG and AGENT_CONFIG. Returns all such names.
+Result<std::set<std::string>> collect_secrets(Site& site, const Assignments& assignments,
+                                              const Environment& environment) {
+  const std::set<std::string> of_each_host{"AUTH_SECRET", "ENABLE_AUTH", "HOME", "HOSTNAME",
+                                           "KRAKEN_HOST", "PATH",        "USER"};
+  std::set<std::string> names;
+  for (const auto& [role, variable] : {std::pair("node", "NODE_CONFIG"), {"agent", "AGENT_CONFIG"}}) {
+    auto& secrets = site.secrets[role];
+    if (!assignments.contains(variable)) continue;
+    const std::string raw =
+        file::read_all(assignments.at(variable).value, 1 << 30).value_or("");  // errors are reported later
+    const std::string text = config::merge_yaml(raw, "").value_or(raw);        // without comments
+    for (auto at = text.find("${"); at != std::string::npos; at = text.find("${", at + 1)) {
+      const std::string name = text.substr(at + 2, text.find_first_of(":}", at) - at - 2);
+      if ((at > 0 && text[at - 1] == '$') || of_each_host.contains(name)) continue;
+      names.insert(name);
+      auto value = environment(name);
+      if (!value && assignments.contains(name)) value = assignments.at(name).value;
+      if (value && value->find_first_of("\r\n") != std::string::npos)
+        return fail(Code::kInvalidArgument, "{} must not contain a line break", name);
+      if (value) secrets[name] = *value;
+    }
+  }
+  return names;
+}
+
 Result<> collect_hosts(Site& site) {
+  KR_CHECK(read_host_file(site));
   if (const int id = site.number("NODE_ID"); id != 0) {
     std::string& host = site.values[node_variable(id)];
     if (!site.text("NODE_IP").empty()) host = site.text("NODE_IP");
@@ -209,9 +267,11 @@ Result<Site> read_site(const SiteSources& sources) {
   for (const auto& [name, variable] : known)
     if (variable.type != ValueType::kUnused) site.values[name] = variable.fallback;
   KR_TRY(const Assignments assignments, gather_assignments(sources, known, site.warnings));
+  KR_TRY(const auto referenced, collect_secrets(site, assignments, sources.environment));
   std::vector<std::string> errors;
   for (const auto& [name, assigned] : assignments) {
     const auto found = known.find(name.starts_with("REDIS_") ? "REDIS_*" : name);
+    if (referenced.contains(name) && !site.values.contains(name)) continue;
     if (found == known.end()) {
       std::string upper = name.substr(0, 64);
       std::ranges::transform(upper, upper.begin(), [](unsigned char c) { return static_cast<char>(std::toupper(c)); });

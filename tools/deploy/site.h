@@ -22,7 +22,8 @@ struct Site {
   std::string own_label;                     // from NODE_ID: deploy only this node
   std::vector<std::string> agents;
   std::vector<std::string> warnings;
-  std::map<std::string, std::string> values;  // every known variable, with defaults
+  std::map<std::string, std::string> values;                          // every known variable, with defaults
+  std::map<std::string, std::map<std::string, std::string>> secrets;  // by role: the variables that its settings use
 
   const std::string& text(const std::string& name) const { return values.at(name); }
   bool flag(const std::string& name) const;

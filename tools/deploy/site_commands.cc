@@ -110,7 +110,7 @@ void add_rollout_next(CLI::App& rollout, Invocation& invocation) {
   command->footer(
       "Example:\n  kraken rollout next --goal state/goal.json --facts facts\n\n"
       "Prints ACTION|HOSTS|PACKAGE|DESCRIPTION, wait|||REASON or done.\n"
-      "Exits with 1 if no step is safe, and with 8 if it is done but left out agents.");
+      "Exits with 1 if no step is safe, and with 8 if it is done but left out hosts.");
   command->callback([&invocation, arguments] { invocation.run = [arguments] { return print_next(*arguments); }; });
 }
 

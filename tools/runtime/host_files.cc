@@ -16,6 +16,7 @@ namespace fs = std::filesystem;
 
 // Not under /var/lib/kraken: the service's user must not decide what root restores.
 constexpr const char* kJournal = "/var/lib/kraken-runtime/originals.json";
+constexpr const char* kChoices = "/var/lib/kraken-runtime/registries.json";
 
 }  // namespace
 
@@ -64,6 +65,37 @@ Result<Content> HostFiles::original(const std::string& path) const {
               kJournal);
 }
 
+Result<std::string> HostFiles::text_to_edit(const std::string& path) const {
+  auto content = original(path);
+  if (!content) content = read(path);
+  KR_CHECK(content);
+  return content->value_or("");
+}
+
+bool HostFiles::is_site_directory(const std::string& path) const {
+  if (std::error_code ec; !fs::is_directory(locate(path), ec)) return false;
+  const auto entries = list(path, "");
+  return entries.empty() || std::ranges::any_of(entries, [&](const std::string& entry) {
+           return !journal_.contains(entry) || journal_[entry].value("kept", "") == path || !original(entry);
+         });
+}
+
+bool HostFiles::is_newer(const std::string& path, const std::string& than) const {
+  std::error_code ec;  // a missing file is the oldest
+  return fs::last_write_time(locate(path), ec) > fs::last_write_time(locate(than), ec);
+}
+
+Result<Content> HostFiles::read_choices() const { return read(kChoices); }
+
+Result<> HostFiles::save_choices(const Content& content) const {
+  KR_TRY(const Content current, read_choices());
+  if (current == content) return {};
+  if (content) return replace(kChoices, *content);
+  if (::unlink(locate(kChoices).c_str()) != 0) return fail_errno(errno, kChoices);
+  ::rmdir(locate(kChoices).parent_path().c_str());
+  return {};
+}
+
 Result<> HostFiles::write(const std::string& runtime, const std::string& path, const std::string& content) {
   KR_TRY(const Content current, read(path));
   const bool is_new = !journal_.contains(path);
@@ -91,11 +123,12 @@ Result<> HostFiles::write(const std::string& runtime, const std::string& path, c
 }
 
 Result<> HostFiles::restore(const std::string& path) {
+  if (!journal_.contains(path)) return {};
   KR_TRY(const Content before, original(path));
   if (before) {
-    KR_CHECK(replace(path, *before));
+    if (read(path).value_or(std::nullopt) != before) KR_CHECK(replace(path, *before));
   } else {
-    if (::unlink(locate(path).c_str()) != 0 && errno != ENOENT) return fail_errno(errno, path);
+    if (exists(path) && ::unlink(locate(path).c_str()) != 0 && errno != ENOENT) return fail_errno(errno, path);
     fs::path directory = fs::path(path).parent_path();
     while (directory != journal_[path].value("kept", "/") && ::rmdir(locate(directory).c_str()) == 0)
       directory = directory.parent_path();

@@ -29,6 +29,15 @@ class HostFiles {
   std::vector<std::string> written(const std::string& runtime) const;
   /// The content before the first write. kConflict if another program has changed the file since the last one.
   Result<Content> original(const std::string& path) const;
+  /// What edits start from, so that they can be dropped again: the original, unless another program changed the file.
+  Result<std::string> text_to_edit(const std::string& path) const;
+  /// Whether the directory would exist without the files written here.
+  bool is_site_directory(const std::string& path) const;
+  bool is_newer(const std::string& path, const std::string& than) const;
+
+  /// A document of the caller's, kept beside the journal. None deletes it.
+  Result<Content> read_choices() const;
+  Result<> save_choices(const Content& content) const;
 
   Result<> write(const std::string& runtime, const std::string& path, const std::string& content);
   /// Fails like `original`.

@@ -5,12 +5,14 @@
 #include <CLI/CLI.hpp>
 #include <sstream>
 
+#include "config/registry_name.h"
 #include "tools/asked.h"
 #include "tools/command.h"
 #include "tools/confirm.h"
 #include "tools/host_config.h"
 #include "tools/kubernetes.h"
-#include "tools/runtime/edits.h"
+#include "tools/runtime/changes.h"
+#include "tools/runtime/selection.h"
 #include "tools/signals.h"
 
 namespace kraken::tools {
@@ -19,19 +21,14 @@ namespace {
 
 struct RuntimeArguments {
   std::vector<std::string> runtimes;
-  std::vector<std::string> registries{"docker.io"};
+  std::vector<std::string> registries;
+  bool adds_cluster_list = false;
+  std::string taint;
+  std::string socket;
   std::uint16_t port = 0;
   std::string root = "/";
   bool yes = false;
   bool until_stopped = false;
-};
-
-struct FileChange {
-  const Runtime* runtime;
-  std::string path;
-  Content before;
-  Content after;
-  bool restores;
 };
 
 /// Prints the lines that only one side has, ignoring their layout and any that may hold a credential.
@@ -78,106 +75,106 @@ class RuntimeCommand {
   }
 
   int check() {
-    const auto changes = plan(true);
+    const auto selection = select();
+    if (!selection) return report(selection.error());
+    const auto changes = plan(&*selection);
     if (!changes) return report(changes.error());
-    std::ranges::for_each(*changes, print_difference);
-    if (!is_agent_serving()) return kExitUnavailable;
-    return changes->empty() ? int{kExitOk}
-                            : report({Code::kConflict, "run `kraken runtime configure` to make these changes"});
+    return changes->files.empty() ? int{kExitOk}
+                                  : report({Code::kConflict, "run `kraken runtime configure` to make these changes"});
   }
 
   int configure() {
-    if (arguments_.until_stopped) block_stop_signals();
-    while (!is_agent_serving())
-      if (!arguments_.until_stopped || stops_within(std::chrono::seconds(3))) return kExitUnavailable;
-    return finish(apply(true));
+    if (!arguments_.until_stopped) {
+      const auto done = configure_once();
+      return done ? int{kExitOk} : report(done.error());
+    }
+    block_stop_signals();
+    for (;;) {
+      auto done = configure_once();
+      if (!done && done.error().code != Code::kUnavailable) return report(done.error());
+      is_repeating_ = is_repeating_ || done;
+      if (done) done = release_pods();
+      if (!done) report(done.error());
+      flush_output();
+      const bool is_settled = is_repeating_ && arguments_.taint.empty();
+      if (stops_within(std::chrono::seconds(is_settled ? 30 : 3))) return is_repeating_ ? kExitOk : kExitUnavailable;
+    }
   }
 
   int remove() {
     if (arguments_.until_stopped) block_stop_signals();
-    const int code = apply(false);
-    return finish(code == kExitOk && has_conflicts_ ? int{kExitFailed} : code);
+    const auto changes = plan(nullptr);
+    if (!changes) return report(changes.error());
+    if (const auto done = apply(changes->files, std::nullopt); !done) return report(done.error());
+    if (!changes->conflicts.empty()) return kExitFailed;
+    if (std::ranges::all_of(runtimes(), [this](const Runtime& one) { return files_.written(one.name).empty(); }))
+      if (const auto done = files_.save_choices(std::nullopt); !done) return report(done.error());
+    flush_output();
+    if (arguments_.until_stopped) wait_for_stop();
+    return kExitOk;
   }
 
  private:
-  int finish(int code) const {
-    flush_output();
-    if (code == kExitOk && arguments_.until_stopped) wait_for_stop();
-    return code;
+  Result<Selection> select() const {
+    if (const auto probed = is_repeating_ ? Result<>() : probe_agent(arguments_.port); !probed)
+      return fail(Code::kUnavailable, "no agent serves pulls on port {}: {}", arguments_.port, probed.error().detail);
+    const auto& chosen = arguments_.registries;
+    return select_registries(files_, arguments_.port, {chosen.begin(), chosen.end()},
+                             chosen.empty() || arguments_.adds_cluster_list);
   }
 
-  bool is_agent_serving() const {
-    const auto probed = probe_agent(arguments_.port);
-    if (!probed) report(probed.error(), fmt::format("no agent serves pulls on port {}", arguments_.port));
-    return probed.has_value();
+  Result<> configure_once() {
+    KR_TRY(files_, HostFiles::open(arguments_.root));
+    KR_TRY(const Selection selection, select());
+    KR_TRY(const Changes changes, plan(&selection));
+    return apply(changes.files, selection.choices);
   }
 
-  Result<std::vector<FileChange>> plan(bool mirrors) {
-    const Mirror mirror{fmt::format("127.0.0.1:{}", arguments_.port),
-                        {arguments_.registries.begin(), arguments_.registries.end()}};
-    std::vector<FileChange> changes;
-    bool found_any = false;
-    for (const Runtime& runtime : runtimes()) {
-      const bool is_installed =
-          std::ranges::any_of(runtime.signs, [this](const std::string& path) { return files_.exists(path); });
-      if (arguments_.runtimes.empty() ? mirrors && !is_installed
-                                      : std::ranges::count(arguments_.runtimes, runtime.name) == 0)
-        continue;
-      found_any = true;
-      const std::size_t earlier = changes.size();
-      KR_TRY(const Edits edits, mirrors ? runtime.edit(files_, runtime.main_file, mirror) : Result<Edits>());
-      for (const auto& [path, content] : edits.files) {
-        KR_TRY(const Content current, files_.read(path));
-        if (current != content) changes.push_back({&runtime, path, current, content, false});
-      }
-      for (const std::string& path : files_.written(runtime.name)) {
-        if (edits.files.contains(path)) continue;
-        KR_TRY(const Content current, files_.read(path));
-        if (const auto original = files_.original(path)) {
-          changes.push_back({&runtime, path, current, *original, true});
-        } else {
-          report(original.error());
-          has_conflicts_ = true;
-        }
-      }
-      if (!edits.files.empty() && changes.size() == earlier) fmt::print("{}: configured\n", runtime.name);
-      for (const std::string& note : edits.notes) fmt::print("{}: {}\n", runtime.name, note);
-    }
-    if (!found_any) fmt::print("No container runtime found; after installing one, run `kraken runtime configure`\n");
+  Result<Changes> plan(const Selection* selection) const {
+    KR_TRY(Changes changes,
+           plan_changes(files_, arguments_.runtimes, selection == nullptr ? nullptr : &selection->mirror));
+    if (is_repeating_ && changes.files.empty()) return changes;
+    if (selection != nullptr) std::ranges::copy(selection->notes, std::back_inserter(changes.notes));
+    for (const Error& conflict : changes.conflicts) report(conflict);
+    for (const std::string& note : changes.notes) fmt::print("{}\n", note);
+    std::ranges::for_each(changes.files, print_difference);
     return changes;
   }
 
-  int apply(bool mirrors) {
-    const auto changes = plan(mirrors);
-    if (!changes) return report(changes.error());
-    std::ranges::for_each(*changes, print_difference);
+  Result<> apply(const std::vector<FileChange>& changes, const Content& choices) {
     flush_output();
-    if (!changes->empty() && !arguments_.yes && !confirm("Make these changes?").value_or(false))
-      return report({Code::kCancelled, "nothing was changed; confirm at a terminal, or pass --yes"});
-    ::umask(022);  // rootless Podman reads these directories too
-    for (const FileChange& change : *changes) {
-      const auto done = change.restores ? files_.restore(change.path)
-                                        : files_.write(change.runtime->name, change.path, *change.after);
-      if (!done) return report(done.error());
-      if (change.path == change.runtime->main_file)
+    if (!changes.empty() && !arguments_.yes && !confirm("Make these changes?").value_or(false))
+      return fail(Code::kCancelled, "nothing was changed; confirm at a terminal, or pass --yes");
+    ::umask(022);                                         // rootless Podman reads these directories too
+    if (choices) KR_CHECK(files_.save_choices(choices));  // first, or the files would pass for those of 0.3.0
+    KR_CHECK(apply_changes(files_, changes));
+    for (const FileChange& change : changes)
+      if (needs_activation(change.path))
         fmt::print("{}: to apply the change, {}\n", change.runtime->name, change.runtime->activation);
-    }
-    fmt::print("Files changed: {}\n", changes->size());
-    return kExitOk;
+    if (!is_repeating_ || !changes.empty()) fmt::print("Files changed: {}\n", changes.size());
+    return {};
+  }
+
+  Result<> release_pods() {
+    if (arguments_.taint.empty()) return {};
+    for (const Runtime& runtime : runtimes())
+      for (const std::string& path : files_.written(runtime.name))
+        if (!arguments_.socket.empty() && needs_activation(path) && files_.is_newer(path, arguments_.socket))
+          return fail(Code::kUnavailable, "keeping the taint {} until the runtime has restarted with {}",
+                      arguments_.taint, path);
+    KR_CHECK(remove_taint(service_variable("HOST_NAME").value_or(""), arguments_.taint));
+    arguments_.taint.clear();
+    return {};
   }
 
   RuntimeArguments arguments_;
   HostFiles files_;
-  bool has_conflicts_ = false;
+  bool is_repeating_ = false;
 };
 
-/// Registries become directory names and TOML strings.
 std::string registry_problem(const std::string& name) {
-  const bool is_valid =
-      !name.empty() && name.front() != '.' &&
-      name.find_first_not_of("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_:[]") ==
-          std::string::npos;
-  return is_valid ? "" : name + " is not HOST or HOST:PORT";
+  const auto valid = config::check_registry_name(name);
+  return valid || name == config::kEveryRegistry || name == "_default" ? "" : valid.error().detail;
 }
 
 }  // namespace
@@ -204,29 +201,43 @@ void add_runtime(CLI::App& app, Invocation& invocation) {
     return command;
   };
   CLI::App* check = add("check", "Check the agent and the runtimes' mirror settings", &RuntimeCommand::check,
-                        "Example:\n  kraken runtime check --registry docker.io\n\nExits with 1 if a file needs a "
+                        "Example:\n  kraken runtime check\n\nExits with 1 if a file needs a "
                         "change, and with 4 if the agent is not serving.");
   CLI::App* configure =
       add("configure", "Add the agent as a registry mirror, keeping the original files", &RuntimeCommand::configure,
           "Example:\n  kraken runtime configure --registry docker.io quay.io\n\nNever restarts a runtime. Exits with 4 "
-          "and changes nothing if the agent is not serving.");
+          "and changes nothing if the agent is not serving.\nExits with 1 and changes nothing if a mirror could break "
+          "a pull.");
   CLI::App* remove = add(
       "remove", "Restore the files that `configure` changed", &RuntimeCommand::remove,
       "Example:\n  kraken runtime remove\n\nExits with 1 if it left a file that another program has changed since.");
   for (CLI::App* command : {check, configure}) {
-    command->add_option("--registry", arguments->registries, "Mirror exactly these registries (default: docker.io)")
+    command
+        ->add_option("--registry", arguments->registries,
+                     "Mirror exactly these registries, or * for all (default: the cluster's list and the last ones "
+                     "given, or else docker.io)")
+        ->delimiter(',')
         ->check(runtime::registry_problem);
+    command->add_flag("--with-cluster-list", arguments->adds_cluster_list,
+                      "Mirror the cluster's list in addition to --registry");
     command->add_option("--port", arguments->port, "Use the agent on this port (default: agent.registry_port)");
   }
   for (CLI::App* command : {configure, remove}) {
     command->add_flag("--yes", arguments->yes, "Do not ask for confirmation");
-    command->add_flag("--until-stopped", arguments->until_stopped,
-                      "Run as a DaemonSet's container: wait for the agent if it is needed, and exit only on SIGTERM");
+    command->add_flag(
+        "--until-stopped", arguments->until_stopped,
+        "Run as a DaemonSet's container: wait for the agent, follow the cluster's list, and exit only on SIGTERM");
   }
+  configure
+      ->add_option("--remove-taint", arguments->taint,
+                   "Remove this taint from the Kubernetes node $HOST_NAME once the mirror is ready")
+      ->needs(configure->get_option("--until-stopped"));
+  configure->add_option("--socket", arguments->socket,
+                        "Keep the taint until this socket of the runtime is newer than the files that need a restart");
 
   auto daemon_set = std::make_shared<std::string>();
-  CLI::App* wait =
-      add_command(*parent, "wait", "Wait in a pod until the Helm chart's clean-up has run on every worker");
+  CLI::App* wait = add_command(
+      *parent, "wait", "Wait in a pod until a DaemonSet of the Helm chart is ready on every worker that responds");
   wait->add_option("daemonset", *daemon_set, "Name of the DaemonSet")->required();
   wait->footer("Example:\n  kraken runtime wait kraken-cleanup\n\nExits with 4 after three minutes.");
   wait->callback([&invocation, daemon_set] {

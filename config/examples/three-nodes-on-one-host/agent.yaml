@@ -5,3 +5,4 @@ cluster:
 
 store:
   path: ${KRAKEN_DATA}
+  reserve: 20%

@@ -8,6 +8,45 @@ app.kubernetes.io/component: {{ last . }}
 {{ .Release.Name }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end }}
 
+{{/* With --reuse-values, values that a later chart added are missing, so templates repeat their defaults. */}}
+{{- define "kraken.hasNodes" -}}
+{{ if dig "enabled" true .Values.node }}true{{ end }}
+{{- end }}
+
+{{- define "kraken.registry" -}}
+{{ include "kraken.registryHost" . }}:{{ .Values.service.port | default 5000 }}
+{{- end }}
+
+{{/* Kubernetes writes 10Gi where Kraken writes 10GiB. */}}
+{{- define "kraken.size" -}}
+{{ regexReplaceAll "([KMGT]i?)$" . "${1}B" }}
+{{- end }}
+
+{{- define "kraken.serviceAccount" -}}
+{{- $account := .Values.serviceAccount | default dict }}
+{{- $account.name | default (ternary .Release.Name "default" (not (empty $account.create))) }}
+{{- end }}
+
+{{/* The names of this cluster's images, and the registries that it mirrors. */}}
+{{- define "kraken.registries" -}}
+{{- $service := .Values.service }}
+{{- $names := list }}
+{{- $mirrors := list }}
+{{- range concat (list (include "kraken.registryHost" .) (printf "%s.%s.svc" .Release.Name .Release.Namespace)) $service.hosts }}
+{{- $host := ternary (printf "[%s]" .) . (contains ":" .) }}
+{{- range compact (list 5000 $service.port $service.nodePort) }}
+{{- $names = append $names (printf "%s:%d" $host (int .)) }}
+{{- end }}
+{{- if or (has . $service.hosts) (eq (int $service.port) 443) }}{{ $names = append $names $host }}{{ end }}
+{{- end }}
+{{- if (.Values.ingress).enabled }}{{ $names = append $names .Values.ingress.host }}{{ end }}
+{{- range regexFindAll "[^, ]+" (join "," .Values.runtime.registries) -1 }}
+{{- if has (regexReplaceAll ":[0-9]+$" . "") $service.hosts }}{{ $names = append $names . }}{{ else }}{{ $mirrors = append $mirrors . }}{{ end }}
+{{- end }}
+names: {{ concat $names (dig "registry" "names" list .Values.node.config) | uniq | toJson }}
+mirrors: {{ concat $mirrors (dig "registry" "mirrors" list .Values.node.config) | uniq | toJson }}
+{{- end }}
+
 {{- define "kraken.nodesDomain" -}}
 {{ .Release.Name }}-nodes.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end }}
@@ -44,9 +83,10 @@ securityContext:
 {{- define "kraken.workerPod" -}}
 {{ include "kraken.pod" . }}
 automountServiceAccountToken: false
-priorityClassName: {{ .Values.agent.priorityClassName | quote }}
 nodeSelector: {{ toJson .Values.agent.nodeSelector }}
-tolerations: {{ toJson .Values.agent.tolerations }}
+{{- $tolerations := .Values.agent.tolerations | default list }}
+{{- with .Values.runtime.startupTaint }}{{ $tolerations = append $tolerations (dict "key" . "operator" "Exists") }}{{ end }}
+tolerations: {{ toJson $tolerations }}
 securityContext:
   runAsUser: 0
   runAsGroup: 0
@@ -62,20 +102,28 @@ securityContext:
 volumeMounts:
   - {name: runtime, mountPath: {{ include "kraken.runtimeDirectory" . }}}
   - {name: originals, mountPath: /var/lib/kraken-runtime}
+  - {name: docker, mountPath: /etc/docker, readOnly: true} # the other runtimes read its certs.d
 {{- end }}
 
 {{- define "kraken.runtimeVolumes" -}}
 - name: runtime
   hostPath: {path: {{ include "kraken.runtimeDirectory" . }}, type: DirectoryOrCreate}
+- name: docker
+  hostPath: {path: /etc/docker, type: DirectoryOrCreate}
 - name: originals
   hostPath: {path: /var/lib/kraken-runtime, type: DirectoryOrCreate}
+{{- end }}
+
+{{- define "kraken.joinSecretName" -}}
+{{- if include "kraken.hasNodes" . }}{{ .Release.Name }}-pki
+{{- else }}{{ required "without nodes, set agent.joinSecret" .Values.agent.joinSecret }}{{ end }}
 {{- end }}
 
 {{- define "kraken.joinSecret" -}}
 - {name: ENABLE_AUTH, value: "true"}
 - name: AUTH_SECRET
   valueFrom:
-    secretKeyRef: {name: {{ .Release.Name }}-pki, key: join.secret}
+    secretKeyRef: {name: {{ include "kraken.joinSecretName" . }}, key: join.secret}
 {{- end }}
 
 {{/* Only containers that issue certificates mount `pki`; the others get `tls`. */}}
@@ -113,6 +161,9 @@ args:
   - --host={{ include "kraken.registryHost" . }}
   - --host={{ .Release.Name }}.{{ .Release.Namespace }}.svc
   - --host=localhost
+  {{- if (.Values.ingress).enabled }}
+  - --host={{ .Values.ingress.host }}
+  {{- end }}
   {{- range .Values.service.hosts }}
   - --host={{ . }}
   {{- end }}
@@ -130,17 +181,36 @@ access:
     - {repositories: ["**"], to: ["group:agents"], may: [pull]}
 {{- end }}
 
-{{/* Without the hashstate, which running nodes reload. */}}
+{{/* Without the hashstate and the registries, which running nodes reload. */}}
 {{- define "kraken.nodeConfig" -}}
 {{- $defaults := include "kraken.nodeDefaults" . | fromYaml }}
 {{- $rules := concat $defaults.access.rules (dig "access" "rules" list .Values.node.config) }}
 {{- mergeOverwrite $defaults (deepCopy .Values.node.config) (dict "access" (dict "rules" $rules)) | toYaml }}
 {{- end }}
 
+{{- define "kraken.nodeFile" -}}
+{{- $members := sub (int .Values.node.replicas) (int .Values.node.draining) }}
+{{- if lt $members 1 }}{{ fail "node.draining must be less than node.replicas" }}{{ end }}
+{{- mergeOverwrite (include "kraken.nodeConfig" . | fromYaml) (dict "registry" (include "kraken.registries" . | fromYaml)) | toYaml }}
+hashstate:
+  {{- range until (int $members) }}
+  {{ $.Release.Name }}-{{ . }}.{{ include "kraken.nodesDomain" $ }}: {label: {{ $.Release.Name }}-{{ . }}}
+  {{- end }}
+{{- end }}
+
 {{- define "kraken.agentDefaults" -}}
 agent: {host: "${HOST_IP}", label: "${HOST_NAME}", tags: stale_without_quorum}
+{{- if include "kraken.hasNodes" . }}
 cluster: {dns: {{ include "kraken.nodesDomain" . }}}
-store: {path: /var/lib/kraken, size: {{ .Values.agent.cacheSize }}}
+{{- else if not .Values.agent.config.cluster }}
+{{- fail "without nodes, set agent.config.cluster.hosts" }}
+{{- end }}
+store:
+  path: /var/lib/kraken
+  size: {{ include "kraken.size" .Values.agent.cacheSize }}
+  {{- with .Values.agent.cacheReserve }}
+  reserve: {{ include "kraken.size" . }}
+  {{- end }}
 tls: {dir: "/var/lib/kraken/tls/${CLUSTER_ID}"}
 {{- end }}
 

@@ -5,8 +5,8 @@ annotations:
   helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 {{- end }}
 
-{{/* A Job that runs kraken with `args` and one RBAC `rule`. Also takes `root`, `name` and `hook`. */}}
-{{- define "kraken.hookJob" -}}
+{{/* An account with the RBAC `rules`. Also takes `root`, `name` and `hook`. */}}
+{{- define "kraken.hookAccount" -}}
 apiVersion: v1
 kind: ServiceAccount
 metadata: {{- include "kraken.hookMetadata" . | nindent 2 }}
@@ -14,8 +14,7 @@ metadata: {{- include "kraken.hookMetadata" . | nindent 2 }}
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata: {{- include "kraken.hookMetadata" . | nindent 2 }}
-rules:
-  - {{ .rule }}
+rules: [{{ .rules }}]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -23,11 +22,17 @@ metadata: {{- include "kraken.hookMetadata" . | nindent 2 }}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ .name }}}
 subjects:
   - {kind: ServiceAccount, name: {{ .name }}, namespace: {{ .root.Release.Namespace | quote }}}
+{{- end }}
+
+{{/* That account, and a Job that runs kraken with `args`. */}}
+{{- define "kraken.hookJob" -}}
+{{ include "kraken.hookAccount" . }}
 ---
 apiVersion: batch/v1
 kind: Job
 metadata: {{- include "kraken.hookMetadata" . | nindent 2 }}
     helm.sh/hook-weight: "1"
+    helm.sh/hook-output-log-policy: hook-succeeded,hook-failed
 spec:
   template:
     spec:

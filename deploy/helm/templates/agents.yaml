@@ -1,5 +1,7 @@
 {{- $selector := include "kraken.selector" (list . "agent") | fromYaml | toJson -}}
 {{- $port := dig "agent" "server_port" 16002 .Values.agent.config -}}
+{{- $taint := .Values.runtime.startupTaint -}}
+{{- $socket := get (dict "containerd" "/run/containerd/containerd.sock" "crio" "/run/crio/crio.sock") .Values.runtime.name | default "/run/k3s/containerd/containerd.sock" -}}
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:
@@ -12,12 +14,18 @@ spec:
     rollingUpdate: {maxUnavailable: 10%}
   template:
     metadata:
-      labels: {{ $selector }}
+      labels: {{ merge (fromJson $selector) (.Values.agent.podLabels | default dict) | toJson }}
       annotations:
         kubectl.kubernetes.io/default-container: agent
         checksum/config: {{ include "kraken.agentConfig" . | sha256sum }}
+        {{- with .Values.agent.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
       {{- include "kraken.workerPod" . | nindent 6 }}
+      priorityClassName: {{ .Values.agent.priorityClassName | quote }}
+      terminationGracePeriodSeconds: {{ .Values.agent.terminationGracePeriodSeconds | default 90 }}
+      {{- if $taint }}
+      serviceAccountName: {{ .Release.Name }}-agent
+      {{- end }}
       hostNetwork: true # the runtime pulls from localhost
       dnsPolicy: ClusterFirstWithHostNet
       containers:
@@ -30,7 +38,7 @@ spec:
             - {name: HOST_NAME, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
             - name: CLUSTER_ID # so that a certificate from an earlier installation is not reused
               valueFrom:
-                secretKeyRef: {name: {{ .Release.Name }}-pki, key: id}
+                secretKeyRef: {name: {{ include "kraken.joinSecretName" . }}, key: id}
             {{- include "kraken.joinSecret" . | nindent 12 }}
           startupProbe: {httpGet: {path: /livez, port: {{ $port }}}, periodSeconds: 3, timeoutSeconds: 3, failureThreshold: 60}
           # A frozen agent blocks pulls until it is killed.
@@ -40,10 +48,15 @@ spec:
           volumeMounts:
             - {name: config, mountPath: /etc/kraken}
             - {name: data, mountPath: /var/lib/kraken}
+            {{- with .Values.agent.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
         {{- if ne .Values.runtime.name "none" }}
         # Not an init container: a mirror whose agent does not serve could block the pull of this very image.
         - name: runtime
           {{- include "kraken.runtimeContainer" . | nindent 10 }}
+            {{- if $taint }}
+            - {name: socket, mountPath: {{ dir $socket }}, readOnly: true}
+            - {name: account, mountPath: /var/run/secrets/kubernetes.io/serviceaccount}
+            {{- end }}
           args:
             - runtime
             - configure
@@ -51,16 +64,31 @@ spec:
             - --until-stopped
             - --runtime={{ .Values.runtime.name }}
             - --port={{ dig "agent" "registry_port" 16000 .Values.agent.config }}
-            - --registry={{ include "kraken.registryHost" . }}:5000
-            {{- range .Values.runtime.registries }}
-            - --registry={{ . }}
+            {{- if and .Values.runtime.registries (not (include "kraken.hasNodes" .)) }}
+            {{- fail "without nodes, runtime.registries has no effect; set registry.mirrors in the cluster" }}
+            {{- end }}
+            {{- with $taint }}
+            - --remove-taint={{ . }}
+            - --socket={{ $socket }}
+          env:
+            - {name: HOST_NAME, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
             {{- end }}
         {{- end }}
       volumes:
+        {{- with .Values.agent.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
         - name: config
           configMap: {name: {{ .Release.Name }}-agent}
         - name: data
           hostPath: {path: {{ .Values.agent.hostPath }}, type: DirectoryOrCreate}
         {{- if ne .Values.runtime.name "none" }}
         {{- include "kraken.runtimeVolumes" . | nindent 8 }}
+        {{- end }}
+        {{- if $taint }}
+        - name: socket
+          hostPath: {path: {{ dir $socket }}, type: Directory}
+        - name: account # not for the agent's container, which other hosts can reach
+          projected:
+            sources:
+              - serviceAccountToken: {path: token}
+              - configMap: {name: kube-root-ca.crt}
         {{- end }}

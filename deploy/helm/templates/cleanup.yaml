@@ -1,9 +1,9 @@
 {{- /* After an uninstallation, a DaemonSet restores the runtime's files on every worker, and a Job waits for it. */ -}}
-{{- if ne .Values.runtime.name "none" }}
+{{- if and (ne .Values.runtime.name "none") (dig "cleanup" true .Values.runtime) }}
 {{- $selector := include "kraken.selector" (list . "cleanup") | fromYaml | toJson -}}
 {{- $name := printf "%s-cleanup" .Release.Name -}}
-{{- $rule := printf "{apiGroups: [apps], resources: [daemonsets], resourceNames: [%s], verbs: [get]}" $name -}}
-{{- $hook := dict "root" . "name" $name "hook" "post-delete" "rule" $rule "args" (list "runtime" "wait" $name) -}}
+{{- $rule := printf "{apiGroups: [apps], resources: [daemonsets], resourceNames: [%s], verbs: [get]}, {apiGroups: [''], resources: [pods], verbs: [list]}" $name -}}
+{{- $hook := dict "root" . "name" $name "hook" "post-delete" "rules" $rule "args" (list "runtime" "wait" $name) -}}
 apiVersion: apps/v1
 kind: DaemonSet
 metadata: {{- include "kraken.hookMetadata" $hook | nindent 2 }}

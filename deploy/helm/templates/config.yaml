@@ -1,15 +1,13 @@
+{{- if include "kraken.hasNodes" . }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ .Release.Name }}-node
 data:
   node.yaml: |
-    {{- include "kraken.nodeConfig" . | nindent 4 }}
-    hashstate:
-      {{- range until (int .Values.node.replicas) }}
-      {{ $.Release.Name }}-{{ . }}.{{ include "kraken.nodesDomain" $ }}: {label: {{ $.Release.Name }}-{{ . }}}
-      {{- end }}
+    {{- include "kraken.nodeFile" . | nindent 4 }}
 ---
+{{- end }}
 apiVersion: v1
 kind: ConfigMap
 metadata:

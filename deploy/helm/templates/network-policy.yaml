@@ -1,4 +1,4 @@
-{{- if .Values.networkPolicy.enabled }}
+{{- if and .Values.networkPolicy.enabled (include "kraken.hasNodes" .) }}
 {{- $selector := include "kraken.selector" (list . "node") | fromYaml | toJson -}}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy

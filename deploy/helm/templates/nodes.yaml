@@ -1,3 +1,4 @@
+{{- if include "kraken.hasNodes" . }}
 {{- $selector := include "kraken.selector" (list . "node") | fromYaml | toJson -}}
 apiVersion: apps/v1
 kind: StatefulSet
@@ -12,16 +13,23 @@ spec:
     matchLabels: {{ $selector }}
   template:
     metadata:
-      labels: {{ $selector }}
+      labels: {{ merge (fromJson $selector) (.Values.node.podLabels | default dict) | toJson }}
       annotations:
         kubectl.kubernetes.io/default-container: node
         checksum/config: {{ include "kraken.nodeConfig" . | sha256sum }}
+        {{- with .Values.node.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
       {{- include "kraken.unprivilegedPod" . | nindent 6 }}
       automountServiceAccountToken: {{ not (empty (dig "access" "issuers" list .Values.node.config)) }}
       terminationGracePeriodSeconds: 120
       nodeSelector: {{ toJson .Values.node.nodeSelector }}
       tolerations: {{ toJson .Values.node.tolerations }}
+      serviceAccountName: {{ include "kraken.serviceAccount" . }}
+      priorityClassName: {{ .Values.node.priorityClassName | default "" | quote }}
+      topologySpreadConstraints:
+        {{- range dig "topologySpreadConstraints" (list (dict "topologyKey" "topology.kubernetes.io/zone")) .Values.node }}
+        - {{ merge (deepCopy .) (dict "maxSkew" 1 "whenUnsatisfiable" "ScheduleAnyway" "labelSelector" (dict "matchLabels" (fromJson $selector))) | toJson }}
+        {{- end }}
       affinity:
         podAntiAffinity:
           {{- $term := printf "{topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: %s}}" $selector }}
@@ -47,16 +55,18 @@ spec:
           # Replaying a large log is slow, and an interrupted replay starts over.
           startupProbe: {httpGet: {path: /livez, port: admin}, periodSeconds: 3, timeoutSeconds: 3, failureThreshold: 1200}
           livenessProbe: {httpGet: {path: /livez, port: admin}, timeoutSeconds: 5, failureThreshold: 6}
-          readinessProbe: {httpGet: {path: /readyz, port: admin}, periodSeconds: 3, timeoutSeconds: 5}
+          readinessProbe: {httpGet: {path: /servingz, port: admin}, periodSeconds: 3, timeoutSeconds: 5}
           resources: {{ toJson .Values.node.resources }}
           volumeMounts:
             - {name: config, mountPath: /etc/kraken}
             - {name: tls, mountPath: /tls, readOnly: true}
             - {name: data, mountPath: /var/lib/kraken}
+            {{- with .Values.node.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
         - name: renew-certificate
           {{- include "kraken.nodeIssuer" . | nindent 10 }}
             - --watch
       volumes:
+        {{- with .Values.node.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
         - name: config
           configMap: {name: {{ .Release.Name }}-node}
         {{- include "kraken.certificateVolumes" . | nindent 8 }}
@@ -70,6 +80,14 @@ spec:
         {{- end }}
         resources:
           requests: {storage: {{ .Values.node.storage }}}
+{{- if (.Values.serviceAccount).create }}
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: {{ include "kraken.serviceAccount" . }}
+  annotations: {{ .Values.serviceAccount.annotations | default dict | toJson }}
+{{- end }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -79,3 +97,4 @@ spec:
   maxUnavailable: 1
   selector:
     matchLabels: {{ $selector }}
+{{- end }}

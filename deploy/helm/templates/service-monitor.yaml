@@ -37,7 +37,7 @@ spec:
       tlsConfig:
         serverName: kraken-agent
         ca:
-          secret: {name: {{ .Release.Name }}-pki, key: ca.crt}
+          secret: {name: {{ include "kraken.joinSecretName" . }}, key: ca.crt}
       basicAuth:
         username: {name: {{ $secret }}, key: username}
         password: {name: {{ $secret }}, key: password}

@@ -1,3 +1,4 @@
+{{- if include "kraken.hasNodes" . }}
 {{- $selector := include "kraken.selector" (list . "node") | fromYaml | toJson -}}
 apiVersion: v1
 kind: Service
@@ -8,7 +9,12 @@ spec:
   type: {{ .Values.service.type }}
   selector: {{ $selector }}
   ports:
-    - {name: registry, port: 5000}
+    - name: registry
+      port: {{ .Values.service.port | default 5000 }}
+      targetPort: 5000
+      {{- with .Values.service.nodePort }}
+      nodePort: {{ . }}
+      {{- end }}
 ---
 apiVersion: v1
 kind: Service
@@ -21,3 +27,4 @@ spec:
   selector: {{ $selector }}
   ports:
     - {name: admin, port: 14002}
+{{- end }}

@@ -1,27 +1,38 @@
 #!/usr/bin/env bash
-# usage: host.sh facts | install | start | restart | reload | admit:LABEL
+# usage: host.sh facts | install | start | restart | reload | admit:LABEL | backups | mark:NAME | find:NAME | unmark:NAME
 # rollout.sh runs this as root on a host, next to that host's files. Each action records its result last, in a hidden
 # file in /etc/kraken, so that an interrupted one is planned again.
-# shellcheck disable=SC2154 # set in ./settings
+# shellcheck source-path=SCRIPTDIR disable=SC2154 # set in ./settings
 set -euo pipefail
 trap '' HUP PIPE
 export LC_ALL=C DEBIAN_FRONTEND=noninteractive
 umask 022
 # shellcheck source=/dev/null
 source ./settings
-etc=/etc/kraken unit=kraken-$role
+etc=/etc/kraken unit=kraken-$role stage=/usr/lib/kraken-stage
+source ./host_checks.sh
 
 die() { echo "$1" >&2 && exit 1; }
 checksum() { [ ! -e "$1" ] || sha256sum <"$1" | cut -c -64; }
 # shellcheck disable=SC2016 # dpkg's variables
-installed() { dpkg-query -W -f '${db:Status-Status} ${Version}' kraken | sed -n 's/^installed //p'; }
+installed() { cat /usr/lib/kraken/version 2>/dev/null || dpkg-query -W -f '${db:Status-Status} ${Version}' kraken | sed -n 's/^installed //p'; }
+needs_package() { [[ $(installed 2>/dev/null) != "$version" || $(cat $etc/.package 2>/dev/null) != "$package" ]]; }
+
+# runtime VERB [OPTION...]
+runtime() {
+  local listed=()
+  [[ $version != 0.3.* ]] || mapfile -t listed <$etc/mirrored-registries
+  kraken runtime "$@" ${listed:+--registry "${listed[@]}"}
+}
+
+has_drifted() { grep -q mirrored-registries "$etc/.$role.files" && { runtime check >/dev/null; [ $? = 1 ]; }; }
 
 facts() {
   local address state uid own holder node tls=$etc/tls
   [ "$role" = node ] || tls=/var/lib/kraken/agent/tls
   set +e
   echo "os=$(sed -n 's/^PRETTY_NAME=//p' /etc/os-release) on $(uname -m)"
-  echo "architecture=$(dpkg --print-architecture)"
+  echo "architecture=$(uname -m | sed 's/x86_64/amd64/; s/aarch64/arm64/')"
   echo "glibc=$(getconf GNU_LIBC_VERSION | cut -d ' ' -f 2)"
   [ -d /run/systemd/system ] && echo systemd=yes
   echo "free_mb=$(df -m --output=avail /var/lib /var/lib/kraken | tail -n 1)"
@@ -37,50 +48,63 @@ facts() {
   echo "unit=$(systemctl is-active "$unit")"
   echo "started=$(cat "$etc/.$role.started")"
   echo "ca=$(checksum $tls/ca.crt)"
-  (cd $etc && sha256sum --check --status ".$role.files") && echo "files=$(checksum "$etc/.$role.files")"
+  (cd $etc && sha256sum --check --status ".$role.files") && ! has_drifted && echo "files=$(checksum "$etc/.$role.files")"
   [ -e "$etc/$role.yaml" ] && echo "config=$(grep -q "^# Written by Kraken's" "$etc/$role.yaml" && echo generated || echo manual)"
   [ "$role" = node ] && echo "status=$(kraken status --host "127.0.0.1:$health_port" -o json | tr -d '\n')"
+  host_problems | sort -u | sed s/^/problem=/
   echo "time=$(date +%s)"
 }
 
+unpack_package() {
+  [ "$(checksum kraken.deb)" = "$package" ] || die "the package was corrupted in transit"
+  local offset=8 name size
+  # A .deb is an ar archive, whose members have a header of 60 bytes.
+  while read -r name _ _ _ _ size _ < <(tail -c +$((offset + 1)) kraken.deb | head -c 60) && [[ $name != data.tar* ]]; do
+    offset=$((offset + 60 + size + size % 2))
+  done
+  dd if=kraken.deb of="$name" bs=1M iflag=skip_bytes,count_bytes skip=$((offset + 60)) count="$size" status=none && tar -xf "$name" -C $stage 2>/dev/null
+}
+
 install_package() {
-  [[ $(installed 2>/dev/null) != "$version" || $(cat $etc/.package 2>/dev/null) != "$package" ]] || return 0
+  needs_package || return 0
   [ "$(checksum kraken.deb)" = "$package" ] || die "the package was corrupted in transit"
   local apt=(apt-get -qq -y -o DPkg::Lock::Timeout=300) options=(install --reinstall --allow-downgrades --no-install-recommends ./kraken.deb)
   rm -f $etc/.package "$etc/.$role.started"
-  { "${apt[@]}" "${options[@]}" || { dpkg --configure -a; "${apt[@]}" update; "${apt[@]}" "${options[@]}"; }; } &>apt.log || die "$(tail apt.log)"
+  if command -v apt-get >/dev/null; then
+    { "${apt[@]}" "${options[@]}" || { dpkg --configure -a; "${apt[@]}" update; "${apt[@]}" "${options[@]}"; }; } &>apt.log || die "$(tail apt.log)"
+  else
+    { unpack_package && [ -e $stage/usr/share/kraken/setup ]; } || die "version $version cannot be installed without apt"
+    $stage/usr/share/kraken/setup install "$version"
+  fi
   echo "$package" >$etc/.package
 }
 
 # place SOURCE TARGET OWNER MODE
 place() { install -D -o "$3" -g kraken -m "$4" "$1" "$2.new" && sync "$2.new" && mv "$2.new" "$2"; }
 
-install_files() {
-  local name
+# place_files DIRECTORY ENVIRONMENT_FILE
+place_files() {
+  local name begin="# Variables of $role.yaml from the deployment. Later lines win." end="# End of the variables of $role.yaml."
   (cd files && sha256sum --check --quiet ../SHA256SUMS)
-  rm -f "$etc/.$role.files"
   while read -r _ name; do
     case $name in
-      *.key | */users) place "files/$name" "$etc/$name" kraken 600 ;;
-      node.yaml) place "files/$name" "$etc/$name" root 640 ;; # may hold a backend's credentials
-      *) place "files/$name" "$etc/$name" root 644 ;;
+      *.key | */users) place "files/$name" "$1/$name" kraken 600 ;;
+      node.yaml) place "files/$name" "$1/$name" root 640 ;; # may hold a backend's credentials
+      *) place "files/$name" "$1/$name" root 644 ;;
     esac
   done <SHA256SUMS
-  grep -Esv '^(ENABLE_AUTH|AUTH_SECRET|KRAKEN_TOKEN)=' /etc/default/kraken >default || true
-  [ ! -s secret ] || printf "ENABLE_AUTH=true\nAUTH_SECRET='%s'\n" "$(<secret)" >>default
-  [[ -s secret || ! -s token ]] || echo "KRAKEN_TOKEN=$(<token)" >>default
-  place default /etc/default/kraken root 600
+  {
+    [ ! -s variables ] || printf '%s\n' "$begin" "$(<variables)" "$end"
+    grep -Esv '^(ENABLE_AUTH|AUTH_SECRET|KRAKEN_TOKEN)=' /etc/default/kraken | sed "/^$begin/,/^$end/d" || true
+    [ ! -s secret ] || printf "ENABLE_AUTH=true\nAUTH_SECRET='%s'\n" "$(<secret)"
+    [[ -s secret || ! -s token ]] || echo "KRAKEN_TOKEN=$(<token)"
+  } >default
+  place default "$2" root 600
 }
 
-# The unit may otherwise write only to /var/lib/kraken.
-allow_backups() {
-  local file=/etc/systemd/system/$unit.service.d/backup.conf
-  [ -n "$backup_dir" ] || return 0
-  [ -d "$backup_dir" ] || install -d -o kraken -g kraken -m 700 "$backup_dir"
-  runuser -u kraken -- test -w "$backup_dir" || echo "warning: the user kraken (UID $(id -u kraken)) cannot write backups to $backup_dir"
-  printf '[Service]\nReadWritePaths="-%s"\n' "$backup_dir" >backup.conf
-  cmp -s backup.conf "$file" || place backup.conf "$file" root 644
-  systemctl daemon-reload
+install_files() {
+  rm -f "$etc/.$role.files"
+  place_files $etc /etc/default/kraken
 }
 
 fail_with_log() {
@@ -105,7 +129,7 @@ check_agent() {
   kraken pull "127.0.0.1:$registry_port/kraken/dist:latest" image &>pull.log || die "$(tail -n 1 pull.log)"
   echo "pulled the test image in $(((${EPOCHREALTIME/./} - began) / 1000)) ms"
   [ -e files/mirrored-registries ] || return 0
-  xargs kraken runtime configure --yes --registry <files/mirrored-registries >runtime.log
+  runtime configure --yes >runtime.log
   grep 'to apply' runtime.log || true
 }
 
@@ -113,14 +137,28 @@ check_agent() {
 exec 9>/run/kraken-deploy.lock
 flock --wait 900 9 || die "another deployment holds /run/kraken-deploy.lock"
 
+case $1 in install | start | restart | reload) # not in /tmp, which may forbid programs
+  trap 'rm -rf $stage' EXIT
+  rm -rf $stage
+  mkdir $stage
+  ;;
+esac
+
 case $1 in
   facts) facts 2>/dev/null ;;
-  install) install_package ;;
+  backups) describe_backups ;;
+  mark:*) with_marker "${1#*:}" touch ;;
+  find:*) with_marker "${1#*:}" test -e ;;
+  unmark:*) with_marker "${1#*:}" rm ;;
+  install) create_user; install_package ;;
   start | restart)
+    create_user
+    create_directories
+    check_configuration
     rm -f "$etc/.$role.started"
     install_package
     install_files
-    allow_backups
+    allow_directories
     systemctl enable --quiet "$unit"
     systemctl restart "$unit" 2>/dev/null || fail_with_log "did not start"
     [ "$1" = start ] || wait_until_ready
@@ -129,6 +167,7 @@ case $1 in
     echo "$started" >"$etc/.$role.started"
     ;;
   reload)
+    check_configuration
     install_files
     systemctl reload "$unit"
     [ "$role" = node ] || check_agent

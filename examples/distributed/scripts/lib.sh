@@ -5,7 +5,7 @@ set -euo pipefail
 scripts=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 top=${KRAKEN_SITE:-$(dirname "$scripts")}
 state=$top/state
-nodes=() agents=() registries=() trackers=() agent_registries=() scheme=https package_tag='' ssh_user='' ssh_options=''
+nodes=() agents=() registries=() trackers=() agent_registries=() scheme=https package_tag='' ssh_user='' ssh_options='' agent_port=16000
 
 die() { echo "error: $1" >&2 && exit "${2:-1}"; }
 usage() { sed -n '2,/^[^#]/{/shellcheck/d;s/^# //p}' "$0" && exit "$1"; }

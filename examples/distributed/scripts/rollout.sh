@@ -17,6 +17,7 @@ prepare() {
   flock --wait 3 9 || die "another deployment is running in $top"
   for file in "$top"/{.env,cluster_param.sh,agent_param.sh}; do [ ! -e "$file" ] || files+=("$file"); done
   [ ! -d "$state/pki" ] || cp -RpL "$state/pki" "$work"
+  (load_site "$state" && printf '%s\n' "${registries[@]}" && { [ ! -e "$state/names" ] || cat "$state/names"; }) >"$work/names"
   run_kraken config from-env "${files[@]}" --out "$work" --packages "$(realpath -m "$scripts/../../../dist")" "$@"
   unset KRAKEN_CERT
   load_site "$work"
@@ -24,7 +25,7 @@ prepare() {
 
 save_state() {
   mkdir -p "$state"
-  cp "$work"/{site.sh,nginx.conf} "$state"
+  cp "$work"/{site.sh,nginx.conf,names} "$state"
   if [ -d "$state/pki" ]; then
     cp -Rpu "$work/pki/." "$state/pki/"
   elif [ -d "$work/pki" ]; then
@@ -44,10 +45,10 @@ remote() {
 
 # on_host ROLE HOST ACTION [PACKAGE]
 on_host() {
-  local sent=.
-  [ "$3" != facts ] || sent=settings
+  local sent=settings
+  case $3 in start | restart | reload) sent=. ;; esac
   # shellcheck disable=SC2016 # expanded on the host
-  tar -chf - -C "$scripts" host.sh -C "$work/$1/$2" "$sent" ${4:+-C "$work" "$4"} |
+  tar -chf - -C "$scripts" host.sh host_checks.sh -C "$work/$1/$2" "$sent" ${4:+-C "$work" "$4"} |
     remote "$2" 'd=$(mktemp -d); trap "rm -rf $d" EXIT; cd $d; tar -xmof -; bash host.sh '"$3"
 }
 
@@ -78,17 +79,49 @@ each() {
   wait
 }
 
+is_reachable() { ! grep -q ^error= "$work/facts/node/$1"; }
+
+# Proves that the nodes share the backup directory, and that all can use it.
+check_backups() {
+  local directory node first='' uid first_uid used problem problems=() is_new='' marker=${work##*.}
+  # shellcheck disable=SC1090,SC2154 # generated
+  directory=$(source "$work/node/${nodes[0]}/settings" && echo "$backup_dir")
+  [[ -n $directory && $directory != /var/backups/kraken ]] || return 0
+  for node in "${nodes[@]}"; do
+    is_reachable "$node" || continue
+    read -r uid used problem < <(on_host node "$node" backups | tail -n 1) || die "$node: cannot check $directory"
+    [ -n "$first" ] || first=$node first_uid=$uid
+    [[ -n $problem || $uid = "$first_uid" || $uid$first_uid = *any* ]] || problem="the user kraken has UID $uid, but $first_uid on $first; shared backups need one UID"
+    [ -z "$problem" ] || problems+=("$node: $problem")
+    [ "$used" = yes ] || is_new=yes
+  done
+  if on_host node "$first" "mark:$marker"; then
+    for node in "${nodes[@]}"; do
+      ! is_reachable "$node" || on_host node "$node" "find:$marker" || problems+=("$node: $directory is not shared with $first; mount the same storage on all nodes")
+    done
+    on_host node "$first" "unmark:$marker"
+  else
+    problems+=("$first: cannot write to $directory")
+  fi
+  [ "${#problems[@]}" = 0 ] || [ -z "$is_new" ] || die "$(printf '%s\n' "${problems[@]}")"
+  [ "${#problems[@]}" = 0 ] || printf 'warning: %s\n' "${problems[@]}" >&2 # the nodes already run like this
+}
+
 # roll ROLE HOST...: returns when these hosts have reached the goal.
 roll() {
   local role=$1 all=${*:2} line action hosts package text previous='' repeats=0 saved='' began
   local next=(rollout next --goal "$work/goal.json" --facts "$work/facts/$1" --role "$1")
   mkdir -p "$work/facts/$role"
   each gather "$role" "$all"
-  [ -z "$dry_run" ] || { run_kraken "${next[@]}" --dry-run; return; }
+  if [ -n "$dry_run" ]; then
+    run_kraken "${next[@]}" --dry-run
+    [ "$role" = agent ] || check_backups
+    return
+  fi
   echo "+ kraken ${next[*]}" >&2
   while :; do
     line=$("$KRAKEN" "${next[@]}" --done "$steps") || { left_out=$? && [ "$left_out" = 8 ]; } || exit "$left_out"
-    [ "$role$saved" != node ] || { save_state; saved=yes; }
+    [ "$role$saved" != node ] || { check_backups; save_state; saved=yes; }
     IFS='|' read -r action hosts package text <<<"$line"
     if [ "$action ${hosts:-$text}" = "$previous" ]; then repeats=$((repeats + 1)); else repeats=0 previous="$action ${hosts:-$text}"; fi
     case $action in

@@ -8,6 +8,11 @@ source "$(dirname "$0")/../scripts/rollout.sh"
 
 load_site "$state"
 [ "${#registries[@]}" -gt 0 ] || die "no deployment is recorded in $state; use test_cluster.sh REGISTRY AGENT"
+# Agents from /install are known only to the cluster.
+for address in $("$KRAKEN" status --host "$(live_node)" -o json | sed -n '/^  "agents": \[$/,/^  \]/s/.*"address": "\(.*\)".*/\1/p'); do
+  [[ $address != *:* ]] || address="[$address]"
+  [[ " ${agent_registries[*]} " = *" $address:"* ]] || agent_registries+=("$address:$agent_port")
+done
 if [[ $mode = --failover* ]]; then
   [ "${#nodes[@]}" -ge 3 ] || die "a failover needs at least three nodes"
   run_kraken health --host "${nodes[0]}" >&2 || die "a node is already down"

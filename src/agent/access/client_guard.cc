@@ -6,6 +6,7 @@
 #include "src/access/pattern_set.h"
 #include "src/access/token_route.h"
 #include "src/registry/answers.h"
+#include "src/registry/mirror_request.h"
 
 namespace kraken::agent {
 namespace {
@@ -55,13 +56,15 @@ net::Task<http::Guard::Verdict> ClientGuard::judge(http::RequestHead& head, cons
 
 net::Task<http::Guard::Verdict> ClientGuard::admit(http::RequestHead& head, const http::Way& way, Need need) {
   // The handler will read the repository that ?ns= selects, so that is the one to check.
-  if (const auto ns = head.query("ns");
-      ns && !ns->empty() && need.who == Need::Who::kRight && registry::is_registry_path(head.path)) {
+  if (registry::names_registry(head) && need.who == Need::Who::kRight && registry::is_registry_path(head.path)) {
     KR_CO_TRY(const Repository asked, Repository::parse(head.params.front()));
-    KR_CO_TRY(const auto mirrored, co_await deps_.mirrors.find(*ns, asked));
+    KR_CO_TRY(const auto mirrored, co_await registry::resolve_mirror(deps_.mirrors, head));
     http::RequestHead resolved = head;
     resolved.params.front() = mirrored.value_or(asked).str();
     resolved.query_string.clear();
+    if (head.headers.first("Host").starts_with(registry::kDockerHubMirrorHost))
+      resolved.headers.set(
+          "Host", "127.0.0.1" + std::string(head.headers.first("Host").substr(registry::kDockerHubMirrorHost.size())));
     co_return co_await admit(resolved, way, need);
   }
   const bool local = is_local(head);

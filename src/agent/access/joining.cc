@@ -183,7 +183,9 @@ net::Task<bool> Joining::is_outdated() {
 
 net::Task<void> Joining::renew_at(net::HostPort node) {
   KR_CO_TRY(const net::TlsFiles own, co_await own_files());
-  KR_CO_TRY(const auto tls, net::TlsClient::make(own, false, config::kNodesName));
+  // The signature proves the key. An expired certificate would fail the handshake.
+  const net::TlsFiles trusted{.certificate = {}, .key = {}, .passphrase = {}, .authorities = own.authorities};
+  KR_CO_TRY(const auto tls, net::TlsClient::make(trusted, false, config::kNodesName));
   KR_CO_TRY(const std::string request, net::ask_for_certificate(own.key));
   KR_CO_TRY(const std::string signature, net::sign(own, request));
   const json body{{"request", request},
@@ -230,11 +232,12 @@ net::Task<void> Joining::join() {
   for (Duration pause = kPauseMin;; pause = std::min(pause * 2, kPauseMax)) {
     KR_CO_TRY(const Held held, co_await this->held());
     if (held.lives(system_clock().wall())) co_return Result<>{};
-    if (!options_.token && options_.shared_secret.empty())
+    if (!held.is_joined && !options_.token && options_.shared_secret.empty())
       co_return fail(Code::kInvalidArgument,
                      "{} has no certificate yet; pass --token with a join token from `kraken cert token --agents`",
                      options_.folder);
-    const auto done = co_await ask_all(false);
+    auto attempt = held.is_joined ? renew() : ask_all(false);
+    const auto done = co_await std::move(attempt);
     if (done) {
       log::info("agent.joined", "label={} folder={}", options_.label, options_.folder);
       co_return Result<>{};
@@ -245,18 +248,24 @@ net::Task<void> Joining::join() {
   }
 }
 
-/// By the certificate while it lives. Where that is in vain, as for one whose name another host has taken, by what it
-/// joined with.
-net::Task<void> Joining::renew(bool lives) {
-  const bool can_join = options_.token || !options_.shared_secret.empty();
-  if (lives) {
-    auto renewed = co_await ask_all(true);
-    if (renewed || renewed.error().code != Code::kDenied || !can_join) co_return renewed;
-  }
-  if (!can_join)
-    co_return fail(Code::kDenied,
-                   "the agent's certificate has expired; enroll again with `kraken agent --join HOST --token TOKEN`");
-  co_return co_await ask_all(false);
+/// By the certificate, also within the nodes' grace period after its expiry. If that is denied, by the token or secret.
+net::Task<void> Joining::renew() {
+  auto renewed = co_await ask_all(true);
+  if (renewed || renewed.error().code == Code::kCancelled) co_return renewed;
+  KR_CO_TRY(const Held held, co_await this->held());
+  const bool is_denied = renewed.error().code == Code::kDenied;
+  const bool has_expired = !held.lives(system_clock().wall());
+  const bool can_enroll = options_.token || !options_.shared_secret.empty();
+  if (is_denied && has_expired && !can_enroll)
+    co_return fail(
+        Code::kDenied,
+        "the agent's certificate has expired; enroll again with `kraken agent --join HOST --token TOKEN` ({})",
+        renewed.error().detail);
+  if (!can_enroll || !(is_denied || has_expired)) co_return renewed;
+  auto joined = co_await ask_all(false);  // the cluster may also have a new CA by now
+  if (joined) co_return joined;
+  if (!is_denied) co_return renewed;  // a spent token must not end the retries
+  co_return fail(joined.error().code, "{} (renewal failed too: {})", joined.error().detail, renewed.error().detail);
 }
 
 net::Task<void> Joining::keep(std::function<void()> taken) {
@@ -267,7 +276,7 @@ net::Task<void> Joining::keep(std::function<void()> taken) {
     return {};
   };
   Duration pause = kPauseMin;
-  Duration after_failure = kLookEvery;
+  Duration after_failure = kPauseMin;
   MonotonicTime next_comparison = system_clock().monotonic();
   for (;;) {
     KR_CO_CHECK(co_await net::sleep_for(pause));
@@ -282,17 +291,17 @@ net::Task<void> Joining::keep(std::function<void()> taken) {
       if (!outdated && outdated.error().code == Code::kCancelled) co_return std::unexpected(outdated.error());
       if (!outdated.value_or(false)) continue;
     }
-    const auto renewed = co_await renew(held.lives(now));
+    const auto renewed = co_await renew();
     if (renewed) {
       log::info("agent.certificate_renewed", "label={}", options_.label);
-      after_failure = kLookEvery;
+      after_failure = kPauseMin;
       KR_CO_CHECK(co_await pool_.run(tell));
       continue;
     }
     if (renewed.error().code == Code::kCancelled) co_return renewed;
     log::warn("agent.certificate_not_renewed", "again_in_s={} error=\"{}\"", after_failure / 1s,
               renewed.error().detail);
-    pause = std::exchange(after_failure, std::min(after_failure * 2, kRenewalPauseMax));
+    pause = std::exchange(after_failure, std::min(after_failure * 2, held.lives(now) ? kRenewalPauseMax : kPauseMax));
   }
 }
 

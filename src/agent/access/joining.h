@@ -36,8 +36,8 @@ class Joining {
   /// Until there is a certificate in the folder that has not ended. Nodes that do not answer are asked again, for ten
   /// minutes. kDenied, kInvalidArgument, kUnsupported: in vain, with the sentence for the user.
   net::Task<void> join();
-  /// Has the certificate made anew at two thirds of its life or when the cluster's CAs change, or joins again where it
-  /// has ended, until it is cancelled; `taken` hears of each new one, on a thread that may block. What was made by hand
+  /// Has the certificate made anew at two thirds of its life or when the cluster's CAs change,
+  /// until it is cancelled; `taken` hears of each new one, on a thread that may block. What was made by hand
   /// is left alone.
   net::Task<void> keep(std::function<void()> taken);
 
@@ -46,7 +46,7 @@ class Joining {
   net::Task<Held> held();
   /// By the one way or the other, at the first node that does it.
   net::Task<void> ask_all(bool renews);
-  net::Task<void> renew(bool lives);
+  net::Task<void> renew();
   net::Task<void> join_at(net::HostPort node);
   net::Task<void> renew_at(net::HostPort node);
   net::Task<net::PemFile> key();

@@ -329,6 +329,13 @@ net::Task<std::optional<Repository>> Cluster::mirror_of(std::string host, Reposi
   co_return Repository::parse(answer.body);
 }
 
+net::Task<std::string> Cluster::registries() {
+  Ask question{.target = "/registries", .each = 2s, .all = 6s};
+  KR_CO_TRY(auto answer, co_await ask(*hosts_.build_indexes, std::move(question)));
+  if (answer.status != 200) co_return std::unexpected(http::error_from(answer.status, answer.body, "the list of registries"));
+  co_return std::move(answer.body);
+}
+
 net::Task<registry::Page> Cluster::catalog(std::string after, std::size_t count) {
   Ask question{.target = fmt::format("/v2/_catalog?n={}&last={}", count, http::query_escape(after)), .each = 5s, .all = 15s};
   KR_CO_TRY(const auto answer, co_await ask(*hosts_.build_indexes, std::move(question)));

@@ -82,6 +82,8 @@ class Cluster final : public p2p::Announcer {
   net::Task<Digest> content_of(DigestName name);
   /// As registry::Mirrors::find. None from nodes of an older release. Within a second.
   net::Task<std::optional<Repository>> mirror_of(std::string host, Repository repository);
+  /// The nodes' GET /registries. kNotFound from an older release.
+  net::Task<std::string> registries();
   /// As registry::Tags::list; `without_quorum` as above. To a node of an older release an unknown repository is one without tags.
   net::Task<registry::Page> tags(Repository repository, std::string after, std::size_t count, bool without_quorum);
   /// kUnsupported: from a node of an older release.

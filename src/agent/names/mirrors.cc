@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <sstream>
 
+#include "http/router.h"
 #include "src/base/file.h"
 #include "src/base/log.h"
 
@@ -13,7 +14,20 @@ constexpr std::size_t kMirrorsMax = 10'000;
 constexpr std::size_t kHostBytesMax = 261;  // a DNS name and a port
 constexpr Duration kMirrorTtl = std::chrono::minutes(1);
 
+net::Task<> relay_registries(http::Exchange& exchange, Cluster& cluster) {
+  auto list = co_await cluster.registries();
+  if (!list)
+    co_return co_await exchange.reply(list.error().code == Code::kNotFound ? 404 : 503, {}, list.error().detail);
+  http::Headers headers{{"Content-Type", "application/json"}};
+  co_return co_await exchange.reply(200, std::move(headers), *std::move(list));
+}
+
 }  // namespace
+
+void add_registries_route(http::Router& router, Cluster& cluster) {
+  router.add(http::Method::kGet, "/registries", http::Need::a_monitor(),
+             [&cluster](http::Exchange& exchange) { return relay_registries(exchange, cluster); });
+}
 
 Mirrors::Mirrors(Cluster& cluster, TagLookup& tags, net::FilePool& pool, std::filesystem::path file)
     : cluster_(cluster), tags_(tags), pool_(pool), file_(std::move(file)) {

@@ -39,4 +39,7 @@ class Mirrors final : public registry::Mirrors {
   std::map<Key, Entry> entries_;  // guarded by mutex_
 };
 
+/// GET /registries, relayed to the nodes.
+void add_registries_route(http::Router& router, Cluster& cluster);
+
 }  // namespace kraken::agent

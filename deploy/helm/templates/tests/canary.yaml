@@ -1,3 +1,4 @@
+{{- if include "kraken.hasNodes" . }}
 apiVersion: v1
 kind: Pod
 metadata:
@@ -19,7 +20,7 @@ spec:
       {{- include "kraken.helperContainer" . | nindent 6 }}
       args:
         - canary
-        - --push={{ include "kraken.registryHost" . }}:5000
+        - --push={{ include "kraken.registry" . }}
         - --pull=$(HOST_IP):{{ dig "agent" "registry_port" 16000 .Values.agent.config }}
       env:
         - {name: KRAKEN_CERT, value: /tls}
@@ -27,3 +28,4 @@ spec:
       volumeMounts:
         - {name: tls, mountPath: /tls}
   volumes: {{- include "kraken.certificateVolumes" . | nindent 4 }}
+{{- end }}

@@ -1,0 +1,76 @@
+#include "src/node/mirrors.h"
+
+#include <nlohmann/json.hpp>
+
+#include "config/host.h"
+#include "config/registry_name.h"
+#include "http/router.h"
+#include "src/base/log.h"
+#include "storage/backend/factory.h"
+
+namespace kraken::node {
+
+Mirrors::Mirrors(backend::Backends* backends, const config::NodeConfig& config,
+                 std::function<std::vector<std::string>()> own_hosts)
+    : backends_(backends), ports_(config.proxy), own_hosts_(std::move(own_hosts)) {
+  reload(config.registry);
+}
+
+void Mirrors::reload(const config::NodeConfig::Registry& settings) {
+  const std::scoped_lock lock(mutex_);
+  settings_ = settings;
+  std::vector<std::string> others = settings.mirrors;
+  std::erase_if(others,
+                [own = own_names()](const std::string& name) { return own.contains(backend::canonical_host(name)); });
+  if (backends_ != nullptr) {
+    backends_->set_mirrors(others);
+  } else if (!others.empty()) {
+    log::warn("mirrors.next_start",
+              "what=\"this node started without backends and registry.names, so registry.mirrors needs a restart\"");
+  }
+}
+
+std::set<std::string> Mirrors::own_names() const {
+  std::set<std::string> names;
+  for (const std::string& name : settings_.names) names.insert(backend::canonical_host(name));
+  for (const std::string& host : own_hosts_()) {
+    if (host == "localhost" || host == config::kNodesName || host.contains('*')) continue;
+    for (const std::uint16_t port : {ports_.port, ports_.balanced_port})
+      if (port != 0) names.insert(backend::canonical_host(config::host_with_port(host, port)));
+  }
+  return names;
+}
+
+bool Mirrors::rejects_unknown() const {
+  return settings_.reject_unknown_ns || std::ranges::count(settings_.mirrors, config::kEveryRegistry) > 0;
+}
+
+net::Task<std::optional<Repository>> Mirrors::find(std::string host, Repository repository) {
+  if (backends_ != nullptr) {
+    KR_CO_TRY(auto local, backends_->mirror_of(host, repository));
+    if (local) co_return local;
+  }
+  const std::scoped_lock lock(mutex_);
+  if (rejects_unknown() && !own_names().contains(backend::canonical_host(host)))
+    co_return fail(Code::kNotFound, "no upstream registry is configured for this `ns`");
+  co_return std::nullopt;
+}
+
+std::string Mirrors::describe() const {
+  const std::scoped_lock lock(mutex_);
+  std::set<std::string> listed(settings_.names.begin(), settings_.names.end());
+  for (const std::string& name : settings_.mirrors) listed.insert(name.substr(name.rfind('/') + 1));
+  return nlohmann::json{{"registries", listed},
+                        {"names", own_names()},
+                        {"upstreams", backends_ == nullptr ? std::set<std::string>() : backends_->upstream_hosts()},
+                        {"rejects_unknown", rejects_unknown()}}
+      .dump();
+}
+
+void add_registries_route(http::Router& router, const Mirrors& mirrors) {
+  router.add(http::Method::kGet, "/registries", http::Need::a_name(), [&mirrors](http::Exchange& exchange) {
+    return exchange.reply(200, {{"Content-Type", "application/json"}}, mirrors.describe());
+  });
+}
+
+}  // namespace kraken::node

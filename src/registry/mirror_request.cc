@@ -1,0 +1,58 @@
+#include "src/registry/mirror_request.h"
+
+#include <cctype>
+
+namespace kraken::registry {
+namespace {
+
+constexpr std::string_view kMirrorPath = "kraken--mirror/";
+constexpr std::string_view kDigestsPath = "kraken--digests/";
+constexpr std::string_view kPortSeparator = "__";
+
+bool has_mirror_path(std::string_view name) { return name.starts_with(kMirrorPath) || name.starts_with(kDigestsPath); }
+
+bool is_for_docker_hub(const http::RequestHead& request) {
+  return request.headers.first("Host").starts_with(kDockerHubMirrorHost);
+}
+
+}  // namespace
+
+std::string mirror_path(std::string host, bool resolves_tags) {
+  if (const auto colon = host.rfind(':'); colon != std::string::npos) host.replace(colon, 1, kPortSeparator);
+  for (char& c : host) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  return std::string(resolves_tags ? kMirrorPath : kDigestsPath) + (Repository::parse(host) ? host : "any");
+}
+
+bool names_registry(const http::RequestHead& request) {
+  if (request.params.empty() || (request.method != http::Method::kGet && request.method != http::Method::kHead))
+    return false;
+  return has_mirror_path(request.params.front()) || is_for_docker_hub(request) ||
+         (!request.query_string.empty() && !request.query("ns").value_or("").empty());
+}
+
+net::Task<std::optional<Repository>> resolve_mirror(Mirrors& mirrors, const http::RequestHead& request) {
+  std::string name = request.params.front();
+  std::string host = request.query("ns").value_or("");
+  const bool is_upstream_only =
+      has_mirror_path(name) || is_for_docker_hub(request) || request.headers.has(kUpstreamOnlyHeader);
+  if (name.starts_with(kDigestsPath) && !request.params.back().contains(':'))
+    co_return fail(Code::kNotFound, "this path serves only digests");
+  if (has_mirror_path(name)) {
+    name.erase(0, name.find('/') + 1);
+    const std::size_t slash = name.find('/');
+    if (slash == std::string::npos) co_return fail(Code::kNotFound, "the path names no repository");
+    if (host.empty()) host = name.substr(0, slash);
+    if (const auto port = host.rfind(kPortSeparator); port != std::string::npos)
+      host.replace(port, kPortSeparator.size(), ":");
+    name.erase(0, slash + 1);
+  } else if (host.empty()) {
+    host = "docker.io";
+  }
+  KR_CO_TRY(Repository repository, Repository::parse(name));
+  KR_CO_TRY(auto local, co_await mirrors.find(std::move(host), std::move(repository)));
+  if (local ? has_mirror_path(local->str()) : is_upstream_only)
+    co_return fail(Code::kNotFound, "this registry is not mirrored");
+  co_return local;
+}
+
+}  // namespace kraken::registry
