@@ -6,7 +6,7 @@ kraken_library(kraken_tools
     status_command.cc swarm_command.cc task_command.cc testfs.cc testfs_command.cc user_command.cc watchers.cc words.cc
     canary_command.cc health_command.cc kubernetes.cc
     backup_command.cc backup_drill.cc
-    deploy/cert_commands.cc deploy/chart_check.cc deploy/directories.cc deploy/env_file.cc deploy/facts.cc deploy/pki.cc deploy/plan.cc deploy/render.cc deploy/site.cc deploy/site_commands.cc
+    deploy/cert_commands.cc deploy/chart_check.cc deploy/directories.cc deploy/env_file.cc deploy/facts.cc deploy/pki.cc deploy/plan.cc deploy/render.cc deploy/site.cc deploy/site_commands.cc deploy/zone_command.cc
     admin_session.cc catalog_command.cc preheat_command.cc
     diagnose/bundle_command.cc diagnose/cluster_view.cc diagnose/events_command.cc diagnose/explain_pull_command.cc diagnose/heal_command.cc diagnose/help_command.cc
     diagnose/redactor.cc diagnose/top_command.cc diagnose/tune_command.cc doctor_runtime.cc

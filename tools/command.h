@@ -77,6 +77,7 @@ void add_cert(CLI::App& app, Invocation& invocation);
 void add_cert_revoke(CLI::App& cert, Invocation& invocation);
 void add_cert_automation(CLI::App& cert, Invocation& invocation);
 void add_config_from_env(CLI::App& config, Invocation& invocation);
+void add_config_zone(CLI::App& config, Invocation& invocation);
 void add_rollout_next(CLI::App& rollout, Invocation& invocation);
 void add_rollout_check(CLI::App& rollout, Invocation& invocation);
 void add_health(CLI::App& app, Invocation& invocation);

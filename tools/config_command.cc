@@ -89,6 +89,7 @@ void add_config(CLI::App& app, Invocation& invocation) {
   options(print);
   print->callback([&invocation, words] { invocation.run = [words] { return load(*words, true); }; });
   add_config_from_env(*config, invocation);
+  add_config_zone(*config, invocation);
   CLI::App* schema = add_command(*config, "schema", "Print the JSON Schema of the configuration");
   schema->add_option("kind", words->kind, "Configuration type")->check(CLI::IsMember({"node", "agent"}))->required();
   schema->footer("Example:\n  kraken config schema node > node.schema.json");

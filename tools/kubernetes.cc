@@ -65,6 +65,15 @@ Result<Reply> call_kubernetes(const std::string& group, const std::string& resou
   return call_api_server(method, fmt::format("/{}/namespaces/{}/{}", group, *space, resource), std::move(body));
 }
 
+Result<std::string> node_label(const std::string& node, const std::string& key) {
+  KR_TRY(const Reply reply, call_api_server(http::Method::kGet, "/api/v1/nodes/" + node, {}));
+  if (reply.status != 200) return std::unexpected(error_of(reply, "node " + node));
+  const auto labels = field_at(nlohmann::json::parse(reply.body, nullptr, false), "/metadata/labels");
+  if (!labels.contains(key) || !labels[key].is_string())
+    return fail(Code::kNotFound, "node {} has no label {}", node, key);
+  return labels[key].get<std::string>();
+}
+
 Result<> remove_taint(const std::string& node, const std::string& key) {
   if (node.empty()) return fail(Code::kInvalidArgument, "set HOST_NAME to the name of the Kubernetes node");
   const std::string target = "/api/v1/nodes/" + node;

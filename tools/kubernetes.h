@@ -10,6 +10,9 @@ namespace kraken::tools {
 /// POSTs `body`, or GETs without one. `group` is a path such as "apis/apps/v1". Any status is a success.
 Result<Reply> call_kubernetes(const std::string& group, const std::string& resource, std::string body = {});
 
+/// kNotFound if the node lacks the label.
+Result<std::string> node_label(const std::string& node, const std::string& key);
+
 /// Succeeds also if the node lacks the taint.
 Result<> remove_taint(const std::string& node, const std::string& key);
 

@@ -3,6 +3,7 @@
 #include <cerrno>
 #include <condition_variable>
 #include <cstdio>
+#include <fstream>
 #include <mutex>
 #include <span>
 #include <thread>
@@ -36,6 +37,7 @@ namespace {
 struct Words {
   std::string file;
   std::string secrets;
+  std::string zone_file;
   std::string host;
   std::string label;
   std::string join;
@@ -84,12 +86,13 @@ void add_stock_options(CLI::App& command, std::span<const StockOption> options, 
   }
 }
 
-config::LoadOptions load_options(const Words& words, const std::string& host_key) {
+config::LoadOptions load_options(const Words& words, const std::string& role) {
   config::LoadOptions options;
   options.file = words.file;
   if (!words.secrets.empty()) options.secrets = words.secrets;
+  if (std::string zone; std::ifstream(words.zone_file) >> zone) options.overrides.emplace_back(role + ".zone", "\"" + zone + "\"");
   for (const auto& [key, value] : words.stock) options.overrides.emplace_back(key, "\"" + value + "\"");
-  if (!words.host.empty()) options.overrides.emplace_back(host_key, "\"" + words.host + "\"");
+  if (!words.host.empty()) options.overrides.emplace_back(role + ".host", "\"" + words.host + "\"");
   if (words.replace) options.overrides.emplace_back("raft.replace", "true");
   if (!words.label.empty()) options.overrides.emplace_back("node.label", "\"" + words.label + "\"");
   return options;
@@ -204,7 +207,7 @@ int run_node(const Words& words) {
   block_stop_signals();
   block_reload_signal();
   const std::jthread watcher = words.watches_config ? reload_on_change(words.file) : std::jthread();
-  config::LoadOptions options = load_options(words, "node.host");
+  config::LoadOptions options = load_options(words, "node");
   auto loaded = config::load_node(options);
   if (!loaded) return report(loaded.error()), kExitConfig;
   auto label = config::own_label(loaded->config, config::host_identity());
@@ -254,7 +257,7 @@ int run_node(const Words& words) {
 
 /// An agent that joins needs no file: the node that it asks leads it to the others.
 config::LoadOptions agent_options(const Words& words) {
-  config::LoadOptions options = load_options(words, "agent.host");
+  config::LoadOptions options = load_options(words, "agent");
   std::error_code ec;
   // The service always names its file.
   const bool is_absent = words.file == kAgentFile && !words.join.empty() && !std::filesystem::exists(words.file, ec) && !ec;
@@ -363,6 +366,7 @@ void add_node(CLI::App& app, Invocation& invocation) {
   command->add_option("--host", words->host, "Override node.host, so that one file serves several nodes");
   command->add_option("--label", words->label, "Override node.label");
   command->add_flag("--watch-config", words->watches_config, "Reload whenever the configuration file changes, as a mounted ConfigMap does");
+  command->add_option("--zone-file", words->zone_file, "Override node.zone with the first word of this file, if it has one");
   add_stock_options(*command, kNodeOptions, words);
   command->add_flag("--replace", words->replace, "Replace this label's permanently lost metadata, starting from an empty directory");
   command->footer(
@@ -379,6 +383,7 @@ void add_agent(CLI::App& app, Invocation& invocation) {
   command->add_option("--host", words->host, "Override agent.host");
   command->add_option("--join", words->join, "Enroll through this node (HOST:15000) instead of the configured nodes")->envname("KRAKEN_JOIN");
   command->add_option("--token", words->token, "Enroll with this token from `kraken cert token --agents`; needed until the agent has a certificate")->envname("KRAKEN_TOKEN");
+  command->add_option("--zone-file", words->zone_file, "Override agent.zone with the first word of this file, if it has one");
   add_stock_options(*command, kAgentOptions, words);
   command->get_option("--config")->required(false);
   command->callback([&invocation, words] {

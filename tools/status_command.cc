@@ -205,6 +205,7 @@ void print_table(const json& status) {
   if (status.contains("backup")) print_backup(status["backup"]);
   print_first_expiry(status["nodes"]);
   for (const json& problem : status.contains("health") ? status["problems"] : admin::problems_of(status)) print_problem(problem);
+  for (const std::string& risk : status.value("zone_risks", std::vector<std::string>())) fmt::print("Warning: {}\n", risk);
   if (status.contains("next")) fmt::print("Next:   {}\n", status["next"].value("words", ""));
   fmt::print("{}\n", status.value("words", ""));
 }

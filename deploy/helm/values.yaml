@@ -5,6 +5,10 @@ clusterDomain: cluster.local
 # For the `condition` of a parent chart. This chart ignores it.
 enabled: true
 
+# Nodes and agents take their zone from this label of their worker, unless their `config` sets one. This lets their
+# service accounts get Node objects. "" turns it off.
+zoneLabel: topology.kubernetes.io/zone
+
 # The nodes' account, for example for a cloud identity.
 serviceAccount:
   create: false

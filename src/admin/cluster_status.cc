@@ -11,6 +11,7 @@
 #include "src/admin/problems.h"
 #include "src/admin/remotes_status.h"
 #include "src/admin/status.h"
+#include "src/admin/zone_risks.h"
 #include "src/base/human.h"
 
 namespace kraken::admin {
@@ -184,6 +185,12 @@ json cluster_status(json nodes, std::size_t nodes_in_ring, std::size_t max_repli
   out["tasks"] = all_backlogs(out["nodes"], "tasks");
   out["backends"] = json::array();
   for (json& backend : all_backlogs(out["nodes"], "backend_states")) out["backends"].push_back(std::move(backend));
+  std::map<std::string, std::string> zones;
+  std::vector<std::vector<std::string>> voters;
+  for (const json& node : out["nodes"]) zones[node.value("label", "")] = node.value("zone", "");
+  for (const json& shard : out["shards"]) voters.push_back(shard["voters"]);
+  if (const auto risks = zone_risks(zones, voters, std::min(max_replica, nodes_in_ring)); !risks.empty())
+    out["zone_risks"] = risks;
   out["at"] = to_rfc3339(now);
   out["problems"] = problems_of(out);
   out["health"] = health_of(out);

@@ -282,6 +282,7 @@ json describe(const StatusDeps& deps, const Condition& condition, const std::vec
   out["ring"] = ring_status(membership);
   out["rollout"] = rollout_status(membership.rollout);
   if (json cuts = cut_links(out, *deps.groups, membership.cuts); !cuts.empty()) out["links"] = std::move(cuts);
+  if (!deps.zone.empty()) out["zone"] = deps.zone;
   out["hashring"] = {{"max_replica", deps.max_replica}, {"hash", deps.hash}};
 
   out["groups"] = shard_sums(shards);

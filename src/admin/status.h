@@ -109,6 +109,7 @@ struct StatusDeps {
   ring::Addresses addresses;            // of every node's admin port, or of who passes requests on to it
   std::function<Condition()> condition;
   std::size_t max_replica = 3;
+  std::string zone = {};
   std::string hash;                     // hashring.hash
   std::string incarnation;              // hexadecimal
   std::string blob_store;               // hexadecimal

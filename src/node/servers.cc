@@ -64,6 +64,7 @@ admin::StatusDeps Servers::status_deps() {
   status.addresses = metadata_.ways(config_.admin.port);
   status.condition = [this] { return health_.condition(); };
   status.max_replica = config_.hashring.max_replica;
+  status.zone = config_.node.zone;
   status.hash = config_.hashring.hash;
   status.incarnation = metadata_.incarnation;
   status.blob_store = storage_.files->id().str();

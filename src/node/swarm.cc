@@ -1,5 +1,7 @@
 #include "src/node/swarm.h"
 
+#include "src/base/log.h"
+
 namespace kraken::node {
 
 namespace {
@@ -74,7 +76,8 @@ net::Task<void> Swarm::learn_zones() {
     const auto ring = membership_.ring().get();
     for (const auto& member : ring->members()) {
       const auto zone = co_await storage_.peers->zone(member.label);
-      if (zone) holders->set_zone(member.label, Zone::named(*zone));
+      if (zone && holders->set_zone(member.label, Zone::named(*zone)))
+        log::info("node.zone_learned", "label={} zone={}", member.label, *zone);
     }
   }
 }

@@ -67,11 +67,11 @@ bool ClusterHolders::is_in_zone(const PeerInfo& holder, Zone zone) const {
   return found != zones_.end() && found->second == zone;
 }
 
-void ClusterHolders::set_zone(const std::string& label, Zone zone) {
+bool ClusterHolders::set_zone(const std::string& label, Zone zone) {
   const auto at = addresses_(label);
   const std::lock_guard lock(mutex_);
   if (zones_.size() >= options_.entries_max) zones_.clear();
-  if (at) zones_[peer_id_of_address(at->host, at->port)] = zone;
+  return at && std::exchange(zones_[peer_id_of_address(at->host, at->port)], zone) != zone;
 }
 
 ClusterMetaInfo::ClusterMetaInfo(blobs::Service& blobs, std::size_t bytes_max) : blobs_(blobs), bytes_max_(bytes_max) {}

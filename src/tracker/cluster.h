@@ -36,7 +36,8 @@ class ClusterHolders final : public HolderDirectory {
   net::Task<std::vector<PeerInfo>> holders(Digest digest) override;
   std::vector<PeerInfo> of_growing(const std::vector<std::string>& labels) const override;
   bool is_in_zone(const PeerInfo& holder, Zone zone) const override;
-  void set_zone(const std::string& label, Zone zone);
+  /// Whether that is a change.
+  bool set_zone(const std::string& label, Zone zone);
 
  private:
   struct Known {

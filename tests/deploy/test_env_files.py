@@ -90,6 +90,11 @@ def test_one_line_lists_the_mirrors_and_old_names_stay(from_env, tmp_path):
     assert rendered(tmp_path, "node")["registry"] == {"names": ["a:5000", "old:5000"], "mirrors": ["docker.io", "ghcr.io", "*"]}
 
 
+def test_hosts_take_the_zone_of_their_first_pattern(from_env, tmp_path):
+    from_env('CLUSTER_NODE_1=a\nAGENT_HOSTS=a\nZONES="b*=east, A*=west *=north"')
+    assert [rendered(tmp_path, role)[role]["zone"] for role in ("node", "agent")] == ["west", "west"]
+
+
 def test_agents_can_be_listed_in_a_file(from_env, tmp_path):
     (tmp_path / "agents").write_text("\ufeffb # first\r\n\r\n  c, d\r\na")
     from_env("CLUSTER_NODE_1=a\nAGENT_HOSTS=a\nAGENT_HOSTS_FILE=agents")

@@ -30,6 +30,7 @@ def test_install_grow_lose_a_volume_and_uninstall(sandbox, image):
     def wait_until_redundant(count):
         sandbox.wait(f"sleep 3; kubectl exec kraken-0 -- kraken status | grep '^{count} nodes.*may be down or lose its disk'", 400)
 
+    run("kubectl label node sandbox topology.kubernetes.io/zone=east")
     install = f"helm install kraken {CHART} --set image=localhost/kraken:1,agent.cacheReserve=64MB --wait"
     run(f"{install} --set service.hosts={{registry.test}},runtime.startupTaint=kraken.io/starting")
     run("kubectl taint node sandbox kraken.io/starting:NoSchedule")
@@ -44,6 +45,8 @@ def test_install_grow_lose_a_volume_and_uninstall(sandbox, image):
         push(name)
     start_pod("first", "registry.test:5000")  # scheduled only once the taint is gone
     run("helm test kraken")
+    assert "Losing zone east" in sandbox.attempt("kubectl exec kraken-0 -- kraken status").stdout
+    assert f"peer_id={b'zone'.hex()}" in run("kubectl logs daemonset/kraken-agent")
 
     containers = run(CONTAINERS)
     run(f"helm upgrade kraken {CHART} --reuse-values --set node.replicas=4 --wait")

@@ -31,6 +31,7 @@ class Process:
         self.log = os.path.join(cluster.folder, f"{self.name}.log")
         self.environment: dict[str, str] = {}
         self.prefix: list[str] = []  # command prefix, such as `ip netns exec`
+        self.binary = ""  # instead of the cluster's
         self.process: subprocess.Popen[bytes] | None = None
 
     @property
@@ -42,7 +43,7 @@ class Process:
         assert self.process is None, f"{self.name} is running"
         with open(self.log, "ab") as log:
             self.process = subprocess.Popen(
-                [*self.prefix, self.cluster.kraken, self.role, "--config", self.config],
+                [*self.prefix, self.binary or self.cluster.kraken, self.role, "--config", self.config],
                 stdin=subprocess.DEVNULL,
                 stdout=log,
                 stderr=log,

@@ -248,6 +248,7 @@ class Renderer {
                               FileSet files) const {
     const std::string& own_path = site_.text(role == "node" ? "NODE_CONFIG" : "AGENT_CONFIG");
     KR_TRY(const std::string own, own_path.empty() ? Result<std::string>() : read_input(own_path));
+    if (const std::string zone = site_.zone_of(host); !zone.empty()) settings[role]["zone"] = zone;
     HostGoal goal;
     goal.host = host;
     goal.has_own_settings = !own_path.empty();

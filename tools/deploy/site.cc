@@ -1,5 +1,7 @@
 #include "tools/deploy/site.h"
 
+#include <fnmatch.h>
+
 #include <algorithm>
 #include <cctype>
 #include <set>
@@ -16,7 +18,20 @@
 namespace kraken::tools::deploy {
 namespace {
 
-enum class ValueType { kText, kFlag, kNumber, kSize, kDiskAmount, kPath, kHost, kHosts, kEndpoints, kMirrors, kUnused };
+enum class ValueType {
+  kText,
+  kFlag,
+  kNumber,
+  kSize,
+  kDiskAmount,
+  kPath,
+  kHost,
+  kHosts,
+  kEndpoints,
+  kMirrors,
+  kZones,
+  kUnused
+};
 
 struct Variable {
   ValueType type;
@@ -35,6 +50,7 @@ std::map<std::string, Variable> known_variables() {
       {"NODE_IP", {kHost}},
       {"AGENT_HOSTS", {kHosts}},
       {"AGENT_HOSTS_FILE", {kPath}},
+      {"ZONES", {kZones}},
       {"SSH_USER", {kText}},
       {"SSH_OPTS", {kText}},
       {"KRAKEN_VERSION", {kText}},
@@ -112,6 +128,8 @@ Result<> check_value(ValueType type, const std::string& value) {
   for (const std::string& item : split_list(value)) {
     if (type == kHosts) KR_CHECK(check_host_name(item));
     if (type == kMirrors && item != "_default") KR_CHECK(config::check_mirror_name(item));
+    if (type == kZones && (std::ranges::count(item, '=') != 1 || item.starts_with('=') || item.ends_with('=')))
+      return fail(Code::kInvalidArgument, "\"{}\" is not HOSTS=ZONE, as in 10.0.1.*=east", item);
     if (type != kEndpoints) continue;
     KR_TRY(const Target target, parse_target(item, 0));
     KR_CHECK(check_host_name(item.contains('/') ? item : target.host));
@@ -260,6 +278,14 @@ std::uint16_t Site::number(const std::string& name) const {
 }
 
 std::vector<std::string> Site::list(const std::string& name) const { return split_list(text(name)); }
+
+std::string Site::zone_of(const std::string& host) const {
+  for (const std::string& item : list("ZONES")) {
+    const std::size_t equals = item.find('=');
+    if (::fnmatch(item.substr(0, equals).c_str(), host.c_str(), FNM_CASEFOLD) == 0) return item.substr(equals + 1);
+  }
+  return {};
+}
 
 Result<Site> read_site(const SiteSources& sources) {
   const auto known = known_variables();

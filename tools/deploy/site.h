@@ -29,6 +29,8 @@ struct Site {
   bool flag(const std::string& name) const;
   std::uint16_t number(const std::string& name) const;
   std::vector<std::string> list(const std::string& name) const;
+  /// By the first pattern in ZONES that matches; else "".
+  std::string zone_of(const std::string& host) const;
 };
 
 /// kInvalidArgument has a line for each invalid variable. Blocks.

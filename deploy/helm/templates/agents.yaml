@@ -2,6 +2,7 @@
 {{- $port := dig "agent" "server_port" 16002 .Values.agent.config -}}
 {{- $taint := .Values.runtime.startupTaint -}}
 {{- $socket := get (dict "containerd" "/run/containerd/containerd.sock" "crio" "/run/crio/crio.sock") .Values.runtime.name | default "/run/k3s/containerd/containerd.sock" -}}
+{{- $zone := and .Values.zoneLabel (not (dig "agent" "zone" "" .Values.agent.config)) -}}
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:
@@ -23,15 +24,19 @@ spec:
       {{- include "kraken.workerPod" . | nindent 6 }}
       priorityClassName: {{ .Values.agent.priorityClassName | quote }}
       terminationGracePeriodSeconds: {{ .Values.agent.terminationGracePeriodSeconds | default 90 }}
-      {{- if $taint }}
+      {{- if or $taint $zone }}
       serviceAccountName: {{ .Release.Name }}-agent
       {{- end }}
       hostNetwork: true # the runtime pulls from localhost
       dnsPolicy: ClusterFirstWithHostNet
+      {{- if $zone }}
+      initContainers:
+        {{- include "kraken.zoneContainer" . | nindent 8 }}
+      {{- end }}
       containers:
         - name: agent
           {{- include "kraken.container" . | nindent 10 }}
-          args: [agent, --config=/etc/kraken/agent.yaml]
+          args: [agent, --config=/etc/kraken/agent.yaml{{ if $zone }}, --zone-file=/zone/name{{ end }}]
           ports: [{name: api, containerPort: {{ $port }}}]
           env:
             - {name: HOST_IP, valueFrom: {fieldRef: {fieldPath: status.hostIP}}}
@@ -48,6 +53,9 @@ spec:
           volumeMounts:
             - {name: config, mountPath: /etc/kraken}
             - {name: data, mountPath: /var/lib/kraken}
+            {{- if $zone }}
+            - {name: zone, mountPath: /zone, readOnly: true}
+            {{- end }}
             {{- with .Values.agent.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
         {{- if ne .Values.runtime.name "none" }}
         # Not an init container: a mirror whose agent does not serve could block the pull of this very image.
@@ -86,9 +94,13 @@ spec:
         {{- if $taint }}
         - name: socket
           hostPath: {path: {{ dir $socket }}, type: Directory}
-        - name: account # not for the agent's container, which other hosts can reach
-          projected:
-            sources:
-              - serviceAccountToken: {path: token}
-              - configMap: {name: kube-root-ca.crt}
         {{- end }}
+        {{- if or $taint $zone }}
+        - {name: zone, emptyDir: {}}
+        {{- include "kraken.accountVolume" . | nindent 8 }}
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: {{ .Release.Name }}-agent
+{{- end }}

@@ -39,12 +39,14 @@ spec:
           preferredDuringSchedulingIgnoredDuringExecution: [{weight: 100, podAffinityTerm: {{ $term }}}]
           {{- end }}
       initContainers:
+        {{- $zone := and .Values.zoneLabel (not (dig "node" "zone" "" .Values.node.config)) }}
+        {{- if $zone }}{{ include "kraken.zoneContainer" . | nindent 8 }}{{ end }}
         - name: issue-certificate
           {{- include "kraken.nodeIssuer" . | nindent 10 }}
       containers:
         - name: node
           {{- include "kraken.container" . | nindent 10 }}
-          args: [node, --config=/etc/kraken/node.yaml, --watch-config]
+          args: [node, --config=/etc/kraken/node.yaml, --watch-config{{ if $zone }}, --zone-file=/zone/name{{ end }}]
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             {{- include "kraken.joinSecret" . | nindent 12 }}
@@ -61,6 +63,9 @@ spec:
             - {name: config, mountPath: /etc/kraken}
             - {name: tls, mountPath: /tls, readOnly: true}
             - {name: data, mountPath: /var/lib/kraken}
+            {{- if $zone }}
+            - {name: zone, mountPath: /zone, readOnly: true}
+            {{- end }}
             {{- with .Values.node.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
         - name: renew-certificate
           {{- include "kraken.nodeIssuer" . | nindent 10 }}
@@ -70,6 +75,10 @@ spec:
         - name: config
           configMap: {name: {{ .Release.Name }}-node}
         {{- include "kraken.certificateVolumes" . | nindent 8 }}
+        {{- if $zone }}
+        - {name: zone, emptyDir: {}}
+        {{- include "kraken.accountVolume" . | nindent 8 }}
+        {{- end }}
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -1,11 +1,6 @@
 {{- if .Values.runtime.startupTaint }}
 {{- if eq .Values.runtime.name "none" }}{{ fail "runtime.startupTaint requires a runtime.name other than none" }}{{ end }}
 {{- $name := printf "%s-%s-agent" .Release.Namespace .Release.Name }}
-apiVersion: v1
-kind: ServiceAccount
-metadata:
-  name: {{ .Release.Name }}-agent
----
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

@@ -98,6 +98,13 @@ TEST(SwarmSim, AnOrdinaryImageReachesAFleetOnSlowLinksNearTheFloor) {
   EXPECT_TRUE(made.met) << made.text;
 }
 
+TEST(SwarmSim, HostsThatStartLaterDoNotHoldUpTheFirst) {
+  const Shape shape = *find_shape("rolling");
+  int met = 0;
+  for (std::uint64_t seed = 1; seed <= 9; ++seed) met += report(shape, Fleet(shape, seed).run(120s)).met ? 1 : 0;
+  EXPECT_GE(met, 5) << "the median run";
+}
+
 TEST(SwarmSim, TheRequestWindowGrowsWithTheRoundTrip) {
   Shape shape = small(1);
   shape.origins = 1;
@@ -115,7 +122,7 @@ TEST(SwarmSim, HostsThatKnowTheirZonesSendLittleBetweenThem) {
   shape.between_zones = 1;
   const Measured knowing = Fleet(shape, 1).run(60s);
   shape.knows_zones = false;
-  EXPECT_LT(knowing.crossed, Fleet(shape, 1).run(60s).crossed / 2);
+  EXPECT_LT(knowing.crossed, Fleet(shape, 1).run(60s).crossed / 8);
   EXPECT_EQ(std::ranges::count(times(knowing), 0), 0);
 }
 

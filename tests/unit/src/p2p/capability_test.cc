@@ -121,6 +121,18 @@ TEST_F(CapabilityTest, IsGoodForOnePeerAndBlobAndWhereThatPeerComesFrom) {
   EXPECT_THAT(other_blob.error().detail, HasSubstr("another blob"));
 }
 
+TEST_F(CapabilityTest, ForAnOutageNamesItsRepositoryAndHasNoGrace) {
+  const Admission admission(authority_.certify("b"),
+                            [] { return Admission::Rule{.is_on = true, .grace = minutes(10)}; });
+  const PeerInfo peer{right_.peer_id, "10.0.0.11", 1, false, false};
+  Capability wide = right_;
+  wide.digest = {};
+  const std::string text = nodes_.sign(wide).value();
+  EXPECT_EQ(admission.check(right_.digest, peer, text, now_).value(), right_.repository);
+  EXPECT_FALSE(admission.check(right_.digest, peer, text, wide.until + minutes(2)));
+  EXPECT_FALSE(admission.check(right_.digest, {random_peer_id(), peer.ip}, text, now_));
+}
+
 TEST_F(CapabilityTest, EndsAndIsGoodForTheGraceWhereThereIsOne) {
   std::chrono::seconds grace{};
   bool is_on = true;
