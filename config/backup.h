@@ -28,6 +28,7 @@ struct Backup {
   std::uint32_t keep_days = 30;
   std::uint64_t bytes_per_second = 0;
   bool with_cached = false;
+  bool without_backends = false;
   bool registry_links = false;
   Duration timeout = std::chrono::minutes(2);
 };

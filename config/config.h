@@ -154,6 +154,7 @@ struct NodeConfig {
     std::uint32_t uploads_max = 512;
     Duration upload_ttl = 6h;
     Duration scrub_interval = 6h;
+    Duration scrub_period = 14 * 24h;
     std::uint32_t scrub_records_per_second = 5000;
     struct Eviction {
       bool disabled = false;

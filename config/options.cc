@@ -398,6 +398,7 @@ std::vector<Option<NodeConfig>> make_node_options() {
   KR_OPTION(blobs.eviction.idle, time(0 * kSecond, kAny, "Evict blobs stored in a durable backend after this long without a read. 0 disables eviction by idle time."));
   KR_OPTION(blobs.eviction.interval, time(kSecond, kAny, "Interval between eviction checks."));
   KR_OPTION(blobs.scrub_interval, time(kSecond, kAny, "Interval between scrubs, which compare blob files with the metadata, delete unreferenced files and fetch missing ones."));
+  KR_OPTION(blobs.scrub_period, time(kSecond, kAny, "Time within which a node hashes each of its blob files, and replaces the corrupt ones. It sets the pace of the reads."));
   KR_OPTION(blobs.scrub_records_per_second, number(1, 10'000'000, "Limit on metadata records that a scrub reads per second.", "scrubs increase request latency"));
   KR_OPTION(gc.disabled, boolean("Pause [garbage collection](../guides/garbage-collection.md). Unreferenced and deleted blobs stay on disk until it is enabled again.", "data must be preserved, as during an investigation"));
   KR_OPTION(gc.hold, time(kSecond, 365 * 24 * kHour, "How long a blob may be unreferenced before garbage collection marks it for deletion. Must match on all nodes.", "layers are pushed long before their manifest"));
@@ -415,6 +416,7 @@ std::vector<Option<NodeConfig>> make_node_options() {
   KR_OPTION(backup.keep_days, number(0, 36'500, "Age in days up to which pruning keeps every backup."));
   KR_OPTION(backup.bytes_per_second, bytes(0, kAny, "Limit on bytes per second for creating and verifying backups; 0 is unlimited.", "backups slow down pulls"));
   KR_OPTION(backup.with_cached, boolean("Also back up images that are cached from an upstream registry.", "an upstream deletes tags"));
+  KR_OPTION(backup.without_backends, boolean("Leave out images and layers that came with a backend and were never pulled. A restore then needs that backend.", "the backend has backups of its own"));
   KR_OPTION(backup.registry_links, boolean("Write a link file for each tag, manifest and layer, so that a Docker registry can serve the newest backup."));
   KR_OPTION(backup.timeout, time(kSecond, kHour, "Time after which an operation on a backup directory counts as hung."));
   KR_OPTION(repair.copies_max, number(1, 1000, "Maximum concurrent blob copies for the shards that this node leads."));

@@ -123,8 +123,16 @@ std::string backups_table(const json& result) {
                              "{took_seconds}", "{verified_at}", "{drilled_at}"})
       rows.back().push_back(with_fields(cell, backup));
   }
-  return format_table(rows);
+  std::string text = format_table(rows);
+  for (const json& backup : result.at("backups"))
+    for (const json& backend : backup.value("depends_on", json()))
+      text += with_fields("Backup {id} depends on ", backup) + printable(backend.get<std::string>()) + ".\n";
+  return text;
 }
+
+constexpr const char* kRehearsalMessage =
+    "This is a rehearsal, because the cluster that was backed up may still run. Nothing outside this cluster changes.\n"
+    "If that cluster is gone, run: kraken backup resume --take-over\n";
 
 std::string restore_message(const json& result) {
   const bool is_plan = result.at("dry_run");
@@ -132,9 +140,11 @@ std::string restore_message(const json& result) {
   text += " {tags} tags, {manifests} manifests and {blobs} blobs ({copied_bytes}) from {id} into cluster {cluster}.\n";
   if (result.at("overwritten") != 0) text += "This overwrites {overwritten} tags.\n";
   if (result.at("conflicts") != 0) text += "Skipped {conflicts} tags; --overwrite moves unprotected ones.\n";
-  if (result.at("full") == true && !is_plan)
-    text += "Garbage collection, retention, write-back and replication are paused. Next: kraken backup resume\n";
-  return text;
+  if (is_plan || (result.at("full") == false && !result.value("recovery", false))) return text;
+  text += "Garbage collection, retention, write-back, replication and webhooks are paused.";
+  if (result.at("full") == false) return text + " Next, for the other repositories: kraken backup restore\n";
+  return text +
+         (result.value("rehearsal", false) ? std::string("\n") + kRehearsalMessage : " Next: kraken backup resume\n");
 }
 
 std::string repair_message(const json& result) {
@@ -164,10 +174,16 @@ std::string result_message(const std::string& operation, const json& result) {
            " {deleted_backups} backups and {deleted_blobs} blobs ({deleted_bytes}), keeping {kept_backups} backups.\n";
   if (operation == "drill")
     return "Backup {id} passed: restored and pulled {tags} tags and {manifests} manifests ({pulled_bytes}).\n";
+  if (operation == "scrub")
+    return is_plan ? "Would start a scrub on every node.\n"
+                   : "Every node is hashing its blobs. `kraken status -o json` shows the progress under `hashing`.\n";
   if (operation == "cancel") return "Asked {node} to stop `{operation}`.\n";
   if (result.at("was_paused") == false) return "Nothing is paused.\n";
+  if (result.value("rehearsal", false))
+    return std::string("Backends and remotes differ in {different} tags and lack {missing}. The pause continues.\n") +
+           kRehearsalMessage;
   return std::string("Backends and remotes differ in {different} tags and lack {missing}, which will be sent.\n") +
-         (is_plan ? "" : "Garbage collection, retention, write-back and replication have resumed.\n");
+         (is_plan ? "" : "Garbage collection, retention, write-back, replication and webhooks have resumed.\n");
 }
 
 /// Shows the plan first. Returns an exit code unless the operator agrees.
@@ -193,6 +209,7 @@ int run_backup(const std::string& operation, BackupArguments arguments, Output o
     if (!percent) return refused(percent.error().within("--sample"));
     request.sample = *percent;
   }
+  if (operation == "drill") request.record = true;
   if (operation == "drill") return run_drill(arguments.config, arguments.directory, request, output);
   if (arguments.missing) return run_backup_operation(arguments.host, "repair", request, output);
   if ((operation == "restore" || operation == "resume" || operation == "prune") && !arguments.yes && !request.dry_run)
@@ -213,6 +230,7 @@ void add_restore_options(CLI::App& restore, BackupArguments& arguments) {
       restore.add_flag("--full", request.full, "Require a full restore, which is the default for an empty cluster");
   restore.add_flag("--skip-damaged", request.skip_damaged,
                    "Restore the intact images of a damaged backup, and exit with code 8");
+  restore.add_flag("--no-hash", request.no_hash, "Trust the blob files that the nodes already have");
   restore.add_flag("--missing", arguments.missing, "Only refill lost blobs, as `kraken repair images` does")
       ->excludes(repo, as, full);
 }
@@ -263,6 +281,13 @@ void add_backup(CLI::App& app, Invocation& invocation) {
 
   create->add_option("--to", request.location, "Write to this directory on the node instead of backup.to");
   create->add_flag("--with-cached", request.with_cached, "Include images cached from upstream registries");
+  create->add_flag("--without-backends", request.without_backends,
+                   "Leave out images and layers that came with a backend and were never pulled");
+  for (CLI::App* command : {restore, resume})
+    command->add_flag("--take-over", request.take_over,
+                      "Confirm that the backed-up cluster is gone, so that this one may write to its backends, "
+                      "remotes, webhooks and backups");
+  verify->add_flag("--record", request.record, "Record the result although the location belongs to another cluster");
   create->add_flag("--take-over", request.take_over,
                    "Take over a location, and its backups, from a cluster that no longer exists");
   for (CLI::App* command : {ls, verify, prune, restore, drill})

@@ -1,4 +1,5 @@
 // kraken backup drill: a single node inside this process, on loopback, with no backends, remotes or webhooks.
+// It has a CA of its own, so it serves only this process.
 
 #include <netinet/in.h>
 #include <sys/socket.h>
@@ -10,6 +11,7 @@
 #include "src/base/log.h"
 #include "src/node/node.h"
 #include "tools/backup_command.h"
+#include "tools/deploy/pki.h"
 #include "tools/host_config.h"
 #include "tools/signals.h"
 
@@ -36,6 +38,20 @@ Result<> choose_free_ports(config::NodeConfig& node) {
   return {};
 }
 
+/// REQUIRES: no other thread reads the environment, from which the client takes its certificate.
+Result<> make_private(const std::string& pki, config::NodeConfig& node) {
+  node.tls.dir = pki + "/node";
+  node.access.rules = {{.repositories = {"**"}, .to = {"user:admin"}, .may = {"admin"}}};
+  KR_CHECK(deploy::ensure_pki(pki));
+  KR_CHECK(deploy::ensure_certificate(
+      pki, {.role = "node", .label = backup::kDrillLabel, .hosts = {node.node.host, config::kNodesName}},
+      node.tls.dir));
+  if (::setenv("KRAKEN_CA", (pki + "/ca.crt").c_str(), 1) != 0 ||
+      ::setenv("KRAKEN_CERT", (pki + "/admin").c_str(), 1) != 0)
+    return fail_errno(errno, "set the environment");
+  return {};
+}
+
 Result<int> drill_in(const std::string& directory, config::NodeConfig settings, const backup::Request& request,
                      Output output) {
   settings.hashstate = {{.host = settings.node.host, .label = backup::kDrillLabel}};
@@ -46,6 +62,7 @@ Result<int> drill_in(const std::string& directory, config::NodeConfig settings, 
   settings.blobs.sync = false;
   settings.blobs.reserve *= 2;  // a real node on the same disk must not run out first
   KR_CHECK(choose_free_ports(settings));
+  KR_CHECK(make_private(directory + "/pki", settings));
   KR_TRY(const auto node, node::Node::open(settings));
   KR_CHECK(node->start());
   for (int waited = 0; !node->not_ready().empty(); ++waited) {

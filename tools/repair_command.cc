@@ -38,8 +38,9 @@ struct Words {
   bool offline = false;
   bool dry_run = false;
   bool yes_lose_data = false;
-  std::string what;  // recover, replace, adopt, images
+  std::string what;  // recover, replace, adopt, images, scrub
   bool from_agents = false;
+  bool no_hash = false;
   std::string from_backup;
   std::string label;
   bool force = false;
@@ -198,7 +199,8 @@ int adopt(const Words& words) {
 int run(const Words& words, Output output) {
   if (words.backend) return repair_backends(words.blobs.host, words.dry_run, output);
   if (words.what == "images" || (words.what.empty() && (words.from_agents || !words.from_backup.empty())))
-    return run_backup_operation(words.blobs.host, "repair", {.location = words.from_backup, .dry_run = words.dry_run, .from_agents = words.from_agents}, output);
+    return run_backup_operation(words.blobs.host, "repair", {.location = words.from_backup, .dry_run = words.dry_run, .from_agents = words.from_agents, .no_hash = words.no_hash}, output);
+  if (words.what == "scrub") return run_backup_operation(words.blobs.host, "scrub", {.dry_run = words.dry_run}, output);
   if (words.what == "replace") return replace(words);
   if (words.what == "adopt") return adopt(words);
   const int jobs = (words.set_aside ? 1 : 0) + (words.start_again ? 1 : 0) + (words.offline ? 1 : 0);
@@ -229,7 +231,7 @@ void add_repair(CLI::App& app, Invocation& invocation) {
   repair->add_flag("--set-aside", words->set_aside, "Rename a stopped node's corrupt metadata directory so that the node can be restored from the others");
   repair->add_flag("--start-again", words->start_again, "Allow a node to start after three consecutive exits caused by disk errors");
   repair->add_flag("--offline", words->offline, "Operate on the directories of stopped nodes");
-  repair->add_option("what", words->what, "Action: `replace` a node that lost its disk, `adopt` a new ring now, find and refill `images` that have lost blobs, or (with --offline) `recover` "
+  repair->add_option("what", words->what, "Action: `replace` a node that lost its disk, `adopt` a new ring now, find and refill `images` that have lost or corrupt blobs, start a `scrub` of all blob files, or (with --offline) `recover` "
                                           "from permanent quorum loss. Omit it to rebalance blobs");
   repair->add_option("label", words->label, "Label of the node to replace");
   repair->add_flag("--force", words->force, "With `adopt`, override the safety checks");
@@ -241,6 +243,7 @@ void add_repair(CLI::App& app, Invocation& invocation) {
   repair->add_flag("--backend", words->backend, "Write missing blobs and tags to the storage backends");
   repair->add_flag("--from-agents", words->from_agents, "With `images`, also take lost blobs from the agents' caches")->excludes("--offline", "--backend");
   repair->add_option("--from-backup", words->from_backup, "With `images`, take lost blobs from this directory on the node instead of backup.to")->excludes("--offline", "--backend");
+  repair->add_flag("--no-hash", words->no_hash, "With `images`, only look for missing files, which is much faster");
   add_blob_repair_options(*repair, words->blobs);
   add_output_option(*repair, invocation);
   repair->footer(

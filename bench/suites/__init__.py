@@ -38,6 +38,7 @@ BENCHMARKS: dict[str, Benchmark] = {
     "collection/pushes": collection.pushes,
     "backup/first": backup.first,
     "backup/memory": backup.memory,
+    "backup/scrub": backup.scrub,
     "swarm/hashing": swarm.hashing,
     "swarm/one_agent": swarm.one_agent,
     "swarm/eight_agents": swarm.eight_agents,

@@ -1,10 +1,11 @@
-"""Backups to a local directory."""
+"""Backups to a local directory, and the scrub."""
 
 import contextlib
 import json
 import os
 import shutil
 import subprocess
+import time
 from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
@@ -17,9 +18,11 @@ from bench.host.memory import touched_memory
 from bench.host.speed import sha256_rate
 from bench.sampling import interleave, timed
 from bench.suites.collection import MemoryGrowth, wait_until_quiet
-from tests.harness import Cluster
+from tests.harness import Cluster, wait_for
 
 BLOBS = 4
+SCRUBBED_BYTES = 10**12
+SCRUB_PERIOD_SECONDS = 14 * 86400  # the default
 
 
 @contextlib.contextmanager
@@ -68,6 +71,28 @@ def first(context: Context) -> Iterator[Figure]:
         ours, peer = interleave(measure, ["kraken", "cp"], context.runs)
     yield Figure("backup/first", "MB/s", ours, peer, peer="cp or SHA-256", target=0.7)
     yield Figure("backup/unchanged", "blobs", copied_again, target=0, at_most=True, summary=max)
+
+
+def scrub(context: Context) -> Iterator[Figure]:
+    """Pulls from a node that scrubs at the default pace for SCRUBBED_BYTES, against pulls from the same node between passes."""
+    with Cluster(context.kraken, nodes=1, shards=4, node_yaml=f"  scrub_period: {SCRUB_PERIOD_SECONDS * BLOB_BYTES // SCRUBBED_BYTES}s\n") as cluster:
+        node = cluster.start().nodes[0]
+        digest = context.clients.push(node, BLOB_BYTES)["digest"]
+
+        def measure(is_scrubbing: bool) -> float:
+            node.stop()
+            Path(node.folder, "blobs/scrub").write_text(f"1 {0 if is_scrubbing else int(time.time())} 0 0 -\n")
+            cluster.wait_ready([node.start()])
+            context.clients.pull([node], digest)  # the first pull checks every piece
+            wait_for(lambda: (node.metric("kraken_scrub_hashed_bytes_total") > 0) == is_scrubbing, 10, "the scrub runs on one side only")
+            pulls, start = 0, time.monotonic()
+            while time.monotonic() < start + context.seconds:
+                context.clients.pull([node], digest)
+                pulls += 1
+            return pulls * BLOB_BYTES / 1e6 / (time.monotonic() - start)
+
+        ours, idle = interleave(measure, [True, False], context.runs)
+    yield Figure("backup/scrub", "MB/s", ours, idle, peer="no scrub", target=0.95)
 
 
 def memory(context: Context) -> Iterator[Figure]:

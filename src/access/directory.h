@@ -25,6 +25,8 @@ class Directory {
   static constexpr std::string_view kRevokedKeys = "access/revoked-key/";
   /// Followed by "<role>/<label>". The value is the Unix time of the revocation.
   static constexpr std::string_view kRevokedNames = "access/revoked-name/";
+  /// Followed by a rule's setting name. The value lists its permissions that were defaults and that nobody has granted.
+  static constexpr std::string_view kDefaults = "default/";
   using Settings = std::vector<std::pair<std::string, std::string>>;  // name and value
 
   /// Nothing is known yet: nobody has a right by default.

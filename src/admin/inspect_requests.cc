@@ -5,6 +5,7 @@
 
 #include "http/router.h"
 #include "src/admin/inspect_check.h"
+#include "src/admin/inspect_files.h"
 #include "src/base/hex.h"
 #include "src/net/file_pool.h"
 
@@ -35,10 +36,26 @@ Result<KeyBound> parse_bound(const std::string& text) {
 
 std::string printed(const json& value) { return value.dump(2, ' ', false, json::error_handler_t::replace) + "\n"; }
 
-std::string check_json(const ShardCheck& check) {
+json problem_list(const std::vector<ShardCheck::Problem>& found) {
   json problems = json::array();
-  for (const auto& problem : check.problems)
+  for (const auto& problem : found)
     problems.push_back({{"code", problem.code}, {"subject", problem.subject}, {"text", problem.text}});
+  return problems;
+}
+
+Result<std::string> answer_files(const InspectedNode& node, const InspectParameters& parameter) {
+  KR_TRY(const auto from, number<std::uint16_t>(parameter, "from"));
+  const FileQuery query{from.value_or(0), parameter("hash") == "true", parameter("orphans") == "true"};
+  KR_TRY(const FileCheck check, check_files(node.store, node.blobs, query));
+  return printed({{"schema", "kraken.inspect_files/1"},
+                  {"hashed_files", check.hashed_files},
+                  {"hashed_bytes", check.hashed_bytes},
+                  {"remote_files", check.remote_files},
+                  {"next", check.next ? json(*check.next) : json()},
+                  {"problems", problem_list(check.problems)}});
+}
+
+std::string check_json(const ShardCheck& check) {
   return printed({{"schema", "kraken.inspect_check/1"},
                   {"shards", check.shards},
                   {"tags", check.tags},
@@ -47,7 +64,7 @@ std::string check_json(const ShardCheck& check) {
                   {"files", check.files},
                   {"remote_references", check.remote_references},
                   {"truncated", check.truncated},
-                  {"problems", std::move(problems)}});
+                  {"problems", problem_list(check.problems)}});
 }
 
 std::filesystem::path normal_directory(const std::filesystem::path& path) {
@@ -95,6 +112,7 @@ Result<InspectQuery> parse_inspect_query(const InspectParameters& parameter) {
 Result<std::string> answer_inspect(const InspectedNode& node, std::string_view path,
                                    const InspectParameters& parameter) {
   if (path == "/inspect/tables") return tables_json(node.store.tables());
+  if (path == "/inspect/files") return answer_files(node, parameter);
   if (path == "/inspect/checkpoint") return checkpoint_beside_metadata(node, parameter("directory"));
   KR_TRY(const InspectQuery query, parse_inspect_query(parameter));
   if (path == "/inspect" && parameter("family").empty()) {
@@ -145,7 +163,8 @@ void add_inspect_routes(http::Router& router, const InspectedNode& node, net::Fi
     router.add(method, path, http::Need::a_node(),
                [node, &pool, path](http::Exchange& exchange) { return serve_inspect(exchange, node, pool, path); });
   };
-  for (const char* path : {"/inspect", "/inspect/log", "/inspect/vote", "/inspect/tables", "/inspect/check"})
+  for (const char* path :
+       {"/inspect", "/inspect/log", "/inspect/vote", "/inspect/tables", "/inspect/check", "/inspect/files"})
     add(http::Method::kGet, path);
   add(http::Method::kPost, "/inspect/checkpoint");
 }

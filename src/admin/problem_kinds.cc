@@ -54,7 +54,8 @@ std::span<const ProblemKind> problem_kinds() {
       {"backup", "ticket", "kraken backup ls", "A scheduled backup failed or is overdue.",
        "Check the backup target, then run `kraken backup create`."},
       {"restore_paused", "ticket", "kraken backup resume", "Background work is paused after a restore.",
-       "Check the restored images, then run `kraken backup resume`."},
+       "Check the restored images, then run `kraken backup resume`. On other hosts, add `--take-over` unless it is a "
+       "rehearsal."},
       {"gc_suspended", "ticket", "kraken repair images",
        "Garbage collection and retention are off after a quorum recovery.",
        "Finish the recovery; see docs/operations/quorum-loss.md."},

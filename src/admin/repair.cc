@@ -11,6 +11,7 @@
 #include "http/router.h"
 #include "http/url.h"
 #include "src/admin/ask_node.h"
+#include "src/blobs/hash_scrubber.h"
 #include "src/blobs/scrubber.h"
 #include "src/tasks/repair.h"
 
@@ -272,7 +273,9 @@ void add_repair_routes(http::Router& router, RepairDeps deps) {
   router.add(http::Method::kGet, "/repair", http::Need::a_node(), [shared](http::Exchange& exchange) { return show(exchange, shared); });
 }
 
-std::string repair_json(const tasks::Repair& repair, const blobs::Scrubber& scrubber) {
+std::string repair_json(const tasks::Repair& repair, const blobs::Scrubber& scrubber, const blobs::HashScrubber& hash_scrubber) {
+  const blobs::HashScrubber::Status hashing = hash_scrubber.status();
+  const auto& after = hashing.position.after;
   const tasks::RepairStatus status = repair.status();
   const blobs::ScrubberStatus scrub = scrubber.status();
   return json{{"epoch", status.epoch},
@@ -288,6 +291,8 @@ std::string repair_json(const tasks::Repair& repair, const blobs::Scrubber& scru
               {"without_copy", status.without_copy},
               {"lost", status.lost},
               {"waits_for", status.waits_for},
+              {"hashing", {{"running", after.has_value()}, {"after", after ? json(after->str()) : json()}, {"finished_unix", hashing.position.finished_at},
+                           {"files", hashing.files}, {"corrupt", hashing.corrupt}, {"unreadable", hashing.unreadable}}},
               {"scrub", {{"running", scrub.running}, {"rounds", scrub.rounds}, {"files", scrub.files}, {"orphans", scrub.orphans},
                          {"left", scrub.left}, {"entered", scrub.entered}, {"missing", scrub.missing}, {"waits", scrub.waits}}}}
       .dump();

@@ -21,6 +21,7 @@
 #include "src/admin/status.h"
 
 namespace kraken::blobs {
+class HashScrubber;
 class Scrubber;
 }
 namespace kraken::tasks {
@@ -42,6 +43,6 @@ struct RepairDeps {
 void add_repair_routes(http::Router& router, RepairDeps deps);
 
 /// For /status: this node's share of the repair, and its last scrub, as a JSON object.
-std::string repair_json(const tasks::Repair& repair, const blobs::Scrubber& scrubber);
+std::string repair_json(const tasks::Repair& repair, const blobs::Scrubber& scrubber, const blobs::HashScrubber& hash_scrubber);
 
 }  // namespace kraken::admin

@@ -168,6 +168,7 @@ net::Task<void> keep_defaults(Shared deps) {
   if (!deps->gate->has_rules_of_its_own()) {
     for (const config::AccessRule& one : access::rules_without_any()) {
       KR_CO_TRY(std::string name, Directory::rule(one));
+      KR_CO_CHECK(co_await put(deps, std::string(Directory::kDefaults) + name, Directory::text_of(one.may)));
       KR_CO_CHECK(co_await put(deps, std::move(name), Directory::text_of(one.may)));
     }
   }
@@ -213,6 +214,14 @@ net::Task<void> grant(http::Exchange& exchange, Shared deps) {
     return {};
   };
   KR_CO_CHECK(co_await change_rule(deps, name, change));
+  for (const config::AccessRule& one : access::rules_without_any()) {
+    if (one.to != rule.to || one.repositories != rule.repositories) continue;
+    KR_CO_CHECK(
+        co_await change_rule(deps, std::string(Directory::kDefaults) + name, [&rule](std::vector<std::string>& may) {
+          take_out(may, rule.may);
+          return Result<>();
+        }));
+  }
   KR_CO_TRY(const json answer, co_await behind(deps));
   co_return co_await say(exchange, answer);
 }

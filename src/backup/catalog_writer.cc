@@ -3,6 +3,7 @@
 #include "src/core/manifest.h"
 #include "src/metadata/catalog.h"
 #include "src/metadata/image.h"
+#include "src/metadata/tag_history.h"
 
 namespace kraken::backup {
 namespace {
@@ -12,6 +13,14 @@ namespace state = metadata::state;
 state::Provenance provenance_of(const auto& record) {
   return {record.cached ? state::Origin::kCached : state::Origin::kRestored, record.time_ms};
 }
+
+state::TagChange last_change(const TagRecord& record) {
+  if (record.action == TagAction::kUnknown) return {.action = TagAction::kRestore, .time_ms = record.time_ms};
+  return {record.action, record.moved_ms, record.actor};
+}
+
+constexpr int kImportRacesMax = 5;  // a pull can import a row again between two commands
+constexpr std::size_t kListedMax = 10'000;
 
 }  // namespace
 
@@ -24,8 +33,16 @@ net::Task<> CatalogWriter::write(Records& records) {
   co_return Result<>();
 }
 
+net::Task<> CatalogWriter::finish() {
+  for (std::size_t before = 0; before != listed_.size();) {  // one pass per level of nesting
+    before = listed_.size();
+    for (const ManifestRecord& record : std::exchange(listed_, {})) KR_CO_CHECK(co_await put_tombstone(record));
+  }
+  co_return Result<>();
+}
+
 metadata::TagTasks CatalogWriter::tasks_for(metadata::Change change, std::vector<TagName> named, bool is_cached) const {
-  if (is_full_ || is_cached) return {};
+  if (is_recovery_ || is_cached) return {};
   metadata::TagTasks tasks = job_.metadata.tasks_of(change.repository, named);
   tasks.replicate_to = job_.metadata.remotes_of(change);
   std::erase_if(tasks.replicate_to, [](const std::string& target) { return target.starts_with(state::kNotified); });
@@ -43,6 +60,7 @@ net::Task<> CatalogWriter::put_name(Repository repository, Digest manifest, std:
 net::Task<> CatalogWriter::write_manifest(const ManifestRecord& record) {
   if (record.deleted) co_return co_await put_tombstone(record);
   KR_CO_TRY(const auto found, co_await job_.metadata.get_manifest(record.repository, record.digest));
+  if (found.tombstone && is_deleted_here(found.tombstone->provenance.time_ms)) co_return Result<>();
   // A row that was read from a backend in the meantime lacks the push time, and perhaps the layers.
   const bool is_weaker =
       found.row && (found.row->provenance.is_imported() || (found.row->opaque() && !record.media_type.empty()));
@@ -84,11 +102,27 @@ net::Task<> CatalogWriter::put_manifest(const ManifestRecord& record) {
 }
 
 net::Task<> CatalogWriter::put_tombstone(const ManifestRecord& record) {
-  if (!is_full_ || job_.request.dry_run) co_return Result<>();
+  if (!is_recovery_ || job_.request.dry_run) co_return Result<>();
   metadata::Client& client = job_.metadata;
-  KR_CO_TRY(const auto outcome,
-            co_await client.propose(state::PutTombstone{record.repository, std::nullopt, record.digest,
-                                                        provenance_of(record), record.media_type, record.subject}));
+  state::Outcome outcome;
+  for (int attempt = 0; attempt < kImportRacesMax; ++attempt) {
+    KR_CO_TRY(outcome,
+              co_await client.propose(state::PutTombstone{record.repository, std::nullopt, record.digest,
+                                                          provenance_of(record), record.media_type, record.subject}));
+    if (outcome.done()) break;
+    KR_CO_TRY(const auto found, co_await client.get_manifest(record.repository, record.digest));
+    if (!found.row || !found.row->provenance.is_imported()) break;
+    // As a replicated delete, it loses against a push that arrives meanwhile.
+    const state::DeleteManifest deletion{.repository = record.repository,
+                                         .manifest = record.digest,
+                                         .provenance = {state::Origin::kReplicated, record.time_ms},
+                                         .change = client.tag_change(TagAction::kImport)};
+    KR_CO_TRY(const auto deleted, co_await client.propose(deletion));
+    if (deleted.refusal == state::Refusal::kReferenced && listed_.size() < kListedMax) listed_.push_back(record);
+    if (!deleted.done()) break;
+    KR_CO_CHECK(
+        co_await client.propose(state::ClearTombstone{record.repository, std::nullopt, record.digest, deleted.index}));
+  }
   if (!outcome.done() || client.backing(record.repository, std::nullopt).hides) co_return Result<>();
   state::TaskRow expiry;
   expiry.kind = state::TaskKind::kForgetVersion;
@@ -107,33 +141,73 @@ net::Task<> CatalogWriter::report_conflict(const TagRecord& record, std::string 
 
 net::Task<> CatalogWriter::write_tag(const TagRecord& record) {
   if (record.deleted || !record.digest) co_return co_await put_tombstone(record);
-  metadata::Client& client = job_.metadata;
+  if (is_recovery_ && !record.cached) co_return co_await recover_tag(record);
   // A tag that will be written back must not replace one that only the backend has.
-  auto lookup = is_full_ || record.cached
-                    ? client.get_tag(record.repository, record.tag)
-                    : metadata::find_tag(client, record.repository, record.tag, metadata::Intent::kChange);
+  auto lookup = record.cached
+                    ? job_.metadata.get_tag(record.repository, record.tag)
+                    : metadata::find_tag(job_.metadata, record.repository, record.tag, metadata::Intent::kChange);
   KR_CO_TRY(const auto found, co_await std::move(lookup));
   if (record.cached && (found.row || found.tombstone)) co_return Result<>();
-  if (found.row && found.row->digest != *record.digest) {
-    if (!job_.request.overwrite) co_return co_await report_conflict(record, "now points to " + found.row->digest.str());
-    if (client.protection(record.repository, record.tag).from_overwrite)
-      co_return co_await report_conflict(record, "is protected");
-    ++overwritten;
-  } else if (found.row && !found.row->provenance.is_imported()) {
-    if (found.row->provenance.origin != state::Origin::kRestored) co_return Result<>();
-    co_return co_await put_name(record.repository, *record.digest, {record.tag},
-                                record.pushed_as);  // after an interruption
+  co_return co_await write_value(record, found.row);
+}
+
+net::Task<> CatalogWriter::recover_tag(const TagRecord& record) {
+  KR_CO_TRY(const auto own, co_await metadata::recorded_history(job_.metadata, {record.repository, record.tag}));
+  const state::TagChange last = own.events.empty() ? state::TagChange() : own.events.front().change;
+  if (!own.current && last.action != TagAction::kImport && is_deleted_here(last.time_ms)) {
+    KR_CO_CHECK(co_await report_conflict(record, "was deleted in this cluster"));
+  } else {
+    KR_CO_CHECK(co_await write_value(record, own.current));
   }
-  if (!job_.request.dry_run) co_return co_await put_tag(record, found.row);
+  if (!own.events.empty() || !record.history.empty()) KR_CO_CHECK(co_await put_history(record));
+  co_return Result<>();
+}
+
+net::Task<> CatalogWriter::put_history(const TagRecord& record) {
+  if (job_.request.dry_run || !job_.metadata.supports(state::PrependHistory::kWire)) co_return Result<>();
+  state::PrependHistory command{record.repository, record.tag, {}};
+  auto& values = command.values;
+  for (const EventRecord& event : record.history) {
+    const state::TagChange change{event.action, event.time_ms, event.actor};
+    if (event.digest) {
+      values.push_back({.digest = *event.digest, .revision = event.revision, .change = change, .deletion = {}});
+    } else if (!values.empty()) {
+      values.back().end_revision = event.revision;
+      values.back().deletion = change;
+    }
+  }
+  if (!record.deleted)
+    values.push_back(
+        {.digest = *record.digest, .revision = record.revision, .change = last_change(record), .deletion = {}});
+  KR_CO_CHECK(co_await job_.apply(command));
+  co_return Result<>();
+}
+
+net::Task<> CatalogWriter::write_value(const TagRecord& record, std::optional<metadata::TagRow> current) {
+  const bool is_restored = current && current->provenance.origin == state::Origin::kRestored;
+  if (current && current->digest != *record.digest) {
+    // In a recovery, a backend's value waits for `resume`, and an older backup's gives way.
+    const bool is_weaker = is_recovery_ && (current->provenance.is_imported() ||
+                                            (is_restored && current->move.change.time_ms < record.moved_ms));
+    if (!is_weaker) {
+      if (!job_.request.overwrite) co_return co_await report_conflict(record, "now points to " + current->digest.str());
+      if (job_.metadata.protection(record.repository, record.tag).from_overwrite)
+        co_return co_await report_conflict(record, "is protected");
+      ++overwritten;
+    }
+  } else if (is_restored) {  // perhaps by a restore that was interrupted
+    co_return co_await put_name(record.repository, *record.digest, {record.tag}, record.pushed_as);
+  } else if (current && !current->provenance.is_imported()) {
+    co_return Result<>();
+  }
+  if (!job_.request.dry_run) co_return co_await put_tag(record, current);
   ++tags;
   co_return Result<>();
 }
 
 net::Task<> CatalogWriter::put_tag(const TagRecord& record, std::optional<metadata::TagRow> current) {
   metadata::Client& client = job_.metadata;
-  const state::TagChange change = is_full_ && record.action != TagAction::kUnknown
-                                      ? state::TagChange{record.action, record.moved_ms, record.actor}
-                                      : client.tag_change(TagAction::kRestore);
+  const state::TagChange change = is_recovery_ ? last_change(record) : client.tag_change(TagAction::kRestore);
   const state::Retag retag{
       .repository = record.repository,
       .tags = {record.tag},
@@ -145,7 +219,9 @@ net::Task<> CatalogWriter::put_tag(const TagRecord& record, std::optional<metada
       .opaque = true,
       .provenance = provenance_of(record),
       .change = change};
-  const bool keeps_version = is_full_ && record.version && (!current || current->provenance.is_imported());
+  const bool keeps_version =
+      is_recovery_ && record.version &&
+      (!current || (current->provenance.is_imported() && record.version->push.time_ms > PushStamp::kUnknownTime));
   auto proposing = !keeps_version ? client.propose(retag)
                                   : client.propose(state::TakeTag{.repository = record.repository,
                                                                   .tag = record.tag,
@@ -158,6 +234,11 @@ net::Task<> CatalogWriter::put_tag(const TagRecord& record, std::optional<metada
   KR_CO_TRY(const auto outcome, co_await std::move(proposing));
   if (outcome.refusal == state::Refusal::kMalformed) co_return std::unexpected(error_of(outcome, record.name()));
   if (outcome.refusal == state::Refusal::kNoManifest) co_return co_await report_conflict(record, "has no manifest");
+  if (is_recovery_ && !record.cached && !current && outcome.tag &&
+      outcome.tag->provenance.is_imported()) {  // by a pull, just now
+    KR_CO_CHECK(co_await put_tag(record, outcome.tag));
+    co_return co_await put_history(record);
+  }
   if (!outcome.tag || outcome.tag->digest != *record.digest)
     co_return co_await report_conflict(record, "has changed in this cluster");
   ++tags;
@@ -165,12 +246,21 @@ net::Task<> CatalogWriter::put_tag(const TagRecord& record, std::optional<metada
 }
 
 net::Task<> CatalogWriter::put_tombstone(const TagRecord& record) {
-  if (!is_full_ || job_.request.dry_run) co_return Result<>();
+  if (!is_recovery_ || job_.request.dry_run) co_return Result<>();
   metadata::Client& client = job_.metadata;
-  // A refusal means that the tag exists by now.
-  if (record.digest)
-    KR_CO_CHECK(co_await client.propose(
-        state::PutTombstone{record.repository, record.tag, *record.digest, provenance_of(record)}));
+  for (int attempt = 0; record.digest && attempt < kImportRacesMax; ++attempt) {
+    KR_CO_TRY(const auto outcome, co_await client.propose(state::PutTombstone{record.repository, record.tag,
+                                                                              *record.digest, provenance_of(record)}));
+    if (outcome.done()) break;
+    KR_CO_TRY(const auto found, co_await client.get_tag(record.repository, record.tag));
+    if (!found.row || !found.row->provenance.is_imported()) break;
+    const state::DeleteTag deletion{.repository = record.repository,
+                                    .tag = record.tag,
+                                    .expect = state::Expectation::at(found.row->revision),
+                                    .change = client.tag_change(TagAction::kImport)};
+    KR_CO_CHECK(co_await client.propose(deletion));
+  }
+  if (!record.history.empty()) KR_CO_CHECK(co_await put_history(record));
   if (record.version)
     KR_CO_CHECK(co_await client.propose(state::TakeTag{.repository = record.repository,
                                                        .tag = record.tag,

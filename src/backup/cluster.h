@@ -11,7 +11,7 @@
 namespace kraken {
 // clang-format off
 namespace backend { class Backends; }
-namespace blobs { class Service; }
+namespace blobs { class HashScrubber; class Service; }
 namespace group { class Node; }
 namespace http { class Client; }
 namespace kv { class Store; }
@@ -41,6 +41,7 @@ struct Cluster {
   group::Node& groups;
   const kv::Store& store;
   blobs::Service& blobs;
+  blobs::HashScrubber& scrubber;
   const backend::Backends* backends;  // null without any
   remotes::Replication& replication;
   remotes::Comparison& comparison;

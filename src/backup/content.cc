@@ -1,5 +1,7 @@
 #include "src/backup/content.h"
 
+#include <set>
+
 #include "consensus/group/node.h"
 #include "http/errors.h"
 #include "src/blobs/forward.h"
@@ -37,6 +39,12 @@ net::Task<> export_anywhere(Job& job, ShardId shard, Rows which, Part& out) {
   out = *part;
   ++job.progress.items;
   co_return Result<>();
+}
+
+net::Task<Stream> download_blob(const backend::Place& place, Digest digest) {
+  KR_CO_TRY(const std::shared_ptr<backend::Download> download,
+            co_await place.backend->open(place.layout.blob("", digest), 0));
+  co_return stream_of([download](std::span<char> into) { return download->read(into); });
 }
 
 /// Feeds a stream to an upload.
@@ -106,14 +114,25 @@ net::Task<Stream> read_blob(Job& job, Digest digest) {
   for (const std::string& name : known.record->backends) {
     const backend::Place* const place = job.cluster.backends == nullptr ? nullptr : job.cluster.backends->named(name);
     if (place == nullptr || !place->is_written) continue;
-    auto opened = co_await place->backend->open(place->layout.blob("", digest), 0);
-    if (opened) {
-      const std::shared_ptr<backend::Download> download = *std::move(opened);
-      co_return stream_of([download](std::span<char> into) { return download->read(into); });
-    }
+    auto opened = co_await download_blob(*place, digest);
+    if (opened) co_return opened;
     why += fmt::format("; {}: {}", place->title(), opened.error().detail);
   }
   co_return fail(Code::kUnavailable, "{}", why);
+}
+
+net::Task<Stream> read_blob(Job& job, const BlobRecord& blob) {
+  auto opened = co_await read_blob(job, blob.digest);
+  if (!opened && opened.error().code == Code::kNotFound && !blob.evicted) co_return opened;  // collected since
+  std::set<const backend::Place*> tried{nullptr};
+  for (const Repository& repository : blob.repositories) {
+    if (opened || opened.error().code == Code::kCancelled || job.cluster.backends == nullptr) break;
+    const backend::Place* const place = job.cluster.backends->for_blobs(repository.str());
+    if (!tried.insert(place).second || !place->is_written) continue;
+    auto download = co_await download_blob(*place, blob.digest);
+    if (download || download.error().code == Code::kCancelled) opened = std::move(download);
+  }
+  co_return opened;
 }
 
 net::Task<> upload_blob(Job& job, Stream content, blobs::UploadHints hints) {

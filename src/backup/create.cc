@@ -1,8 +1,8 @@
+#include "src/backup/backend_images.h"
 #include "src/backup/content.h"
 #include "src/backup/damage.h"
 #include "src/backup/operations.h"
 #include "src/backup/state.h"
-#include "src/metadata/catalog.h"
 #include "src/metadata/state/keys.h"
 
 namespace kraken::backup {
@@ -21,9 +21,16 @@ class Creation {
     summary_.id = new_set_id();
     KR_CO_TRY(corrupt_, co_await location_.damaged_blobs());
     if (writes()) KR_CO_CHECK(unless_full(co_await location_.begin_set(summary_.id), 0));
-    KR_CO_CHECK(
-        co_await for_each_index(shards_.size(), kRecordsAtOnce, [this](std::size_t i) { return advance_time(i); }));
+    KR_CO_CHECK(co_await for_each_index(job_.metadata.shards().count(), kRecordsAtOnce,
+                                        [this](std::size_t i) { return advance_time(i); }));
+    KR_CO_TRY(survey_, co_await survey_backends(job_, reads_backends_ && !job_.request.dry_run, gaps_));
     KR_CO_CHECK(co_await save_content());
+    summary_.knows_backends = true;
+    summary_.depends_on.assign(gaps_.depends_on.begin(), gaps_.depends_on.end());
+    summary_.misses_backend = gaps_.misses_images;
+    if (gaps_.misses_images)
+      losses_ +=
+          fmt::format("{}images in {} cannot be read", losses_.empty() ? "" : "; ", fmt::join(gaps_.depends_on, ", "));
     KR_CO_CHECK(co_await save_parts());
     summary_.finished_at = unix_now();
     summary_.took_ms = static_cast<std::uint64_t>((system_clock().monotonic() - began) / std::chrono::milliseconds(1));
@@ -45,6 +52,7 @@ class Creation {
   struct ShardCounts {
     std::set<std::string> repositories;
     std::uint64_t tags = 0;
+    bool has_adopted = false;
   };
 
   /// A full location turns the rest into a dry run, which finds out how much space is needed.
@@ -69,7 +77,10 @@ class Creation {
       KR_CO_TRY(repositories_,
                 co_await export_shards(job_, with_cached_ ? Rows::kRepositoriesWithCached : Rows::kRepositories,
                                        repositories_));
+      repositories_.push_back(survey_.tags);
       KR_CO_CHECK(co_await find_needed());
+      Parts complete = repositories_;
+      KR_CO_TRY(const Part adopted_layers, co_await resolve_adopted());
       KR_CO_TRY(blob_rows_, co_await export_shards(job_, Rows::kBlobs));
       job_.progress = {.phase = "copying blobs"};
       damage_ = Damage();
@@ -77,8 +88,9 @@ class Creation {
       needed_left_ = needed_.size();
       KR_CO_CHECK(co_await job_.scan(blob_rows_, [this](Records& records) { return save_blobs(records.blobs); }));
       saved_.seal();
+      KR_CO_CHECK(
+          co_await job_.scan({adopted_layers}, [this](Records& records) { return save_unlisted(records.blobs); }));
 
-      Parts complete = repositories_;
       if (needed_left_ > 0) KR_CO_CHECK(co_await drop_incomplete(complete));
       if (damage_.blobs() == 0) co_return Result<>();
       if (round == kRoundsMax) break;
@@ -100,63 +112,64 @@ class Creation {
     for (std::size_t i = 0; i < shards_.size(); ++i) {
       shards_[i] = {};
       KR_CO_CHECK(
-          co_await job_.scan({repositories_[i]}, [&](Records& records) { return add_needed(records, shards_[i]); }));
+          co_await job_.visit({repositories_[i]}, [&](Records& records) { return add_needed(records, shards_[i]); }));
     }
     needed_.seal();
     co_return Result<>();
   }
 
-  net::Task<> add_needed(Records& records, ShardCounts& counts) {
-    std::erase_if(records.manifests, [](const ManifestRecord& manifest) { return manifest.deleted; });
+  Result<> add_needed(const Records& records, ShardCounts& counts) {
     counts.tags += static_cast<std::uint64_t>(std::ranges::count(records.tags, false, &TagRecord::deleted));
-    KR_CO_CHECK(co_await job_.compute([&] {
-      for (const ManifestRecord& manifest : records.manifests) {
-        counts.repositories.insert(manifest.repository.str());
-        for (const Digest& digest : manifest.blobs()) needed_.insert(digest);
-      }
-      return Result<>();
-    }));
-    for (const ManifestRecord& manifest : records.manifests)
-      if (manifest.imported && manifest.time_ms != 0 && writes()) KR_CO_CHECK(co_await fetch_layers(manifest));
-    co_return Result<>();
-  }
-
-  /// A client has tagged an image that came from a backend, perhaps without ever pulling it.
-  net::Task<> fetch_layers(const ManifestRecord& manifest) {
-    metadata::Importer* const importer = job_.metadata.options().importer;
-    for (const Digest& digest : manifest.references) {
-      KR_CO_TRY(const auto found, co_await job_.metadata.get_blob(digest));
-      if (found.readable() || importer == nullptr) continue;
-      const auto fetched = co_await importer->blob(manifest.repository, digest);
-      if (!fetched && fetched.error().code != Code::kNotFound) co_return fetched;
+    for (const ManifestRecord& manifest : records.manifests) {
+      if (!manifest.deleted) counts.repositories.insert(manifest.repository.str());
+      if (manifest.is_adopted()) counts.has_adopted = true;
+      for (const Digest& digest : manifest.blobs()) needed_.insert(digest);
     }
-    co_return Result<>();
+    return {};
   }
 
+  /// Returns the blobs of adopted images.
+  net::Task<Part> resolve_adopted() {
+    job_.progress = {.phase = "finding layers in backends"};
+    PartWriter layers(job_.spool_directory());
+    for (std::size_t i = 0; i < shards_.size(); ++i) {
+      if (!shards_[i].has_adopted) continue;
+      KR_CO_TRY(repositories_[i], co_await adopted_.resolve(repositories_[i], layers));
+    }
+    co_return co_await job_.finish(layers);
+  }
+
+  /// Clears the entries of `parts` whose shard needs a blob that was not saved.
   net::Task<> drop_incomplete(Parts& parts) {
-    std::uint64_t partial = 0;
-    for (Part& part : parts) {
-      KR_CO_CHECK(co_await job_.visit({part}, [&](const Records& records) {
+    for (std::size_t i = 0; i < parts.size(); ++i) {
+      KR_CO_CHECK(co_await job_.visit({repositories_[i]}, [&](const Records& records) {
         for (const ManifestRecord& manifest : records.manifests) {
-          std::vector<Digest> missing = manifest.blobs();
-          std::erase_if(missing, [&](const Digest& digest) { return saved_.contains(digest); });
-          if (missing.empty()) continue;
-          if (manifest.imported) {
-            ++partial;
-            continue;
-          }
-          part = nullptr;
-          for (const Digest& digest : missing)
+          for (const Digest& digest : manifest.blobs()) {
+            if (saved_.contains(digest) || adopted_.is_left_out(manifest)) continue;
+            parts[i] = nullptr;
             if (unreadable_.size() < kUnreadableMax &&
                 unreadable_.emplace(digest, BlobRecord{.digest = digest, .repositories = {manifest.repository}}).second)
-              damage_.add(digest, "has no record");
+              damage_.add(digest,
+                          shards_[i].has_adopted ? "is on no node and in no reachable backend" : "has no record");
+          }
         }
         return Result<>();
       }));
     }
-    if (partial == 0 || damage_.blobs() > 0) co_return Result<>();
-    co_return co_await job_.note(fmt::format(
-        "{} images from backends have layers that were never pulled; only their backends hold those", partial));
+    co_return Result<>();
+  }
+
+  /// Saves those that have no row in the cluster, each once.
+  net::Task<> save_unlisted(std::vector<BlobRecord>& blobs) {
+    std::set<Digest> in_batch;
+    std::erase_if(blobs, [&](const BlobRecord& blob) {
+      return saved_.contains(blob.digest) || unreadable_.contains(blob.digest) || !in_batch.insert(blob.digest).second;
+    });
+    KR_CO_CHECK(co_await save_blobs(blobs));
+    co_return co_await job_.compute([this] {
+      saved_.seal();
+      return Result<>();
+    });
   }
 
   net::Task<> save_blobs(std::vector<BlobRecord>& blobs) {
@@ -201,7 +214,7 @@ class Creation {
 
     net::Task<std::string> read() {
       if (!stream) {
-        KR_CO_TRY(Stream opened, co_await read_blob(creation.job_, blob.digest));
+        KR_CO_TRY(Stream opened, co_await read_blob(creation.job_, blob));
         stream = verified(creation.job_, std::move(opened), blob.digest, blob.size, &creation.pace_);
       }
       co_return co_await stream();
@@ -239,11 +252,17 @@ class Creation {
   net::Task<> save_parts() {
     job_.progress = {.phase = "writing metadata"};
     PartWriter aliases(job_.spool_directory());
-    KR_CO_CHECK(co_await job_.visit(blob_rows_, [&](const Records& records) -> Result<> {
-      for (const AliasRecord& alias : records.aliases)
-        if (saved_.contains(alias.content)) KR_CHECK(aliases.add(alias));
-      return {};
-    }));
+    DigestSet named;
+    for (const Parts& parts : {blob_rows_, Parts{survey_.aliases}}) {
+      KR_CO_CHECK(co_await job_.visit(parts, [&](const Records& records) -> Result<> {
+        for (const AliasRecord& alias : records.aliases) {
+          if (saved_.contains(alias.content) && !named.contains(alias.key)) KR_CHECK(aliases.add(alias));
+          named.insert(alias.key);
+        }
+        return {};
+      }));
+      named.seal();
+    }
     KR_CO_TRY(const Part alias_part, co_await job_.finish(aliases));
     KR_CO_TRY(const Part blob_part, co_await job_.finish(blobs_));
     KR_CO_TRY(const Part settings, co_await export_local(job_, metadata::state::keys::kSystemShard, Rows::kSettings));
@@ -274,6 +293,9 @@ class Creation {
   Result<> describe_cluster() {
     set_.source = own_marker(job_.cluster);
     set_.ca_sha256 = ca_sha256(job_.cluster);
+    set_.raft_port = job_.cluster.config.raft.port;
+    set_.has_access_control = job_.cluster.config.access.is_on();
+    set_.has_configured_rules = !job_.cluster.config.access.rules.empty();
     const auto ring = job_.cluster.blobs.ring();
     for (const auto& member : ring->members())
       set_.hashstate.push_back(fmt::format("{} {} {}", member.label, member.host, member.weight));
@@ -286,12 +308,16 @@ class Creation {
   const Location& location_;
   const config::Backup& settings_ = job_.cluster.config.backup;
   const bool with_cached_ = settings_.with_cached || job_.request.with_cached;
+  const bool reads_backends_ = !settings_.without_backends && !job_.request.without_backends;
   net::Pace pace_{settings_.bytes_per_second};
 
   Set set_;
   Summary& summary_ = set_.summary;
-  Parts repositories_, blob_rows_;  // by shard
-  std::vector<ShardCounts> shards_ = std::vector<ShardCounts>(job_.metadata.shards().count());
+  BackendGaps gaps_;
+  Survey survey_;
+  BackendImages adopted_{job_, reads_backends_, gaps_};
+  Parts repositories_, blob_rows_;  // by shard; the survey's tags count as a last one
+  std::vector<ShardCounts> shards_ = std::vector<ShardCounts>(job_.metadata.shards().count() + 1);
   PartWriter blobs_{job_.spool_directory()};
   DigestSet needed_, saved_;
   std::size_t needed_left_ = 0;
@@ -337,7 +363,7 @@ net::Task<Json> create(Job& job) {
   KR_CO_TRY(const Summary summary, co_await creation.run());
   if (!job.request.dry_run) {
     KR_CO_CHECK(co_await update_state(job.metadata, [&](State& state) {
-      if (summary.missing_blobs == 0) state.succeeded_at = summary.finished_at;
+      if (!summary.is_partial()) state.succeeded_at = summary.finished_at;
       if (!location.is_configured()) return true;
       state.location = location.name();
       state.scheduled_at = summary.finished_at;
@@ -346,7 +372,12 @@ net::Task<Json> create(Job& job) {
       return true;
     }));
   }
-  if (summary.missing_blobs > 0)
+  if (!job.request.dry_run) {
+    KR_CO_CHECK(co_await report_dependencies(job, summary, Contents()));
+  } else if (!summary.depends_on.empty()) {
+    KR_CO_CHECK(co_await job.note("a dry run does not count images that the cluster has never read from its backends"));
+  }
+  if (summary.is_partial())
     co_return fail(Code::kIo, "backup {} is incomplete: {}. {}Run `kraken status` and `kraken repair images`",
                    summary.id, creation.losses(), job.request.dry_run ? "" : "All other images were saved. ");
   Json result = summary_json(summary, job.request.dry_run ? "planned" : "complete", 0);

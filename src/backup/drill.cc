@@ -63,7 +63,7 @@ net::Task<Json> drill(Job& job) {
   KR_CO_TRY(const Location location, co_await Location::open(job, Location::Access::kRead));
   KR_CO_TRY(const Set set, co_await location.select());
   KR_CO_TRY(Contents contents, co_await location.load(set));
-  contents.settings.clear();  // the private node has no authentication
+  contents.settings.clear();  // their rules would open the private node to others
   KR_CO_TRY(Json result, co_await restore_contents(job, location, set, contents, true));
   job.progress = {.phase = "pulling images"};
   TestPulls pulls{.job = job};

@@ -58,6 +58,7 @@ class Exporter : ShardSnapshot {
           times.pop_front();
           return row.provenance.is_cached() && !with_cached && !row.tombstone ? Result<>() : tag(key, row, time_ms);
         }));
+    KR_CHECK(histories_without_tags());
     return each<state::TagVersionRow>(
         Family::kTag, keys::tag_versions(shard), keys::parse_tag_version,
         [&](const auto& key, const auto& row) -> Result<> {
@@ -134,6 +135,37 @@ class Exporter : ShardSnapshot {
     return times;
   }
 
+  Result<std::vector<EventRecord>> history(const keys::TagParts& key) const {
+    std::vector<state::TagHistoryRow> values;
+    KR_CHECK(each<state::TagHistoryRow>(Family::kTag, keys::tag_history(shard, key.repository, key.tag),
+                                        keys::parse_tag_history, [&](const auto&, const auto& row) {
+                                          values.push_back(row);
+                                          return Result<>();
+                                        }));
+    std::ranges::sort(values, {}, &state::TagHistoryRow::sequence);
+    std::vector<EventRecord> events;
+    for (const state::TagHistoryRow& value : values) {
+      events.push_back({value.digest, value.revision, value.change.action, value.change.time_ms, value.change.actor});
+      if (const auto& end = value.deletion)
+        events.push_back({{}, value.end_revision, end->action, end->time_ms, end->actor});
+    }
+    return events;
+  }
+
+  Result<> histories_without_tags() {
+    std::string previous;
+    return each<state::TagHistoryRow>(
+        Family::kTag, keys::tag_history(shard), keys::parse_tag_history, [&](const auto& key, const auto&) -> Result<> {
+          const std::string tag_key = keys::tag(shard, key.repository, key.tag);
+          if (std::exchange(previous, tag_key) == tag_key) return {};
+          KR_TRY(const auto row, rows.get(Family::kTag, tag_key));
+          if (row) return {};
+          KR_TRY(auto events, history(key));
+          return out_.add(
+              TagRecord{.repository = key.repository, .tag = key.tag, .deleted = true, .history = std::move(events)});
+        });
+  }
+
   Result<> tag(const keys::TagParts& key, const state::TagRow& row, std::uint64_t time_ms) {
     TagRecord record{.repository = key.repository,
                      .tag = key.tag,
@@ -143,7 +175,12 @@ class Exporter : ShardSnapshot {
                      .cached = row.provenance.is_cached(),
                      .action = row.move.change.action,
                      .moved_ms = row.move.change.time_ms,
-                     .actor = row.move.change.actor};
+                     .actor = row.move.change.actor,
+                     .revision = row.last_move().revision};
+    KR_TRY(const auto last_deleted, rows.get(Family::kTag, keys::tag_history(shard, key.repository, key.tag, 0)));
+    if (row.move.archived != 0 || last_deleted) {  // most tags need no scan
+      KR_TRY(record.history, history(key));
+    }
     if (row.tombstone) return out_.add(record);
     KR_TRY(const auto pushed_as,
            get<state::PushedAs>(Family::kTag, keys::tag_by_manifest(shard, key.repository, row.digest, key.tag)));

@@ -5,7 +5,7 @@ namespace kraken::backup {
 Json summary_json(const Summary& summary, std::string_view state, std::uint64_t verified_at) {
   const auto known = [&](auto value) { return summary.finished_at == 0 ? Json() : Json(value); };
   return {{"id", summary.id},
-          {"state", state == "complete" && summary.missing_blobs > 0 ? "partial" : state},
+          {"state", state == "complete" && summary.is_partial() ? "partial" : state},
           {"finished_at", time_json(summary.finished_at)},
           {"took_seconds", known(static_cast<double>(summary.took_ms) / 1000)},
           {"repositories", known(summary.repositories)},
@@ -15,6 +15,7 @@ Json summary_json(const Summary& summary, std::string_view state, std::uint64_t 
           {"total_bytes", known(summary.total_bytes)},
           {"new_bytes", known(summary.new_bytes)},
           {"missing_blobs", known(summary.missing_blobs)},
+          {"depends_on", summary.knows_backends ? Json(summary.depends_on) : Json()},
           {"verified_at", time_json(verified_at)}};
 }
 

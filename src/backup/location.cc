@@ -99,11 +99,12 @@ net::Task<> Location::check_owner(Access access) {
   if (access == Access::kRead || owner_.cluster_id == own.cluster_id) co_return Result<>();
 
   KR_CO_TRY(const State state, co_await read_state(job_->metadata));
-  const bool is_inherited = !state.predecessor.empty() && state.predecessor == owner_.cluster_id;
-  if (is_inherited && state.restoring)
+  if (state.restoring && !is_unused && state.predecessor == owner_.cluster_id)
     co_return fail(Code::kConflict,
-                   "this cluster was restored from {}; run `kraken backup resume` before writing there", name_);
-  if (!is_unused && !is_inherited && !job_->request.take_over)
+                   "this cluster was restored from {}; run `kraken backup resume{}` before writing there", name_,
+                   state.restoring->is_rehearsal ? " --take-over" : "");
+  KR_CO_TRY(const bool inherits, co_await is_inherited());
+  if (!is_unused && !inherits && !job_->request.take_over)
     co_return fail(Code::kConflict,
                    "{} belongs to cluster {}, and this is {}; use another location, or `kraken backup create "
                    "--take-over` if that cluster is gone",
@@ -111,6 +112,13 @@ net::Task<> Location::check_owner(Access access) {
   owner_ = own;
   if (job_->request.dry_run) co_return Result<>();
   co_return co_await write_json(kMarkerKey, encode_json(own));
+}
+
+net::Task<bool> Location::is_inherited() const {
+  KR_CO_TRY(const State state, co_await read_state(job_->metadata));
+  if (state.predecessor.empty() || state.predecessor != owner_.cluster_id) co_return false;
+  KR_CO_TRY(const auto sets, co_await list());
+  co_return sets.empty() || state.last_inherited.empty() || sets.front().id <= state.last_inherited;
 }
 
 net::Task<Json> Location::read_json(std::string key) const {
@@ -255,6 +263,13 @@ net::Task<> Location::remove_set(std::string id) const {
 }
 
 net::Task<> Location::stamp(std::string subject, std::string verdict) const {
+  if (owner_.cluster_id != job_->metadata.here().cluster && !job_->request.record) {
+    KR_CO_TRY(const State state, co_await read_state(job_->metadata));
+    KR_CO_TRY(const bool inherits, co_await is_inherited());
+    if (state.restoring || !inherits)
+      co_return co_await job_->note(
+          fmt::format("{} is not marked as {}, because {} belongs to another cluster", subject, verdict, name_));
+  }
   auto done = co_await store_->put(fmt::format("{}{}.{}.{}", kSetsPrefix, subject, verdict, unix_now()), "");
   if (done && verdict == "verified") done = co_await remove_stamps(subject + ".damaged.");
   if (done || done.error().code == Code::kCancelled) co_return done;

@@ -52,6 +52,9 @@ class Location {
   const Marker& owner() const { return owner_; }
   Store& store() const { return *store_; }
 
+  /// Whether it passes to this cluster: its owner is the one that was restored, and has written nothing since.
+  net::Task<bool> is_inherited() const;
+
   /// Newest first.
   net::Task<std::vector<Listed>> list() const;
   /// The complete set that the request selects.
@@ -69,7 +72,7 @@ class Location {
   net::Task<> remove_set(std::string id) const;
 
   /// Records that a set was "verified", "damaged" or "drilled", or that the blob with this hexadecimal digest is
-  /// "damaged". On a read-only location it only sends a note.
+  /// "damaged". In a read-only location or another cluster's, it only sends a note.
   net::Task<> stamp(std::string subject, std::string verdict) const;
   net::Task<> remove_stamps(std::string prefix) const;
   net::Task<std::set<Digest>> damaged_blobs() const;

@@ -16,9 +16,13 @@ net::Task<Json> resume(Job& job);
 net::Task<Json> drill(Job& job);
 /// Refills lost blobs, and rebuilds references after a quorum loss.
 net::Task<Json> repair(Job& job);
+/// Has every node start hashing its blob files.
+net::Task<Json> scrub(Job& job);
 
 /// A row of `ls` and of the status.
 Json summary_json(const Summary& summary, std::string_view state, std::uint64_t verified_at);
+/// Sends a note for each backend without which the set cannot restore every image, and returns their names.
+net::Task<std::vector<std::string>> report_dependencies(Job& job, const Summary& summary, const Contents& contents);
 /// Makes the location's docker/registry/v2/repositories match these records.
 net::Task<> write_registry_links(Job& job, const Location& location, Parts repositories);
 /// What restore() does once it has loaded a set.

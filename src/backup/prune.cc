@@ -23,7 +23,7 @@ PrunePlan plan_pruning(std::vector<Listed> sets, std::uint64_t keep_last, std::u
     const bool is_good = one.set && !one.damaged;
     bool keep = good < std::max<std::uint64_t>(keep_last, 1) || age_days < keep_days;
     if (is_good && one.verified_at != 0 && !std::exchange(has_verified, true)) keep = true;
-    if (is_good && one.set->summary.missing_blobs == 0 && !std::exchange(has_complete, true)) keep = true;
+    if (is_good && !one.set->summary.is_partial() && !std::exchange(has_complete, true)) keep = true;
     if (one.is_incomplete()) keep = good == 0 && age_days == 0;  // the next backup will reuse its blobs
     good += is_good ? 1 : 0;
     if (keep) {

@@ -1,6 +1,6 @@
 #pragma once
 // What a backup stores about a cluster. Member names are JSON keys of docs/formats/backup.md and must not change.
-// Records name no shard, node or log index. Threads: plain values.
+// Records name no shard or node. Threads: plain values.
 
 #include <optional>
 #include <string>
@@ -31,6 +31,7 @@ struct ManifestRecord {
   std::string annotations = {};
   std::string pushed_as = {};
 
+  bool is_adopted() const { return imported && !cached && !deleted; }
   /// Its references and itself.
   std::vector<Digest> blobs() const {
     if (deleted) return {};
@@ -56,7 +57,25 @@ struct ManifestRecord {
   }
 };
 
-/// A deleted tag has a record with `digest` for its tombstone, and one with `version` for replication.
+/// An event in a tag's history.
+struct EventRecord {
+  std::optional<Digest> digest = {};  // none: the value before it was deleted
+  std::uint64_t revision = 0;
+  TagAction action = {};
+  std::uint64_t time_ms = 0;
+  std::string actor = {};
+
+  void fields(this auto& s, const auto& each) {
+    each("digest", s.digest);
+    each("revision", s.revision);
+    each("action", s.action);
+    each("time_ms", s.time_ms);
+    each("actor", s.actor);
+  }
+};
+
+/// A deleted tag has a record with `digest` for its tombstone or with only `history`, and one with `version` for
+/// replication.
 struct TagRecord {
   Repository repository = {};
   TagName tag = {};
@@ -66,9 +85,11 @@ struct TagRecord {
   bool cached = false;
   std::string pushed_as = {};
   std::optional<TagVersion> version = {};
-  TagAction action = {};  // this and the rest describe its last move
+  TagAction action = {};  // this and the next three describe its last move
   std::uint64_t moved_ms = 0;
   std::string actor = {};
+  std::uint64_t revision = 0;
+  std::vector<EventRecord> history = {};  // before the current value, oldest first
 
   std::string name() const { return repository.str() + ":" + tag.str(); }
   void fields(this auto& s, const auto& each) {
@@ -83,6 +104,8 @@ struct TagRecord {
     each("action", s.action);
     each("moved_ms", s.moved_ms);
     each("actor", s.actor);
+    each("revision", s.revision);
+    each("history", s.history);
   }
 };
 
@@ -174,8 +197,12 @@ struct Summary {
   std::uint64_t new_blobs = 0;
   std::uint64_t total_bytes = 0;
   std::uint64_t new_bytes = 0;
-  std::uint64_t missing_blobs = 0;  // listed, but the cluster could not supply them
+  std::uint64_t missing_blobs = 0;           // listed, but the cluster could not supply them
+  bool knows_backends = false;               // since 0.4.0: `depends_on` is recorded, and write-back dates its changes
+  std::vector<std::string> depends_on = {};  // backends that may have images which the set lacks
+  bool misses_backend = false;  // one of them was unreachable, and may have had images that the cluster never saw
 
+  bool is_partial() const { return missing_blobs > 0 || misses_backend; }
   void fields(this auto& s, const auto& each) {
     each("id", s.id);
     each("finished_at", s.finished_at);
@@ -187,6 +214,9 @@ struct Summary {
     each("total_bytes", s.total_bytes);
     each("new_bytes", s.new_bytes);
     each("missing_blobs", s.missing_blobs);
+    each("knows_backends", s.knows_backends);
+    each("depends_on", s.depends_on);
+    each("misses_backend", s.misses_backend);
   }
 };
 
@@ -211,6 +241,9 @@ struct Set {
   Marker source = {};
   std::string ca_sha256 = {};
   std::vector<std::string> hashstate = {};  // "label host weight"
+  std::uint16_t raft_port = 0;
+  bool has_access_control = false;
+  bool has_configured_rules = false;  // which the backup lacks
   Summary summary = {};
   std::vector<PartInfo> parts = {};
 
@@ -218,6 +251,9 @@ struct Set {
     each("source", s.source);
     each("ca_sha256", s.ca_sha256);
     each("hashstate", s.hashstate);
+    each("raft_port", s.raft_port);
+    each("has_access_control", s.has_access_control);
+    each("has_configured_rules", s.has_configured_rules);
     each("summary", s.summary);
     each("parts", s.parts);
   }

@@ -1,5 +1,6 @@
 #include "consensus/group/identity.h"
 #include "src/backup/content.h"
+#include "src/backup/copies.h"
 #include "src/backup/damage.h"
 #include "src/backup/operations.h"
 #include "src/backup/state.h"
@@ -13,7 +14,7 @@ namespace state = metadata::state;
 /// Finds the blobs that nobody can read, and uploads them again. The upload checks the digest, so no source is trusted.
 class Refill {
  public:
-  Refill(Job& job, const Location* backup) : job_(job), backup_(backup) {}
+  Refill(Job& job, const Location* backup) : copies(job), job_(job), backup_(backup) {}
 
   net::Task<> run(Parts parts) {
     job_.progress = {.phase = "checking blobs"};
@@ -23,6 +24,7 @@ class Refill {
     co_return Result<>();
   }
 
+  CopyChecker copies;
   Damage damage;
   std::uint64_t refilled = 0;
 
@@ -55,6 +57,8 @@ class Refill {
   }
 
   net::Task<bool> is_readable(Digest digest) {
+    KR_CO_TRY(const bool is_corrupt, co_await copies.is_corrupt(digest));
+    if (is_corrupt) co_return false;
     KR_CO_TRY(const bool is_present, co_await job_.cluster.blobs.present(digest));
     if (is_present) co_return true;
     const auto opened = co_await read_blob(job_, digest);
@@ -244,6 +248,8 @@ net::Task<Json> repair(Job& job) {
     KR_CO_TRY(const std::string report, co_await refill.damage.report(job, repositories));
     problems.push_back(report);
   }
+  if (job.request.dry_run && refill.copies.corrupt_copies > 0)
+    problems.push_back(fmt::format("corrupt copies: {}", refill.copies.corrupt_copies));
   std::string collection = job.metadata.references_lost() ? "suspended" : "unchanged";
   if (collection == "suspended" && !job.request.dry_run) {
     KR_CO_TRY(const bool is_enabled, co_await enable_collection(job, repositories));
@@ -251,6 +257,7 @@ net::Task<Json> repair(Job& job) {
   }
   co_return Json{{"refilled_blobs", refill.refilled},
                  {"lost_blobs", refill.damage.blobs()},
+                 {"corrupt_copies", refill.copies.corrupt_copies},
                  {"collection", collection},
                  {"problems", problems}};
 }

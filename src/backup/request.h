@@ -16,6 +16,7 @@ struct Request {
   std::string at = {};        // RFC 3339: ignore later backups
   bool dry_run = false;
   bool with_cached = false;
+  bool without_backends = false;
   bool take_over = false;
   std::optional<std::uint64_t> sample = {};  // percent
   std::optional<std::uint64_t> keep_last = {};
@@ -29,6 +30,8 @@ struct Request {
   bool skip_damaged = false;
   bool from_agents = false;
   bool force = false;
+  bool record = false;  // the result, also in another cluster's location
+  bool no_hash = false;
 
   void fields(this auto& s, const auto& each) {
     each("location", s.location);
@@ -36,6 +39,7 @@ struct Request {
     each("at", s.at);
     each("dry_run", s.dry_run);
     each("with_cached", s.with_cached);
+    each("without_backends", s.without_backends);
     each("take_over", s.take_over);
     each("sample", s.sample);
     each("keep_last", s.keep_last);
@@ -49,6 +53,8 @@ struct Request {
     each("skip_damaged", s.skip_damaged);
     each("from_agents", s.from_agents);
     each("force", s.force);
+    each("record", s.record);
+    each("no_hash", s.no_hash);
   }
 };
 

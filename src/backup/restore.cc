@@ -2,11 +2,13 @@
 
 #include "src/backup/catalog_writer.h"
 #include "src/backup/content.h"
+#include "src/backup/copies.h"
 #include "src/backup/damage.h"
 #include "src/backup/operations.h"
-#include "src/backup/state.h"
+#include "src/backup/permissions.h"
+#include "src/backup/succession.h"
+#include "src/blobs/backing.h"
 #include "src/metadata/aliases.h"
-#include "src/metadata/settings.h"
 #include "src/tasks/retention.h"
 #include "storage/backend/backends.h"
 
@@ -43,13 +45,11 @@ class Restore {
   net::Task<Json> run(bool must_be_full) {
     KR_CO_CHECK(client_.require_version(3, "restoring a backup"));
     KR_CO_CHECK(co_await choose_mode(must_be_full));
+    KR_CO_TRY(const auto backends, co_await report_dependencies(job_, set_.summary, contents_));
     KR_CO_CHECK(co_await select());
     KR_CO_CHECK(co_await check());
     if (!request_.dry_run) KR_CO_CHECK(co_await begin());
-    KR_CO_CHECK(co_await job_.scan(contents_.settings, [this](Records& records) {
-      return for_each_item(records.settings, kRecordsAtOnce,
-                           [this](const auto& setting) { return restore_setting(setting); });
-    }));
+    KR_CO_CHECK(co_await restore_settings());
     KR_CO_CHECK(co_await each_blob("restoring blobs", &Restore::restore_blob));
     KR_CO_CHECK(co_await report_damage());
     KR_CO_CHECK(co_await job_.scan(contents_.aliases, [this](Records& records) {
@@ -57,17 +57,16 @@ class Restore {
     }));
 
     job_.progress = {.phase = "restoring manifests and tags"};
-    CatalogWriter catalog(job_, is_full_);
-    KR_CO_CHECK(co_await job_.scan(contents_.repositories, [&](Records& records) {
-      std::erase_if(records.manifests, [&](const auto& one) { return !one.deleted && damage_.affects(one.digest); });
-      std::erase_if(records.tags,
-                    [&](const auto& one) { return !one.deleted && one.digest && damage_.affects(*one.digest); });
-      return catalog.write(records);
-    }));
+    CatalogWriter catalog(job_, recovery_ && request_.as.empty() ? std::optional(lost_ms_) : std::nullopt);
+    KR_CO_CHECK(co_await restore_catalog(catalog));
     if (!request_.dry_run) KR_CO_CHECK(co_await end());
     co_return Json{{"id", set_.summary.id},
                    {"cluster", own_marker(job_.cluster).title()},
-                   {"full", is_full_},
+                   {"full", recovery_ && !is_partial()},
+                   {"recovery", recovery_.has_value()},
+                   {"rehearsal", is_rehearsal_},
+                   {"depends_on", backends},
+                   {"corrupt_copies", copies_.corrupt_copies},
                    {"tags", catalog.tags},
                    {"manifests", catalog.manifests},
                    {"blobs", blobs_},
@@ -87,19 +86,48 @@ class Restore {
     KR_CO_TRY(const bool is_empty, co_await is_unused(client_));
     const bool is_own = set_.source.cluster_id == own.cluster_id || predecessor() == own.cluster_id ||
                         predecessor() == known.predecessor;
-    if (!is_own && !is_empty && !request_.from_other)
-      co_return fail(
-          Code::kInvalidArgument,
-          "backup {} is of cluster {}, and this cluster, {}, already has images; pass --from-other to add to them",
-          set_.summary.id, set_.source.title(), own.title());
-    is_full_ = !is_partial() && (is_own ? known.restoring.has_value() : is_empty || must_be_full);
-    if (must_be_full && !is_full_)
+    // A cluster that is set up to continue another's backups replaces it, even if clients have pushed already.
+    const bool is_successor = location_.is_configured() && known.succeeded_at == 0 && (is_empty || request_.as.empty());
+    if (!is_own && !is_empty && !is_successor && !request_.from_other)
+      co_return fail(Code::kInvalidArgument,
+                     "backup {} is of cluster {}, and this cluster, {}, already has images; pass --from-other to add "
+                     "only its images, "
+                     "and also --full to recover that cluster with its users and permissions",
+                     set_.summary.id, set_.source.title(), own.title());
+    const bool is_import = is_partial() && request_.from_other;
+    const bool recovers = is_own ? known.restoring && !(known.restoring->complete && is_partial())
+                                 : is_successor || must_be_full || (is_empty && !is_import);
+    if (must_be_full && !recovers)
       co_return fail(Code::kInvalidArgument,
                      "backup {} belongs to this running cluster, so a full restore is not needed; `kraken backup "
                      "restore` without --full adds what is missing",
                      set_.summary.id);
-    if (!is_full_ && !request_.rights) contents_.settings.clear();
+    is_rehearsal_ = known.restoring && known.restoring->is_rehearsal;
+    if (recovers) co_return co_await plan_recovery(is_own ? known : State());
+    if (request_.rights) co_return Result<>();
+    contents_.settings.clear();
+    if (!is_own)
+      KR_CO_CHECK(co_await job_.note("the images get this cluster's permissions; --rights adds the backup's"));
     co_return Result<>();
+  }
+
+  /// Continues the recovery in `known`, if there is one.
+  net::Task<> plan_recovery(State known) {
+    KR_CO_TRY(sets_, co_await location_.list());
+    const auto readable = std::ranges::find_if(sets_, [](const Listed& one) { return one.set.has_value(); });
+    const Set& newest = readable == sets_.end() ? set_ : *readable->set;
+    KR_CO_TRY(const bool is_replacement, co_await has_replaced(job_, newest));
+    lost_ms_ = newest.summary.finished_at * 1000;
+    last_inherited_ =
+        (known.restoring && !request_.take_over) || sets_.empty() ? known.last_inherited : sets_.front().id;
+    recovery_ = known.restoring.value_or(Restoring{.since = unix_now(), .is_rehearsal = !is_replacement});
+    if (request_.take_over) recovery_->is_rehearsal = false;
+    if (std::exchange(recovery_->id, set_.summary.id) != set_.summary.id) recovery_->restored.clear();
+    recovery_->knows_backends = set_.summary.knows_backends;
+    recovery_->complete = false;
+    is_rehearsal_ = recovery_->is_rehearsal;
+    if (client_.supports(state::PrependHistory::kWire)) co_return Result<>();
+    co_return co_await job_.note("tag history is not restored before cluster version 4; run `kraken rollout finish`");
   }
 
   const std::string& predecessor() const {
@@ -140,6 +168,8 @@ class Restore {
       for (BlobRecord& blob : records.blobs) {
         for (Repository& repository : std::exchange(blob.repositories, {}))
           if (select(repository).value_or(false)) blob.repositories.push_back(repository);
+        std::erase_if(blob.deleted_from,
+                      [this](Repository one) { return !request_.as.empty() || !select(one).value_or(false); });
         if (needed.contains(blob.digest) || (blob.kept && !blob.repositories.empty())) KR_CHECK(blobs.add(blob));
       }
       return {};
@@ -158,19 +188,15 @@ class Restore {
     if (std::ranges::any_of(contents_.damage, [](const std::string& text) { return text.starts_with("blobs"); }))
       co_return fail(Code::kCorrupt, "backup {} is damaged: {}. Restore another one", set_.summary.id,
                      fmt::join(contents_.damage, "; "));
-    KR_CO_CHECK(co_await job_.visit(contents_.settings, [&](const Records& records) -> Result<> {
-      const auto is_permission = [](const auto& one) {
-        return one.name.starts_with("access/") && !one.name.starts_with("access/revoked-");
-      };
-      if (job_.cluster.config.access.is_on() || std::ranges::none_of(records.settings, is_permission)) return {};
-      return fail(
-          Code::kDenied,
-          "backup {} has users and permissions, but this cluster would let anyone pull; set `access.enabled: true`",
-          set_.summary.id);
-    }));
+    KR_CO_TRY(settings_, co_await read_settings(job_, contents_.settings));
+    if (!job_.cluster.config.access.is_on() && (has_permissions(settings_) || (recovery_ && set_.has_access_control)))
+      co_return fail(Code::kDenied,
+                     "backup {} is of a cluster with access control, but this cluster would let anyone pull; set "
+                     "`access.enabled: true`",
+                     set_.summary.id);
     KR_CO_TRY(const std::string ca,
               co_await job_.pool.run([this] { return Result<std::string>(ca_sha256(job_.cluster)); }));
-    if (is_full_ && !ca.empty() && ca != set_.ca_sha256)
+    if (recovery_ && job_.cluster.label != kDrillLabel && !ca.empty() && ca != set_.ca_sha256)
       KR_CO_CHECK(
           co_await job_.note("ca.crt differs from that of the backup; agents that do not trust it must enroll again"));
     if (request_.skip_damaged) co_return Result<>();
@@ -188,9 +214,10 @@ class Restore {
   }
 
   net::Task<> begin() {
-    if (!is_full_) co_return co_await job_.pause_deletion();  // blobs arrive long before their manifests
+    if (!recovery_) co_return co_await job_.pause_deletion();  // blobs arrive long before their manifests
     KR_CO_CHECK(co_await update_state(client_, [this](State& known) {
-      known.restoring = Restoring{.id = set_.summary.id, .since = unix_now()};
+      known.restoring = recovery_;
+      known.last_inherited = last_inherited_;
       known.predecessor = predecessor();
       known.succeeded_at = set_.summary.finished_at;
       known.failure.reset();
@@ -209,9 +236,20 @@ class Restore {
   }
 
   net::Task<> end() {
-    if (!is_full_) co_return co_await report_expiring();
-    KR_CO_CHECK(co_await update_state(
-        client_, [](State& known) { return known.restoring && !std::exchange(known.restoring->complete, true); }));
+    constexpr std::size_t kPatternsMax = 16, kPatternBytesMax = 200;  // the state is one setting
+    if (!recovery_) co_return co_await report_expiring();
+    recovery_->complete = !is_partial();
+    if (is_partial() && request_.as.empty() && contents_.damage.empty() && recovery_->restored.size() < kPatternsMax &&
+        request_.repo.size() <= kPatternBytesMax)
+      recovery_->restored.push_back(request_.repo);
+    co_return co_await save_recovery();
+  }
+
+  net::Task<> save_recovery() {
+    KR_CO_CHECK(co_await update_state(client_, [this](State& known) {
+      known.restoring = recovery_;
+      return !request_.dry_run;
+    }));
     co_return Result<>();
   }
 
@@ -236,17 +274,50 @@ class Restore {
     co_return Result<>();
   }
 
-  /// A setting that the cluster has is newer, and stays.
-  net::Task<> restore_setting(const SettingRecord& setting) {
-    constexpr std::string_view kUserPrefix = "access/user/";
-    if (!is_saved_setting(setting.name)) co_return Result<>();
-    if (!request_.dry_run) {
-      KR_CO_TRY(const auto written, co_await metadata::put_setting(client_, {setting.name, setting.value, 0}));
-      if (!written) co_return Result<>();
+  /// A recovery merges each backup's settings once, so that a second restore undoes nothing that was revoked since.
+  net::Task<> restore_settings() {
+    if (!recovery_ || recovery_->settings_of == set_.summary.id) {
+      if (request_.rights) KR_CO_CHECK(co_await add_missing_settings(job_, settings_));
+      co_return Result<>();
     }
-    if (!setting.name.starts_with(kUserPrefix)) co_return Result<>();
-    const std::string user = setting.name.substr(kUserPrefix.size());
-    co_return co_await job_.emit("user", "user: " + user, {{"user", user}});
+    const config::Access& access = job_.cluster.config.access;
+    const bool are_lost =
+        std::ranges::any_of(contents_.damage, [](const std::string& text) { return text.starts_with("settings"); });
+    if (access.is_on() && access.rules.empty() && (are_lost || set_.has_configured_rules)) {
+      exclude_defaults(settings_);
+      KR_CO_CHECK(
+          co_await job_.note("the backup lacks rules that its cluster had, so nobody has default permissions; set "
+                             "access.rules, or use `kraken grant`"));
+    }
+    Settings base;
+    if (const auto earlier = std::ranges::find(sets_, recovery_->settings_of, &Listed::id);
+        earlier != sets_.end() && earlier->set && !are_lost) {
+      if (earlier->id > set_.summary.id && is_partial()) co_return Result<>();  // one older image needs no older users
+      KR_CO_TRY(const Contents loaded, co_await location_.load(*earlier->set, "settings"));
+      KR_CO_TRY(base, co_await read_settings(job_, loaded.settings));
+    }
+    KR_CO_CHECK(co_await merge_settings(job_, settings_, std::move(base)));
+    if (!are_lost) recovery_->settings_of = set_.summary.id;
+    co_return co_await save_recovery();
+  }
+
+  net::Task<> restore_catalog(CatalogWriter& catalog) {
+    // Repositories that went first have been in use since, and not every delete leaves a trace.
+    std::deque<re2::RE2> in_use;
+    if (recovery_ && request_.as.empty() && !request_.overwrite)
+      for (const std::string& pattern : recovery_->restored) in_use.emplace_back(pattern, re2::RE2::Quiet);
+    const auto is_skipped = [&](const auto& record) {
+      const std::optional<Digest> digest = record.digest;
+      return (!record.deleted && digest && damage_.affects(*digest)) ||
+             std::ranges::any_of(
+                 in_use, [&](const re2::RE2& one) { return re2::RE2::FullMatch(record.repository.str(), one); });
+    };
+    KR_CO_CHECK(co_await job_.scan(contents_.repositories, [&](Records& records) {
+      std::erase_if(records.manifests, is_skipped);
+      std::erase_if(records.tags, is_skipped);
+      return catalog.write(records);
+    }));
+    co_return co_await catalog.finish();
   }
 
   using BlobStep = net::Task<> (Restore::*)(const BlobRecord&);
@@ -287,7 +358,9 @@ class Restore {
   }
 
   net::Task<> restore_blob(const BlobRecord& blob) {
-    KR_CO_TRY(const bool is_present, co_await job_.cluster.blobs.present(blob.digest));
+    KR_CO_TRY(const bool is_corrupt, co_await copies_.is_corrupt(blob.digest));
+    KR_CO_TRY(const bool has_files, co_await job_.cluster.blobs.present(blob.digest));
+    const bool is_present = has_files && !is_corrupt;
     if (!is_present) {
       if (const auto copied = co_await copy_blob(blob); !copied) co_return note_damage(blob, copied);
       ++blobs_;
@@ -298,7 +371,7 @@ class Restore {
     for (const Repository& repository : blob.repositories)
       if (is_present || repository != first_reader(blob)) KR_CO_CHECK(co_await client_.mount(repository, blob.digest));
     for (const Repository& repository : blob.deleted_from)
-      if (is_full_)
+      if (recovery_)
         KR_CO_CHECK(co_await client_.propose(state::DeleteIn{blob.digest, repository, client_.options().grace}));
     if (blob.kept) KR_CO_CHECK(co_await client_.arrive(blob.digest, client_.new_mark(), std::nullopt, true));
     if (blob.cached && !is_present)
@@ -307,7 +380,7 @@ class Restore {
   }
 
   /// A cluster may hold more than fits its disks, so an evicted blob must become evictable again during the restore.
-  /// Writing a blob replaces nothing newer.
+  /// Writing a blob replaces nothing newer, but a rehearsal only reads.
   net::Task<> reconnect_backends(const BlobRecord& blob) {
     if (job_.cluster.backends == nullptr || blob.cached) co_return Result<>();
     std::set<std::string> written;
@@ -315,9 +388,22 @@ class Restore {
       if (blob.kept) KR_CO_CHECK(co_await job_.cluster.blobs.plan_write_back(repository.str(), blob.digest));
       const backend::Place* const place = job_.cluster.backends->for_blobs(repository.str());
       if (!blob.evicted || place == nullptr || !place->is_durable() || !written.insert(place->name).second) continue;
-      std::ignore = co_await job_.cluster.write_back(blob.digest, place->name);  // its image's task retries
+      const auto found = co_await find_in_backend(blob, *place);
+      if (!found && !is_rehearsal_)
+        std::ignore = co_await job_.cluster.write_back(blob.digest, place->name);  // its image's task retries
     }
     co_return Result<>();
+  }
+
+  net::Task<> find_in_backend(const BlobRecord& blob, const backend::Place& place) {
+    KR_CO_TRY(const auto own, co_await client_.get_blob(blob.digest));
+    if (own.row && std::ranges::binary_search(own.row->backends, place.name)) co_return Result<>();
+    if (place.has_shadow) co_return fail(Code::kNotFound, "a read proves nothing about the shadow");
+    const std::string key = place.layout.blob("", blob.digest);
+    KR_CO_TRY(const auto object, co_await place.backend->stat(key));
+    if (object.bytes != blob.size || object.digest != blob.digest)
+      KR_CO_CHECK(co_await backend::check_stored(*place.backend, key, blob.size, blob.digest));
+    co_return co_await blobs::note_source(place, client_, blob.digest);
   }
 
   /// An alias is permanent, so it is computed again.
@@ -341,7 +427,13 @@ class Restore {
   metadata::Client& client_ = job_.metadata;
   const Request& request_ = job_.request;
   const re2::RE2 pattern_{request_.repo.empty() ? ".*" : request_.repo, re2::RE2::Quiet};
-  bool is_full_ = false;
+  bool is_rehearsal_ = false;
+  std::optional<Restoring> recovery_;  // none: a restore into a live cluster, which has no use for the next three
+  std::vector<Listed> sets_;
+  std::string last_inherited_;
+  std::uint64_t lost_ms_ = 0;
+  Settings settings_;
+  CopyChecker copies_{job_};
   Damage damage_;
   DigestSet restored_;
   std::uint64_t blobs_ = 0, bytes_ = 0;

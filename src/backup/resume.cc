@@ -1,6 +1,8 @@
 #include "src/backup/content.h"
+#include "src/backup/newer_value.h"
 #include "src/backup/operations.h"
-#include "src/backup/state.h"
+#include "src/backup/succession.h"
+#include "src/blobs/backend_versions.h"
 #include "src/metadata/catalog.h"
 #include "src/metadata/client_ask.h"
 #include "src/remotes/comparison.h"
@@ -12,32 +14,40 @@ namespace {
 namespace state = metadata::state;
 
 /// Compares restored rows with backends and remotes, which may have changed after the backup, and adds the tasks that
-/// the restore left out. Where a tag has another value there, that value stays.
+/// the restore left out. Where they differ, the later change wins.
 class Reconciliation {
  public:
-  Reconciliation(Job& job, std::uint64_t restored_ms) : job_(job), restored_ms_(restored_ms) {}
+  Reconciliation(Job& job, Restoring restoring, bool writes)
+      : job_(job), restoring_(std::move(restoring)), writes_(writes) {}
 
   net::Task<> run() {
+    // Tags come first, because they decide which manifests are needed.
+    KR_CO_CHECK(co_await each_record(&Records::tags, &Reconciliation::reconcile_tag));
+    KR_CO_CHECK(co_await each_record(&Records::manifests, &Reconciliation::reconcile_manifest));
+    for (std::size_t before = 0; before != listed_.size();) {  // one pass per level of nesting
+      before = listed_.size();
+      for (const ManifestRecord& record : std::exchange(listed_, {})) KR_CO_CHECK(co_await reconcile_manifest(record));
+    }
     for (const std::string& remote : job_.cluster.replication.names()) {
       const auto compared = co_await compare_remote(remote);
       if (!compared && compared.error().code == Code::kCancelled) co_return compared;
       if (!compared)
         KR_CO_CHECK(co_await job_.note(compared.error().detail + "; run `kraken replicate` when it is back"));
     }
-    KR_CO_TRY(const Parts parts, co_await export_shards(job_, Rows::kRepositories));
-    job_.progress = {.phase = "comparing with backends"};
-    co_return co_await job_.scan(parts, [this](Records& records) { return reconcile(records); });
+    co_return Result<>();
   }
 
   std::uint64_t different = 0, missing = 0;
 
  private:
   static constexpr std::size_t kLookupsAtOnce = 16;
+  static constexpr std::size_t kListedMax = 100'000;
 
   net::Task<> report(const std::string& image, const std::string& where, const std::string& digest,
                      std::string_view outcome) {
     ++different;
-    return job_.emit("different", fmt::format("{} is {} in {}; {}", image, digest, where, outcome),
+    return job_.emit("different",
+                     fmt::format("{} is {} in {}; {}", image, digest.empty() ? "deleted" : digest, where, outcome),
                      {{"image", image}, {"where", where}, {"digest", digest}});
   }
 
@@ -60,12 +70,14 @@ class Reconciliation {
     co_return Result<>();
   }
 
-  net::Task<> reconcile(Records& records) {
-    job_.progress.items += records.manifests.size() + records.tags.size();
-    KR_CO_CHECK(co_await for_each_item(records.manifests, kLookupsAtOnce,
-                                       [this](const auto& one) { return reconcile_manifest(one); }));
-    co_return co_await for_each_item(records.tags, kLookupsAtOnce,
-                                     [this](const auto& one) { return reconcile_tag(one); });
+  template <class Record>
+  net::Task<> each_record(std::vector<Record> Records::* kind, net::Task<> (Reconciliation::*step)(const Record&)) {
+    KR_CO_TRY(const Parts parts, co_await export_shards(job_, Rows::kRepositories));
+    job_.progress = {.phase = "comparing with backends"};
+    co_return co_await job_.scan(parts, [&](Records& records) {
+      job_.progress.items += (records.*kind).size();
+      return for_each_item(records.*kind, kLookupsAtOnce, [&](const Record& one) { return (this->*step)(one); });
+    });
   }
 
   net::Task<> add_task(state::TaskKind kind, Repository repository, TagName tag, Digest manifest,
@@ -103,18 +115,25 @@ class Reconciliation {
   net::Task<> reconcile_manifest(const ManifestRecord& record) {
     const backend::Place* const place = backends_ == nullptr ? nullptr : backends_->for_blobs(record.repository.str());
     if (place != nullptr && place->is_written) {
-      if (!record.deleted)
-        co_return co_await add_task(state::TaskKind::kWriteBackTag, record.repository, {}, record.digest, 0);
-      KR_CO_TRY(const bool is_linked,
-                co_await place->has(place->layout.manifest_link(record.repository, record.digest)));
-      if (is_linked) {
-        // With a marker too, the delete arrived there and the image was pushed again.
-        KR_CO_TRY(const bool was_deleted,
-                  co_await place->has(place->layout.deletion_marker(record.repository, record.digest)));
-        if (was_deleted && record.time_ms < restored_ms_)
-          co_return co_await revive_manifest(record.repository, record.digest);
-        KR_CO_CHECK(co_await add_task(state::TaskKind::kWriteBackTag, record.repository, {}, record.digest, 0));
+      const blobs::BackendVersions versions(*backends_, client_);
+      KR_CO_TRY(const auto last_delete, co_await versions.read(record.repository, {}, record.digest));
+      const bool has_later_delete = last_delete && last_delete->number >= record.time_ms;
+      bool needs_task = !record.deleted;
+      if (record.deleted || has_later_delete) {
+        KR_CO_TRY(const bool is_linked,
+                  co_await place->has(place->layout.manifest_link(record.repository, record.digest)));
+        if (!record.deleted && !is_linked) KR_CO_CHECK(co_await follow_delete(record, *place, last_delete->number));
+        if (record.deleted && is_linked) {
+          // With a marker too, this delete arrived there and the image was pushed again.
+          KR_CO_TRY(const bool has_marker,
+                    co_await place->has(place->layout.deletion_marker(record.repository, record.digest)));
+          if (has_marker && (has_later_delete || !last_delete) && record.time_ms < (restoring_.since + 1) * 1000)
+            co_return co_await revive_manifest(record.repository, record.digest);
+          needs_task = true;
+        }
       }
+      if (needs_task)
+        KR_CO_CHECK(co_await add_task(state::TaskKind::kWriteBackTag, record.repository, {}, record.digest, 0));
     }
     if (!record.deleted || record.cached || record.time_ms == 0) co_return Result<>();
     co_return co_await replicate_delete(
@@ -124,7 +143,7 @@ class Reconciliation {
   net::Task<> reconcile_tag(const TagRecord& record) {
     const backend::Place* const place =
         backends_ == nullptr ? nullptr : backends_->for_tag(record.repository, record.tag);
-    if (record.digest && (place == nullptr || !place->is_written)) co_return Result<>();
+    if (record.digest ? place == nullptr || !place->is_written : !record.version) co_return Result<>();
     KR_CO_TRY(const auto found, co_await metadata::ask(client_, client_.shards().of(record.repository),
                                                        state::GetTagVersion{record.repository, record.tag},
                                                        metadata::Read::kLinearizable));
@@ -137,12 +156,47 @@ class Reconciliation {
     const state::TagRow& row = *found.row;
     const auto there = co_await place->tag(record.repository, record.tag);
     if (!there && !is_damage(there.error())) co_return std::unexpected(there.error().within(place->title()));
-    if (there && *there != row.digest) co_return co_await follow_backend(record, row, *place, *there);
+    const TagValues values{{record.repository, record.tag}, row, there ? std::optional(*there) : std::nullopt};
+    KR_CO_TRY(const Newer newer, co_await newer_value(job_, *place, values, restoring_.knows_backends));
+    if (newer == Newer::kBackendValue) co_return co_await follow_backend(record, row, *place, *there);
+    if (newer == Newer::kBackendDelete) co_return co_await follow_delete(record, row, *place);
     if (row.tombstone)
       co_return co_await add_task(state::TaskKind::kDeleteBackendTag, record.repository, record.tag, {}, row.revision);
-    if (there) co_return Result<>();
-    ++missing;
+    if (newer == Newer::kNeither) co_return Result<>();
+    if (there) {
+      KR_CO_CHECK(co_await report(record.name(), place->title(), there->str(), "the backup's newer value replaces it"));
+    } else {
+      ++missing;
+    }
     co_return co_await add_task(state::TaskKind::kWriteBackTag, record.repository, record.tag, {}, row.revision);
+  }
+
+  net::Task<> follow_delete(const TagRecord& record, state::TagRow row, const backend::Place& place) {
+    if (client_.protection(record.repository, record.tag).from_delete)
+      co_return co_await report(record.name(), place.title(), "", "it is protected, so it stays here");
+    const state::DeleteTag deletion{.repository = record.repository,
+                                    .tag = record.tag,
+                                    .expect = state::Expectation::at(row.revision),
+                                    .tombstone = true,
+                                    .remember = client_.remembers(),
+                                    .change = client_.tag_change(TagAction::kImport)};
+    if (writes_) KR_CO_CHECK(co_await client_.propose(deletion));
+    co_return co_await report(record.name(), place.title(), "", "the cluster deletes it too");
+  }
+
+  net::Task<> follow_delete(const ManifestRecord& record, const backend::Place& place, std::uint64_t deleted_ms) {
+    if (writes_) {
+      const state::DeleteManifest deletion{.repository = record.repository,
+                                           .manifest = record.digest,
+                                           .only_untagged = true,
+                                           .tombstone = true,
+                                           .provenance = {state::Origin::kReplicated, deleted_ms}};
+      KR_CO_TRY(const auto outcome, co_await client_.propose(deletion));
+      if (outcome.refusal == state::Refusal::kReferenced && listed_.size() < kListedMax) listed_.push_back(record);
+      if (!outcome.done()) co_return Result<>();
+    }
+    co_return co_await report(record.repository.str() + "@" + record.digest.str(), place.title(), "",
+                              "the cluster deletes it too");
   }
 
   /// Without a row, the tag is read from the backend.
@@ -169,10 +223,11 @@ class Reconciliation {
   }
 
   Job& job_;
-  const std::uint64_t restored_ms_;  // later deletes were made in this cluster
+  const Restoring restoring_;
+  std::vector<ManifestRecord> listed_;  // deleted in a backend, but an index here still lists them
   metadata::Client& client_ = job_.metadata;
   const backend::Backends* const backends_ = job_.cluster.backends;
-  const bool writes_ = !job_.request.dry_run;
+  const bool writes_;
 };
 
 }  // namespace
@@ -184,12 +239,16 @@ net::Task<Json> resume(Job& job) {
         Code::kConflict,
         "the restore of {0} is unfinished; run `kraken backup restore {0}` again, or give it up with --force",
         known.restoring->id);
-  Reconciliation reconciliation(job, known.restoring.value_or(Restoring()).since * 1000);
+  KR_CO_TRY(const bool takes_over, co_await may_take_over(job, known));
+  const bool writes = takes_over && !job.request.dry_run;
+  Reconciliation reconciliation(job, known.restoring.value_or(Restoring()), writes);
   if (known.restoring) KR_CO_CHECK(co_await reconciliation.run());
-  if (!job.request.dry_run)
+  if (writes)
     KR_CO_CHECK(co_await update_state(
         job.metadata, [](State& changed) { return std::exchange(changed.restoring, std::nullopt).has_value(); }));
+  if (writes && job.request.take_over) KR_CO_CHECK(co_await take_over_location(job, known));
   co_return Json{{"was_paused", known.restoring.has_value()},
+                 {"rehearsal", !takes_over},
                  {"different", reconciliation.different},
                  {"missing", reconciliation.missing}};
 }

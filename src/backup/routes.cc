@@ -1,9 +1,10 @@
-// The admin port's /backup routes (docs/reference/http-api.md).
+// The admin port's /backup and /scrub routes (docs/reference/http-api.md).
 
 #include "config/values.h"
 #include "http/router.h"
 #include "src/backup/content.h"
 #include "src/backup/service.h"
+#include "src/blobs/hash_scrubber.h"
 
 namespace kraken::backup {
 namespace {
@@ -60,11 +61,24 @@ net::Task<> get_shard(http::Exchange& exchange, const Cluster& cluster, net::Fil
   co_return co_await exchange.reply_file(200, {{"Content-Type", "application/zstd"}}, part->fd(), 0, part->size());
 }
 
+net::Task<> post_scrub_blob(http::Exchange& exchange, const Cluster& cluster) {
+  KR_CO_TRY(const Request request, request_of(exchange.request()));
+  KR_CO_TRY(const Digest digest, Digest::parse(exchange.param(0)));
+  KR_CO_TRY(const auto found, co_await cluster.scrubber.check(digest, !request.dry_run));
+  co_return co_await exchange.reply(200, {{"Content-Type", "text/plain"}}, std::string(name(found)));
+}
+
 }  // namespace
 
 void Service::add_routes(http::Router& router, std::function<std::vector<AgentAddress>()> agents) {
   router.add(http::Method::kPost, "/backup/<operation>", http::Need::a_node(),
              [this](http::Exchange& exchange) { return post_operation(exchange, *this, cluster_, pool_); });
+  router.add(http::Method::kPost, "/scrub", http::Need::a_node(), [this](http::Exchange& exchange) {
+    cluster_.scrubber.request();
+    return exchange.reply(200);
+  });
+  router.add(http::Method::kPost, "/scrub/<digest>", http::Need::a_node(),
+             [this](http::Exchange& exchange) { return post_scrub_blob(exchange, cluster_); });
   router.add(http::Method::kGet, "/backup/shard", http::Need::a_node(),
              [this](http::Exchange& exchange) { return get_shard(exchange, cluster_, pool_); });
   router.add(http::Method::kGet, "/backup/agents", http::Need::a_node(), [agents](http::Exchange& exchange) {

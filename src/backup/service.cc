@@ -4,11 +4,13 @@
 
 #include "config/cron.h"
 #include "consensus/group/node.h"
+#include "src/backup/backend_survey.h"
 #include "src/backup/lease.h"
 #include "src/backup/operations.h"
 #include "src/base/events.h"
 #include "src/base/log.h"
 #include "src/base/metrics.h"
+#include "storage/backend/backends.h"
 
 namespace kraken::backup {
 namespace {
@@ -32,9 +34,9 @@ struct Operation {
   net::Task<Json> (*run)(Job&);
   bool needs_lease = true;
 };
-constexpr Operation kOperations[] = {{"create", create}, {"ls", list, false},  {"verify", verify},
-                                     {"prune", prune},   {"restore", restore}, {"resume", resume},
-                                     {"drill", drill},   {"repair", repair},   {"cancel", cancel, false}};
+constexpr Operation kOperations[] = {
+    {"create", create}, {"ls", list, false}, {"verify", verify}, {"prune", prune},          {"restore", restore},
+    {"resume", resume}, {"drill", drill},    {"repair", repair}, {"cancel", cancel, false}, {"scrub", scrub, false}};
 
 }  // namespace
 
@@ -180,6 +182,19 @@ net::Task<> Service::release(std::string operation, const Job& job, std::optiona
   co_return co_await refresh();
 }
 
+net::Task<> Service::before_write_back(std::string backend) {
+  const backend::Place* const place = cluster_.backends->named(backend);
+  if (const std::scoped_lock lock(mutex_);
+      place == nullptr || cluster_.config.backup.to.name().empty() || written_backends_.contains(backend))
+    co_return Result<>();
+  const auto keys = co_await place->backend->list(place->layout.root(), 1);
+  if (keys && keys->empty()) KR_CO_CHECK(co_await mark_surveyed(cluster_.metadata, backend));
+  if (!keys && keys.error().code == Code::kCancelled) co_return std::unexpected(keys.error());
+  const std::scoped_lock lock(mutex_);
+  written_backends_.insert(backend);  // after an error, the first backup finds out
+  co_return Result<>();
+}
+
 net::Task<> Service::refresh() {
   KR_CO_CHECK(co_await state_.refresh(cluster_.metadata));
   publish_metrics();
@@ -271,7 +286,10 @@ std::string Service::status() const {
   if (const auto& failure = state.failure)
     out["last_error"] = {{"at", time_json(failure->at)}, {"text", failure->text}};
   if (const auto& restoring = state.restoring)
-    out["restore"] = {{"id", restoring->id}, {"complete", restoring->complete}, {"since", time_json(restoring->since)}};
+    out["restore"] = {{"id", restoring->id},
+                      {"complete", restoring->complete},
+                      {"rehearsal", restoring->is_rehearsal},
+                      {"since", time_json(restoring->since)}};
   for (const Recent& one : state.recent)
     out["recent"].push_back(summary_json(one.summary, one.damaged ? "damaged" : "complete", one.verified_at));
   return json_text(out);
@@ -290,11 +308,13 @@ std::vector<Problem> Service::problems() const {
     found.push_back({"backup", "the scheduled backup is overdue", "kraken backup create", due});
   }
   if (const auto& restoring = state.restoring)
-    found.push_back(
-        {"restore_paused",
-         fmt::format("garbage collection, retention, write-back and replication are paused; the restore of {} is {}",
-                     restoring->id, restoring->complete ? "complete" : "unfinished"),
-         restoring->complete ? "kraken backup resume" : "kraken backup restore " + restoring->id, restoring->since});
+    found.push_back({"restore_paused",
+                     fmt::format("garbage collection, retention, write-back, replication and webhooks are paused; the "
+                                 "restore of {} is {}{}",
+                                 restoring->id, restoring->complete ? "complete" : "unfinished",
+                                 restoring->is_rehearsal ? ", and is a rehearsal until `resume --take-over`" : ""),
+                     restoring->complete ? "kraken backup resume" : "kraken backup restore " + restoring->id,
+                     restoring->since});
   if (cluster_.metadata.references_lost())
     found.push_back({"gc_suspended",
                      "garbage collection and retention are suspended, because the recovery from quorum loss may have "

@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <nlohmann/json_fwd.hpp>
+#include <set>
 
 #include "src/backup/cluster.h"
 #include "src/backup/request.h"
@@ -39,6 +40,9 @@ class Service {
   /// Returns the fields of the result event.
   net::Task<nlohmann::ordered_json> run(std::string operation, Job& job);
 
+  /// Notes a backend that is empty before its first write, because it has no images that a backup could miss.
+  net::Task<> before_write_back(std::string backend);
+
   // Neither touches the location.
   std::string status() const;  // JSON
   std::vector<Problem> problems() const;
@@ -62,6 +66,8 @@ class Service {
   std::atomic<bool> is_busy_{false};  // with an operation that needs the lease
   std::atomic<bool> is_stopping_{false};
   net::Event changed_;  // the node is stopping, or an operation has ended
+  std::mutex mutex_;
+  std::set<std::string> written_backends_;  // by mutex_
   net::Scope scope_;
 };
 

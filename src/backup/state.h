@@ -30,16 +30,24 @@ struct Lease {
   }
 };
 
-/// A full restore, until `kraken backup resume`.
+/// A recovery: from the first restore of another cluster's backup until `kraken backup resume`.
 struct Restoring {
   std::string id = {};
   std::uint64_t since = 0;
   bool complete = false;
+  bool is_rehearsal = false;               // the other cluster may still run
+  bool knows_backends = false;             // as in the backup's Summary
+  std::string settings_of = {};            // the backup whose users and permissions were merged
+  std::vector<std::string> restored = {};  // the --repo patterns that `id` has been restored for
 
   void fields(this auto& s, const auto& each) {
     each("id", s.id);
     each("since", s.since);
     each("complete", s.complete);
+    each("is_rehearsal", s.is_rehearsal);
+    each("knows_backends", s.knows_backends);
+    each("settings_of", s.settings_of);
+    each("restored", s.restored);
   }
 };
 
@@ -89,7 +97,9 @@ struct Recent {
 struct State {
   std::optional<Lease> lease = {};
   std::optional<Restoring> restoring = {};
-  std::string predecessor = {};      // the owner of the location that this cluster was restored from
+  std::string predecessor = {};  // the owner of the location that this cluster was restored from
+  std::string last_inherited =
+      {};  // the newest set in that location at the time; a later one shows that its owner runs
   std::uint64_t repaired_epoch = 0;  // the last quorum recovery after which references were rebuilt
   std::uint64_t scheduled_at = 0;    // the schedule is satisfied up to this time
   std::uint64_t succeeded_at = 0;
@@ -103,6 +113,7 @@ struct State {
     each("lease", s.lease);
     each("restoring", s.restoring);
     each("predecessor", s.predecessor);
+    each("last_inherited", s.last_inherited);
     each("repaired_epoch", s.repaired_epoch);
     each("scheduled_at", s.scheduled_at);
     each("succeeded_at", s.succeeded_at);

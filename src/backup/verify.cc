@@ -45,6 +45,7 @@ net::Task<Json> verify(Job& job) {
   KR_CO_TRY(Contents contents, co_await location.load(set));
   for (const Parts& parts : {contents.repositories, contents.aliases, contents.settings})
     KR_CO_CHECK(co_await job.visit(parts, [](const Records&) { return Result<>(); }));
+  KR_CO_TRY(const auto backends, co_await report_dependencies(job, set.summary, contents));
 
   job.progress = {.phase = "verifying blobs"};
   Verification verification{.job = job, .location = location, .percent = percent};
@@ -72,6 +73,7 @@ net::Task<Json> verify(Job& job) {
                    id, fmt::join(contents.damage, "; "));
   co_return Json{{"id", id},
                  {"blobs", set.summary.blobs},
+                 {"depends_on", backends},
                  {"hashed_blobs", verification.hashed},
                  {"hashed_bytes", job.progress.bytes}};
 }

@@ -1,6 +1,7 @@
 #include "src/blobs/backend_importer.h"
 
 #include "src/base/log.h"
+#include "src/blobs/backend_versions.h"
 #include "src/blobs/proof.h"
 #include "src/blobs/stall_watch.h"
 #include "src/metadata/aliases.h"
@@ -310,6 +311,11 @@ net::Task<> BackendImporter::referrers(Repository repository, DigestName subject
   if (place == nullptr) co_return Result<>();
   co_return co_await scan(*place, place->layout.referrers(repository, subject),
                           std::bind_front(&BackendImporter::visit_manifest, this, repository));
+}
+
+net::Task<> BackendImporter::history(QualifiedTag name) {
+  const BackendVersions versions(backends_, metadata_);
+  co_return co_await net::with_deadline(kLookupTimeout, versions.import_history(std::move(name)));
 }
 
 net::Task<> BackendImporter::tags(Repository repository) {

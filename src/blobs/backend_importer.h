@@ -27,6 +27,7 @@ class BackendImporter final : public metadata::Importer {
   net::Task<metadata::ManifestRow> manifest(Repository repository, Digest digest, metadata::Intent intent,
                                             bool is_listed) override;
   net::Task<> referrers(Repository repository, DigestName subject) override;
+  net::Task<> history(QualifiedTag name) override;
   net::Task<> tags(Repository repository) override;
   net::Task<> manifests(Repository repository) override;
   net::Task<> blob(Repository repository, Digest digest) override { return blobs_.restore(repository.str(), digest); }

@@ -111,8 +111,12 @@ class Walk {
     co_return Result<>();
   }
 
-  /// Repositories without a tag are not listed.
+  /// Repositories without a tag are not listed, unless `first_tag_` is empty.
   net::Task<void> add_tagged(std::vector<std::string> candidates) {
+    if (!first_tag_) {
+      found_.insert(found_.end(), candidates.begin(), candidates.end());
+      co_return Result<>();
+    }
     std::vector<net::Task<std::vector<std::string>>> questions;
     for (const std::string& name : candidates) questions.push_back(first_tag_(Repository::parse(name).value()));
     const auto tags = co_await net::parallel(std::move(questions), kFoldersAtOnce);
@@ -155,6 +159,11 @@ class Walk {
 };
 
 }  // namespace
+
+net::Task<std::vector<std::string>> repositories_in(const backend::Place& place, std::string after, std::size_t count) {
+  Walk walk({}, place, std::move(after), count);
+  co_return co_await walk.run();
+}
 
 net::Task<std::vector<std::string>> BackendNames::visible_tags(const backend::Place& place, Repository repository,
                                                                std::string after, std::size_t count) {

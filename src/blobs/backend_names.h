@@ -27,6 +27,9 @@ struct NamesPage {
   bool more = false;  // others come after the last
 };
 
+/// The first `count` repositories after `after` in a backend, with or without tags. Fewer are the last ones.
+net::Task<std::vector<std::string>> repositories_in(const backend::Place& place, std::string after, std::size_t count);
+
 class BackendNames {
  public:
   /// Both outlive it.

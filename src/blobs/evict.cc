@@ -22,7 +22,7 @@ net::Task<std::uint64_t> BackendCache::evict(Digest digest, Evictable what) {
   KR_CO_TRY(auto guard, co_await locks_.acquire(digest, kLockTimeout));
   KR_CO_TRY(const Left left, co_await leave_to_backend(*options_.backends, metadata_, digest, store_.id(), what));
   if (left.lost_by != nullptr) {
-    scope().spawn("blobs.write_back", write_back_here(digest, left.lost_by->name));
+    if (!metadata_.pauses().outbound) scope().spawn("blobs.write_back", write_back_here(digest, left.lost_by->name));
     co_return fail(Code::kConflict, "cannot evict blob {}: it is missing from {}", digest.str(), left.lost_by->title());
   }
   auto removed = co_await file_pool_.run([this, digest] { return store_.remove(digest); });

@@ -112,6 +112,20 @@ net::Task<Scrubbed> Replicas::scrub_locked(Digest digest, Orphans orphans) {
   co_return std::unexpected(std::move(left).error());
 }
 
+net::Task<void> Replicas::replace_corrupt(Digest digest, std::function<bool()> is_same_file) {
+  {
+    KR_CO_TRY(auto guard, co_await locks_.acquire(digest, kLockTimeout));
+    KR_CO_CHECK(co_await file_pool_.run([&]() -> Result<> {
+      if (!is_same_file()) return {};
+      KR_CHECK(store_.set_aside(digest));
+      events::record("blob_damaged", digest.str(), fmt::format("the copy on {} is corrupt and was set aside", options_.self));
+      counters().repairs.add();
+      return {};
+    }));
+  }
+  co_return co_await ensure_local(digest);
+}
+
 /// The record names this store and the file is not there. While nobody else has the blob it stays named, as suspect.
 net::Task<Scrubbed> Replicas::forget_missing(Digest digest) {
   log::error("blobs.file_missing", "digest={} what=\"the replica is missing from this disk and will be restored from another node\"", digest.str());

@@ -39,6 +39,7 @@ class Replicas : public Component {
   void discard_older_than(MonotonicTime limit);
   net::Task<void> let_go_here(Digest digest, std::uint64_t epoch);
   net::Task<Scrubbed> scrub(Digest digest, Orphans orphans);
+  net::Task<void> replace_corrupt(Digest digest, std::function<bool()> is_same_file);
 
  private:
   net::Task<void> ensure_local_now(Digest digest);

@@ -198,6 +198,9 @@ net::Task<void> Service::discard_here(std::string transfer) {
 net::Task<void> Service::release_here(std::vector<Digest> digests) { return impl_->collector.release_here(std::move(digests)); }
 net::Task<void> Service::let_go_here(Digest digest, std::uint64_t epoch) { return impl_->replicas.let_go_here(digest, epoch); }
 net::Task<Scrubbed> Service::scrub(Digest digest, Orphans orphans) { return impl_->replicas.scrub(digest, orphans); }
+net::Task<void> Service::replace_corrupt(Digest digest, std::function<bool()> is_same_file) {
+  return impl_->replicas.replace_corrupt(digest, std::move(is_same_file));
+}
 
 static Known known_by(const Digest& digest, metadata::BlobRow row) {
   const std::uint64_t bytes = row.size;

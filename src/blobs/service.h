@@ -297,6 +297,8 @@ class Service {
   void set_evicts(bool evicts);
   /// Compares this store's file with the record, both read under the digest's lock, and puts right what is safe.
   net::Task<Scrubbed> scrub(Digest digest, Orphans orphans = Orphans::kGo);
+  /// Sets this node's file aside and then acts as `ensure_local`. `is_same_file` runs under the digest's lock, and may block.
+  net::Task<void> replace_corrupt(Digest digest, std::function<bool()> is_same_file);
   /// What a copy task has to do.
   struct Placement {
     bool exists = true;                // false: no record

@@ -23,6 +23,8 @@ class Importer {
   /// `is_listed`: a tag or referrer list of the repository points to it, so it needs no other proof. kNotFound.
   virtual net::Task<ManifestRow> manifest(Repository repository, Digest digest, Intent intent, bool is_listed) = 0;
   virtual net::Task<> referrers(Repository repository, DigestName subject) = 0;
+  /// Adds to the tag's history the value that a writable backend had before the tag was first pushed here.
+  virtual net::Task<> history(QualifiedTag name) = 0;
   /// Every tag that a writable backend has for the repository.
   virtual net::Task<> tags(Repository repository) = 0;
   /// Every manifest that a writable backend links to the repository.

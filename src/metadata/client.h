@@ -68,7 +68,7 @@ struct ClientOptions {
   /// Background work that a restore or backup holds back. Empty: none.
   struct Pauses {
     bool deletion = false;  // garbage collection and retention
-    bool outbound = false;  // write-back and replication
+    bool outbound = false;  // write-back, replication and webhooks
   };
   std::function<Pauses()> pauses = {};
   /// Whether a repository reads, and its manifests name, only blobs that it has (state/members.h). Else all that the cluster has.

@@ -1,11 +1,23 @@
 #include "src/metadata/tag_history.h"
 
+#include <algorithm>
+
+#include "src/metadata/catalog.h"
 #include "src/metadata/client_ask.h"
 
 namespace kraken::metadata {
 
-net::Task<TagHistory> tag_history(Client& client, QualifiedTag name) {
-  KR_CO_CHECK(client.require_version(state::GetTagHistory::kWire.since, "tag history"));
+bool TagHistory::has(const Digest& digest) const {
+  return std::ranges::any_of(events, [&](const TagEvent& event) { return event.digest == digest; });
+}
+
+std::uint64_t TagHistory::version() const {
+  std::uint64_t version = 0;
+  for (std::size_t i = events.size(); i > 0; --i) version = std::max(version + 1, events[i - 1].change.time_ms);
+  return version;
+}
+
+net::Task<TagHistory> recorded_history(Client& client, QualifiedTag name) {
   const state::GetTagHistory query{name.repository, name.tag};
   KR_CO_TRY(const auto found, co_await ask(client, client.shards().of(name.repository), query, Read::kLinearizable));
   TagHistory history;
@@ -18,8 +30,18 @@ net::Task<TagHistory> tag_history(Client& client, QualifiedTag name) {
     if (row.deletion) history.events.push_back({row.end_revision, std::nullopt, *row.deletion});
     history.events.push_back({row.revision, row.digest, row.change});
   }
-  if (history.events.empty()) co_return fail(Code::kNotFound, "tag {} has no history", name.str());
   co_return history;
+}
+
+net::Task<TagHistory> tag_history(Client& client, QualifiedTag name) {
+  KR_CO_CHECK(client.require_version(state::GetTagHistory::kWire.since, "tag history"));
+  auto imported = co_await prepare_tag_change(client, name.repository, name.tag);
+  if (Importer* const importer = client.options().importer; imported && importer != nullptr)
+    imported = co_await importer->history(name);
+  KR_CO_TRY(TagHistory history, co_await recorded_history(client, name));
+  if (!history.events.empty()) co_return history;  // also during the backend's outage
+  KR_CO_CHECK(imported);
+  co_return fail(Code::kNotFound, "tag {} has no history", name.str());
 }
 
 net::Task<> expire_tag_history(Client& client, ShardId shard) {

@@ -16,9 +16,16 @@ struct TagEvent {
 
 struct TagHistory {
   std::optional<TagRow> current;
-  std::vector<TagEvent> events;  // newest first; never empty
+  std::vector<TagEvent> events;  // newest first
+
+  bool has(const Digest& digest) const;
+  /// The time of the last change in milliseconds, raised where clocks disagree so that every change increases it.
+  std::uint64_t version() const;
 };
 
+/// What the catalog has, which may be nothing. REQUIRES: cluster version 3.
+net::Task<TagHistory> recorded_history(Client& client, QualifiedTag name);
+/// The same after asking the tag's backend.
 /// kNotFound: the tag neither exists nor has a history. kUnavailable before cluster version 3.
 net::Task<TagHistory> tag_history(Client& client, QualifiedTag name);
 

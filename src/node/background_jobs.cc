@@ -8,8 +8,8 @@ namespace kraken::node {
 template <class Visitor>
 void BackgroundJobs::for_each_job(const Visitor& visit) {
   const auto each = [&](const auto&... job) { ((job ? visit(*job) : void()), ...); };
-  each(comparison, notifier, pull_events, retention, upgrade_walk, missing_images, executor, repair, scrubber, evictor,
-       backend_repair);
+  each(comparison, notifier, pull_events, retention, upgrade_walk, missing_images, executor, repair, scrubber,
+       hash_scrubber, evictor, backend_repair);
 }
 
 Result<> BackgroundJobs::open() {
@@ -29,8 +29,11 @@ Result<> BackgroundJobs::open() {
     const auto write_blob = [this](Digest digest, std::string backend) {
       return write_back_blob(digest, std::move(backend));
     };
-    write_back = std::make_unique<tasks::WriteBack>(tasks::WriteBack::Options{.read = storage_.manifest_reader()},
-                                                    *metadata_.client, write_blob, *external_.backends);
+    versions = std::make_unique<blobs::BackendVersions>(*external_.backends, *metadata_.client);
+    write_back = std::make_unique<tasks::WriteBack>(
+        tasks::WriteBack::Options{.read = storage_.manifest_reader(),
+                                  .write_version = std::bind_front(&blobs::BackendVersions::write, versions.get())},
+        *metadata_.client, write_blob, *external_.backends);
     write_back->add_to(*executor);
     backend_repair = std::make_unique<tasks::BackendRepair>(*metadata_.client, *external_.backends,
                                                             storage_.manifest_reader(), runtime_.loops->next());
@@ -51,7 +54,7 @@ Result<> BackgroundJobs::open() {
   pull_events = std::make_unique<remotes::PullEvents>(remotes::PullEvents::Options{.address = address},
                                                       *external_.endpoints, *external_.client, *runtime_.jobs_loop);
   pull_notes = std::make_unique<tasks::PullNotes>(tasks::PullNotes::Options{}, *metadata_.client, *runtime_.jobs_loop);
-  pulls = std::make_unique<Pulls>(*pull_notes, *pull_events);
+  pulls = std::make_unique<Pulls>(*pull_notes, *pull_events, *metadata_.client);
   make_repair();
   make_backup();
   return {};
@@ -84,6 +87,11 @@ void BackgroundJobs::make_repair() {
   scrub.returned = [this] { storage_.bind_blobs(); };
   scrubber = std::make_unique<blobs::Scrubber>(std::move(scrub), *metadata_.client, *storage_.blobs, *storage_.files,
                                                *runtime_.pool, runtime_.loops->next());
+  hash_scrubber =
+      std::make_unique<blobs::HashScrubber>(blobs::HashScrubber::Options{.position_file = config_.blobs.path + "/scrub",
+                                                                         .period = config_.blobs.scrub_period,
+                                                                         .interval = config_.blobs.scrub_interval},
+                                            *storage_.blobs, *storage_.files, *runtime_.jobs_loop);
   const auto& eviction = config_.blobs.eviction;
   if (external_.backends == nullptr || eviction.disabled) return;
   evictor = std::make_unique<blobs::Evictor>(
@@ -104,6 +112,7 @@ void BackgroundJobs::make_backup() {
       .groups = *metadata_.groups,
       .store = *metadata_.store,
       .blobs = *storage_.blobs,
+      .scrubber = *hash_scrubber,
       .backends = external_.backends.get(),
       .replication = *replication,
       .comparison = *comparison,
@@ -142,6 +151,7 @@ void BackgroundJobs::tasks_added(kv::ShardId shard) {
 }
 
 net::Task<void> BackgroundJobs::write_back_blob(Digest digest, std::string backend) {
+  KR_CO_CHECK(co_await backup->before_write_back(backend));
   KR_CO_CHECK(co_await purge->claim(backend));
   co_return co_await storage_.blobs->write_back(digest, std::move(backend));
 }

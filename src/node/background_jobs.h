@@ -4,7 +4,9 @@
 #include <memory>
 
 #include "src/backup/service.h"
+#include "src/blobs/backend_versions.h"
 #include "src/blobs/evictor.h"
+#include "src/blobs/hash_scrubber.h"
 #include "src/node/pulls.h"
 #include "src/node/storage.h"
 #include "src/remotes/comparison.h"
@@ -28,6 +30,7 @@ class BackgroundJobs final : private ShardListener {
   void stop();
 
   std::unique_ptr<tasks::BackendRepair> backend_repair;  // null without backends
+  std::unique_ptr<blobs::BackendVersions> versions;      // null without backends
   std::unique_ptr<tasks::Purge> purge;
   std::unique_ptr<tasks::WriteBack> write_back;  // null without backends
   std::unique_ptr<remotes::Replication> replication;
@@ -42,6 +45,7 @@ class BackgroundJobs final : private ShardListener {
   std::unique_ptr<tasks::Retention> retention;
   std::unique_ptr<tasks::UpgradeWalk> upgrade_walk;
   std::unique_ptr<blobs::Scrubber> scrubber;
+  std::unique_ptr<blobs::HashScrubber> hash_scrubber;
   std::unique_ptr<blobs::Evictor> evictor;  // null without backends or eviction
   std::unique_ptr<backup::Service> backup;
 

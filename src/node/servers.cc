@@ -81,7 +81,7 @@ admin::StatusDeps Servers::status_deps() {
     return seen;
   };
   status.uploads = [this] { return storage_.blobs->sessions(); };
-  status.repair = [this] { return admin::repair_json(*jobs_.repair, *jobs_.scrubber); };
+  status.repair = [this] { return admin::repair_json(*jobs_.repair, *jobs_.scrubber, *jobs_.hash_scrubber); };
   status.backup = [this] { return jobs_.backup->status(); };
   status.started = runtime_.started;
   status.monitor = std::make_shared<admin::Monitor>();

@@ -73,7 +73,7 @@ net::Task<void> Notifier::Impl::run(Lane& lane) {
       if (next == lane.due.end()) next = lane.due.begin();
       const ShardId shard = lane.last = *next;
       lane.due.erase(next);
-      if (!led.contains(shard)) continue;
+      if (!led.contains(shard) || metadata.pauses().outbound) continue;
       const auto done = co_await tell(lane, shard);
       const auto& endpoint = lane.client.endpoint().settings;
       const std::string key = fmt::format("{}/{}", endpoint.name, shard.value());

@@ -159,6 +159,7 @@ net::Task<WriteBack::Again> WriteBack::write_found(const Due& due, std::string n
   if (is_there && now() < before.settled_at) co_return before.settled_at - now();
   if (!is_there && !mutant(Mutant::kTagFirst)) KR_CO_CHECK(co_await write_manifest(repository, row.digest));
   if (place == nullptr) co_return std::nullopt;
+  KR_CO_CHECK(co_await write_version(*place, repository, tag, {}));
 
   const MonotonicTime began = now();
   // Its blobs may have taken hours, in which another node led the shard, and wrote what the tag names now.
@@ -177,6 +178,14 @@ net::Task<WriteBack::Again> WriteBack::write_found(const Due& due, std::string n
   log::info("tasks.tag_written_back", "tag={} digest={} backend={}", name, row.digest.str(), place->name);
   if (began < done.settled_at && !mutant(Mutant::kWrittenOnce)) co_return done.settled_at - now();
   co_return std::nullopt;
+}
+
+net::Task<void> WriteBack::write_version(const backend::Place& place, Repository repository, TagName tag,
+                                         Digest manifest) {
+  if (!options_.write_version || !place.is_written) co_return Result<>();
+  const auto written = co_await options_.write_version(std::move(repository), std::move(tag), manifest);
+  if (written) co_return written;
+  co_return std::unexpected(told(place, written).error().within(place.title()));
 }
 
 net::Task<void> WriteBack::write_tag(const backend::Place& place, Repository repository, TagName tag, Digest digest) {
@@ -245,6 +254,7 @@ net::Task<void> WriteBack::unlink_manifest(const backend::Place& place, Reposito
   KR_CO_TRY(const auto found, co_await metadata_.get_manifest(repository, manifest));
   if (!found.tombstone) co_return Result<>();
   if (linking_.contains(manifest)) co_return fail(Code::kPending, "{} is still being written back", manifest.str());
+  KR_CO_CHECK(co_await write_version(place, repository, {}, manifest));
   KR_CO_CHECK(co_await place.backend->put(place.layout.deletion_marker(repository, manifest), manifest.str()));
   std::vector<std::string> links{place.layout.manifest_link(repository, manifest)};
   if (const auto& subject = found.tombstone->subject)
@@ -281,6 +291,7 @@ net::Task<WriteBack::Again> WriteBack::remove(Due due, std::string name) {
   const Repository repository = row.repository;
   const TagName tag = row.tag;
   const backend::Place* const place = backends_.for_tag(repository, tag);
+  if (place != nullptr) KR_CO_CHECK(co_await write_version(*place, repository, tag, {}));
   state::GetTag question{.repository = repository, .tag = tag};
   KR_CO_TRY(const auto answer,
             co_await metadata::ask(metadata_, due.shard, std::move(question), metadata::Read::kLinearizable));

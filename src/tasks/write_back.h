@@ -43,6 +43,8 @@ class WriteBack {
     Duration soon = std::chrono::seconds(1);  // until what somebody else is at is looked at again
     Duration rest = std::chrono::seconds(2);  // after a failure, until a task finds out whether the backend still fails
     metadata::ManifestReader read = {};       // empty: SHA-512 names are not written
+    /// Precedes each change of a tag, and (with an empty tag) each delete of a manifest. Empty: nothing does.
+    std::function<net::Task<>(Repository, TagName, Digest manifest)> write_version = {};
   };
 
   /// Brings a blob to the backend of that name, from a node that holds it.
@@ -93,6 +95,7 @@ class WriteBack {
   net::Task<Again> remove(Due due, std::string name);
   /// Makes the backend agree with the catalog: writes the image, or unlinks it if it was deleted.
   net::Task<void> write_manifest(Repository repository, Digest manifest);
+  net::Task<void> write_version(const backend::Place& place, Repository repository, TagName tag, Digest manifest);
   net::Task<void> write_tag(const backend::Place& place, Repository repository, TagName tag, Digest digest);
   /// kUnsupported: nothing is deleted there.
   net::Task<void> remove_tag(const backend::Place& place, Repository repository, TagName tag);

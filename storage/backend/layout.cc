@@ -83,8 +83,11 @@ std::string Layout::deletion_marker(const Repository& repository, const Digest& 
   return fmt::format("{}_kraken/{}/_deleted/{}", root_, repository.str(), digest.hex());
 }
 
-std::string Layout::alias(const DigestName& name) const {
-  return fmt::format("{}_kraken/_aliases/{}", root_, name.key().hex());
+std::string Layout::version(const Repository& repository, const TagName& tag, const Digest& manifest) const {
+  return fmt::format("{}_kraken/{}/_versions/{}", root_, repository.str(),
+                     tag.str().empty() ? "manifests/" + manifest.hex() : "tags/" + tag.str());
 }
+
+std::string Layout::alias(const DigestName& name) const { return aliases() + name.key().hex(); }
 
 }  // namespace kraken::backend

@@ -59,6 +59,10 @@ class Layout {
   std::string referrers(const Repository& repository, const DigestName& subject) const;
   /// Exists once the manifest has been deleted. A manifest link overrides it.
   std::string deletion_marker(const Repository& repository, const Digest& digest) const;
+  /// Dates the last change of a tag, or without one the manifest's delete.
+  std::string version(const Repository& repository, const TagName& tag, const Digest& manifest) const;
+  /// What the keys of SHA-512 names follow (Backend::names).
+  std::string aliases() const { return root_ + "_kraken/_aliases/"; }
   /// Its value is the SHA-256 of the same content.
   std::string alias(const DigestName& name) const;
 

@@ -1,18 +1,35 @@
 """A production cluster with a backup location."""
 
 import json
+import os
+import shutil
 import subprocess
 from pathlib import Path
 from typing import Any
 
 from tests.content.images import Image
 from tests.content.sites import Site
-from tests.harness import wait_for
+from tests.harness import Process, request, wait_for
 from tests.harness.object_store import BUCKET, PORT, ObjectStore, blob_key
 
 
 def layer_of(image: Image) -> str:
     return list(image.blobs)[1]
+
+
+def corrupt(path: str | Path) -> None:
+    """Flips a bit as a disk would, without changing the file's size or times."""
+    before = os.stat(path)
+    os.chmod(path, 0o644)
+    with open(path, "r+b") as file:
+        first = file.read(1)
+        file.seek(0)
+        file.write(bytes([first[0] ^ 1]))
+    os.utime(path, ns=(before.st_atime_ns, before.st_mtime_ns))
+
+
+def files_in(*directories: str | Path) -> dict[Path, bytes]:
+    return {path: path.read_bytes() for directory in directories for path in Path(directory).rglob("*") if path.is_file()}
 
 
 class BackupSite(Site):
@@ -52,3 +69,36 @@ class BackupSite(Site):
 
     def saved_blob(self, digest: str) -> Path:
         return self.location / blob_key(digest)
+
+    def history(self, repository: str, tag: str) -> list[str | None]:
+        """Oldest first; None is a delete."""
+        answer = request("GET", self.nodes[0].host, 14002, f"/catalog/history/{repository}:{tag}", keep_alive=True)
+        return [event["digest"] for event in reversed(answer.json()["history"])] if answer.status != 404 else []
+
+    def lose_everything(self, bucket: Path | None = None) -> None:
+        """Except the backups. The bucket becomes a copy of `bucket`, or empty."""
+        for node in self.nodes:
+            node.kill()
+        self.backend.stop()
+        shutil.rmtree(self.backend.root)
+        if bucket:
+            shutil.copytree(bucket, self.backend.root)
+        self.backend.start()
+        self.restart(wipe=True)
+
+
+class GrantedSite(BackupSite):
+    """Has no rules in its configuration. Clients and commands use the first node's certificate."""
+
+    def __init__(self, kraken: str, **options: Any) -> None:
+        super().__init__(kraken, **options)
+        directory = self._certify_node(self.nodes[0])
+        shutil.copy(f"{directory}/node.crt", f"{self.pki}/admin/client.cert")
+        shutil.copy(f"{directory}/node.key", f"{self.pki}/admin/client.key")
+        for context in (self.ci, self.admin):
+            context.load_cert_chain(f"{directory}/node.crt", f"{directory}/node.key")
+
+    def complete(self, process: Process, text: str) -> str:
+        sections = dict(line.split(": ", 1) for line in super().complete(process, text).splitlines())
+        sections["access"] = json.dumps(json.loads(sections["access"]) | {"rules": []})
+        return "".join(f"{key}: {value}\n" for key, value in sections.items())

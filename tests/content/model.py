@@ -3,12 +3,25 @@
 from tests.content.images import Image
 
 
+class Permissions:
+    """Of a cluster whose rules all come from commands."""
+
+    def __init__(self) -> None:
+        self.users: set[str] = set()  # besides those of the htpasswd file
+        self.granted: set[tuple[str, str, str]] = set()  # user, permission, repository
+        self.has_defaults = True  # with which every user may push everywhere
+
+    def allow(self, user: str, permission: str, repository: str) -> bool:
+        return self.has_defaults or any((user, one, repository) in self.granted for one in (permission, "push"))
+
+
 class Repository:
     def __init__(self, name: str) -> None:
         self.name = name
         self.images: dict[Image, bool] = {}  # all that were ever pushed, and whether each exists
         self.tags: dict[str, Image] = {}  # oldest push first
         self.used_tags: set[str] = set()
+        self.history: dict[str, list[str | None]] = {}  # of each tag, oldest first; None is a delete
         self.undated: set[str] = set()  # tags whose push time was lost in a restore
         self.deleted_tags: dict[str, tuple[Image, bool]] = {}  # and whether each went with its image
         self.recoverable: dict[Image, set[str]] = {}  # deleted images, and the signature tags deleted after them
@@ -33,7 +46,8 @@ class Repository:
         self.recoverable.pop(image, None)
         self.tombstones.discard(image)
         if tag:
-            self.tags.pop(tag, None)
+            if self.tags.pop(tag, None) != image:
+                self.history.setdefault(tag, []).append(image.sha256)
             self.tags[tag] = image
             self.used_tags.add(tag)
             self.undated.discard(tag)
@@ -43,6 +57,7 @@ class Repository:
         if self.is_protected(tag):
             return 403
         self.deleted_tags[tag] = self.tags.pop(tag), with_image
+        self.history[tag].append(None)
         for image, signatures in self.recoverable.items():
             if image.cosign_tag == tag:
                 signatures.add(tag)
@@ -79,6 +94,7 @@ class Repository:
         """From the bucket alone."""
         self.restore_backup()
         self.undated = set(self.tags)
+        self.history = {tag: [image.sha256] for tag, image in self.tags.items()}
         self.tombstones.clear()
 
     def restore_backup(self) -> None:

@@ -28,7 +28,7 @@ EDGES = {
     "src/blobs": ["src/metadata", "src/metadata/state", "src/ring", "storage/blob", "storage/kv", "storage/backend", "http", "src/net"] + GROUND,
     "src/tasks": ["src/blobs", "src/metadata", "src/metadata/state", "storage/backend", "http", "src/net"] + GROUND,
     "src/remotes": ["src/tasks", "src/blobs", "src/metadata", "src/metadata/state", "storage/backend", "http", "src/net"] + GROUND,
-    "src/backup": ["src/remotes", "src/tasks", "src/blobs", "src/metadata", "src/metadata/state", "src/ring", "consensus/group", "storage/kv", "storage/backend", "http", "src/net"] + GROUND,
+    "src/backup": ["src/access", "src/remotes", "src/tasks", "src/blobs", "src/metadata", "src/metadata/state", "src/ring", "consensus/group", "storage/kv", "storage/backend", "http", "src/net"] + GROUND,
     "src/p2p/swarm": ["src/base", "src/core"],
     "src/p2p": ["src/p2p/swarm", "storage/blob", "src/net"] + GROUND,
     "src/registry": ["http", "src/net"] + GROUND,

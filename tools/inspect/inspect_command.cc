@@ -14,6 +14,7 @@ struct InspectOptions {
   RowOptions rows;
   std::string family_argument, key;
   std::string checkpoint_directory;
+  CheckOptions check;
   std::uint64_t first_index = 0;
 };
 
@@ -58,6 +59,9 @@ void print_check(const Json& result) {
              cell(result["manifests"]), cell(result["blobs"]), result["files"].is_null() ? "no" : cell(result["files"]),
              result["truncated"] == true ? "more than " : "", result["problems"].size());
   if (result["files"].is_null()) fmt::print("To check the files, pass blobs.path as --blobs.\n");
+  if (result.contains("hashed_files")) fmt::print("Hashed {} files.\n", cell(result["hashed_files"]));
+  if (result.value("remote_files", 0UL) != 0)
+    fmt::print("Skipped {} possible orphans in shards that this node does not store.\n", cell(result["remote_files"]));
   if (result["remote_references"] != 0)
     fmt::print("Skipped {} references into shards that this node does not store.\n", cell(result["remote_references"]));
 }
@@ -82,8 +86,8 @@ int show_tables(Source& source, Output output) {
   return opened ? kExitOk : report(opened.error(), "inspect");
 }
 
-int show_check(Source& source, Output output) {
-  const auto result = check(source);
+int show_check(Source& source, const CheckOptions& options, Output output) {
+  const auto result = check(source, options);
   if (const int code = show(result, output, print_check); code != kExitOk) return code;
   return (*result)["problems"].empty() ? kExitOk : kExitDamaged;
 }
@@ -174,9 +178,13 @@ void add_subcommands(CLI::App& parent, Invocation& invocation) {
   dumping->add_flag("--count_only", options->rows.count_only, "Print only the number of rows");
 
   add("tables", "List table files with their statistics", show_tables)->alias("list_live_files_metadata");
-  add("check", "Verify the references between tags, manifests, blob records and files", show_check)
-      ->add_option("--blobs", options->source.blobs,
-                   "With --data: the blobs.path directory, unless it is `blobs` beside the metadata");
+  CLI::App* checks =
+      add("check", "Verify the references between tags, manifests, blob records and files",
+          [options](Source& source, Output output) { return show_check(source, options->check, output); });
+  checks->add_flag("--hash", options->check.hashes, "Also hash every blob file");
+  checks->add_flag("--orphans", options->check.finds_orphans, "Also report files that no record lists");
+  checks->add_option("--blobs", options->source.blobs,
+                     "With --data: the blobs.path directory, unless it is `blobs` beside the metadata");
   add("checkpoint", "Write a consistent copy of the metadata, for inspection",
       [options](Source& source, Output output) {
         return show(source.checkpoint(options->checkpoint_directory), output, print_checkpoint);

@@ -86,7 +86,7 @@ Result<Json> Source::request(http::Method method, const std::string& path, const
   message.host = node_->host;
   message.port = node_->port;
   message.target = path;
-  message.timeout = std::chrono::minutes(2);
+  message.timeout = std::chrono::minutes(parameters.contains("hash") ? 60 : 2);  // a blob is hashed in one request
   for (const auto& [name, value] : parameters)
     if (!value.empty())
       message.target += fmt::format("{}{}={}", message.target == path ? '?' : '&', name, http::query_escape(value));

@@ -24,11 +24,11 @@ disaster_recovery() {
   [ -z "$dry_run" ] || { echo "would verify and restore the newest backup" && return; }
   local id node code=5
   while ((code)) && read -r id node; do
-    run_kraken backup verify "$id" --host "$node" && code=0 || code=$?
+    run_kraken backup verify "$id" --record --host "$node" && code=0 || code=$?
     [[ $code = [06] ]] || exit "$code" # only damage justifies an older backup
   done < <(candidates "${arguments[@]}")
   ((code == 0)) || die "no intact backup was found; check that BACKUP_DIR is mounted on the nodes" "$code"
-  run_kraken backup restore "$id" --full --yes --host "$node"
+  run_kraken backup restore "$id" --full --take-over --yes --host "$node"
   publish
   run_kraken canary --push "${registries[0]}" --pull "${registries[@]}"
   run_kraken backup ls --host "$node" | awk -v id="$id" -v script="$0" '$1 > id && ($2 == "partial" || $2 == "damaged") && !seen++ {

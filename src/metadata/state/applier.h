@@ -69,6 +69,7 @@ class Applier {
   void on(const ForgetVersion& command);
   void on(const NotePulled& command);
   void on(const ExpireHistory& command);
+  void on(const PrependHistory& command);
   // Shard 0.
   void on(const PutSetting& command);
   // Any shard.

@@ -4,11 +4,33 @@
 // The tag's row holds the position in the ring. A delete removes that row, so its value waits in a slot of its own,
 // where a later tag of the same name finds the position with a point read instead of a scan.
 
+#include <algorithm>
+
 #include "src/metadata/state/applier.h"
 
 namespace kraken::metadata::state {
+namespace {
 
 using kv::Family;
+
+constexpr std::uint64_t kDeletedSlot = 0;
+
+/// Appends the rows that `values` lacks, except those that only reflect a backend.
+void merge_history(std::vector<TagHistoryRow>& values, std::vector<TagHistoryRow> own) {
+  std::ranges::sort(own, {}, &TagHistoryRow::sequence);
+  for (TagHistoryRow& row : own) {
+    const bool is_deleted_here = row.deletion && row.deletion->action != TagAction::kImport;
+    const auto same = std::ranges::find_if(
+        values, [&](const TagHistoryRow& value) { return value.digest == row.digest && value.change == row.change; });
+    if (same != values.end()) {
+      if (row.deletion) *same = std::move(row);
+    } else if (row.change.action != TagAction::kImport || is_deleted_here) {
+      values.push_back(std::move(row));
+    }
+  }
+}
+
+}  // namespace
 
 TagMove Applier::record_move(const Repository& repository, const TagName& tag, const std::optional<TagRow>& old,
                              const Digest& manifest, const TagChange& change) {
@@ -21,7 +43,6 @@ TagMove Applier::record_move(const Repository& repository, const TagName& tag, c
 std::uint64_t Applier::archive(const Repository& repository, const TagName& tag, const TagRow& row,
                                std::optional<TagChange> deletion) {
   TagMove last = row.last_move();
-  constexpr std::uint64_t kDeletedSlot = 0;
   const auto slot = [&](std::uint64_t sequence) { return keys::tag_history(at_.shard, repository, tag, sequence); };
   if (last.archived == 0) {
     if (const auto deleted = read<TagHistoryRow>(Family::kTag, slot(kDeletedSlot))) {
@@ -40,6 +61,35 @@ std::uint64_t Applier::archive(const Repository& repository, const TagName& tag,
   if (entry.deletion && entry.sequence > kTagHistoryMax) rows_.erase(Family::kTag, slot(entry.sequence));
   rows_.put(Family::kTag, slot(entry.deletion ? kDeletedSlot : entry.sequence), encode(entry));
   return entry.sequence;
+}
+
+void Applier::on(const PrependHistory& command) {
+  if (!check_tags({command.tag}, {})) return;
+  if (command.values.size() > kTagHistoryMax + 1) return malformed("too many values");
+  std::vector<TagHistoryRow> values = command.values, own;
+  for (const std::string& key : keys_in(Family::kTag, keys::tag_history(at_.shard, command.repository, command.tag))) {
+    own.push_back(*read<TagHistoryRow>(Family::kTag, key));
+    rows_.erase(Family::kTag, key);
+  }
+  merge_history(values, std::move(own));
+
+  auto current = live_tag(command.repository, command.tag);
+  if (current) {
+    current->move = current->last_move();
+    if (!values.empty() && !values.back().deletion && values.back().digest == current->digest) {
+      current->move.change = values.back().change;
+      values.pop_back();
+    }
+    current->move.archived = std::min<std::uint64_t>(values.size(), kTagHistoryMax);
+    rows_.put(Family::kTag, keys::tag(at_.shard, command.repository, command.tag), encode(*current));
+  }
+  if (values.size() > kTagHistoryMax) values.erase(values.begin(), values.end() - kTagHistoryMax);
+  for (std::uint64_t sequence = 0; TagHistoryRow & value : values) {
+    value.sequence = ++sequence;
+    value.ended = at_.now;
+    const std::uint64_t slot = !current && sequence == values.size() ? kDeletedSlot : sequence;
+    rows_.put(Family::kTag, keys::tag_history(at_.shard, command.repository, command.tag, slot), encode(value));
+  }
 }
 
 void Applier::on(const ExpireHistory& command) {

@@ -599,6 +599,18 @@ struct PutTombstone {
   friend bool operator==(const PutTombstone&, const PutTombstone&) = default;
 };
 
+/// Puts values that a tag had before this cluster knew it at the start of its history. The last may be the current one.
+/// They replace imported entries. Repeating it changes nothing.
+struct PrependHistory {
+  static constexpr Wire kWire{.type = 62, .name = "prepend_history", .since = 4};
+  Repository repository;
+  TagName tag;
+  std::vector<TagHistoryRow> values;  // oldest first, at most kTagHistoryMax + 1; `sequence` and `ended` are ignored
+  auto fields(this auto& s) { return std::tie(s.repository, s.tag, s.values); }
+  ShardKey shard_key() const { return repository; }
+  friend bool operator==(const PrependHistory&, const PrependHistory&) = default;
+};
+
 struct PulledTag {
   Repository repository;
   TagName tag;
@@ -732,7 +744,7 @@ using Command = std::variant<Arrive, Commit, Renew, Expire, AddRef, RemoveRef, V
                              ClearTombstone, Tick, PeerBatch, AddTask, ClaimTask, FinishTask, PostponeTask, PutReferrer,
                              IndexReferrers, ArriveIn, Mount, DeleteIn, Collect, PutAlias, Unbacked, NoteElsewhere,
                              StampTag, TakeTag, DeleteTagTold, DeleteManifestTold, ForgetVersion, Unref, Enlist,
-                             PutSetting, NotePulled, Evict, ExpireHistory, PutTombstone, RaiseRevisions>;
+                             PutSetting, NotePulled, Evict, ExpireHistory, PutTombstone, RaiseRevisions, PrependHistory>;
 
 /// "put_manifest"; for logs, metrics and `kraken inspect`.
 std::string_view name(const Command& command);

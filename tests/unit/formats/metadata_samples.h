@@ -70,6 +70,7 @@ KR_SAMPLE(Leave, s.digest, s.store, s.generation, s.owners);
 KR_SAMPLE(Evict, s.digest, s.store, s.generation, s.users, s.backends);
 KR_SAMPLE(PutTombstone, s.repository, s.tag, s.manifest, s.provenance, s.media_type, s.subject);
 KR_SAMPLE(RaiseRevisions, s.base);
+KR_SAMPLE(PrependHistory, s.repository, s.tag, s.values);
 KR_SAMPLE(Lost, s.digest, s.store, s.owners);
 KR_SAMPLE(Suspect, s.digest, s.store);
 KR_SAMPLE(Backed, s.digest, s.backend);

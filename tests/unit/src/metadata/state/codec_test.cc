@@ -223,6 +223,8 @@ class Some {
         return PutTombstone{repository(), maybe([this] { return tag(); }), digest(), {Origin::kRestored, number()}, text(), digest()};
       case 47:
         return RaiseRevisions{number()};
+      case 48:
+        return PrependHistory{repository(), tag(), list([this] { return TagHistoryRow{number(), digest(), number(), {TagAction::kPush, number(), text()}, time(), number(), {}}; })};
       default:
         return PutAlias{digest(), digest(), maybe([this] { return NamedPush{repository(), tags(), text()}; })};
     }

@@ -36,6 +36,31 @@ TEST_F(History, OnlyAMoveCostsARow) {
   EXPECT_FALSE(of("without").row->move.is_recorded());
 }
 
+TEST_F(History, PrependedValuesReplaceImportsAndStayWithinTheRing) {
+  PrependHistory command{repository(), tag("v1"), {}};
+  for (std::uint64_t i = 0; i < 3; ++i)
+    command.values.push_back({0, digest(2), i, {TagAction::kPush, i, "carol"}, {}, 0, {}});
+  put("v1", 0, {TagAction::kImport, 5, ""});
+  put("v1", 1);
+  remove("v1");
+  for (int repeat = 0; repeat < 2; ++repeat) {
+    ASSERT_TRUE(world.apply(command).done());
+    ASSERT_EQ(of("v1").history.size(), 4u);
+    EXPECT_EQ(of("v1").history[1].change.actor, "carol");
+  }
+  put("v1", 0);
+  put("v1", 1);
+  EXPECT_EQ(of("v1").history.front().sequence, 5u);
+
+  command.values.resize(kTagHistoryMax + 1, command.values.front());
+  ASSERT_TRUE(world.apply(command).done());
+  put("v1", 0);
+  EXPECT_EQ(of("v1").history.size(), kTagHistoryMax);
+  EXPECT_EQ(of("v1").history.front().digest, digest(1));
+  command.values.emplace_back();
+  EXPECT_EQ(world.apply(command).refusal, Refusal::kMalformed);
+}
+
 TEST_F(History, KeepsValuesWhoseAuthorIsUnknown) {
   put("v1", 0, {});
   const std::uint64_t first = world.index;
