@@ -135,13 +135,13 @@ class Agent:
         await asyncio.sleep(self.plan.start + random.uniform(self.plan.pull.start, self.plan.pull.stop) - time.monotonic())
         namespace = f"/namespace/{escape(REPOSITORY)}"
         await self.request(0, TAG_PORT, tag_path(f"{REPOSITORY}:v1"))
-        await self.request(self.number, TRACKER_PORT, f"{namespace}/lookup", {"digests": self.plan.layers, "content_max": 65536})
+        await self.request(self.number, TRACKER_PORT, f"{namespace}/lookup", {"digests": self.plan.layers, "content_max": 65536, "hashes": True})
         for digest in self.plan.direct_layers:
             await self.request(self.number, ORIGIN_PORT, f"{namespace}/blobs/{digest}?stale=true")
-        for seed in self.plan.swarm_layers:
-            self.count("announces")
-            await self.request(self.tracker_of(seed), TRACKER_PORT, f"/announce/{seed['info_hash']}", {"digest": seed["digest"], "peer": self.peer})
-            await asyncio.sleep(0.1)  # the layers take about a second at 1 Gbit/s
+        digests = [seed["digest"] for seed in self.plan.swarm_layers]
+        self.count("announces")
+        await self.request(0, TRACKER_PORT, f"{namespace}/announce", {"image": digests[0], "digests": digests, "peer": self.peer})
+        await asyncio.sleep(1)  # the layers, at 1 Gbit/s
         await self.report(self.plan.swarm_layers, is_refresh=False)
         self.count("pulls")
 

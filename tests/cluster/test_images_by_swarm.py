@@ -29,7 +29,7 @@ def test_an_image_costs_few_requests_and_skipped_layers_are_not_fetched(cluster)
     cluster.nodes[0].push_image(REPOSITORY, "v1", [random_bytes(size, size) for size in SIZES])
     before = tracker_requests(cluster)
     pull(first)
-    assert tracker_requests(cluster) - before <= 1 + 3 + 3 + 2, "a lookup, three announces, a report per tracker, and two heartbeats"
+    assert tracker_requests(cluster) - before <= 3 + 3 + 2, "a lookup, an announce, outage capabilities, a report per tracker, and two heartbeats"
     assert first.metric("kr_p2p_received_bytes_total") == 3_500_000 + 900_000 + 180_000
     pull(second, skipped=1)
     assert second.metric("kr_p2p_received_bytes_total") == 900_000 + 180_000
@@ -51,6 +51,14 @@ def test_batches_keep_permissions_per_blob_and_reject_bad_input(cluster):
     peer = {"peer_id": [1] * 20, "ip": f"{cluster.subnet.prefix}.99", "port": 1, "origin": False, "complete": False}
     for body in ([], {"peer": peer}, {"peer": peer, "blobs": [7]}, {"peer": peer, "blobs": [{"digest": own, "info_hash": "x"}]}):
         assert request("POST", node.host, 15003, "/seeds", json.dumps(body)).status == 400, body
+
+    def as_bob(target, **body):
+        return request("POST", node.host, 15003, target, json.dumps({"peer": peer, **body}), basic("bob"), tls=cluster.no_certificate)
+
+    assert list(as_bob("/namespace/team-b%2Fapp/announce", image=own, capability=True, **wanted).json()["blobs"]) == [own]
+    assert as_bob("/namespace/team-a%2Fapp/announce", image=own, **wanted).status == 403
+    assert list(as_bob("/capabilities", namespaces=[REPOSITORY, "team-b/app"]).json()) == ["team-b/app"]
+    assert [as_bob(target, namespaces=[7]).status for target in ("/capabilities", "/namespace/team-b%2Fapp/announce")] == [400, 400]
 
     layer = node.push_blob(REPOSITORY, random_bytes(200_000, 1))
     agent.pull_blob(REPOSITORY, layer)

@@ -81,11 +81,12 @@ def test_released_agents_exchange_pieces_with_new_ones(kraken, tmp_path):
 def test_peers_serve_what_a_host_may_pull_while_all_nodes_are_down(kraken, fault):
     rules = [
         *RULES,
+        {"repositories": ["**"], "to": ["user:admin"], "may": ["admin"]},
         {"repositories": ["**"], "to": ["agent:agent0", "agent:agent1"], "may": ["pull"]},
         {"repositories": ["team-a/**"], "to": ["agent:agent2"], "may": ["pull"]},
     ]
     with Site(kraken, agents=3, node_yaml=ENCRYPTED, agent_yaml=ENCRYPTED) as site, ThreadPoolExecutor() as pool:
-        site.deployed["node"].get("access", {}).pop("rules", None)
+        site.deployed["node"]["access"].pop("rules")
         site.settings["access"] = {"htpasswd": f"{site.folder}/users", "rules": rules}
         for node in site.nodes:
             site.write_config(node)

@@ -1,5 +1,6 @@
 """The production profile: a cluster with a deployment's settings, and the features that real sites add. README.md lists them."""
 
+import copy
 import json
 import shutil
 import ssl
@@ -49,7 +50,7 @@ class Production(Cluster):
         bucket_link: dict[str, float] | None = None,
         **options: Any,
     ) -> None:
-        self.deployed = deployed_settings(kraken)
+        self.deployed = copy.deepcopy(deployed_settings(kraken))
         options.setdefault("max_replica", self.deployed["node"]["hashring"]["max_replica"])
         super().__init__(kraken, nodes=0, **options)
         self.upstream_link, self.bucket_link = upstream_link, bucket_link
