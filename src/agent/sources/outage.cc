@@ -24,6 +24,14 @@ net::Task<void> ask_peers(std::shared_ptr<Search> search, p2p::Scheduler& schedu
   co_return Result<>{};
 }
 
+/// The wait may be for something else, such as disk space. Working nodes must not look silent meanwhile.
+net::Task<void> probe_nodes(Cluster& cluster) {
+  for (;;) {
+    KR_CO_CHECK(co_await net::sleep_for(kSilenceMax / 4));
+    if (system_clock().monotonic() - kSilenceMax / 4 > cluster.heard()) KR_CO_CHECK(co_await cluster.is_down());
+  }
+}
+
 }  // namespace
 
 net::Task<Opened> or_from_peers(net::Task<Opened> from_nodes, Cluster& cluster, p2p::Scheduler& scheduler,
@@ -32,8 +40,9 @@ net::Task<Opened> or_from_peers(net::Task<Opened> from_nodes, Cluster& cluster, 
   const auto search = std::make_shared<Search>();
   net::Scope scope(co_await boost::asio::this_coro::executor);
   const auto begin_search = [&] {
-    if (!std::exchange(search->has_begun, true))
-      scope.spawn("agent.ask_peers", ask_peers(search, scheduler, ns, digest));
+    if (std::exchange(search->has_begun, true)) return;
+    scope.spawn("agent.ask_peers", ask_peers(search, scheduler, ns, digest));
+    scope.spawn("agent.probe_nodes", probe_nodes(cluster));
   };
   const auto is_worth_waiting = [&] {
     const Duration silence = system_clock().monotonic() - std::max(began, cluster.heard());
