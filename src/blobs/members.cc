@@ -6,6 +6,18 @@
 #include "src/net/deadline.h"
 
 namespace kraken::blobs {
+namespace {
+
+constexpr Duration kClaimTimeout = std::chrono::minutes(2);
+
+net::Task<void> prove_and_mount(const backend::Place& place, metadata::Client& metadata, Repository repository,
+                                Digest digest) {
+  KR_CO_CHECK(co_await prove(place, metadata, repository, digest));
+  KR_CO_CHECK(co_await metadata.mount(std::move(repository), digest));
+  co_return Result<>{};
+}
+
+}  // namespace
 
 net::Task<bool> BackendCache::claim(Repository repository, Digest digest) {
   KR_CO_TRY(const auto own, co_await metadata_.get_blob_in(repository, digest));
@@ -14,8 +26,11 @@ net::Task<bool> BackendCache::claim(Repository repository, Digest digest) {
   if (!found.readable()) co_return false;
   const backend::Place* const place = place_of(repository.str());
   if (place == nullptr) co_return fail(Code::kNotFound, "blob {} not found", digest.str());
-  KR_CO_CHECK(co_await prove(*place, metadata_, repository, digest));
-  KR_CO_CHECK(co_await metadata_.mount(std::move(repository), digest));
+  Runs::Work work = [=, this](const std::shared_ptr<Run>&) {
+    return net::with_deadline(kClaimTimeout, prove_and_mount(*place, metadata_, repository, digest));
+  };
+  KR_CO_CHECK(co_await runs_.join(scope(), fmt::format("claim of {}@{}", repository.str(), digest.str()),
+                                  std::move(work), 2 * kClaimTimeout));
   co_return true;
 }
 

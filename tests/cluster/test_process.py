@@ -125,7 +125,7 @@ def test_stocks_files_and_options_start_a_node_and_an_agent(kraken):
             with open(process.log, "ab") as log:
                 process.process = subprocess.Popen([kraken, process.role, f"-config={process.config}", *options[process]], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
             cluster.wait_ready([process])
-            for word in ("nginx is ignored", "--zone: Ignored" if process is node else "--cluster: Ignored"):
+            for word in ("nginx is ignored", "--port: Ignored" if process is node else "--cluster: Ignored"):
                 wait_for(lambda word=word, process=process: word in process.log_text(), 30, f"the log has {word}")
         assert "backend entry has no backend type" in node.log_text()
         agent.registry_port = 17000
