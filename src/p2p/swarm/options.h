@@ -46,7 +46,7 @@ struct Options {
   Duration lonely_pause = 2s;        // instead of failed_pause while nobody useful is connected
   Duration silence_min = 500ms;      // a giver owing a piece may be silent this long, or silence_factor times
   std::uint32_t silence_factor = 8;  // the usual service time, whichever is longer
-  std::uint32_t samples_min = 8;     // until so many pieces have come, silence_min counts four times
+  std::uint32_t samples_min = 8;     // until so many pieces have come, both count four times
   Duration silence_max = 16s;
   Duration silent_pause = 5s;  // one that was closed for its silence
   bool pauses = true;          // stock's disable_blacklist turns pauses off; bans stay

@@ -23,7 +23,9 @@ void Silence::served(Duration service) {
 }
 
 void Silence::timed_out(const Options& options) {
-  if (samples_ < kSettlingSamples) served(2 * limit(options) / options.silence_factor);
+  if (samples_ < kSettlingSamples)
+    served(2 * std::clamp(usual_service_ * options.silence_factor, least(options), options.silence_max) /
+           options.silence_factor);
 }
 
 Duration Silence::least(const Options& options) const {
@@ -31,8 +33,12 @@ Duration Silence::least(const Options& options) const {
                                                       : options.silence_min;
 }
 
+Duration Silence::cautious_service(const Options& options) const {
+  return std::cmp_less(samples_, options.samples_min) ? 4 * usual_service_ : usual_service_;
+}
+
 Duration Silence::limit(const Options& options) const {
-  return std::clamp(usual_service_ * options.silence_factor, least(options), options.silence_max);
+  return std::clamp(cautious_service(options) * options.silence_factor, least(options), options.silence_max);
 }
 
 MonotonicTime Silence::since(const Connection& connection) {
@@ -54,7 +60,8 @@ Silence::Verdict Silence::judge(MonotonicTime now, const Options& options, const
 bool Silence::trickles(MonotonicTime now, const Options& options, const Connection& connection) const {
   if (!connection.payload_since || usual_service_ == Duration::zero()) return false;
   // No upper limit: where every link is slow, long pieces may take minutes.
-  return now - *connection.payload_since >= std::max(usual_service_ * options.silence_factor, least(options));
+  return now - *connection.payload_since >=
+         std::max(cautious_service(options) * options.silence_factor, least(options));
 }
 
 bool Silence::is_late(MonotonicTime now, const Options& options, const Connection& connection,
@@ -64,7 +71,7 @@ bool Silence::is_late(MonotonicTime now, const Options& options, const Connectio
   if (request == connection.outstanding.end()) return false;
   // The wait for its turn is over once the piece has begun, and moving it then wastes what was sent.
   const MonotonicTime began = connection.receiving == piece ? connection.payload_since.value_or(now) : request->since;
-  return now - std::max(began, connection.last_piece) >= std::max(usual_service_ * 2, least(options) / 2);
+  return now - std::max(began, connection.last_piece) >= std::max(cautious_service(options) * 2, least(options) / 2);
 }
 
 bool Silence::lags(MonotonicTime now, const Options& options, const Connection& connection) const {

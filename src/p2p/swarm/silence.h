@@ -39,6 +39,8 @@ class Silence {
 
  private:
   Duration least(const Options& options) const;
+  /// The first pieces come over idle links, and understate what the next will take.
+  Duration cautious_service(const Options& options) const;
 
   Duration usual_service_{};
   int samples_ = 0;  // counted until they no longer matter
