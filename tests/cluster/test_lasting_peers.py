@@ -42,17 +42,24 @@ def test_an_image_takes_one_connection_and_a_closed_one_is_replaced(kraken):
     with Site(kraken, nodes=1, agents=1, node_yaml=ENCRYPTED, agent_yaml=ENCRYPTED) as site:
         node, agent = site.start().nodes[0], site.agents[0]
         first, second = push(site, "team-a/app", *[200_000] * 12), push(site, "team-b/app", 200_000)
-        before = node.metric("kr_http_requests_total", server="tracker")
         pull(agent, first)
         assert agent.metric("kraken_p2p_handshakes_total", connection="new") == 1
         assert agent.metric("kraken_p2p_handshakes_total", connection="reused") == 11
-        assert node.metric("kr_http_requests_total", server="tracker") - before < 12
         node.kill()
         node.start()
         site.wait_ready()
         pull(agent, second)
         assert agent.metric("kraken_p2p_handshakes_total", connection="new") == 2
         assert agent.metric("kr_p2p_dials_failed_total") == 0
+
+
+@pytest.mark.alone  # slow responses cause further requests
+def test_an_image_takes_fewer_tracker_requests_than_it_has_layers(kraken):
+    with Site(kraken, nodes=1, agents=1) as site:
+        node, image = site.start().nodes[0], push(site, "team-a/app", *[200_000] * 12)
+        before = node.metric("kr_http_requests_total", server="tracker")
+        pull(site.agents[0], image)
+        assert node.metric("kr_http_requests_total", server="tracker") - before < 12
 
 
 def is_listed(site: Cluster, agent: Agent, digest: str) -> bool:
@@ -136,6 +143,7 @@ class Zoned(Site):
         return super().complete(process, text)
 
 
+@pytest.mark.alone  # a neighbour that responds slowly is passed over
 def test_an_image_enters_each_zone_once(kraken):
     with Zoned(kraken, agents=4, max_replica=3) as site:
         beside_node, first, second, last = site.start().agents
