@@ -73,6 +73,8 @@ net::Task<TorrentInfo> Describer::describe(std::string name, Digest digest, Hash
   const auto slept = co_await net::sleep_for(std::clamp(++polls_ * kGatherPerPoll, kGatherMin, HashFeed::kPollMax));
   auto info = slept ? co_await watch->feed.read(query) : std::unexpected(slept.error());
   --polls_;
+  // A download that has begun must not end because its source is slow to respond.
+  if (!info && info.error().code == Code::kNotFound && watch->is_incomplete) info.error().code = Code::kUnavailable;
   co_return info;
 }
 
@@ -92,6 +94,7 @@ net::Task<void> Describer::run_watch(std::string key, std::shared_ptr<Watch> wat
   }
   if (!followed && (followed.error().code == Code::kCancelled || followed.error().code == Code::kConflict))
     followed.error().code = Code::kUnavailable;
+  watch->is_incomplete = search.is_incomplete;
   if (!followed) watch->feed.end(followed.error());
   co_return Result<>();
 }
@@ -178,10 +181,16 @@ net::Task<TorrentInfo> Describer::ask_fetchers(Search& search) {
 net::Task<TorrentInfo> Describer::ask_all(Search& search, Of of, std::vector<std::string> labels) {
   constexpr std::size_t kAtOnce = 32;
   search.request.of = of;
-  std::erase_if(labels, [&](const std::string& label) { return label == search.failed || !options_.responds(label); });
+  const auto skipped = std::erase_if(
+      labels, [&](const std::string& label) { return label == search.failed || !options_.responds(label); });
+  const Duration timeout = of == Of::kPush ? 5s : 1s;  // another node can repeat a fetch, but not a push
   std::vector<net::Task<TorrentInfo>> requests;
-  for (const std::string& label : labels) requests.push_back(net::with_deadline(1s, ask(label, search.request)));
+  for (const std::string& label : labels) requests.push_back(net::with_deadline(timeout, ask(label, search.request)));
   auto responses = co_await net::parallel(std::move(requests), kAtOnce);
+  search.is_incomplete =
+      skipped > 0 || std::ranges::any_of(responses, [](const auto& one) {
+        return !one && (one.error().code == Code::kDeadlineExceeded || one.error().code == Code::kUnavailable);
+      });
   const auto found = std::ranges::find_if(responses, knows_blob);
   if (found == responses.end()) co_return fail(Code::kNotFound, "blob {} not found", search.request.digest.str());
   search.source = labels[static_cast<std::size_t>(found - responses.begin())];

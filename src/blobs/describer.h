@@ -21,12 +21,14 @@ class Describer : public Component {
   struct Watch {
     HashFeed feed;
     std::atomic<MonotonicTime> read_at{system_clock().monotonic()};
+    std::atomic<bool> is_incomplete{false};  // its last search
   };
   /// Where a watch gets its hashes.
   struct Search {
     HashRequest request;
-    std::string source = {};  // empty: none yet
-    std::string failed = {};  // the previous one, if it was unreachable
+    std::string source = {};     // empty: none yet
+    std::string failed = {};     // the previous one, if it was unreachable
+    bool is_incomplete = false;  // a node that might be the source did not respond
   };
 
   /// nullopt: the repository does not have it.

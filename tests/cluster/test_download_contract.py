@@ -168,6 +168,19 @@ def test_losing_the_fetching_node_breaks_no_response(kraken, fault):
         fetcher.kill()
 
 
+def test_a_pause_of_the_node_that_receives_a_push_breaks_no_response(kraken):
+    with Site(kraken) as site:
+        fetcher = site.prepare()
+        reads = site.begin_reads()
+        receiver = next(node for node in site.nodes if node is not fetcher)
+        receiver.pause()
+        time.sleep(6)  # the fault: long enough for the other nodes to look for a new source
+        receiver.resume()
+        # A new request may get 404 meanwhile, since only that node knows of the push.
+        broken = [(blob, how) for blob, how in site.finish(reads) if blob.origin != "being pushed" or (how == "whole" and blob.size != "tiny")]
+        assert broken == []
+
+
 def test_a_full_disk_breaks_no_response(kraken):
     with Site(kraken) as site:
         for agent in site.agents:
