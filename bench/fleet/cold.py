@@ -10,6 +10,7 @@ from bench.fleet import image
 from bench.fleet.links import inside
 from bench.peers.process import serving
 from tests.harness import Cluster, wait_for
+from tests.harness.link import Link
 from tests.harness.netns import Place
 
 EVICTED_ABOVE = 64 << 10  # bytes
@@ -31,10 +32,12 @@ def start_store(cluster: Cluster, place: Place, kind: str) -> None:
         start_registry(cluster, place)
         cluster.node_yaml += f"backends: [{{namespace: '.*', backend: {{registry_blob: {{address: 'http://{address}'}}}}}}]\n"
         return
-    command = [cluster.kraken, "testfs", "--host", place.address, "--port", str(REGISTRY_PORT), "--root", cluster.folder]
+    command = [cluster.kraken, "testfs", "--port", str(REGISTRY_PORT), "--root", cluster.folder]
     with inside(place.name):
-        cluster.cleanup.enter_context(serving(command, place.address, REGISTRY_PORT))
-    cluster.node_yaml += f"backends: [{{namespace: '.*', durable: true, backend: {{testfs: {{addr: '{address}'}}}}}}]\n"
+        cluster.cleanup.enter_context(serving(command, "127.0.0.1", REGISTRY_PORT))
+        relay = Link(place.address, ("127.0.0.1", REGISTRY_PORT))  # testfs binds only loopback addresses
+        cluster.cleanup.callback(relay.close)
+    cluster.node_yaml += f"backends: [{{namespace: '.*', durable: true, backend: {{testfs: {{addr: '{relay.address}'}}}}}}]\n"
 
 
 def restart_nodes(cluster: Cluster, yaml: str) -> None:

@@ -37,7 +37,7 @@ net::Task<Cluster::Answer> Cluster::ask_one(net::HostPort host, Ask ask, Duratio
   request.body = ask.body;
   request.dial_timeout = std::min<Duration>(limit, 1s);
   request.timeout = limit;
-  request.idle_timeout = limit;
+  request.idle_timeout = std::max<Duration>(limit, 3s);  // a fleet that starts together fills the link, and repeating a response adds to that
   KR_CO_TRY(auto response, co_await net::with_deadline(limit, client_.send(std::move(request)), text_of(host)));
   Answer answer{response.status, response.headers, {}};
   KR_CO_TRY(answer.body, co_await response.read_all(ask.bytes_max));

@@ -23,7 +23,8 @@ net::Task<std::vector<Cluster::LookedUp>> Cluster::look_up(std::string ns, std::
                .key = own_key_,
                .bytes_max = 4 << 20,
                .each = 500ms,
-               .all = 2s};
+               .all = 5s,
+               .rounds = 2};
   KR_CO_TRY(const auto answer, co_await ask(*hosts_.trackers, std::move(question)));
   if (answer.status != 200) co_return std::unexpected(http::error_from(answer.status, answer.body, "lookup"));
   auto response = nlohmann::json::parse(answer.body, nullptr, false);
@@ -44,7 +45,7 @@ net::Task<Cluster::ImageReply> Cluster::announce_image(std::string ns, Digest im
   nlohmann::ordered_json body{{"peer", self.json()}, {"image", image.str()}, {"capability", wants_capability}};
   for (const Digest& digest : digests) body["digests"].push_back(digest.str());
   KR_CO_TRY(const std::string text, co_await post_tracker(fmt::format("/namespace/{}/announce", http::path_escape(ns)),
-                                                          body.dump(), 1s, 2s, image.prefix()));
+                                                          body.dump(), 1s, 5s, image.prefix()));
   auto response = nlohmann::json::parse(text, nullptr, false);
   if (!response.is_object()) co_return fail(Code::kProtocol, "announce: the response is not a JSON object");
   ImageReply reply{parse_reply(response["image"]).peers, {}};

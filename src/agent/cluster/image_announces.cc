@@ -7,7 +7,7 @@ namespace {
 
 constexpr std::size_t kImagesMax = 32;
 constexpr Duration kValid = std::chrono::minutes(1);
-constexpr Duration kResponseTimeout = std::chrono::seconds(2);
+constexpr Duration kResponseTimeout = std::chrono::seconds(5);
 
 }  // namespace
 

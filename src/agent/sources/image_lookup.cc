@@ -10,7 +10,7 @@ namespace {
 constexpr std::size_t kImagesMax = 32;
 constexpr std::size_t kBlobsPerImageMax = 128;
 constexpr Duration kLookupValid = std::chrono::minutes(1);
-constexpr Duration kLookupTimeout = std::chrono::seconds(2);
+constexpr Duration kLookupTimeout = std::chrono::seconds(5);
 
 }  // namespace
 
