@@ -50,7 +50,7 @@ Handshake Scheduler::Impl::handshake_of(const Session& session, const Wire& wire
     made.host = options.host;
     made.port = options.port;
   }
-  if (!session.swarm.is_verified()) made.capability = options.sign_capability ? options.sign_capability(session.name, wire.local_address()) : session.capability;
+  if (is_dialler || !session.swarm.is_verified()) made.capability = options.sign_capability ? options.sign_capability(session.name, wire.local_address()) : session.capability;
   for (const auto& [peer, bitfield] : session.swarm.neighbours()) made.neighbours.emplace_back(peer, bitfield.encode());
   return made;
 }

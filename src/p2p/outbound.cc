@@ -69,6 +69,8 @@ net::Task<void> Scheduler::Impl::outbound(SessionPtr session, PeerInfo peer) {
   if (opened.error().code != Code::kNotFound) counters.dials_failed.add();
   log::debug("p2p.dial_failed", "peer={} at={}:{} error={}", peer.peer_id.hex(), peer.ip, peer.port,
              opened.error().to_string());
+  // A download may finish before its dial, which a seeder then refuses.
+  if (opened.error().code == Code::kNotFound && session->swarm.is_verified()) contacts.met(now(), peer, session->ns);
   if (session->failed) co_return Result<>{};
   session->swarm.dial_failed(now(), peer.peer_id, failure_of(opened.error().code));
   settle(session);
