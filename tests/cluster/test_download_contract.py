@@ -181,6 +181,28 @@ def test_a_pause_of_the_node_that_receives_a_push_breaks_no_response(kraken):
         assert broken == []
 
 
+def test_a_blob_stays_readable_while_the_commit_of_its_push_waits(kraken):
+    with Site(kraken) as site:
+        site.start().upstream.second_halves.clear()
+        receiver, paused = site.nodes[:2]
+        blobs = [Blob("being pushed", "ordinary") for _ in range(4)] + [Blob("being pushed", "tiny") for _ in range(12)]  # the paused node owns some
+        pushes = [site.pool.submit(site.push_slowly, receiver, blob, blob.content) for blob in blobs]
+        wait_for(lambda: all(site.describe(blob) for blob in blobs), 30, "the pushes begin")
+
+        def read_twice(blob):
+            first = read(site.agents[0], blob, "whole")
+            wait_for(lambda: any(Path(site.agents[0].folder).glob(f"cache/*/*/{blob.digest[7:]}")), 30, "the agent has cached it")
+            return first, read(site.agents[0], blob, "ranged")
+
+        reads = site.pool.map(read_twice, blobs)
+        assert all(blob.begun.wait(30 * SLACK) for blob in blobs[:4])
+        paused.pause()
+        site.upstream.second_halves.set()
+        assert set(reads) == {("right", "right")}
+        paused.resume()
+        assert {push.result() for push in pushes} == {201}
+
+
 def test_a_full_disk_breaks_no_response(kraken):
     with Site(kraken) as site:
         for agent in site.agents:

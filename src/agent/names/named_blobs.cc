@@ -45,7 +45,11 @@ net::Task<void> NamedBlobs::confirm(std::string repository, Digest digest, Uncon
     if (has_fallback) co_return last ? last->outcome : Result<>{};
     info = co_await cluster_.describe_when_known(repository, digest, HashQuery::kNone);
   }
-  if (info && info->swarm() != digest) info = fail(Code::kNotFound, "blob {} is still being pushed", digest.str());
+  // Any pusher can claim a digest. The last hash proves that this one has the bytes, even if its commit is slow.
+  if (info && info->swarm() != digest && info->hashes_end() < info->metainfo.piece_count()) {
+    info = fail(Code::kNotFound, "blob {} is still being pushed", digest.str());
+    if (!last) co_return std::unexpected(info.error());  // too short-lived to remember
+  }
   const Result<> outcome = info ? Result<>{} : std::unexpected(info.error());
   if (!outcome && (outcome.error().code == Code::kUnavailable || outcome.error().code == Code::kDeadlineExceeded)) {
     if (outcome.error().code == Code::kDeadlineExceeded) retry_at_ = system_clock().monotonic() + kRetryAfterTimeout;
