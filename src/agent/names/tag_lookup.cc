@@ -92,7 +92,7 @@ Result<TagLookup::Found> TagLookup::best(const QualifiedTag& tag, const Result<C
     if (!said->digest)
       return fail(Code::kUnavailable, "tag {} is unknown to a possibly stale replica, and no quorum is available",
                   tag.str());
-    found = {*said->digest, said->stale, said->pushed_as};
+    found = {*said->digest, said->stale, said->pushed_as, said->manifest};
   } else if (known) {
     found = {known->digest, registry::Staleness{.age = known->age, .remembered = true}};
   } else {
