@@ -132,14 +132,21 @@ Result<Seeds> parse_seeds(std::string_view body) {
   return seeds;
 }
 
+static Result<std::vector<Digest>> parse_digests(const json& object) {
+  const auto texts = object.find("digests");
+  if (texts == object.end() || !texts->is_array()) return fail(Code::kInvalidArgument, "the body must be a JSON object with an array \"digests\"");
+  std::vector<Digest> digests;
+  for (const json& text : *texts) {
+    KR_TRY(const auto digest, Digest::parse(text.is_string() ? text.get<std::string>() : ""));
+    digests.push_back(digest);
+  }
+  return digests;
+}
+
 Result<Lookup> parse_lookup(std::string_view body) {
   auto object = json::parse(body, nullptr, false);
-  if (!object.is_object() || !object["digests"].is_array()) return fail(Code::kInvalidArgument, "lookup: the body must be a JSON object with an array \"digests\"");
   Lookup lookup;
-  for (const json& text : object["digests"]) {
-    KR_TRY(const auto digest, Digest::parse(text.is_string() ? text.get<std::string>() : ""));
-    lookup.digests.push_back(digest);
-  }
+  KR_TRY(lookup.digests, parse_digests(object));
   if (const json& bytes = object["content_max"]; bytes.is_number_unsigned()) lookup.content_max = bytes.get<std::uint64_t>();
   lookup.with_hashes = is_true(object, "hashes");
   return lookup;
@@ -152,8 +159,7 @@ Result<ImageAnnounce> parse_image_announce(std::string_view body) {
   announce.peer.complete = false;
   KR_TRY(const auto image, text_of(object, "image"));
   KR_TRY(announce.image, Digest::parse(image.value_or("")));
-  KR_TRY(auto lookup, parse_lookup(body));
-  announce.digests = std::move(lookup.digests);
+  KR_TRY(announce.digests, parse_digests(object));
   announce.wants_capability = is_true(object, "capability");
   return announce;
 }

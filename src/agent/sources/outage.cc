@@ -8,7 +8,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr Duration kPeersAfter = 1500ms;
-constexpr Duration kSilenceMax = 12s;  // while_alive adds two
+constexpr Duration kSilenceMax = 14s;
 
 struct Search {
   bool has_begun = false;
@@ -49,7 +49,7 @@ net::Task<Opened> or_from_peers(net::Task<Opened> from_nodes, Cluster& cluster, 
     if (silence >= kPeersAfter) begin_search();
     return !search->download && silence < kSilenceMax;
   };
-  auto opened = co_await net::while_alive(is_worth_waiting, std::move(from_nodes));
+  auto opened = co_await net::while_alive(is_worth_waiting, std::move(from_nodes), 0s);
   if (!opened && opened.error().code == Code::kUnavailable) {
     begin_search();
     (void)co_await search->ended.wait(kSilenceMax);
