@@ -153,10 +153,10 @@ class Production(Cluster):
         self.wait_ready()
         return self
 
-    def join(self, agent: Agent) -> None:
+    def join(self, agent: Agent, *token_options: str) -> None:
         """Starts the agent with a new join token."""
         address = f"{self.nodes[0].host}:15000"
-        token = self._run_checked("cert", "token", "--agents", "--node", address).strip()
+        token = self._run_checked("cert", "token", "--agents", "--node", address, *token_options).strip()
         agent.environment.update(KRAKEN_JOIN=address, KRAKEN_TOKEN=token)
         agent.start()
 
