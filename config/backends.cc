@@ -256,6 +256,7 @@ class Reader {
         {"gcs", &Reader::read_settings<GcsBackend>},
         {"hdfs", &Reader::read_settings<HdfsBackend>},
         {"http", &Reader::read_settings<HttpBackend>},
+        {"huggingface", &Reader::read_settings<HuggingFaceBackend>},
         {"redis_blob", &Reader::read_settings<RedisBackend>},
         {"redis_tag", &Reader::read_settings<RedisBackend>},
         {"registry_blob", &Reader::read_settings<RegistryBackend>},

@@ -14,6 +14,7 @@
 #include "config/backends/gcs.h"
 #include "config/backends/hdfs.h"
 #include "config/backends/http.h"
+#include "config/backends/huggingface.h"
 #include "config/backends/redis.h"
 #include "config/backends/registry.h"
 #include "config/backends/s3.h"
@@ -30,7 +31,7 @@ struct Backend {
   std::string type;   // the key below `backend`
   // None: what belongs to this entry is kept nowhere else.
   std::variant<std::monostate, TestFsBackend, RegistryBackend, S3Backend, GcsBackend, RedisBackend, HdfsBackend,
-               SqlBackend, HttpBackend, ShadowBackend>
+               SqlBackend, HttpBackend, ShadowBackend, HuggingFaceBackend>
       settings;
   std::string name;  // by which records know it
   struct Bandwidth {

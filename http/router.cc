@@ -45,6 +45,7 @@ struct Router::Route {
   std::string pattern;
   Need need;
   Handler handler;
+  PathParser parser;  // instead of the segments
   std::vector<Segment> segments;
   std::size_t many = SIZE_MAX;  // index of the <x...> segment
   std::size_t literals = 0;
@@ -67,10 +68,15 @@ Router& Router::operator=(Router&&) noexcept = default;
 Router::~Router() = default;
 
 void Router::add(Method method, std::string pattern, Need need, Handler handler) {
+  add(method, std::move(pattern), need, nullptr, std::move(handler));
+}
+
+void Router::add(Method method, std::string pattern, Need need, PathParser parser, Handler handler) {
   auto route = std::make_shared<Route>();
   route->method = method;
   route->need = need;
-  route->segments = parse_pattern(pattern);
+  if (!parser) route->segments = parse_pattern(pattern);
+  route->parser = std::move(parser);
   route->pattern = std::move(pattern);
   route->handler = std::move(handler);
   for (std::size_t i = 0; i < route->segments.size(); ++i) {
@@ -90,7 +96,7 @@ void Router::merge(const Router& other) {
     const bool known = std::any_of(routes_.begin(), routes_.end(), [&](const auto& mine) {
       return mine->method == route->method && mine->pattern == route->pattern;
     });
-    if (!known) add(route->method, route->pattern, route->need, route->handler);
+    if (!known) add(route->method, route->pattern, route->need, route->parser, route->handler);
   }
 }
 
@@ -148,7 +154,8 @@ Router::Match Router::find(Method method, std::string_view raw_path) const {
   }
   const std::span<const std::string_view> path(storage.data(), count);
   for (const auto& route : routes_) {
-    if (!route->matches(path)) continue;
+    auto parsed = route->parser ? route->parser(raw_path) : std::nullopt;
+    if (route->parser ? !parsed : !route->matches(path)) continue;
     if (route->method != method) {
       const auto name = name_of(route->method);
       if (out.allow.find(name) == std::string::npos) out.allow += (out.allow.empty() ? "" : ", ") + std::string(name);
@@ -156,6 +163,7 @@ Router::Match Router::find(Method method, std::string_view raw_path) const {
     }
     out.allow.clear();
     out.pattern = route->pattern;
+    if (parsed) out.params = *std::move(parsed);
     out.error = capture(route->segments, path, route->taken_by_many(count), out.params);
     out.need = route->need;
     if (out.error.empty()) out.handler = &route->handler;

@@ -21,6 +21,8 @@
 namespace kraken::http {
 
 using Handler = std::function<net::Task<void>(Exchange&)>;
+/// The captures of a raw path, or none if it is not the route's.
+using PathParser = std::function<std::optional<std::vector<std::string>>(std::string_view)>;
 
 class Router {
  public:
@@ -31,6 +33,8 @@ class Router {
 
   /// GET does not answer HEAD unless it is added too. REQUIRES: pattern begins with '/', same method and pattern once.
   void add(Method method, std::string pattern, Need need, Handler handler);
+  /// For paths that no pattern can express; `pattern` only names the route. It is tried after all others.
+  void add(Method method, std::string pattern, Need need, PathParser parser, Handler handler);
   /// For servers without a guard.
   void add(Method method, std::string pattern, Handler handler) { add(method, std::move(pattern), Need{}, std::move(handler)); }
   /// All routes of `other` too, behind the ones that are here.

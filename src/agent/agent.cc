@@ -28,6 +28,7 @@
 #include "src/base/log.h"
 #include "src/base/metrics.h"
 #include "src/base/rng.h"
+#include "src/hub/routes.h"
 #include "src/net/certificates.h"
 #include "src/net/file_pool.h"
 #include "src/net/listen.h"
@@ -176,12 +177,13 @@ class Running final : public Agent {
 
     const auto is_cached = [this](const Digest& digest) { return storage_->cached_bytes(digest).has_value(); };
     const auto guard = std::make_shared<ClientGuard>(config_.agent, ClientGuard::Deps{cluster_, *certificates_, peer_access_, named_blobs_, aliases_, mirrors_, is_cached});
-    const auto security = http::Security{.certificates = certificates_, .guard = guard, .plain_from = guard->trusted_networks()};
+    const auto security = http::Security{.certificates = certificates_, .guard = hub::adapt_guard(guard), .plain_from = guard->trusted_networks()};
     const auto limits = http::limits_of(config_.http);
     http::Router registry_routes;
     add_token_route(registry_routes, *guard);
     registry::add_routes(registry_routes, {.reader = &blobs_, .manifests = &blobs_, .tags = &blobs_, .referrers = &referrers_, .aliases = &aliases_, .mirrors = &mirrors_},
                          registry::Mode::kPullOnly);
+    hub::add_routes(registry_routes, {.registry = {.reader = &blobs_, .manifests = &blobs_}, .imports = &cluster_, .check_content = std::bind_front(&ClientGuard::check_blob, guard)});
     registry_routes.wrap(running_pulls_.counter());
     add_registries_route(registry_routes, cluster_);
     add_health(registry_routes, api);

@@ -210,7 +210,8 @@ net::Task<registry::ManifestContent> Blobs::content_of(Repository repository, Ta
   auto manifest = Manifest::parse(*body, "");
   if (!manifest) co_return fail(Code::kNotFound, "{} is not a manifest: {}", digest.str(), manifest.error().detail);
   const bool has_node = !found.stale || !found.stale->remembered;  // a merely busy one also calls its tags stale
-  if (is_new && has_node && goes_direct()) images_.begin(repository.str(), digest, *manifest, direct_max_);
+  const bool has_many = manifest->references.size() > ImageLookup::kBatchBlobsMax;  // an earlier pull may have taken only some
+  if ((is_new || has_many) && has_node && goes_direct()) images_.begin(repository.str(), digest, *manifest, direct_max_);
   if (tagged && !found.stale) names_.confirm(repository, digest);
   names_.add_children(repository, digest, *manifest);
   std::string type = std::move(manifest->media_type);

@@ -27,6 +27,7 @@
 #include "src/blobs/endpoints.h"
 #include "src/build_index/routes.h"
 #include "src/console/routes.h"
+#include "src/hub/routes.h"
 #include "src/net/deadline.h"
 #include "src/node/servers.h"
 #include "src/origin/routes.h"
@@ -48,7 +49,7 @@ http::Answer mixed_error(const http::RequestHead& head, const Error& error) {
 std::unique_ptr<http::Server> Servers::server(http::Router router, const std::string& name, http::ErrorWriter writer, http::Writers writers) {
   if (runtime_.gate) access::add_token_route(router, runtime_.gate);
   return std::make_unique<http::Server>(*runtime_.loops, *runtime_.pool, std::move(router), http_limits_, std::move(writer), name,
-                                        http::Security{.certificates = runtime_.certificates, .writers = writers, .guard = runtime_.gate});
+                                        http::Security{.certificates = runtime_.certificates, .writers = writers, .guard = hub::adapt_guard(runtime_.gate)});
 }
 
 http::Router Servers::admin_router() {
@@ -176,6 +177,7 @@ void Servers::make_servers() {
   registry::add_mirror_route(index_routes, proxy.registry);     // the same
   add_registries_route(index_routes, *mirrors_);                // the same
   registry::add_manifest_reads(index_routes, proxy.registry);   // for agents, where the build-index's API does not say enough
+  hub::add_imports_route(index_routes, *storage_.hub_importer);
   access::add_join_routes(index_routes, *joining_, runtime_.gate != nullptr);  // the proxy's port has it from here
   http::add_health(index_routes, ready);
   http::Router tracker_routes;
@@ -195,6 +197,7 @@ void Servers::make_servers() {
   http::add_health(tracker_routes, ready);
   http::Router proxy_routes;
   proxy::add_routes(proxy_routes, proxy);
+  hub::add_routes(proxy_routes, {.registry = proxy.registry, .imports = storage_.hub_importer.get()});
   preheat::add_notification_routes(proxy_routes, *preheat_);
   http::add_health(proxy_routes, ready);
   node::add_install_routes(proxy_routes, *storage_.registry_blobs, [this] { return installer(); });

@@ -41,7 +41,12 @@ Result<void> Storage::open() {
                                            *runtime_.loops);
   registry_blobs = std::make_unique<proxy::ClusterBlobs>(*blobs, *runtime_.client, runtime_.label,
                                                          metadata_.ways(config_.proxy.port));
+  hub_importer = std::make_unique<hub::Importer>(
+      hub::Importer::Deps{external_.backends.get(), *metadata_.client, *blobs, manifest_reader(), *runtime_.pool,
+                          *runtime_.client, std::bind_front(&Storage::nodes_before, this)},
+      runtime_.jobs_loop->executor());
   if (external_.backends) {
+    external_.backends->set_hub_catalog(*hub_importer);
     backend_names = std::make_unique<blobs::BackendNames>(*external_.backends, *metadata_.client,
                                                           config_.build_index.write_through);
     importer = std::make_unique<blobs::BackendImporter>(*external_.backends, *metadata_.client, *blobs,
@@ -57,8 +62,20 @@ void Storage::start() {
 }
 
 void Storage::stop() {
+  hub_importer->stop();
   if (importer) importer->stop();
   blobs->stop();
+}
+
+std::vector<ring::Address> Storage::nodes_before(const Digest& key) const {
+  const ring::Addresses address_of = membership_.ring().addresses(config_.build_index.port);
+  std::vector<ring::Address> nodes;
+  for (const std::string& label : membership_.ring().get()->order(key.shard_id())) {
+    if (label == runtime_.label) break;
+    if (const auto address = address_of(label); address && metadata_.liveness->answers(label))
+      nodes.push_back(*address);
+  }
+  return nodes;
 }
 
 metadata::ManifestReader Storage::manifest_reader() {

@@ -9,6 +9,7 @@
 #include "src/blobs/http_peers.h"
 #include "src/blobs/scrubber.h"
 #include "src/blobs/service.h"
+#include "src/hub/import/importer.h"
 #include "src/node/metadata.h"
 #include "src/proxy/cluster_blobs.h"
 #include "storage/blob/store.h"
@@ -35,8 +36,10 @@ class Storage {
   std::unique_ptr<proxy::ClusterBlobs> registry_blobs;
   std::unique_ptr<blobs::BackendNames> backend_names;  // null without backends
   std::unique_ptr<blobs::BackendImporter> importer;    // null without backends
+  std::unique_ptr<hub::Importer> hub_importer;
 
  private:
+  std::vector<ring::Address> nodes_before(const Digest& key) const;
   std::string owner_of_blobs() const;
 
   Runtime& runtime_;

@@ -4,6 +4,7 @@
 
 #include "http/router.h"
 #include "src/core/base64.h"
+#include "src/core/bundle.h"
 #include "src/net/parallel.h"
 #include "src/tracker/announce.h"
 #include "src/tracker/grants.h"
@@ -39,6 +40,24 @@ net::Task<> look_up(http::Exchange& exchange, MetaInfoSource& source) {
       if (blob && blobs.size() < kLookupResponseBytes) blobs += (blobs.empty() ? "" : ",") + entry_json(*blob);
   }
   co_return co_await exchange.reply(200, {{"Content-Type", "application/json"}}, R"({"blobs":[)" + blobs + "]}\n");
+}
+
+/// Like `look_up`, for the content of small blobs.
+net::Task<> send_bundle(http::Exchange& exchange, MetaInfoSource& source) {
+  KR_CO_TRY(const auto ns, Namespace::parse(exchange.param(0)));
+  KR_CO_TRY(const auto body, co_await exchange.read_all(kAnnounceBytesMax));
+  KR_CO_TRY(const Lookup lookup, parse_lookup(body));
+  KR_CO_CHECK(co_await exchange.start(200, {{"Content-Type", "application/octet-stream"}}, std::nullopt));
+  for (auto digest = lookup.digests.begin(); digest != lookup.digests.end();) {
+    std::vector<net::Task<MetaInfoSource::Blob>> reads;
+    while (digest != lookup.digests.end() && reads.size() < kReadsAtOnce)
+      reads.push_back(source.at_hand(ns, *digest++, kBundledBlobBytesMax, false));
+    std::string part;
+    for (const auto& blob : co_await net::parallel(std::move(reads), kReadsAtOnce))
+      if (blob && blob->content) add_to_bundle(part, blob->metainfo->json, *blob->content);
+    if (!part.empty()) KR_CO_CHECK(co_await exchange.write(part));
+  }
+  co_return co_await exchange.finish();
 }
 
 /// What a host needs for one blob besides the image's agents: a node, other agents that have the blob, and a
@@ -117,6 +136,8 @@ net::Task<> add_seeds(http::Exchange& exchange, PeerIndex& peers, Grants* grants
 void add_batch_routes(http::Router& router, Deps deps) {
   router.add(http::Method::kPost, "/namespace/<ns>/lookup", http::Need::right(http::Verb::kPull),
              [deps](http::Exchange& exchange) { return look_up(exchange, *deps.metainfo); });
+  router.add(http::Method::kPost, "/namespace/<ns>/bundle", http::Need::right(http::Verb::kPull),
+             [deps](http::Exchange& exchange) { return send_bundle(exchange, *deps.metainfo); });
   router.add(http::Method::kPost, "/namespace/<ns>/announce", http::Need::right(http::Verb::kPull),
              [deps](http::Exchange& exchange) { return announce_image(exchange, deps); });
   router.add(http::Method::kPost, "/capabilities", http::Need::a_name(),

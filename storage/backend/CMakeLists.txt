@@ -3,6 +3,7 @@ kraken_library(kraken_storage_backend
     gcs/gcs.cc gcs/gcs_account.cc gcs/gcs_json.cc gcs/gcs_login.cc gcs/gcs_service.cc gcs/gcs_upload.cc
     hdfs/hdfs.cc hdfs/hdfs_json.cc hdfs/hdfs_service.cc
     http_files/http_files.cc
+    huggingface/hub_client.cc huggingface/huggingface.cc
     redis/redis.cc redis/redis_cluster.cc redis/redis_nodes.cc redis/resp.cc
     registry/challenge.cc registry/registry.cc registry/registry_client.cc registry/registry_credentials.cc
     s3/s3.cc s3/s3_bucket.cc s3/s3_login.cc s3/s3_service.cc s3/s3_sweep.cc s3/s3_upload.cc s3/s3_xml.cc s3/sigv4.cc

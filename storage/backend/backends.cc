@@ -13,6 +13,7 @@
 #include "storage/backend/circuit_breaker.h"
 #include "storage/backend/deferred.h"
 #include "storage/backend/factory.h"
+#include "storage/backend/huggingface/huggingface.h"
 #include "storage/backend/shadow/shadow.h"
 
 namespace kraken::backend {
@@ -106,7 +107,8 @@ void Backends::add(const config::Backend& entry, bool blobs, bool tags, http::Cl
   const Means means{.client = sends == nullptr ? client : *clients_.back(),
                     .files = files,
                     .writes = sends,
-                    .slots = std::make_shared<Slots>(entry.concurrency)};
+                    .slots = std::make_shared<Slots>(entry.concurrency),
+                    .hub_link = hub_link_};
   auto backend = make_backend(entry, means);
   if (!backend) {
     log::error("backend.not_used", "backend={} namespace={} error=\"{}\"", entry.name, entry.names,
@@ -133,6 +135,7 @@ void Backends::add(const config::Backend& entry, bool blobs, bool tags, http::Cl
 Backends Backends::make(const config::NodeConfig& config, http::Client& client, net::FilePool& files) {
   shadow_differences();
   Backends out;
+  out.hub_link_ = std::make_shared<HubLink>();
   const std::size_t nodes = std::max<std::size_t>(config.hashstate.size(), 1);
   const auto add = [&](const std::vector<config::Backend>& entries, bool blobs, bool tags) {
     for (const config::Backend& entry : entries) {
@@ -146,6 +149,8 @@ Backends Backends::make(const config::NodeConfig& config, http::Client& client, 
   out.set_mirrors(config.registry.mirrors);
   return out;
 }
+
+void Backends::set_hub_catalog(HubCatalog& catalog) { hub_link_->catalog = &catalog; }
 
 void Backends::set_mirrors(const std::vector<std::string>& addresses) {
   std::set<std::string> taken{config::kEveryRegistry};

@@ -22,6 +22,9 @@ class FilePool;
 
 namespace kraken::backend {
 
+class HubCatalog;
+struct HubLink;
+
 /// A backend as the cluster uses it.
 struct Place {
   std::string name;  // by which blobs' records know it; with a '~' in front it may lose what it has
@@ -80,6 +83,8 @@ class Backends {
   /// Replaces the upstreams of registry.mirrors. Each is an anonymous one for `ns--HOST/`, unless an entry names that
   /// host. A removed place stays valid for the requests that use it. REQUIRES: made by `make`.
   void set_mirrors(const std::vector<std::string>& addresses);
+  /// `catalog` outlives every request to a hub. REQUIRES: made by `make`.
+  void set_hub_catalog(HubCatalog& catalog);
 
  private:
   struct Entry;
@@ -91,6 +96,7 @@ class Backends {
   std::vector<const Entry*> all_entries() const;
 
   std::unique_ptr<Mirrored> mirrored_;
+  std::shared_ptr<HubLink> hub_link_;
   std::vector<std::unique_ptr<http::Client>> clients_;  // of entries with a limited bandwidth
   std::vector<Entry> entries_;                          // in their order
   std::vector<std::unique_ptr<const Place>> places_;

@@ -12,6 +12,7 @@
 #include "storage/backend/gcs/gcs.h"
 #include "storage/backend/hdfs/hdfs.h"
 #include "storage/backend/http_files/http_files.h"
+#include "storage/backend/huggingface/huggingface.h"
 #include "storage/backend/redis/redis.h"
 #include "storage/backend/registry/registry.h"
 #include "storage/backend/s3/s3.h"
@@ -180,6 +181,21 @@ Result<std::unique_ptr<Backend>> make(const config::HttpBackend& settings, const
   return std::make_unique<HttpFiles>(means.client, std::move(options));
 }
 
+Result<std::unique_ptr<Backend>> make(const config::HuggingFaceBackend& settings, const config::Backend& entry,
+                                      const Means& means) {
+  HubClient::Options options;
+  KR_TRY(options.address, http::parse_url((settings.address.contains("://") ? "" : "https://") + settings.address));
+  if (options.address.scheme == "http" && !settings.token_file.empty() && !net::is_loopback(options.address.host))
+    return fail(Code::kInvalidArgument, "refusing to send the token to {} without TLS", options.address.host);
+  KR_TRY(options.elsewhere.allowed, config::HostList::parse(entry.allow_redirect));
+  KR_TRY(TlsClients clients, tls_clients(entry.tls, {}));
+  options.tls = std::move(clients.own);
+  options.elsewhere.tls = std::move(clients.elsewhere);
+  options.token_file = settings.token_file;
+  options.strip_prefix = settings.strip_prefix;
+  return std::make_unique<HuggingFace>(HubClient(means.client, means.files, std::move(options)), means.hub_link);
+}
+
 /// What the entry says of connections is said for both.
 config::Backend side_of(const config::Backend& entry, config::Backend side) {
   // The entry's files may be meant for the other side, so they do not turn on TLS for Redis.
@@ -215,6 +231,8 @@ Traits traits(const config::RedisBackend& settings) {
 Traits traits(const config::HdfsBackend& settings) { return {layout_of(settings.name_path, "")}; }
 Traits traits(const config::SqlBackend&) { return {Layout(Layout::Names::kPlain, "")}; }
 Traits traits(const config::HttpBackend&) { return {Layout(Layout::Names::kPlain, ""), false, false}; }
+/// Keys keep the prefix, because the catalog needs the whole name.
+Traits traits(const config::HuggingFaceBackend&) { return {Layout::upstream("", false), false, false}; }
 Traits traits(std::monostate) { return {Layout(Layout::Names::kDocker, ""), false, false}; }
 
 /// Reads go to the active side alone.

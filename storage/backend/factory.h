@@ -21,6 +21,8 @@ class Pace;
 
 namespace kraken::backend {
 
+struct HubLink;
+
 /// What follows from an entry's settings alone, and so is known even if its setup fails.
 struct Traits {
   Layout layout;
@@ -39,6 +41,7 @@ struct Means {
   net::FilePool& files;
   std::shared_ptr<net::Pace> writes = nullptr;  // how fast files may be sent; the client keeps to it by itself
   std::shared_ptr<Slots> slots = std::make_shared<Slots>();
+  std::shared_ptr<const HubLink> hub_link = nullptr;
 };
 
 /// Null: the entry keeps nothing.

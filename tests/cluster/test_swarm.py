@@ -78,7 +78,7 @@ def test_a_client_gets_bytes_while_a_slow_piece_comes(kraken: str) -> None:
         content = random_bytes(24 * MIB, 2)
         got, steps = read_in_steps(agent, node.push_blob("r/x", content), {})
         assert got == content
-        assert 12 * MIB - 31 in steps and 12 * MIB - 25 not in steps, "one of the 32 bytes that were held back, every ten seconds"
+        assert 12 * MIB - 63 in steps and 12 * MIB - 51 not in steps, "one of the 64 bytes that were held back, every five seconds"
 
 
 def test_a_client_gets_bytes_before_its_first_piece(kraken: str) -> None:
@@ -89,7 +89,7 @@ def test_a_client_gets_bytes_before_its_first_piece(kraken: str) -> None:
             content = random_bytes(12 * MIB, first)
             got, steps = read_in_steps(agent, node.push_blob("r/x", content), {"Range": f"bytes={first}-"} if first else {})
             assert got == content[first:]
-            assert steps[0] == 1 and 7 not in steps, steps
+            assert steps[0] == 1 and 13 not in steps, steps
 
         list(pool.map(check, (0, 3 * MIB + 5)))
 

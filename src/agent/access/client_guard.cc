@@ -107,12 +107,20 @@ net::Task<http::Guard::Verdict> ClientGuard::check_content(const http::RequestHe
   if (name->is_sha512()) {
     KR_CO_TRY(digest, co_await deps_.aliases.find(*name));
   }
-  if (is_exempt && !deps_.is_cached(digest)) co_return Verdict{};
-  using enum NamedBlobs::Unconfirmed;
-  const auto confirmed = co_await deps_.names.confirm(head.params.front(), digest, is_exempt ? kServe : kRefuse);
+  const auto confirmed = co_await confirm(head.params.front(), digest, is_exempt);
   if (confirmed) co_return Verdict{};
   if (confirmed.error().code == Code::kNotFound) co_return fail(Code::kNotFound, "digest {} not found", name->str());
   co_return std::unexpected(confirmed.error());
+}
+
+net::Task<void> ClientGuard::check_blob(const http::RequestHead& head, Digest digest) {
+  return confirm(head.params.front(), digest, !head.permits);
+}
+
+net::Task<void> ClientGuard::confirm(std::string repository, Digest digest, bool is_exempt) {
+  if (is_exempt && (!deps_.peer_access.has_rights() || !deps_.is_cached(digest))) co_return Result<>();
+  using enum NamedBlobs::Unconfirmed;
+  co_return co_await deps_.names.confirm(std::move(repository), digest, is_exempt ? kServe : kRefuse);
 }
 
 net::Task<void> ClientGuard::relay_token(http::Exchange& exchange) {

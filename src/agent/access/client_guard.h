@@ -30,6 +30,8 @@ class ClientGuard final : public http::Guard {
   ClientGuard(const config::AgentConfig::Agent& config, Deps deps);
 
   net::Task<Verdict> judge(http::RequestHead& head, const http::Way& way, http::Need need) override;
+  /// For a handler that serves content which its path does not name. REQUIRES: judge() admitted `head`.
+  net::Task<void> check_blob(const http::RequestHead& head, Digest digest);
   const config::HostList& trusted_networks() const { return trusted_networks_; }
 
  private:
@@ -37,6 +39,7 @@ class ClientGuard final : public http::Guard {
   bool is_local(const http::RequestHead& head) const;
   net::Task<Verdict> admit(http::RequestHead& head, const http::Way& way, http::Need need);
   net::Task<Verdict> check_content(const http::RequestHead& head, http::Need need, bool is_exempt);
+  net::Task<void> confirm(std::string repository, Digest digest, bool is_exempt);
   net::Task<void> relay_token(http::Exchange& exchange);
   friend void add_token_route(http::Router& router, ClientGuard& guard);
 

@@ -329,6 +329,12 @@ net::Task<std::optional<Repository>> Cluster::mirror_of(std::string host, Reposi
   co_return Repository::parse(answer.body);
 }
 
+net::Task<hub::ImportState> Cluster::poll(QualifiedTag name, std::string spelling) {
+  Ask question{.target = hub::poll_target(name, spelling), .key = std::hash<std::string>{}(name.str()), .each = 4s, .all = 6s};
+  KR_CO_TRY(const auto answer, co_await ask(*hosts_.build_indexes, std::move(question)));
+  co_return hub::parse_poll(answer.status, answer.body);
+}
+
 net::Task<std::string> Cluster::registries() {
   Ask question{.target = "/registries", .each = 2s, .all = 6s};
   KR_CO_TRY(auto answer, co_await ask(*hosts_.build_indexes, std::move(question)));

@@ -16,7 +16,9 @@
 #include "http/client.h"
 #include "src/agent/cluster/hosts.h"
 #include "src/base/rng.h"
+#include "src/core/bundle.h"
 #include "src/core/names.h"
+#include "src/hub/imports.h"
 #include "src/p2p/announcer.h"
 #include "src/registry/registry.h"
 
@@ -29,7 +31,7 @@ struct ClusterHosts {
   std::shared_ptr<KnownNodes> known = nullptr;  // what the three fall back on; null: nothing is learned
 };
 
-class Cluster final : public p2p::Announcer {
+class Cluster final : public p2p::Announcer, public hub::Imports {
  public:
   Cluster(http::Client& client, ClusterHosts hosts) : client_(client), hosts_(std::move(hosts)) {}
 
@@ -44,6 +46,8 @@ class Cluster final : public p2p::Announcer {
   };
   /// Those of the blobs that the nodes have at hand. Fails with trackers of earlier releases.
   net::Task<std::vector<LookedUp>> look_up(std::string ns, std::vector<Digest> digests, std::uint64_t content_max);
+  /// The same for the content of small blobs.
+  net::Task<std::vector<BundledBlob>> bundle(std::string ns, std::vector<Digest> digests);
   struct ImageReply {
     std::vector<PeerInfo> agents;  // that pull the image
     std::map<Digest, p2p::AnnounceReply> blobs;
@@ -84,6 +88,7 @@ class Cluster final : public p2p::Announcer {
   net::Task<std::optional<Repository>> mirror_of(std::string host, Repository repository);
   /// The nodes' GET /registries. kNotFound from an older release.
   net::Task<std::string> registries();
+  net::Task<hub::ImportState> poll(QualifiedTag name, std::string spelling) override;
   /// As registry::Tags::list; `without_quorum` as above. To a node of an older release an unknown repository is one without tags.
   net::Task<registry::Page> tags(Repository repository, std::string after, std::size_t count, bool without_quorum);
   /// kUnsupported: from a node of an older release.

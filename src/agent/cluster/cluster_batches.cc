@@ -40,6 +40,14 @@ net::Task<std::vector<Cluster::LookedUp>> Cluster::look_up(std::string ns, std::
   co_return found;
 }
 
+net::Task<std::vector<BundledBlob>> Cluster::bundle(std::string ns, std::vector<Digest> digests) {
+  nlohmann::json body;
+  for (const Digest& digest : digests) body["digests"].push_back(digest.str());
+  KR_CO_TRY(const std::string bundle, co_await post_tracker(fmt::format("/namespace/{}/bundle", http::path_escape(ns)),
+                                                            body.dump(), 3s, 20s, own_key_));
+  co_return parse_bundle(bundle);
+}
+
 net::Task<Cluster::ImageReply> Cluster::announce_image(std::string ns, Digest image, std::vector<Digest> digests,
                                                        PeerInfo self, bool wants_capability) {
   nlohmann::ordered_json body{{"peer", self.json()}, {"image", image.str()}, {"capability", wants_capability}};

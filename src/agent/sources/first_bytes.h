@@ -1,7 +1,7 @@
 #pragma once
 // FirstBytes: what a client gets while the first piece that it needs is on its way. SteadyReader has nothing to keep
-// back yet, and a runtime gives up on an answer that has not begun. So after ten seconds a node is asked for the
-// first few bytes, and the client gets one every ten seconds.
+// back yet, and a runtime gives up on an answer that has not begun. So after five seconds a node is asked for the
+// first few bytes, and the client gets one every five seconds.
 //
 // These bytes have no sum of their own. They never end an answer, and are compared with the piece when it is there.
 // A download without a peer is not bridged: its client can still be told why by a status.

@@ -1,7 +1,9 @@
 #pragma once
 // ImageLookup: when a client gets a new manifest, one request fetches the metainfo of the image's missing blobs and
 // the content of the tiniest. No other layer is downloaded before the client asks: its runtime may have it already.
-// Threads: any loop.
+//
+// A manifest with more blobs, such as a directory's, is divided into batches. Each is requested when a client first
+// needs one of its blobs, and a batch of small blobs brings their content. Threads: any loop.
 
 #include <deque>
 #include <map>
@@ -17,6 +19,8 @@ namespace kraken::agent {
 
 class ImageLookup {
  public:
+  static constexpr std::size_t kBatchBlobsMax = 128;
+
   /// The references outlive it; `scope` stops before it is destroyed.
   ImageLookup(Storage& storage, Cluster& cluster, Neighbours& neighbours, SmallBlobs& small, NamedBlobs& names,
               net::Scope& scope)
@@ -28,15 +32,27 @@ class ImageLookup {
   net::Task<std::optional<TorrentInfo>> take(std::string ns, Digest digest);
 
  private:
-  struct Image {
+  struct Batch {
     std::string ns;
-    MonotonicTime expires{};
-    std::vector<Digest> digests;
+    Digest manifest;
+    std::uint64_t content_max = 0;
+    bool is_content = false;
+    std::vector<Digest> digests = {};
+    std::vector<Digest> layers = {};  // those of them to announce
+    std::uint64_t bytes = 0;
     net::Latch answered{1};
-    std::map<Digest, TorrentInfo> found;  // guarded by mutex_
+    // Guarded by mutex_.
+    std::optional<MonotonicTime> started = {};
+    std::map<Digest, TorrentInfo> found = {};
   };
-  net::Task<void> look_up(std::shared_ptr<Image> image, std::uint64_t content_max);
-  std::shared_ptr<Image> image_with(const std::string& ns, const Digest& digest);
+  using BatchPtr = std::shared_ptr<Batch>;
+  using Image = std::map<Digest, BatchPtr>;
+
+  /// Only the first call has an effect.
+  void start(const BatchPtr& batch);
+  net::Task<void> look_up(BatchPtr batch);
+  net::Task<void> fetch_content(BatchPtr batch);
+  BatchPtr batch_with(const std::string& ns, const Digest& digest);
 
   Storage& storage_;
   Cluster& cluster_;
@@ -44,8 +60,9 @@ class ImageLookup {
   SmallBlobs& small_;
   NamedBlobs& names_;
   net::Scope& scope_;
+  net::Semaphore contents_{4, 256};  // on the loop of scope_; bounds their memory
   std::mutex mutex_;
-  std::deque<std::shared_ptr<Image>> images_;  // newest first
+  std::deque<Image> images_;  // newest first
 };
 
 }  // namespace kraken::agent

@@ -114,6 +114,17 @@ void SmallBlobs::take(const Digest& digest, std::string content, Sums metainfo) 
   scope_.spawn("agent.keep_small", keep_later(std::move(flight), digest, bytes, std::move(metainfo)));
 }
 
+net::Task<void> SmallBlobs::store(std::string content, Sums metainfo) {
+  const Digest digest = metainfo->digest;
+  KR_CO_CHECK(co_await scheduler_.throttle(content.size()));
+  if (storage_.cached_bytes(digest) || storage_.has_part(digest)) co_return Result<>{};
+  auto [flight, is_mine] = join(digest);
+  if (!is_mine) co_return Result<>{};
+  const auto bytes = std::make_shared<const std::string>(std::move(content));
+  settle(*flight, digest, bytes);
+  co_return co_await keep(std::move(flight), digest, bytes, std::move(metainfo));
+}
+
 net::Task<SmallBlobs::Bytes> SmallBlobs::find(Digest digest) {
   const FlightPtr flight = flight_of(digest);
   if (!flight) co_return Bytes();

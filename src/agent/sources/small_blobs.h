@@ -31,6 +31,8 @@ class SmallBlobs {
   net::Task<Bytes> fetch(std::string ns, Digest digest, std::uint64_t bytes_max, Sums metainfo);
   /// One that came with another answer, and was checked against its digest: as if it had just been fetched.
   void take(const Digest& digest, std::string content, Sums metainfo = nullptr);
+  /// The same for one of many: waits for the download limit, and until it is in the cache.
+  net::Task<void> store(std::string content, Sums metainfo);
   /// One that is about to come or is being written, or null. Asked before the cache, so that one which has just been
   /// written is found there.
   net::Task<Bytes> find(Digest digest);

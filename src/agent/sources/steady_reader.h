@@ -2,7 +2,7 @@
 // SteadyReader: how much of a download goes to one client next. Bytes may go out only by whole pieces, in order, and
 // where pieces are long or links slow the next one can take longer than a runtime or a proxy lets a pull stand still.
 // So a few bytes before a missing piece are kept back, and while the download moves the client gets one of them
-// every ten seconds. A download that stands still is not hidden: then all that is there goes out.
+// every five seconds. A download that stands still is not hidden: then all that is there goes out.
 // Threads: one owner, on any loop.
 
 #include <cstdint>
@@ -15,8 +15,8 @@ namespace kraken::agent {
 class SteadyReader {
  public:
   struct Options {
-    std::uint64_t reserve_bytes = 32;
-    Duration pause_max = std::chrono::seconds(10);
+    std::uint64_t reserve_bytes = 64;
+    Duration pause_max = std::chrono::seconds(5);    // Hugging Face clients give up after ten
     Duration still_after = std::chrono::seconds(5);  // since Download::moved_at
   };
 

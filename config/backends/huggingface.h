@@ -1,0 +1,23 @@
+#pragma once
+
+#include "config/backends/common.h"
+
+namespace kraken::config {
+
+/// `huggingface`: a model hub as a read-only upstream.
+struct HuggingFaceBackend {
+  std::string address = "huggingface.co";  // [scheme://]host[:port][/path]
+  std::string strip_prefix;
+  std::string token_file;
+  friend bool operator==(const HuggingFaceBackend&, const HuggingFaceBackend&) = default;
+};
+
+void fields(Is<HuggingFaceBackend> auto& hub, const auto& each) {
+  each("address", hub.address);
+  each("strip_prefix", hub.strip_prefix);
+  each("token_file", hub.token_file);
+}
+
+BackendCheck check(HuggingFaceBackend& hub, const std::string& type);
+
+}  // namespace kraken::config

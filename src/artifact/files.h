@@ -1,0 +1,48 @@
+#pragma once
+// A directory or a model revision as an OCI manifest (docs/formats/files.md). Threads: pure functions.
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "src/core/digest.h"
+
+namespace kraken::artifact {
+
+struct File {
+  std::string path;
+  Digest digest = {};
+  std::uint64_t bytes = 0;
+  bool is_executable = false;
+};
+
+struct Files {
+  std::vector<File> files = {};
+  std::string revision = {};  // the commit that the files are from, if any
+  std::string hub_id = {};    // their repository, as the hub spells it
+
+  /// Null if there is none. REQUIRES: sorted by path, as `parse` returns them.
+  const File* find(std::string_view path) const;
+};
+
+struct Packed {
+  std::string manifest;
+  std::string config;
+};
+
+/// The same files give the same bytes, in any order. With a `model` name, the result is a ModelPack model.
+/// kTooLarge and kInvalidArgument do not depend on the digests, so they can be found before anything is read.
+Result<Packed> pack(Files content, std::string_view model);
+
+/// The layers that have a path. Every path stays inside its directory, and none is a prefix of another.
+Result<Files> parse(std::string_view manifest);
+
+Result<> check_file_count(std::size_t count);
+
+/// By the file's name.
+bool is_weight(std::string_view path);
+
+/// Whether a shell pattern matches the whole path, where `*` also matches `/`. True without patterns.
+bool is_included(const std::string& path, const std::vector<std::string>& patterns);
+
+}  // namespace kraken::artifact

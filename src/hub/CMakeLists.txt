@@ -1,0 +1,3 @@
+kraken_library(kraken_src_hub
+  SOURCES downloads.cc imports.cc names.cc request.cc responses.cc revisions.cc routes.cc
+  DEPS kraken_src_artifact kraken_src_registry kraken_http)

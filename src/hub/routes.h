@@ -1,0 +1,24 @@
+#pragma once
+// The Hugging Face hub's download API, as a view of the registry. Threads: any loop.
+
+#include "http/guard.h"
+#include "src/hub/imports.h"
+#include "src/registry/registry.h"
+
+namespace kraken::hub {
+
+/// Everything outlives the server.
+struct Deps {
+  registry::Interfaces registry;  // `reader` and `manifests`; `pulls` if there is one
+  Imports* imports = nullptr;
+  /// Whether the request's repository has the content. Empty if the interfaces check that themselves.
+  std::function<net::Task<>(const http::RequestHead&, Digest)> check_content = {};
+};
+
+void add_routes(http::Router& router, Deps deps);
+
+/// Adapts a server's guard to the hub's clients: it never sees a hub token, and its refusals get the hub's error codes.
+/// Null for null.
+std::shared_ptr<http::Guard> adapt_guard(std::shared_ptr<http::Guard> guard);
+
+}  // namespace kraken::hub

@@ -1,0 +1,144 @@
+#include "storage/backend/huggingface/hub_client.h"
+
+#include <nlohmann/json.hpp>
+#include <ranges>
+
+#include "src/core/json_shape.h"
+#include "src/core/json_text.h"
+#include "storage/backend/http_service.h"
+#include "storage/backend/secret_file.h"
+
+namespace kraken::backend {
+namespace {
+
+constexpr std::size_t kHubJsonBytesMax = 16 << 20;
+constexpr std::size_t kHubJsonDepthMax = 64;
+constexpr int kTreePagesMax = 1000;
+constexpr std::string_view kDatasets = "datasets/";
+
+std::string api_path(const std::string& id) { return (id.starts_with(kDatasets) ? "/api/" : "/api/models/") + id; }
+
+net::Task<nlohmann::json> read_hub_json(http::ClientResponse& response) {
+  KR_CO_TRY(const std::string body, co_await response.read_all(kHubJsonBytesMax));
+  if (json_shape(body).depth > kHubJsonDepthMax) co_return fail(Code::kProtocol, "the hub's JSON is nested too deep");
+  co_return nlohmann::json::parse(body, nullptr, false);
+}
+
+/// Only the query is used: a mirror's links may lead past it to the hub. Empty after the last page.
+Result<std::string> next_query(const http::Headers& headers) {
+  const std::string links = headers.get("Link").value_or("");
+  for (const auto part : std::views::split(links, '<')) {
+    const std::string_view link(part);
+    const std::string_view url = link.substr(0, link.find('>'));
+    if (!link.substr(url.size()).contains("next")) continue;
+    if (!url.contains('?')) return fail(Code::kProtocol, "the hub's link to the next page of files has no query");
+    return std::string(url.substr(url.find('?')));
+  }
+  return "";
+}
+
+Result<HubFile> parse_tree_file(nlohmann::json& entry) {
+  if (!entry["size"].is_number_unsigned()) return fail(Code::kProtocol, "the hub lists a file without a size");
+  HubFile file{.path = text_at(entry, "path"), .bytes = entry["size"], .git_hash = text_at(entry, "oid")};
+  if (!entry["lfs"].is_object()) return file;
+  const std::string oid = text_at(entry["lfs"], "oid");
+  if (oid.starts_with('*')) return fail(Code::kDenied, "the hub hides the checksums of this gated repository");
+  const auto digest = Digest::from_hex(oid);
+  if (!digest) return fail(Code::kProtocol, "the hub lists a file with an invalid SHA-256");
+  file.digest = *digest;
+  return file;
+}
+
+}  // namespace
+
+http::ClientRequest HubClient::request_for(std::string target) const {
+  const auto& [scheme, host, port, root] = options_.address;
+  http::ClientRequest request;
+  request.host = host;
+  request.port = port;
+  request.tls = scheme == "https" ? options_.tls : nullptr;
+  request.target = root.substr(0, root.find_last_not_of('/') + 1) + target;
+  request.timeout = std::chrono::seconds(30);
+  return request;
+}
+
+net::Task<http::ClientResponse> HubClient::get(std::string target, std::string range) {
+  http::ClientRequest request = request_for(std::move(target));
+  if (!range.empty()) request.headers.set("Range", std::move(range));
+  if (!options_.token_file.empty()) {
+    KR_CO_TRY(const std::string token, co_await read_secret(files_, options_.token_file));
+    request.headers.set("Authorization", "Bearer " + token);
+  }
+  KR_CO_TRY(auto response, co_await send_with_retries(client_, request));
+  co_return co_await follow(client_, request, std::move(response), options_.elsewhere);
+}
+
+/// The bodies of errors are not quoted: they may repeat a token or a signed URL.
+net::Task<http::ClientResponse> HubClient::accept(http::ClientResponse response, std::string id) const {
+  if (response.status / 100 == 2) co_return std::move(response);
+  KR_CO_CHECK(co_await discard_body(response));
+  const std::string& host = options_.address.host;
+  const std::string_view code = response.headers.first("X-Error-Code");
+  const int status = response.status;
+  // To anonymous clients, the hub answers 401 for a repository that does not exist.
+  if (status == 404 || code == "RepoNotFound" || (status == 401 && code.empty() && options_.token_file.empty()))
+    co_return fail(Code::kNotFound, "{} does not have {}", host, id);
+  if (status == 401 || status == 403)
+    co_return fail(Code::kDenied, "{} denies access to {} (HTTP {}); check the token in `token_file`", host, id,
+                   status);
+  co_return fail(status == 429 ? Code::kOverloaded : Code::kUnavailable, "{} returned HTTP {}", host, status);
+}
+
+net::Task<std::optional<HubRevision>> HubClient::find(std::string id, std::string revision) {
+  KR_CO_TRY(auto response, co_await get(api_path(id) + "/revision/" + http::path_escape(revision)));
+  if (response.headers.first("X-Error-Code") == "RevisionNotFound") co_return std::nullopt;
+  KR_CO_TRY(response, co_await accept(std::move(response), id));
+  KR_CO_TRY(const auto info, co_await read_hub_json(response));
+  if (const std::string current = text_at(info, "id"); !current.empty())
+    id = std::string(id.starts_with(kDatasets) ? kDatasets : "") + current;
+  co_return HubRevision{std::move(id), text_at(info, "sha")};
+}
+
+net::Task<std::vector<HubFile>> HubClient::list(HubRevision revision, std::size_t count_max) {
+  std::vector<HubFile> files;
+  std::string query = "?recursive=true";
+  for (int page = 0; !query.empty() && files.size() <= count_max; ++page) {
+    if (page == kTreePagesMax) co_return fail(Code::kTooLarge, "{} has too many pages of files", revision.id);
+    KR_CO_TRY(auto response, co_await get(api_path(revision.id) + "/tree/" + revision.commit + query));
+    KR_CO_TRY(response, co_await accept(std::move(response), revision.id));
+    KR_CO_TRY(auto entries, co_await read_hub_json(response));
+    if (!entries.is_array()) co_return fail(Code::kProtocol, "the hub returned an invalid list of files");
+    for (nlohmann::json& entry : entries) {
+      if (text_at(entry, "type") != "file") continue;
+      KR_CO_TRY(HubFile file, parse_tree_file(entry));
+      files.push_back(std::move(file));
+    }
+    KR_CO_TRY(query, next_query(response.headers));
+  }
+  co_return files;
+}
+
+net::Task<http::ClientResponse> HubClient::download(HubRevision revision, std::string path, std::string range) {
+  std::string target = fmt::format("/{}/resolve/{}", revision.id, revision.commit);
+  for (const auto name : std::views::split(path, '/')) target += "/" + http::path_escape(std::string_view(name));
+  KR_CO_TRY(auto response, co_await get(std::move(target), std::move(range)));
+  co_return co_await accept(std::move(response), revision.id + "/" + path);
+}
+
+net::Task<> HubClient::ping() {
+  http::ClientRequest request = request_for("/");
+  request.method = http::Method::kHead;
+  KR_CO_TRY(const auto response, co_await client_.send(std::move(request)));
+  if (response.status >= 502)
+    co_return fail(Code::kUnavailable, "{} returned HTTP {}", options_.address.host, response.status);
+  co_return Result<>();
+}
+
+net::Task<> HubClient::check_token() {
+  if (options_.token_file.empty()) co_return co_await ping();
+  KR_CO_TRY(auto response, co_await get("/api/whoami-v2"));
+  if (response.status != 404) KR_CO_CHECK(co_await accept(std::move(response), "the account"));  // mirrors lack it
+  co_return Result<>();
+}
+
+}  // namespace kraken::backend

@@ -1,0 +1,59 @@
+#pragma once
+// Requests to a Hugging Face hub. The token goes only to the hub's own address. Errors are those of backend.h; kDenied
+// is a gated repository or a rejected token. Threads: any loop.
+
+#include "src/net/file_pool.h"
+#include "storage/backend/backend.h"
+#include "storage/backend/redirect.h"
+
+namespace kraken::backend {
+
+struct HubRevision {
+  std::string id;  // "owner/name", "name", or either after "datasets/"
+  std::string commit;
+};
+
+struct HubFile {
+  std::string path;
+  std::uint64_t bytes = 0;
+  std::optional<Digest> digest = {};  // known for LFS files
+  std::string git_hash = {};
+};
+
+class HubClient {
+ public:
+  struct Options {
+    http::Url address;
+    std::shared_ptr<const net::TlsClient> tls;
+    Elsewhere elsewhere;
+    std::string token_file;  // read for every request
+    std::string strip_prefix;
+  };
+
+  /// `client` and `files` outlive it.
+  HubClient(http::Client& client, net::FilePool& files, Options options)
+      : client_(client), files_(files), options_(std::move(options)) {}
+
+  const Options& options() const { return options_; }
+
+  /// With the repository's current ID. Neither field is validated. None: the repository lacks the revision.
+  net::Task<std::optional<HubRevision>> find(std::string id, std::string revision);
+  /// Ends early once it has more than `count_max`.
+  net::Task<std::vector<HubFile>> list(HubRevision revision, std::size_t count_max);
+  /// Begins at the hub every time, because the CDN's signed URLs expire. `range` is a Range header, or empty.
+  net::Task<http::ClientResponse> download(HubRevision revision, std::string path, std::string range = {});
+  net::Task<> ping();
+  net::Task<> check_token();
+
+ private:
+  http::ClientRequest request_for(std::string target) const;
+  /// Any status, after redirects.
+  net::Task<http::ClientResponse> get(std::string target, std::string range = {});
+  net::Task<http::ClientResponse> accept(http::ClientResponse response, std::string id) const;
+
+  http::Client& client_;
+  net::FilePool& files_;
+  const Options options_;
+};
+
+}  // namespace kraken::backend

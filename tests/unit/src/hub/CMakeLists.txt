@@ -1,0 +1,3 @@
+kraken_unit_test(unit_src_hub
+  SOURCES mapping_test.cc
+  DEPS kraken_src_hub)
