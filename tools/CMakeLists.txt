@@ -2,20 +2,18 @@
 kraken_library(kraken_tools
   SOURCES
     access_command.cc asked.cc backend_command.cc backend_repair_command.cc blob_repair_command.cc caller.cc cert_command.cc cert_revoke_command.cc cert_token_command.cc commands.cc config_command.cc confirm.cc credentials.cc doctor.cc doctor_agent.cc doctor_command.cc doctor_node.cc file_kind.cc gc_command.cc grant_command.cc host_config.cc image_command.cc json_lines.cc login_command.cc manual_command.cc node_command.cc
-    offline_repair.cc progress.cc repair_command.cc replicate_command.cc repo_command.cc retention_command.cc rights.cc ring_command.cc rollout_command.cc service_manager.cc signals.cc
+    progress.cc registry_access.cc repair_command.cc replicate_command.cc repo_command.cc retention_command.cc rights.cc ring_command.cc rollout_command.cc service_manager.cc signals.cc
     status_command.cc swarm_command.cc task_command.cc testfs.cc testfs_command.cc user_command.cc watchers.cc words.cc
     canary_command.cc health_command.cc kubernetes.cc
     backup_command.cc backup_drill.cc
-    deploy/cert_commands.cc deploy/chart_check.cc deploy/directories.cc deploy/env_file.cc deploy/facts.cc deploy/pki.cc deploy/plan.cc deploy/render.cc deploy/site.cc deploy/site_commands.cc deploy/zone_command.cc
+    deploy/cert_commands.cc deploy/chart_check.cc deploy/site_commands.cc deploy/zone_command.cc
     admin_session.cc catalog_command.cc preheat_command.cc
     diagnose/bundle_command.cc diagnose/cluster_view.cc diagnose/events_command.cc diagnose/explain_pull_command.cc diagnose/heal_command.cc diagnose/help_command.cc
     diagnose/redactor.cc diagnose/top_command.cc diagnose/tune_command.cc doctor_runtime.cc
-    inspect/check.cc inspect/inspect_command.cc inspect/rows.cc inspect/source.cc
-    runtime/changes.cc runtime/containerd.cc runtime/containers.cc runtime/docker.cc runtime/edits.cc runtime/host_files.cc runtime/hosts_directories.cc
-    runtime/rancher.cc runtime/runtime_command.cc runtime/selection.cc runtime/toml_text.cc
+    inspect/inspect_command.cc inspect/rows.cc runtime_command.cc
   DEPS
     kraken_src_node kraken_src_access kraken_src_agent kraken_src_admin kraken_storage_kv_rocksdb kraken_http kraken_src_net kraken_config kraken_src_core kraken_src_ring kraken_src_metadata kraken_storage_backend kraken_storage_blob
-    kraken_consensus_group
+    kraken_consensus_group kraken_src_client kraken_src_deploy kraken_src_inspect kraken_src_offline_repair kraken_src_runtime
     CLI11::CLI11 nlohmann_json::nlohmann_json)
 # Sanitizers bring an allocator of their own.
 if(NOT KRAKEN_SANITIZE AND NOT KRAKEN_FUZZ)

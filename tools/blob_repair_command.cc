@@ -17,7 +17,7 @@
 #include "tools/blob_repair.h"
 #include "tools/caller.h"
 #include "tools/host_config.h"
-#include "tools/offline_repair.h"
+#include "src/offline_repair/offline_repair.h"
 
 namespace kraken::tools {
 namespace {

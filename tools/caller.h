@@ -7,16 +7,15 @@
 #include <string>
 
 #include "http/client.h"
+#include "src/client/target.h"
 #include "src/net/file_pool.h"
 #include "src/net/loop.h"
 #include "tools/credentials.h"
 
 namespace kraken::tools {
 
-struct Target {
-  std::string host;
-  std::uint16_t port = 0;
-};
+using client::parse_target;
+using client::Target;
 
 struct Reply {
   int status = 0;
@@ -51,8 +50,5 @@ class Caller {
 
 /// An answer that is not what was wanted, as an error: the sentence of OCI's error body where there is one, else the body.
 Error error_of(const Reply& reply, std::string_view what);
-
-/// "host", "host:port" or "http://host:port"; the default port where none is given.
-Result<Target> parse_target(std::string_view text, std::uint16_t default_port);
 
 }  // namespace kraken::tools

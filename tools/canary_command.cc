@@ -2,11 +2,12 @@
 
 #include <CLI/CLI.hpp>
 
+#include "src/artifact/single_file.h"
 #include "src/base/printable.h"
 #include "src/base/rng.h"
-#include "tools/artifact.h"
 #include "tools/asked.h"
 #include "tools/command.h"
+#include "tools/registry_access.h"
 
 namespace kraken::tools {
 namespace {
@@ -58,15 +59,13 @@ class Canary {
                            std::string body = {}) {
     KR_TRY(const Target target, find_asked(caller_, host, asked));
     const std::string type(path.starts_with("manifests") ? media_type::kOciManifest : "application/octet-stream");
-    KR_TRY(Reply reply, caller_.call({.method = method,
-                                      .host = target.host,
-                                      .port = target.port,
-                                      .target = fmt::format("/v2/{}/{}", arguments_.repository, path),
-                                      .headers = {{body.empty() ? "Accept" : "Content-Type", type}},
-                                      .body = std::move(body),
-                                      .timeout = std::chrono::seconds(60)}));
-    if (reply.status >= 300) return std::unexpected(error_of(reply, arguments_.repository));
-    return std::move(reply.body);
+    KR_TRY(const Repository repository, Repository::parse(arguments_.repository));
+    KR_TRY(const auto registry,
+           connect_registry(target, repository, net::Servers::kNamedOrAgents, std::chrono::seconds(60)));
+    http::ClientRequest request = registry->request(method, path);
+    request.headers.set(body.empty() ? "Accept" : "Content-Type", type);
+    request.body = std::move(body);
+    return registry->run(registry->call(std::move(request), arguments_.repository));
   }
 
   Result<> push(const std::string& node) {

@@ -5,10 +5,11 @@
 #include <algorithm>
 #include <ctime>
 
+#include "src/runtime/changes.h"
+#include "src/runtime/selection.h"
+#include "tools/caller.h"
 #include "tools/command.h"
 #include "tools/doctor.h"
-#include "tools/runtime/changes.h"
-#include "tools/runtime/selection.h"
 
 namespace kraken::tools::doctor {
 namespace {
@@ -74,7 +75,8 @@ Result<> check_drift(const runtime::HostFiles& files, std::uint16_t port, Findin
   for (const runtime::Runtime& one : runtime::runtimes())
     if (!files.written(one.name).empty()) configured.push_back(one.name);
   if (configured.empty()) return {};
-  KR_TRY(const auto selection, runtime::select_registries(files, port, {}, true));
+  const auto listed = Caller(net::Servers::kNamedOrAgents).get("127.0.0.1", port, "/registries");
+  KR_TRY(const auto selection, runtime::select_registries(files, port, listed, {}, true));
   KR_TRY(const auto changes, runtime::plan_changes(files, configured, &selection.mirror));
   for (const runtime::FileChange& change : changes.files)
     findings.add({Finding::Kind::kBad, change.runtime->name,

@@ -82,6 +82,17 @@ std::string explain_usage(CLI::App& app, const CLI::ParseError& error, const std
 /// Scripts read the second word as the version.
 std::string version_line() { return fmt::format("kraken {} (commit {})", kraken::build_version(), kraken::build_commit()); }
 
+/// The subcommands of `kraken --help` by task. The last group takes all that are not named.
+const std::vector<std::pair<std::string, std::vector<std::string>>> kGroups{
+    {"Set up and run", {"node", "agent", "config", "runtime"}},
+    {"Images, models and files", {"push", "pull", "repo", "tag", "preheat"}},
+    {"Monitor and diagnose", {"status", "health", "top", "events", "doctor", "explain", "swarm", "canary", "tune", "inspect", "debug"}},
+    {"Storage and background work", {"gc", "retention", "backend", "replicate", "job", "task"}},
+    {"Change and recover a cluster", {"ring", "rollout", "heal", "repair", "backup"}},
+    {"Access control", {"login", "logout", "user", "group", "grant", "revoke", "cert"}},
+    {"Other", {}},
+};
+
 /// Moves aliases to the description: scripts read the first word of each line as the subcommand's name.
 class HelpFormatter final : public CLI::Formatter {
  public:
@@ -89,6 +100,24 @@ class HelpFormatter final : public CLI::Formatter {
     std::string line = fmt::format("  {:<{}} {}", command->get_name(), get_column_width() - 3, command->get_description());
     for (const std::string& alias : command->get_aliases()) line += fmt::format(" (alias: {})", alias);
     return line + "\n";
+  }
+
+  /// One section, in which only subcommands are indented by two spaces.
+  std::string make_subcommands(const CLI::App* app, CLI::AppFormatMode mode) const override {
+    if (app->get_parent() != nullptr || mode == CLI::AppFormatMode::All) return CLI::Formatter::make_subcommands(app, mode);
+    auto rest = app->get_subcommands([](const CLI::App*) { return true; });
+    std::string text = "\nSubcommands:\n";
+    for (const auto& [title, names] : kGroups) {
+      text += fmt::format(" [{}]\n", title);
+      for (const std::string& name : names) {
+        const auto command = std::ranges::find(rest, name, &CLI::App::get_name);
+        if (command == rest.end()) continue;
+        text += make_subcommand(*command);
+        rest.erase(command);
+      }
+    }
+    for (const CLI::App* command : rest) text += make_subcommand(command);
+    return text;
   }
 };
 

@@ -14,6 +14,7 @@ namespace {
 constexpr std::size_t kBarWidth = 20;
 constexpr Duration kDrawEvery = std::chrono::milliseconds(250);
 constexpr Duration kStill = std::chrono::seconds(1);  // without a byte: something is waited for
+constexpr std::uint64_t kDirectBytes = 64 << 10;      // such blobs have no swarm to ask about
 constexpr const char* kEraseLine = "\r\x1b[K";
 
 std::string peers_share(std::optional<double> share) { return share ? fmt::format(", {:.0f} % from peers", 100 * *share) : ""; }
@@ -34,19 +35,21 @@ void Progress::add_total(std::uint64_t bytes) {
   total_ += bytes;
 }
 
-void Progress::step(std::string blob, std::string waits_for) {
+void Progress::step(std::string waits_for) {
   const std::scoped_lock lock(mutex_);
-  blob_ = std::move(blob);
-  moved_of_blob_ = 0;
   waits_for_ = std::move(waits_for);
   moved_at_ = system_clock().monotonic();
 }
 
-void Progress::moved(std::uint64_t bytes) {
+void Progress::begin(const Digest& blob, std::uint64_t offset) {
   const std::scoped_lock lock(mutex_);
-  moved_ += bytes;
+  running_[blob] = offset;
+}
+
+void Progress::moved(const Digest& blob, std::uint64_t bytes) {
+  const std::scoped_lock lock(mutex_);
+  running_[blob] += bytes;
   moved_by_wire_ += bytes;
-  moved_of_blob_ += bytes;
   moved_at_ = system_clock().monotonic();
 }
 
@@ -55,13 +58,15 @@ Progress::Seen Progress::look(const std::string& blob) {
   return look_ && !blob.empty() ? look_(blob) : Seen{};
 }
 
-void Progress::done(const std::string& name, std::uint64_t bytes, std::string_view how) {
-  const bool was_there = how == "already exists";
-  const Seen seen = was_there ? Seen{} : look(name);
+void Progress::done(const artifact::File& file, bool was_there) {
+  const Seen seen = was_there || file.bytes <= kDirectBytes ? Seen{} : look(file.digest.str());
+  const auto bytes = static_cast<double>(file.bytes);
   const std::scoped_lock lock(mutex_);
-  if (was_there) moved_ += bytes;
-  if (seen.from_peers) from_peers_ = from_peers_.value_or(0) + *seen.from_peers * static_cast<double>(bytes);
-  if (!terminal_) fmt::print(stderr, "{} {} {}\n", name.substr(0, 19), human_bytes(static_cast<double>(bytes)), how);
+  running_.erase(file.digest);
+  done_ += file.bytes;
+  if (seen.from_peers) from_peers_ = from_peers_.value_or(0) + *seen.from_peers * bytes;
+  const std::string name = file.path == file.digest.hex() ? file.digest.str().substr(0, 19) : file.path;
+  if (!terminal_) fmt::print(stderr, "{} {} {}\n", name, human_bytes(bytes), was_there ? "already exists" : verb_ + "ed");
 }
 
 void Progress::watch(const std::stop_token& stop) {
@@ -70,13 +75,13 @@ void Progress::watch(const std::stop_token& stop) {
   while (!stopped.wait_for(lock, stop, kDrawEvery, [&] { return stop.stop_requested(); })) {
     const bool is_still = system_clock().monotonic() - moved_at_ >= kStill;
     if (!terminal_ && !is_still) continue;
-    const std::string blob = blob_;
+    const auto blob = running_.empty() ? std::nullopt : std::optional(running_.begin()->first);
     lock.unlock();
-    const Seen seen = look(blob);
+    const Seen seen = look(blob ? blob->str() : "");
     lock.lock();
     const std::string waiting = "waiting for " + (seen.waits_for.empty() ? waits_for_ : seen.waits_for);
     if (terminal_) {
-      const std::uint64_t ahead = blob == blob_ ? seen.bytes - std::min(seen.bytes, moved_of_blob_) : 0;
+      const std::uint64_t ahead = blob && running_.contains(*blob) ? seen.bytes - std::min(seen.bytes, running_[*blob]) : 0;
       // Without wrapping: a second line could not be drawn over.
       fmt::print(stderr, "{}\x1b[?7l{}{}\x1b[?7h", kEraseLine, bar(ahead), is_still ? ", " + waiting : peers_share(seen.from_peers));
     } else if (std::exchange(told_, waiting) != waiting) {
@@ -86,13 +91,14 @@ void Progress::watch(const std::stop_token& stop) {
 }
 
 std::string Progress::bar(std::uint64_t ahead) const {
-  const std::uint64_t here = moved_ + ahead;
+  std::uint64_t here = done_ + ahead;
+  for (const auto& [blob, bytes] : running_) here += bytes;
   const double seconds = std::max(1e-3, std::chrono::duration<double>(system_clock().monotonic() - start_).count());
   const double rate = static_cast<double>(moved_by_wire_ + ahead) / seconds;
   const double share = total_ == 0 ? 0 : std::min(1.0, static_cast<double>(here) / static_cast<double>(total_));
   const auto full = static_cast<std::size_t>(share * kBarWidth);
   const bool goes_on = rate > 0 && here < total_;
-  return fmt::format("{} [{}{}] {:3.0f} %  {}/s{}", verb_, std::string(full, '='), std::string(kBarWidth - full, ' '), share * 100, human_bytes(rate),
+  return fmt::format("{}ing [{}{}] {:3.0f} %  {}/s{}", verb_, std::string(full, '='), std::string(kBarWidth - full, ' '), share * 100, human_bytes(rate),
                      goes_on ? ", " + human_duration(static_cast<double>(total_ - here) / rate) + " left" : "");
 }
 
@@ -102,7 +108,7 @@ void Progress::finish() {
   const double seconds = std::max(1e-3, std::chrono::duration<double>(system_clock().monotonic() - start_).count());
   const auto bytes = static_cast<double>(moved_by_wire_);
   fmt::print(stderr, "{} transferred in {}, {}/s{}\n", human_bytes(bytes), human_duration(seconds), human_bytes(bytes / seconds),
-             peers_share(from_peers_.transform([&](double part) { return part / bytes; })));
+             peers_share(from_peers_.transform([&](double part) { return std::min(1.0, part / bytes); })));
 }
 
 }  // namespace kraken::tools

@@ -4,16 +4,18 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <mutex>
 #include <optional>
 #include <string>
 #include <thread>
 
 #include "src/base/clock.h"
+#include "src/client/transfer.h"
 
 namespace kraken::tools {
 
-class Progress {
+class Progress final : public client::Observer {
  public:
   /// What the other side says of a blob.
   struct Seen {
@@ -23,15 +25,14 @@ class Progress {
   };
   using Look = std::function<Seen(const std::string& blob)>;
 
-  /// `look` is called by one thread at a time.
+  /// `verb` is "push" or "pull". `look` is called by one thread at a time.
   explicit Progress(std::string verb, Look look = {});
-  ~Progress();
-  void add_total(std::uint64_t bytes);
-  /// From now on. `waits_for`: what it means when nothing moves.
-  void step(std::string blob, std::string waits_for);
-  void moved(std::uint64_t bytes);
-  /// One blob is done; `how`: "pushed", "there already".
-  void done(const std::string& name, std::uint64_t bytes, std::string_view how);
+  ~Progress() override;
+  void add_total(std::uint64_t bytes) override;
+  void step(std::string waits_for) override;
+  void begin(const Digest& blob, std::uint64_t offset) override;
+  void moved(const Digest& blob, std::uint64_t bytes) override;
+  void done(const artifact::File& file, bool was_there) override;
   /// The last line.
   void finish();
 
@@ -46,14 +47,13 @@ class Progress {
   const Look look_;
   std::mutex looking_;
   std::mutex mutex_;  // of what follows, and of the output
-  std::string blob_;
+  std::map<Digest, std::uint64_t> running_;  // bytes in place
   std::string waits_for_;
   std::string told_;  // what was waited for at the last look
   std::optional<double> from_peers_;  // bytes of the blobs that are done
   std::uint64_t total_ = 0;
-  std::uint64_t moved_ = 0;
+  std::uint64_t done_ = 0;
   std::uint64_t moved_by_wire_ = 0;
-  std::uint64_t moved_of_blob_ = 0;
   MonotonicTime start_;
   MonotonicTime moved_at_;
   std::jthread watcher_;  // last: it uses the rest

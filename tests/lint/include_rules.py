@@ -41,7 +41,19 @@ ROLE = ["src/blobs", "src/tasks", "src/registry", "src/metadata", "src/metadata/
 for role in ("src/proxy", "src/origin", "src/tracker", "src/build_index"):
     EDGES[role] = ROLE
 EDGES["src/preheat"] = ROLE + ["src/admin/ask_node.h", "src/tracker/agents.h"]
-ANYTHING = ("src/node", "tools", "tests", "bench")
+EDGES["src/artifact"] = ["src/base", "src/core"]
+EDGES["src/hub"] = ["src/artifact", "src/registry", "http", "src/net"] + GROUND
+EDGES["src/hub/import"] = EDGES["src/hub"] + ["src/hub", "src/blobs", "src/metadata", "src/ring", "storage/backend"]
+EDGES["src/agent"] += ["src/hub"]
+# The CLI and its libraries.
+EDGES["src/client"] = ["src/artifact", "storage/backend", "http", "src/net"] + GROUND
+EDGES["src/deploy"] = ["src/access", "src/admin", "src/artifact", "src/client/target.h", "src/node/install.h", "src/net"] + GROUND
+EDGES["src/inspect"] = ["src/admin", "storage/kv", "storage/blob/layout.h", "http"] + GROUND
+EDGES["src/offline_repair"] = ["consensus/group", "src/metadata/state", "src/ring", "storage/blob", "storage/kv"] + GROUND
+EDGES["src/runtime"] = ["src/registry/mirror_request.h", "storage/backend/factory.h"] + GROUND
+EDGES["tools"] = ["src/artifact", "src/client", "src/deploy", "src/inspect", "src/offline_repair", "src/runtime", "src/access", "src/admin", "src/agent", "src/backup", "src/node", "src/ring", "storage/backend", "http", "src/net"] + GROUND
+EDGES["tools"] += ["storage/kv", "consensus/group/recovery.h"]  # for a stopped node
+ANYTHING = ("src/node", "tests", "bench")
 
 # library header -> folders that may include it
 LIBRARIES = [
@@ -51,6 +63,7 @@ LIBRARIES = [
     (re.compile(r"<openssl/"), ("src/core", "src/net")),
     (re.compile(r"<rocksdb/"), ("storage/kv/rocksdb",)),
     (re.compile(r"<yaml-cpp/"), ("config",)),
+    (re.compile(r"<CLI/"), ("tools",)),
     (re.compile(r"<murmurhash"), ("src/ring",)),
 ]
 # Time, threads, chance, the environment and unordered iteration make a run that cannot be repeated.
@@ -146,6 +159,9 @@ def self_test():
         "src/core/a.h": ('#pragma once\n#include "src/net/task.h"\n', "may not include"),
         "src/tracker/a.cc": ('#include "src/proxy/routes.h"\n', "may not include"),
         "src/proxy/a.cc": ("#include <boost/beast.hpp>\n", "belongs in"),
+        "tools/b.cc": ('#include "src/blobs/service.h"\n', "may not include"),
+        "src/deploy/a.cc": ('#include "tools/command.h"\n', "may not include"),
+        "src/client/a.cc": ("#include <CLI/CLI.hpp>\n", "belongs in"),
         "tools/a.cc": ("#include <rocksdb/db.h>\n", "belongs in"),
         "consensus/raft/a.cc": ("auto t = std::chrono::steady_clock::now();\n", "repeatable"),
         "src/metadata/state/a.cc": ("std::chrono::system_clock clock;\n", "repeatable"),

@@ -1,8 +1,8 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 
+#include "src/inspect/check.h"
 #include "tools/asked.h"
-#include "tools/inspect/check.h"
 #include "tools/inspect/rows.h"
 
 namespace kraken::tools {
@@ -16,6 +16,24 @@ struct InspectOptions {
   std::string checkpoint_directory;
   CheckOptions check;
   std::uint64_t first_index = 0;
+};
+
+/// Looks for the node only if a request is made.
+struct RunningNode {
+  std::string host;
+  std::optional<Caller> caller = {};
+  std::optional<Target> target = {};
+
+  Result<std::string> operator()(http::ClientRequest request) {
+    if (!target) {
+      KR_TRY(target, find_asked(caller.emplace(), host, Asked::kOwnNode));
+    }
+    request.host = target->host;
+    request.port = target->port;
+    KR_TRY(Reply reply, caller->call(std::move(request)));
+    if (reply.status != 200) return std::unexpected(error_of(reply, target->host));
+    return std::move(reply.body);
+  }
 };
 
 std::string cell(const Json& value) {
@@ -149,7 +167,8 @@ void add_subcommands(CLI::App& parent, Invocation& invocation) {
     command->callback([&invocation, options, name, run] {
       complete_options(*options, name);
       invocation.run = [&invocation, options, run] {
-        Source source(options->source);
+        RunningNode node{options->source.host};
+        Source source(options->source, std::ref(node));
         return run(source, invocation.output);
       };
     });

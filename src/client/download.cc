@@ -1,0 +1,171 @@
+#include <fcntl.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <set>
+
+#include "src/base/file.h"
+#include "src/client/transfer.h"
+#include "storage/backend/http_service.h"
+
+namespace kraken::client {
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr std::uint64_t kChunkBytes = 1 << 20;
+
+Result<> set_executable(int fd, bool is_executable) {
+  struct stat status{};
+  if (::fstat(fd, &status) != 0) return fail_errno(errno, "stat");
+  if (((status.st_mode & S_IXUSR) != 0) == is_executable) return {};
+  const mode_t plain = status.st_mode & 0666;
+  // Some file systems show every file as executable.
+  if (::fchmod(fd, is_executable ? plain | (plain & 0444) >> 2 : plain) != 0 && is_executable)
+    return fail_errno(errno, "chmod");
+  return {};
+}
+
+class FileDownload {
+ public:
+  FileDownload(const Transfer& transfer, const artifact::File& file) : transfer_(transfer), file_(file) {}
+
+  net::Task<> run() {
+    KR_CO_TRY(const bool was_there, co_await pool_.run([this] { return keep_if_intact(); }));
+    if (!was_there) {
+      KR_CO_CHECK(co_await pool_.run([this] { return open_partial(0); }));
+      auto fetched = co_await fetch();
+      if (!fetched && fetched.error().code == Code::kDigestMismatch && has_resumed_) {
+        KR_CO_CHECK(co_await pool_.run([this] { return open_partial(O_TRUNC); }));
+        fetched = co_await fetch();
+      }
+      KR_CO_CHECK(fetched);
+    }
+    co_return co_await pool_.run([&]() -> Result<> {
+      if (!was_there) KR_CHECK(publish());
+      transfer_.observer.done(file_, was_there);
+      return {};
+    });
+  }
+
+ private:
+  Result<bool> keep_if_intact() const {
+    const auto fd = file::open(path_, O_RDONLY | O_NOFOLLOW | O_NONBLOCK);
+    if (!fd || file::size(fd->get()).value_or(0) != file_.bytes) return false;
+    Sha256 hasher;
+    if (!hash_file(fd->get(), hasher) || hasher.finish() != file_.digest) return false;
+    KR_CHECK(set_executable(fd->get(), file_.is_executable));
+    return true;
+  }
+
+  Result<> open_partial(int flags) {
+    KR_TRY(fd_, file::open(partial_, O_RDWR | O_CREAT | O_NOFOLLOW | flags, 0666));
+    hasher_ = Sha256();
+    KR_TRY(offset_, hash_file(fd_.get(), hasher_));
+    has_resumed_ = offset_ > 0;
+    // A file that cannot fit fails now, and not after an hour.
+    const auto space = file::disk_space(transfer_.root);
+    if (space && space->total_bytes > 0 && space->available_bytes + offset_ < file_.bytes)
+      return fail(Code::kDiskFull, "not enough disk space: {} more bytes are needed, and {} has {}",
+                  file_.bytes - offset_, transfer_.root.string(), space->available_bytes);
+    return {};
+  }
+
+  net::Task<> fetch() {
+    KR_CO_CHECK(co_await with_retries(offset_, [this] { return receive_rest(); }));
+    if (offset_ == file_.bytes && hasher_.peek() == file_.digest) co_return Result<>();
+    co_return fail(Code::kDigestMismatch, "digest mismatch: the {} bytes received do not match {} and were discarded",
+                   offset_, file_.digest.str());
+  }
+
+  net::Task<> receive_rest() {
+    transfer_.observer.begin(file_.digest, offset_);
+    if (offset_ >= file_.bytes) co_return Result<>();
+    auto get = transfer_.registry.request(http::Method::kGet, "blobs/" + file_.digest.str());
+    if (offset_ > 0) get.headers.set("Range", fmt::format("bytes={}-", offset_));
+    has_resumed_ = has_resumed_ || offset_ > 0;
+    KR_CO_TRY(auto response, co_await transfer_.registry.send(std::move(get), "blob " + file_.digest.str()));
+    const std::uint64_t skipped = response.status == 206 ? 0 : offset_;
+    KR_CO_TRY(const auto body, co_await backend::body_of(std::move(response), skipped));
+    std::string buffer(std::min(file_.bytes, kChunkBytes), '\0');
+    while (offset_ <= file_.bytes) {
+      KR_CO_TRY(const std::size_t bytes, co_await body->read(buffer));
+      if (bytes == 0) break;
+      KR_CO_CHECK(co_await pool_.run([&] { return append({buffer.data(), bytes}); }));
+    }
+    co_return Result<>();
+  }
+
+  Result<> append(std::string_view bytes) {
+    KR_CHECK(file::write_at(fd_.get(), bytes, offset_));
+    hasher_.update(bytes);
+    offset_ += bytes.size();
+    transfer_.observer.moved(file_.digest, bytes.size());
+    return {};
+  }
+
+  Result<> publish() const {
+    KR_CHECK(set_executable(fd_.get(), file_.is_executable));
+    KR_CHECK(file::sync(fd_.get()));
+    KR_CHECK(file::make_folders(path_.parent_path()));
+    if (::rename(partial_.c_str(), path_.c_str()) != 0) return fail_errno(errno, "rename to " + path_.string());
+    return {};
+  }
+
+  const Transfer& transfer_;
+  net::FilePool& pool_ = transfer_.registry.pool();
+  const artifact::File& file_;
+  const fs::path path_ = transfer_.root / file_.path;
+  const fs::path partial_ = transfer_.root / kPartialDirectory / Digest::of(file_.digest.hex() + file_.path).hex();
+  UniqueFd fd_;
+  Sha256 hasher_;
+  std::uint64_t offset_ = 0;
+  bool has_resumed_ = false;
+};
+
+net::Task<> download_file(const Transfer& transfer, const artifact::File& file) {
+  FileDownload download(transfer, file);
+  const auto result = co_await download.run();
+  co_return result ? result : std::unexpected(result.error().within(file.path));
+}
+
+/// The directories between the root and the files. None may be a link, which could lead anywhere.
+Result<std::set<fs::path>> directories_of(const fs::path& root, const std::vector<artifact::File>& files) {
+  std::set<fs::path> directories{root / kPartialDirectory};
+  for (const artifact::File& file : files) {
+    const fs::path path = file.path;
+    if (*path.begin() == kPartialDirectory)
+      return fail(Code::kInvalidArgument, "the path \"{}\" is reserved", file.path);
+    for (fs::path above = path.parent_path(); !above.empty(); above = above.parent_path())
+      directories.insert(root / above);
+  }
+  for (const fs::path& directory : directories)
+    if (std::error_code absent; fs::is_symlink(directory, absent))
+      return fail(Code::kInvalidArgument, "{} is a symbolic link, which may leave the directory; remove it",
+                  directory.string());
+  directories.erase(root / kPartialDirectory);
+  return directories;
+}
+
+}  // namespace
+
+Result<> Transfer::download(std::vector<artifact::File> files) const {
+  KR_TRY(const auto directories, directories_of(root, files));
+  KR_CHECK(file::make_folders(root));
+  KR_TRY(const UniqueFd lock, file::open(root, O_RDONLY | O_DIRECTORY));
+  if (::flock(lock.get(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+    return fail(Code::kUnavailable, "another pull is writing to {}; wait for it to finish", root.string());
+  KR_CHECK(file::make_folders(root / kPartialDirectory));
+  for (const artifact::File& file : files) observer.add_total(file.bytes);
+  observer.step("data");
+  const auto result =
+      for_each_file(registry, files, [this](const artifact::File& file) { return download_file(*this, file); });
+  std::error_code not_removed;
+  if (result || !result.error().retryable()) fs::remove_all(root / kPartialDirectory, not_removed);
+  KR_CHECK(result);
+  for (const fs::path& directory : directories) KR_CHECK(file::sync_folder(directory));
+  return file::sync_folder(root);
+}
+
+}  // namespace kraken::client

@@ -1,0 +1,46 @@
+#include "src/client/target.h"
+
+#include <nlohmann/json.hpp>
+
+#include "http/errors.h"
+#include "src/net/dial.h"
+
+namespace kraken::client {
+
+Error error_of(int status, std::string_view body, std::string_view what) {
+  // http/admission.cc answers plain HTTP this way, and the CLI sends that when it has no CA.
+  if (status == 400 && body.find("this port speaks TLS") != std::string::npos)
+    return {Code::kDenied,
+            fmt::format("{} requires TLS, but no CA is configured; set KRAKEN_CA to the CA certificate file", what)};
+  const std::string_view remedy = status == 401 ? "; run `kraken login`, or set KRAKEN_CERT" : "";
+  const auto json = nlohmann::json::parse(body, nullptr, false);
+  if (json.is_object() && json.contains("errors") && json["errors"].is_array() && !json["errors"].empty()) {
+    const auto& first = json["errors"][0];
+    if (first.is_object() && first.contains("message") && first["message"].is_string()) {
+      return {http::code_of(status),
+              fmt::format("{}: {} ({}){}", what, first["message"].get<std::string>(), status, remedy)};
+    }
+  }
+  Error error = http::error_from(status, body, what);
+  error.detail += remedy;
+  return error;
+}
+
+Result<Target> parse_target(std::string_view text, std::uint16_t default_port) {
+  for (const std::string_view scheme : {"http://", "https://"})
+    if (text.starts_with(scheme)) text.remove_prefix(scheme.size());
+  while (text.ends_with("/")) text.remove_suffix(1);
+  if (text.empty()) return fail(Code::kInvalidArgument, "the host is empty");
+  const bool has_port = text.starts_with("[")
+                            ? text.find("]:") != std::string_view::npos
+                            : text.find(':') != std::string_view::npos && text.find(':') == text.rfind(':');
+  if (!has_port) {
+    std::string host(text);
+    if (host.starts_with("[") && host.ends_with("]")) host = host.substr(1, host.size() - 2);
+    return Target{std::move(host), default_port};
+  }
+  KR_TRY(const net::HostPort parsed, net::parse_host_port(text));
+  return Target{parsed.host, parsed.port};
+}
+
+}  // namespace kraken::client

@@ -1,0 +1,19 @@
+#pragma once
+// The server that a command talks to, and its refusals as errors. Threads: pure functions.
+
+#include "src/base/error.h"
+
+namespace kraken::client {
+
+struct Target {
+  std::string host;
+  std::uint16_t port = 0;
+};
+
+/// "host", "host:port" or "http://host:port"; the default port where none is given.
+Result<Target> parse_target(std::string_view text, std::uint16_t default_port);
+
+/// With the message of an OCI error body, or else the body, and a remedy if there is one.
+Error error_of(int status, std::string_view body, std::string_view what);
+
+}  // namespace kraken::client

@@ -1,0 +1,46 @@
+#pragma once
+// Files to and from a registry's blobs: several at once, verified, and continued after a broken connection. Blocks.
+
+#include <filesystem>
+
+#include "src/artifact/files.h"
+#include "src/client/registry.h"
+
+namespace kraken::client {
+
+/// Threads: any. Only `done` may block.
+class Observer {
+ public:
+  virtual ~Observer() = default;
+  virtual void add_total(std::uint64_t bytes) = 0;
+  /// What it means from now on if nothing moves.
+  virtual void step(std::string waits_for) = 0;
+  /// A transfer begins, or begins again, with `offset` bytes in place.
+  virtual void begin(const Digest& blob, std::uint64_t offset) = 0;
+  virtual void moved(const Digest& blob, std::uint64_t bytes) = 0;
+  virtual void done(const artifact::File& file, bool was_there) = 0;
+};
+
+/// Below the destination, for unverified bytes. Only a download that can be resumed leaves it behind.
+inline constexpr std::string_view kPartialDirectory = ".kraken-partial";
+
+struct Transfer {
+  Registry& registry;
+  Observer& observer;
+  std::filesystem::path root;  // that the files' paths are relative to
+
+  /// Skips the blobs that the registry has.
+  Result<> upload(std::vector<artifact::File> files) const;
+  /// Skips the files that are intact. A file gets its name once it is verified and synced.
+  Result<> download(std::vector<artifact::File> files) const;
+};
+
+/// Runs `work` for eight files at a time, and begins no other after a failure.
+Result<> for_each_file(Registry& registry, std::vector<artifact::File>& files,
+                       const std::function<net::Task<>(artifact::File&)>& work);
+/// Repeats `attempt` after transient errors, until it has failed six times without advancing `position`.
+net::Task<> with_retries(const std::uint64_t& position, std::function<net::Task<>()> attempt);
+/// Adds the whole file to `hasher`, and returns its size.
+Result<std::uint64_t> hash_file(int fd, Sha256& hasher);
+
+}  // namespace kraken::client

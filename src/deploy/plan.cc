@@ -1,0 +1,250 @@
+#include "src/deploy/plan.h"
+
+#include <algorithm>
+#include <set>
+
+namespace kraken::tools::deploy {
+namespace {
+
+using nlohmann::json;
+using HostGoals = std::vector<const HostGoal*>;
+
+bool needs_package(const Goal& goal, const Facts& facts) {
+  return facts.get("package") != goal.package || facts.get("version") != goal.version;
+}
+
+bool needs_restart(const Goal& goal, const HostGoal& host, const Facts& facts) {
+  return needs_package(goal, facts) || facts.get("started") != host.started;
+}
+
+Step make_step(const Goal& goal, const FactsByHost& facts, const std::string& action, const HostGoals& hosts) {
+  Step step{.action = action, .hosts = {}, .description = {}};
+  std::vector<std::string> labels;
+  std::set<std::string> versions;
+  for (const HostGoal* host : hosts) {
+    const Facts& known = facts.at(host->host);
+    step.hosts.push_back(host->host);
+    labels.push_back(host->label);
+    if (needs_package(goal, known)) versions.insert(known.get("version").empty() ? "none" : known.get("version"));
+  }
+  step.sends_package = !versions.empty() && (action == "install" || action == "restart");
+  std::string what = action == "reload" ? "update files and reload" : action;
+  if (step.sends_package) what = fmt::format("install {} (has {})", goal.version, fmt::join(versions, ", "));
+  step.description = fmt::format("{}: {}", fmt::join(labels, ", "), what);
+  return step;
+}
+
+unsigned ring_epoch(const Facts& facts) { return facts.self().value("ring", json::object()).value("epoch", 0U); }
+
+class NodePlanner {
+ public:
+  NodePlanner(const Goal& goal, const FactsByHost& facts) : goal_(goal), facts_(facts) {
+    const auto rank = [](const Facts& one) { return std::pair(ring_epoch(one), one.self().value("ready", false)); };
+    for (const HostGoal& node : goal.nodes)
+      if (ring_epoch(of(node)) > 0 && (witness_ == nullptr || rank(of(node)) > rank(of(*witness_)))) witness_ = &node;
+    if (witness_ == nullptr) return;
+    for (const json& row : of(*witness_).self()["ring"]["nodes"])
+      if (row.value("state", "") == "active") ring_[row.value("label", "")] = row;
+    for (const HostGoal& node : goal.nodes)
+      if (is_replacement(node)) replacements_.push_back(&node);
+  }
+
+  Result<Plan> run() {
+    std::vector<std::string> errors = conflicts();
+    for (const HostGoal& node : goal_.nodes)
+      std::ranges::move(obstacles(goal_, node, of(node), true), std::back_inserter(errors));
+    if (!errors.empty() && are_only_unreachable(errors.size())) return Plan{{}, {}, errors};
+    if (!errors.empty()) return fail(Code::kConflict, "{}", fmt::join(errors, "\n"));
+
+    HostGoals install, start, reload, restart;
+    for (const HostGoal& node : goal_.nodes) {
+      const Facts& facts = of(node);
+      const bool has_old_files = facts.get("files") != node.files;
+      const bool is_stale = needs_restart(goal_, node, facts);
+      const bool is_outside_ring = !facts.self().empty() && ring_epoch(facts) == 0;
+      if (!facts.is_running() || (is_outside_ring && (is_stale || has_old_files))) {
+        if (needs_package(goal_, facts)) install.push_back(&node);
+        start.push_back(&node);
+        continue;
+      }
+      // A restart brings the files along, but must wait until a replacement has been found at its new address.
+      const bool reloads = has_old_files && can_reload(node) && (!is_stale || !replacements_.empty());
+      if (reloads) reload.push_back(&node);
+      if (is_stale || (has_old_files && !reloads)) restart.push_back(&node);
+    }
+    std::ranges::sort(restart, {}, [this](const HostGoal* node) { return std::pair(is_ready(*node), node); });
+
+    // A new cluster forms only once all its nodes run, and starting a stopped node endangers no quorum.
+    if (!install.empty()) add("install", install);
+    if (!start.empty()) add("start", start);
+    for (const HostGoal* node : reload) add("reload", {node});
+    const auto for_address = [this](const HostGoal* node) {
+      return has_moved() && !can_reload(*node) && of(*node).get("files") != node->files;
+    };
+    for (const HostGoal* node : restart)
+      if (for_address(node))
+        add("restart", {node}, unready(node, replacements_.front())).description += " (writes may pause)";
+    for (const HostGoal* node : replacements_) {
+      const bool has_connected = of(*node).self().value("not_ready", "").contains("repair replace");
+      Step& step =
+          add("admit:" + node->label, {witness_}, has_connected ? "" : node->label + " has not reached the cluster");
+      step.description = fmt::format("{}: replace the lost node with {}", node->label, node->host);
+    }
+    for (const HostGoal* node : restart)
+      if (!for_address(node)) add("restart", {node}, blocks_restart(*node));
+    if (plan_.steps.empty()) plan_.waits_for = unfinished();
+    return plan_;
+  }
+
+ private:
+  const Facts& of(const HostGoal& node) const { return facts_.at(node.host); }
+  bool is_ready(const HostGoal& node) const { return of(node).self().value("ready", false); }
+  bool can_reload(const HostGoal& node) const { return !is_early_release(of(node).self().value("version", "")); }
+
+  /// Whether that many members, a minority, cannot be reached, and the others need no step. Agents can then go ahead.
+  bool are_only_unreachable(std::size_t count) const {
+    std::size_t unreachable = 0;
+    for (const HostGoal& node : goal_.nodes) {
+      if (!of(node).get("error").empty() && ring_.contains(node.label)) {
+        ++unreachable;
+      } else if (!is_ready(node) || needs_restart(goal_, node, of(node)) || of(node).get("files") != node.files) {
+        return false;
+      }
+    }
+    return unreachable == count && 2 * count < goal_.nodes.size();
+  }
+
+  /// Whether the ring has the label with other data than this host's.
+  bool is_replacement(const HostGoal& node) const {
+    if (!ring_.contains(node.label)) return false;
+    const Facts& facts = of(node);
+    if (facts.self().empty()) return facts.get("error").empty() && facts.get("config").empty();
+    return ring_epoch(facts) == 0 &&
+           facts.self().value("incarnation", "") != ring_.at(node.label).value("incarnation", "");
+  }
+
+  bool has_moved() const {
+    return !replacements_.empty() &&
+           ring_.at(replacements_.front()->label).value("host", "") != replacements_.front()->host;
+  }
+
+  Step& add(const std::string& action, const HostGoals& hosts, const std::string& waits_for = "") {
+    if (plan_.steps.empty()) plan_.waits_for = waits_for;
+    return plan_.steps.emplace_back(make_step(goal_, facts_, action, hosts));
+  }
+
+  /// Goals that contradict the running cluster.
+  std::vector<std::string> conflicts() const {
+    std::vector<std::string> found;
+    if (witness_ == nullptr) return found;
+    const json& status = of(*witness_).status();
+    for (const HostGoal& node : goal_.nodes) {
+      const json& self = of(node).self();
+      if (ring_epoch(of(node)) == 0) continue;
+      if (self["ring"]["cluster"] != of(*witness_).self()["ring"]["cluster"])
+        found.push_back(fmt::format("{} and {} belong to different clusters", node.host, witness_->host));
+      if (self.value("label", "") != node.label)
+        found.push_back(fmt::format("{} runs as {}, not {}; a node must keep its number in CLUSTER_NODE_n", node.host,
+                                    self.value("label", ""), node.label));
+    }
+    for (const HostGoal* node : replacements_)
+      for (const json& row : status["nodes"])
+        if (row.value("label", "") == node->label &&
+            row.value("incarnation", "") == ring_.at(node->label).value("incarnation", ""))
+          found.push_back(fmt::format("{} is still running at {}; stop it before replacing it with {}", node->label,
+                                      row.value("host", ""), node->host));
+    const auto removed =
+        std::ranges::count_if(ring_, [this](const auto& row) { return !goal_.members.contains(row.first); });
+    if (const auto lost = removed + std::ssize(replacements_); lost > 1)
+      found.push_back(fmt::format(
+          "{} nodes would be removed or replaced at once; change one at a time, or see docs/operations/quorum-loss.md",
+          lost));
+    if (const auto version = status.value("rollout", json::object()).value("version", 1U);
+        !supports_cluster_version(goal_.version, version))
+      found.push_back(fmt::format("{} does not support cluster version {}, so the cluster cannot go back to it",
+                                  goal_.version, version));
+    return found;
+  }
+
+  std::string unready(const HostGoal* except = nullptr, const HostGoal* also_except = nullptr) const {
+    for (const HostGoal& node : goal_.nodes) {
+      const bool is_joining = except != nullptr && witness_ != nullptr && !ring_.contains(node.label);
+      if (&node != except && &node != also_except && !is_joining && !is_ready(node))
+        return fmt::format("{}: {}", node.label,
+                           of(node).self().value("not_ready", "it does not respond to `kraken status`"));
+    }
+    return "";
+  }
+
+  std::string unsettled() const {
+    return of(*witness_).self()["ring"].value("settled", false) ? "" : "shards and blobs are moving to the new ring";
+  }
+
+  std::string blocks_restart(const HostGoal& node) const {
+    if (std::string why = unready(&node); !why.empty()) return why;
+    if (!is_ready(node) && goal_.nodes.size() == goal_.members.size()) return "";  // the restart may be its cure
+    if (witness_ == nullptr) return unready();
+    const json next = of(*witness_).status().value("next", json::object());
+    return next.value("restart", false) ? unsettled() : next.value("words", "`kraken status` allows no restart");
+  }
+
+  std::string unfinished() const {
+    if (witness_ == nullptr) return unready();
+    std::map<std::string, std::string> members;
+    for (const auto& [label, row] : ring_) members[label] = row.value("host", "");
+    if (members != goal_.members) {
+      for (const json& node : of(*witness_).status()["nodes"])
+        if (std::string why = node.value("ring", json::object()).value("waits_for", ""); !why.empty()) return why;
+      return "the cluster has not adopted the new hashstate";
+    }
+    const std::string why = unsettled();
+    return why.empty() ? unready() : why;
+  }
+
+  const Goal& goal_;
+  const FactsByHost& facts_;
+  const HostGoal* witness_ = nullptr;  // the node with the newest ring; null if none reports one
+  std::map<std::string, json> ring_;   // its active members
+  HostGoals replacements_;
+  Plan plan_;
+};
+
+}  // namespace
+
+Result<Plan> plan_nodes(const Goal& goal, const FactsByHost& facts) { return NodePlanner(goal, facts).run(); }
+
+Result<Plan> plan_agents(const Goal& goal, const FactsByHost& facts) {
+  constexpr std::size_t kBatchMax = 10;
+  Plan plan;
+  HostGoals stopped, reload, restart;
+  std::size_t failures = 0;
+  for (const HostGoal& agent : goal.agents) {
+    const Facts& known = facts.at(agent.host);
+    if (!known.get("failed").empty()) {
+      ++failures;
+      plan.left_out.push_back(fmt::format("{}: {}", agent.host, known.get("failed")));
+    } else if (auto found = obstacles(goal, agent, known, false); !found.empty()) {
+      std::ranges::move(found, std::back_inserter(plan.left_out));
+    } else if (!known.is_running()) {
+      stopped.push_back(&agent);
+    } else if (needs_restart(goal, agent, known)) {
+      restart.push_back(&agent);
+    } else if (known.get("files") != agent.files) {
+      reload.push_back(&agent);
+    }
+  }
+  const auto add = [&](const char* action, const HostGoals& hosts, std::size_t batch) {
+    for (std::size_t i = 0; i < hosts.size(); i += batch)
+      plan.steps.push_back(make_step(goal, facts, action,
+                                     HostGoals(hosts.data() + i, hosts.data() + std::min(i + batch, hosts.size()))));
+  };
+  add("restart", stopped, kBatchMax);
+  add("restart", restart, std::max<std::size_t>(goal.agents.size() / 10, 1));
+  add("reload", reload, kBatchMax);
+  if (!plan.steps.empty() && failures * 50 >= goal.agents.size())
+    return fail(Code::kConflict, "stopped because {} of {} agents failed\n{}", failures, goal.agents.size(),
+                fmt::join(plan.left_out, "\n"));
+  return plan;
+}
+
+}  // namespace kraken::tools::deploy

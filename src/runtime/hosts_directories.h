@@ -1,0 +1,15 @@
+#pragma once
+// containerd's hosts.toml files, in the directories of config_path.
+
+#include "src/runtime/edits.h"
+
+namespace kraken::tools::runtime {
+
+/// Adds the agent to the settings that apply to each registry. All files are written to the first of `roots`.
+Result<> edit_hosts(const HostFiles& files, const std::vector<std::string>& roots, const Mirror& mirror, Edits& edits);
+
+/// One of the site's hosts.toml files that sends pulls to another host, or "".
+Result<std::string> find_site_mirror(const HostFiles& files, const std::vector<std::string>& roots,
+                                     const Mirror& mirror);
+
+}  // namespace kraken::tools::runtime

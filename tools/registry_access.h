@@ -1,0 +1,12 @@
+#pragma once
+// A registry client with the CLI's credentials (credentials.h). Blocks.
+
+#include "src/client/registry.h"
+
+namespace kraken::tools {
+
+/// Presents the saved login to its host, unless KRAKEN_CERT is set, and a certificate to all others.
+Result<std::unique_ptr<client::Registry>> connect_registry(const client::Target& target, Repository repository,
+                                                           net::Servers servers, Duration timeout);
+
+}  // namespace kraken::tools
