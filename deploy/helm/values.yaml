@@ -69,6 +69,15 @@ agent:
   # Merged over the generated agent.yaml.
   config: {}
 
+# Lets pods download models from their worker's agent. See docs/guides/models.md.
+podAccess:
+  # Clients in these networks need no credentials. They may pull all that the agent may, and use its API.
+  trustedNetworks: []
+  # These present their token over TLS, for example [{namespace: ml, name: vllm, repositories: ["hf/**"]}].
+  serviceAccounts: []
+  # The `iss` of such tokens, if it is not https://kubernetes.default.svc.<clusterDomain>.
+  issuer: ""
+
 runtime:
   # containerd, crio, k3s, rke2, or none to leave the workers' files alone.
   name: containerd

@@ -70,6 +70,19 @@ def test_the_chart_takes_the_usual_values():
     assert {("Ingress", ""), ("ResourceQuota", "")} <= set(made) and ("DaemonSet", "-cleanup") not in made
 
 
+def test_the_chart_admits_pods_by_network_or_service_account():
+    account = "podAccess.serviceAccounts[0]"
+    made = resources(
+        f"podAccess.trustedNetworks={{10.244.0.0/16}},{account}.namespace=ml,{account}.name=vllm,{account}.repositories={{hf/**}},node.config.access.issuers[0].issuer=own"
+    )
+    assert yaml.safe_load(made["ConfigMap", "-agent"]["data"]["agent.yaml"])["agent"]["trusted_networks"] == ["10.244.0.0/16"]
+    access = yaml.safe_load(made["ConfigMap", "-node"]["data"]["node.yaml"])["access"]
+    kubernetes, own = access["issuers"]
+    assert own == {"issuer": "own"} and kubernetes["claims"] == {"sub": ["system:serviceaccount:ml:vllm"]}
+    assert {"repositories": ["hf/**"], "to": [f"user:{kubernetes['issuer']}/system:serviceaccount:ml:vllm"], "may": ["pull"]} in access["rules"]
+    assert made["StatefulSet", ""]["spec"]["template"]["spec"]["automountServiceAccountToken"]
+
+
 def test_a_release_of_agents_needs_no_nodes_and_no_ca():
     made = resources("node.enabled=false,agent.joinSecret=join,agent.config.cluster.hosts={node1}")
     assert ("DaemonSet", "-agent") in made and ("StatefulSet", "") not in made and "-pki" not in str(made)

@@ -179,13 +179,31 @@ access:
   rules:
     - {repositories: ["**"], to: ["user:admin"], may: [overwrite, delete, admin]}
     - {repositories: ["**"], to: ["group:agents"], may: [pull]}
+{{- with (.Values.podAccess).serviceAccounts }}
+{{- $own := printf "https://kubernetes.default.svc.%s" $.Values.clusterDomain }}
+{{- $issuer := $.Values.podAccess.issuer | default $own }}
+{{- $subjects := list }}
+{{- range . }}
+{{- $subjects = append $subjects (printf "system:serviceaccount:%s:%s" .namespace .name) }}
+    - {repositories: {{ toJson .repositories }}, to: [{{ printf "user:%s/%s" $issuer (last $subjects) | quote }}], may: [pull]}
+{{- end }}
+  issuers:
+    - issuer: {{ quote $issuer }}
+      audience: kraken
+      claims: {sub: {{ toJson $subjects }}}
+      jwks: {{ $own }}/openid/v1/jwks
+      ca: /var/run/secrets/kubernetes.io/serviceaccount/ca.crt
+      token_file: /var/run/secrets/kubernetes.io/serviceaccount/token
+{{- end }}
 {{- end }}
 
 {{/* Without the hashstate and the registries, which running nodes reload. */}}
 {{- define "kraken.nodeConfig" -}}
 {{- $defaults := include "kraken.nodeDefaults" . | fromYaml }}
 {{- $rules := concat $defaults.access.rules (dig "access" "rules" list .Values.node.config) }}
-{{- mergeOverwrite $defaults (deepCopy .Values.node.config) (dict "access" (dict "rules" $rules)) | toYaml }}
+{{- $access := dict "rules" $rules }}
+{{- with $defaults.access.issuers }}{{ $_ := set $access "issuers" (concat . (dig "access" "issuers" list $.Values.node.config)) }}{{ end }}
+{{- mergeOverwrite $defaults (deepCopy .Values.node.config) (dict "access" $access) | toYaml }}
 {{- end }}
 
 {{- define "kraken.nodeFile" -}}
@@ -199,9 +217,11 @@ hashstate:
 {{- end }}
 
 {{- define "kraken.agentDefaults" -}}
-agent: {host: "${HOST_IP}", label: "${HOST_NAME}", tags: stale_without_quorum}
+agent: {host: "${HOST_IP}", label: "${HOST_NAME}", tags: stale_without_quorum{{ with (.Values.podAccess).trustedNetworks }}, trusted_networks: {{ toJson . }}{{ end }} }
 {{- if include "kraken.hasNodes" . }}
 cluster: {dns: {{ include "kraken.nodesDomain" . }}}
+{{- else if (.Values.podAccess).serviceAccounts }}
+{{- fail "without nodes, podAccess.serviceAccounts has no effect; set access.issuers in the cluster" }}
 {{- else if not .Values.agent.config.cluster }}
 {{- fail "without nodes, set agent.config.cluster.hosts" }}
 {{- end }}

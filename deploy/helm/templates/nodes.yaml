@@ -20,7 +20,7 @@ spec:
         {{- with .Values.node.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
       {{- include "kraken.unprivilegedPod" . | nindent 6 }}
-      automountServiceAccountToken: {{ not (empty (dig "access" "issuers" list .Values.node.config)) }}
+      automountServiceAccountToken: {{ not (empty (include "kraken.nodeConfig" . | fromYaml).access.issuers) }}
       terminationGracePeriodSeconds: 120
       nodeSelector: {{ toJson .Values.node.nodeSelector }}
       tolerations: {{ toJson .Values.node.tolerations }}
