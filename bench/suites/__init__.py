@@ -1,7 +1,24 @@
 """Every benchmark, by the name that scripts/bench accepts."""
 
 from bench.context import Benchmark
-from bench.suites import access, backends, backup, capped, collection, consensus, core, failover, fleet, recovery, released, scale, swarm, tracker, uploads
+from bench.suites import (
+    access,
+    backends,
+    backup,
+    capped,
+    collection,
+    consensus,
+    core,
+    failover,
+    fleet,
+    models,
+    recovery,
+    released,
+    scale,
+    swarm,
+    tracker,
+    uploads,
+)
 
 BENCHMARKS: dict[str, Benchmark] = {
     "push": core.push,
@@ -53,6 +70,9 @@ BENCHMARKS: dict[str, Benchmark] = {
     "fleet/lazy": fleet.lazy,
     "fleet/round_trips": fleet.round_trips,
     "fleet/cpu": fleet.cpu,
+    "models/cold": models.cold,
+    "models/small_files": models.small_files,
+    "models/large_file": models.large_file,
     "scale/agents": scale.agents,
     "scale/threads": scale.threads,
 }
