@@ -17,6 +17,12 @@ constexpr Duration kStill = std::chrono::seconds(1);  // without a byte: somethi
 constexpr std::uint64_t kDirectBytes = 64 << 10;      // such blobs have no swarm to ask about
 constexpr const char* kEraseLine = "\r\x1b[K";
 
+/// fmt::print throws at a closed pipe, which only the main thread may do.
+template <class... Args>
+void show(fmt::format_string<Args...> format, Args&&... args) {
+  std::fputs(fmt::format(format, std::forward<Args>(args)...).c_str(), stderr);
+}
+
 std::string peers_share(std::optional<double> share) { return share ? fmt::format(", {:.0f} % from peers", 100 * *share) : ""; }
 
 }  // namespace
@@ -66,7 +72,7 @@ void Progress::done(const artifact::File& file, bool was_there) {
   done_ += file.bytes;
   if (seen.from_peers) from_peers_ = from_peers_.value_or(0) + *seen.from_peers * bytes;
   const std::string name = file.path == file.digest.hex() ? file.digest.str().substr(0, 19) : file.path;
-  if (!terminal_) fmt::print(stderr, "{} {} {}\n", name, human_bytes(bytes), was_there ? "already exists" : verb_ + "ed");
+  if (!terminal_) show("{} {} {}\n", name, human_bytes(bytes), was_there ? "already exists" : verb_ + "ed");
 }
 
 void Progress::watch(const std::stop_token& stop) {
@@ -83,9 +89,9 @@ void Progress::watch(const std::stop_token& stop) {
     if (terminal_) {
       const std::uint64_t ahead = blob && running_.contains(*blob) ? seen.bytes - std::min(seen.bytes, running_[*blob]) : 0;
       // Without wrapping: a second line could not be drawn over.
-      fmt::print(stderr, "{}\x1b[?7l{}{}\x1b[?7h", kEraseLine, bar(ahead), is_still ? ", " + waiting : peers_share(seen.from_peers));
+      show("{}\x1b[?7l{}{}\x1b[?7h", kEraseLine, bar(ahead), is_still ? ", " + waiting : peers_share(seen.from_peers));
     } else if (std::exchange(told_, waiting) != waiting) {
-      fmt::print(stderr, "{}\n", waiting);
+      show("{}\n", waiting);
     }
   }
 }
@@ -104,10 +110,10 @@ std::string Progress::bar(std::uint64_t ahead) const {
 
 void Progress::finish() {
   watcher_ = {};
-  if (terminal_) fmt::print(stderr, "{}{}\n", kEraseLine, bar(0));
+  if (terminal_) show("{}{}\n", kEraseLine, bar(0));
   const double seconds = std::max(1e-3, std::chrono::duration<double>(system_clock().monotonic() - start_).count());
   const auto bytes = static_cast<double>(moved_by_wire_);
-  fmt::print(stderr, "{} transferred in {}, {}/s{}\n", human_bytes(bytes), human_duration(seconds), human_bytes(bytes / seconds),
+  show("{} transferred in {}, {}/s{}\n", human_bytes(bytes), human_duration(seconds), human_bytes(bytes / seconds),
              peers_share(from_peers_.transform([&](double part) { return std::min(1.0, part / bytes); })));
 }
 
