@@ -113,10 +113,11 @@ def transfer_file(context: Context, size: int) -> dict[str, float]:
             for offset in range(0, size, 10**6):
                 os.pwrite(file.fileno(), hashlib.sha256(b"%d" % offset).digest(), offset)
             file.truncate(size)
-        start = time.monotonic()
-        figures = {"push_memory": run_cli(cluster, "push", source, f"{node.host}/bench/large") / 1e6, "push_time": time.monotonic() - start}
+        with touched_memory(2 * size):
+            start = time.monotonic()
+            figures = {"push_memory": run_cli(cluster, "push", source, f"{node.host}/bench/large") / 1e6, "push_time": time.monotonic() - start}
         os.remove(f"{source}/model.gguf")
-        with small_disk(out, str(size + GB)):
+        with small_disk(out, str(size + GB)), touched_memory(2 * size):
             start = time.monotonic()
             figures |= {"pull_memory": run_cli(cluster, "pull", f"{agent.host}/bench/large", "--to", out) / 1e6, "pull_time": time.monotonic() - start}
         return figures | {"agent_memory": agent.resident_bytes(peak=True) / 1e6}
