@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <functional>
 #include <map>
+#include <set>
 
 #include "src/base/log.h"
 #include "src/blobs/counters.h"
@@ -14,6 +15,7 @@ namespace {
 constexpr int kAttempts = 6;
 constexpr Duration kLockTimeout = std::chrono::seconds(60);
 constexpr Duration kAskAgain = std::chrono::milliseconds(200);
+constexpr Duration kSilenceCheck = std::chrono::seconds(1);
 
 /// What the placing on several nodes has come to. Shared by the push and its placers, which may outlive it.
 struct Placing {
@@ -21,7 +23,7 @@ struct Placing {
   std::vector<metadata::Holder> placed;
   std::map<std::string, Error> errors;  // by label: its last
   std::size_t failures = 0;
-  std::size_t running = 0;
+  std::set<std::string> running;  // labels
   net::Event changed;
 };
 
@@ -30,7 +32,7 @@ net::Task<void> run_placer(std::shared_ptr<Uploads> uploads, std::shared_ptr<Pla
   auto store = co_await uploads->place_on(label, session, digest);
   {
     const std::scoped_lock lock(placing->mutex);
-    --placing->running;
+    placing->running.erase(label);
     if (store) {
       placing->placed.push_back({.store = *store, .label = label, .suspect = false});
     } else {
@@ -51,15 +53,20 @@ class Placers {
 
   void launch(std::size_t count) {
     for (; count > 0 && next_ < order_.size(); --count) {
-      ++placing_->running;
+      placing_->running.insert(order_[next_]);
       uploads_->scope().spawn("blobs.place", run_placer(uploads_, placing_, session_, order_[next_++], digest_));
     }
   }
   /// An owner that cannot take it is replaced by the next label: a stand-in, which lets go when the owners have it.
   void replace_failed(std::size_t quorum) {
     for (; failures_seen_ < placing_->failures; ++failures_seen_) {
-      if (placing_->placed.size() + placing_->running < quorum) launch(1);
+      if (placing_->placed.size() + placing_->running.size() < quorum) launch(1);
     }
+  }
+  /// A node that is frozen or cut off fails only after minutes, so it gets a stand-in too. Its own attempt continues.
+  void cover_silent(std::size_t quorum, const std::set<std::string>& silent) {
+    const auto stuck = std::ranges::count_if(silent, [this](const std::string& label) { return placing_->running.contains(label); });
+    if (stuck > 0 && placing_->placed.size() + placing_->running.size() - static_cast<std::size_t>(stuck) < quorum) launch(1);
   }
   /// Nodes that start together dial each other before they listen: whom nobody reached is asked again before a client is refused.
   bool may_ask_again() const { return std::ranges::any_of(placing_->errors, [](const auto& one) { return unreached(one.second); }); }
@@ -248,7 +255,11 @@ net::Task<std::vector<metadata::Holder>> Uploads::place_quorum(std::shared_ptr<S
   std::optional<MonotonicTime> enough_at;
   for (;;) {
     const std::uint64_t seen = placing->changed.version();
-    Duration wait = std::chrono::minutes(1);
+    Duration wait = kSilenceCheck;
+    std::set<std::string> silent;
+    if (system_clock().monotonic() - began >= kSilenceCheck)
+      for (const ring::Member& member : ring->members())
+        if (!options_.responds(member.label)) silent.insert(member.label);
     {
       const std::scoped_lock lock(placing->mutex);
       const MonotonicTime now = system_clock().monotonic();
@@ -257,15 +268,16 @@ net::Task<std::vector<metadata::Holder>> Uploads::place_quorum(std::shared_ptr<S
         placers.ask_again(quorum);
       }
       placers.replace_failed(quorum);
+      placers.cover_silent(quorum, silent);
       if (placing->placed.size() >= quorum) {
         if (!enough_at) enough_at = now;
         const Duration grace = std::max(options_.place_grace, (*enough_at - began) / 2);
         wait = *enough_at + grace - now;
-        if (placing->running == 0 || wait <= Duration::zero()) co_return placing->placed;
-      } else if (placing->running == 0 && now - began < options_.place_patience && placers.may_ask_again()) {
+        if (placing->running.empty() || wait <= Duration::zero()) co_return placing->placed;
+      } else if (placing->running.empty() && now - began < options_.place_patience && placers.may_ask_again()) {
         if (!again_at) again_at = now + kAskAgain;
         wait = *again_at - now;
-      } else if (placing->running == 0) {
+      } else if (placing->running.empty()) {
         Error error = too_few(digest, placing->placed.size(), quorum, placing->errors);
         co_return std::unexpected(std::move(error));
       }
