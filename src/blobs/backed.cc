@@ -6,6 +6,7 @@
 #include "src/blobs/backend_cache.h"
 #include "src/blobs/backing.h"
 #include "src/blobs/counters.h"
+#include "src/blobs/garbage.h"
 #include "src/blobs/refresh.h"
 #include "src/metadata/lost.h"
 #include "storage/backend/backends.h"
@@ -248,7 +249,9 @@ net::Task<void> BackendCache::watch_losses() {
     KR_CO_CHECK(co_await net::sleep_for(std::chrono::seconds(5)));
     for (const auto& [digest, backend] : snapshot()) {
       const auto found = co_await metadata_.get_blob(digest);
+      const auto needs = co_await metadata_.get_needs(digest);
       const std::scoped_lock lock(mutex_);
+      if (needs && awaits_collection(*needs)) losses_.erase(digest);
       if (found && (!found->row || !metadata::is_lost(*found->row))) losses_.erase(digest);
     }
   }

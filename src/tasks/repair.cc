@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "src/base/log.h"
+#include "src/blobs/garbage.h"
 #include "src/net/deadline.h"
 #include "src/tasks/repair_impl.h"
 
@@ -131,6 +132,15 @@ net::Task<void> Repair::Impl::probe() {
   co_return Result<>();
 }
 
+net::Task<bool> Repair::Impl::is_abandoned(Digest digest) {
+  constexpr std::size_t kRememberedMax = 10'000;
+  KR_CO_TRY(const auto needs, co_await metadata.get_needs(digest));
+  if (!needs.refs.empty() && lost_from_images.size() < kRememberedMax) lost_from_images.insert(digest);
+  // A recent upload may still be waiting for its manifest.
+  const bool is_recent = std::ranges::any_of(needs.marks, [&](const auto& mark) { return mark.row.deadline > needs.now; });
+  co_return blobs::awaits_collection(needs) && (!is_recent || lost_from_images.contains(digest));
+}
+
 net::Task<void> Repair::Impl::recheck_losses() {
   const auto ring = blobs.ring();
   const auto in_ring = [&ring](const std::string& label) { return ring->find(label) != nullptr; };
@@ -145,7 +155,11 @@ net::Task<void> Repair::Impl::recheck_losses() {
       const auto found = co_await metadata.get_blob(digest, false, metadata::Read::kLocal);
       if (!found) break;
       const auto& row = found->row;
-      const bool is_lost = row && has_no_copy(*row, blobs::plan(*row, ring->owners(digest, blobs.max_replica()), in_ring, live(), evicting));
+      bool is_lost = row && has_no_copy(*row, blobs::plan(*row, ring->owners(digest, blobs.max_replica()), in_ring, live(), evicting));
+      if (is_lost) {
+        const auto abandoned = co_await is_abandoned(digest);
+        is_lost = !abandoned.value_or(false);
+      }
       if (is_lost != lost.contains(digest)) want(*state, Duration::zero());
     }
   }
@@ -164,6 +178,10 @@ net::Task<void> Repair::Impl::records(ShardId shard, std::shared_ptr<const ring:
       }
       const std::vector<std::string> owners = ring->owners(record.digest, blobs.max_replica());
       const blobs::Plan plan = blobs::plan(record.row, owners, in_ring, answering, evicting);
+      if (record.row.readable() && has_no_copy(record.row, plan) && plan.lost.empty()) {
+        const auto abandoned = co_await is_abandoned(record.digest);
+        if (abandoned.value_or(false)) continue;
+      }
       if (!each(record.digest, record.row, owners, plan)) co_return Result<>();
     }
     if (!page.more || page.blobs.empty()) co_return Result<>();

@@ -63,6 +63,8 @@ struct Repair::Impl : std::enable_shared_from_this<Impl> {
   net::Task<void> probe();
   /// Asks for a walk of each shard in which a blob was lost, or a lost one has returned.
   net::Task<void> recheck_losses();
+  /// Of a blob without a copy: whether its images were deleted, so that its loss no longer matters.
+  net::Task<bool> is_abandoned(Digest digest);
   net::Task<void> probe_one(std::string label, std::shared_ptr<net::Latch> asked);
   /// The only way in which `stores` learns of a store; none: the node is silent. Asks for the walks that follow from it.
   void heard(const std::string& label, std::optional<StoreId> id);
@@ -105,6 +107,7 @@ struct Repair::Impl : std::enable_shared_from_this<Impl> {
   std::map<std::string, StoreId> last_stores;            // the same, kept while it does not answer
   blobs::Evicting evicting;
   std::set<std::string> strangers;                       // labels out of the ring that records name
+  std::set<Digest> lost_from_images;  // a manifest referenced them when their loss was found
   std::size_t running = 0;
   MonotonicTime probe_at{};                              // when the nodes are asked again
   MonotonicTime copy_at{};                               // when the next copy may begin, by bytes_per_second
