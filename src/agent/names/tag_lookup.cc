@@ -58,7 +58,7 @@ net::Task<TagLookup::Found> TagLookup::find_now(QualifiedTag tag, Want want) {
     said = co_await cluster_.tag_without_quorum(tag, known_manifest(tag, want));
     if (!said && said.error().code != Code::kUnavailable) co_return std::unexpected(std::move(said).error());
     if (!said && !memory_.find(tag)) said = co_await cluster_.stale_tag(tag, kOldNode);
-    if (!said && cluster_.heard() == heard) set_silent(true);
+    if (!said && cluster_.heard() == heard) silent_ = true;
   }
   if (!said && memory_.find(tag) && !refreshing_.exchange(true)) scope_.spawn("agent.refresh_tag", refresh(tag));
   if (said && !said->stale) {
@@ -126,7 +126,7 @@ net::Task<void> TagLookup::check_cluster() {
   if (first) scope_.spawn("agent.look", look());
   if (first || !silent_) {
     const auto looked = co_await looked_.wait(seen, silent_ ? kGlance : kPatience);
-    if (!looked && looked.error().code == Code::kDeadlineExceeded) set_silent(true);
+    if (!looked && looked.error().code == Code::kDeadlineExceeded) silent_ = true;
   }
   if (silent_) co_return fail(Code::kUnavailable, "the cluster is unreachable");
   co_return Result<>{};
@@ -140,8 +140,10 @@ net::Task<void> TagLookup::look() {
   co_return Result<>{};
 }
 
+/// Only the result of a probe is logged: a lookup also times out while a node waits for a slow upstream.
 void TagLookup::set_silent(bool silent) {
-  if (silent_.exchange(silent) == silent) return;
+  silent_ = silent;
+  if (logged_silent_.exchange(silent) == silent) return;
   if (silent) {
     log::warn("agent.cluster_silent", "the cluster is unreachable; serving tags from this agent's cache");
   } else {

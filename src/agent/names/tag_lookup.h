@@ -72,6 +72,7 @@ class TagLookup {
       metrics::counter("kr_agent_stale_tags_total",
                        "Tag lookups that the agent served without confirmation by a quorum, and so possibly stale");
   std::atomic<bool> silent_{false};  // no node answered the last question
+  std::atomic<bool> logged_silent_{false};
   std::atomic<bool> looking_{false};
   std::atomic<bool> refreshing_{false};
   std::atomic<bool> saving_{false};
