@@ -314,6 +314,7 @@ net::Task<void> Connection::serve() {
   if (const auto begun = co_await find_out_language(); !begun) co_return Result<>{};
   for (;;) {
     answer_ = AnswerState{};
+    end_ = RequestEnd{};
     body_error_.reset();
     body_ = Body{};
     reading_ = false;
@@ -331,6 +332,7 @@ net::Task<void> Connection::serve() {
     buffered_.release();
     const auto took = steady_now() - began;
     core_.probe.request_done(head_.method, answer_.status, took);
+    count_outcome(answer_.status);
     log::debug("http.request", "method={} path={} status={} us={} trace={}", head_.method_name, head_.path,
                answer_.status, took.count() / 1000, head_.trace_id);
     if (!handled) co_return Result<>{};
@@ -359,6 +361,8 @@ net::Task<void> Connection::refuse_connection() {
                                                     core_.limits.connections_max)};
   auto answer = core_.error_writer(head_, error);
   core_.probe.request_done(head_.method, answer.status, Duration::zero());
+  if (!head_.path.empty()) end_ = {.need = core_.router.find(head_.method, head_.path).need, .error = error.detail};
+  count_outcome(answer.status);
   close_ = true;
   body_.done = true;
   KR_CO_CHECK(co_await reply(answer.status, std::move(answer.headers), std::move(answer.body)));
@@ -376,6 +380,7 @@ net::Task<void> Connection::handle() {
   if (client) head_.remote_address = *std::move(client);
   auto match = core_.router.find(head_.method, head_.path);
   if (match.handler != nullptr) head_.params = std::move(match.params);
+  end_.need = match.need;
   if (core_.security.guard != nullptr) {
     // Who may know nothing learns not even which paths there are.
     const Need need = match.handler != nullptr ? match.need : Need::a_login();
@@ -384,6 +389,7 @@ net::Task<void> Connection::handle() {
     if (auto& refusal = verdict->refusal) co_return co_await reply(refusal->status, std::move(refusal->headers), std::move(refusal->body));
   }
   if (match.handler != nullptr) {
+    end_.was_authorized = true;
     auto outcome = co_await run_handler(*match.handler);
     co_return co_await answer_outcome(std::move(outcome).value());
   }
@@ -425,6 +431,8 @@ net::Task<void> Connection::answer_outcome(Result<> outcome) {
     log::error("http.unfinished_answer", "method={} path={}", head_.method_name, head_.path);
     outcome = fail(Code::kInternal, "the handler did not finish the response");
   }
+  end_.was_aborted = true;
+  if (end_.error.empty()) end_.error = outcome.error().detail;
   abort();
   co_return fail(Code::kClosed, "{}", outcome.error().detail);
 }
@@ -447,6 +455,17 @@ void Connection::abort() {
   if (answer_.framing == Framing::kUntilClose)
     wire_.socket.set_option(boost::asio::socket_base::linger(true, 0), ec);
   wire_.socket.close(ec);
+}
+
+/// A client that stops reading has ended the request itself, unless the response was an error anyway.
+Result<> Connection::sent(Result<> written) {
+  if (!written && answer_.status < 500) end_.client_failed = true;
+  return written;
+}
+
+void Connection::count_outcome(int status) {
+  if (body_error_) end_.client_failed = true;
+  if (core_.outcomes != nullptr) core_.outcomes->record(head_, status, end_);
 }
 
 bool Connection::can_drain() const {
@@ -509,7 +528,7 @@ net::Task<std::size_t> Connection::read(std::span<char> into) {
     expects_continue_ = false;
     constexpr std::string_view kContinue = "HTTP/1.1 100 Continue\r\n\r\n";
     if (!answer_.started && wire_.in.empty())
-      KR_CO_CHECK(co_await net::write_all(wire_.stream, kContinue, &wire_.watchdog));
+      KR_CO_CHECK(sent(co_await net::write_all(wire_.stream, kContinue, &wire_.watchdog)));
   }
   auto n = co_await read_body(wire_, *parser_, body_, into);
   if (!n) body_error_ = n.error();
@@ -584,6 +603,7 @@ net::Task<void> Connection::reply(int status, Headers headers, std::string body)
   if (answer_.started) co_return fail(Code::kInternal, "the response has already started");
   if (const auto audit = std::exchange(head_.audit, nullptr)) KR_CO_CHECK(co_await audit->finish(status, headers));
   begin_answer(status, headers, Framing::kLength, body.size());
+  if (status >= 429 && core_.outcomes != nullptr) end_.error = body;
   net::Pieces pieces;
   if (!answer_.no_body) {
     if (body.size() <= kBodyInHeadBytes)
@@ -592,7 +612,7 @@ net::Task<void> Connection::reply(int status, Headers headers, std::string body)
       pieces.second = body;
   }
   pieces.first = wire_.out;
-  KR_CO_CHECK(co_await net::write_all(wire_.stream, pieces, &wire_.watchdog));
+  KR_CO_CHECK(sent(co_await net::write_all(wire_.stream, pieces, &wire_.watchdog)));
   answer_.finished = true;
   co_return Result<>{};
 }
@@ -609,7 +629,7 @@ net::Task<void> Connection::start(int status, Headers headers, std::optional<std
   begin_answer(status, headers, content_length ? Framing::kLength : Framing::kChunked, content_length.value_or(0));
   const bool more = !answer_.no_body && content_length.value_or(1) > 0;
   const net::Pieces pieces{.first = wire_.out, .more = more};
-  co_return co_await net::write_all(wire_.stream, pieces, &wire_.watchdog);
+  co_return sent(co_await net::write_all(wire_.stream, pieces, &wire_.watchdog));
 }
 
 net::Task<void> Connection::write(std::string_view bytes) {
@@ -634,7 +654,7 @@ net::Task<void> Connection::write(std::string_view bytes) {
     }
     pieces.first = bytes;
   }
-  co_return co_await net::write_all(wire_.stream, pieces, &wire_.watchdog);
+  co_return sent(co_await net::write_all(wire_.stream, pieces, &wire_.watchdog));
 }
 
 net::Task<void> Connection::write_file(int fd, std::uint64_t offset, std::uint64_t length) {
@@ -648,11 +668,14 @@ net::Task<void> Connection::write_file(int fd, std::uint64_t offset, std::uint64
     wire_.out.clear();
     append_chunk_head(wire_.out, length);
     const net::Pieces head{.first = wire_.out, .more = true};
-    KR_CO_CHECK(co_await net::write_all(wire_.stream, head, &wire_.watchdog));
+    KR_CO_CHECK(sent(co_await net::write_all(wire_.stream, head, &wire_.watchdog)));
   }
-  KR_CO_CHECK(co_await net::send_file(wire_.stream, core_.pool, fd, offset, length, &wire_.watchdog));
+  if (auto copied = co_await net::send_file(wire_.stream, core_.pool, fd, offset, length, &wire_.watchdog); !copied) {
+    const bool is_of_socket = copied.error().code == Code::kClosed || copied.error().code == Code::kDeadlineExceeded;
+    co_return is_of_socket ? sent(std::move(copied)) : copied;
+  }
   if (answer_.framing == Framing::kChunked)
-    KR_CO_CHECK(co_await net::write_all(wire_.stream, "\r\n", &wire_.watchdog));
+    KR_CO_CHECK(sent(co_await net::write_all(wire_.stream, "\r\n", &wire_.watchdog)));
   co_return Result<>{};
 }
 
@@ -662,7 +685,7 @@ net::Task<void> Connection::finish() {
     if (answer_.framing == Framing::kLength && answer_.remaining > 0)
       co_return fail(Code::kInternal, "the response is {} bytes shorter than its Content-Length", answer_.remaining);
     if (answer_.framing == Framing::kChunked)
-      KR_CO_CHECK(co_await net::write_all(wire_.stream, "0\r\n\r\n", &wire_.watchdog));
+      KR_CO_CHECK(sent(co_await net::write_all(wire_.stream, "0\r\n\r\n", &wire_.watchdog)));
   }
   answer_.finished = true;
   co_return Result<>{};

@@ -10,6 +10,7 @@
 #include <optional>
 #include <string>
 
+#include "http/client_outcomes.h"
 #include "http/server.h"
 #include "http/wire.h"
 #include "src/base/metrics.h"
@@ -53,6 +54,7 @@ struct Core {
   const ErrorWriter error_writer;
   const Security security;
   Probe probe;
+  ClientOutcomes* outcomes = nullptr;
   std::atomic<bool> stopping{false};
   std::atomic<std::size_t> connections{0};
   std::atomic<std::size_t> refusals{0};  // connections beyond the limit that are being told so
@@ -117,6 +119,8 @@ class Connection final : public Exchange, public boost::intrusive::list_base_hoo
   bool can_drain() const;
   void begin_answer(int status, const Headers& headers, Framing framing, std::uint64_t length);
   void abort();
+  Result<> sent(Result<> written);
+  void count_outcome(int status);
   void expect_progress(std::uint64_t unread_bytes);
 
   Core& core_;
@@ -126,6 +130,7 @@ class Connection final : public Exchange, public boost::intrusive::list_base_hoo
   std::optional<MessageParser<true>> parser_;
   Body body_;
   AnswerState answer_;
+  RequestEnd end_;
   const bool refused_;
   std::string remote_address_;
   std::uint16_t local_port_ = 0;

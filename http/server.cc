@@ -159,6 +159,8 @@ Server::Server(net::Loops& loops, net::FilePool& pool, Router router, Limits lim
 
 Server::~Server() { stop(Duration::zero()); }
 
+void Server::count_into(ClientOutcomes& outcomes) { impl_->core.outcomes = &outcomes; }
+
 Result<void> Server::listen(std::string_view host, std::uint16_t port) {
   KR_TRY(auto acceptor, net::listen(host, port));
   impl_->start(std::move(acceptor));

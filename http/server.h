@@ -56,6 +56,8 @@ struct Limits {
 /// REQUIRES: the configuration was checked.
 Limits limits_of(const config::Http& config);
 
+class ClientOutcomes;
+
 class Server {
  public:
   /// `name` is the metrics' label: "proxy", "origin". `error_writer` null: plain_error. Loops and pool outlive it.
@@ -65,6 +67,9 @@ class Server {
   Server(const Server&) = delete;
   Server& operator=(const Server&) = delete;
   ~Server();  // stop(0)
+
+  /// For a server that clients pull from or push to. Before listen(); `outcomes` outlives the server.
+  void count_into(ClientOutcomes& outcomes);
 
   /// Several times for several ports. See net/listen.h for errors; callers check_bind() first.
   Result<void> listen(std::string_view host, std::uint16_t port);

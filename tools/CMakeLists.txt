@@ -8,7 +8,7 @@ kraken_library(kraken_tools
     backup_command.cc backup_drill.cc
     deploy/cert_commands.cc deploy/chart_check.cc deploy/directories.cc deploy/env_file.cc deploy/facts.cc deploy/pki.cc deploy/plan.cc deploy/render.cc deploy/site.cc deploy/site_commands.cc deploy/zone_command.cc
     admin_session.cc catalog_command.cc preheat_command.cc
-    diagnose/bundle_command.cc diagnose/cluster_view.cc diagnose/events_command.cc diagnose/explain_pull_command.cc diagnose/heal_command.cc diagnose/help_command.cc
+    diagnose/bundle_command.cc diagnose/problem_output.cc diagnose/events_command.cc diagnose/explain_pull_command.cc diagnose/heal_command.cc diagnose/help_command.cc
     diagnose/redactor.cc diagnose/top_command.cc diagnose/tune_command.cc doctor_runtime.cc
     inspect/check.cc inspect/inspect_command.cc inspect/rows.cc inspect/source.cc
     runtime/changes.cc runtime/containerd.cc runtime/containers.cc runtime/docker.cc runtime/edits.cc runtime/host_files.cc runtime/hosts_directories.cc

@@ -3,11 +3,18 @@
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
 
-#include "tools/asked.h"
+#include "src/admin/problems.h"
 
 namespace kraken::tools {
 
-Result<nlohmann::ordered_json> AdminSession::call(http::Method method, std::string target, std::string body) const {
+Result<> AdminSession::connect() const {
+  if (!node.host.empty()) return {};
+  KR_TRY(node, find_asked(caller(), host_, asked_));
+  return {};
+}
+
+Result<std::string> AdminSession::text(http::Method method, std::string target, std::string body) const {
+  KR_CHECK(connect());
   http::ClientRequest request;
   request.method = method;
   request.host = node.host;
@@ -15,15 +22,32 @@ Result<nlohmann::ordered_json> AdminSession::call(http::Method method, std::stri
   request.target = std::move(target);
   request.body = std::move(body);
   request.timeout = timeout;
-  KR_TRY(const Reply reply, caller.call(std::move(request)));
+  KR_TRY(const Reply reply, caller().call(std::move(request)));
   if (reply.status == 412) return fail(Code::kConflict, "{}", reply.body);
   if (reply.status == 404 && reply.body.starts_with("404 page not found"))
     return fail(Code::kUnsupported, "{} does not support this command; use --host to choose an upgraded node",
                 node.host);
   if (reply.status != 200) return std::unexpected(error_of(reply, node.host));
-  auto result = nlohmann::ordered_json::parse(reply.body, nullptr, false);
-  if (!result.is_object()) return fail(Code::kProtocol, "{} returned invalid JSON; check --host", node.host);
-  return result;
+  return reply.body;
+}
+
+Result<admin::ClusterStatus> AdminSession::status() {
+  const Duration usual = std::exchange(timeout, std::chrono::seconds(15));
+  auto response = text(http::Method::kGet, "/status");
+  for (const std::string& other : node_hosts_) {
+    if (response) break;
+    node.host = other;
+    response = text(http::Method::kGet, "/status");
+  }
+  timeout = usual;
+  if (!response && response.error().code == Code::kUnsupported)  // every release has this route
+    return fail(Code::kNotFound, "the server is not a kraken node; check the address and port in --host");
+  KR_TRY(status_text_, std::move(response));
+  KR_TRY(auto whole, parse<admin::ClusterStatus>(status_text_));
+  node_hosts_.clear();
+  for (const admin::NodeStatus& one : whole.nodes) node_hosts_.push_back(one.host);
+  if (!whole.health) whole.problems = admin::problems_of(whole);
+  return whole;
 }
 
 nlohmann::ordered_json AdminSession::document(std::string_view schema, const nlohmann::ordered_json& result) const {
@@ -46,9 +70,10 @@ CLI::App* add_admin_command(CLI::App& above, Invocation& invocation, const std::
   add_host_option(*command, *host);
   add_output_option(*command, invocation);
   const auto execute = [&invocation, host, run = std::move(run)] {
-    Caller caller;
-    const auto node = find_asked(caller, *host);
-    const Result<int> code = node ? run({caller, *node, invocation.output}) : std::unexpected(node.error());
+    AdminSession session(*host, invocation.output);
+    session.timeout = std::chrono::minutes(2);
+    const auto connected = session.connect();
+    const Result<int> code = connected ? run(session) : std::unexpected(connected.error());
     if (code) return *code;
     const int usual = refused(code.error());
     return code.error().code == Code::kConflict ? int{kExitChanged} : usual;

@@ -1,25 +1,63 @@
 #pragma once
-// For subcommands that only exchange JSON with a node's admin port. Threads: main's alone.
+// The CLI's client of a node's admin port. Blocks. Threads: main's alone.
 
 #include <nlohmann/json_fwd.hpp>
 
+#include "src/admin/messages.h"
+#include "tools/asked.h"
 #include "tools/caller.h"
 #include "tools/command.h"
 
 namespace kraken::tools {
 
-struct AdminSession {
-  Caller& caller;
-  Target node;
-  Output output;
-  Duration timeout = std::chrono::minutes(2);
+class AdminSession {
+ public:
+  /// The first request chooses the node, as find_asked does. Copies share the connections.
+  explicit AdminSession(std::string host, Output format = Output::kJson, Asked asked = Asked::kAnyNode)
+      : output(format), host_(std::move(host)), asked_(asked) {}
 
-  /// A status other than 200 is an error; 412 is kConflict.
-  Result<nlohmann::ordered_json> call(http::Method method, std::string target, std::string body = {}) const;
+  Result<> connect() const;
+  Caller& caller() const { return *caller_; }
+
+  /// A status other than 200 is an error: 412 is kConflict, and a route that the node lacks kUnsupported.
+  Result<std::string> text(http::Method method, std::string target, std::string body = {}) const;
+  template <class T = nlohmann::ordered_json>
+  Result<T> call(http::Method method, std::string target, std::string body = {}) const {
+    KR_TRY(const std::string response, text(method, std::move(target), std::move(body)));
+    return parse<T>(response);
+  }
+
+  /// Always with its problems. After a first success it turns to another node if the chosen one is down.
+  Result<admin::ClusterStatus> status();
+  /// The last status as the node sent it, with any fields that only a newer release knows.
+  const std::string& status_text() const { return status_text_; }
+  Result<admin::NodeStatus> node_status() const {
+    return call<admin::NodeStatus>(http::Method::kGet, "/status?scope=node");
+  }
+
   /// The result under the schema `kraken.<schema>/1`.
   nlohmann::ordered_json document(std::string_view schema, const nlohmann::ordered_json& result) const;
   /// Prints `text`, or with `-o json` the document.
   void print(std::string_view schema, const nlohmann::ordered_json& result, std::string_view text) const;
+
+  mutable Target node;  // known once connected
+  Output output;
+  Duration timeout = std::chrono::seconds(30);
+
+ private:
+  template <class T>
+  Result<T> parse(const std::string& response) const {
+    auto message = parse_message<T>(response);
+    if (message) return message;
+    return fail(Code::kProtocol, "the server at {}:{} is not a kraken node ({}); check the address and port in --host",
+                node.host, node.port, message.error().detail);
+  }
+
+  std::string host_;
+  Asked asked_;
+  std::shared_ptr<Caller> caller_ = std::make_shared<Caller>();
+  std::vector<std::string> node_hosts_;
+  std::string status_text_;
 };
 
 /// Adds a subcommand with --host and --output. `run` returns the exit code, or an error to report.

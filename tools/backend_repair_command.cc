@@ -4,40 +4,23 @@
 #include <nlohmann/json.hpp>
 #include <thread>
 
-#include "tools/asked.h"
+#include "tools/admin_session.h"
 #include "tools/blob_repair.h"
-#include "tools/caller.h"
 
 namespace kraken::tools {
 namespace {
 
 constexpr Duration kPause = std::chrono::milliseconds(500);
 
-Result<nlohmann::json> ask(Caller& caller, const Target& target, http::Method method, std::string path) {
-  http::ClientRequest request;
-  request.method = method;
-  request.host = target.host;
-  request.port = target.port;
-  request.target = std::move(path);
-  KR_TRY(const Reply reply, caller.call(std::move(request)));
-  if (reply.status != 200) return std::unexpected(error_of(reply, "repair"));
-  auto status = nlohmann::json::parse(reply.body, nullptr, false);
-  if (!status.is_object())
-    return fail(Code::kProtocol, "the server is not a kraken node; check the address and port in --host");
-  return status;
-}
-
 }  // namespace
 
 int repair_backends(const std::string& host, bool dry_run, Output output) {
-  Caller caller;
-  const auto target = find_asked(caller, host);
-  if (!target) return refused(target.error());
-  auto status =
-      ask(caller, *target, http::Method::kPost, fmt::format("/repair/backends{}", dry_run ? "?dry_run=1" : ""));
+  const AdminSession cluster(host);
+  if (const auto connected = cluster.connect(); !connected) return refused(connected.error());
+  auto status = cluster.call(http::Method::kPost, fmt::format("/repair/backends{}", dry_run ? "?dry_run=1" : ""));
   while (status && status->value("running", false)) {
     std::this_thread::sleep_for(kPause);
-    status = ask(caller, *target, http::Method::kGet, "/repair/backends");
+    status = cluster.call(http::Method::kGet, "/repair/backends");
   }
   if (!status) return report(status.error(), "repair");
   if (output == Output::kJson) {

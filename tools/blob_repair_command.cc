@@ -13,7 +13,7 @@
 #include "config/load.h"
 #include "http/url.h"
 #include "src/node/placement.h"
-#include "tools/asked.h"
+#include "tools/admin_session.h"
 #include "tools/blob_repair.h"
 #include "tools/caller.h"
 #include "tools/host_config.h"
@@ -22,8 +22,6 @@
 namespace kraken::tools {
 namespace {
 
-using json = nlohmann::json;
-
 constexpr Duration kPoll = std::chrono::milliseconds(300);
 constexpr Duration kReplaceAgain = std::chrono::seconds(3);
 constexpr std::size_t kErrorsMax = 20;
@@ -31,51 +29,43 @@ constexpr std::size_t kErrorsMax = 20;
 using Words = BlobRepairWords;
 
 /// Any node answers for the whole ring. kNotFound: no node of the ring has that label, or is that host.
-Result<> check_origin(Caller& caller, const Target& any, const Words& words) {
+Result<> check_origin(AdminSession& cluster, const Words& words) {
   if (words.origin.empty()) return {};
-  auto text = caller.get(any.host, any.port, "/status", std::chrono::seconds(15));
-  if (!text) return std::unexpected(std::move(text).error().within(fmt::format("no node answers at {}:{} (--host)", any.host, any.port)));
-  const json status = json::parse(*text, nullptr, false);
-  if (!status.is_object() || !status.contains("nodes")) return fail(Code::kProtocol, "what answers there is not a kraken node");
+  const auto status = cluster.status();
+  if (!status) return std::unexpected(status.error().within(fmt::format("no node answers at {}:{} (--host)", cluster.node.host, cluster.node.port)));
   std::string labels;
-  for (const json& node : status["nodes"]) {
-    const std::string label = node.value("label", "");
+  for (const admin::NodeStatus& node : status->nodes) {
+    const std::string label = node.label;
     if (label == words.origin) return {};
     labels += (labels.empty() ? "" : ", ") + label;
   }
   return fail(Code::kNotFound, "no origin {} in the ring; there are {}", words.origin, labels);
 }
 
-void print_event(const json& event) {
-  const std::string error = event.value("error", "");
-  fmt::print("origin: {}, content: {}, {}: {}\n", event.value("origin", ""), event.value("content", ""), event.value("what", ""),
+void print_event(const admin::RepairEvent& event) {
+  const std::string error = event.error;
+  fmt::print("origin: {}, content: {}, {}: {}\n", event.origin, event.content, event.what,
              error.empty() ? "OK" : error);
 }
 
-std::string progress_text(const json& at) {
-  std::string text = fmt::format("{} of {} shards satisfied; {} copies ({}) to make, {} to delete", at["shards"].value("satisfied", 0),
-                                 at["shards"].value("total", 0), at.value("copies_left", 0), human_bytes(at.value("bytes_left", 0.0)),
-                                 at.value("let_go_left", 0));
-  if (at.value("bytes_per_second", 0.0) > 0) text += fmt::format(", {}/s", human_bytes(at["bytes_per_second"].get<double>()));
-  if (at.contains("eta_s")) text += fmt::format(", about {} left", human_duration(at["eta_s"].get<double>()));
+std::string progress_text(const admin::RepairProgress& at) {
+  std::string text = fmt::format("{} of {} shards satisfied; {} copies ({}) to make, {} to delete", at.shards.satisfied,
+                                 at.shards.total, at.copies_left, human_bytes(static_cast<double>(at.bytes_left)),
+                                 at.let_go_left);
+  if (at.bytes_per_second > 0) text += fmt::format(", {}/s", human_bytes(at.bytes_per_second));
+  if (at.eta_s) text += fmt::format(", about {} left", human_duration(*at.eta_s));
   return text;
 }
 
 /// The guide replaces a failed node by repairing its label: a new, empty folder that waits under it is taken in. Where nobody waits,
 /// or the old one is heard, there is nothing to replace.
-void replace_if_waiting(Caller& caller, const Target& node, const Words& words) {
-  http::ClientRequest request;
-  request.method = http::Method::kPost;
-  request.host = node.host;
-  request.port = node.port;
-  request.target = "/ring/replace?label=" + http::query_escape(words.origin);
-  request.timeout = std::chrono::seconds(30);
-  const auto reply = caller.call(std::move(request));
-  if (reply && reply->status == 200) fmt::print(stderr, "kraken: {}", reply->body);
+void replace_if_waiting(AdminSession& cluster, const Words& words) {
+  const auto replaced = cluster.text(http::Method::kPost, "/ring/replace?label=" + http::query_escape(words.origin));
+  if (replaced) fmt::print(stderr, "kraken: {}", *replaced);
 }
 
 /// Until it is done, or nothing has moved for as long as the words allow.
-int follow(Caller& caller, const Target& node, const Words& words, std::string cursor) {
+int follow(AdminSession& cluster, const Words& words, std::string cursor) {
   const bool terminal = ::isatty(STDERR_FILENO) == 1;
   std::size_t made = 0, deleted = 0, failed = 0;
   std::string last;
@@ -83,93 +73,78 @@ int follow(Caller& caller, const Target& node, const Words& words, std::string c
   MonotonicTime told = moved;
   MonotonicTime replaced = moved;
   for (;;) {
-    const auto text = caller.get(node.host, node.port,
-                                 fmt::format("/repair?origin={}&cursor={}", http::query_escape(words.origin), http::query_escape(cursor)),
-                                 std::chrono::seconds(30));
+    const auto answer = cluster.call<admin::RepairProgress>(http::Method::kGet, fmt::format("/repair?origin={}&cursor={}", http::query_escape(words.origin), http::query_escape(cursor)));
     const MonotonicTime now = system_clock().monotonic();
-    if (text) {
-      const json at = json::parse(*text, nullptr, false);
-      if (!at.is_object() || !at.contains("shards")) return report(Error{Code::kProtocol, "what answers there is not a kraken node"});
-      cursor = at.value("cursor", cursor);
+    if (answer) {
+      const admin::RepairProgress& at = *answer;
+      cursor = at.cursor;
       const std::size_t good_before = made + deleted;
-      for (const json& event : at["events"]) {
-        const bool bad = !event.value("error", "").empty();
+      for (const admin::RepairEvent& event : at.events) {
+        const bool bad = !event.error.empty();
         if (bad && ++failed > kErrorsMax) continue;
         if (terminal) fmt::print(stderr, "\r\033[K");
         print_event(event);
-        if (!bad) ++(event.value("what", "") == "deleted" ? deleted : made);
+        if (!bad) ++(event.what == "deleted" ? deleted : made);
       }
       flush_output();
-      if (!words.origin.empty() && !at.value("satisfied", false) && now - replaced > kReplaceAgain) {
+      if (!words.origin.empty() && !at.satisfied && now - replaced > kReplaceAgain) {
         replaced = now;
-        replace_if_waiting(caller, node, words);  // the new node may have begun to wait only now
+        replace_if_waiting(cluster, words);  // the new node may have begun to wait only now
       }
       const std::string progress = progress_text(at);
       if (made + deleted > good_before || progress != last) moved = now;  // what fails again and again is no progress
       last = progress;
-      if (at.value("satisfied", false) && at["events"].empty()) {
+      if (at.satisfied && at.events.empty()) {
         if (terminal) fmt::print(stderr, "\r\033[K");
         fmt::print(stderr, "kraken: {} is where ring {} wants it: {} copies made, {} deleted\n",
-                   words.origin.empty() ? "every blob" : "every blob of " + words.origin, at.value("epoch", 0), made, deleted);
+                   words.origin.empty() ? "every blob" : "every blob of " + words.origin, at.epoch, made, deleted);
         return kExitOk;
       }
       if (terminal) {
         fmt::print(stderr, "\r\033[K{}", progress);
       } else if (now - told > std::chrono::seconds(10)) {
         told = now;
-        fmt::print(stderr, "kraken: {}; {}\n", progress, at.value("why", ""));
+        fmt::print(stderr, "kraken: {}; {}\n", progress, at.why);
       }
       if (now - moved > std::chrono::seconds(words.patience_s)) {
         if (terminal) fmt::print(stderr, "\r\033[K");
         return report(Error{Code::kUnavailable, fmt::format("nothing moved for {} s: {}. The nodes go on by themselves; run it again to follow them",
-                                                            words.patience_s, at.value("why", ""))});
+                                                            words.patience_s, at.why)});
       }
     } else if (now - moved > std::chrono::seconds(words.patience_s)) {
-      return report(text.error(), fmt::format("{}:{} does not answer any more", node.host, node.port));
+      return report(answer.error(), fmt::format("{}:{} does not answer any more", cluster.node.host, cluster.node.port));
     }
     std::this_thread::sleep_for(kPoll);
   }
 }
 
-int dry_run(Caller& caller, const Target& node, const Words& words) {
-  const auto text = caller.get(node.host, node.port, "/repair?plan=1&origin=" + http::query_escape(words.origin), std::chrono::minutes(2));
-  if (!text) return report(text.error());
-  const json plan = json::parse(*text, nullptr, false);
-  if (!plan.is_object() || !plan.contains("steps")) return report(Error{Code::kProtocol, "what answers there is not a kraken node"});
+int dry_run(AdminSession& cluster, const Words& words) {
+  cluster.timeout = std::chrono::minutes(2);
+  const auto plan = cluster.call<admin::RepairPlan>(http::Method::kGet, "/repair?plan=1&origin=" + http::query_escape(words.origin));
+  if (!plan) return report(plan.error());
   double bytes = 0;
   std::size_t copies = 0;
-  for (const json& step : plan["steps"]) {
-    const bool copy = step.value("what", "") == "copy";
+  for (const admin::RepairStep& step : plan->steps) {
+    const bool copy = step.what == "copy";
     copies += copy ? 1 : 0;
-    bytes += copy ? step.value("bytes", 0.0) : 0;
-    fmt::print("origin: {}, content: {}, would {}\n", step.value("origin", ""), step.value("content", ""), step.value("what", ""));
+    bytes += copy ? static_cast<double>(step.bytes) : 0;
+    fmt::print("origin: {}, content: {}, would {}\n", step.origin, step.content, step.what);
   }
-  fmt::print(stderr, "kraken: {}{} steps, {} of them copies of {}; nothing was changed\n", plan.value("more", false) ? "more than " : "",
-             plan["steps"].size(), copies, human_bytes(bytes));
+  fmt::print(stderr, "kraken: {}{} steps, {} of them copies of {}; nothing was changed\n", plan->more ? "more than " : "",
+             plan->steps.size(), copies, human_bytes(bytes));
   return kExitOk;
 }
 
 int online(const Words& words) {
-  Caller caller;
-  const auto node = find_asked(caller, words.host);
-  if (!node) return report(node.error());
-  if (const auto known = check_origin(caller, *node, words); !known) return report(known.error());
-  if (words.dry_run) return dry_run(caller, *node, words);
-  if (!words.origin.empty()) replace_if_waiting(caller, *node, words);
-  http::ClientRequest request;
-  request.method = http::Method::kPost;
-  request.host = node->host;
-  request.port = node->port;
-  request.target = "/repair";
-  request.timeout = std::chrono::seconds(30);
-  const auto reply = caller.call(std::move(request));
-  if (!reply) return report(reply.error(), fmt::format("no node answers at {}:{}", node->host, node->port));
-  const json begun = json::parse(reply->body, nullptr, false);
-  if (reply->status != 200 || !begun.is_object()) return report(error_of(*reply, "repair"));
-  for (const auto& silent : begun.value("unreachable", json::object()).items()) {
-    fmt::print(stderr, "kraken: {} does not answer: {}\n", silent.key(), silent.value().get<std::string>());
-  }
-  return follow(caller, *node, words, begun.value("cursor", ""));
+  AdminSession cluster(words.host);
+  if (const auto connected = cluster.connect(); !connected) return report(connected.error());
+  if (const auto known = check_origin(cluster, words); !known) return report(known.error());
+  if (words.dry_run) return dry_run(cluster, words);
+  if (!words.origin.empty()) replace_if_waiting(cluster, words);
+  const auto begun = cluster.call<admin::RepairStart>(http::Method::kPost, "/repair");
+  if (!begun) return report(begun.error(), fmt::format("no node answers at {}:{}", cluster.node.host, cluster.node.port));
+  for (const auto& [label, why] : begun->unreachable) fmt::print(stderr, "kraken: {} does not answer: {}\n", label, why);
+  return follow(cluster, words, begun->cursor);
 }
 
 void print_findings(const OfflineReport& found, Output output) {

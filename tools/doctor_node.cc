@@ -2,23 +2,22 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
 
 #include "config/load.h"
 #include "src/access/gate.h"
 #include "src/admin/problems.h"
 #include "src/node/placement.h"
 #include "storage/kv/rocksdb/open.h"
+#include "tools/admin_session.h"
 #include "tools/asked.h"
 #include "tools/command.h"
-#include "tools/diagnose/cluster_view.h"
+#include "tools/diagnose/problem_output.h"
 #include "tools/doctor.h"
 
 namespace kraken::tools::doctor {
 namespace {
 
 namespace fs = std::filesystem;
-using json = nlohmann::ordered_json;
 
 constexpr Duration kAsk = std::chrono::seconds(3);
 
@@ -54,44 +53,45 @@ class Node {
     const auto node = parse_target(
         host_.empty() ? config::host_with_port(config_.node.host, config_.admin.port) : host_, config_.admin.port);
     if (!node) return findings_.bad("node", node.error().detail);
-    const auto text = caller_.get(node->host, node->port, "/status?scope=node", kAsk);
-    if (!text) return findings_.note("node", "not running or unreachable: " + text.error().detail);
-    const json status = json::parse(*text, nullptr, false);
-    if (!status.is_object() || !status.contains("groups"))
+    AdminSession cluster(config::host_with_port(node->host, node->port));
+    cluster.timeout = kAsk;
+    const auto status = cluster.node_status();
+    if (!status && status.error().code != Code::kProtocol)
+      return findings_.note("node", "not running or unreachable: " + status.error().detail);
+    if (!status)
       return findings_.bad("node", fmt::format("the server at {}:{} is not a kraken node; identify it with ss -ltnp",
                                                node->host, node->port));
     running_ = true;
-    disks_ = status.value("disk", json::object());
+    disks_ = status->disk;
     metrics_ = caller_.get(node->host, node->port, "/metrics", kAsk).value_or("");
-    if (status.value("ready", false)) findings_.good("node", "running and ready");
-    const auto whole = ClusterView(config::host_with_port(node->host, node->port)).status();
+    if (status->ready) findings_.good("node", "running and ready");
+    const auto whole = cluster.status();
     if (!whole) return findings_.bad("cluster", whole.error().detail);
-    if (whole->at("problems").empty()) findings_.good("cluster", "no node reports a problem");
-    for (const json& problem : whole->at("problems")) add_problem(problem, status.value("label", ""));
+    if (whole->problems.empty()) findings_.good("cluster", "no node reports a problem");
+    for (const admin::Problem& problem : whole->problems) add_problem(problem, status->label);
   }
 
-  void add_problem(const json& problem, const std::string& own) {
+  void add_problem(const admin::Problem& problem, const std::string& own) {
     // These are mistakes in the setup: they last until somebody corrects them.
     static const std::map<std::string, std::string> ids{
         {"config_differs", "D04"}, {"port_closed", "D12"}, {"link_cut", "D12"}, {"clock_skew", "D20"}};
-    const std::string code = problem.value("code", "");
-    const bool is_here = problem.value("node", own) == own;
+    const std::string code = problem.code;
+    const bool is_here = problem.node.empty() || problem.node == own;
     findings_.add(
-        {.kind = ids.contains(code) || problem["severity"] == "page" ? Finding::Kind::kBad : Finding::Kind::kNote,
-         .what = problem.value("node", "") == own ? "node" : "cluster",
+        {.kind = ids.contains(code) || problem.severity == "page" ? Finding::Kind::kBad : Finding::Kind::kNote,
+         .what = problem.node == own ? "node" : "cluster",
          .text = problem_text(problem),
          .id = ids.contains(code) ? ids.at(code) : "",
-         .next = is_here && problem["next"] == "kraken doctor" ? "kraken help " + code : problem_next(problem)});
+         .next = is_here && problem.next == "kraken doctor" ? "kraken help " + code : problem_next(problem)});
   }
 
   void check_disk(const char* store, const char* key, const std::string& path, std::uint64_t needed,
                   const char* reserve) {
     Room room{.key = key, .path = path, .space = file::disk_space(visible(path)), .needed = needed, .reserve = reserve};
-    if (const json disk = disks_.value(store, json::object()); disk.contains("free_bytes")) {
-      room.space = file::DiskSpace{.total_bytes = disk.value("total_bytes", std::uint64_t{0}),
-                                   .available_bytes = disk.value("free_bytes", std::uint64_t{0})};
+    if (const admin::DiskStatus& disk = disks_[store]; disk.free_bytes && disk.total_bytes) {
+      room.space = file::DiskSpace{.total_bytes = *disk.total_bytes, .available_bytes = *disk.free_bytes};
       // It begins again a little above where it stopped.
-      if (disk.value("full", false)) room.needed = needed + needed / 8;
+      if (disk.full == true) room.needed = needed + needed / 8;
     }
     check_room(room, findings_);
   }
@@ -169,7 +169,7 @@ class Node {
   Caller caller_;
   bool running_ = false;
   std::string metrics_;
-  json disks_ = json::object();  // as the process sees them, which may look where this user may not
+  decltype(admin::NodeStatus::disk) disks_;  // as the process sees them, which may look where this user may not
 };
 
 }  // namespace

@@ -1,17 +1,15 @@
 // kraken health: readiness as an exit code, for scripts and container health checks.
 
 #include <CLI/CLI.hpp>
-#include <nlohmann/json.hpp>
 #include <thread>
 
+#include "src/base/json_fields.h"
+#include "tools/admin_session.h"
 #include "tools/asked.h"
 #include "tools/command.h"
-#include "tools/diagnose/cluster_view.h"
 
 namespace kraken::tools {
 namespace {
-
-using json = nlohmann::ordered_json;
 
 struct HealthArguments {
   std::string host;
@@ -47,35 +45,30 @@ Result<HealthReport> local_health(bool agent_only) {
 }
 
 /// A node of an older release can only say which nodes are ready.
-Result<json> check_nodes(ClusterView& cluster) {
-  const auto checked = cluster.request(http::Method::kPost, "/status/check");
-  if (checked) return checked->at("nodes");
-  if (checked.error().code != Code::kUnsupported) return checked;
-  KR_TRY(const json status, cluster.status());
-  json nodes = json::array();
-  for (const json& node : status["nodes"])
-    if (!node.value("leaves", false))
-      nodes.push_back({{"node", node["label"]},
-                       {"ok", node.value("ready", false)},
-                       {"seconds", nullptr},
-                       {"why", node.value("not_ready", node.value("error", ""))}});
-  return nodes;
+Result<admin::Checks> check_nodes(AdminSession& cluster) {
+  auto checked = cluster.call<admin::Checks>(http::Method::kPost, "/status/check");
+  if (checked || checked.error().code != Code::kUnsupported) return checked;
+  KR_TRY(const auto status, cluster.status());
+  admin::Checks checks;
+  for (const admin::NodeStatus& node : status.nodes)
+    if (!node.leaves) checks.nodes.push_back({node.label, node.ready, node.up ? node.not_ready : node.error});
+  return checks;
 }
 
 Result<HealthReport> cluster_health(const std::string& host, Output output) {
-  ClusterView cluster(host);
-  KR_TRY(const json nodes, check_nodes(cluster));
+  AdminSession cluster(host);
+  KR_TRY(const auto checks, check_nodes(cluster));
   std::vector<std::vector<std::string>> rows{{"NODE", "OK", "TOOK", "WHY"}};
   bool all_ok = true;
-  for (const json& node : nodes) {
-    const bool ok = node.value("ok", false);
+  for (const admin::NodeCheck& node : checks.nodes) {
+    const bool ok = node.ok;
     all_ok = all_ok && ok;
-    rows.push_back({node.value("node", ""), ok ? "yes" : "no",
-                    node["seconds"].is_null() ? "-" : human_duration(node["seconds"]), node.value("why", "")});
+    rows.push_back({node.node, ok ? "yes" : "no", node.seconds ? human_duration(*node.seconds) : "-", node.why});
   }
-  return HealthReport{all_ok, output == Output::kJson
-                                  ? cluster.session().document("health", {{"nodes", nodes}}).dump(2) + "\n"
-                                  : format_table(rows)};
+  return HealthReport{all_ok,
+                      output == Output::kJson
+                          ? cluster.document("health", {{"nodes", json_fields::encode(checks.nodes)}}).dump(2) + "\n"
+                          : format_table(rows)};
 }
 
 int check_health(const HealthArguments& arguments, Output output) {

@@ -11,7 +11,6 @@
 #include <unistd.h>
 
 #include <CLI/CLI.hpp>
-#include <nlohmann/json.hpp>
 
 #include "config/load.h"
 #include "consensus/group/recovery.h"
@@ -20,7 +19,7 @@
 #include "storage/kv/rocksdb/open.h"
 #include "storage/kv/set_aside.h"
 #include "http/url.h"
-#include "tools/asked.h"
+#include "tools/admin_session.h"
 #include "tools/backup_command.h"
 #include "tools/blob_repair.h"
 #include "tools/caller.h"
@@ -150,24 +149,9 @@ int recover(const Words& words) {
   return kExitOk;
 }
 
-Result<std::string> post(Caller& caller, const std::string& host, std::uint16_t port, std::string target) {
-  http::ClientRequest request;
-  request.method = http::Method::kPost;
-  request.host = host;
-  request.port = port;
-  request.target = std::move(target);
-  request.timeout = std::chrono::seconds(30);
-  KR_TRY(const Reply reply, caller.call(std::move(request)));
-  if (reply.status != 200) return std::unexpected(error_of(reply, "repair"));
-  return reply.body;
-}
-
 int replace(const Words& words) {
   if (words.label.empty()) return report(Error{Code::kInvalidArgument, "missing node label; run `kraken repair replace LABEL`"}, "repair"), kExitUsage;
-  Caller caller;
-  const auto target = find_asked(caller, words.blobs.host);
-  if (!target) return report(target.error());
-  const auto done = post(caller, target->host, target->port, "/ring/replace?label=" + http::query_escape(words.label));
+  const auto done = AdminSession(words.blobs.host).text(http::Method::kPost, "/ring/replace?label=" + http::query_escape(words.label));
   if (!done) return report(done.error(), "repair");
   fmt::print("{}", *done);
   return kExitOk;
@@ -181,16 +165,13 @@ int adopt(const Words& words) {
                "One more disk failure can then lose under-replicated blobs and shards.\n");
     return kExitUsage;
   }
-  Caller caller;
-  const auto target = find_asked(caller, words.blobs.host);
-  if (!target) return report(target.error());
-  const auto text = caller.get(target->host, target->port, "/status");
-  if (!text) return report(text.error(), "repair");
-  const auto status = nlohmann::json::parse(*text, nullptr, false);
-  if (!status.is_object() || !status.contains("nodes")) return report(Error{Code::kProtocol, "the server is not a kraken node; check the address and port in --host"});
-  for (const auto& node : status["nodes"]) {
-    if (!node.value("up", false)) continue;
-    const auto done = post(caller, node.value("host", ""), target->port, "/ring/adopt?force=true");
+  AdminSession cluster(words.blobs.host);
+  const auto status = cluster.status();
+  if (!status) return report(status.error(), "repair");
+  for (const admin::NodeStatus& node : status->nodes) {
+    if (!node.up) continue;
+    cluster.node.host = node.host;
+    const auto done = cluster.text(http::Method::kPost, "/ring/adopt?force=true");
     fmt::print("{}", done ? *done : done.error().detail + "\n");
   }
   return kExitOk;

@@ -1,23 +1,14 @@
 #include "tools/rights.h"
 
+#include "tools/admin_session.h"
 #include "tools/command.h"
-#include "tools/json_lines.h"
 
 namespace kraken::tools {
 
 using json = nlohmann::ordered_json;
 
 Result<json> ask_rights(const std::string& host, http::Method method, const std::string& path, std::string body) {
-  Caller caller;
-  KR_TRY(const Target target, find_asked(caller, host));
-  http::ClientRequest request;
-  request.method = method;
-  request.host = target.host;
-  request.port = target.port;
-  request.target = "/rights" + path;
-  request.body = std::move(body);
-  request.timeout = std::chrono::seconds(30);
-  return call_for_object(caller, std::move(request), target.host);
+  return AdminSession(host).call(method, "/rights" + path, std::move(body));
 }
 
 int change_rights(const std::string& host, http::Method method, const std::string& path, const std::string& done,

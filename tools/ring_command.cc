@@ -7,14 +7,12 @@
 #include "src/core/digest.h"
 #include "src/ring/hrw.h"
 #include "src/ring/ring.h"
-#include "tools/asked.h"
+#include "tools/admin_session.h"
 #include "tools/command.h"
 #include "tools/host_config.h"
 
 namespace kraken::tools {
 namespace {
-
-using json = nlohmann::json;
 
 struct Words {
   std::string file;
@@ -47,19 +45,16 @@ Result<Explained> from_file(const std::string& file) {
 
 /// The ring that the cluster has.
 Result<Explained> from_node(const std::string& host) {
-  Caller caller;
-  KR_TRY(const Target node, find_asked(caller, host));
-  KR_TRY(const std::string text, caller.get(node.host, node.port, "/status?scope=node"));
-  const json status = json::parse(text, nullptr, false);
-  const json ring = status.is_object() ? status.value("ring", json::object()) : json::object();
-  if (!ring.contains("nodes")) return fail(Code::kProtocol, "the server at {}:{} is not a kraken node; check --host", node.host, node.port);
-  if (!status.contains("hashring")) return fail(Code::kUnsupported, "the node at {}:{} is too old to report its hashring settings; pass its configuration with --config", node.host, node.port);
+  const AdminSession cluster(host);
+  KR_TRY(const auto status, cluster.node_status());
+  const Target& node = cluster.node;
+  if (!status.hashring) return fail(Code::kUnsupported, "the node at {}:{} is too old to report its hashring settings; pass its configuration with --config", node.host, node.port);
   std::vector<ring::Member> nodes;
-  for (const json& one : ring["nodes"]) {
-    if (one.value("state", "") == "active") nodes.push_back({one.value("host", ""), one.value("label", ""), one.value("weight", 0.0)});
+  for (const admin::RingMember& one : status.ring.nodes) {
+    if (one.is_active()) nodes.push_back({one.host, one.label, one.weight});
   }
   if (nodes.empty()) return fail(Code::kUnavailable, "the node at {}:{} has no ring yet: its cluster has not formed", node.host, node.port);
-  Explained out{.ring = {}, .hash = status["hashring"].value("hash", ""), .max_replica = status["hashring"].value("max_replica", std::size_t{0})};
+  Explained out{.ring = {}, .hash = status.hashring->hash, .max_replica = status.hashring->max_replica};
   KR_TRY(out.ring, ring::Ring::make(std::move(nodes), hash_of(out.hash)));
   return out;
 }

@@ -2,10 +2,8 @@
 
 #include <CLI/CLI.hpp>
 #include <cstdio>
-#include <nlohmann/json.hpp>
 
-#include "tools/asked.h"
-#include "tools/caller.h"
+#include "tools/admin_session.h"
 #include "tools/command.h"
 #include "tools/rollout.h"
 
@@ -17,61 +15,46 @@ struct Words {
   std::string what = "status";
 };
 
-int show(Caller& caller, const Target& target, Output output) {
-  const auto text = caller.get(target.host, target.port, "/status", std::chrono::seconds(15));
-  if (!text) return report(text.error(), "rollout");
-  const auto status = nlohmann::json::parse(*text, nullptr, false);
-  if (!status.is_object() || !status.contains("nodes"))
-    return report(Error{Code::kProtocol, "the server is not a kraken node; check the address and port in --host"});
-  if (output == Output::kJson) {
-    fmt::print("{}\n", status.value("rollout", nlohmann::json::object()).dump(2));
+int show(AdminSession& cluster) {
+  const auto status = cluster.status();
+  if (!status) return report(status.error(), "rollout");
+  if (cluster.output == Output::kJson) {
+    fmt::print("{}\n", status->rollout ? message_text(*status->rollout, 2) : "{}");
   } else {
-    fmt::print("{}", rollout_text(status));
+    fmt::print("{}", rollout_text(status->rollout));
   }
   return kExitOk;
 }
 
-int finish(Caller& caller, const Target& target) {
-  http::ClientRequest request;
-  request.method = http::Method::kPost;
-  request.host = target.host;
-  request.port = target.port;
-  request.target = "/rollout/finish";
-  request.timeout = std::chrono::seconds(30);
-  const auto reply = caller.call(std::move(request));
-  if (!reply) return report(reply.error(), "rollout");
-  if (reply->status == 404)
+int finish(const AdminSession& cluster) {
+  const auto done = cluster.text(http::Method::kPost, "/rollout/finish");
+  if (!done && done.error().code == Code::kUnsupported)
     return report(Error{Code::kConflict, "this node runs an older binary; point --host at an upgraded node"},
                   "rollout");
-  if (reply->status != 200) return report(error_of(*reply, "rollout"));
-  fmt::print("{}", reply->body);
+  if (!done) return report(done.error(), "rollout");
+  fmt::print("{}", *done);
   return kExitOk;
 }
 
 int run(const Words& words, Output output) {
-  Caller caller;
-  const auto target = find_asked(caller, words.host);
-  if (!target) return refused(target.error());
-  return words.what == "finish" ? finish(caller, *target) : show(caller, *target, output);
+  AdminSession cluster(words.host, output);
+  if (const auto connected = cluster.connect(); !connected) return refused(connected.error());
+  return words.what == "finish" ? finish(cluster) : show(cluster);
 }
 
 }  // namespace
 
-std::string rollout_text(const nlohmann::json& status) {
-  const nlohmann::json rollout = status.value("rollout", nlohmann::json::object());
-  if (rollout.empty())
-    return "Cluster version: 1; this node runs an older binary, so query an upgraded node for details\n";
-  const auto version = rollout.value("version", 1U), next = rollout.value("next", 1U);
+std::string rollout_text(const std::optional<admin::RolloutStatus>& rollout) {
+  if (!rollout) return "Cluster version: 1; this node runs an older binary, so query an upgraded node for details\n";
+  const auto& [version, next, waits_for] = *rollout;
   if (version >= next) return fmt::format("Cluster version: {}\n", version);
   std::string text = fmt::format("Cluster version: {}; nodes can still be rolled back\n", version);
-  const nlohmann::json waits_for = rollout.value("waits_for", nlohmann::json::array());
   if (waits_for.empty())
     return text + fmt::format(
                       "  all nodes support version {}: activate it with `kraken rollout finish`, after which rollback "
                       "is impossible\n",
                       next);
-  for (const nlohmann::json& why : waits_for)
-    text += fmt::format("  version {} is blocked: {}\n", next, why.get<std::string>());
+  for (const std::string& why : waits_for) text += fmt::format("  version {} is blocked: {}\n", next, why);
   return text;
 }
 

@@ -7,13 +7,11 @@
 
 #include <nlohmann/json.hpp>
 
-#include "src/admin/problems.h"
-#include "src/admin/status.h"
+#include "src/base/json_fields.h"
 #include "src/base/printable.h"
-#include "tools/asked.h"
-#include "tools/caller.h"
+#include "tools/admin_session.h"
 #include "tools/command.h"
-#include "tools/diagnose/cluster_view.h"
+#include "tools/diagnose/problem_output.h"
 #include "tools/rollout.h"
 
 namespace kraken::tools {
@@ -31,190 +29,196 @@ struct Words {
   unsigned timeout_seconds = 0;
 };
 
-std::string disk_text(const json& node, const char* which) {
-  const json disk = node.value("disk", json::object()).value(which, json::object());
-  if (!disk.contains("total_bytes")) return disk.value("error", "");
-  return fmt::format("{} / {}", disk.contains("used_bytes") ? human_bytes(disk["used_bytes"]) : "-", human_bytes(disk["free_bytes"]));
+/// The parts of ClusterStatus::backup that the table shows.
+struct RunningBackup {
+  std::string node, operation;
+  void fields(this auto& s, auto each) { KR_REQUIRED(node, operation) }
+};
+struct BackupSummary {
+  std::optional<std::string> last_success_at, last_verified_at, schedule, next_at;
+  std::optional<RunningBackup> running;
+  void fields(this auto& s, auto each) { KR_REQUIRED(last_success_at, last_verified_at, schedule, next_at, running) }
+};
+
+std::string bytes_text(std::optional<std::uint64_t> bytes) { return bytes ? human_bytes(static_cast<double>(*bytes)) : "-"; }
+
+std::string disk_text(const admin::NodeStatus& node, const char* which) {
+  if (!node.disk.contains(which)) return "-";
+  const admin::DiskStatus& disk = node.disk.at(which);
+  return disk.free_bytes ? fmt::format("{} / {}", bytes_text(disk.used_bytes), bytes_text(disk.free_bytes)) : disk.error;
 }
 
-std::string roles_text(const json& node) {
+std::string roles_text(const admin::NodeStatus& node) {
   std::string out;
-  for (const auto& role : node.value("roles", json::object()).items()) out += (out.empty() ? "" : ",") + role.key();
+  for (const auto& [role, port] : node.roles) out += (out.empty() ? "" : ",") + role;
   return out;
 }
 
 /// The ring as the node that has heard of the latest one sees it, what a further one waits for, and the shards on the way.
-void print_ring(const json& status) {
-  json ring;
+void print_ring(const admin::ClusterStatus& status) {
   std::string waits_for;
-  for (const json& node : status["nodes"]) {
-    if (!node.contains("ring")) continue;
-    const json& one = node["ring"];
-    if (ring.is_null() || one.value("epoch", 0) > ring.value("epoch", 0)) ring = one;
-    if (!one.value("waits_for", "").empty()) waits_for = one["waits_for"];
-    const std::string standing = one.value("standing", "");
+  for (const admin::NodeStatus& node : status.nodes) {
+    if (!node.ring.waits_for.empty()) waits_for = node.ring.waits_for;
     // Without a quorum, an empty node advises a replacement that cannot work.
-    if (standing != "member" && status["summary"]["without_leader"].empty()) fmt::print("  {}: {}\n", node.value("label", ""), standing);
+    if (node.up && node.ring.standing != "member" && status.summary.without_leader.empty()) fmt::print("  {}: {}\n", node.label, node.ring.standing);
   }
-  if (ring.is_null() || ring.value("epoch", 0) == 0) return;
-  const auto active = std::ranges::count_if(ring["nodes"], [](const json& node) { return node.value("state", "") == "active"; });
-  fmt::print("Ring:   epoch {}, {} nodes, {}\n", ring.value("epoch", 0), active,
-             ring.value("settled", false) ? "settled" : fmt::format("{} of {} shards rebalanced", ring.value("satisfied", 0), ring.value("shards", 0)));
+  const admin::RingStatus ring = status.newest_ring();
+  if (ring.epoch == 0) return;
+  const auto active = std::ranges::count_if(ring.nodes, &admin::RingMember::is_active);
+  fmt::print("Ring:   epoch {}, {} nodes, {}\n", ring.epoch, active,
+             ring.settled ? "settled" : fmt::format("{} of {} shards rebalanced", ring.satisfied, ring.shards));
   if (!waits_for.empty()) fmt::print("  ring change pending: {}\n", waits_for);
   std::size_t moving = 0;
-  for (const json& shard : status["shards"]) {
-    if (!shard.contains("move")) continue;
+  for (const admin::ShardStatus& shard : status.shards) {
+    if (!shard.move) continue;
     if (++moving > kShardsShown) continue;
-    const json& move = shard["move"];
-    fmt::print("  shard {}: {}{}{}, {} %{}\n", shard.value("shard", 0), move.value("phase", ""), move.value("to", "").empty() ? "" : ", to " + move.value("to", ""),
-               move.value("from", "").empty() ? "" : ", from " + move.value("from", ""), move.value("percent", 0),
-               move.value("behind", 0) > 0 ? fmt::format(", {} entries behind", move.value("behind", 0)) : "");
+    const admin::ShardMove& move = *shard.move;
+    fmt::print("  shard {}: {}{}{}, {} %{}\n", shard.shard, move.phase, move.to.empty() ? "" : ", to " + move.to,
+               move.from.empty() ? "" : ", from " + move.from, move.percent,
+               move.behind > 0 ? fmt::format(", {} entries behind", move.behind) : "");
   }
   if (moving > kShardsShown) fmt::print("  and {} more shards\n", moving - kShardsShown);
 }
 
-std::string repair_text(const json& repair) {
-  const auto led = repair.value("shards_led", 0u);
-  const auto satisfied = repair.value("shards_satisfied", 0u);
-  std::string waits;
-  for (const json& label : repair.value("waits_for", json::array())) waits += (waits.empty() ? "" : ", ") + label.get<std::string>();
-  if (led > 0 && satisfied == led) return fmt::format("all blobs are balanced for ring {}", repair.value("epoch", 0));
-  std::string text = fmt::format("ring {}: {} of {} shards balanced, {} copies ({}) to make, {} to delete", repair.value("epoch", 0), satisfied, led,
-                                 repair.value("copies_left", 0), human_bytes(repair.value("bytes_left", 0.0)), repair.value("let_go_left", 0));
-  if (repair.value("bytes_per_second", 0.0) > 0) text += fmt::format(", {}/s", human_bytes(repair["bytes_per_second"].get<double>()));
-  if (repair.contains("eta_s")) text += fmt::format(", about {} left", human_duration(repair["eta_s"].get<double>()));
-  if (!waits.empty()) text += "; no response from " + waits;
+std::string repair_text(const admin::RepairStatus& repair) {
+  const auto led = repair.shards_led;
+  const auto satisfied = repair.shards_satisfied;
+  if (led > 0 && satisfied == led) return fmt::format("all blobs are balanced for ring {}", repair.epoch);
+  std::string text = fmt::format("ring {}: {} of {} shards balanced, {} copies ({}) to make, {} to delete", repair.epoch, satisfied, led,
+                                 repair.copies_left, bytes_text(repair.bytes_left), repair.let_go_left);
+  if (repair.bytes_per_second > 0) text += fmt::format(", {}/s", human_bytes(repair.bytes_per_second));
+  if (repair.eta_s) text += fmt::format(", about {} left", human_duration(*repair.eta_s));
+  if (!repair.waits_for.empty()) text += fmt::format("; no response from {}", fmt::join(repair.waits_for, ", "));
   return text;
 }
 
 /// With the values that have been on their way for the longest, and why.
-void print_remotes(const json& status) {
-  for (const json& remote : status.value("remotes", json::array())) {
-    const auto waiting = remote.value("waiting", std::size_t{0});
-    fmt::print("Remote: {}: {}\n", remote.value("name", ""),
+void print_remotes(const admin::ClusterStatus& status) {
+  for (const admin::RemoteStatus& remote : status.remotes) {
+    const auto waiting = remote.waiting;
+    fmt::print("Remote: {}: {}\n", remote.name,
                waiting == 0 ? "has everything"
-                            : fmt::format("{} changes pending, the oldest for {}", waiting, human_duration(remote.value("lag_s", 0.0))));
-    for (const json& late : remote.value("oldest", json::array()))
-      fmt::print("  {} {}: {}\n", human_duration(late.value("age_s", 0.0)), late.value("value", ""), printable(late.value("error", "in progress")));
+                            : fmt::format("{} changes pending, the oldest for {}", waiting, human_duration(remote.lag_s)));
+    for (const admin::LateValue& late : remote.oldest)
+      fmt::print("  {} {}: {}\n", human_duration(late.age_s), late.value, printable(late.error.empty() ? "in progress" : late.error));
   }
 }
 
-std::string state_text(const json& node) {
-  if (node.value("leaves", false)) return "leaving";
-  if (!node.value("ready", false)) return "waiting";
-  return node.contains("takes_no_pushes") ? "no pushes" : "ready";
+std::string state_text(const admin::NodeStatus& node) {
+  if (node.leaves) return "leaving";
+  if (!node.ready) return "waiting";
+  return !node.takes_no_pushes.empty() ? "no pushes" : "ready";
 }
 
 /// Nodes older than 0.3.0 do not report a commit.
-std::string version_text(const json& node) {
-  const std::string version = node.value("version", "-");
-  return node.contains("commit") ? fmt::format("{} ({})", version, node.value("commit", "")) : version;
+std::string version_text(const admin::NodeStatus& node) {
+  return node.commit.empty() ? node.version : fmt::format("{} ({})", node.version, node.commit);
 }
 
-void print_nodes(const json& nodes) {
+void print_nodes(const std::vector<admin::NodeStatus>& nodes) {
   std::vector<std::vector<std::string>> rows{{"NODE", "ADDRESS", "STATE", "UPTIME", "INCARNATION", "LEADS", "LAG", "METADATA / FREE", "BLOBS / FREE", "MEMORY", "AGENTS", "VERSION"}};
-  for (const json& node : nodes) {
-    if (!node.value("up", false)) {
-      rows.push_back({node.value("label", ""), node.value("host", ""), "down", "-", "-", "-", "-", "-", "-", "-", "-", "-"});
+  for (const admin::NodeStatus& node : nodes) {
+    if (!node.up) {
+      rows.push_back({node.label, node.host, "down", "-", "-", "-", "-", "-", "-", "-", "-", "-"});
       continue;
     }
-    const json& shards = node["groups"];
-    rows.push_back({node.value("label", ""), node.value("host", ""), state_text(node), human_duration(node.value("uptime_s", 0.0)),
-                    node.value("incarnation", "").substr(0, 8), fmt::format("{} of {}", shards.value("led", 0), shards.value("total", 0)),
-                    fmt::format("{}", shards.value("lag_entries", 0)), disk_text(node, "metadata"), disk_text(node, "blobs"),
-                    human_bytes(node.value("resident_bytes", 0.0)), fmt::format("{}", node.value("agents_known", node.value("agents_seen", 0))),
+    const auto& shards = node.groups;
+    rows.push_back({node.label, node.host, state_text(node), human_duration(node.uptime_s),
+                    node.incarnation.substr(0, 8), fmt::format("{} of {}", shards.led, shards.total),
+                    fmt::format("{}", shards.lag_entries), disk_text(node, "metadata"), disk_text(node, "blobs"),
+                    bytes_text(node.resident_bytes), fmt::format("{}", node.agents_known.value_or(node.agents_seen)),
                     version_text(node)});
   }
   fmt::print("{}\n", format_table(rows));
 }
 
 /// Those that wait for something first, since a fleet has more than a terminal.
-void print_agents(const json& status) {
-  const json all = status.value("agents", json::array());
+void print_agents(const admin::ClusterStatus& status) {
+  const auto& all = status.agents;
   if (all.empty()) return;
-  std::vector<json> agents;
+  std::vector<admin::AgentStatus> agents;
   for (const bool with_problem : {true, false})
-    std::ranges::copy_if(all, std::back_inserter(agents), [&](const json& agent) { return agent.contains("problem") == with_problem; });
+    std::ranges::copy_if(all, std::back_inserter(agents), [&](const admin::AgentStatus& agent) { return (agent.is_overdue() || !agent.problem.empty()) == with_problem; });
   std::size_t known = 0;
-  for (const json& node : status["nodes"]) known += node.value("agents_known", std::size_t{0});
+  for (const admin::NodeStatus& node : status.nodes) known += node.agents_known.value_or(std::size_t{0});
   known = std::max(known, agents.size());
   std::vector<std::vector<std::string>> rows{{"AGENT", "ADDRESS", "STATE"}};
   for (std::size_t i = 0; i < std::min(agents.size(), kAgentsShown); ++i) {
-    const json& agent = agents[i];
-    rows.push_back({agent.value("name", ""), agent.value("address", ""), agent.value("problem", "ready")});
+    const admin::AgentStatus& agent = agents[i];
+    rows.push_back({agent.name, agent.address, agent.is_overdue() ? "unknown: last report " + human_duration(agent.heard_s) + " ago" : agent.problem.empty() ? "ready" : agent.problem});
   }
   fmt::print("{}", format_table(rows));
   if (known > kAgentsShown) fmt::print("and {} more agents; -o json lists the first {}\n", known - kAgentsShown, admin::kAgentsListed);
   fmt::print("\n");
 }
 
-std::string backlog_text(const json& backlog) {
-  return fmt::format("{} pending, the oldest for {}", backlog.value("waiting", 0), human_duration(backlog.value("oldest_seconds", 0.0)));
+std::string backlog_text(const admin::Backlog& backlog) {
+  return fmt::format("{} pending, the oldest for {}", backlog.waiting, human_duration(backlog.oldest_seconds));
 }
 
-void print_backlogs(const json& status) {
-  const json tasks = status.value("tasks", json::object());
-  for (const auto& kind : tasks.items())
-    if (kind.value().value("waiting", 0) > 0) fmt::print("Tasks:  {}: {}\n", kind.key(), backlog_text(kind.value()));
-  for (const json& backend : status.value("backends", json::array()))
-    fmt::print("Backend: {}: {}{}\n", backend.value("name", ""), backend.contains("why") ? "failing" : backend.value("written", false) ? "no failed writes" : "read-only",
-               backend.value("waiting", 0) > 0 ? "; " + backlog_text(backend) : "");
+void print_backlogs(const admin::ClusterStatus& status) {
+  for (const auto& [kind, backlog] : status.tasks)
+    if (backlog.waiting > 0) fmt::print("Tasks:  {}: {}\n", kind, backlog_text(backlog));
+  for (const admin::BackendStatus& backend : status.backends)
+    fmt::print("Backend: {}: {}{}\n", backend.name, !backend.why.empty() ? "failing" : backend.written ? "no failed writes" : "read-only",
+               backend.waiting > 0 ? "; " + backlog_text(backend) : "");
 }
 
-void print_backup(const json& backup) {
-  const auto field = [&](const char* key) { return backup.value(key, json()).is_string() ? backup.value(key, "") : "never"; };
-  std::string text = fmt::format("last {}, verified {}", field("last_success_at"), field("last_verified_at"));
-  if (backup["last_success_at"].is_null()) text = "none yet";
-  if (backup["schedule"].is_null()) text += "; no backup.schedule";
-  if (!backup["next_at"].is_null()) text += "; next " + field("next_at");
-  if (const json& running = backup["running"]; !running.is_null())
-    text += fmt::format("; {} is running `{}`", running.value("node", ""), running.value("operation", ""));
+void print_backup(const Result<BackupSummary>& backup) {
+  if (!backup) return fmt::print("Backup: unknown ({})\n", backup.error().detail);
+  std::string text = backup->last_success_at ? fmt::format("last {}, verified {}", *backup->last_success_at, backup->last_verified_at.value_or("never")) : "none yet";
+  if (!backup->schedule) text += "; no backup.schedule";
+  if (backup->next_at) text += "; next " + *backup->next_at;
+  if (backup->running) text += fmt::format("; {} is running `{}`", backup->running->node, backup->running->operation);
   fmt::print("Backup: {}\n", text);
 }
 
-void print_first_expiry(const json& nodes) {
+void print_first_expiry(const std::vector<admin::NodeStatus>& nodes) {
   std::map<std::string, std::string> by_time;
-  for (const json& node : nodes)
-    for (const json& one : node.value("certificates", json::array()))
-      by_time.emplace(one.value("not_after", ""), fmt::format("{} on {}", one.value("name", ""), node.value("label", "")));
+  for (const admin::NodeStatus& node : nodes)
+    for (const admin::CertificateExpiry& one : node.certificates)
+      by_time.emplace(one.not_after, fmt::format("{} on {}", one.name, node.label));
   if (!by_time.empty()) fmt::print("TLS:    certificates are valid until {} ({})\n", by_time.begin()->first, by_time.begin()->second);
 }
 
 /// An older node has no "health".
-std::string headline(const json& status) { return status.value("health", json::object()).value("text", status.value("words", "")); }
+std::string headline(const admin::ClusterStatus& status) { return status.health ? status.health->text : status.words; }
 
-void print_table(const json& status) {
-  if (status.contains("health")) fmt::print("{}\n\n", headline(status));
-  print_nodes(status["nodes"]);
+void print_table(const admin::ClusterStatus& status) {
+  if (status.health) fmt::print("{}\n\n", headline(status));
+  print_nodes(status.nodes);
   print_agents(status);
-  const json& shards = status["summary"];
+  const auto& shards = status.summary;
   std::string leaders;
-  for (const auto& leader : shards["leaders"].items()) leaders += fmt::format("{}{} {}", leaders.empty() ? "" : ", ", leader.key(), leader.value().dump());
-  fmt::print("Shards: {}; leaders: {}\n", shards.value("total", 0), leaders.empty() ? "none" : leaders);
+  for (const auto& leader : shards.leaders) leaders += fmt::format("{}{} {}", leaders.empty() ? "" : ", ", leader.first, leader.second);
+  fmt::print("Shards: {}; leaders: {}\n", shards.total, leaders.empty() ? "none" : leaders);
   print_ring(status);
-  fmt::print("{}", rollout_text(nlohmann::json(status)));
-  for (const json& node : status["nodes"]) {
-    if (node.value("up", false)) {
+  fmt::print("{}", rollout_text(status.rollout));
+  for (const admin::NodeStatus& node : status.nodes) {
+    if (node.up) {
       fmt::print("Roles:  {}\n", roles_text(node));
       break;
     }
   }
-  fmt::print("Repair: {}\n", repair_text(status.value("repair", json::object())));
+  fmt::print("Repair: {}\n", repair_text(status.repair));
   print_remotes(status);
   print_backlogs(status);
-  if (status.contains("backup")) print_backup(status["backup"]);
-  print_first_expiry(status["nodes"]);
-  for (const json& problem : status.contains("health") ? status["problems"] : admin::problems_of(status)) print_problem(problem);
-  for (const std::string& risk : status.value("zone_risks", std::vector<std::string>())) fmt::print("Warning: {}\n", risk);
-  if (status.contains("next")) fmt::print("Next:   {}\n", status["next"].value("words", ""));
-  fmt::print("{}\n", status.value("words", ""));
+  if (status.backup) print_backup(parse_message<BackupSummary>(status.backup->text));
+  print_first_expiry(status.nodes);
+  for (const admin::Problem& problem : status.problems) print_problem(problem);
+  for (const std::string& risk : status.zone_risks) fmt::print("Warning: {}\n", risk);
+  if (status.next) fmt::print("Next:   {}\n", status.next->words);
+  fmt::print("{}\n", status.words);
 }
 
-bool has_reached(const json& status, const std::string& goal) {
-  const json health = status.value("health", json::object());
-  if (goal == "serving") return status["summary"]["without_leader"].empty() && health.value("state", "") != "unavailable";
-  if (goal == "redundant") return health.value("tolerance", 0) > 0 && status["next"].value("replace", false);
-  return goal == "ok" && status["problems"].empty();
+bool fails_clients(const admin::ClusterStatus& status) {
+  return status.has_problem("no_leader") || status.has_problem("pulls_failing") || status.has_problem("pushes_failing");
+}
+
+bool has_reached(const admin::ClusterStatus& status, const std::string& goal) {
+  if (goal == "serving") return !status.has_problem("no_leader") && !status.has_problem("no_pushes") && !status.has_problem("pushes_failing");
+  if (goal == "redundant") return status.health && status.health->tolerance > 0 && status.next && status.next->replace;
+  return goal == "ok" && status.problems.empty();
 }
 
 /// Prints a line for each change.
@@ -224,7 +228,7 @@ int watch_status(const Words& words, Output output) {
     fmt::print("{}\n", output == Output::kJson ? json{{"time", time}, {"event", event}, {"text", text}}.dump() : fmt::format("{} {:<8} {}", time, event, printable(text)));
     flush_output();
   };
-  ClusterView cluster(words.host);
+  AdminSession cluster(words.host);
   const MonotonicTime end = words.timeout_seconds == 0 ? MonotonicTime::max() : system_clock().monotonic() + std::chrono::seconds(words.timeout_seconds);
   std::string last_headline;
   std::set<std::string> known;
@@ -236,37 +240,33 @@ int watch_status(const Words& words, Output output) {
     if (std::exchange(last_headline, gist) != gist) print_change("health", line);
     if (status) {
       std::set<std::string> ended = std::exchange(known, {});
-      for (const json& problem : status->at("problems")) {
-        const std::string key = problem.value("code", "") + " " + problem.value("subject", "");
+      for (const admin::Problem& problem : status->problems) {
+        const std::string key = problem.code + " " + problem.subject;
         if (known.insert(key).second && ended.erase(key) == 0) print_change("problem", problem_text(problem) + "; next: " + problem_next(problem));
       }
       for (const std::string& key : ended) print_change("resolved", key);
       if (has_reached(*status, words.exit_when)) return kExitOk;
     }
     const Duration left = end - system_clock().monotonic();
-    if (left <= Duration::zero()) return words.exit_when.empty() && status && has_reached(*status, "serving") ? kExitOk : kExitUnavailable;
+    if (left <= Duration::zero()) return words.exit_when.empty() && status && has_reached(*status, "serving") && !fails_clients(*status) ? kExitOk : kExitUnavailable;
     std::this_thread::sleep_for(std::min<Duration>(left, std::chrono::seconds(words.watch_seconds)));
   }
 }
 
 int show(const Words& words, Output output) {
-  Caller caller;
-  const auto target = find_asked(caller, words.host);
-  if (!target) return refused(target.error());
-  const auto text = caller.get(target->host, target->port, "/status", std::chrono::seconds(15));
-  if (!text) {
-    if (text.error().code == Code::kDenied) return report(text.error());
-    return report(text.error(), fmt::format("cannot reach a node at {}:{} (check that `kraken node` is running and binds that address)", target->host, target->port));
+  AdminSession cluster(words.host);
+  if (const auto connected = cluster.connect(); !connected) return refused(connected.error());
+  const auto status = cluster.status();
+  if (!status) {
+    if (exit_code_of(status.error()) != kExitUnavailable) return report(status.error());
+    return report(status.error(), fmt::format("cannot reach a node at {}:{} (check that `kraken node` is running and binds that address)", cluster.node.host, cluster.node.port));
   }
-  const json status = json::parse(*text, nullptr, false);
-  if (!status.is_object() || !status.contains("nodes")) return report(Error{Code::kProtocol, "the server is not a kraken node; check the address and port in --host"});
   if (output == Output::kJson) {
-    fmt::print("{}", *text);
+    fmt::print("{}", cluster.status_text());
   } else {
-    print_table(status);
+    print_table(*status);
   }
-  // Whoever scripts this wants to know without reading: a shard without a leader cannot be written.
-  return status["summary"]["without_leader"].empty() ? kExitOk : kExitUnavailable;
+  return fails_clients(*status) ? kExitUnavailable : kExitOk;
 }
 
 }  // namespace
@@ -283,7 +283,7 @@ void add_status(CLI::App& app, Invocation& invocation) {
   command->add_option("--timeout", words->timeout_seconds, "Stop watching after this many seconds");
   command->footer("Example:\n  kraken status\n  kraken status --host 10.0.0.1\n  kraken status -o json | jq '.nodes[].ready'\n"
                   "  kraken status --exit-when redundant --timeout 600\n\n"
-                  "`kraken help CODE` explains a problem.\nExits with 4 if a shard has no leader, no node is reachable, or --exit-when times out.");
+                  "`kraken help CODE` explains a problem.\nExits with 4 if a shard has no leader, pulls or pushes keep failing, no node is reachable, or --exit-when times out.");
   command->callback([&invocation, words, watch] {
     const auto run = watch->count() > 0 || !words->exit_when.empty() ? watch_status : show;
     invocation.run = [&invocation, words, run] { return run(*words, invocation.output); };

@@ -4,14 +4,13 @@
 #include <cstdio>
 #include <nlohmann/json.hpp>
 
-#include "tools/asked.h"
-#include "tools/caller.h"
+#include "tools/admin_session.h"
 #include "tools/command.h"
 
 namespace kraken::tools {
 namespace {
 
-using nlohmann::json;
+using json = nlohmann::ordered_json;
 
 struct Words {
   std::string host;
@@ -19,11 +18,10 @@ struct Words {
 };
 
 /// Backend -> why it takes nothing, as its nodes say.
-std::map<std::string, std::string> failing_backends(const json& status) {
+std::map<std::string, std::string> failing_backends(const admin::ClusterStatus& status) {
   std::map<std::string, std::string> why;
-  for (const json& node : status.value("nodes", json::array()))
-    for (const json& backend : node.value("backends", json::array()))
-      why.emplace(backend.value("name", ""), backend.value("why", ""));
+  for (const admin::NodeStatus& node : status.nodes)
+    for (const admin::FailingBackend& backend : node.backends) why.emplace(backend.name, backend.why);
   return why;
 }
 
@@ -35,17 +33,14 @@ std::string subject_of(const json& task) {
 }
 
 int list(const Words& words, Output output) {
-  Caller caller;
-  const auto target = find_asked(caller, words.host);
-  if (!target) return refused(target.error());
-  const auto text =
-      caller.get(target->host, target->port, fmt::format("/tasks?limit={}", words.limit), std::chrono::seconds(30));
-  if (!text) return report(text.error(), "task ls");
-  json found = json::parse(*text, nullptr, false);
-  if (!found.is_object() || !found.contains("tasks"))
+  AdminSession cluster(words.host);
+  if (const auto connected = cluster.connect(); !connected) return refused(connected.error());
+  auto answer = cluster.call(http::Method::kGet, fmt::format("/tasks?limit={}", words.limit));
+  if (!answer) return report(answer.error(), "task ls");
+  json& found = *answer;
+  if (!found.contains("tasks"))
     return report(Error{Code::kProtocol, "the server is not a kraken node; check the address and port in --host"});
-  const auto status = caller.get(target->host, target->port, "/status", std::chrono::seconds(15));
-  const auto failing = failing_backends(status ? json::parse(*status, nullptr, false) : json::object());
+  const auto failing = failing_backends(cluster.status().value_or(admin::ClusterStatus()));
   for (json& task : found["tasks"]) {
     const auto why = failing.find(task.value("backend", ""));
     if (!task.contains("error") && why != failing.end()) task["error"] = why->second;

@@ -161,6 +161,7 @@ struct MembershipStatus {
   std::vector<CutLink> cuts{};  // links that are cut while both of their nodes are there
   std::vector<RingNode> nodes;  // all, dead ones too
   Rollout rollout{};
+  std::vector<std::string> claimed{};  // labels under which a node with another directory waits for replace()
 };
 
 /// The disk under the store.

@@ -1,15 +1,13 @@
 #include "src/admin/ask_node.h"
 
-#include <nlohmann/json.hpp>
-
 #include "http/client.h"
 #include "http/errors.h"
+#include "src/admin/ask_nodes.h"
 
 namespace kraken::admin {
 namespace {
 
 constexpr std::size_t kAnswerBytesMax = 8 << 20;
-constexpr Duration kPatience = std::chrono::seconds(5);
 
 }  // namespace
 
@@ -25,18 +23,32 @@ http::ClientRequest request_for(const std::string& label, const ring::Address& a
   return request;
 }
 
-net::Task<nlohmann::ordered_json> ask_node(http::Client& client, ring::Addresses addresses, std::string label,
-                                           http::Method method, std::string target) {
+net::Task<std::string> fetch_from_node(http::Client& client, ring::Addresses addresses, std::string label,
+                                       http::Method method, std::string target, Duration timeout) {
   const auto address = addresses(label);
   if (!address) co_return fail(Code::kUnavailable, "the address of node {} is unknown", label);
-  http::ClientRequest request = request_for(label, *address, std::move(target), kPatience);
+  http::ClientRequest request = request_for(label, *address, std::move(target), timeout);
   request.method = method;
   KR_CO_TRY(http::ClientResponse response, co_await client.send(std::move(request)));
-  KR_CO_TRY(const std::string body, co_await response.read_all(kAnswerBytesMax));
+  KR_CO_TRY(std::string body, co_await response.read_all(kAnswerBytesMax));
+  // The relaying node's own failure to connect.
+  if (response.status == 503 && address->by_way) co_return fail(Code::kUnavailable, "{:.200}", body);
   if (response.status != 200) co_return std::unexpected(http::error_from(response.status, body, "node " + label));
-  auto answer = nlohmann::ordered_json::parse(body, nullptr, false);
-  if (!answer.is_object()) co_return fail(Code::kProtocol, "node {} returned invalid JSON", label);
-  co_return answer;
+  co_return body;
+}
+
+net::Task<std::string> fetch_from_agent(http::Client& client, AgentSeen agent, std::string target,
+                                        std::size_t bytes_max) {
+  if (agent.port == 0) co_return fail(Code::kUnsupported, "the agent is too old to report its transfers; upgrade it");
+  http::ClientRequest request;
+  request.host = agent.address;
+  request.port = agent.port;
+  request.target = std::move(target);
+  request.servers = net::Servers::kNamedOrAgents;
+  KR_CO_TRY(auto response, co_await client.send(std::move(request)));
+  KR_CO_TRY(std::string body, co_await response.read_all(bytes_max));
+  if (response.status != 200) co_return std::unexpected(http::error_from(response.status, body, "agent"));
+  co_return body;
 }
 
 }  // namespace kraken::admin

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "http/headers.h"
+#include "src/base/message.h"
 #include "src/blobs/forward.h"
 #include "src/net/task.h"
 
@@ -15,8 +16,21 @@ namespace kraken::admin {
 http::ClientRequest request_for(const std::string& label, const ring::Address& address, std::string target,
                                 Duration patience);
 
-/// Its answer, which is a JSON object. Errors: what it said, kUnavailable where it does not answer within five seconds.
-net::Task<nlohmann::ordered_json> ask_node(http::Client& client, ring::Addresses addresses, std::string label,
-                                           http::Method method, std::string target);
+inline constexpr Duration kNodeTimeout = std::chrono::seconds(5);
+
+/// The body of its response. Any status but 200 is an error.
+net::Task<std::string> fetch_from_node(http::Client& client, ring::Addresses addresses, std::string label,
+                                       http::Method method, std::string target, Duration timeout);
+
+template <class T = nlohmann::ordered_json>
+net::Task<T> ask_node(http::Client& client, ring::Addresses addresses, std::string label, http::Method method,
+                      std::string target, Duration timeout = kNodeTimeout) {
+  KR_CO_TRY(const auto body,
+            co_await fetch_from_node(client, std::move(addresses), label, method, std::move(target), timeout));
+  auto message = parse_message<T>(body);
+  if (!message)
+    co_return fail(Code::kProtocol, "node {} returned an invalid response: {}", label, message.error().detail);
+  co_return message;
+}
 
 }  // namespace kraken::admin

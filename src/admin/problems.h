@@ -2,14 +2,13 @@
 // What is wrong, in one list: `kraken status`, `doctor`, the console and the metric kraken_problems all show this one,
 // so that they agree. Threads: pure.
 
-#include <nlohmann/json_fwd.hpp>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "src/base/clock.h"
+#include "src/admin/status_messages.h"
 
 namespace kraken::admin {
 
@@ -28,24 +27,19 @@ const ProblemKind& problem_kind(std::string_view code);
 inline constexpr std::string_view kOpenPeers =
     "any peer can download private images because p2p.access is off; set it to `on` once all agents are upgraded";
 
-/// Code and subject identify a problem over time and across the nodes that report it.
-struct Problem {
-  std::string code = {};
-  std::string node = {};     // where to act; empty: anywhere
-  std::string subject = {};  // the node, backend, shard or other thing that is affected
-  std::string text = {};
-  std::string next = {};               // empty: that of its kind
-  std::optional<WallTime> since = {};  // none: when this node first saw it
-};
-nlohmann::ordered_json problem_rows(const std::vector<Problem>& problems);
+/// A value of not_ready_code and takes_no_pushes_code.
+inline std::string disk_full_code(const std::string& store) { return store + "_disk_full"; }
+
+/// Pages first, and with `severity` and `next` filled in.
+Problems ranked(Problems problems);
 
 /// Whether `node`, an element of "nodes", knows that `label` was taken out of the ring.
-bool is_removed(const nlohmann::ordered_json& node, const std::string& label);
+bool is_removed(const NodeStatus& node, const std::string& label);
 
 /// One node's view: its "problems", or, without that field, those that follow from its other fields.
-std::vector<Problem> problems_of_node(const nlohmann::ordered_json& node);
+std::vector<Problem> problems_of_node(const NodeStatus& node);
 
 /// Of a whole /status, each cause once, pages first. `status` may be an older node's answer.
-nlohmann::ordered_json problems_of(const nlohmann::ordered_json& status);
+Problems problems_of(const ClusterStatus& status);
 
 }  // namespace kraken::admin

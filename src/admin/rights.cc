@@ -5,7 +5,7 @@
 #include <set>
 
 #include "src/access/agent_names.h"
-#include "src/admin/ask_node.h"
+#include "src/admin/ask_nodes.h"
 #include "src/metadata/settings.h"
 
 namespace kraken::admin {
@@ -34,21 +34,18 @@ net::Task<Directory::Settings> settings_of(Shared deps) {
 /// The nodes that do not go by what the cluster has now. Others may go on changing it.
 /// Nodes of earlier releases store revocations without enforcing them.
 net::Task<json> behind(Shared deps, bool revokes_certificate = false) {
-  const auto labels = deps->nodes();
-  std::set<std::string> waits(labels.begin(), labels.end());
+  std::set<std::string> waits;
+  for (const StatusMember& node : deps->cluster->members()) waits.insert(node.label);
+  const Question question{.target = "/rights?scope=node", .timeout = kPatience / 2, .with_leaving = true};
   const MonotonicTime end = system_clock().monotonic() + kPatience;
   for (;;) {
     KR_CO_TRY(const Directory::Settings settings, co_await settings_of(deps));
     const std::string state = Directory::of(settings).state();
-    for (const std::string& label : std::set(waits)) {
-      std::string known = label == deps->self ? deps->gate->shared_state() : "";
-      if (label != deps->self) {
-        const auto answer =
-            co_await ask_node(*deps->client, deps->addresses, label, http::Method::kGet, "/rights?scope=node");
-        if (answer && (!revokes_certificate || answer->contains("revocations"))) known = answer->value("state", "");
-      }
-      if (known == state) waits.erase(label);
-    }
+    const RightsState own{deps->gate->shared_state(), true};
+    KR_CO_TRY(const auto answers, co_await ask_nodes(*deps->cluster, question, ready(own)));
+    for (std::size_t i = 0; i < answers.values.size(); ++i)
+      if (answers.values[i].state == state && (answers.values[i].revocations || !revokes_certificate))
+        waits.erase(answers.labels[i]);
     if (waits.empty() || system_clock().monotonic() > end) co_return json{{"behind", waits}};
     KR_CO_CHECK(co_await net::sleep_for(kLookAgain));
   }
@@ -94,7 +91,7 @@ net::Task<void> revoke_certificate(http::Exchange& exchange, Shared deps) {
     KR_CO_TRY(const Digest fingerprint, Digest::from_hex(key));
     KR_CO_CHECK(co_await put(deps, std::string(Directory::kRevokedKeys) + fingerprint.hex(), ""));
   } else if (!label.empty() && (role == "client" || role == "agent" || role == "node")) {
-    if (role == "node" && label == deps->self)
+    if (role == "node" && label == deps->cluster->self)
       co_return fail(Code::kConflict, "a node cannot revoke itself; use another node with --host");
     KR_CO_CHECK(co_await revoke_name(deps, name));
     // Frees the name, and makes enrolling again cost a token.
@@ -272,7 +269,7 @@ json list_of(const Directory& directory) {
 
 net::Task<void> list(http::Exchange& exchange, Shared deps) {
   if (asked(exchange, "scope") == "node")
-    co_return co_await say(exchange, {{"state", deps->gate->shared_state()}, {"revocations", true}});
+    co_return co_await respond(exchange, ready(RightsState{deps->gate->shared_state(), true}));
   KR_CO_TRY(const Directory::Settings settings, co_await settings_of(deps));
   co_return co_await say(exchange, list_of(Directory::of(settings)));
 }

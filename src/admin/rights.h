@@ -24,13 +24,12 @@
 
 namespace kraken::admin {
 
+struct StatusDeps;
+
 struct RightsDeps {
   metadata::Client* metadata = nullptr;
   access::Gate* gate = nullptr;  // null: nobody is asked who he is
-  http::Client* client = nullptr;
-  std::string self;
-  std::function<std::vector<std::string>()> nodes;  // their labels, this one's too
-  ring::Addresses addresses;                        // of every node's admin port, or of who passes requests on to it
+  const StatusDeps* cluster = nullptr;
 };
 
 void add_rights_routes(http::Router& router, RightsDeps deps);

@@ -1,21 +1,8 @@
 #pragma once
 // /status: how this node and, through it, the cluster is, as JSON.
 //
-//   GET /status             every node of the cluster, asked by this one:
-//                           {"words", "nodes": [..], "summary": {total, leaders, without_leader},
-//                            "repair": {epoch, shards_led, shards_satisfied, copies_left, bytes_left, let_go_left,
-//                             bytes_per_second, eta_s, without_copy, waits_for},
-//                            "shards": [{shard, leader, term, voters, learners, commit, lag, move, lacks}]}; lag: entries the slowest has
-//                           to apply; move: {phase, to, from, behind, percent}, only while its replicas are on the way; lacks: outlook.h
-//                            "links": [{between: [label, label], way, for_s}]: cut, while others reach both; requests go by `way`
-//                            "remotes": how far each is behind (remotes_status.h)
-//                            "problems": [{code, severity, node, subject, text, since, next}]: all that is wrong (problems.h)
-//                            "health": outlook.h; "backends": [{name, written, up, why, waiting, oldest_seconds}]; "tasks": the last two by kind
-//                            "next": {restart, replace, words, waits_for, lag}: when the next node may go (outlook.h)
-//                            "agents": [{name, address, node, heard_s, problem}]: that run, kAgentsListed at most; "nodes" count them
-//                            "rollout": {version: in force, next: what this node knows, waits_for: [why next cannot be put into force]}
-//                           A node that was taken out is among the nodes ("leaves": true) until it is stopped.
-//   GET /status?scope=node  this node alone: one element of "nodes", and "shards" as it sees them
+//   GET /status             ClusterStatus (status_messages.h): every node of the cluster, asked by this one
+//   GET /status?scope=node  NodeStatus: this node alone
 //   GET /status?brief=true  without "shards", "agents" and indentation
 //
 // A node that does not answer within a second is in the list with "up": false and why.
@@ -29,6 +16,7 @@
 #include <vector>
 
 #include "src/admin/problems.h"
+#include "src/admin/symptoms.h"
 #include "src/base/clock.h"
 #include "src/base/vitals.h"
 #include "src/blobs/forward.h"
@@ -69,20 +57,15 @@ struct SwarmSeen {
   std::size_t torrents = 0;
 };
 
-/// An agent that says that it runs (src/tracker/agents.h).
-struct AgentSeen {
-  std::string name;
-  std::string address;
-  std::string problem;  // what it waits for; empty: nothing
-  Duration heard{};     // since then
-  std::uint16_t port = 0;  // of its API; 0: not known
+struct Reason {
+  std::string code;  // for programs
+  std::string text;  // for people; empty: there is no such reason
 };
-inline constexpr std::size_t kAgentsListed = 1000;  // the others are counted
 
 /// How this node is. /readyz, /status, the log and the metrics all say this.
 struct Condition {
-  std::string not_ready;        // what is waited for; empty: it is ready
-  std::string takes_no_pushes;  // why, and what to do; empty: it takes them
+  Reason not_ready;        // what is waited for; empty: it is ready
+  Reason takes_no_pushes;  // why, and what to do; empty: it takes them
   std::vector<vitals::Disk> disks;
   std::map<std::string, std::string> backends = {};  // those to which pushes cannot be brought now, and why
   std::vector<remotes::RemoteState> remotes = {};
@@ -114,10 +97,11 @@ struct StatusDeps {
   std::string incarnation;              // hexadecimal
   std::string blob_store;               // hexadecimal
   std::vector<std::pair<std::string, std::uint16_t>> roles;  // name and port
-  std::function<SwarmSeen()> swarm;     // unset: nothing seen
-  std::function<std::vector<AgentSeen>()> agents;  // by name; unset: nothing known
+  std::function<SwarmSeen()> swarm;
+  std::function<std::vector<AgentSeen>()> agents;  // by name
   std::function<std::size_t()> uploads; // in progress on this node
-  std::function<std::string()> repair;  // repair_json of this node; unset: nothing
+  std::function<RepairStatus()> repair;
+  std::function<Traffic()> traffic;     // of this node's own clients
   std::function<std::string()> backup;  // a JSON object about the whole cluster; unset: nothing
   MonotonicTime started{};
 

@@ -1,6 +1,6 @@
 kraken_library(kraken_src_agent
   SOURCES
-    agent.cc api.cc blobs.cc condition.cc preheater.cc preload.cc scheduler_config.cc
+    agent.cc api.cc blobs.cc condition.cc health_watch.cc preheater.cc preload.cc scheduler_config.cc
     access/client_guard.cc access/joining.cc access/outage_access.cc access/peer_access.cc access/reviewer.cc access/trust_follower.cc
     cache/eviction.cc cache/layout.cc cache/room.cc cache/storage.cc cache/windows.cc
     cluster/cluster.cc cluster/cluster_batches.cc cluster/hosts.cc cluster/image_announces.cc cluster/known_nodes.cc cluster/neighbours.cc cluster/seeding.cc

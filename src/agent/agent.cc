@@ -8,6 +8,7 @@
 #include "http/client.h"
 #include "http/router.h"
 #include "http/server.h"
+#include "src/agent/health_watch.h"
 #include "src/agent/names/aliases.h"
 #include "src/agent/api.h"
 #include "src/agent/blobs.h"
@@ -25,6 +26,7 @@
 #include "src/agent/scheduler_config.h"
 #include "src/agent/cache/storage.h"
 #include "src/agent/access/trust_follower.h"
+#include "src/base/json_fields.h"
 #include "src/base/log.h"
 #include "src/base/metrics.h"
 #include "src/base/rng.h"
@@ -109,8 +111,9 @@ PeerId peer_id(const config::AgentConfig& config, const net::ToldAddress& told) 
 }
 
 p2p::SchedulerOptions peer_options(const config::AgentConfig& config, net::OwnAddress& own, const p2p::Admission& admission,
-                                   std::shared_ptr<const net::Certificates> certificates, net::Loops& loops) {
+                                   std::shared_ptr<const net::Certificates> certificates, net::Loops& loops, HealthWatch& health) {
   auto options = scheduler_options(config.scheduler);
+  options.dialled_agent = [&health](const PeerInfo& peer, const Result<>& result) { health.dialled(peer.ip, peer.port, result); };
   options.loops = &loops;
   options.fills_in_background = config.agent.background_fill;
   const net::ToldAddress told = own.told();
@@ -158,7 +161,7 @@ class Running final : public Agent {
         named_blobs_(cluster_, config_.agent.access == "repository", config_.p2p.grace),
         neighbours_(cluster_, peer_access_, outage_access_, seeding_),
         admission_(certificates_, [this] { return peer_access_.rule(cluster_.heard(), system_clock().monotonic()); }),
-        options_(peer_options(config_, *own_, admission_, certificates_, loops)),
+        options_(peer_options(config_, *own_, admission_, certificates_, loops, health_)),
         scheduler_(loops.at(loops.size() - 1), pool, options_, *storage_, &neighbours_),
         blobs_(*storage_, scheduler_, cluster_, neighbours_, tags_, named_blobs_, config_.agent.direct_max, loops.at(0).executor()),
         condition_(cluster_, scheduler_, config_.cache_dir(), config_.store.reserve, config_.scheduler.probe_timeout),
@@ -186,11 +189,13 @@ class Running final : public Agent {
     add_registries_route(registry_routes, cluster_);
     add_health(registry_routes, api);
     registry_ = std::make_unique<http::Server>(loops_, pool_, std::move(registry_routes), limits, write_error, "agent_registry", security);
+    registry_->count_into(health_.clients());
     KR_CHECK(registry_->listen(own_->listen(), config_.agent.registry_port));
     http::Router api_routes;
     add_token_route(api_routes, *guard);
     add_routes(api_routes, api);
     api_ = std::make_unique<http::Server>(loops_, pool_, std::move(api_routes), limits, write_error, "agent_api", security);
+    api_->count_into(health_.clients());
     KR_CHECK(api_->listen(own_->listen(), config_.agent.server_port));
     scope_.spawn("agent.announce", seeding_.run([this] { return self(true); }));
     scope_.spawn("agent.outage_access", outage_access_.run([this] { return self(false); }));
@@ -199,6 +204,7 @@ class Running final : public Agent {
     scope_.spawn("agent.reserve", reserve_loop());
     scope_.spawn("agent.certificates", certificates_->watch(pool_));
     scope_.spawn("agent.trust", trust_follower_.run(peer_access_));
+    scope_.spawn("agent.probe_peers", health_.probe_peers());
     preheater_.start(scope_);
     scope_.spawn("agent.presence", presence_loop());
     const Ports bound = ports();
@@ -288,11 +294,12 @@ class Running final : public Agent {
   std::string name() const { return config_.agent.label.empty() ? config::host_identity().hostname : config_.agent.label; }
 
   /// For `kraken status`.
-  std::string presence(const std::string& address, const std::string& problem, bool leaves) const {
-    nlohmann::json said{{"name", name()}, {"address", address}};
+  std::string presence(const std::string& address, const std::string& problem, bool leaves, const AgentHealth& health = {}) const {
+    nlohmann::ordered_json said{{"name", name()}, {"address", address}};
     said["port"] = config_.agent.server_port;
     if (!problem.empty()) said["problem"] = problem;
     if (leaves) said["leaves"] = true;
+    else said["health"] = json_fields::encode(health);
     return said.dump(-1, ' ', true, nlohmann::json::error_handler_t::replace);
   }
 
@@ -306,7 +313,8 @@ class Running final : public Agent {
       const std::string address = options_.host.empty() ? config_.agent.host : options_.host;
       if (const std::string before = std::exchange(listed_as_, address); !before.empty() && before != address)
         KR_CO_CHECK(co_await cluster_.tell_all(presence(before, {}, true)));
-      const auto told = co_await cluster_.tell(presence(address, seen.problem(), false), std::hash<std::string>{}(address));
+      const AgentHealth health = health_.report();
+      const auto told = co_await cluster_.tell(presence(address, seen.problem(), false, health), std::hash<std::string>{}(address));
       if (!told && told.error().code == Code::kCancelled) co_return std::unexpected(told.error());
       if (told) {
         auto learn = [this, &told] { return peer_access_.learn(*told); };
@@ -328,7 +336,7 @@ class Running final : public Agent {
       const Duration pause = well ? kPresence : again;
       again = well ? Duration(1s) : std::min<Duration>(again * 2, kPresence);
       // Not all of them at the same moment, also after they were started together.
-      KR_CO_CHECK(co_await net::sleep_for(pause * 3 / 4 + Duration(static_cast<Duration::rep>(rng.unit() * static_cast<double>((pause / 4).count())))));
+      KR_CO_CHECK(co_await health_.wait_for_next_report(health, pause * 3 / 4 + Duration(static_cast<Duration::rep>(rng.unit() * static_cast<double>((pause / 4).count())))));
     }
   }
 
@@ -347,6 +355,7 @@ class Running final : public Agent {
   Aliases aliases_;
   Mirrors mirrors_;
   RunningPulls running_pulls_;
+  HealthWatch health_;
   PeerAccess peer_access_;
   TrustFollower trust_follower_;
   Seeding seeding_;

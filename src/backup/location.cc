@@ -226,6 +226,8 @@ net::Task<Contents> Location::load(const Set& set, std::string prefix) const {
     if (info.repositories > info.first_repositories.size())
       text += fmt::format(" and {} more repositories", info.repositories - info.first_repositories.size());
     contents.damage.push_back(std::move(text));
+    contents.lacks_blobs |= info.name.starts_with("blobs");
+    contents.lacks_settings |= info.name.starts_with("settings");
   }
   co_return contents;
 }

@@ -34,7 +34,8 @@ struct Listed {
 /// A set's parts, downloaded and verified.
 struct Contents {
   Parts repositories, blobs, aliases, settings;
-  std::vector<std::string> damage;  // a message for each part that is left out
+  std::vector<std::string> damage;                   // a message for each part that is left out
+  bool lacks_blobs = false, lacks_settings = false;  // such a part is among them
 };
 
 class Location {

@@ -185,7 +185,7 @@ class Restore {
 
   /// Everything that can be refused before the first write.
   net::Task<> check() {
-    if (std::ranges::any_of(contents_.damage, [](const std::string& text) { return text.starts_with("blobs"); }))
+    if (contents_.lacks_blobs)
       co_return fail(Code::kCorrupt, "backup {} is damaged: {}. Restore another one", set_.summary.id,
                      fmt::join(contents_.damage, "; "));
     KR_CO_TRY(settings_, co_await read_settings(job_, contents_.settings));
@@ -281,8 +281,7 @@ class Restore {
       co_return Result<>();
     }
     const config::Access& access = job_.cluster.config.access;
-    const bool are_lost =
-        std::ranges::any_of(contents_.damage, [](const std::string& text) { return text.starts_with("settings"); });
+    const bool are_lost = contents_.lacks_settings;
     if (access.is_on() && access.rules.empty() && (are_lost || set_.has_configured_rules)) {
       exclude_defaults(settings_);
       KR_CO_CHECK(

@@ -3,12 +3,11 @@
 #include <nlohmann/json.hpp>
 
 #include "http/router.h"
-#include "src/admin/ask_node.h"
+#include "src/admin/ask_nodes.h"
 #include "src/base/build_info.h"
 #include "src/console/agents.h"
 #include "src/console/files.h"
 #include "src/console/image.h"
-#include "src/net/parallel.h"
 
 namespace kraken::console {
 
@@ -20,7 +19,6 @@ using http::Exchange;
 using http::Method;
 using http::Need;
 
-constexpr std::size_t kParallelRequests = 64;
 constexpr const char* kContentPolicy =
     "default-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
     "require-trusted-types-for 'script'";
@@ -68,23 +66,9 @@ net::Task<void> reply_merged(Exchange& exchange, const admin::StatusDeps& cluste
   const http::RequestHead& request = exchange.request();
   if (request.query("scope") == "node") co_return co_await reply_json(exchange, own);
   const std::string target = fmt::format("{}?scope=node&{}", request.path, request.query_string);
-  std::vector<std::string> labels;
-  std::vector<net::Task<json>> requests;
-  for (const admin::StatusMember& member : cluster.members()) {
-    if (member.label == cluster.self || member.leaves) continue;
-    labels.push_back(member.label);
-    requests.push_back(admin::ask_node(*cluster.client, cluster.addresses, member.label, Method::kGet, target));
-  }
-  auto responses = co_await net::parallel(std::move(requests), kParallelRequests);
-  json results = json::array({std::move(own)});
-  json errors = json::array();
-  for (std::size_t i = 0; i < responses.size(); ++i) {
-    if (responses[i]) {
-      results.push_back(*std::move(responses[i]));
-    } else {
-      errors.push_back(labels[i] + ": " + responses[i].error().detail);
-    }
-  }
+  KR_CO_TRY(auto responses, co_await admin::ask_nodes(cluster, {.target = target}, admin::ready(std::move(own))));
+  json results = responses.values;
+  json errors = responses.unanswered();
   json merged;
   try {
     merged = merge(results);

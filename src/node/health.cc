@@ -10,26 +10,27 @@ namespace kraken::node {
 std::vector<Health::FullDisk> Health::full_disks() const {
   std::vector<FullDisk> full;
   if (const group::DiskStatus disk = metadata_.groups->disk(); disk.full)
-    full.push_back({config_.metadata.path, "metadata.reserve", "the other nodes lead its shards", disk.others_lead});
+    full.push_back({config_.metadata.path, "metadata", "the other nodes lead its shards", disk.others_lead});
   if (const blobs::Room room = storage_.blobs->room(); room != blobs::Room::kHere)
-    full.push_back(
-        {config_.blobs.path, "blobs.reserve", "uploads go to the other nodes", room == blobs::Room::kElsewhere});
+    full.push_back({config_.blobs.path, "blobs", "uploads go to the other nodes", room == blobs::Room::kElsewhere});
   return full;
 }
 
 /// A node whose disk is full is one that a balancer had better pass over while another has room. Where none has, pulls
 /// are better than nothing: then it is ready, and takes no pushes.
-std::string Health::not_ready() const {
-  if (stopping_) return "the node is stopping";
-  if (!listening_) return "the node is starting";
+admin::Reason Health::why_not_ready() const {
+  if (stopping_) return {"stopping", "the node is stopping"};
+  if (!listening_) return {"starting", "the node is starting"};
   std::string waits_for = metadata_.groups->not_ready();
   if (waits_for.empty()) {
-    if (runtime_.gate && runtime_.gate->shared_state().empty()) return "users and permissions are not loaded yet";
+    if (runtime_.gate && runtime_.gate->shared_state().empty())
+      return {"access", "users and permissions are not loaded yet"};
     for (const FullDisk& disk : full_disks())
       if (disk.others_have_room)
-        return fmt::format("the disk of {} is full, below {}: {}. Free some space", disk.path, disk.reserve,
-                           disk.instead);
-    return external_.backend_health ? external_.backend_health->not_ready() : std::string();
+        return {admin::disk_full_code(disk.store),
+                fmt::format("the disk of {} is full, below {}.reserve: {}. Free some space", disk.path, disk.store,
+                            disk.instead)};
+    return {"backend", external_.backend_health ? external_.backend_health->not_ready() : std::string()};
   }
   std::string absent;
   for (const group::PeerStatus& peer : metadata_.groups->peers()) {
@@ -37,7 +38,14 @@ std::string Health::not_ready() const {
     absent += fmt::format("{}{} ({})", absent.empty() ? "" : ", ", peer.label,
                           peer.refused.empty() ? membership_.ring().host_of(peer.label).value_or("") : peer.refused);
   }
-  return absent.empty() ? waits_for : fmt::format("{}; not connected to {}", waits_for, absent);
+  return {"shards", absent.empty() ? waits_for : fmt::format("{}; not connected to {}", waits_for, absent)};
+}
+
+/// False for a node that the others reject: its shards may well have leaders.
+bool Health::lacks_leader() const {
+  return std::ranges::all_of(metadata_.groups->peers(), [](const auto& peer) { return peer.refused.empty(); }) &&
+         std::ranges::any_of(metadata_.groups->status(),
+                             [](const auto& shard) { return shard.local && shard.leader.empty(); });
 }
 
 std::string Health::not_serving() {
@@ -46,8 +54,7 @@ std::string Health::not_serving() {
   if (why.empty()) was_serving_ = true;
   if (why.empty() || !is_listening() || (runtime_.gate && runtime_.gate->shared_state().empty())) return why;
   const std::string shards = metadata_.groups->not_ready();
-  const bool has_started =
-      was_serving_ || (shards.ends_with("has no leader") && system_clock().monotonic() - opened_ > kStartMax);
+  const bool has_started = was_serving_ || (lacks_leader() && system_clock().monotonic() - opened_ > kStartMax);
   if (shards.empty() || !has_started || metadata_.groups->membership().standing != "member") return why;
   const auto ring = membership_.ring().get();
   const auto reached = std::ranges::count_if(
@@ -55,13 +62,14 @@ std::string Health::not_serving() {
   return 2 * static_cast<std::size_t>(reached) >= ring->size() ? "" : why;
 }
 
-std::string Health::takes_no_pushes() const {
+admin::Reason Health::why_no_pushes() const {
   for (const FullDisk& disk : full_disks())
     if (!disk.others_have_room)
-      return fmt::format(
-          "pushes are refused: the disk of {} is full, below {}, and the other nodes have no space either. Free some "
-          "space",
-          disk.path, disk.reserve);
+      return {admin::disk_full_code(disk.store),
+              fmt::format("pushes are refused: the disk of {} is full, below {}.reserve, and the other nodes have no "
+                          "space either. Free some "
+                          "space",
+                          disk.path, disk.store)};
   // Too few disks can be reached for a blob: after the loss of most nodes for instance, when what is left may serve
   // what it has.
   const auto ring = membership_.ring().get();
@@ -77,12 +85,15 @@ std::string Health::takes_no_pushes() const {
   }
   if (reached >= quorum) return {};
   const bool has_quorum = !metadata_.groups->status(group::kSystemShard).leader.empty();
-  return fmt::format(
-      "pushes are refused: each blob must be written to {} disks, but these nodes are unreachable: {}. Start them. {}",
-      quorum, silent,
-      has_quorum ? "To replace a permanently lost node, start an empty one with its label and run `kraken repair "
-                   "replace LABEL`"
-                 : "If they are permanently lost, see `kraken help no_leader`");
+  return {
+      "nodes_unreachable",
+      fmt::format("pushes are refused: each blob must be written to {} disks, but these nodes are unreachable: {}. "
+                  "Start them. {}",
+                  quorum, silent,
+                  has_quorum
+                      ? "To replace a permanently lost node, start an empty one with its label and run `kraken repair "
+                        "replace LABEL`"
+                      : "If they are permanently lost, see `kraken help no_leader`")};
 }
 
 void Health::add_content_problems(admin::Condition& out) const {
@@ -94,14 +105,11 @@ void Health::add_content_problems(admin::Condition& out) const {
   add("content", "webhooks", jobs_.notifier->failures());
   add("no_copy", runtime_.label + ":evicted blobs", storage_.blobs->losses());
   if (!external_.backends) return;
-  for (const std::string& failure : external_.backends->setup_failures()) {
-    for (const auto& place : external_.backends->places()) {
-      if (!failure.starts_with(place->title() + " ")) continue;
-      if (place->is_written) {
-        out.backends.emplace(place->name, failure);
-      } else {
-        add("backend", place->name, {failure});
-      }
+  for (const auto& [place, failure] : external_.backends->setup_failures()) {
+    if (place->is_written) {
+      out.backends.emplace(place->name, failure);
+    } else {
+      add("backend", place->name, {failure});
     }
   }
 }
@@ -123,8 +131,8 @@ void Health::reload(const config::NodeConfig& running) {
 
 admin::Condition Health::condition() const {
   admin::Condition out{
-      .not_ready = not_ready(),
-      .takes_no_pushes = takes_no_pushes(),
+      .not_ready = why_not_ready(),
+      .takes_no_pushes = why_no_pushes(),
       .disks = {{"metadata", config_.metadata.path, config_.metadata.reserve, metadata_.groups->disk().full},
                 {"blobs", config_.blobs.path, config_.blobs.reserve, storage_.blobs->room() != blobs::Room::kHere}},
       .backends = jobs_.write_back ? jobs_.write_back->failing() : std::map<std::string, std::string>{},

@@ -27,12 +27,12 @@ class Health {
   void set_stopping() { stopping_ = true; }
   bool is_listening() const { return listening_ && !stopping_; }
   /// The reason, or empty if the node is ready.
-  std::string not_ready() const;
+  std::string not_ready() const { return why_not_ready().text; }
   /// Like not_ready, for load balancers. It overlooks shards without a leader while this node reaches half of the ring,
   /// because no other node would serve them either.
   std::string not_serving();
   /// The reason, or empty if the node accepts pushes.
-  std::string takes_no_pushes() const;
+  std::string takes_no_pushes() const { return why_no_pushes().text; }
   admin::Condition condition() const;
   /// The settings in effect that must match on all nodes.
   std::map<std::string, std::string> settings() const;
@@ -42,10 +42,13 @@ class Health {
   /// A disk below its reserve.
   struct FullDisk {
     std::string path;
-    const char* reserve;  // the setting
+    const char* store;
     const char* instead;  // what the others do meanwhile
     bool others_have_room;
   };
+  admin::Reason why_not_ready() const;
+  admin::Reason why_no_pushes() const;
+  bool lacks_leader() const;
   std::vector<FullDisk> full_disks() const;
   void add_content_problems(admin::Condition& out) const;
 

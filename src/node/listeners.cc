@@ -68,19 +68,7 @@ http::Router Servers::admin_router() {
     return exchange.reply(why.empty() ? 200 : 503, {{"Content-Type", "text/plain; charset=utf-8"}}, (why.empty() ? "OK" : why) + "\n");
   });
   admin::add_ring_routes(router, *metadata_.groups, runtime_.label);
-  admin::RepairDeps repair;
-  repair.repair = jobs_.repair.get();
-  repair.scrubber = jobs_.scrubber.get();
-  repair.client = runtime_.client.get();
-  repair.self = runtime_.label;
-  repair.members = [this] {
-    std::vector<admin::StatusMember> members = membership_.status_members();
-    std::erase_if(members, [](const admin::StatusMember& member) { return member.leaves; });
-    return members;
-  };
-  repair.addresses = status_.addresses;
-  repair.shards = metadata_.shards.count();
-  admin::add_repair_routes(router, std::move(repair));
+  admin::add_repair_routes(router, {.repair = jobs_.repair.get(), .scrubber = jobs_.scrubber.get(), .cluster = &status_, .shards = metadata_.shards.count()});
   console::add_routes(router, {.status = status_,
                                .images = {metadata_.client.get(), registry_manifests_.get(), storage_.registry_blobs.get(), registry_referrers_.get()},
                                .rates = &rates_,
@@ -93,17 +81,7 @@ http::Router Servers::admin_router() {
   admin::add_repository_routes(router, *metadata_.client, storage_.manifest_reader(), [this] { return storage_.blobs->push_load(); });
   admin::add_catalog_routes(router, *metadata_.client, storage_.manifest_reader());
   admin::add_retention_routes(router, *metadata_.client, *jobs_.retention);
-  admin::add_rights_routes(router, {.metadata = metadata_.client.get(),
-                                    .gate = runtime_.gate.get(),
-                                    .client = runtime_.client.get(),
-                                    .self = runtime_.label,
-                                    .nodes =
-                                        [this] {
-                                          std::vector<std::string> labels;
-                                          for (const admin::StatusMember& member : membership_.status_members()) labels.push_back(member.label);
-                                          return labels;
-                                        },
-                                    .addresses = metadata_.ways(config_.admin.port)});
+  admin::add_rights_routes(router, {.metadata = metadata_.client.get(), .gate = runtime_.gate.get(), .cluster = &status_});
   admin::add_inspect_routes(router, {*metadata_.store, config_.metadata.path, config_.blobs.path}, *runtime_.pool);
   preheat::add_job_routes(router, *preheat_);
   jobs_.backup->add_routes(router, [this] {

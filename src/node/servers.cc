@@ -49,6 +49,7 @@ Result<> Servers::open() {
                     .executor = runtime_.jobs_loop->executor()});
   status_ = status_deps();
   make_servers();
+  proxy_server_->count_into(outcomes_);
   return {};
 }
 
@@ -76,12 +77,13 @@ admin::StatusDeps Servers::status_deps() {
   status.agents = [this] {
     std::vector<admin::AgentSeen> seen;
     for (tracker::Agents::Agent& agent : swarm_.agents.list())
-      seen.push_back(
-          {std::move(agent.name), std::move(agent.address), std::move(agent.problem), agent.heard, agent.port});
+      seen.push_back({std::move(agent.name), std::move(agent.address), std::move(agent.problem), agent.heard,
+                      agent.port, std::move(agent.health)});
     return seen;
   };
+  status.traffic = [this] { return outcomes_.recent(); };
   status.uploads = [this] { return storage_.blobs->sessions(); };
-  status.repair = [this] { return admin::repair_json(*jobs_.repair, *jobs_.scrubber, *jobs_.hash_scrubber); };
+  status.repair = [this] { return admin::repair_status(*jobs_.repair, *jobs_.scrubber, *jobs_.hash_scrubber); };
   status.backup = [this] { return jobs_.backup->status(); };
   status.started = runtime_.started;
   status.monitor = std::make_shared<admin::Monitor>();

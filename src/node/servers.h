@@ -5,6 +5,7 @@
 #include <mutex>
 #include <string>
 
+#include "http/client_outcomes.h"
 #include "http/server.h"
 #include "src/access/joining.h"
 #include "src/build_index/store.h"
@@ -73,6 +74,7 @@ class Servers {
   std::unique_ptr<Mirrors> mirrors_;
   std::unique_ptr<build_index::ClusterTags> tags_;
   std::unique_ptr<preheat::Service> preheat_;
+  http::ClientOutcomes outcomes_;
   admin::StatusDeps status_;
   std::unique_ptr<http::Server> admin_server_;
   std::unique_ptr<http::Server> proxy_server_;

@@ -65,6 +65,7 @@ net::Task<Scheduler::Impl::Response> Scheduler::Impl::exchange(PeerInfo peer,
 
 net::Task<void> Scheduler::Impl::outbound(SessionPtr session, PeerInfo peer) {
   const auto opened = co_await net::with_deadline(options.handshake_timeout * 2, open_link(session, peer), "dial");
+  if (!peer.origin && options.dialled_agent) options.dialled_agent(peer, opened);
   if (opened) co_return opened;
   if (opened.error().code != Code::kNotFound) counters.dials_failed.add();
   log::debug("p2p.dial_failed", "peer={} at={}:{} error={}", peer.peer_id.hex(), peer.ip, peer.port,

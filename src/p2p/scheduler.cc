@@ -249,6 +249,7 @@ net::Task<void> reconfigure_here(Scheduler::Impl* impl, SchedulerOptions options
   options.zone = impl->options.zone;
   options.buffers_max = impl->options.buffers_max;
   options.loops = impl->options.loops;
+  options.dialled_agent = impl->options.dialled_agent;
   options.admission = impl->options.admission;
   options.encryption = impl->options.encryption;
   options.fills_in_background = impl->options.fills_in_background;

@@ -53,6 +53,7 @@ struct SchedulerOptions {
   std::uint32_t connections_max = 1024;            // of all torrents; beyond, inbound ones are closed silently
   std::uint32_t buffers_max = 48;
   const Admission* admission = nullptr;            // who may have pieces; null: whoever asks. Outlives the scheduler
+  std::function<void(const PeerInfo&, const Result<>&)> dialled_agent = nullptr;  // called on the scheduler's loop
   net::Loops* loops = nullptr;                     // null: only the scheduler's own. Outlives the scheduler
   Encryption encryption;
   bool fills_in_background = true;                 // blobs of which only ranges were read

@@ -4,11 +4,13 @@
 #include <nlohmann/json.hpp>
 
 #include "http/router.h"
+#include "src/base/json_fields.h"
+#include "src/base/printable.h"
 
 namespace kraken::tracker {
 namespace {
 
-constexpr std::size_t kBodyBytes = 8 * 1024;
+constexpr std::size_t kBodyBytes = 16 * 1024;
 
 /// It ends up in terminals and in JSON: everything else could be a terminal's command, or no text at all.
 bool is_plain(char c) { return c >= ' ' && c <= '~'; }
@@ -21,6 +23,28 @@ std::string text_of(const nlohmann::json& from, const char* key) {
 std::uint16_t port_of(const nlohmann::json& from) {
   const auto found = from.find("port");
   return found != from.end() && found->is_number_unsigned() && *found <= UINT16_MAX ? found->get<std::uint16_t>() : 0;
+}
+
+struct HealthEnvelope {
+  std::optional<AgentHealth> health;
+  void fields(this auto& s, auto each) { KR_SPARSE(health) }
+};
+
+/// Bounded and printable, because agents are not trusted.
+Result<std::shared_ptr<const AgentHealth>> health_in(std::string_view json, const std::string& name) {
+  const auto said = parse_message<HealthEnvelope>(json);
+  if (!said) return fail(Code::kInvalidArgument, "invalid agent report: {}", said.error().detail);
+  if (!said->health) return nullptr;
+  AgentHealth health{.uptime_s = said->health->uptime_s};
+  health.traffic.pulls.add(said->health->traffic.pulls, {}, name);
+  health.traffic.peers.add(said->health->traffic.peers, {}, name);
+  constexpr std::size_t kAddressBytes = 100;  // several must fit into a request to another node
+  for (const UnreachablePeer& peer : said->health->unreachable)
+    if (health.unreachable.size() < AgentHealth::kUnreachableMax && peer.address.size() <= kAddressBytes &&
+        std::ranges::all_of(peer.address, is_plain))
+      health.unreachable.push_back(
+          {peer.address, printable(peer.error.substr(0, Outcomes::kErrorBytesMax)), peer.port, peer.for_s});
+  return std::make_shared<const AgentHealth>(std::move(health));
 }
 
 net::Task<void> take(http::Exchange& exchange, Agents& agents, ClusterInfo info) {
@@ -43,6 +67,7 @@ Result<> Agents::hear(std::string_view json) {
       return fail(Code::kInvalidArgument, "an agent's name and address must be 1 to {} ASCII characters", kNameBytes);
   std::string problem = text_of(said, "problem").substr(0, kProblemBytes);
   std::ranges::replace_if(problem, [](char c) { return !is_plain(c); }, ' ');
+  KR_TRY(auto health, health_in(json, key.first));
 
   const MonotonicTime now = clock_.monotonic();
   const std::scoped_lock lock(mutex_);
@@ -55,7 +80,9 @@ Result<> Agents::hear(std::string_view json) {
     if (agents_.size() >= kMost)
       return fail(Code::kOverloaded, "too many agents are registered on this node (limit {})", kMost);
   }
-  agents_.insert_or_assign(std::move(key), Told{.problem = std::move(problem), .at = now, .port = port_of(said)});
+  agents_.insert_or_assign(
+      std::move(key),
+      Told{.problem = std::move(problem), .at = now, .port = port_of(said), .health = std::move(health)});
   return {};
 }
 
@@ -69,7 +96,8 @@ std::vector<Agents::Agent> Agents::list() const {
                      .address = key.second,
                      .problem = told.problem,
                      .heard = now - told.at,
-                     .port = told.port});
+                     .port = told.port,
+                     .health = told.health});
   return out;
 }
 

@@ -2,7 +2,7 @@
 // Which agents run: each says so twice a minute to one node, and when it stops. For `kraken status`, and to select
 // agents for preheat.
 //
-//   POST /agents   {"name", "address", "port"?, "problem"?}   here I am with my API, and what I wait for
+//   POST /agents   {"name", "address", "port"?, "problem"?, "health"?}   its API, what it waits for, and AgentHealth
 //                  {"name", "address", "leaves": true}   I stop
 //   200 {"nodes": [HOST, ...], "ready", "agents", "p2p": {"access": "on" | "off"}?}: see ClusterInfo; "agents" is
 //   how many report to this node. Or 400 with an error message. Earlier releases answer 404, or send only "p2p".
@@ -12,6 +12,7 @@
 #include <cstddef>
 #include <functional>
 #include <map>
+#include <memory>
 #include <mutex>
 #include <string>
 #include <string_view>
@@ -20,6 +21,7 @@
 
 #include "src/base/clock.h"
 #include "src/base/error.h"
+#include "src/core/agent_health.h"
 
 namespace kraken::http {
 class Router;
@@ -38,9 +40,10 @@ class Agents {
   struct Agent {
     std::string name;
     std::string address;
-    std::string problem;     // empty: none
-    Duration heard{};        // since then
-    std::uint16_t port = 0;  // 0: it did not say
+    std::string problem;                          // empty: none
+    Duration heard{};                             // since then
+    std::uint16_t port = 0;                       // 0: it did not say
+    std::shared_ptr<const AgentHealth> health{};  // null: it did not say
   };
 
   explicit Agents(const Clock& clock = system_clock()) : clock_(clock) {}
@@ -57,6 +60,7 @@ class Agents {
     std::string problem;
     MonotonicTime at{};
     std::uint16_t port = 0;
+    std::shared_ptr<const AgentHealth> health{};
   };
   const Clock& clock_;
   mutable std::mutex mutex_;                                    // of the map

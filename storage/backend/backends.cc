@@ -251,12 +251,13 @@ Result<std::optional<Repository>> Backends::mirror_of(std::string_view host, con
   return fail(Code::kNotFound, "repository {} of {} is not mirrored", repository.str(), wanted);
 }
 
-std::vector<std::string> Backends::setup_failures() const {
-  std::vector<std::string> failures;
+std::vector<std::pair<const Place*, std::string>> Backends::setup_failures() const {
+  std::vector<std::pair<const Place*, std::string>> failures;
   for (const Entry* entry : all_entries()) {
     if (entry->deferred == nullptr) continue;
     if (const auto backend = entry->deferred->get(); !backend)
-      failures.push_back(fmt::format("{} is down: {}", entry->place->title(), backend.error().detail));
+      failures.emplace_back(&*entry->place,
+                            fmt::format("{} is down: {}", entry->place->title(), backend.error().detail));
   }
   return failures;
 }

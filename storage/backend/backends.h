@@ -72,7 +72,7 @@ class Backends {
   /// entries do not cover the repository.
   Result<std::optional<Repository>> mirror_of(std::string_view host, const Repository& repository) const;
   /// One message for each backend that cannot be set up.
-  std::vector<std::string> setup_failures() const;
+  std::vector<std::pair<const Place*, std::string>> setup_failures() const;
   bool empty() const { return places().empty(); }
   std::vector<const Place*> places() const;
   /// The hosts that `mirror_of` knows.

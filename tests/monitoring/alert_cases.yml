@@ -30,6 +30,18 @@ KrakenDiskCorruption:
     kraken_integrity_failures_total{where="piece"}: 0+1x10
   quiet: [5m]
   fires: 6m
+KrakenRequestsFailing:
+  series:
+    kraken_problems{severity="page", code="pulls_failing"}: 0x5 1x5
+    kraken_problems{severity="ticket", code="down"}: 1x10
+  quiet: [5m]
+  fires: 6m
+KrakenAgentsFailing:
+  series:
+    kraken_problems{severity="ticket", code="peers_failing"}: 0x5 1x5
+    kraken_problems{severity="ticket", code="down"}: 1x10
+  quiet: [5m]
+  fires: 6m
 KrakenPullsFailing:
   series:
     kraken_pull_duration_seconds_count{kraken_role="agent", result="ok"}: 0+1000x40

@@ -1,9 +1,10 @@
 // kraken rollout check: the Helm chart's hook before an upgrade or a rollback.
 
 #include <CLI/CLI.hpp>
+#include <nlohmann/json.hpp>
 
+#include "tools/admin_session.h"
 #include "tools/command.h"
-#include "tools/diagnose/cluster_view.h"
 #include "tools/host_config.h"
 #include "tools/kubernetes.h"
 
@@ -25,22 +26,19 @@ Result<> check_scale_down(const ChartArguments& arguments) {
   const int running = set["spec"].value("replicas", 0);
   if (arguments.replicas >= running) return {};
 
-  KR_TRY(auto status, ClusterView(arguments.host).status());
-  nlohmann::ordered_json ring{{"epoch", 0}};
-  for (auto& node : status["nodes"])
-    if (node["ring"]["epoch"] > ring["epoch"]) ring = node["ring"];
+  KR_TRY(auto status, AdminSession(arguments.host).status());
+  const admin::RingStatus ring = status.newest_ring();
   for (int number = running - 1; number >= arguments.replicas; --number) {
     const std::string pod = fmt::format("{}-{}", arguments.stateful_set, number);
-    for (auto& member : ring["nodes"])
-      if (member["label"] == pod && member["state"] != "dead")
+    for (auto& member : ring.nodes)
+      if (member.label == pod && member.state != "dead")
         return fail(Code::kConflict,
                     "going from {0} to {1} nodes would stop {2}, which is still in the ring; keep node.replicas={0}, "
                     "and drain it first with node.draining=1",
                     running, arguments.replicas, pod);
   }
-  auto& repair = status["repair"];
-  if (ring["epoch"] != 0 &&
-      (ring["settled"] != true || repair["shards_satisfied"] != repair["shards_led"] || repair["copies_left"] > 0))
+  auto& repair = status.repair;
+  if (ring.epoch != 0 && (!ring.settled || repair.shards_satisfied != repair.shards_led || repair.copies_left > 0))
     return fail(Code::kConflict,
                 "shards or blobs are still moving; run `kraken repair` in a node's pod, then try again");
   return {};

@@ -18,11 +18,9 @@ Facts::Facts(const std::string& report) {
     if (const auto equals = line.find('='); equals != std::string::npos)
       values_[line.substr(0, equals)] = line.substr(equals + 1);
   }
-  auto parsed = nlohmann::json::parse(get("status"), nullptr, false);
-  if (!parsed.contains("nodes")) return;
-  status_ = std::move(parsed);
-  for (const auto& node : status_["nodes"])
-    if (node.value("label", "") == status_.value("asked", "")) self_ = node;
+  status_ = parse_message<admin::ClusterStatus>(get("status")).value_or(admin::ClusterStatus());
+  for (const auto& node : status_.nodes)
+    if (node.label == status_.asked) self_ = node;
 }
 
 std::string Facts::get(const std::string& name) const { return values_.contains(name) ? values_.at(name) : ""; }

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "src/admin/status_messages.h"
 #include "tools/deploy/goal.h"
 
 namespace kraken::tools::deploy {
@@ -18,15 +19,15 @@ class Facts {
   std::string get(const std::string& name) const;
   const std::vector<std::string>& problems() const { return problems_; }
   bool is_running() const { return get("unit") == "active"; }
-  /// The node's `kraken status -o json`, and its own row in it. Empty objects if it does not respond.
-  const nlohmann::json& status() const { return status_; }
-  const nlohmann::json& self() const { return self_; }
+  /// The node's `kraken status -o json`, and its own row in it. That is not `up` if it does not respond.
+  const admin::ClusterStatus& status() const { return status_; }
+  const admin::NodeStatus& self() const { return self_; }
 
  private:
   std::map<std::string, std::string> values_;
   std::vector<std::string> problems_;
-  nlohmann::json status_ = nlohmann::json::object();
-  nlohmann::json self_ = nlohmann::json::object();
+  admin::ClusterStatus status_;
+  admin::NodeStatus self_;
 };
 
 /// All reasons not to deploy to the host, each with its remedy.

@@ -6,7 +6,6 @@
 namespace kraken::tools::deploy {
 namespace {
 
-using nlohmann::json;
 using HostGoals = std::vector<const HostGoal*>;
 
 bool needs_package(const Goal& goal, const Facts& facts) {
@@ -34,17 +33,17 @@ Step make_step(const Goal& goal, const FactsByHost& facts, const std::string& ac
   return step;
 }
 
-unsigned ring_epoch(const Facts& facts) { return facts.self().value("ring", json::object()).value("epoch", 0U); }
+std::uint64_t ring_epoch(const Facts& facts) { return facts.self().ring.epoch; }
 
 class NodePlanner {
  public:
   NodePlanner(const Goal& goal, const FactsByHost& facts) : goal_(goal), facts_(facts) {
-    const auto rank = [](const Facts& one) { return std::pair(ring_epoch(one), one.self().value("ready", false)); };
+    const auto rank = [](const Facts& one) { return std::pair(ring_epoch(one), one.self().ready); };
     for (const HostGoal& node : goal.nodes)
       if (ring_epoch(of(node)) > 0 && (witness_ == nullptr || rank(of(node)) > rank(of(*witness_)))) witness_ = &node;
     if (witness_ == nullptr) return;
-    for (const json& row : of(*witness_).self()["ring"]["nodes"])
-      if (row.value("state", "") == "active") ring_[row.value("label", "")] = row;
+    for (const auto& row : of(*witness_).self().ring.nodes)
+      if (row.is_active()) ring_[row.label] = row;
     for (const HostGoal& node : goal.nodes)
       if (is_replacement(node)) replacements_.push_back(&node);
   }
@@ -61,7 +60,7 @@ class NodePlanner {
       const Facts& facts = of(node);
       const bool has_old_files = facts.get("files") != node.files;
       const bool is_stale = needs_restart(goal_, node, facts);
-      const bool is_outside_ring = !facts.self().empty() && ring_epoch(facts) == 0;
+      const bool is_outside_ring = facts.self().up && ring_epoch(facts) == 0;
       if (!facts.is_running() || (is_outside_ring && (is_stale || has_old_files))) {
         if (needs_package(goal_, facts)) install.push_back(&node);
         start.push_back(&node);
@@ -85,9 +84,8 @@ class NodePlanner {
       if (for_address(node))
         add("restart", {node}, unready(node, replacements_.front())).description += " (writes may pause)";
     for (const HostGoal* node : replacements_) {
-      const bool has_connected = of(*node).self().value("not_ready", "").contains("repair replace");
-      Step& step =
-          add("admit:" + node->label, {witness_}, has_connected ? "" : node->label + " has not reached the cluster");
+      Step& step = add("admit:" + node->label, {witness_},
+                       has_connected(*node) ? "" : node->label + " has not reached the cluster");
       step.description = fmt::format("{}: replace the lost node with {}", node->label, node->host);
     }
     for (const HostGoal* node : restart)
@@ -98,8 +96,8 @@ class NodePlanner {
 
  private:
   const Facts& of(const HostGoal& node) const { return facts_.at(node.host); }
-  bool is_ready(const HostGoal& node) const { return of(node).self().value("ready", false); }
-  bool can_reload(const HostGoal& node) const { return !is_early_release(of(node).self().value("version", "")); }
+  bool is_ready(const HostGoal& node) const { return of(node).self().ready; }
+  bool can_reload(const HostGoal& node) const { return !is_early_release(of(node).self().version); }
 
   /// Whether that many members, a minority, cannot be reached, and the others need no step. Agents can then go ahead.
   bool are_only_unreachable(std::size_t count) const {
@@ -118,14 +116,20 @@ class NodePlanner {
   bool is_replacement(const HostGoal& node) const {
     if (!ring_.contains(node.label)) return false;
     const Facts& facts = of(node);
-    if (facts.self().empty()) return facts.get("error").empty() && facts.get("config").empty();
-    return ring_epoch(facts) == 0 &&
-           facts.self().value("incarnation", "") != ring_.at(node.label).value("incarnation", "");
+    if (!facts.self().up) return facts.get("error").empty() && facts.get("config").empty();
+    return ring_epoch(facts) == 0 && facts.self().incarnation != ring_.at(node.label).incarnation;
+  }
+
+  /// Whether the witness has seen the replacement. Before 0.4.0 that shows only as its refusal of the connection.
+  bool has_connected(const HostGoal& node) const {
+    if (const auto& claimed = of(*witness_).self().ring.claimed) return std::ranges::count(*claimed, node.label) > 0;
+    return std::ranges::any_of(of(node).self().peers, [this](const admin::PeerStatus& peer) {
+      return peer.label == witness_->label && !peer.refused.empty();
+    });
   }
 
   bool has_moved() const {
-    return !replacements_.empty() &&
-           ring_.at(replacements_.front()->label).value("host", "") != replacements_.front()->host;
+    return !replacements_.empty() && ring_.at(replacements_.front()->label).host != replacements_.front()->host;
   }
 
   Step& add(const std::string& action, const HostGoals& hosts, const std::string& waits_for = "") {
@@ -137,29 +141,28 @@ class NodePlanner {
   std::vector<std::string> conflicts() const {
     std::vector<std::string> found;
     if (witness_ == nullptr) return found;
-    const json& status = of(*witness_).status();
+    const auto& status = of(*witness_).status();
     for (const HostGoal& node : goal_.nodes) {
-      const json& self = of(node).self();
+      const auto& self = of(node).self();
       if (ring_epoch(of(node)) == 0) continue;
-      if (self["ring"]["cluster"] != of(*witness_).self()["ring"]["cluster"])
+      if (self.ring.cluster != of(*witness_).self().ring.cluster)
         found.push_back(fmt::format("{} and {} belong to different clusters", node.host, witness_->host));
-      if (self.value("label", "") != node.label)
+      if (self.label != node.label)
         found.push_back(fmt::format("{} runs as {}, not {}; a node must keep its number in CLUSTER_NODE_n", node.host,
-                                    self.value("label", ""), node.label));
+                                    self.label, node.label));
     }
     for (const HostGoal* node : replacements_)
-      for (const json& row : status["nodes"])
-        if (row.value("label", "") == node->label &&
-            row.value("incarnation", "") == ring_.at(node->label).value("incarnation", ""))
+      for (const auto& row : status.nodes)
+        if (row.label == node->label && row.incarnation == ring_.at(node->label).incarnation)
           found.push_back(fmt::format("{} is still running at {}; stop it before replacing it with {}", node->label,
-                                      row.value("host", ""), node->host));
+                                      row.host, node->host));
     const auto removed =
         std::ranges::count_if(ring_, [this](const auto& row) { return !goal_.members.contains(row.first); });
     if (const auto lost = removed + std::ssize(replacements_); lost > 1)
       found.push_back(fmt::format(
           "{} nodes would be removed or replaced at once; change one at a time, or see docs/operations/quorum-loss.md",
           lost));
-    if (const auto version = status.value("rollout", json::object()).value("version", 1U);
+    if (const auto version = status.rollout ? status.rollout->version : 1U;
         !supports_cluster_version(goal_.version, version))
       found.push_back(fmt::format("{} does not support cluster version {}, so the cluster cannot go back to it",
                                   goal_.version, version));
@@ -171,30 +174,30 @@ class NodePlanner {
       const bool is_joining = except != nullptr && witness_ != nullptr && !ring_.contains(node.label);
       if (&node != except && &node != also_except && !is_joining && !is_ready(node))
         return fmt::format("{}: {}", node.label,
-                           of(node).self().value("not_ready", "it does not respond to `kraken status`"));
+                           of(node).self().up ? of(node).self().not_ready : "it does not respond to `kraken status`");
     }
     return "";
   }
 
   std::string unsettled() const {
-    return of(*witness_).self()["ring"].value("settled", false) ? "" : "shards and blobs are moving to the new ring";
+    return of(*witness_).self().ring.settled ? "" : "shards and blobs are moving to the new ring";
   }
 
   std::string blocks_restart(const HostGoal& node) const {
     if (std::string why = unready(&node); !why.empty()) return why;
     if (!is_ready(node) && goal_.nodes.size() == goal_.members.size()) return "";  // the restart may be its cure
     if (witness_ == nullptr) return unready();
-    const json next = of(*witness_).status().value("next", json::object());
-    return next.value("restart", false) ? unsettled() : next.value("words", "`kraken status` allows no restart");
+    const auto& next = of(*witness_).status().next;
+    return !next ? "`kraken status` allows no restart" : next->restart ? unsettled() : next->words;
   }
 
   std::string unfinished() const {
     if (witness_ == nullptr) return unready();
     std::map<std::string, std::string> members;
-    for (const auto& [label, row] : ring_) members[label] = row.value("host", "");
+    for (const auto& [label, row] : ring_) members[label] = row.host;
     if (members != goal_.members) {
-      for (const json& node : of(*witness_).status()["nodes"])
-        if (std::string why = node.value("ring", json::object()).value("waits_for", ""); !why.empty()) return why;
+      for (const auto& node : of(*witness_).status().nodes)
+        if (std::string why = node.ring.waits_for; !why.empty()) return why;
       return "the cluster has not adopted the new hashstate";
     }
     const std::string why = unsettled();
@@ -203,8 +206,8 @@ class NodePlanner {
 
   const Goal& goal_;
   const FactsByHost& facts_;
-  const HostGoal* witness_ = nullptr;  // the node with the newest ring; null if none reports one
-  std::map<std::string, json> ring_;   // its active members
+  const HostGoal* witness_ = nullptr;              // the node with the newest ring; null if none reports one
+  std::map<std::string, admin::RingMember> ring_;  // its active members
   HostGoals replacements_;
   Plan plan_;
 };

@@ -7,8 +7,8 @@
 #include <cstdio>
 
 #include "src/base/build_info.h"
+#include "tools/admin_session.h"
 #include "tools/confirm.h"
-#include "tools/diagnose/cluster_view.h"
 #include "tools/diagnose/commands.h"
 #include "tools/diagnose/redactor.h"
 #include "tools/doctor.h"
@@ -75,18 +75,18 @@ class Bundle {
   }
 
   void add_cluster(const std::string& host) {
-    ClusterView cluster(host);
+    AdminSession cluster(host);
     const auto status = cluster.status();
     if (!status) return add("status.json", std::unexpected(status.error()));
-    const auto& [asked, port] = cluster.session().node;
-    add("status.json", status->dump(2));
-    add("events.json", cluster.session().caller.get(asked, port, "/events?limit=5000"));
-    add("tasks.json", cluster.session().caller.get(asked, port, "/tasks"));
-    for (const auto& node : status->at("nodes")) {
-      std::string label = node.value("label", "");
-      const std::string address = label == status->value("asked", "") ? asked : node.value("host", "");
+    const auto& [asked, port] = cluster.node;
+    add("status.json", cluster.status_text());
+    add("events.json", cluster.text(http::Method::kGet, "/events?limit=5000"));
+    add("tasks.json", cluster.text(http::Method::kGet, "/tasks"));
+    for (const auto& node : status->nodes) {
+      std::string label = node.label;
+      const std::string address = label == status->asked ? asked : node.host;
       std::ranges::replace(label, '/', '_');
-      add("metrics/" + label + ".txt", cluster.session().caller.get(address, port, "/metrics"));
+      add("metrics/" + label + ".txt", cluster.caller().get(address, port, "/metrics"));
     }
   }
 

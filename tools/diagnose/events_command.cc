@@ -2,8 +2,10 @@
 
 #include <CLI/CLI.hpp>
 
-#include "tools/diagnose/cluster_view.h"
+#include "src/base/json_fields.h"
+#include "tools/admin_session.h"
 #include "tools/diagnose/commands.h"
+#include "tools/diagnose/problem_output.h"
 
 namespace kraken::tools {
 namespace {
@@ -14,16 +16,15 @@ struct EventsArguments {
 };
 
 int show_events(const EventsArguments& arguments, Output output) {
-  ClusterView cluster(arguments.host);
-  const auto answer = cluster.request(http::Method::kGet, fmt::format("/events?limit={}", arguments.limit));
+  AdminSession cluster(arguments.host);
+  const auto answer = cluster.call<admin::Events>(http::Method::kGet, fmt::format("/events?limit={}", arguments.limit));
   if (!answer) return report(answer.error());
   std::vector<std::vector<std::string>> rows{{"TIME", "NODE", "CODE", "SUBJECT", "TEXT"}};
-  for (const auto& event : answer->at("events"))
-    rows.push_back({event.value("time", ""), event.value("node", ""), event.value("code", ""),
-                    event.value("subject", ""), event.value("text", "")});
-  fmt::print("{}", output == Output::kJson ? cluster.session().document("events", *answer).dump(2) + "\n"
+  for (const auto& event : answer->events)
+    rows.push_back({event.time, event.node, event.code, event.subject, event.text});
+  fmt::print("{}", output == Output::kJson ? cluster.document("events", json_fields::encode(*answer)).dump(2) + "\n"
                                            : format_table(rows));
-  return report_unanswered(*answer);
+  return report_unanswered(answer->unanswered);
 }
 
 }  // namespace

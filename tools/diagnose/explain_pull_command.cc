@@ -4,16 +4,16 @@
 #include <set>
 
 #include "http/url.h"
+#include "src/base/json_fields.h"
 #include "src/base/printable.h"
 #include "src/core/manifest.h"
 #include "src/core/names.h"
-#include "tools/diagnose/cluster_view.h"
+#include "tools/admin_session.h"
 #include "tools/diagnose/commands.h"
+#include "tools/diagnose/problem_output.h"
 
 namespace kraken::tools {
 namespace {
-
-using json = nlohmann::ordered_json;
 
 constexpr std::size_t kManifestsReadMax = 64;
 constexpr std::size_t kBlobsAskedMax = 400;  // their prefixes must fit into a request line
@@ -67,30 +67,30 @@ Result<ResolvedImage> resolve_image(Caller& caller, const Target& registry, cons
 }
 
 /// 0 if everything came from the cache.
-double fetch_rate(const json& pull) {
-  return pull.value("fetched_bytes", 0.0) / std::max(pull.value("seconds", 0.0), 1e-6);
+double fetch_rate(const admin::AgentPull& pull) {
+  return static_cast<double>(pull.fetched_bytes) / std::max(pull.seconds, 1e-6);
 }
 
 /// `pulls`: slowest first.
-std::string pull_verdict(const std::vector<json>& pulls) {
+std::string pull_verdict(const std::vector<admin::AgentPull>& pulls) {
   if (pulls.empty())
     return "None of these agents has served the image recently. If a host did pull it, its runtime may bypass the "
            "agent; run `kraken doctor` there";
-  for (const json& pull : pulls)
-    if (!pull.value("error", "").empty())
+  for (const admin::AgentPull& pull : pulls)
+    if (!pull.error.empty())
       return fmt::format("The pull on {} failed: {}; run `kraken status`, then `kraken doctor` on that host",
-                         pull.value("agent", ""), pull.value("error", ""));
-  const json& slowest = pulls.front();
-  const std::string agent = slowest.value("agent", "");
-  const double took = slowest.value("seconds", 0.0);
+                         pull.agent, pull.error);
+  const admin::AgentPull& slowest = pulls.front();
+  const std::string agent = slowest.agent;
+  const double took = slowest.seconds;
   if (took < 1) return "No agent took more than " + human_duration(took);
-  const double network_percent = 100 * slowest.value("network_seconds", 0.0) / took;
+  const double network_percent = 100 * slowest.network_seconds / took;
   if (network_percent < 50)
     return fmt::format(
         "{} spent {:.0f}% of {} delivering data that it already had; check that host's disk and container runtime",
         agent, 100 - network_percent, human_duration(took));
   std::vector<double> others;
-  for (const json& pull : std::span(pulls).subspan(1))
+  for (const admin::AgentPull& pull : std::span(pulls).subspan(1))
     if (fetch_rate(pull) > 0) others.push_back(fetch_rate(pull));
   std::ranges::sort(others);
   const std::string finding = fmt::format("{} spent {:.0f}% of {} waiting for the network: it receives {}/s", agent,
@@ -103,61 +103,65 @@ std::string pull_verdict(const std::vector<json>& pulls) {
                          : "no host stands out, so look at the nodes with `kraken top`");
 }
 
-Result<json> explain_pull(ClusterView& cluster, const ExplainPullArguments& arguments) {
-  KR_TRY(const json node, cluster.request(http::Method::kGet, "/status?scope=node"));
-  const Target registry{cluster.session().node.host, node.at("roles").at("proxy").get<std::uint16_t>()};
-  KR_TRY(const ResolvedImage image, resolve_image(cluster.session().caller, registry, arguments.image));
+struct PullExplanation {
+  std::string image{}, digest{}, resolved_by{}, verdict{};
+  double lookup_seconds = 0;
+  std::uint64_t agents_known = 0, agents_asked = 0;
+  std::vector<admin::AgentPull> pulls{};
+  admin::Strings unanswered{};
+  void fields(this auto& s, auto each) {
+    KR_REQUIRED(image, digest, resolved_by, lookup_seconds, agents_known, agents_asked, pulls, verdict, unanswered)
+  }
+};
+
+Result<PullExplanation> explain_pull(AdminSession& cluster, const ExplainPullArguments& arguments) {
+  KR_TRY(const auto node, cluster.node_status());
+  Target registry{cluster.node.host};
+  for (const auto& [role, port] : node.roles)
+    if (role == "proxy") registry.port = port;
+  KR_TRY(const ResolvedImage image, resolve_image(cluster.caller(), registry, arguments.image));
   std::vector<std::string> prefixes;
   for (const auto& [size, prefix] : image.blobs)
     if (prefixes.size() < kBlobsAskedMax) prefixes.push_back(prefix);
-  KR_TRY(json answer,
-         cluster.request(http::Method::kGet, fmt::format("/pulls?blobs={}&agent={}", fmt::join(prefixes, ","),
-                                                         http::query_escape(arguments.agent))));
-  std::vector<json> pulls = answer["pulls"];
-  std::ranges::sort(pulls, std::greater(), [](const json& pull) { return pull.value("seconds", 0.0); });
+  KR_TRY(const auto answer, cluster.call<admin::Pulls>(http::Method::kGet,
+                                                       fmt::format("/pulls?blobs={}&agent={}", fmt::join(prefixes, ","),
+                                                                   http::query_escape(arguments.agent))));
+  std::vector<admin::AgentPull> pulls = answer.pulls;
+  std::ranges::sort(pulls, std::greater(), [](const admin::AgentPull& pull) { return pull.seconds; });
   // An agent that has turned to another node is known to both for a while.
-  const auto repeated = std::ranges::unique(
-      pulls, {}, [](const json& pull) { return std::pair(pull.value("agent", ""), pull.value("seconds", 0.0)); });
+  const auto repeated =
+      std::ranges::unique(pulls, {}, [](const admin::AgentPull& pull) { return std::pair(pull.agent, pull.seconds); });
   pulls.erase(repeated.begin(), repeated.end());
-  return json{{"image", arguments.image},
-              {"digest", image.digest},
-              {"resolved_by", node["label"]},
-              {"lookup_seconds", image.lookup_seconds},
-              {"agents_known", answer["agents"]},
-              {"agents_asked", answer["asked"]},
-              {"pulls", pulls},
-              {"verdict", pull_verdict(pulls)},
-              {"unanswered", answer["unanswered"]}};
+  return PullExplanation{arguments.image, image.digest, node.label, pull_verdict(pulls), image.lookup_seconds,
+                         answer.agents,   answer.asked, pulls,      answer.unanswered};
 }
 
-void print_pulls(const json& found) {
-  fmt::print("{} resolves {} to {} in {}\nAsked {} of {} agents; {} served the image\n\n",
-             found.value("resolved_by", ""), found.value("image", ""), found.value("digest", ""),
-             human_duration(found["lookup_seconds"]), found.value("agents_asked", 0), found.value("agents_known", 0),
-             found["pulls"].size());
+void print_pulls(const PullExplanation& found) {
+  fmt::print("{} resolves {} to {} in {}\nAsked {} of {} agents; {} served the image\n\n", found.resolved_by,
+             found.image, found.digest, human_duration(found.lookup_seconds), found.agents_asked, found.agents_known,
+             found.pulls.size());
   std::vector<std::vector<std::string>> rows{{"AGENT", "ENDED", "TOOK", "NETWORK", "SERVED", "FETCHED", "RATE"}};
-  for (const json& pull : found["pulls"]) {
+  for (const admin::AgentPull& pull : found.pulls) {
     if (rows.size() > kPullsShown) break;
-    rows.push_back({pull.value("agent", ""),
-                    pull.value("running", 0) > 0 ? "running" : human_duration(pull["age_seconds"]) + " ago",
-                    human_duration(pull["seconds"]), human_duration(pull["network_seconds"]),
-                    human_bytes(pull["bytes"]), human_bytes(pull["fetched_bytes"]),
+    rows.push_back({pull.agent, pull.running > 0 ? "running" : human_duration(pull.age_seconds) + " ago",
+                    human_duration(pull.seconds), human_duration(pull.network_seconds),
+                    human_bytes(static_cast<double>(pull.bytes)), human_bytes(static_cast<double>(pull.fetched_bytes)),
                     fetch_rate(pull) > 0 ? human_bytes(fetch_rate(pull)) + "/s" : "-"});
   }
   if (rows.size() > 1) fmt::print("{}\n", format_table(rows));
-  fmt::print("{}\n", printable(found.value("verdict", "")));
+  fmt::print("{}\n", printable(found.verdict));
 }
 
 int show_pulls(const ExplainPullArguments& arguments, Output output) {
-  ClusterView cluster(arguments.host);
+  AdminSession cluster(arguments.host);
   const auto found = explain_pull(cluster, arguments);
   if (!found) return report(found.error());
   if (output == Output::kJson) {
-    fmt::print("{}\n", cluster.session().document("explain_pull", *found).dump(2));
+    fmt::print("{}\n", cluster.document("explain_pull", json_fields::encode(*found)).dump(2));
   } else {
     print_pulls(*found);
   }
-  return report_unanswered(*found);
+  return report_unanswered(found->unanswered);
 }
 
 }  // namespace

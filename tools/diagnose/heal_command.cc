@@ -5,8 +5,9 @@
 
 #include "src/net/deadline.h"
 #include "src/net/program.h"
-#include "tools/diagnose/cluster_view.h"
+#include "tools/admin_session.h"
 #include "tools/diagnose/commands.h"
+#include "tools/diagnose/problem_output.h"
 
 namespace kraken::tools {
 namespace {
@@ -67,7 +68,7 @@ int heal(const HealArguments& arguments) {
     if (const auto healed = heal_unit(role, arguments); !healed) code = report(healed.error());
   flush_output();
 
-  ClusterView cluster(arguments.host);
+  AdminSession cluster(arguments.host);
   const MonotonicTime end =
       system_clock().monotonic() + std::chrono::seconds(arguments.dry_run ? 0 : arguments.wait_seconds);
   for (bool is_repairing = false;; std::this_thread::sleep_for(std::chrono::seconds(1))) {
@@ -75,16 +76,16 @@ int heal(const HealArguments& arguments) {
     const bool is_last = system_clock().monotonic() >= end;
     if (!status && (is_last || status.error().code == Code::kDenied)) return report(status.error());
     if (!status) continue;
-    const bool has_quorum = status->at("summary").at("without_leader").empty();
+    const bool has_quorum = status->summary.without_leader.empty();
     if (has_quorum && !std::exchange(is_repairing, true)) {
       if (!arguments.dry_run)
-        if (const auto started = cluster.request(http::Method::kPost, "/repair"); !started)
+        if (const auto started = cluster.text(http::Method::kPost, "/repair"); !started)
           return report(started.error(), "repair");
       fmt::print("{} a repair, which restores missing blob replicas in the background\n",
                  arguments.dry_run ? "Would start" : "Started");
       flush_output();
     }
-    const auto& problems = status->at("problems");
+    const auto& problems = status->problems;
     if (!problems.empty() && !is_last) continue;
     fmt::print("{}\n", problems.empty() ? "The cluster reports no problems" : "These problems remain:");
     for (const auto& problem : problems) print_problem(problem);

@@ -5,8 +5,10 @@
 #include <CLI/CLI.hpp>
 #include <thread>
 
-#include "tools/diagnose/cluster_view.h"
+#include "src/base/json_fields.h"
+#include "tools/admin_session.h"
 #include "tools/diagnose/commands.h"
+#include "tools/diagnose/problem_output.h"
 
 namespace kraken::tools {
 namespace {
@@ -22,46 +24,49 @@ struct TopArguments {
 struct TopColumn {
   const char* heading;
   const char* field;
-  const char* counter;  // of which the field is the rate; null: it is something else
+  double (*counter)(const admin::Counters&);  // of which the field is the rate; null: it is something else
   std::string (*format)(double);
 };
 
 std::string one_decimal(double value) { return fmt::format("{:.1f}", value); }
 std::string as_percent(double share) { return fmt::format("{:.0f}%", 100 * share); }
 
+template <auto member>
+double total_of(const admin::Counters& counters) {
+  return static_cast<double>(counters.*member);
+}
+
 constexpr TopColumn kTopColumns[] = {
-    {"CPU", "cpu_cores", "cpu_seconds", as_percent},
+    {"CPU", "cpu_cores", total_of<&admin::Counters::cpu_seconds>, as_percent},
     {"MEMORY", "resident_bytes", nullptr, human_bytes},
-    {"REGISTRY/S", "registry_requests_per_second", "registry_requests", one_decimal},
-    {"TAGS/S", "tag_requests_per_second", "tag_requests", one_decimal},
-    {"TRACKER/S", "tracker_requests_per_second", "tracker_requests", one_decimal},
-    {"5XX/S", "server_errors_per_second", "server_errors", one_decimal},
-    {"RECEIVED/S", "received_bytes_per_second", "received_bytes", human_bytes},
-    {"SEEDED/S", "seeded_bytes_per_second", "seeded_bytes", human_bytes},
-    {"COMMITS/S", "commits_per_second", "commits", one_decimal},
+    {"REGISTRY/S", "registry_requests_per_second", total_of<&admin::Counters::registry_requests>, one_decimal},
+    {"TAGS/S", "tag_requests_per_second", total_of<&admin::Counters::tag_requests>, one_decimal},
+    {"TRACKER/S", "tracker_requests_per_second", total_of<&admin::Counters::tracker_requests>, one_decimal},
+    {"5XX/S", "server_errors_per_second", total_of<&admin::Counters::server_errors>, one_decimal},
+    {"RECEIVED/S", "received_bytes_per_second", total_of<&admin::Counters::received_bytes>, human_bytes},
+    {"SEEDED/S", "seeded_bytes_per_second", total_of<&admin::Counters::seeded_bytes>, human_bytes},
+    {"COMMITS/S", "commits_per_second", total_of<&admin::Counters::commits>, one_decimal},
     {"SYNC", "sync_mean_seconds", nullptr, human_duration},
 };
 
 /// The rates are null for a node that is down, has restarted, or is of an older release.
-json rates_of(const json& node, const json& earlier_nodes) {
-  json row{{"node", node["label"]}};
-  for (const TopColumn& column : kTopColumns) row[column.field] = node.value(column.field, json());
-  for (const json& earlier : earlier_nodes) {
-    const double elapsed = node.value("uptime_s", 0.0) - earlier.value("uptime_s", 0.0);
-    if (earlier["label"] != node["label"] || !earlier.contains("counters") || !node.contains("counters") ||
-        elapsed <= 0)
-      continue;
-    const auto increase = [&](const char* name) {
-      return std::max(0.0, node["counters"].value(name, 0.0) - earlier["counters"].value(name, 0.0));
-    };
+json rates_of(const admin::NodeStatus& node, const std::vector<admin::NodeStatus>& earlier_nodes) {
+  json row{{"node", node.label}};
+  for (const TopColumn& column : kTopColumns) row[column.field] = nullptr;
+  if (node.up) row["resident_bytes"] = node.resident_bytes;
+  for (const admin::NodeStatus& earlier : earlier_nodes) {
+    const double elapsed = node.uptime_s - earlier.uptime_s;
+    if (earlier.label != node.label || !earlier.counters || !node.counters || elapsed <= 0) continue;
+    const auto increase = [&](auto total) { return std::max(0.0, total(*node.counters) - total(*earlier.counters)); };
     for (const TopColumn& column : kTopColumns)
       if (column.counter != nullptr) row[column.field] = increase(column.counter) / elapsed;
-    if (increase("syncs") > 0) row["sync_mean_seconds"] = increase("sync_seconds") / increase("syncs");
+    if (const double syncs = increase(total_of<&admin::Counters::syncs>); syncs > 0)
+      row["sync_mean_seconds"] = increase(total_of<&admin::Counters::sync_seconds>) / syncs;
   }
   return row;
 }
 
-void print_rates(const json& rates, const json& status) {
+void print_rates(const json& rates, const admin::ClusterStatus& status) {
   std::vector<std::vector<std::string>> rows{{"NODE"}};
   for (const TopColumn& column : kTopColumns) rows.back().emplace_back(column.heading);
   for (const json& node : rates) {
@@ -69,13 +74,13 @@ void print_rates(const json& rates, const json& status) {
     for (const TopColumn& column : kTopColumns)
       rows.back().push_back(node[column.field].is_null() ? "-" : column.format(node[column.field]));
   }
-  fmt::print("{}  {}\n{}", to_rfc3339(system_clock().wall()), status.value("health", json::object()).value("text", ""),
+  fmt::print("{}  {}\n{}", to_rfc3339(system_clock().wall()), status.health ? status.health->text : "",
              format_table(rows));
-  for (const json& problem : status["problems"]) print_problem(problem);
+  for (const admin::Problem& problem : status.problems) print_problem(problem);
 }
 
 int show_top(const TopArguments& arguments, Output output) {
-  ClusterView cluster(arguments.host);
+  AdminSession cluster(arguments.host);
   auto earlier = cluster.status();
   if (!earlier) return report(earlier.error());
   const bool redraws = !arguments.once && ::isatty(STDOUT_FILENO) != 0 && std::getenv("NO_COLOR") == nullptr;
@@ -87,10 +92,11 @@ int show_top(const TopArguments& arguments, Output output) {
       continue;
     }
     json rates = json::array();
-    for (const json& node : status->at("nodes")) rates.push_back(rates_of(node, earlier->at("nodes")));
+    for (const admin::NodeStatus& node : status->nodes) rates.push_back(rates_of(node, earlier->nodes));
     if (output == Output::kJson) {
-      fmt::print("{}\n",
-                 cluster.session().document("top", {{"nodes", rates}, {"problems", status->at("problems")}}).dump());
+      fmt::print(
+          "{}\n",
+          cluster.document("top", {{"nodes", rates}, {"problems", json_fields::encode(status->problems)}}).dump());
     } else {
       if (redraws) fmt::print("\x1b[H\x1b[2J");
       print_rates(rates, *status);

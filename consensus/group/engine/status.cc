@@ -110,6 +110,8 @@ MembershipStatus StatusReporter::membership() const {
   status.settled = state.settled();
   status.satisfied = static_cast<std::size_t>(std::ranges::count(state.satisfied, true));
   status.nodes = state.nodes;
+  for (const RingNode& node : state.nodes)
+    if (node.active() && ring_changes_.is_claimed(node.label)) status.claimed.push_back(node.label);
   status.belong = progress.wanted;
   status.here = progress.present;
   status.filling = formation_.filling();

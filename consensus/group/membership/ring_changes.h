@@ -34,6 +34,7 @@ class RingChanges {
   void check_replacements();
 
   Rollout rollout() const;
+  bool is_claimed(const std::string& label) const { return admission_.claimant(label).has_value(); }
   /// kConflict names the nodes that are not known to support this binary's version.
   Result<RaiseVersion> raise_version() const;
 

@@ -42,14 +42,26 @@ groups:
           summary: "{{ $labels.instance }} read corrupt {{ $labels.where }} data from its disk."
           description: Run `kraken events` to see what was repaired, and check the disk.
 
+      # The nodes have already waited for the failures to recur.
+      - alert: KrakenRequestsFailing
+        expr: max by (kraken_cluster, code) (kraken_problems{code=~"pulls_failing|pushes_failing"}) > 0
+        labels: {severity: page}
+        annotations:
+          summary: Clients' requests keep failing ({{ $labels.code }}).
+          description: Run `kraken status` for the commonest error.
+
+      # Also covers agents that cannot report to a node. Those before 0.4.0 have only the second metric.
       - alert: KrakenPullsFailing
         expr: |
+          sum by (kraken_cluster) (rate(kraken_client_requests_total{operation="pull", result="failed"}[5m]))
+            / sum by (kraken_cluster) (rate(kraken_client_requests_total{operation="pull", result!="client_error"}[5m])) > 0.01
+          or
           sum by (kraken_cluster) (rate(kraken_pull_duration_seconds_count{result="failed"}[5m]))
             / sum by (kraken_cluster) (rate(kraken_pull_duration_seconds_count[5m])) > 0.01
         for: 5m
         labels: {severity: page}
         annotations:
-          summary: "{{ $value | humanizePercentage }} of blob pulls fail."
+          summary: "{{ $value | humanizePercentage }} of pull requests fail."
           description: Run `kraken status`, then `kraken explain pull IMAGE`.
 
       - alert: KrakenCertificateExpiring
@@ -60,7 +72,7 @@ groups:
           description: Run `kraken help certificate`.
 
       - alert: KrakenCriticalProblem
-        expr: max by (kraken_cluster, code) (kraken_problems{severity="page", code!~"no_leader|no_copy"}) > 0
+        expr: max by (kraken_cluster, code) (kraken_problems{severity="page", code!~"no_leader|no_copy|pulls_failing|pushes_failing"}) > 0
         for: 1m
         labels: {severity: page}
         annotations:
@@ -70,12 +82,19 @@ groups:
   - name: kraken-ticket
     rules:
       - alert: KrakenProblem
-        expr: max by (kraken_cluster, code) (kraken_problems{severity="ticket", code!="fenced"}) > 0
+        expr: max by (kraken_cluster, code) (kraken_problems{severity="ticket", code!~"fenced|peers_failing|host_failing"}) > 0
         for: 10m
         labels: {severity: ticket}
         annotations:
           summary: The cluster reports {{ $labels.code }}.
           description: Run `kraken status` for the cause and the next command.
+
+      - alert: KrakenAgentsFailing
+        expr: max by (kraken_cluster, code) (kraken_problems{code=~"peers_failing|host_failing"}) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: Some agents fail pulls or reach no peer ({{ $labels.code }}).
+          description: Run `kraken status` for the hosts and the error.
 
       - alert: KrakenNodeDown
         expr: up{kraken_role="node"} == 0

@@ -8,7 +8,10 @@ import {
   badge, bar, card, command, empty, heading, icon, link, muted, prose, strong, table, tile, time,
 } from "./widgets.js";
 
-const STATES = {ok: ["Healthy", "good"], degraded: ["Degraded", "warn"], unavailable: ["Unavailable", "bad"]};
+const STATES = {
+  ok: ["Healthy", "good"], unknown: ["Unknown", "warn"],
+  degraded: ["Degraded", "warn"], unavailable: ["Unavailable", "bad"],
+};
 const CHARTS = [
   ["Pushed, with replicas", "received_bytes", rate],
   ["Tag lookups", "lookups", value => (value === undefined ? NONE : `${value.toFixed(1)}/s`)],

@@ -8,7 +8,6 @@
 namespace kraken::tools::deploy {
 namespace {
 
-using nlohmann::json;
 using testing::ElementsAre;
 using testing::HasSubstr;
 
@@ -16,28 +15,28 @@ using testing::HasSubstr;
 class Rollout : public testing::Test {
  protected:
   Rollout() {
-    json ring{{"cluster", "x"}, {"epoch", 1}, {"settled", true}};
+    admin::RingStatus ring{.cluster = "x", .epoch = 1, .settled = true};
     for (const std::string host : {"a", "b", "c"}) {
       goal_.members[host] = host;
       goal_.nodes.push_back({host, host, "files", "started", {5000}});
-      ring["nodes"].push_back({{"label", host}, {"host", host}, {"state", "active"}, {"incarnation", host}});
+      ring.nodes.push_back({host, host, host, "active"});
     }
     for (const std::string host : {"a", "b", "c"})
-      rows_[host] = {{"label", host}, {"ready", true}, {"version", "0.3.0"}, {"incarnation", host}, {"ring", ring}};
+      rows_[host] = {.label = host, .up = true, .ready = true, .version = "0.3.0", .incarnation = host, .ring = ring};
   }
 
   FactsByHost facts() {
-    json status = status_;
-    for (const auto& [host, row] : rows_) status["nodes"].push_back(row);
+    auto status = status_;
+    for (const auto& [host, row] : rows_) status.nodes.push_back(row);
     FactsByHost all;
     for (const HostGoal& one : goal_.agents.empty() ? goal_.nodes : goal_.agents) {
-      status["asked"] = one.label;
+      status.asked = one.label;
       all.emplace(
           one.host,
           fmt::format(
               "time=9\nlocal_time=9\nsystemd=yes\narchitecture=amd64\nglibc=2.36\nfree_mb=9999\nca=ca\nversion=0.3.0\n"
               "package=deb\nunit=active\nconfig=generated\nfiles=files\nstarted=started\nstatus={}\n{}",
-              rows_.contains(one.host) ? status.dump() : "", overrides_[one.host]));
+              rows_.contains(one.host) ? message_text(status) : "", overrides_[one.host]));
     }
     return all;
   }
@@ -57,8 +56,9 @@ class Rollout : public testing::Test {
   }
 
   Goal goal_{"0.3.0", "amd64", "deb", "ca", {}, {}, {}};
-  json status_ = {{"next", {{"restart", true}, {"words", "b lags"}}}, {"rollout", {{"version", 3}}}};
-  std::map<std::string, json> rows_;
+  admin::ClusterStatus status_{.next = admin::NextNode{.restart = true, .words = "b lags"},
+                               .rollout = admin::RolloutStatus{.version = 3}};
+  std::map<std::string, admin::NodeStatus> rows_;
   std::map<std::string, std::string> overrides_;
 };
 
@@ -71,11 +71,11 @@ TEST_F(Rollout, InstallsAllNewNodesBeforeStartingThem) {
 TEST_F(Rollout, RestartsOneNodeAtATimeAndOnlyWhenSafe) {
   goal_.package = "newer";
   EXPECT_THAT(steps(), ElementsAre("restart a", "restart b", "restart c"));
-  rows_["a"]["ring"]["settled"] = false;
+  rows_["a"].ring.settled = false;
   EXPECT_THAT(steps(), ElementsAre(HasSubstr("wait: shards and blobs are moving")));
-  status_["next"]["restart"] = false;
+  status_.next->restart = false;
   EXPECT_THAT(steps(), ElementsAre("wait: b lags"));
-  rows_["c"]["ready"] = false;
+  rows_["c"].ready = false;
   EXPECT_EQ(steps().front(), "restart c");
   rows_.clear();
   EXPECT_THAT(steps(), ElementsAre(HasSubstr("wait: b: it does not respond")));
@@ -83,7 +83,7 @@ TEST_F(Rollout, RestartsOneNodeAtATimeAndOnlyWhenSafe) {
 
 TEST_F(Rollout, ReloadsChangedFilesUnlessTheReleaseCannot) {
   goal_.nodes[0].files = goal_.nodes[1].files = "renewed";
-  rows_["a"]["version"] = "0.1.0";
+  rows_["a"].version = "0.1.0";
   EXPECT_THAT(steps(), ElementsAre("reload b", "restart a"));
 }
 
@@ -100,16 +100,27 @@ TEST_F(Rollout, ReplacesALostNodeBeforeUpgradingTheOthers) {
   EXPECT_THAT(steps(), ElementsAre(HasSubstr("error: 2 nodes would be removed or replaced")));
 }
 
+TEST_F(Rollout, AdmitsAReplacementOnceTheClusterHasSeenIt) {
+  rows_["c"] = {.label = "c", .up = true, .incarnation = "new"};
+  EXPECT_THAT(steps(), ElementsAre("wait: c has not reached the cluster"));
+  rows_["c"].peers = {{.label = "a", .refused = "any reason"}};
+  EXPECT_THAT(steps(), ElementsAre("admit:c a")) << "an older release reports no claims";
+  rows_["a"].ring.claimed.emplace();
+  EXPECT_THAT(steps(), ElementsAre("wait: c has not reached the cluster"));
+  rows_["a"].ring.claimed->push_back("c");
+  EXPECT_THAT(steps(), ElementsAre("admit:c a"));
+}
+
 TEST_F(Rollout, RefusesARollbackAfterFinish) {
   goal_.version = "0.1.0+git1.3a4cc6c";
   EXPECT_THAT(steps(), ElementsAre(HasSubstr("cannot go back")));
-  status_["rollout"]["version"] = 2;
+  status_.rollout->version = 2;
   EXPECT_EQ(steps().front(), "restart a");
 
   goal_.version = "0.3.0+git1.aaa4420";
-  status_["rollout"]["version"] = 4;
+  status_.rollout->version = 4;
   EXPECT_THAT(steps(), ElementsAre(HasSubstr("cannot go back")));
-  status_["rollout"]["version"] = 3;
+  status_.rollout->version = 3;
   EXPECT_EQ(steps().front(), "restart a");
 }
 

@@ -5,37 +5,30 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include <nlohmann/json.hpp>
-
 namespace kraken::admin {
 namespace {
 
-using json = nlohmann::ordered_json;
 using testing::HasSubstr;
 using testing::Not;
 
-json node(const char* label) {
-  return {{"label", label},
-          {"up", true},
-          {"ready", true},
-          {"ring", {{"epoch", 3}, {"belong", 128}, {"here", 128}, {"filling", false}, {"settled", true}}}};
+NodeStatus node(const char* label) {
+  return {.label = label, .uptime_s = 60, .up = true, .ready = true, .ring = {.epoch = 3, .settled = true}};
 }
 
 struct State {
-  json nodes = {node("a"), node("b"), node("c")};
-  json shards = {{{"shard", 0}, {"leader", "a"}, {"lacks", json::array()}},
-                 {{"shard", 1}, {"leader", "b"}, {"lacks", json::array()}}};
-  json repair = {{"shards_led", 128}, {"shards_satisfied", 128}, {"copies_left", 0}, {"without_copy", 0}};
+  std::vector<NodeStatus> nodes = {node("a"), node("b"), node("c")};
+  std::vector<ShardStatus> shards = {{.shard = 0, .leader = "a"}, {.shard = 1, .leader = "b"}};
+  RepairStatus repair = {{}, 128, 128};
   std::size_t max_replica = 2;
-  json next() const { return next_node(nodes, shards, repair, max_replica); }
+  NextNode next() const { return next_node({.nodes = nodes, .repair = repair, .shards = shards}, max_replica); }
   std::string words() const { return promise(nodes.size(), max_replica, next()); }
 };
 
 void expect(const State& state, bool restart, bool replace, const char* words) {
-  const json next = state.next();
-  EXPECT_EQ(next["restart"], restart) << next;
-  EXPECT_EQ(next["replace"], replace) << next;
-  EXPECT_THAT(next["words"].get<std::string>(), HasSubstr(words));
+  const NextNode next = state.next();
+  EXPECT_EQ(next.restart, restart) << next.words;
+  EXPECT_EQ(next.replace, replace) << next.words;
+  EXPECT_THAT(next.words, HasSubstr(words));
 }
 
 TEST(Outlook, AWholeClusterLetsTheNextNodeGo) {
@@ -44,41 +37,41 @@ TEST(Outlook, AWholeClusterLetsTheNextNodeGo) {
 
 TEST(Outlook, AnEmptyDiskHoldsEverybodyElse) {
   State state;
-  state.nodes[2]["ready"] = false;
-  state.nodes[2]["ring"] = {{"epoch", 3}, {"belong", 128}, {"here", 12}, {"filling", true}, {"settled", false}};
-  state.shards[1]["lacks"] = {"c"};
+  state.nodes[2].ready = false;
+  state.nodes[2].ring = {.epoch = 3, .belong = 128, .here = 12, .filling = true};
+  state.shards[1].lacks = Strings{"c"};
   expect(state, false, false, "c started with an empty disk and has restored 12 of its 128 shards");
 }
 
 TEST(Outlook, ANodeThatIsDownOrLagsIsNamed) {
   State state;
-  state.nodes[1] = {{"label", "b"}, {"up", false}};
-  state.shards[0]["lacks"] = {"b"};
+  state.nodes[1] = {.label = "b"};
+  state.shards[0].lacks = Strings{"b"};
   expect(state, false, false, "yet: b is unreachable");
   state.nodes[1] = node("b");
   expect(state, false, false, "b has not caught up");
-  state.shards[0]["lacks"] = {"b (gone)"};
+  state.shards[0].lacks = Strings{"b (gone)"};
   expect(state, false, false, "1 shards need a voter to replace b (gone)");
-  state.shards[0]["lacks"] = json::array();
-  state.shards[1]["leader"] = "";
+  state.shards[0].lacks = Strings();
+  state.shards[1].leader = "";
   expect(state, false, false, "1 shards have no leader");
 }
 
 TEST(Outlook, ADiskWaitsForTheCopiesOfTheOneBefore) {
   State state;
-  state.repair["copies_left"] = 7;
-  state.repair["shards_satisfied"] = 120;
+  state.repair.copies_left = 7;
+  state.repair.shards_satisfied = 120;
   expect(state, true, false, "may be restarted, but not replaced yet: 7 blob replicas remain to be copied");
-  state.repair["copies_left"] = 0;
+  state.repair.copies_left = 0;
   expect(state, true, false, "repair is scanning 8 of 128 shards");
 }
 
 // With blobs on a disk that is another one, maybe.
 TEST(Outlook, ANodeThatHasJustStartedHoldsDisksForAMoment) {
   State state;
-  state.nodes[0]["uptime_s"] = 3.0;
+  state.nodes[0].uptime_s = 3.0;
   expect(state, true, false, "a has just started");
-  state.nodes[0]["uptime_s"] = 30.0;
+  state.nodes[0].uptime_s = 30.0;
   expect(state, true, true, "the next node may be restarted or replaced");
 }
 
@@ -86,16 +79,16 @@ TEST(Outlook, ANodeThatHasJustStartedHoldsDisksForAMoment) {
 TEST(Outlook, ANodeThatLeavesHoldsOnlyDisks) {
   State state;
   state.nodes.push_back(
-      {{"label", "d"}, {"up", true}, {"ready", true}, {"leaves", true}, {"ring", {{"epoch", 3}, {"settled", false}}}});
+      {.label = "d", .uptime_s = 60, .up = true, .ready = true, .leaves = true, .ring = {.epoch = 3}});
   expect(state, true, false, "the ring is still rebalancing");
 }
 
 // The others may have to be restarted for it to be taken in; unless it is to take the place of one that they miss.
 TEST(Outlook, ANodeThatWaitsToBeTakenInHoldsNobody) {
   State state;
-  state.nodes.push_back({{"label", "d"}, {"up", true}, {"ready", false}, {"ring", {{"epoch", 0}, {"settled", false}}}});
+  state.nodes.push_back({.label = "d", .uptime_s = 60, .up = true});
   expect(state, true, true, "the next node may be restarted or replaced");
-  state.shards[0]["lacks"] = {"d"};
+  state.shards[0].lacks = Strings{"d"};
   expect(state, false, false, "d has an empty disk and is waiting for `kraken repair replace d`");
 }
 
@@ -103,13 +96,13 @@ TEST(Outlook, FewNodesSayWhatARestartCosts) {
   State state;
   state.nodes = {node("a"), node("b")};
   expect(state, true, true, "writes pause while it is down");
-  state.nodes = json::array({node("a")});  // braces alone would copy the one node
+  state.nodes = {node("a")};
   expect(state, true, false, "its disk holds the only copy");
 }
 
 TEST(Outlook, WhereNoPushIsTakenNothingIsPromised) {
   State state;
-  state.nodes[1]["takes_no_pushes"] = "the disk of /x is full";
+  state.nodes[1].takes_no_pushes = "the disk of /x is full";
   expect(state, false, false, "pushes are rejected by b");
   EXPECT_THAT(state.words(), HasSubstr("no other node may go down now (pushes are rejected by b)"));
 }
@@ -141,29 +134,29 @@ TEST(Promise, PromisesNoBlobThatIsOnOneDisk) {
 TEST(Promise, IsTrueNow) {
   State state;
   EXPECT_EQ(promise(3, 2), state.words());
-  state.repair["copies_left"] = 7;
+  state.repair.copies_left = 7;
   EXPECT_EQ(
       "3 nodes, 3 voters per shard: any one node may be down, but no disk may be lost yet (7 blob replicas remain to "
       "be copied); 2 replicas per blob",
       state.words());
-  state.nodes[1] = {{"label", "b"}, {"up", false}};
+  state.nodes[1] = {.label = "b"};
   EXPECT_EQ("3 nodes, 3 voters per shard: no other node may go down now (b is unreachable); 2 replicas per blob",
             state.words());
-  state.nodes = json::array({node("a")});
+  state.nodes = {node("a")};
   EXPECT_EQ(promise(1, 2), state.words());
 }
 
 // It passes by itself, and comes with every start.
 TEST(Promise, WaitsForThoseThatHaveNotCaughtUp) {
   State state;
-  state.shards[0]["lacks"] = {"b"};
+  state.shards[0].lacks = Strings{"b"};
   expect(state, false, false, "yet: b has not caught up");
   EXPECT_THAT(state.words(), HasSubstr("any one node may be down as soon as all have caught up (b has not caught up)"));
   state.max_replica = 1;
   EXPECT_THAT(state.words(), HasSubstr("no other node may go down now"));
   state.nodes = {node("a"), node("b")};
   EXPECT_THAT(state.words(), HasSubstr("no write availability if either is down"));
-  state.nodes[0]["ready"] = false;
+  state.nodes[0].ready = false;
   EXPECT_THAT(state.words(), HasSubstr("no other node may go down now"));
 }
 

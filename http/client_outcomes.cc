@@ -1,0 +1,57 @@
+#include "http/client_outcomes.h"
+
+#include <nlohmann/json.hpp>
+
+namespace kraken::http {
+namespace {
+
+metrics::Counter& client_requests(const char* operation, const char* result) {
+  return metrics::counter("kraken_client_requests_total",
+                          "Clients' pull and push requests; `failed` counts only failures on the server's side",
+                          {{"operation", operation}, {"result", result}});
+}
+
+/// The message of an OCI error, or the first line of any other text.
+std::string error_message(const std::string& body) {
+  static const nlohmann::json::json_pointer kMessage("/errors/0/message");
+  const auto json = nlohmann::json::parse(body, nullptr, false);
+  if (json.contains(kMessage) && json.at(kMessage).is_string()) return json.at(kMessage);
+  return body.substr(0, body.find('\n'));
+}
+
+bool is_server_failure(int status, const RequestEnd& end, bool follows_uber) {
+  if (end.client_failed) return false;
+  if (status == 429) return end.was_authorized;  // otherwise it throttles wrong passwords
+  if (status == 500) return !follows_uber;       // those routes also respond so to invalid input
+  return status > 501 || end.was_aborted;
+}
+
+}  // namespace
+
+ClientOutcomes::Operation::Operation(const char* name)
+    : ok(client_requests(name, "ok")),
+      failed(client_requests(name, "failed")),
+      client_error(client_requests(name, "client_error")) {}
+
+void ClientOutcomes::record(const RequestHead& head, int status, const RequestEnd& end) {
+  const bool is_registry = head.path.starts_with("/v2/") || head.path == "/token";
+  const bool has_repository = end.need.who == Need::Who::kRight;
+  const bool is_push = has_repository && end.need.verb > Verb::kPull;
+  const bool has_failed =
+      is_server_failure(status, end, !is_registry && (is_push || head.path.starts_with("/internal/")));
+  // A ping or a token request can fail a pull, but its success proves nothing.
+  if (!has_repository && !(is_registry && has_failed)) return;
+  Operation& operation = is_push ? pushes_ : pulls_;
+  if (has_failed) {
+    operation.failed.add();
+    operation.window.failed(status < 400 ? "response aborted: " + end.error
+                                         : fmt::format("HTTP {}: {}", status, error_message(end.error)));
+  } else if (status >= 400 || end.client_failed) {
+    operation.client_error.add();
+  } else {
+    operation.ok.add();
+    operation.window.succeeded();
+  }
+}
+
+}  // namespace kraken::http

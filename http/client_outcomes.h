@@ -1,0 +1,35 @@
+#pragma once
+// The one place where nodes and agents count what their clients experience. A route's Need says whether it pulls or
+// pushes, so new routes are counted without being listed here. Threads: any.
+
+#include "http/headers.h"
+#include "http/need.h"
+#include "src/base/metrics.h"
+#include "src/base/outcomes.h"
+
+namespace kraken::http {
+
+struct RequestEnd {
+  Need need{};
+  bool was_authorized = false;
+  bool client_failed = false;  // it hung up, stalled or sent a malformed body
+  bool was_aborted = false;    // after the response had started
+  std::string error{};         // the body of an error response, or why the response was aborted
+};
+
+class ClientOutcomes {
+ public:
+  void record(const RequestHead& head, int status, const RequestEnd& end);
+  Traffic recent() const { return {.pulls = pulls_.window.recent(), .pushes = pushes_.window.recent()}; }
+
+ private:
+  struct Operation {
+    explicit Operation(const char* name);
+    OutcomeWindow window;
+    metrics::Counter &ok, &failed, &client_error;
+  };
+  Operation pulls_{"pull"};
+  Operation pushes_{"push"};
+};
+
+}  // namespace kraken::http

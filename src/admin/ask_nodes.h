@@ -1,0 +1,74 @@
+#pragma once
+// For routes at which any node responds for the whole cluster. Threads: any loop.
+
+#include "http/exchange.h"
+#include "src/admin/ask_node.h"
+#include "src/admin/status.h"
+#include "src/net/parallel.h"
+
+namespace kraken::admin {
+
+struct Question {
+  http::Method method = http::Method::kGet;
+  std::string target{};
+  std::map<std::string, std::string> suffixes{};  // of the target, by label
+  Duration timeout = kNodeTimeout;
+  bool with_leaving = false;  // also the nodes that were removed from the ring
+};
+
+template <class T>
+struct NodeAnswers {
+  std::vector<T> values;
+  Strings labels;  // of the values
+  std::map<std::string, Error> errors;
+  Strings unanswered() const {
+    Strings all;
+    for (const auto& [label, error] : errors) all.push_back(label + ": " + error.detail);
+    return all;
+  }
+};
+
+template <class T>
+net::Task<T> ready(T value) {
+  co_return value;
+}
+
+/// Asks all nodes at once. `own` gives this node's response.
+template <class T>
+net::Task<NodeAnswers<T>> ask_nodes(const StatusDeps& cluster, Question question, net::Task<T> own) {
+  constexpr std::size_t kNodesAtOnce = 128;
+  Strings labels{cluster.self};
+  std::vector<net::Task<T>> requests;
+  requests.push_back(std::move(own));
+  for (const StatusMember& node : cluster.members()) {
+    if (node.label == cluster.self || (node.leaves && !question.with_leaving)) continue;
+    labels.push_back(node.label);
+    requests.push_back(ask_node<T>(*cluster.client, cluster.addresses, node.label, question.method,
+                                   question.target + question.suffixes[node.label], question.timeout));
+  }
+  auto results = co_await net::parallel(std::move(requests), kNodesAtOnce);
+  NodeAnswers<T> answers;
+  for (std::size_t i = 0; i < labels.size(); ++i) {
+    if (results[i]) {
+      answers.values.push_back(*std::move(results[i]));
+      answers.labels.push_back(labels[i]);
+    } else {
+      answers.errors.emplace(labels[i], results[i].error());
+    }
+  }
+  co_return answers;
+}
+
+net::Task<std::string> fetch_from_agent(http::Client& client, AgentSeen agent, std::string target,
+                                        std::size_t bytes_max);
+
+inline bool is_for_this_node(const http::Exchange& exchange) { return exchange.request().query("scope") == "node"; }
+
+template <class T>
+net::Task<void> respond(http::Exchange& exchange, net::Task<T> making, int indent = -1) {
+  KR_CO_TRY(const T message, co_await std::move(making));
+  http::Headers headers{{"Content-Type", "application/json"}, {"Cache-Control", "no-store"}};
+  co_return co_await exchange.reply(200, std::move(headers), message_text(message, indent) + "\n");
+}
+
+}  // namespace kraken::admin

@@ -1,0 +1,38 @@
+#pragma once
+// Collects what this agent reports about its clients' requests and its peers. Threads: any.
+
+#include "http/client_outcomes.h"
+#include "src/core/agent_health.h"
+#include "src/net/task.h"
+
+namespace kraken::agent {
+
+class HealthWatch {
+ public:
+  http::ClientOutcomes& clients() { return clients_; }
+  /// The result of opening a blob with another agent.
+  void dialled(const std::string& address, std::uint16_t port, const Result<>& result);
+  /// Retries unreachable peers, so that their problem ends without another pull. Runs until cancelled.
+  net::Task<void> probe_peers();
+
+  AgentHealth report() const;
+  /// Waits for `interval`, or less once `sent` is out of date in a way that matters.
+  net::Task<void> wait_for_next_report(AgentHealth sent, Duration interval) const;
+
+ private:
+  struct Failure {
+    MonotonicTime first{}, last{};
+    std::string error{};
+  };
+  using Unreachable = std::map<std::pair<std::string, std::uint16_t>, Failure>;
+  Unreachable unreachable() const;
+
+  const MonotonicTime started_ = system_clock().monotonic();
+  http::ClientOutcomes clients_;
+  OutcomeWindow handshakes_;
+  mutable std::mutex mutex_;  // guards the rest
+  Unreachable unreachable_;
+  std::optional<MonotonicTime> reached_at_;
+};
+
+}  // namespace kraken::agent

@@ -1,0 +1,134 @@
+#pragma once
+// Converts messages (message.h) to and from JSON. A field that names no Presence is sparse. Threads: pure functions.
+
+#include <nlohmann/json.hpp>
+#include <stdexcept>
+
+#include "src/base/human.h"
+#include "src/base/message.h"
+
+namespace kraken::json_fields {
+
+using Json = nlohmann::ordered_json;
+
+template <class T>
+concept Plain = std::is_scalar_v<T> || std::is_same_v<T, std::string> || std::is_same_v<T, Json>;
+/// A map, or a vector of pairs where the order matters.
+template <class T>
+concept Keyed = requires(T all) { all.begin()->first.c_str(); };
+
+template <class T>
+Json encode(const T& value) {
+  if constexpr (Plain<T> || std::is_same_v<T, std::pair<double, std::uint64_t>>) {
+    return value;
+  } else if constexpr (std::is_same_v<T, RawJson>) {
+    return Json::parse(value.text);
+  } else if constexpr (std::is_same_v<T, WallTime>) {
+    return to_rfc3339(value);
+  } else if constexpr (requires { value.str(); }) {
+    return value.str();
+  } else if constexpr (requires { value.has_value(); }) {
+    return value ? json_fields::encode(*value) : Json();
+  } else if constexpr (Keyed<T>) {
+    Json object = Json::object();
+    for (const auto& [key, item] : value) object[key] = json_fields::encode(item);
+    return object;
+  } else if constexpr (requires { value.begin(); }) {
+    Json list = Json::array();
+    for (const auto& item : value) list.push_back(json_fields::encode(item));
+    return list;
+  } else {
+    Json object = Json::object();
+    value.fields([&](const char* key, const auto& member, [[maybe_unused]] Presence presence = Presence::kSparse) {
+      if constexpr (requires { member.empty(); }) {
+        if (presence == Presence::kSparse && member.empty()) return;
+      } else if constexpr (requires { !member; }) {
+        if (presence == Presence::kSparse && !static_cast<bool>(member)) return;
+      }
+      object[key] = json_fields::encode(member);
+    });
+    return object;
+  }
+}
+
+/// Throws on a value of the wrong type, and on a required key that is missing.
+template <class T>
+void decode(const Json& json, T& value) {
+  if constexpr (Plain<T> || std::is_same_v<T, std::pair<double, std::uint64_t>>) {
+    if constexpr (std::is_integral_v<T> && !std::is_same_v<T, bool>)
+      if (!json.is_number_integer() || Json(json.get<T>()) != json || (std::is_unsigned_v<T> && json.get<double>() < 0))
+        throw std::invalid_argument("expected an integer within range");
+    value = json.get<T>();
+  } else if constexpr (std::is_same_v<T, RawJson>) {
+    value.text = json.dump();
+  } else if constexpr (std::is_same_v<T, WallTime>) {
+    const auto time = from_rfc3339(json.get<std::string>());
+    if (!time) throw std::invalid_argument("expected a time");
+    value = *time;
+  } else if constexpr (requires { value.str(); }) {
+    auto parsed = T::parse(json.get_ref<const std::string&>());
+    if (!parsed) throw std::invalid_argument(parsed.error().detail);
+    value = *std::move(parsed);
+  } else if constexpr (requires { value.has_value(); }) {
+    json_fields::decode(json, value.emplace());
+  } else if constexpr (Keyed<T>) {
+    for (const auto& [key, item] : json.get_ref<const Json::object_t&>())
+      json_fields::decode(item, value.insert(value.end(), typename T::value_type{key, {}})->second);
+  } else if constexpr (requires { value.begin(); }) {
+    for (const Json& item : json.get_ref<const Json::array_t&>()) {
+      auto one = typename T::value_type();
+      json_fields::decode(item, one);
+      value.insert(value.end(), std::move(one));
+    }
+  } else {
+    if (!json.is_object()) throw std::invalid_argument("expected a JSON object");
+    const char* current = "";
+    try {
+      value.fields([&](const char* key, auto& member, Presence presence = Presence::kSparse) {
+        const auto found = json.find(current = key);
+        if (found == json.end() && presence == Presence::kRequired) throw std::invalid_argument("missing");
+        const bool is_nullable = presence != Presence::kSparse && requires { member.has_value(); };
+        if (found != json.end() && !(is_nullable && found->is_null())) json_fields::decode(*found, member);
+      });
+    } catch (const std::exception& error) {
+      throw std::invalid_argument(std::string(current) + ": " + error.what());
+    }
+  }
+}
+
+/// Deep nesting would overflow the stack of a copy or dump.
+inline bool is_too_deep(std::string_view text) {
+  constexpr int kDepthMax = 32;
+  int depth = 0;
+  bool is_quoted = false;
+  for (std::size_t i = 0; i < text.size() && depth <= kDepthMax; i += text[i] == '\\' ? 2U : 1U) {
+    if (text[i] == '"') is_quoted = !is_quoted;
+    if (!is_quoted) depth += (text[i] == '[' || text[i] == '{') - (text[i] == ']' || text[i] == '}');
+  }
+  return depth > kDepthMax;
+}
+
+}  // namespace kraken::json_fields
+
+template <class T>
+std::string kraken::message_text(const T& message, int indent) {
+  return json_fields::encode(message).dump(indent, ' ', false, json_fields::Json::error_handler_t::replace);
+}
+
+template <class T>
+kraken::Result<T> kraken::parse_message(std::string_view text) try {
+  if (json_fields::is_too_deep(text)) return fail(Code::kProtocol, "the JSON is nested too deeply");
+  const auto json = json_fields::Json::parse(text, nullptr, false);
+  if (!json.is_object()) return fail(Code::kProtocol, "expected a JSON object");
+  T message;
+  json_fields::decode(json, message);
+  return message;
+} catch (const std::exception& error) {
+  return fail(Code::kProtocol, "{}", error.what());
+}
+
+#define KR_MESSAGE_FUNCTIONS(r, data, T)            \
+  template std::string message_text(const T&, int); \
+  template Result<T> parse_message(std::string_view);
+/// In namespace kraken.
+#define KR_MESSAGES(...) KR_FOR_EACH(KR_MESSAGE_FUNCTIONS, , __VA_ARGS__)

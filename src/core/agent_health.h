@@ -1,0 +1,26 @@
+#pragma once
+// What an agent's clients and peers experience: "health" in its report to a node (src/tracker/agents.h).
+
+#include <vector>
+
+#include "src/base/outcomes.h"
+
+namespace kraken {
+
+/// Another agent that accepts no connection. Only the nodes know whether it still runs.
+struct UnreachablePeer {
+  std::string address{}, error{};
+  std::uint16_t port = 0;
+  std::uint32_t for_s = 0;
+  void fields(this auto& s, auto each) { KR_REQUIRED(address, port, error, for_s) }
+};
+
+struct AgentHealth {
+  static constexpr std::size_t kUnreachableMax = 4;
+  std::uint32_t uptime_s = 0;
+  Traffic traffic{};
+  std::vector<UnreachablePeer> unreachable{};  // empty while any peer is reachable
+  void fields(this auto& s, auto each) { KR_REQUIRED(uptime_s, traffic) KR_SPARSE(unreachable) }
+};
+
+}  // namespace kraken

@@ -1,0 +1,75 @@
+// /status as each release sent it (tests/golden/status).
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <fstream>
+#include <nlohmann/json.hpp>
+
+#include "src/admin/cluster_status.h"
+
+namespace kraken::admin {
+namespace {
+
+using nlohmann::json;
+
+json recorded(const std::string& release) {
+  return json::parse(std::ifstream("tests/golden/status/" + release + ".json"));
+}
+
+template <class T>
+json changes_by_round_trip(const json& sent) {
+  const auto message = parse_message<T>(sent.dump());
+  if (!message) return json::array({{{"op", message.error().detail}}});
+  return json::diff(sent, json::parse(message_text(*message)));
+}
+
+NodeStatus recorded_node() { return parse_message<NodeStatus>(recorded("aaa4420")["node"].dump()).value(); }
+
+TEST(StatusMessages, KeepEveryFieldOfEveryRelease) {
+  for (const std::string release : {"a5d13ac", "3a4cc6c", "aaa4420"}) {
+    const json sent = recorded(release);
+    EXPECT_EQ(changes_by_round_trip<NodeStatus>(sent["node"]), json::array()) << release;
+    for (const char* state : {"healthy", "without_quorum"})
+      for (const json& change : changes_by_round_trip<ClusterStatus>(sent[state]))
+        EXPECT_TRUE(change["op"] == "add" && release != "aaa4420") << release << " " << state << " " << change;
+  }
+}
+
+TEST(StatusMessages, AMissingOrMistypedFieldIsAnError) {
+  json node = recorded("aaa4420")["node"];
+  const auto error = [&] { return parse_message<NodeStatus>(node.dump()).error().detail; };
+  for (const json& wrong : {json("0"), json(-1), json(1e30), json()}) {
+    node["repair"]["without_copy"] = wrong;
+    EXPECT_THAT(error(), testing::StartsWith("repair: without_copy: "));
+  }
+  node["ring"].erase("settled");
+  EXPECT_EQ(error(), "ring: settled: missing");
+  EXPECT_FALSE(
+      parse_message<NodeStatus>("{\"a\":" + std::string(500'000, '[') + std::string(500'000, ']') + ",\"b\":1}"));
+}
+
+TEST(StatusMessages, MissingTrafficIsUnknownNotHealthy) {
+  NodeStatus node = recorded_node();
+  const auto state = [&] { return cluster_status({node}, 1, 1, {}).health->state; };
+  node.agents.reset();
+  EXPECT_EQ(state(), "unknown");
+  node.traffic.emplace();
+  EXPECT_EQ(state(), "ok");
+  AgentStatus& agent = node.agents.emplace().emplace_back();
+  EXPECT_EQ(state(), "unknown");
+  agent.reports_traffic = true;
+  EXPECT_EQ(state(), "ok");
+  agent.heard_s = 50;
+  EXPECT_EQ(state(), "unknown");
+}
+
+TEST(StatusMessages, ALeaderThatOnlyOutsidersRememberDoesNotCount) {
+  NodeStatus replica = recorded_node(), outsider = replica;
+  replica.shards.at(1).leader.clear();
+  outsider.shards.at(1).local = false;
+  EXPECT_THAT(cluster_status({replica, outsider}, 5, 3, {}).summary.without_leader, testing::ElementsAre(1));
+}
+
+}  // namespace
+}  // namespace kraken::admin
