@@ -17,6 +17,7 @@ from tests.content.images import EVICTABLE_BYTES, Client, Image, make_image, mak
 from tests.content.model import Repository
 from tests.content.sites import Site
 from tests.harness import SLACK, random_bytes, wait_for
+from tests.harness.health import check_fault, check_recovery
 
 STEPS = 30
 FRESH_SEEDS = 20
@@ -203,6 +204,18 @@ class Run:
         eventually(self.check_bucket)
         eventually(self.check_replica)
 
+    def use_source(self) -> None:
+        """Like a build: looks for a tag, which needs the bucket, then pushes it and pulls it through an agent."""
+        tag = os.urandom(8).hex()
+        node, agent = self.source.client("probe/health"), Client(self.source.agents[0], "probe/health")
+        image = make_image(tag, layer=tag.encode())
+        expect(agent.resolve(tag), 404, "a new tag")
+        expect(node.push(image, tag), 201, "a push")
+        expect(agent.can_pull(image), True, "a pull")
+
+    def check_health(self) -> None:
+        (check_fault if self.bucket_is_down else check_recovery)(self.source.nodes, [self.use_source])
+
     def execute(self) -> None:
         weights = {
             self.push: 9,
@@ -225,6 +238,8 @@ class Run:
         for operation in [self.end_outages, *self.random.choices(list(weights), list(weights.values()), k=STEPS), self.settle, self.check_source]:
             print(operation.__name__)
             operation()
+            if operation in (self.bucket_outage, self.replica_outage, self.kill, self.restore, self.restore_backup, self.settle):
+                self.check_health()
 
 
 def eventually(check: Callable[[], None]) -> None:

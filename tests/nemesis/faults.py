@@ -266,6 +266,19 @@ class NoSpace(Fault):
         self.world.start_again(self.node)
 
 
+class BlobErrors(Fault):
+    """No node can write an upload, though its disk has space. No health check looks for this cause."""
+
+    def inject(self):
+        for node in self.world.cluster.nodes:
+            self.world.disk_fault(node, "write-full */uploads/* 0")
+        return "writes of uploads fail on all nodes"
+
+    def heal(self):
+        for node in self.world.cluster.nodes:
+            self.world.disk_fault(node, "")
+
+
 class Flip(Fault):
     """A bit flips on a disk while its node is down: the node names the file and does not start, or never reads the place, or
     rejoins. The bit is put right again with the node down, so that no two disks are ever damaged at once."""
@@ -342,5 +355,5 @@ KINDS = {
     "partition": Partition, "isolate": Isolate, "halves": Halves, "bridge": Bridge, "one_way": OneWay, "ring": Ring,
     "slow_links": SlowLinks, "corrupt_links": CorruptLinks,
     "slow_sync": SlowSync, "fail_sync": FailSync, "full_disk": FullDisk, "no_space": NoSpace, "flip": Flip,
-    "clock": Clock, "power": Power,
+    "blob_errors": BlobErrors, "clock": Clock, "power": Power,
 }

@@ -9,6 +9,7 @@ Exit code 0: every verdict is ok. Histories of failed scenarios are kept, with d
 Helpers (chaos_proxy, the shims, history_check) are looked for in the build folder of the binary.
 """
 import argparse
+import functools
 import itertools
 import mmap
 import os
@@ -21,6 +22,7 @@ import time
 from pathlib import Path
 
 from tests.harness import DEFAULT_SHARDS, SLACK, UNREACHABLE, Cluster, request, wait_for
+from tests.harness.health import check_fault, check_recovery
 from tests.harness.tools import Tools
 from tests.nemesis import history as histories
 from tests.nemesis.clients import BlobClients, TagClients
@@ -38,15 +40,24 @@ class Failure(Exception):
     pass
 
 
+def push_and_pull(node):
+    repository, layer = f"probe/{os.urandom(4).hex()}", os.urandom(100_000)
+    _, (digest,) = node.push_image(repository, "v1", [layer])
+    assert node.pull_manifest(repository, "v1").status == 200
+    assert node.pull_blob(repository, digest) == layer
+
+
 class World:
     """One cluster with everything that a fault needs."""
 
-    def __init__(self, tools, nodes, power, pause_max, output):
+    def __init__(self, tools, nodes, power, pause_max, output, each_recovery=False):
         self.tools, self.rng, self.pause_max, self.output = tools, random.Random(0), pause_max, output  # each scenario seeds it
         self.began = time.monotonic()
         self.failures, self.may_end, self.forgotten = [], set(), 0
         self.cluster = Cluster(tools.kraken, nodes=nodes, max_replica=2, shards=DEFAULT_SHARDS)
         self.network = None
+        self.each_recovery = each_recovery
+        self.probes = [functools.partial(push_and_pull, node) for node in self.cluster.nodes]
         self.controls = []
         shims = [tools.nemesis_shim, tools.forget_unsynced if power else tools.disk_faults]
         for node in self.cluster.nodes:
@@ -189,11 +200,18 @@ def torment(world, names, seconds, minimum=1):
             while time.monotonic() < min(ends, max(until, time.monotonic() + 0.01)) and time.monotonic() < ends:
                 world.check_processes()
                 time.sleep(min(0.1, max(0.0, ends - time.monotonic())))
+            if hold >= 1:  # the check prolongs the fault, and shorter ones are meant to end before an election
+                check_fault(world.cluster.nodes, world.probes)
         finally:
             for fault in reversed(begun):
                 fault.heal()
         world.say("healed")
         world.check_processes()
+        if world.each_recovery:
+            healed = time.monotonic()
+            settle(world)
+            check_recovery(world.cluster.nodes, world.probes)
+            until += time.monotonic() - healed
         count += 1
     return count
 
@@ -231,6 +249,10 @@ def scenario(world, names, workload, seconds, label, seed):
     if stuck is None:
         for client in clients:
             silent += client.read_everything(60)
+        try:
+            check_recovery(world.cluster.nodes, world.probes)
+        except AssertionError as error:
+            stuck = str(error)
     path = os.path.join(world.cluster.folder, f"history-{label}.jsonl")
     history.write(path)
     verdict, text = histories.check(world.tools.history_check, path)
@@ -285,7 +307,7 @@ def run_group(tools, options, scenarios, seed, output=sys.stdout):
     waiting = list(scenarios)
     while waiting:
         power = needs_power(waiting[0])
-        world = World(tools, options.nodes, power, min(options.pause_max, options.seconds / 2 + 1), output)
+        world = World(tools, options.nodes, power, min(options.pause_max, options.seconds / 2 + 1), output, options.each_recovery)
         failed, started = False, False
         try:
             while waiting and not failed and power == needs_power(waiting[0]):
@@ -317,7 +339,7 @@ def matrix(tools, options):
     rng = random.Random(f"matrix {options.seed}")
     rows, seed = [], options.seed
     singles = [(name,) for name in KINDS]
-    apart = {"flip", "power", "fail_sync", "no_space"}  # two of these could damage two disks at once, which promises nothing
+    apart = {"flip", "power", "fail_sync", "no_space", "blob_errors"}  # two of these could damage two disks at once, which promises nothing
     pairs = [pair for pair in itertools.combinations(KINDS, 2) if "none" not in pair and not set(pair) & {"power"} and len(set(pair) & apart) < 2
              and not all(issubclass(KINDS[name], KINDS["partition"]) or name.endswith("_links") for name in pair)]
     pending = []
@@ -340,6 +362,7 @@ def main():
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--nodes", type=int, default=3)
     parser.add_argument("--pause-max", type=float, default=30, help="seconds; no longer than half a scenario")
+    parser.add_argument("--each-recovery", action="store_true", help="after each fault, wait until clients succeed and the status agrees")
     parser.add_argument("--matrix", action="store_true")
     parser.add_argument("--hours", type=float, default=2)
     options = parser.parse_args()

@@ -30,6 +30,7 @@ LONG = [
     "fail_sync+pause",
     "full_disk+kill",
     "no_space",
+    "blob_errors",
     "flip",
     "power,power",
     "kill_all",
@@ -45,8 +46,8 @@ def kinds_in(*schedules: str) -> set[str]:
 BRIEF = [schedule for schedule in LONG if kinds_in(schedule) - kinds_in(*SHORT)]
 
 
-def check(tools: Tools, schedule: str, seconds: int, seed: int) -> None:
-    options = argparse.Namespace(nodes=3, workload="tags,blobs", pause_max=30, seconds=seconds)
+def check(tools: Tools, schedule: str, seconds: int, seed: int, each_recovery: bool = False) -> None:
+    options = argparse.Namespace(nodes=3, workload="tags,blobs", pause_max=30, seconds=seconds, each_recovery=each_recovery)
     scenarios = [tuple(scenario.split("+")) for scenario in schedule.split(",")]
     rows = run_group(tools, options, scenarios, seed, sys.stdout)
     assert [row["verdict"] for row in rows] == ["ok"] * len(scenarios)
@@ -68,7 +69,7 @@ def test_brief(tools: Tools, schedule: str) -> None:
 @pytest.mark.long
 @pytest.mark.parametrize("schedule", LONG)
 def test_long(tools: Tools, schedule: str) -> None:
-    check(tools, schedule, seconds=17, seed=1000)
+    check(tools, schedule, seconds=17, seed=1000, each_recovery=True)
 
 
 @pytest.mark.long
