@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 
+#include "src/base/backoff.h"
 #include "src/core/digest.h"
 
 namespace kraken::access {
@@ -96,7 +97,7 @@ void Guesses::was_wrong(const std::string& address, const std::string& user, Mon
   if (now - pair.last > kForget) pair = {};
   pair.last = now;
   ++pair.wrong;
-  if (pair.wrong >= kFree) pair.next = now + std::min(kLongest, seconds(1U << std::min(pair.wrong - kFree, 6U)));
+  if (pair.wrong >= kFree) pair.next = now + Backoff{seconds(1), kLongest}.after(pair.wrong - kFree + 1);
 
   Tries& all = entry(addresses_, network_of(address), now);
   if (now - all.last > kMinute) all = {.wrong = 0, .last = now, .next = {}};

@@ -165,55 +165,31 @@ net::Task<void> show_blob(http::Exchange& exchange, const CollectionDeps& deps) 
   co_return co_await reply(exchange, std::move(answer));
 }
 
-std::string line(const json& said) { return said.dump() + "\n"; }
-
-struct Run {
-  bool is_dry = false;
-  std::uint64_t blobs = 0;
-  std::uint64_t bytes = 0;
-  std::uint64_t condemned = 0;
-};
-
-net::Task<void> run_page(http::Exchange& exchange, const CollectionDeps& deps, Run& run,
-                         std::vector<tasks::DueGarbage> due) {
-  if (!run.is_dry) {
+net::Task<void> run_page(CollectionDeps deps, jobs::Run& run, std::vector<tasks::DueGarbage> due) {
+  if (!run.record.dry_run) {
     const auto collect = [&](metadata::state::Task task) { return deps.blobs->collect({std::move(task)}); };
     KR_CO_TRY(due, co_await tasks::collect_now(*deps.metadata, collect, std::move(due)));
   }
-  std::string lines;
   for (const tasks::DueGarbage& one : due) {
-    if (!one.goes) {
-      ++run.condemned;
-      continue;
-    }
-    ++run.blobs;
-    run.bytes += one.bytes;
-    lines += line({{"digest", one.task.row.digest.str()}, {"bytes", one.bytes}});
+    ++run.record.counts[one.goes ? "blobs" : "condemned"];
+    if (!one.goes) continue;
+    run.record.counts["bytes"] += one.bytes;
+    std::ignore = co_await run.emit({{"digest", one.task.row.digest.str()}, {"bytes", one.bytes}});
   }
-  if (lines.empty()) co_return Result<>{};
-  co_return co_await exchange.write(std::move(lines));
+  co_return run.check();  // only now, so that all deletions are reported
+}
+
+net::Task<void> run_shard(CollectionDeps deps, jobs::Run& run, ShardId shard) {
+  return tasks::each_due(*deps.metadata, shard, std::bind_front(run_page, deps, std::ref(run)));
 }
 
 net::Task<void> run_all(http::Exchange& exchange, const CollectionDeps& deps) {
-  const std::string dry_run = exchange.request().query("dry_run").value_or("");
-  if (dry_run != "true" && dry_run != "false")
-    co_return fail(Code::kInvalidArgument, "dry_run must be true or false, not \"{:.20}\"", dry_run);
+  KR_CO_TRY(const bool dry_run, jobs::dry_run_of(exchange.request()));
   if (const std::string off = why_off(deps); !off.empty()) co_return fail(Code::kUnsupported, "{}", off);
-  KR_CO_CHECK(co_await exchange.start(200, {{"Content-Type", "application/x-ndjson"}}, std::nullopt));
-  Run run{.is_dry = dry_run == "true"};
-  const tasks::DuePage page = [&](std::vector<tasks::DueGarbage> due) {
-    return run_page(exchange, deps, run, std::move(due));
-  };
-  const auto& shards = deps.metadata->shards();
-  for (std::uint32_t i = 0; i < shards.count(); ++i) {
-    const auto done = co_await tasks::each_due(*deps.metadata, shards.at(i), page);
-    if (done) continue;
-    KR_CO_CHECK(co_await exchange.write(line({{"error", done.error().detail}})));
-    co_return co_await exchange.finish();
-  }
-  KR_CO_CHECK(
-      co_await exchange.write(line({{"blobs", run.blobs}, {"bytes", run.bytes}, {"condemned", run.condemned}})));
-  co_return co_await exchange.finish();
+  const jobs::Record record{.kind = "gc", .dry_run = dry_run, .counts = {{"blobs", 0}, {"bytes", 0}, {"condemned", 0}}};
+  co_return co_await jobs::serve(exchange, *deps.runner, record, [deps](jobs::Run& run) {
+    return run.each_shard(deps.metadata->shards(), std::bind_front(run_shard, deps));
+  });
 }
 
 }  // namespace

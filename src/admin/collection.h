@@ -17,6 +17,7 @@
 
 #include "http/router.h"
 #include "src/blobs/service.h"
+#include "src/jobs/routes.h"
 #include "src/metadata/client.h"
 
 namespace kraken::admin {
@@ -24,6 +25,7 @@ namespace kraken::admin {
 struct CollectionDeps {
   metadata::Client* metadata = nullptr;
   blobs::Service* blobs = nullptr;
+  jobs::Runner* runner = nullptr;
   bool is_disabled = false;
 };
 

@@ -33,13 +33,30 @@ net::Task<void> show(http::Exchange& exchange, metadata::Client& metadata) {
   co_return co_await reply(exchange, {{"tags", content.tags}, {"untagged", content.untagged}});
 }
 
-net::Task<void> remove(http::Exchange& exchange, metadata::Client& metadata, tasks::PushLoad push_load) {
-  KR_CO_TRY(Repository repository, named(metadata, exchange));
-  KR_CO_TRY(const auto removal, co_await tasks::remove_repository(metadata, std::move(push_load), std::move(repository),
-                                                                  http::info_of(exchange.request())));
-  co_return co_await reply(
-      exchange,
-      {{"manifests", removal.manifests}, {"tags", removal.tags}, {"left", removal.left}, {"more", removal.more}});
+json json_of(const tasks::Removal& removal) {
+  return {{"manifests", removal.manifests}, {"tags", removal.tags}, {"left", removal.left}, {"more", removal.more}};
+}
+
+net::Task<void> run_removal(metadata::Client& metadata, tasks::PushLoad push_load, Repository repository, RequestInfo request, jobs::Run& run) {
+  const auto progress = [&run](const tasks::Removal& removal) {
+    run.record.counts = {{"manifests", removal.manifests}, {"tags", removal.tags}, {"left", removal.left}};
+    return run.check();
+  };
+  for (tasks::Removal removal{.more = true}; removal.more;) {  // while the backend's images are being imported
+    KR_CO_CHECK(run.check());
+    KR_CO_TRY(removal, co_await tasks::remove_repository(metadata, push_load, repository, request, progress));
+    if (!removal.more) run.set_result(json_of(removal));
+  }
+  co_return Result<>();
+}
+
+net::Task<void> remove(http::Exchange& exchange, jobs::Runner& runner, metadata::Client& metadata, tasks::PushLoad push_load) {
+  KR_CO_TRY(const Repository repository, named(metadata, exchange));
+  const RequestInfo request = http::info_of(exchange.request());
+  if (exchange.request().query("job"))
+    co_return co_await jobs::serve(exchange, runner, {.kind = "repo-rm", .subject = repository.str()}, std::bind_front(run_removal, std::ref(metadata), push_load, repository, request));
+  KR_CO_TRY(const auto removal, co_await tasks::remove_repository(metadata, push_load, repository, request));
+  co_return co_await reply(exchange, json_of(removal));
 }
 
 net::Task<void> show_deleted(http::Exchange& exchange, metadata::Client& metadata) {
@@ -76,12 +93,12 @@ net::Task<void> undelete(http::Exchange& exchange, metadata::Client& metadata, m
 
 }  // namespace
 
-void add_repository_routes(http::Router& router, metadata::Client& metadata, metadata::ManifestReader read,
+void add_repository_routes(http::Router& router, jobs::Runner& runner, metadata::Client& metadata, metadata::ManifestReader read,
                            tasks::PushLoad push_load) {
   router.add(http::Method::kGet, "/repository", http::Need::a_node(),
              [&](http::Exchange& exchange) { return show(exchange, metadata); });
   router.add(http::Method::kDelete, "/repository", http::Need::a_node(),
-             [&metadata, push_load](http::Exchange& exchange) { return remove(exchange, metadata, push_load); });
+             [&, push_load](http::Exchange& exchange) { return remove(exchange, runner, metadata, push_load); });
   router.add(http::Method::kGet, "/deleted", http::Need::a_node(),
              [&](http::Exchange& exchange) { return show_deleted(exchange, metadata); });
   router.add(http::Method::kPost, "/deleted", http::Need::a_node(),

@@ -9,14 +9,14 @@
 //
 // Threads: handlers run on any loop. The client outlives the server.
 
-#include "http/router.h"
+#include "src/jobs/routes.h"
 #include "src/metadata/client.h"
 #include "src/metadata/manifest_push.h"
 #include "src/tasks/throttle.h"
 
 namespace kraken::admin {
 
-void add_repository_routes(http::Router& router, metadata::Client& metadata, metadata::ManifestReader read,
+void add_repository_routes(http::Router& router, jobs::Runner& runner, metadata::Client& metadata, metadata::ManifestReader read,
                            tasks::PushLoad push_load);
 
 }  // namespace kraken::admin

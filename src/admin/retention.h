@@ -9,11 +9,11 @@
 //
 // Threads: handlers run on any loop. What is passed outlives the server.
 
-#include "http/router.h"
+#include "src/jobs/routes.h"
 #include "src/tasks/retention.h"
 
 namespace kraken::admin {
 
-void add_retention_routes(http::Router& router, metadata::Client& metadata, tasks::Retention& retention);
+void add_retention_routes(http::Router& router, jobs::Runner& runner, tasks::Retention& retention);
 
 }  // namespace kraken::admin

@@ -4,6 +4,8 @@
 #include <charconv>
 #include <nlohmann/json.hpp>
 
+#include "http/request_info.h"
+#include "src/net/deadline.h"
 #include "src/net/parallel.h"
 #include "src/tasks/backend_repair.h"
 
@@ -105,16 +107,15 @@ net::Task<void> list(http::Exchange& exchange, const TaskDeps& deps) {
 
 net::Task<void> show_repair(http::Exchange& exchange, const TaskDeps& deps) {
   if (deps.repair == nullptr) co_return fail(Code::kNotFound, "no backend is configured\n");
-  const auto status = deps.repair->status();
-  const json out{{"running", status.running},           {"blobs", status.blobs},
-                 {"blobs_lost", status.blobs_lost},     {"tags", status.tags},
-                 {"tags_missing", status.tags_missing}, {"error", status.error}};
-  co_return co_await exchange.reply(200, {{"Content-Type", "application/json"}}, out.dump() + "\n");
+  KR_CO_TRY(const std::string status, co_await net::on(deps.runner->executor(), deps.repair->status()));
+  co_return co_await exchange.reply(200, {{"Content-Type", "application/json"}}, status + "\n");
 }
 
 net::Task<void> start_repair(http::Exchange& exchange, const TaskDeps& deps) {
   if (deps.repair == nullptr) co_return fail(Code::kNotFound, "no backend is configured\n");
-  KR_CO_CHECK(deps.repair->start(exchange.request().query("dry_run").value_or("") == "1"));
+  const http::RequestHead& head = exchange.request();
+  auto starting = deps.repair->start(*deps.runner, http::actor_of(head), head.query("dry_run") == "1");
+  KR_CO_CHECK(co_await net::on(deps.runner->executor(), std::move(starting)));
   co_return co_await show_repair(exchange, deps);
 }
 

@@ -6,7 +6,7 @@
 //     "error"}],
 //      "kinds": {"write_back_tag": 3}, "more": false}
 //   POST /repair/backends[?dry_run=1]   compares what backends have with what they should have; 409 while that runs
-//   GET  /repair/backends               {"running", "blobs", "blobs_lost", "tags", "tags_missing", "error"}
+//   GET  /repair/backends               {"job", "running", "blobs", "blobs_lost", "tags", "tags_missing", "error"}
 //
 // Threads: handlers run on any loop. What Deps points to outlives the server.
 
@@ -14,6 +14,7 @@
 #include <string>
 
 #include "http/router.h"
+#include "src/jobs/runner.h"
 #include "src/metadata/client.h"
 
 namespace kraken::tasks {
@@ -27,6 +28,7 @@ struct TaskDeps {
   /// The backend that a task of write-back is for; empty: none. Empty function: there are no backends.
   std::function<std::string(const metadata::state::TaskRow&)> backend_of = {};
   tasks::BackendRepair* repair = nullptr;  // null: there are no backends
+  jobs::Runner* runner = nullptr;
 };
 
 void add_task_routes(http::Router& router, TaskDeps deps);

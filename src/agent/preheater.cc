@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "src/base/backoff.h"
 #include "src/base/log.h"
 #include "src/registry/image_blobs.h"
 
@@ -12,7 +13,8 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr int kPreheatAttempts = 5;
+constexpr std::uint32_t kPreheatAttempts = 5;
+constexpr Backoff kPreheatRetry{1s, 30s};
 constexpr Duration kYieldMax = 30s;  // per blob, so that a busy host still finishes
 
 std::string host_platform() {
@@ -44,7 +46,7 @@ net::Task<> Preheater::poll_loop() {
     seen = poll_now_.version();
     const auto polled = co_await poll();
     if (!polled) log::debug("agent.preheat_poll_failed", "error=\"{}\"", polled.error().detail);
-    interval = std::clamp<Duration>(polled.value_or(2 * interval), 1s, 30s);
+    interval = polled ? std::clamp(*polled, kPreheatRetry.min, kPreheatRetry.max) : kPreheatRetry.next(interval);
   }
 }
 
@@ -85,10 +87,10 @@ net::Task<> Preheater::download_loop() {
     }
     const std::shared_ptr<Job> job = *next;
     Result<> result = co_await download(*job);
-    for (int attempt = 1; attempt < kPreheatAttempts && !result && result.error().retryable() &&
+    for (std::uint32_t attempt = 1; attempt < kPreheatAttempts && !result && result.error().retryable() &&
                           result.error().code != Code::kDiskFull && !job->is_withdrawn;
          ++attempt) {
-      KR_CO_CHECK(co_await net::sleep_for(attempt * 2s));
+      KR_CO_CHECK(co_await net::sleep_for(kPreheatRetry.after(attempt + 1)));
       result = co_await download(*job);
     }
     job->progress.finished = true;

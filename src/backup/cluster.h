@@ -16,6 +16,7 @@ namespace group { class Node; }
 namespace http { class Client; }
 namespace kv { class Store; }
 namespace metadata { class Client; }
+namespace jobs { class Run; class Runner; }
 namespace remotes { class Comparison; class Replication; }
 namespace tasks { class Retention; }
 // clang-format on
@@ -46,6 +47,7 @@ struct Cluster {
   remotes::Replication& replication;
   remotes::Comparison& comparison;
   const tasks::Retention& retention;
+  jobs::Runner& runner;
   http::Client& internal;  // to nodes and agents
   http::Client& external;
   ring::Addresses admin_addresses;

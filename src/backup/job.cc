@@ -4,6 +4,7 @@
 
 #include "src/backup/state.h"
 #include "src/base/log.h"
+#include "src/jobs/run.h"
 #include "src/net/scope.h"
 
 namespace kraken::backup {
@@ -52,14 +53,23 @@ Json time_json(std::uint64_t unix_seconds) {
 }
 
 net::Task<> Job::emit(std::string event, std::string text, Json fields) {
-  if (!output_) {
-    if (event != "progress") log::info("backup.event", "what=\"{}\"", text);
+  if (run_ == nullptr || is_scheduled_) {
+    log::info("backup.event", "what=\"{}\"", text);
     co_return Result<>();
   }
   Json line{{"event", event}, {"text", text}};
   line.update(fields);
-  KR_CO_TRY(const auto turn, co_await writing_.acquire(std::chrono::hours(1)));
-  co_return co_await output_(json_text(line) + "\n");
+  co_return co_await run_->emit(line);
+}
+
+net::Task<> Job::report_progress() {
+  if (run_ == nullptr) co_return Result<>();
+  run_->record.phase = progress.phase;
+  run_->record.done = progress.items;
+  if (!is_scheduled_) co_return co_await emit("progress", progress.phase, {{"done", progress.items}, {"done_bytes", progress.bytes}});
+  // As after `backup cancel`, this counts as a failure, which delays the next attempt.
+  if (const auto checked = run_->check(); !checked) co_return fail(Code::kConflict, "{}", checked.error().detail);
+  co_return Result<>();
 }
 
 net::Task<> Job::compute(std::function<Result<>()> work) {

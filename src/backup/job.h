@@ -32,15 +32,15 @@ Json time_json(std::uint64_t unix_seconds);
 
 class Job {
  public:
-  using Output = std::function<net::Task<>(std::string line)>;
-
-  /// Without `output`, events go to the log.
-  Job(const Cluster& of, net::FilePool& threads, Request asked, Output output)
-      : cluster(of), metadata(of.metadata), pool(threads), request(std::move(asked)), output_(std::move(output)) {}
+  /// Without `run`, or if `is_scheduled`, events go to the log.
+  Job(const Cluster& of, net::FilePool& threads, Request asked, jobs::Run* run, bool is_scheduled = false)
+      : cluster(of), metadata(of.metadata), pool(threads), request(std::move(asked)), run_(run), is_scheduled_(is_scheduled) {}
 
   /// Sends an event to the client. `text` is its line in the CLI's plain output.
   net::Task<> emit(std::string event, std::string text, Json fields = Json::object());
   net::Task<> note(std::string text) { return emit("note", std::move(text)); }
+  /// Publishes `progress`. An error once the job is cancelled.
+  net::Task<> report_progress();
 
   /// Runs work that hashes, parses or uses the node's own disks on the pool.
   net::Task<> compute(std::function<Result<>()> work);
@@ -73,8 +73,9 @@ class Job {
   } progress;
 
  private:
-  Output output_;
-  net::Semaphore writing_{1, 4 * kRecordsAtOnce};
+  jobs::Run* const run_;
+  const bool is_scheduled_;
+};
 };
 
 }  // namespace kraken::backup

@@ -5,6 +5,7 @@
 #include "src/backup/content.h"
 #include "src/backup/service.h"
 #include "src/blobs/hash_scrubber.h"
+#include "src/jobs/routes.h"
 
 namespace kraken::backup {
 namespace {
@@ -30,13 +31,9 @@ Result<Request> request_of(const http::RequestHead& head) {
   return request;
 }
 
-net::Task<> write_line(http::Exchange& exchange, std::string line) { co_return co_await exchange.write(line); }
-
-net::Task<> post_operation(http::Exchange& exchange, Service& service, const Cluster& cluster, net::FilePool& pool) {
-  KR_CO_TRY(Request request, request_of(exchange.request()));
-  const std::string operation = exchange.param(0);
-  Job job(cluster, pool, std::move(request), [&](std::string line) { return write_line(exchange, std::move(line)); });
-  KR_CO_CHECK(co_await exchange.start(200, {{"Content-Type", "application/x-ndjson"}}, std::nullopt));
+net::Task<> run_operation(Service& service, const Cluster& cluster, net::FilePool& pool, Request request, jobs::Run& run) {
+  const std::string operation = run.record.subject;
+  Job job(cluster, pool, std::move(request), &run);
   const auto result = co_await service.run(operation, job);
   Json last{{"event", result ? "result" : "failed"},
             {"schema", fmt::format("kraken.backup_{}/1", operation)},
@@ -44,8 +41,19 @@ net::Task<> post_operation(http::Exchange& exchange, Service& service, const Clu
             {"dry_run", job.request.dry_run}};
   last.update(result ? *result : Json{{"code", info(result.error().code).name}, {"text", result.error().detail}});
   last.emplace("problems", Json::array());
-  KR_CO_CHECK(co_await write_line(exchange, json_text(last) + "\n"));
-  co_return co_await exchange.finish();
+  run.set_result(last);
+  KR_CO_CHECK(result);
+  for (const auto& field : result->items())
+    if (field.value().is_number_unsigned()) run.record.counts[field.key()] = field.value();
+  run.record.phase.clear();
+  co_return Result<>();
+}
+
+net::Task<> post_operation(http::Exchange& exchange, Service& service, const Cluster& cluster, net::FilePool& pool) {
+  KR_CO_TRY(const Request request, request_of(exchange.request()));
+  const std::string operation = exchange.param(0).substr(0, 64);
+  const jobs::Record record{.kind = "backup", .subject = operation, .dry_run = request.dry_run, .is_listed = operation != "ls" && operation != "cancel"};
+  co_return co_await jobs::serve(exchange, cluster.runner, record, std::bind_front(run_operation, std::ref(service), std::cref(cluster), std::ref(pool), request));
 }
 
 /// Settings are not served: every node has them.

@@ -10,6 +10,7 @@
 #include "src/base/events.h"
 #include "src/base/log.h"
 #include "src/base/metrics.h"
+#include "src/jobs/runner.h"
 #include "storage/backend/backends.h"
 
 namespace kraken::backup {
@@ -40,7 +41,7 @@ constexpr Operation kOperations[] = {
 
 }  // namespace
 
-/// Runs an operation beside the tasks that may end it: a stopping node, a lost lease, or a client that has gone.
+/// Runs an operation beside the tasks that may end it: a stopping node, a lost lease, or a cancellation.
 struct Service::Supervisor {
   Service& service;
   const Operation& operation;
@@ -109,9 +110,7 @@ struct Service::Supervisor {
     for (;;) {
       KR_CO_TRY(const bool is_running, co_await pause(1s));
       if (!is_running) co_return Result<>();
-      const auto sent = co_await job.emit("progress", job.progress.phase,
-                                          {{"done", job.progress.items}, {"done_bytes", job.progress.bytes}});
-      if (!sent) co_return fail(Code::kCancelled, "the client has gone");
+      KR_CO_CHECK(co_await job.report_progress());
     }
   }
 };
@@ -253,7 +252,12 @@ net::Task<> Service::run_if_due() {
   const bool has_just_failed =
       state.failure && state.failure->operation == "create" && now - state.failure->at < kRetrySeconds;
   if (now < due_at(state) || has_just_failed) co_return Result<>();
-  Job job(cluster_, pool_, {}, nullptr);
+  KR_CO_CHECK(co_await cluster_.runner.run({.kind = "backup", .subject = "create", .by = "schedule"}, std::bind_front(&Service::run_scheduled, this, state, now)));
+  co_return Result<>();
+}
+
+net::Task<> Service::run_scheduled(State state, std::uint64_t now, jobs::Run& own) {
+  Job job(cluster_, pool_, {}, &own, true);
   const auto created = co_await run("create", job);
   if (!created && created.error().code == Code::kDiskFull) {
     KR_CO_CHECK(co_await run("prune", job));

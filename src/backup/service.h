@@ -55,6 +55,7 @@ class Service {
   net::Task<> follow_state();
   net::Task<> keep_schedule();
   net::Task<> run_if_due();
+  net::Task<> run_scheduled(State state, std::uint64_t now, jobs::Run& own);
   /// In Unix seconds; 0 without a schedule.
   std::uint64_t due_at(const State& state) const;
   void publish_metrics() const;

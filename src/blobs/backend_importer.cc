@@ -1,5 +1,6 @@
 #include "src/blobs/backend_importer.h"
 
+#include "src/base/backoff.h"
 #include "src/base/log.h"
 #include "src/blobs/backend_versions.h"
 #include "src/blobs/proof.h"
@@ -359,7 +360,7 @@ net::Task<> BackendImporter::migrate_shard(metadata::ShardId shard) {
 
 net::Task<> BackendImporter::migrate() {
   while (!metadata_.records_origins()) KR_CO_CHECK(co_await net::sleep_for(2s));
-  for (Duration pause = 2s;; pause = std::min<Duration>(2 * pause, 1h)) {
+  for (Duration pause = 2s;; pause = Backoff{2s, 1h}.next(pause)) {
     KR_CO_CHECK(co_await net::sleep_for(pause));
     Result<> result;
     for (std::uint32_t i = 0; i < metadata_.shards().count(); ++i) {

@@ -1,21 +1,22 @@
 #include "src/node/background_jobs.h"
 
+#include "config/shared.h"
 #include "src/base/file.h"
+#include "src/metadata/tag_history.h"
 #include "src/net/identity.h"
 
 namespace kraken::node {
+namespace {
 
-template <class Visitor>
-void BackgroundJobs::for_each_job(const Visitor& visit) {
-  const auto each = [&](const auto&... job) { ((job ? visit(*job) : void()), ...); };
-  each(comparison, notifier, pull_events, retention, upgrade_walk, missing_images, executor, repair, scrubber,
-       hash_scrubber, evictor, backend_repair);
-}
+void stop_all(const auto&... part) { ((part ? part->stop() : void()), ...); }
+
+}  // namespace
 
 Result<> BackgroundJobs::open() {
   KR_TRY(auto rules, tasks::RetentionRules::make(config_.retention));
-  retention = std::make_unique<tasks::Retention>(tasks::Retention::Options{}, std::move(rules), *metadata_.client,
-                                                 *runtime_.jobs_loop);
+  runner = std::make_unique<jobs::Runner>(runtime_.label, *metadata_.client, runtime_.jobs_loop->executor());
+  scheduler = std::make_unique<jobs::Scheduler>(*runner, *metadata_.client);
+  retention = std::make_unique<tasks::Retention>(std::move(rules), *metadata_.client);
   upgrade_walk = std::make_unique<tasks::UpgradeWalk>(tasks::UpgradeWalk::Options{}, *metadata_.client,
                                                       storage_.manifest_reader(), *runtime_.jobs_loop);
   executor = std::make_unique<tasks::Executor>(
@@ -36,14 +37,14 @@ Result<> BackgroundJobs::open() {
         *metadata_.client, write_blob, *external_.backends);
     write_back->add_to(*executor);
     backend_repair = std::make_unique<tasks::BackendRepair>(*metadata_.client, *external_.backends,
-                                                            storage_.manifest_reader(), runtime_.loops->next());
+                                                            storage_.manifest_reader());
   }
   const remotes::Content content(*metadata_.client, *storage_.blobs, *runtime_.pool);
   replication =
       std::make_unique<remotes::Replication>(remotes::Lane::Options{}, *external_.remotes, content, *external_.client);
   replication->add_to(*executor);
   comparison =
-      std::make_unique<remotes::Comparison>(remotes::Comparison::Options{}, *replication, content, *runtime_.jobs_loop);
+      std::make_unique<remotes::Comparison>(*replication, content, *runtime_.jobs_loop);
   missing_images = std::make_unique<remotes::MissingImages>(remotes::MissingImages::Options{}, *replication,
                                                             *storage_.blobs, *runtime_.jobs_loop);
   metadata_.missing_images = missing_images.get();
@@ -57,7 +58,23 @@ Result<> BackgroundJobs::open() {
   pulls = std::make_unique<Pulls>(*pull_notes, *pull_events, *metadata_.client);
   make_repair();
   make_backup();
+  add_schedules();
   return {};
+}
+
+void BackgroundJobs::add_schedules() {
+  const auto why_paused = [this]() -> std::string {
+    return metadata_.client->pauses().deletion ? "a backup or restore is in progress" : retention->why_off();
+  };
+  scheduler->add({.kind = "retention",
+                  .first = std::chrono::hours(24),  // leaves time to review what changed rules would delete
+                  .settings = config::shared_values(config_)["retention"] + config::shared_values(config_)["protect"],
+                  .why_paused = why_paused,
+                  .job = std::bind_front(&tasks::Retention::run_scheduled, retention.get())});
+  const auto expire = [this](jobs::Run&, kv::ShardId shard) { return metadata::expire_tag_history(*metadata_.client, shard); };
+  scheduler->add({.kind = "tag-history", .job = expire});
+  for (const std::string& remote : replication->names())
+    scheduler->add({.kind = "replicate", .subject = remote, .job = std::bind_front(&remotes::Comparison::run_scheduled, comparison.get())});
 }
 
 bool BackgroundJobs::task_failed(kv::ShardId shard, const metadata::state::TaskRow& task) {
@@ -117,6 +134,7 @@ void BackgroundJobs::make_backup() {
       .replication = *replication,
       .comparison = *comparison,
       .retention = *retention,
+      .runner = *runner,
       .internal = *runtime_.client,
       .external = *external_.client,
       .admin_addresses = metadata_.ways(config_.admin.port),
@@ -126,23 +144,24 @@ void BackgroundJobs::make_backup() {
 }
 
 void BackgroundJobs::start() {
-  pull_notes->start();
-  backup->start();
-  for_each_job([](auto& job) {
-    if constexpr (requires { job.start(); }) job.start();
-  });
+  const auto start_all = [](const auto&... part) { ((part ? part->start() : void()), ...); };
+  start_all(runner, scheduler, pull_notes, backup, notifier, pull_events, executor, repair, scrubber, hash_scrubber, evictor);
+  upgrade_walk->start(*scheduler);
   metadata_.set_listener(this);
 }
 
+void BackgroundJobs::drain() { stop_all(backup, scheduler, runner, pull_notes); }
+
 void BackgroundJobs::stop() {
   metadata_.set_listener(nullptr);
-  for_each_job([](auto& job) { job.stop(); });
+  stop_all(notifier, pull_events, upgrade_walk, missing_images, executor, repair, scrubber, hash_scrubber, evictor);
 }
 
 void BackgroundJobs::leadership(kv::ShardId shard, bool leads) {
-  for_each_job([&](auto& job) {
-    if constexpr (requires { job.leadership(shard, leads); }) job.leadership(shard, leads);
-  });
+  scheduler->leadership(shard, leads);
+  notifier->leadership(shard, leads);
+  executor->leadership(shard, leads);
+  repair->leadership(shard, leads);
 }
 
 void BackgroundJobs::tasks_added(kv::ShardId shard) {

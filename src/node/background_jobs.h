@@ -7,6 +7,7 @@
 #include "src/blobs/backend_versions.h"
 #include "src/blobs/evictor.h"
 #include "src/blobs/hash_scrubber.h"
+#include "src/jobs/scheduler.h"
 #include "src/node/pulls.h"
 #include "src/node/storage.h"
 #include "src/remotes/comparison.h"
@@ -26,9 +27,12 @@ class BackgroundJobs final : private ShardListener {
       : runtime_(runtime), external_(external), metadata_(metadata), storage_(storage) {}
   Result<> open();
   void start();
-  /// Stops all but `pull_notes` and `backup`, which must stop while the node can still write.
+  /// Stops those that write as they end, and so must end before the node gives up leadership.
+  void drain();
   void stop();
 
+  std::unique_ptr<jobs::Runner> runner;
+  std::unique_ptr<jobs::Scheduler> scheduler;
   std::unique_ptr<tasks::BackendRepair> backend_repair;  // null without backends
   std::unique_ptr<blobs::BackendVersions> versions;      // null without backends
   std::unique_ptr<tasks::Purge> purge;
@@ -54,9 +58,7 @@ class BackgroundJobs final : private ShardListener {
   /// See tasks::Options::on_failure.
   bool task_failed(kv::ShardId shard, const metadata::state::TaskRow& task);
   void make_backup();
-  /// Visits the jobs in the order in which they stop. Each has stop(), and may have start() and leadership().
-  template <class Visitor>
-  void for_each_job(const Visitor& visit);
+  void add_schedules();
   net::Task<void> write_back_blob(Digest digest, std::string backend);
   net::Task<void> report_satisfied(kv::ShardId shard, std::uint64_t epoch);
 

@@ -86,13 +86,13 @@ http::Router Servers::admin_router() {
                                .rates = &rates_,
                                .registry_port = config_.proxy.port});
   admin::add_status_routes(router, status_);
-  admin::TaskDeps tasks{.metadata = metadata_.client.get(), .repair = jobs_.backend_repair.get()};
+  admin::TaskDeps tasks{.metadata = metadata_.client.get(), .repair = jobs_.backend_repair.get(), .runner = jobs_.runner.get()};
   if (jobs_.write_back) tasks.backend_of = [this](const metadata::state::TaskRow& row) { return jobs_.write_back->backend_of(row); };
   admin::add_task_routes(router, std::move(tasks));
-  admin::add_collection_routes(router, {.metadata = metadata_.client.get(), .blobs = storage_.blobs.get(), .is_disabled = config_.gc.disabled});
-  admin::add_repository_routes(router, *metadata_.client, storage_.manifest_reader(), [this] { return storage_.blobs->push_load(); });
+  admin::add_collection_routes(router, {.metadata = metadata_.client.get(), .blobs = storage_.blobs.get(), .runner = jobs_.runner.get(), .is_disabled = config_.gc.disabled});
+  admin::add_repository_routes(router, *jobs_.runner, *metadata_.client, storage_.manifest_reader(), [this] { return storage_.blobs->push_load(); });
   admin::add_catalog_routes(router, *metadata_.client, storage_.manifest_reader());
-  admin::add_retention_routes(router, *metadata_.client, *jobs_.retention);
+  admin::add_retention_routes(router, *jobs_.runner, *jobs_.retention);
   admin::add_rights_routes(router, {.metadata = metadata_.client.get(),
                                     .gate = runtime_.gate.get(),
                                     .client = runtime_.client.get(),
@@ -111,7 +111,8 @@ http::Router Servers::admin_router() {
     for (const tracker::Agents::Agent& agent : swarm_.agents.list()) agents.push_back({agent.address, agent.port});
     return agents;
   });
-  remotes::add_routes(router, *jobs_.comparison);
+  remotes::add_routes(router, *jobs_.runner, *jobs_.comparison);
+  jobs::add_routes(router, {*jobs_.runner, *jobs_.scheduler, *preheat_});
   blobs::add_passing_on(router, *runtime_.client, membership_.ring().addresses(config_.admin.port));
   return router;
 }

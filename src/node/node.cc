@@ -67,8 +67,7 @@ class Node::Impl {
   void stop() {
     if (std::exchange(stopped_, true)) return;
     if (health) health->set_stopping();
-    if (jobs) jobs->backup->stop();
-    if (jobs) jobs->pull_notes->stop();  // a single node cannot write after it gives up leadership
+    if (jobs) jobs->drain();
     // Transfer leadership while requests are still served, so that none waits for this node after it has gone.
     if (metadata) metadata->groups->drain();
     if (servers) servers->stop();

@@ -1,5 +1,6 @@
 #include "src/node/swarm.h"
 
+#include "src/base/backoff.h"
 #include "src/base/log.h"
 
 namespace kraken::node {
@@ -70,8 +71,8 @@ Result<> Swarm::start() {
 }
 
 net::Task<void> Swarm::learn_zones() {
-  for (Duration pause = std::chrono::milliseconds(250);;
-       pause = std::min<Duration>(2 * pause, std::chrono::seconds(30))) {
+  constexpr Backoff kBackoff{std::chrono::milliseconds(250), std::chrono::seconds(30)};
+  for (Duration pause = kBackoff.min;; pause = kBackoff.next(pause)) {
     KR_CO_CHECK(co_await net::sleep_for(pause));
     const auto ring = membership_.ring().get();
     for (const auto& member : ring->members()) {

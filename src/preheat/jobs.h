@@ -5,6 +5,7 @@
 #include <mutex>
 #include <set>
 
+#include "src/jobs/record.h"
 #include "src/metadata/client.h"
 #include "src/net/event.h"
 #include "src/preheat/protocol.h"
@@ -13,12 +14,7 @@ namespace kraken::preheat {
 
 inline constexpr std::uint32_t kClusterVersion = 3;
 
-enum class State : std::uint8_t { kPending, kRunning, kSuccess, kFail, kCancelled };
-NLOHMANN_JSON_SERIALIZE_ENUM(State, {{State::kPending, "PENDING"},
-                                     {State::kRunning, "RUNNING"},
-                                     {State::kSuccess, "SUCCESS"},
-                                     {State::kFail, "FAIL"},
-                                     {State::kCancelled, "CANCELLED"}})
+using jobs::State;
 
 /// The targets are the nodes, counted as one, and each agent.
 struct Summary {

@@ -9,6 +9,7 @@
 #include "http/request_info.h"
 #include "src/base/log.h"
 #include "src/core/json_shape.h"
+#include "src/net/deadline.h"
 #include "src/preheat/coordinator.h"
 #include "src/registry/image_blobs.h"
 
@@ -144,18 +145,11 @@ net::Task<> get_job(Exchange& exchange, Service& service) {
 
 net::Task<> cancel_job(Exchange& exchange, Service& service) {
   const RequestHead& head = exchange.request();
-  for (int attempt = 1;; ++attempt) {
-    KR_CO_TRY(Job job, co_await find_job(exchange, service));
-    if (job.by != http::actor_of(head) && !may(head, http::Verb::kAdmin, job.repository))
-      co_return fail(Code::kDenied, "only the user who started a job, or an administrator, may cancel it");
-    if (job.is_active()) {
-      job.summary.state = State::kCancelled;
-      const auto updated = co_await service.jobs->update(job);
-      if (!updated && updated.error().code == Code::kConflict && attempt < kCancelAttempts) continue;
-      KR_CO_CHECK(updated);
-    }
-    co_return co_await respond(exchange, encode(describe(job)));
-  }
+  KR_CO_TRY(const Job job, co_await find_job(exchange, service));
+  if (job.by != http::actor_of(head) && !may(head, http::Verb::kAdmin, job.repository))
+    co_return fail(Code::kDenied, "only the user who started a job, or an administrator, may cancel it");
+  KR_CO_CHECK(co_await service.cancel(job.id));
+  co_return co_await get_job(exchange, service);
 }
 
 net::Task<> hand_out_work(Exchange& exchange, Service& service) {
@@ -217,6 +211,33 @@ Service::~Service() = default;
 void Service::start() { coordinator->start(); }
 void Service::stop() { coordinator->stop(); }
 bool Service::has_work() const { return fleet->has_work(); }
+
+net::Task<std::vector<jobs::Record>> Service::records() {
+  const auto current = co_await net::with_deadline(std::chrono::seconds(2), jobs->read());
+  const Jobs::List all = current.value_or(jobs->local());
+  std::vector<jobs::Record> records;
+  for (const Job& job : *all) {
+    const Summary& summary = job.summary;
+    const auto failure = summary.failures.begin();
+    records.push_back({.id = job.id, .kind = "preheat", .subject = job.image, .by = job.by, .state = summary.state, .started_ms = job.created_ms,
+                       .phase = "targets", .done = summary.done, .total = job.agent_count + 1,
+                       .counts = {{"bytes", summary.done_bytes}, {"failed", summary.failed}},
+                       .error = summary.failures.empty() ? "" : failure->first + ": " + failure->second});
+  }
+  co_return records;
+}
+
+net::Task<> Service::cancel(std::string id) {
+  for (int attempt = 1;; ++attempt) {
+    KR_CO_TRY(const auto all, co_await jobs->read());
+    const auto found = std::ranges::find(*all, id, &Job::id);
+    if (found == all->end() || !found->is_active()) co_return Result<>();
+    Job job = *found;
+    job.summary.state = State::kCancelled;
+    const auto updated = co_await jobs->update(std::move(job));
+    if (updated || updated.error().code != Code::kConflict || attempt == kCancelAttempts) co_return updated;
+  }
+}
 
 void add_job_routes(http::Router& router, Service& service) {
   router.add(http::Method::kGet, "/preheat", http::Need::a_name(),

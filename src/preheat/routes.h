@@ -7,6 +7,7 @@
 #include "http/router.h"
 #include "src/blobs/forward.h"
 #include "src/blobs/service.h"
+#include "src/jobs/routes.h"
 #include "src/net/event.h"
 #include "src/registry/registry.h"
 #include "src/tracker/agents.h"
@@ -31,14 +32,16 @@ struct Deps {
   net::Executor executor;
 };
 
-struct Service {
+struct Service final : kraken::jobs::ClusterJobs {
   explicit Service(Deps dependencies);
-  ~Service();
+  ~Service() override;
   void start();
   /// Not on a loop. Repeating it is harmless.
   void stop();
   /// For heartbeat responses: whether some agent has a job.
   bool has_work() const;
+  net::Task<std::vector<kraken::jobs::Record>> records() override;
+  net::Task<> cancel(std::string id) override;
 
   const Deps deps;
   const std::unique_ptr<Jobs> jobs;

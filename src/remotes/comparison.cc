@@ -1,5 +1,7 @@
 #include "src/remotes/comparison.h"
 
+#include <nlohmann/json.hpp>
+
 #include "src/base/log.h"
 #include "src/metadata/client_ask.h"
 #include "src/net/deadline.h"
@@ -13,44 +15,32 @@ constexpr std::size_t kAtOnce = 8;
 
 }  // namespace
 
-net::Task<void> Comparison::run() {
-  for (;;) {
-    KR_CO_CHECK(co_await net::sleep_for(options_.interval));
-    for (const std::string& remote : replication_.names()) {
-      const auto compared = co_await compare_led(remote);
-      if (!compared && compared.error().code == Code::kCancelled) co_return compared;
-      if (!compared) log::info("replication.not_compared", "remote={} error=\"{}\"", remote, compared.error().detail);
-    }
-  }
+net::Task<void> Comparison::run_now(jobs::Run& run) {
+  return run.each_shard(content_.metadata().shards(), std::bind_front(&Comparison::compare_shard, this));
 }
 
-net::Task<void> Comparison::compare_led(std::string remote) {
-  const auto& shards = content_.metadata().shards();
-  std::size_t different = 0;
-  for (std::uint32_t shard = 0; shard < shards.count(); ++shard) {
-    {
-      const std::scoped_lock lock(mutex_);
-      if (!led_.contains(shards.at(shard))) continue;
-    }
-    for (std::optional<Place> place = Place{.shard = shard, .repository = {}, .tag = {}};
-         place && place->shard == shard;) {
-      KR_CO_TRY(auto page, co_await look(remote, *std::move(place), true));
-      different += page.differences.size();
-      place = std::move(page.next);
-    }
-  }
-  if (different > 0)
+net::Task<void> Comparison::run_scheduled(jobs::Run& run, metadata::ShardId shard) {
+  const std::string& remote = run.record.subject;
+  const std::uint64_t before = run.record.counts["different"];
+  const auto compared = co_await compare_shard(run, shard);
+  if (!compared) log::info("replication.not_compared", "remote={} error=\"{}\"", remote, compared.error().detail);
+  if (const std::uint64_t different = run.record.counts["different"] - before; different > 0)
     log::warn("replication.different", "remote={} values={} what=\"replicating them again\"", remote, different);
-  co_return Result<>();
+  co_return compared;
 }
 
-void Comparison::leadership(metadata::ShardId shard, bool leads) {
-  const std::scoped_lock lock(mutex_);
-  if (leads) {
-    led_.insert(shard);
-  } else {
-    led_.erase(shard);
+net::Task<void> Comparison::compare_shard(jobs::Run& run, metadata::ShardId shard) {
+  const std::uint32_t index = shard.value() - 1U;  // shard 0 is the system group
+  for (std::optional place = Place{.shard = index, .repository = {}, .tag = {}}; place && place->shard == index;) {
+    KR_CO_CHECK(run.check());
+    KR_CO_TRY(auto page, co_await next(run.record.subject, *std::move(place), !run.record.dry_run));
+    run.record.counts["compared"] += page.compared;
+    run.record.counts["different"] += page.differences.size();
+    for (const Difference& one : page.differences)
+      KR_CO_CHECK(co_await run.emit({{"value", one.value}, {"here", one.here}, {"there", one.there}}));
+    place = std::move(page.next);
   }
+  co_return Result<>();
 }
 
 net::Task<ComparedPage> Comparison::next(std::string remote, Place place, bool adds_tasks) {

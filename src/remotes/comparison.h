@@ -3,13 +3,11 @@
 // there; what differs gets a task, as a push does. So whatever kept a value from arriving, it arrives in the end.
 // Threads: `next` any loop; the work is done on the executor's. What is passed to the constructor outlives it.
 
-#include <mutex>
-#include <set>
 #include <string>
 #include <vector>
 
+#include "src/jobs/run.h"
 #include "src/net/loop.h"
-#include "src/net/scope.h"
 #include "src/remotes/replication.h"
 
 namespace kraken::remotes {
@@ -38,19 +36,12 @@ struct ComparedPage {
 
 class Comparison {
  public:
-  struct Options {
-    Duration interval = std::chrono::hours(6);
-  };
-  Comparison(Options options, Replication& replication, Content content, net::Loop& loop)
-      : options_(options), replication_(replication), content_(content), loop_(loop), scope_(loop.executor()) {}
+  Comparison(Replication& replication, Content content, net::Loop& loop)
+      : replication_(replication), content_(content), loop_(loop) {}
 
-  /// Every `interval`, for each remote and the shards that this node leads.
-  void start() { scope_.spawn("remotes.compare", run()); }
-  /// Not on a loop. Repeating it is harmless.
-  void stop() { scope_.stop_and_wait(); }
-
-  /// This node began to lead the shard, or ceased to. Any thread.
-  void leadership(metadata::ShardId shard, bool leads);
+  // Jobs that emit each difference. The run's subject is the remote.
+  net::Task<void> run_now(jobs::Run& run);
+  net::Task<void> run_scheduled(jobs::Run& run, metadata::ShardId shard);
 
   /// The page behind `place`. `adds_tasks`: what differs is sent. kNotFound: no such remote.
   net::Task<ComparedPage> next(std::string remote, Place place, bool adds_tasks);
@@ -60,20 +51,15 @@ class Comparison {
     Value value;
     std::uint64_t revision = 0;  // of a tag
   };
-  net::Task<void> run();
-  net::Task<void> compare_led(std::string remote);
+  net::Task<void> compare_shard(jobs::Run& run, metadata::ShardId shard);
   net::Task<ComparedPage> look(std::string remote, Place place, bool adds_tasks);
   net::Task<std::vector<Candidate>> tags(metadata::ShardId shard, Place& place) const;
   net::Task<std::vector<Candidate>> untagged(metadata::ShardId shard, Place& place) const;
   net::Task<std::optional<Difference>> compare(std::string remote, Candidate candidate, bool adds_task) const;
 
-  const Options options_;
   Replication& replication_;
   const Content content_;
   net::Loop& loop_;
-  std::mutex mutex_;
-  std::set<metadata::ShardId> led_;  // by mutex_
-  net::Scope scope_;                 // last
 };
 
 }  // namespace kraken::remotes

@@ -6,11 +6,11 @@
 // Answers one JSON object a line, while it goes on: {"value", "here", "there"} of each difference, and at the end
 // {"compared", "different"}, or {"error"}. Threads: handlers run on any loop. `comparison` outlives the server.
 
-#include "http/router.h"
+#include "src/jobs/routes.h"
 #include "src/remotes/comparison.h"
 
 namespace kraken::remotes {
 
-void add_routes(http::Router& router, Comparison& comparison);
+void add_routes(http::Router& router, jobs::Runner& runner, Comparison& comparison);
 
 }  // namespace kraken::remotes

@@ -1,6 +1,7 @@
 #include "src/tasks/backend_repair.h"
 
 #include <algorithm>
+#include <nlohmann/json.hpp>
 
 #include "src/base/log.h"
 #include "src/metadata/client_ask.h"
@@ -17,35 +18,28 @@ constexpr std::uint32_t kPage = 500;
 
 }  // namespace
 
-Result<> BackendRepair::start(bool dry_run) {
-  {
-    const std::scoped_lock lock(mutex_);
-    if (status_.running) return fail(Code::kConflict, "a backend repair is already running");
-    status_ = Status();
-    status_.running = true;
-  }
-  scope_.spawn("tasks.backend_repair", run(dry_run));
-  return {};
+net::Task<> BackendRepair::start(jobs::Runner& runner, std::string by, bool dry_run) {
+  if (last_ && last_->record.is_active()) co_return fail(Code::kConflict, "a backend repair is already running");
+  const jobs::Record record{.kind = "backend-repair", .by = std::move(by), .dry_run = dry_run};
+  KR_CO_TRY(last_, co_await runner.submit(record, std::bind_front(&BackendRepair::run, this)));
+  co_return Result<>();
 }
 
-BackendRepair::Status BackendRepair::status() const {
-  const std::scoped_lock lock(mutex_);
-  return status_;
+net::Task<std::string> BackendRepair::status() const {
+  jobs::Record record = last_ ? last_->record : jobs::Record();
+  nlohmann::json out{{"job", record.id}, {"running", last_ && record.is_active()}, {"error", record.error}};
+  for (const char* name : {"blobs", "blobs_lost", "tags", "tags_missing"}) out[name] = record.counts[name];
+  co_return out.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
 }
 
-net::Task<void> BackendRepair::run(bool dry_run) {
+net::Task<void> BackendRepair::run(jobs::Run& run) {
+  const bool dry_run = run.record.dry_run;
   // What blobs were lost first: a tag's task then writes them again.
   auto done = co_await compare_blobs(dry_run);
   if (done) done = co_await compare_tags(dry_run);
   if (done && metadata_.notes_backends()) done = co_await compare_untagged(dry_run);
-  note([&](Status& status) {
-    status.running = false;
-    if (!done) status.error = done.error().detail;
-  });
-  const Status found = status();
-  log::info("tasks.backends_compared", "blobs={} lost={} tags={} missing={} dry_run={} error=\"{}\"", found.blobs,
-            found.blobs_lost, found.tags, found.tags_missing, dry_run, found.error);
-  co_return Result<>();
+  log::info("tasks.backends_compared", "blobs={} lost={} tags={} missing={} dry_run={} error=\"{}\"", count("blobs"), count("blobs_lost"), count("tags"), count("tags_missing"), dry_run, done ? "" : done.error().detail);
+  co_return done;
 }
 
 net::Task<BackendRepair::Looked> BackendRepair::look(Digest digest, metadata::BlobRow row) {
@@ -68,15 +62,15 @@ net::Task<void> BackendRepair::compare_blobs(bool dry_run) {
       std::vector<net::Task<Looked>> looks;
       for (const metadata::state::NamedBlob& blob : page.blobs)
         if (blob.row.readable() && !blob.row.backends.empty()) looks.push_back(look(blob.digest, blob.row));
-      const std::size_t count = looks.size();
+      KR_CO_CHECK(last_->check());
       const auto looked = co_await net::parallel(std::move(looks), kAtOnce);
       for (const auto& one : looked) {
         if (!one) co_return std::unexpected(one.error());
         if (one->lost_by.empty()) continue;
-        note([](Status& status) { ++status.blobs_lost; });
+        ++count("blobs_lost");
         if (!dry_run) KR_CO_CHECK(co_await metadata_.unbacked(one->digest, one->lost_by));
       }
-      note([&](Status& status) { status.blobs += count; });
+      count("blobs") += looked.size();
       if (!page.more || page.blobs.empty()) break;
       query.after = page.blobs.back().digest;
     }
@@ -89,7 +83,7 @@ net::Task<void> BackendRepair::compare_tag(Repository repository, metadata::stat
   const backend::Place* const blobs = backends_.for_blobs(repository.str());
   const bool is_written = (place != nullptr && place->is_written) || (blobs != nullptr && blobs->is_written);
   if (!is_written || tag.row.provenance.is_cached()) co_return Result<>();
-  note([](Status& status) { ++status.tags; });
+  ++count("tags");
   // The backend may have a newer value, which must not be overwritten.
   if (tag.row.provenance.is_imported() && place != nullptr) {
     const auto named = co_await place->tag(repository, tag.tag);
@@ -103,8 +97,8 @@ net::Task<void> BackendRepair::compare_tag(Repository repository, metadata::stat
     is_missing = !named || *named != tag.row.digest;
   }
   // Somewhere below any tag may be what was lost, and its task costs little where nothing is.
-  const bool any_lost = status().blobs_lost > 0;
-  if (is_missing) note([](Status& status) { ++status.tags_missing; });
+  const bool any_lost = count("blobs_lost") > 0;
+  if (is_missing) ++count("tags_missing");
   if ((!is_missing && !any_lost) || dry_run) co_return Result<>();
   co_return co_await add_task(std::move(repository), tag, tag.row.digest);
 }
@@ -162,7 +156,7 @@ net::Task<void> BackendRepair::add_task(Repository repository, std::optional<met
 }
 
 net::Task<void> BackendRepair::compare_untagged(bool dry_run) {
-  const bool any_lost = status().blobs_lost > 0;
+  const bool any_lost = count("blobs_lost") > 0;
   for (std::uint32_t i = 0; i < metadata_.shards().count(); ++i) {
     metadata::state::ListUntagged question{.after = std::nullopt, .limit = kPage};
     for (;;) {
@@ -170,10 +164,9 @@ net::Task<void> BackendRepair::compare_untagged(bool dry_run) {
                 co_await metadata::ask(metadata_, metadata_.shards().at(i), question, metadata::Read::kLinearizable));
       for (const metadata::state::NamedManifest& one : page.manifests) {
         KR_CO_TRY(const bool is_missing, co_await is_unrecorded(one.repository, one.manifest));
-        note([&](Status& status) {
-          ++status.tags;
-          status.tags_missing += is_missing ? 1 : 0;
-        });
+        KR_CO_CHECK(last_->check());
+        ++count("tags");
+        if (is_missing) ++count("tags_missing");
         if ((is_missing || any_lost) && !dry_run)
           KR_CO_CHECK(co_await add_task(one.repository, std::nullopt, one.manifest));
       }
@@ -190,6 +183,7 @@ net::Task<void> BackendRepair::compare_tags(bool dry_run) {
     for (const Repository& repository : repositories.repositories) {
       for (std::string last_tag;;) {
         KR_CO_TRY(const auto page, co_await metadata_.list_tags(repository, last_tag, kPage));
+        KR_CO_CHECK(last_->check());
         std::vector<net::Task<void>> tags;
         for (const auto& tag : page.tags) tags.push_back(compare_tag(repository, tag, dry_run));
         const auto compared = co_await net::parallel(std::move(tags), kAtOnce);

@@ -3,18 +3,15 @@
 // configured. All records are compared with what the backend shows; what is missing gets a write-back task, as if it
 // had just been pushed. One run at a time, on the node that was asked.
 //
-// Threads: any. Lifetime: stop() before the references go.
+// Threads: the runner's loop. Lifetime: the runner stops before this and the references go.
 
-#include <cstdint>
 #include <memory>
-#include <mutex>
 #include <string>
 
+#include "src/jobs/runner.h"
 #include "src/metadata/client.h"
 #include "src/metadata/image.h"
 #include "src/metadata/manifest_push.h"
-#include "src/net/loop.h"
-#include "src/net/scope.h"
 
 namespace kraken::backend {
 class Backends;
@@ -25,23 +22,13 @@ namespace kraken::tasks {
 
 class BackendRepair {
  public:
-  struct Status {
-    bool running = false;
-    std::uint64_t blobs = 0;         // compared
-    std::uint64_t blobs_lost = 0;    // recorded as there, and not
-    std::uint64_t tags = 0;          // and manifests that have none
-    std::uint64_t tags_missing = 0;  // or naming something else
-    std::string error;               // with which the last run ended; empty: it came through
-  };
-
-  BackendRepair(metadata::Client& metadata, const backend::Backends& backends, metadata::ManifestReader read,
-                net::Loop& loop)
-      : metadata_(metadata), backends_(backends), read_(std::move(read)), scope_(loop.executor()) {}
+  BackendRepair(metadata::Client& metadata, const backend::Backends& backends, metadata::ManifestReader read)
+      : metadata_(metadata), backends_(backends), read_(std::move(read)) {}
 
   /// kConflict: one runs. `dry_run`: nothing is changed.
-  Result<> start(bool dry_run);
-  Status status() const;
-  void stop() { scope_.stop_and_wait(); }
+  net::Task<> start(jobs::Runner& runner, std::string by, bool dry_run);
+  /// Of the last run, as GET /repair/backends returns it.
+  net::Task<std::string> status() const;
 
  private:
   struct Looked {
@@ -49,7 +36,7 @@ class BackendRepair {
     std::string lost_by;  // the backend's name; empty: it is there
   };
 
-  net::Task<void> run(bool dry_run);
+  net::Task<void> run(jobs::Run& run);
   net::Task<void> compare_blobs(bool dry_run);
   net::Task<Looked> look(Digest digest, metadata::BlobRow row);
   net::Task<void> compare_tags(bool dry_run);
@@ -59,18 +46,12 @@ class BackendRepair {
   net::Task<bool> has_links(const backend::Place& place, Repository repository, metadata::ImageParts::Part manifest);
   net::Task<void> add_task(Repository repository, std::optional<metadata::state::NamedTag> tag, Digest manifest);
   net::Task<void> compare_tag(Repository repository, metadata::state::NamedTag tag, bool dry_run);
-  template <class Change>
-  void note(Change change) {
-    const std::scoped_lock lock(mutex_);
-    change(status_);
-  }
+  std::uint64_t& count(const char* name) { return last_->record.counts[name]; }
 
   metadata::Client& metadata_;
   const backend::Backends& backends_;
   const metadata::ManifestReader read_;
-  mutable std::mutex mutex_;
-  Status status_;
-  net::Scope scope_;  // last
+  std::shared_ptr<jobs::Run> last_;
 };
 
 }  // namespace kraken::tasks

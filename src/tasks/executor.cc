@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "src/base/backoff.h"
 #include "src/base/log.h"
 #include "src/base/metrics.h"
 #include "src/blobs/service.h"
@@ -319,10 +320,7 @@ MonotonicTime Executor::Impl::next_again(ShardId shard) const {
 
 void Executor::Impl::defer(const Id& id, Duration least) {
   Deferred& waits = deferred[id];
-  Duration backoff = options.backoff_min;
-  for (std::uint32_t i = 0; i < waits.failures && backoff < options.backoff_max; ++i) backoff *= 2;
-  ++waits.failures;
-  waits.until = now() + std::max(least, std::min(backoff, options.backoff_max));
+  waits.until = now() + std::max(least, Backoff{options.backoff_min, options.backoff_max}.after(++waits.failures));
 }
 
 net::Task<void> Executor::Impl::run_task(ShardId shard, Task task) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "src/base/backoff.h"
 #include "src/base/log.h"
 #include "src/net/deadline.h"
 #include "src/tasks/repair_impl.h"
@@ -229,7 +230,7 @@ net::Task<void> Repair::Impl::walk(ShardId shard, std::shared_ptr<Led> state) {
 
 bool Repair::Impl::walked(ShardId shard, Led& state, Walk found, bool whole) {
   if (!whole) {
-    state.backoff = std::clamp(state.backoff * 2, options.backoff_min, options.backoff_max);
+    state.backoff = Backoff{options.backoff_min, options.backoff_max}.next(state.backoff);
     state.next_at = now() + state.backoff;
     return false;
   }
@@ -252,7 +253,7 @@ void Repair::Impl::worked(Led& state) {
   if (std::exchange(state.again, false)) {
     state.next_at = std::min(state.next_at, now() + options.backoff_min);
   } else if (state.failed) {
-    state.backoff = std::clamp(state.backoff * 2, options.backoff_min, options.backoff_max);
+    state.backoff = Backoff{options.backoff_min, options.backoff_max}.next(state.backoff);
     state.next_at = std::min(state.next_at, now() + state.backoff);
   } else {
     state.backoff = Duration::zero();

@@ -34,13 +34,14 @@ net::Task<std::vector<UntaggedManifest>> next_untagged(metadata::Client& metadat
 class Pass {
  public:
   Pass(metadata::Client& metadata, const PushLoad& push_load, Repository repository, const RequestInfo& request,
-       Duration began, MonotonicTime until, Removal& removal)
+       Duration began, MonotonicTime until, Removal& removal, const RemovalProgress& progress)
       : metadata_(metadata),
         throttle_(push_load),
         repository_(std::move(repository)),
         request_(request),
         began_(began),
         removal_(removal),
+        progress_(progress),
         until_(until) {
     removal_.left = 0;
   }
@@ -79,6 +80,7 @@ class Pass {
       const auto end = std::ranges::next(next, throttle_.step_size(kAtOnce), deletes.end());
       std::vector some(std::make_move_iterator(std::exchange(next, end)), std::make_move_iterator(end));
       for (const auto& done : co_await net::parallel(std::move(some), kAtOnce)) KR_CO_CHECK(done);
+      if (progress_) KR_CO_CHECK(progress_(removal_));
       if (const Duration pause = throttle_.pause(); pause > Duration::zero())
         KR_CO_CHECK(co_await net::sleep_for(pause));
     }
@@ -128,6 +130,7 @@ class Pass {
   const RequestInfo& request_;
   const Duration began_;
   Removal& removal_;
+  const RemovalProgress& progress_;
   const MonotonicTime until_;
 };
 
@@ -153,16 +156,16 @@ net::Task<RepositoryContent> content_of(metadata::Client& metadata, Repository r
 }
 
 net::Task<Removal> remove_repository(metadata::Client& metadata, PushLoad push_load, Repository repository,
-                                     RequestInfo request) {
+                                     RequestInfo request, RemovalProgress progress) {
   Removal removal;
   const auto imported = co_await metadata::import_repository(metadata, repository);
   removal.more = !imported && imported.error().code == Code::kPending;
   KR_CO_TRY(const Duration began, co_await metadata.tick(metadata.shards().of(repository)));
   // What an index lists, and what is attached to an image, is free once that has gone.
-  const MonotonicTime until = system_clock().monotonic() + kWorkMax;
+  const MonotonicTime until = progress ? MonotonicTime::max() : system_clock().monotonic() + kWorkMax;
   for (std::uint64_t before = UINT64_MAX; before != removal.manifests && !removal.more;) {
     before = removal.manifests;
-    Pass pass(metadata, push_load, repository, request, began, until, removal);
+    Pass pass(metadata, push_load, repository, request, began, until, removal, progress);
     KR_CO_CHECK(co_await pass.run());
   }
   if (!imported && !removal.more)

@@ -23,8 +23,10 @@ struct Removal {
   std::uint64_t left = 0;  // that are protected, or listed by an index with such a tag
   bool more = false;       // the time was over first: call it again
 };
-/// Works for half a minute at most, in steps that give way to pushes.
+/// Told after each step. An error ends the removal.
+using RemovalProgress = std::function<Result<>(const Removal&)>;
+/// Works in steps that give way to pushes; without `progress`, for half a minute at most.
 net::Task<Removal> remove_repository(metadata::Client& metadata, PushLoad push_load, Repository repository,
-                                     RequestInfo request = {});
+                                     RequestInfo request = {}, RemovalProgress progress = {});
 
 }  // namespace kraken::tasks

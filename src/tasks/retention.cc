@@ -1,13 +1,14 @@
 #include "src/tasks/retention.h"
 
 #include <algorithm>
+#include <nlohmann/json.hpp>
 
+#include "src/base/human.h"
 #include "src/base/log.h"
 #include "src/base/metrics.h"
 #include "src/metadata/catalog.h"
 #include "src/metadata/client_ask.h"
 #include "src/metadata/image.h"
-#include "src/metadata/tag_history.h"
 #include "src/tasks/pull_notes.h"
 #include "src/tasks/untagged.h"
 
@@ -51,7 +52,23 @@ net::Task<void> date_tags(metadata::Client& metadata, Repository repository, Now
   co_return Result<>();
 }
 
+/// `tag` is null for a manifest.
+net::Task<void> report(jobs::Run& run, const Going& going, const NamedTag* tag) {
+  nlohmann::ordered_json line{{"repository", going.repository.str()}};
+  if (tag != nullptr) line["tag"] = tag->tag.str();
+  line["manifest"] = (tag != nullptr ? tag->row.digest : going.manifest).str();
+  line["pushed_s"] = in_seconds(going.age);
+  if (going.pulled) line["pulled_s"] = in_seconds(*going.pulled);
+  ++run.record.counts[tag != nullptr ? "tags" : "manifests"];
+  return run.emit(line);
+}
+
 }  // namespace
+
+Retention::Retention(RetentionRules rules, metadata::Client& metadata) : rules_(std::move(rules)), metadata_(metadata) {
+  removed("tag");  // served from the start
+  removed("manifest");
+}
 
 std::string Retention::why_off() const {
   if (rules_.empty()) return "no `retention` rules are configured";
@@ -63,37 +80,25 @@ std::string Retention::why_off() const {
   return {};
 }
 
-void Retention::leadership(ShardId shard, bool leads) {
-  const std::scoped_lock lock(mutex_);
-  if (leads) {
-    led_.insert(shard);
-  } else {
-    led_.erase(shard);
-  }
+net::Task<void> Retention::run_now(jobs::Run& run) const {
+  const jobs::ShardJob job = [this](jobs::Run& own, ShardId shard) { return execute(own, shard, false); };
+  KR_CO_CHECK(co_await run.each_shard(metadata_.shards(), job));
+  auto& counts = run.record.counts;
+  run.set_result({{"tags", counts["tags"]}, {"manifests", counts["manifests"]}, {"more", counts.contains("unfinished_shards")}});
+  co_return Result<>{};
 }
 
-net::Task<void> Retention::run() {
-  removed("tag");  // served from the start
-  removed("manifest");
-  for (Duration wait = options_.first;; wait = options_.interval) {
-    KR_CO_CHECK(co_await net::sleep_for(wait));
-    for (std::uint32_t i = 0; i < metadata_.shards().count(); ++i) {
-      const ShardId shard = metadata_.shards().at(i);
-      {
-        const std::scoped_lock lock(mutex_);
-        if (!led_.contains(shard)) continue;
-      }
-      const auto looked = co_await look_at(shard);
-      if (!looked && looked.error().code == Code::kCancelled) co_return looked;
-      if (!looked) log::warn("retention.failed", "shard={} error=\"{}\"", shard.value(), looked.error().to_string());
-    }
-  }
+net::Task<void> Retention::run_scheduled(jobs::Run& run, ShardId shard) const {
+  const auto done = co_await execute(run, shard, true);
+  if (!done && run.check()) log::warn("retention.failed", "shard={} error=\"{}\"", shard.value(), done.error().to_string());
+  co_return done;
 }
 
-net::Task<void> Retention::look_at(ShardId shard) {
-  KR_CO_CHECK(co_await metadata::expire_tag_history(metadata_, shard));
-  if (!why_off().empty() || metadata_.pauses().deletion) co_return Result<>{};
-  KR_CO_TRY(const RetentionPlan found, co_await plan(shard));
+net::Task<void> Retention::execute(jobs::Run& run, ShardId shard, bool is_scheduled) const {
+  KR_CO_TRY(RetentionPlan found, co_await plan(shard));
+  if (!is_scheduled) found.held.clear();
+  if (found.more) ++run.record.counts["unfinished_shards"];
+  if (!found.held.empty()) run.record.counts["held_repositories"] += found.held.size();
   for (const auto& held : found.held)
     log::warn("retention.held",
               "repository={} tags={} of={} what=\"skipped because most tags would be deleted; run `kraken retention "
@@ -102,7 +107,13 @@ net::Task<void> Retention::look_at(ShardId shard) {
   for (const Going& going : found.going) {
     const auto is_held = [&](const RetentionPlan::Held& held) { return held.repository == going.repository; };
     if (going.tag && std::ranges::any_of(found.held, is_held)) continue;
-    KR_CO_CHECK(co_await remove(going));
+    KR_CO_CHECK(run.check());
+    if (!run.record.dry_run) {
+      KR_CO_TRY(const bool has_gone, co_await remove(going));
+      if (!has_gone) continue;
+    }
+    KR_CO_CHECK(co_await report(run, going, going.tag ? &*going.tag : nullptr));
+    for (const NamedTag& signature : going.signatures) KR_CO_CHECK(co_await report(run, going, &signature));
   }
   co_return Result<>{};
 }

@@ -1,21 +1,17 @@
 #pragma once
 // Deletes what the rules of the configuration let go (docs/guides/retention.md): first a plan of one shard, then
 // each step of it by an entry that looks again whether something needs what goes. The leader of a shard does it every
-// few hours; `kraken retention run` has any node do it at once. The periodic run also expires tag history.
+// few hours; `kraken retention run` has any node do it at once.
 //
-// Threads: plan and remove any loop; start and stop from any. Lifetime: stop() before the references go.
+// Threads: any loop. The client outlives it.
 
-#include <chrono>
 #include <cstdint>
-#include <mutex>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
+#include "src/jobs/run.h"
 #include "src/metadata/client.h"
-#include "src/net/loop.h"
-#include "src/net/scope.h"
 #include "src/tasks/retention_rules.h"
 
 namespace kraken::tasks {
@@ -43,23 +39,17 @@ struct RetentionPlan {
 
 class Retention {
  public:
-  struct Options {
-    /// Rules are read when a node starts. Who has changed them has so long to look at what they do.
-    Duration first = std::chrono::hours(24);
-    Duration interval = std::chrono::hours(6);
-  };
   static constexpr std::size_t kGoingMax = 100'000;
 
-  Retention(Options options, RetentionRules rules, metadata::Client& metadata, net::Loop& loop)
-      : options_(options), rules_(std::move(rules)), metadata_(metadata), scope_(loop.executor()) {}
+  Retention(RetentionRules rules, metadata::Client& metadata);
 
   /// Why nothing goes; "": it does.
   std::string why_off() const;
 
-  void start() { scope_.spawn("tasks.retention", run()); }
-  /// Not on the loop. Repeating it is harmless.
-  void stop() { scope_.stop_and_wait(); }
-  void leadership(metadata::ShardId shard, bool leads);
+  /// Applies the rules to all shards, and emits a line for each tag and manifest.
+  net::Task<void> run_now(jobs::Run& run) const;
+  /// The same for one shard, but spares the repositories of `RetentionPlan::held`.
+  net::Task<void> run_scheduled(jobs::Run& run, metadata::ShardId shard) const;
 
   /// What goes of a shard now. Nothing that becomes free by the plan itself: that is the next one's.
   net::Task<RetentionPlan> plan(metadata::ShardId shard) const;
@@ -67,19 +57,14 @@ class Retention {
   net::Task<bool> remove(const Going& going) const;
 
  private:
-  net::Task<void> run();
-  net::Task<void> look_at(metadata::ShardId shard);
+  net::Task<void> execute(jobs::Run& run, metadata::ShardId shard, bool is_scheduled) const;
   net::Task<void> plan_untagged(metadata::ShardId shard, Now now, RetentionPlan& plan) const;
   /// Signature tags whose image was deleted.
   net::Task<void> plan_orphans(Repository repository, Now now, RetentionPlan& plan) const;
   net::Task<void> plan_tags(Repository repository, Duration pulls_noted_for, Now now, RetentionPlan& plan) const;
 
-  const Options options_;
   const RetentionRules rules_;
   metadata::Client& metadata_;
-  std::mutex mutex_;
-  std::set<metadata::ShardId> led_;  // by mutex_
-  net::Scope scope_;                 // last
 };
 
 }  // namespace kraken::tasks

@@ -8,26 +8,13 @@ namespace kraken::tasks {
 using metadata::ShardId;
 using metadata::state::WalkStage;
 
-void UpgradeWalk::leadership(ShardId shard, bool leads) {
-  const std::scoped_lock lock(mutex_);
-  if (leads) {
-    to_walk_.insert(shard);
-  } else {
-    to_walk_.erase(shard);
-  }
-}
-
-std::set<ShardId> UpgradeWalk::to_walk() {
-  const std::scoped_lock lock(mutex_);
-  return to_walk_;
-}
-
-net::Task<void> UpgradeWalk::run() {
+net::Task<void> UpgradeWalk::run(const jobs::Scheduler& scheduler) {
   for (Duration wait = options_.look_interval;;) {
     KR_CO_CHECK(co_await net::sleep_for(wait));
     wait = options_.look_interval;
     if (!metadata_.collects() || metadata_.references_lost()) continue;
-    for (const ShardId shard : to_walk()) {
+    for (const auto& [shard, since] : scheduler.led()) {
+      if (done_.contains(shard)) continue;
       const auto walked = co_await walk(shard);
       if (walked) continue;
       if (walked.error().code == Code::kCancelled) co_return walked;
@@ -50,7 +37,7 @@ net::Task<void> UpgradeWalk::walk(ShardId shard) {
     }
     if (at.last) KR_CO_CHECK(co_await net::sleep_for(options_.rest));
   }
-  leadership(shard, false);  // nothing is left to do
+  done_.insert(shard);
   co_return Result<>{};
 }
 

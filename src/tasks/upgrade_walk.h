@@ -2,12 +2,12 @@
 // When a shard is walked for what version 1 left behind (metadata/upgrade_walk.h): once, by its leader, as soon as the
 // cluster's version allows.
 //
-// Threads: start, stop and leadership from any. Lifetime: stop() before the references go.
+// Threads: start and stop from any. Lifetime: stop() before the references go.
 
 #include <chrono>
-#include <mutex>
 #include <set>
 
+#include "src/jobs/scheduler.h"
 #include "src/metadata/client.h"
 #include "src/metadata/manifest_push.h"
 #include "src/net/loop.h"
@@ -27,24 +27,21 @@ class UpgradeWalk {
   UpgradeWalk(Options options, metadata::Client& metadata, metadata::ManifestReader read, net::Loop& loop)
       : options_(options), metadata_(metadata), read_(std::move(read)), scope_(loop.executor()) {}
 
-  void start() { scope_.spawn("tasks.upgrade_walk", run()); }
+  void start(const jobs::Scheduler& scheduler) { scope_.spawn("tasks.upgrade_walk", run(scheduler)); }
   /// Not on the loop. Repeating it is harmless.
   void stop() { scope_.stop_and_wait(); }
-  void leadership(metadata::ShardId shard, bool leads);
 
   /// Goes on with the shard's walk, to its end or to where it has to wait for other shards.
   net::Task<void> walk(metadata::ShardId shard);
 
  private:
-  net::Task<void> run();
-  std::set<metadata::ShardId> to_walk();
+  net::Task<void> run(const jobs::Scheduler& scheduler);
 
   const Options options_;
   metadata::Client& metadata_;
   const metadata::ManifestReader read_;
-  std::mutex mutex_;
-  std::set<metadata::ShardId> to_walk_;  // by mutex_: those that this node leads
-  bool all_indexed_ = false;             // on the loop alone
+  std::set<metadata::ShardId> done_;
+  bool all_indexed_ = false;
   net::Scope scope_;                     // last
 };
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "src/base/backoff.h"
 #include "src/net/deadline.h"
 
 namespace kraken::backend {
@@ -52,7 +53,7 @@ Result<> CircuitBreaker::may_ask() {
   const std::scoped_lock lock(mutex_);
   if (silent_ < kSilentMax) return {};
   const MonotonicTime now = clock_.monotonic();
-  pause_ = std::clamp(pause_ * 2, kPauseMin, kPauseMax);
+  pause_ = Backoff{kPauseMin, kPauseMax}.next(pause_);
   try_at_ = now + pause_;
   return {};
 }

@@ -38,9 +38,12 @@ EDGES = {
     "src/admin": ["src/access", "http", "src/net", "src/metadata", "src/metadata/state", "consensus/group", "storage/kv", "storage/blob/layout.h", "src/blobs", "src/tasks", "src/remotes", "src/p2p"] + GROUND,
 }
 ROLE = ["src/blobs", "src/tasks", "src/registry", "src/metadata", "src/metadata/state", "src/ring", "src/p2p", "http", "src/net"] + GROUND
+EDGES["src/jobs"] = ["src/metadata", "http", "src/net"] + GROUND
+for user in ("src/tasks", "src/remotes", "src/backup", "src/admin"):
+    EDGES[user].append("src/jobs")
 for role in ("src/proxy", "src/origin", "src/tracker", "src/build_index"):
     EDGES[role] = ROLE
-EDGES["src/preheat"] = ROLE + ["src/admin/ask_node.h", "src/tracker/agents.h"]
+EDGES["src/preheat"] = ROLE + ["src/admin/ask_node.h", "src/tracker/agents.h", "src/jobs"]
 ANYTHING = ("src/node", "tools", "tests", "bench")
 
 # library header -> folders that may include it

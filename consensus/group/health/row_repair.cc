@@ -5,6 +5,7 @@
 #include "consensus/group/counters.h"
 #include "consensus/group/mutants.h"
 #include "consensus/raft/quorum.h"
+#include "src/base/backoff.h"
 #include "src/base/fatal.h"
 #include "src/base/log.h"
 
@@ -14,8 +15,7 @@ namespace {
 constexpr std::uint32_t kRowsVersion = 2;  // introduced Request::Kind::kRows and kShard
 constexpr Duration kPollInterval = std::chrono::milliseconds(20);
 constexpr Duration kCommitTimeout = std::chrono::seconds(10);
-constexpr Duration kBackoffMin = std::chrono::milliseconds(250);
-constexpr Duration kBackoffMax = std::chrono::seconds(5);
+constexpr Backoff kRoundBackoff{std::chrono::milliseconds(250), std::chrono::seconds(5)};
 constexpr std::size_t kGapAttempts = 50;
 
 std::vector<RowRange> split_by_shard(const kv::Gap& gap, std::uint16_t shards) {
@@ -246,7 +246,7 @@ void RowRepair::finish_round() {
       });
     });
   }
-  backoff_ = round_->failed ? std::clamp(2 * backoff_, kBackoffMin, kBackoffMax) : Duration::zero();
+  backoff_ = round_->failed ? kRoundBackoff.next(backoff_) : Duration::zero();
   next_round_ = context_.now() + backoff_;
   // The next round must not take a replica that is resuming for one that is stopped.
   context_.applier.run([this] { context_.post([this] { round_.reset(); }); });

@@ -8,6 +8,7 @@
 #include "consensus/group/counters.h"
 #include "consensus/group/runtime/tls_links.h"
 #include "src/base/assert.h"
+#include "src/base/backoff.h"
 #include "src/base/log.h"
 #include "src/net/dial.h"
 #include "src/net/io.h"
@@ -225,7 +226,7 @@ net::Task<void> Transport::keep(std::size_t peer) {
     if (stood && system_clock().monotonic() - began > timings_.redial_max) pause = timings_.redial_min;
     const auto dialled = co_await state.dialled.wait(seen, pause);
     if (!dialled && dialled.error().code == Code::kCancelled) break;
-    pause = dialled ? timings_.redial_min : std::min(pause * 2, timings_.redial_max);
+    pause = dialled ? timings_.redial_min : Backoff{timings_.redial_min, timings_.redial_max}.next(pause);
   }
   co_return Result<>{};
 }

@@ -9,6 +9,7 @@
 #include "http/client.h"
 #include "http/errors.h"
 #include "src/agent/cluster/known_nodes.h"
+#include "src/base/backoff.h"
 #include "src/base/file.h"
 #include "src/base/log.h"
 #include "src/base/rng.h"
@@ -229,7 +230,7 @@ net::Task<void> Joining::ask_all(bool renews) {
 
 net::Task<void> Joining::join() {
   const MonotonicTime end = system_clock().monotonic() + kJoinMax;
-  for (Duration pause = kPauseMin;; pause = std::min(pause * 2, kPauseMax)) {
+  for (Duration pause = kPauseMin;; pause = Backoff{kPauseMin, kPauseMax}.next(pause)) {
     KR_CO_TRY(const Held held, co_await this->held());
     if (held.lives(system_clock().wall())) co_return Result<>{};
     if (!held.is_joined && !options_.token && options_.shared_secret.empty())
@@ -301,7 +302,7 @@ net::Task<void> Joining::keep(std::function<void()> taken) {
     if (renewed.error().code == Code::kCancelled) co_return renewed;
     log::warn("agent.certificate_not_renewed", "again_in_s={} error=\"{}\"", after_failure / 1s,
               renewed.error().detail);
-    pause = std::exchange(after_failure, std::min(after_failure * 2, held.lives(now) ? kRenewalPauseMax : kPauseMax));
+    pause = std::exchange(after_failure, Backoff{kPauseMin, held.lives(now) ? kRenewalPauseMax : kPauseMax}.next(after_failure));
   }
 }
 

@@ -65,7 +65,7 @@ class RetentionTest : public ::testing::Test {
   }
 
   Retention retention(std::vector<config::RetentionRule> rules) {
-    return {{}, RetentionRules::make(rules).value(), client_, loop_};
+    return {RetentionRules::make(rules).value(), client_};
   }
   /// What goes of all shards, by name.
   std::vector<std::string> plan(const Retention& retention) {
