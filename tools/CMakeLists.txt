@@ -5,7 +5,7 @@ kraken_library(kraken_tools
     offline_repair.cc progress.cc repair_command.cc replicate_command.cc repo_command.cc retention_command.cc rights.cc ring_command.cc rollout_command.cc service_manager.cc signals.cc
     status_command.cc swarm_command.cc task_command.cc testfs.cc testfs_command.cc user_command.cc watchers.cc words.cc
     canary_command.cc health_command.cc kubernetes.cc
-    backup_command.cc backup_drill.cc
+    backup_command.cc backup_drill.cc job_command.cc job_follower.cc
     deploy/cert_commands.cc deploy/chart_check.cc deploy/directories.cc deploy/env_file.cc deploy/facts.cc deploy/pki.cc deploy/plan.cc deploy/render.cc deploy/site.cc deploy/site_commands.cc deploy/zone_command.cc
     admin_session.cc catalog_command.cc preheat_command.cc
     diagnose/bundle_command.cc diagnose/cluster_view.cc diagnose/events_command.cc diagnose/explain_pull_command.cc diagnose/heal_command.cc diagnose/help_command.cc

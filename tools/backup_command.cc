@@ -14,7 +14,7 @@
 #include "tools/asked.h"
 #include "tools/confirm.h"
 #include "tools/host_config.h"
-#include "tools/json_lines.h"
+#include "tools/job_follower.h"
 
 namespace kraken::tools {
 namespace {
@@ -77,7 +77,7 @@ Result<json> follow_operation(const std::string& host, const std::string& operat
   KR_TRY(const Target target, find_asked(caller, host));
   json last;
   PhaseLine phase;
-  KR_CHECK(post_for_lines(caller, target, fmt::format("/backup/{}?{}", operation, query_of(request)), "schema",
+  KR_CHECK(follow_job(caller, target, fmt::format("/backup/{}?{}", operation, query_of(request)), "schema",
                           [&](const json& event) {
                             const std::string kind = event.value("event", "");
                             if (kind == "progress") return phase.show(event);

@@ -64,6 +64,7 @@ void add_rollout(CLI::App& app, Invocation& invocation);
 void add_config(CLI::App& app, Invocation& invocation);
 void add_backend(CLI::App& app, Invocation& invocation);
 void add_task(CLI::App& app, Invocation& invocation);
+void add_job(CLI::App& app, Invocation& invocation);
 void add_swarm(CLI::App& app, Invocation& invocation);
 void add_gc(CLI::App& app, Invocation& invocation);
 void add_retention(CLI::App& app, Invocation& invocation);

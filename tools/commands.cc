@@ -23,6 +23,7 @@ void add_commands(CLI::App& app, Invocation& invocation) {
   add_config(app, invocation);
   add_backend(app, invocation);
   add_task(app, invocation);
+  add_job(app, invocation);
   add_swarm(app, invocation);
   add_gc(app, invocation);
   add_retention(app, invocation);

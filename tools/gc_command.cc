@@ -8,6 +8,7 @@
 #include "tools/asked.h"
 #include "tools/caller.h"
 #include "tools/command.h"
+#include "tools/job_follower.h"
 #include "tools/json_lines.h"
 
 namespace kraken::tools {
@@ -143,7 +144,7 @@ int run(const Words& words, Output output) {
     }
     flush_output();
   };
-  const auto ran = post_for_lines(caller, *target, fmt::format("/gc?dry_run={}", words.dry_run), "blobs", take);
+  const auto ran = follow_job(caller, *target, fmt::format("/gc?dry_run={}", words.dry_run), "blobs", take);
   if (!ran) return report(ran.error(), "gc run");
   if (output == Output::kJson) return kExitOk;
   fmt::print("{} {}\n", count_of(sum.value("blobs", std::uint64_t{0}), sum.value("bytes", std::uint64_t{0})),

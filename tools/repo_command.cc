@@ -8,6 +8,7 @@
 #include "tools/asked.h"
 #include "tools/command.h"
 #include "tools/confirm.h"
+#include "tools/job_follower.h"
 #include "tools/json_lines.h"
 
 namespace kraken::tools {
@@ -32,11 +33,13 @@ Result<json> ask_node(Caller& caller, const Target& target, http::Method method,
   return call_for_object(caller, std::move(request), target.host);
 }
 
-/// In steps, since a large one takes long.
+/// Nodes of 0.3.0 and earlier need a request for each step.
 Result<json> remove_all(Caller& caller, const Target& target, const std::string& name) {
   json sum{{"manifests", 0}, {"tags", 0}, {"left", 0}};
   for (bool more = true; more;) {
-    KR_TRY(const json step, ask_node(caller, target, http::Method::kDelete, name));
+    json step;
+    const auto take = [&step](const json& line) { step = line; };
+    KR_CHECK(follow_job(caller, target, "/repository?name=" + http::query_escape(name), "more", take, http::Method::kDelete));
     for (const char* key : {"manifests", "tags"}) sum[key] = sum.value(key, 0) + step.value(key, 0);
     sum["left"] = step.value("left", 0);
     more = step.value("more", false);

@@ -6,7 +6,7 @@
 #include "tools/asked.h"
 #include "tools/command.h"
 #include "tools/confirm.h"
-#include "tools/json_lines.h"
+#include "tools/job_follower.h"
 
 namespace kraken::tools {
 namespace {
@@ -55,7 +55,7 @@ Result<Sum> ask_node(Caller& caller, const Target& target, bool dry_run, Output 
     else if (shows)
       show(said, output);
   };
-  KR_CHECK(post_for_lines(caller, target, fmt::format("/retention?dry_run={}", dry_run), "tags", take));
+  KR_CHECK(follow_job(caller, target, fmt::format("/retention?dry_run={}", dry_run), "tags", take));
   return sum;
 }
 

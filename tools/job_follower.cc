@@ -1,0 +1,118 @@
+#include "tools/job_follower.h"
+
+#include <atomic>
+#include <csignal>
+#include <nlohmann/json.hpp>
+#include <thread>
+
+#include "src/base/backoff.h"
+#include "src/base/rng.h"
+
+namespace kraken::tools {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr Backoff kReconnect{250ms, 2s};
+constexpr Duration kReconnectFor = 1min;
+
+/// Notes the first Ctrl-C. A second one ends the process as usual.
+class Interrupt {
+ public:
+  Interrupt() {
+    ::sigaction(SIGINT, nullptr, &before_);
+    struct sigaction action = {};
+    action.sa_handler = [](int) { happened = true; };
+    action.sa_flags = static_cast<int>(SA_RESETHAND | SA_RESTART);
+    if (before_.sa_handler == SIG_DFL) ::sigaction(SIGINT, &action, nullptr);
+  }
+  ~Interrupt() {
+    ::sigaction(SIGINT, &before_, nullptr);
+    if (happened) std::raise(SIGINT);
+  }
+  static inline std::atomic<bool> happened = false;
+
+ private:
+  struct sigaction before_ = {};
+};
+
+struct JobStream {
+  const std::string& end;
+  const std::function<void(const nlohmann::ordered_json&)>& each;
+  std::string partial = {};
+  std::uint64_t lines = 0;
+  MonotonicTime heard{};
+  bool can_resume = false;
+  std::optional<Result<>> result = {};
+
+  Result<> take(std::string_view bytes) {
+    for (auto at = bytes.find('\n'); at != bytes.npos && !result; at = bytes.find('\n')) {
+      take_line(std::exchange(partial, {}).append(bytes.substr(0, at)));
+      bytes.remove_prefix(at + 1);
+    }
+    if (!result) partial += bytes;
+    heard = system_clock().monotonic();
+    if (Interrupt::happened) return fail(Code::kCancelled, "interrupted");
+    return result.value_or(Result<>());
+  }
+
+  void take_line(const std::string& text) {
+    const auto line = nlohmann::ordered_json::parse(text, nullptr, false);
+    if (text.empty()) {
+      can_resume = true;
+    } else if (!line.is_object()) {
+      result = fail(Code::kProtocol, "the server is not a kraken node; check the address and port in --host");
+    } else if (line.contains("error")) {
+      result = fail(line.value("cancelled", false) ? Code::kCancelled : Code::kUnavailable, "{}", line.value("error", ""));
+    } else if (const auto skipped = line.value("skipped_lines", std::uint64_t{0})) {
+      fmt::print(stderr, "kraken: warning: {} lines of output were lost; the totals are complete\n", skipped);
+      lines += skipped;
+    } else {
+      ++lines;
+      if (line.contains(end)) result.emplace();
+      each(line);
+    }
+  }
+};
+
+}  // namespace
+
+Result<> follow_job(Caller& caller, const Target& target, const std::string& path, const std::string& end,
+                    const std::function<void(const nlohmann::ordered_json&)>& each, http::Method method) {
+  const std::string id = fmt::format("{:016x}", random_seed());
+  const auto request = [&](http::Method how, std::string what, Duration timeout) {
+    http::ClientRequest out;
+    out.method = how;
+    out.host = target.host;
+    out.port = target.port;
+    out.target = std::move(what);
+    out.timeout = out.idle_timeout = timeout;
+    return out;
+  };
+  const Interrupt interrupt;
+  JobStream stream{end, each};
+  const auto take = std::bind_front(&JobStream::take, &stream);
+  // Earlier releases send nothing while there is no output.
+  auto reply = caller.fetch(request(method, path + "&job=" + id, 5min), take);
+  stream.heard = system_clock().monotonic();
+  for (Duration pause{}; !stream.result;) {
+    if (Interrupt::happened) {
+      const auto cancelled = caller.call(request(http::Method::kDelete, "/jobs/" + id, 15s));
+      if (stream.can_resume && (!cancelled || cancelled->status != 200))
+        fmt::print(stderr, "kraken: the job may still be running; run `kraken job cancel {}`\n", id);
+      return fail(Code::kCancelled, "interrupted");
+    }
+    const Error error = !reply ? reply.error() : reply->status != 200 ? error_of(*reply, target.host)
+                                 : Error{Code::kUnavailable, "the node's response ended early"};
+    if (!stream.can_resume) return std::unexpected(error);
+    if ((reply && reply->status / 100 == 4) || system_clock().monotonic() - stream.heard > kReconnectFor)
+      return fail(Code::kUnavailable, "{}; see `kraken job show {}`", error.detail, id);
+    if (pause == Duration()) fmt::print(stderr, "kraken: {}; reconnecting to job {}\n", error.detail, id);
+    std::this_thread::sleep_for(pause = kReconnect.next(pause));
+    stream.partial.clear();
+    reply = caller.fetch(request(http::Method::kGet, fmt::format("/jobs/{}/output?from={}", id, stream.lines), 15s), take);
+  }
+  return *stream.result;
+}
+
+}  // namespace kraken::tools
