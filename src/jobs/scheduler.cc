@@ -51,6 +51,12 @@ Scheduler::LedShards Scheduler::led() const {
   return led_;
 }
 
+bool Scheduler::has_led(ShardId shard, MonotonicTime since) const {
+  const std::scoped_lock lock(mutex_);
+  const auto found = led_.find(shard);
+  return found != led_.end() && found->second <= since;
+}
+
 net::Task<> Scheduler::keep_polling(std::size_t index) {
   for (Duration pause = kPoll.min;; pause = kPoll.next(pause)) {
     KR_CO_CHECK(co_await net::sleep_for(pause));

@@ -35,6 +35,7 @@ class Scheduler {
   void stop() { scope_.stop_and_wait(); }
   void leadership(metadata::ShardId shard, bool leads);
   LedShards led() const;
+  bool has_led(metadata::ShardId shard, MonotonicTime since) const;
 
   /// Runs the schedule with this index if it is due. start() repeats it.
   net::Task<> poll(std::size_t index);

@@ -33,7 +33,7 @@ Result<> BackgroundJobs::open() {
     versions = std::make_unique<blobs::BackendVersions>(*external_.backends, *metadata_.client);
     write_back = std::make_unique<tasks::WriteBack>(
         tasks::WriteBack::Options{.read = storage_.manifest_reader(),
-                                  .write_version = std::bind_front(&blobs::BackendVersions::write, versions.get())},
+                                  .write_version = std::bind_front(&blobs::BackendVersions::write, versions.get()), .has_led = std::bind_front(&jobs::Scheduler::has_led, scheduler.get())},
         *metadata_.client, write_blob, *external_.backends);
     write_back->add_to(*executor);
     backend_repair = std::make_unique<tasks::BackendRepair>(*metadata_.client, *external_.backends,

@@ -52,11 +52,18 @@ net::Task<WriteBack::Again> WriteBack::alone(Run run, Due due) {
     co_return std::nullopt;
   }
   if (!busy_.insert(name).second) co_return options_.soon;
+  const metadata::ShardId shard = due.shard;
+  const MonotonicTime began = now();
   auto again = co_await (this->*run)(std::move(due), name);
   busy_.erase(name);
   // Somebody is at it, and tells when it has ended.
   if (!again && (again.error().code == Code::kPending || again.error().code == Code::kOverloaded))
     co_return options_.soon;
+  if (!again) {
+    const std::scoped_lock lock(mutex_);
+    for (auto& [backend, failure] : failures_)
+      if (failure.at >= began) failure.shards[shard] = began;
+  }
   co_return again;
 }
 
@@ -71,9 +78,10 @@ bool WriteBack::may_run() const {
 
 std::map<std::string, std::string> WriteBack::failing() const {
   std::map<std::string, std::string> out;
+  const auto is_own = [this](const auto& failed) { return options_.has_led(failed.first, failed.second); };
   const std::scoped_lock lock(mutex_);
   for (const auto& [name, failure] : failures_)
-    if (now() - failure.at < kFailureLasts) out.emplace(name, failure.why);
+    if (now() - failure.at < kFailureLasts && std::ranges::any_of(failure.shards, is_own)) out.emplace(name, failure.why);
   return out;
 }
 
@@ -91,7 +99,9 @@ Result<> WriteBack::told(const backend::Place& place, Result<> result) {
   if (known == failures_.end() || now() - known->second.at >= kFailureLasts)
     log::warn("tasks.backend_fails", "backend={} error=\"{}\" what=\"pending write-backs stay queued\"", place.name,
               result.error().detail);
-  failures_.insert_or_assign(place.name, Failure{.why = result.error().detail, .at = now()});
+  Failure& failure = failures_[place.name];
+  failure.why = result.error().detail;
+  failure.at = now();
   return result;
 }
 

@@ -45,6 +45,8 @@ class WriteBack {
     metadata::ManifestReader read = {};       // empty: SHA-512 names are not written
     /// Precedes each change of a tag, and (with an empty tag) each delete of a manifest. Empty: nothing does.
     std::function<net::Task<>(Repository, TagName, Digest manifest)> write_version = {};
+    /// Whether this node has led the shard ever since then. Any thread.
+    std::function<bool(metadata::ShardId, MonotonicTime)> has_led = [](auto, auto) { return true; };
   };
 
   /// Brings a blob to the backend of that name, from a node that holds it.
@@ -57,7 +59,7 @@ class WriteBack {
         backends_(backends),
         clock_(clock) {}
 
-  /// The backends that took nothing since their last failure, which was in the last minutes; and why. Any thread.
+  /// The backends that failed a task which this node still has to retry, and took nothing since; and why. Any thread.
   std::map<std::string, std::string> failing() const;
   /// Where a task of its kinds writes to, or deletes from; empty: nowhere. Any thread.
   std::string backend_of(const metadata::state::TaskRow& row) const;
@@ -121,6 +123,7 @@ class WriteBack {
   struct Failure {
     std::string why;
     MonotonicTime at{};
+    std::map<metadata::ShardId, MonotonicTime> shards;  // of the failed tasks, each with the start of its last one
   };
   mutable std::mutex mutex_;
   std::map<std::string, Failure> failures_;       // by backend; by mutex_
