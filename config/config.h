@@ -229,6 +229,7 @@ struct NodeConfig {
     std::vector<Remote> remotes;
     std::uint16_t port = 15004;
     bool write_through = false;
+    Duration upstream_tag_ttl = std::chrono::minutes(1);
   } build_index;
   struct Proxy {
     std::uint16_t port = 15000;

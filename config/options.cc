@@ -457,6 +457,7 @@ std::vector<Option<NodeConfig>> make_node_options() {
   KR_OPTION(build_index.remotes, {Kind::kRemotes, "Additional replication targets, in the format of `remotes`."});
   KR_OPTION(build_index.port, port("Port for the tag API."));
   KR_OPTION(build_index.write_through, boolean("Acknowledge a tag push only after the backend has stored it, or after 30 seconds with a Warning header.", "another system reads the backend right after each push"));
+  KR_OPTION(build_index.upstream_tag_ttl, time(kSecond, 720 * kHour, "Time for which a node serves a cached tag before it checks the upstream registry again. Preheat always checks.", "the upstream limits requests, or moved tags must be seen sooner"));
   KR_OPTION(proxy.port, port("Port for the registry API (push and pull)."));
   KR_OPTION(proxy.balanced_port, port("Port for the cluster-wide registry, tag and blob APIs, which replaces a load balancer; 0 disables it.", true));
   KR_OPTION(proxy.server.prefetch_min_blob_size, bytes(0, kAny, "Minimum size of a blob to prefetch."));

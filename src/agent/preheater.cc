@@ -51,7 +51,7 @@ net::Task<> Preheater::poll_loop() {
 }
 
 net::Task<Duration> Preheater::poll() {
-  preheat::Report report{name_, address_, {}};
+  preheat::Report report{.name = name_, .address = address_, .jobs = {}, .supports_include = true};
   for (const auto& job : jobs_) {
     preheat::Progress& progress = report.jobs[job->assignment.id] = job->progress;
     if (!job->downloading) continue;
@@ -107,7 +107,7 @@ net::Task<> Preheater::download(Job& job) {
   KR_CO_TRY(const auto manifest, Digest::parse(job.assignment.digest));
   const std::string platform = job.assignment.platform.empty() ? host_platform() : job.assignment.platform;
   const registry::Interfaces source{.manifests = &blobs_, .aliases = &aliases_};
-  KR_CO_TRY(const auto parts, co_await registry::image_blobs(source, repository, manifest, platform));
+  KR_CO_TRY(const auto parts, co_await registry::image_blobs(source, repository, manifest, platform, job.assignment.include));
   job.progress = {};
   for (const auto& [digest, bytes] : parts) job.progress.total_bytes += bytes;
 

@@ -82,32 +82,51 @@ net::Task<TagFound> BackendImporter::tag(Repository repository, TagName tag, Tag
   co_return as_outage(committed.error());
 }
 
-net::Task<Digest> BackendImporter::look_up(const backend::Place& place, QualifiedTag name) {
-  if (const auto last = lookups_.find(name.str(), system_clock().wall()); last && last->is_late) co_return last->digest;
-  Runs::Work work = [this, &place, name](std::shared_ptr<Run> run) { return look_up_now(place, name, std::move(run)); };
-  const auto ended = co_await runs_.join(scope_, "lookup of " + name.str(), std::move(work), kLookupTimeout);
+net::Task<> BackendImporter::refresh(QualifiedTag name) {
+  const backend::Place* const place = backends_.for_tag(name.repository, name.tag);
+  if (place == nullptr) co_return Result<>();
+  KR_CO_TRY(const TagFound known, co_await metadata_.get_tag(name.repository, name.tag));
+  const bool is_protected = metadata_.protection(name.repository, name.tag).from_overwrite;
+  if (known.tombstone || (known.row && (is_protected || !known.row->provenance.is_imported()))) co_return Result<>();
+  const auto digest = co_await net::with_deadline(kLateLookup, place->tag(name.repository, name.tag), "the lookup");
+  if (!digest) co_return as_outage(digest.error().within(place->title()));
+  if (!known.row || known.row->digest != *digest) {
+    const auto expect = known.row ? metadata::Expectation::at(known.row->revision) : metadata::Expectation::absent();
+    KR_CO_CHECK(co_await net::with_deadline(kImportTimeout, commit_tag(name, *digest, expect), "the import"));
+  }
+  const WallTime now = system_clock().wall();
+  resolved_.add(name.str(), *digest, now + (place->is_written ? kFoundTtl : upstream_ttl_), now);
+  co_return Result<>();
+}
+
+net::Task<Digest> BackendImporter::look_up(const backend::Place& place, QualifiedTag name, std::optional<Digest> current) {
+  // A lookup that began before the tag was last imported must not move it back.
+  const std::string key = current ? name.str() + "@" + current->str() : name.str();
+  if (const auto last = lookups_.find(key, system_clock().wall()); last && last->is_late) co_return last->digest;
+  Runs::Work work = [this, &place, name, key](std::shared_ptr<Run> run) { return look_up_now(place, name, key, std::move(run)); };
+  const auto ended = co_await runs_.join(scope_, "lookup of " + key, std::move(work), kLookupTimeout);
   if (!ended && ended.error().code != Code::kPending) co_return std::unexpected(ended.error());
-  const auto last = lookups_.find(name.str(), system_clock().wall());
+  const auto last = lookups_.find(key, system_clock().wall());
   if (!ended || !last) co_return fail(Code::kDeadlineExceeded, "the lookup of {} timed out", name.str());
   co_return last->digest;
 }
 
-net::Task<> BackendImporter::look_up_now(const backend::Place& place, QualifiedTag name, std::shared_ptr<Run> run) {
+net::Task<> BackendImporter::look_up_now(const backend::Place& place, QualifiedTag name, std::string key, std::shared_ptr<Run> run) {
   const StallWatch watch(scope_, place, std::move(run));
   const MonotonicTime began = system_clock().monotonic();
   auto digest = co_await net::with_deadline(place.is_written ? kLateLookup : kUpstreamLookupMax,
                                             place.tag(name.repository, name.tag));
   if (!digest && digest.error().code != Code::kNotFound) co_return std::unexpected(digest.error());
   const WallTime now = system_clock().wall();
-  const Duration ttl = place.is_written ? kLateLookup : digest ? kFoundTtl : kMissingTtl;
-  lookups_.add(name.str(), {std::move(digest), system_clock().monotonic() - began >= kLookupTimeout}, now + ttl, now);
+  const Duration ttl = place.is_written ? kLateLookup : digest ? std::clamp(upstream_ttl_, kLateLookup, kFoundTtl) : kMissingTtl;
+  lookups_.add(key, {std::move(digest), system_clock().monotonic() - began >= kLookupTimeout}, now + ttl, now);
   co_return Result<>();
 }
 
 net::Task<std::optional<Digest>> BackendImporter::resolve(const backend::Place& place, QualifiedTag name,
                                                           std::optional<Digest> current) {
   const WallTime now = system_clock().wall();
-  const auto answer = co_await look_up(place, name);
+  const auto answer = co_await look_up(place, name, current);
   if (!answer && answer.error().code == Code::kCancelled) co_return std::unexpected(answer.error());
   const bool is_absent = !answer && answer.error().code == Code::kNotFound;
   const auto protection = metadata_.protection(name.repository, name.tag);
@@ -121,7 +140,8 @@ net::Task<std::optional<Digest>> BackendImporter::resolve(const backend::Place& 
     if (!current && !is_absent) co_return as_outage(Error(answer.error()).within(place.title()));
     if (current) log::warn("blobs.tag_of_silent_backend", "tag={} error=\"{}\"", name.str(), answer.error().detail);
   }
-  resolved_.add(name.str(), current, now + (answer ? kFoundTtl : kMissingTtl), now);
+  const Duration ttl = place.is_written ? kFoundTtl : upstream_ttl_;
+  resolved_.add(name.str(), current, now + (answer ? ttl : is_absent ? std::min(ttl, kMissingTtl) : kMissingTtl), now);
   co_return current;
 }
 

@@ -1,7 +1,7 @@
 #pragma once
 // Imports tags, manifests, referrers and SHA-512 names from backends into the catalog (src/metadata/catalog.h).
 //
-// An imported tag follows its backend: each node checks it at most once a minute, and keeps serving it during an
+// An imported tag follows its backend: each node checks it at most once a minute, or per `upstream_ttl`, and keeps serving it during an
 // outage. Threads: any loop. Lifetime: stop() before the references go.
 
 #include "src/base/remembered.h"
@@ -16,8 +16,8 @@ namespace kraken::blobs {
 class BackendImporter final : public metadata::Importer {
  public:
   BackendImporter(const backend::Backends& backends, metadata::Client& metadata, Service& blobs,
-                  metadata::ManifestReader read, net::Loop& loop)
-      : backends_(backends), metadata_(metadata), blobs_(blobs), read_(std::move(read)), scope_(loop.executor()) {}
+                  metadata::ManifestReader read, net::Loop& loop, Duration upstream_ttl)
+      : backends_(backends), metadata_(metadata), blobs_(blobs), read_(std::move(read)), upstream_ttl_(upstream_ttl), scope_(loop.executor()) {}
   /// Starts importing what cluster version 2 served without rows.
   void start() { scope_.spawn("blobs.migrate", migrate()); }
   void stop() { scope_.stop_and_wait(); }
@@ -32,6 +32,8 @@ class BackendImporter final : public metadata::Importer {
   net::Task<> manifests(Repository repository) override;
   net::Task<> blob(Repository repository, Digest digest) override { return blobs_.restore(repository.str(), digest); }
   net::Task<Digest> alias(DigestName name) override;
+  /// Looks an absent or imported tag up now, and commits its value. kNotFound leaves the tag as it is.
+  net::Task<> refresh(QualifiedTag name);
 
  private:
   using Work = std::function<net::Task<>()>;
@@ -49,8 +51,8 @@ class BackendImporter final : public metadata::Importer {
     bool is_late = false;  // its first caller had given up, so it also answers later ones
   };
   /// The backend's value. Concurrent callers share one request, which continues after they time out.
-  net::Task<Digest> look_up(const backend::Place& place, QualifiedTag name);
-  net::Task<> look_up_now(const backend::Place& place, QualifiedTag name, std::shared_ptr<Run> run);
+  net::Task<Digest> look_up(const backend::Place& place, QualifiedTag name, std::optional<Digest> current);
+  net::Task<> look_up_now(const backend::Place& place, QualifiedTag name, std::string key, std::shared_ptr<Run> run);
   /// What the tag should be now. `current` is what the catalog has.
   net::Task<std::optional<Digest>> resolve(const backend::Place& place, QualifiedTag name,
                                            std::optional<Digest> current);
@@ -69,8 +71,9 @@ class BackendImporter final : public metadata::Importer {
   metadata::Client& metadata_;
   Service& blobs_;
   const metadata::ManifestReader read_;
+  const Duration upstream_ttl_;
   Remembered<std::optional<Digest>> resolved_{10'000};  // by repository:tag
-  Remembered<Lookup> lookups_{10'000};                  // the same
+  Remembered<Lookup> lookups_{10'000};                  // the same, and the catalog's value
   Remembered<bool> scanned_{10'000};                    // by backend and prefix
   Runs runs_;
   net::Scope scope_;  // last

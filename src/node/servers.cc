@@ -41,6 +41,8 @@ Result<> Servers::open() {
                     .settings_changed = metadata_.settings,
                     .leads = [this] { return metadata_.groups->status(group::kSystemShard).serving; },
                     .blobs = *storage_.blobs,
+                    .is_up = [this](const std::string& label) { return metadata_.liveness->up(label); },
+                    .importer = storage_.importer.get(),
                     .images = {.manifests = registry_manifests_.get(), .aliases = registry_aliases_.get()},
                     .agents = swarm_.agents,
                     .ring = membership_.ring(),

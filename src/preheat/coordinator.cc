@@ -52,7 +52,7 @@ net::Task<> Coordinator::loop() {
     KR_CO_CHECK(co_await net::sleep_for(1s));
     fleet_.forget_ended_jobs();
     const Jobs::List jobs = jobs_.local();
-    const bool leads = !jobs->empty() && leads_();
+    const bool leads = !jobs->empty() && deps_.leads();
     auto ended = std::exchange(runs, {});
     std::vector<net::Task<>> steps;
     for (const Job& job : *jobs) {
@@ -143,7 +143,7 @@ net::Task<> Coordinator::try_fetch(const Job& job, Run& run) {
   KR_CO_TRY(const auto repository, Repository::parse(job.repository));
   KR_CO_TRY(const auto digest, Digest::parse(job.digest));
   const std::string platform = job.platform.empty() ? std::string(registry::kAllPlatforms) : job.platform;
-  KR_CO_TRY(auto missing, co_await registry::image_blobs(images_, repository, digest, platform));
+  KR_CO_TRY(auto missing, co_await registry::image_blobs(deps_.images, repository, digest, platform, job.include));
   run.nodes.emplace();
   for (const auto& [blob, bytes] : missing) run.nodes->total_bytes += bytes;
 
@@ -151,7 +151,7 @@ net::Task<> Coordinator::try_fetch(const Job& job, Run& run) {
     std::size_t pending = 0;
     for (auto blob = missing.begin(); blob != missing.end() && pending < kBlobsAtOnce;) {
       if (run.is_abandoned) co_return fail(Code::kCancelled, "the job has ended or moved to another node");
-      const auto fetched = co_await fetch_to_owners(blobs_, repository, blob->first);
+      const auto fetched = co_await fetch_to_owners(deps_.blobs, deps_.is_up, repository, blob->first);
       if (fetched) {
         run.nodes->done_bytes += blob->second;
         blob = missing.erase(blob);
@@ -164,6 +164,7 @@ net::Task<> Coordinator::try_fetch(const Job& job, Run& run) {
     }
     if (pending > 0) KR_CO_CHECK(co_await net::sleep_for(250ms));
   }
+  if (const auto tag = TagName::parse(job.tag)) KR_CO_CHECK(co_await refresh_tag(deps_.importer, {repository, *tag}));
   co_return Result<>();
 }
 

@@ -2,24 +2,16 @@
 // Advances preheat jobs while this node leads the system group: fetches each image to the nodes, then sums up what the
 // agents report. Threads: start and stop from any but a loop; the rest runs on one loop.
 
-#include "src/blobs/service.h"
 #include "src/net/scope.h"
 #include "src/preheat/fleet.h"
-#include "src/registry/registry.h"
+#include "src/preheat/routes.h"
 
 namespace kraken::preheat {
 
 class Coordinator {
  public:
   /// The references and interfaces live until stop().
-  Coordinator(Jobs& jobs, Fleet& fleet, blobs::Service& blobs, registry::Interfaces images, std::function<bool()> leads,
-              net::Executor executor)
-      : jobs_(jobs),
-        fleet_(fleet),
-        blobs_(blobs),
-        images_(images),
-        leads_(std::move(leads)),
-        scope_(std::move(executor)) {}
+  Coordinator(Jobs& jobs, Fleet& fleet, const Deps& deps) : jobs_(jobs), fleet_(fleet), deps_(deps), scope_(deps.executor) {}
   void start();
   void stop() { scope_.stop_and_wait(); }
 
@@ -40,9 +32,7 @@ class Coordinator {
 
   Jobs& jobs_;
   Fleet& fleet_;
-  blobs::Service& blobs_;
-  const registry::Interfaces images_;
-  const std::function<bool()> leads_;
+  const Deps& deps_;
   std::size_t fetching_ = 0;  // jobs
   net::Scope scope_;          // last
 };

@@ -1,6 +1,7 @@
 #pragma once
 // Brings blobs to the nodes. Transfers continue in the background. Threads: any loop. `blobs` outlives each call.
 
+#include "src/blobs/backend_importer.h"
 #include "src/blobs/service.h"
 
 namespace kraken::preheat {
@@ -8,7 +9,13 @@ namespace kraken::preheat {
 /// Starts a download from the repository's backend, unless a node has the blob.
 net::Task<> begin_fetch(blobs::Service& blobs, Repository repository, Digest digest);
 
-/// Succeeds once a majority of the blob's owners has it, and no other is still copying it. kPending: call it again.
-net::Task<> fetch_to_owners(blobs::Service& blobs, Repository repository, Digest digest);
+/// Takes a node's label.
+using IsUp = std::function<bool(const std::string&)>;
+/// Succeeds once an owner has the blob, and each other owner has it, has failed or is down; repair supplies those.
+/// kPending: call it again.
+net::Task<> fetch_to_owners(blobs::Service& blobs, IsUp is_up, Repository repository, Digest digest);
+
+/// Updates the tag from its backend, if that has it. `importer` may be null.
+net::Task<> refresh_tag(blobs::BackendImporter* importer, QualifiedTag name);
 
 }  // namespace kraken::preheat

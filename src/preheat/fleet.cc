@@ -155,8 +155,10 @@ Work Fleet::exchange(Report report, const http::RequestHead& head) {
     const std::string& target = job.agents->contains(long_name) ? long_name : report.name;
     if (!job.agents->contains(target)) continue;
     Progress progress = std::move(report.jobs[job.id]);
-    if (!head.permits || head.permits(http::Verb::kPull, job.repository)) {
-      work.jobs.push_back({job.id, job.repository, job.digest, job.platform, job.summary.on_nodes});
+    if (!job.include.empty() && !report.supports_include) {
+      progress = {.finished = true, .error = "the agent does not support --include; upgrade it"};
+    } else if (!head.permits || head.permits(http::Verb::kPull, job.repository)) {
+      work.jobs.push_back({job.id, job.repository, job.digest, job.platform, job.summary.on_nodes, job.include});
     } else {
       progress = {.finished = true, .error = "the agent has no pull permission on the repository"};
     }

@@ -39,6 +39,8 @@ struct Job {
   std::string repository;
   std::string digest;
   std::string platform;
+  std::vector<std::string> include;  // file patterns
+  std::string tag;  // of a notification; imported after the blobs
   std::string by;
   std::string warning;
   std::int64_t created_ms = 0;  // Unix time

@@ -26,8 +26,9 @@ struct Report {
   std::string name;
   std::string address;
   std::map<std::string, Progress> jobs;  // by id
+  bool supports_include = false;
 };
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Report, name, address, jobs)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Report, name, address, jobs, supports_include)
 
 struct Assignment {
   std::string id;
@@ -35,8 +36,9 @@ struct Assignment {
   std::string digest;
   std::string platform;  // empty: the agent's own
   bool ready = false;    // the nodes have the image
+  std::vector<std::string> include = {};
 };
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Assignment, id, repository, digest, platform, ready)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Assignment, id, repository, digest, platform, ready, include)
 
 struct Work {
   std::vector<Assignment> jobs;  // oldest first

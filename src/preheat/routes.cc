@@ -20,8 +20,10 @@ struct StartRequest {
   std::vector<std::string> agents;
   std::string platform = {};
   std::int64_t timeout_seconds = 3600;
+  std::vector<std::string> include = {};
+  std::string tag = {};  // only from notifications
 };
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(StartRequest, image, agents, platform, timeout_seconds)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(StartRequest, image, agents, platform, timeout_seconds, include)
 
 namespace {
 
@@ -33,6 +35,7 @@ constexpr std::size_t kBodyBytesMax = 4 << 20;
 constexpr std::size_t kBodyValuesMax = 100'000;
 constexpr std::size_t kBodyDepthMax = 32;
 constexpr std::int64_t kTimeoutSecondsMax = 24 * 3600;
+constexpr std::size_t kIncludeBytesMax = 2048;  // the job must fit in a setting
 constexpr int kCancelAttempts = 5;  // the coordinator updates the job too
 
 net::Task<std::string> read_json(Exchange& exchange) {
@@ -64,6 +67,7 @@ json describe(const Job& job) {
           {"image", job.image},
           {"digest", job.digest},
           {"platform", or_null(job.platform)},
+          {"include", job.include},
           {"by", or_null(job.by)},
           {"created", fmt::format("{:%FT%TZ}", fmt::gmtime(std::time_t{job.created_ms / 1000}))},
           {"state", summary.state},
@@ -77,14 +81,16 @@ json describe(const Job& job) {
 }
 
 /// A digest is not looked up here, so that a notification never waits for its sender's registry.
-net::Task<Digest> resolve(const registry::Interfaces& images, Repository repository, std::string suffix) {
+net::Task<Digest> resolve(const Deps& deps, Repository repository, std::string suffix, std::string& warning) {
   if (suffix.starts_with('@')) {
     KR_CO_TRY(const auto name, DigestName::parse(suffix.substr(1)));
     if (const auto digest = name.sha256()) co_return *digest;
-    co_return co_await images.aliases->find(name);
+    co_return co_await deps.images.aliases->find(name);
   }
   KR_CO_TRY(const auto tag, TagName::parse(suffix.empty() ? "latest" : suffix.substr(1)));
-  KR_CO_TRY(const auto manifest, co_await images.manifests->get(std::move(repository), tag));
+  if (const auto refreshed = co_await refresh_tag(deps.importer, {repository, tag}); !refreshed)
+    warning = "the tag may be out of date: " + refreshed.error().detail.substr(0, kErrorBytesMax);
+  KR_CO_TRY(const auto manifest, co_await deps.images.manifests->get(std::move(repository), tag));
   co_return manifest.digest;
 }
 
@@ -94,24 +100,32 @@ net::Task<Job> start_job(Service& service, const RequestHead& head, StartRequest
   KR_CO_TRY(const auto repository, Repository::parse(request.image.substr(0, request.image.find_first_of(":@"))));
   if (!may(head, http::Verb::kPull, repository.str()))
     co_return fail(Code::kDenied, "preheat requires pull permission on {}", repository.str());
+  // It can evict other images from the agents' caches.
+  if (!request.agents.empty() && !may(head, http::Verb::kPush, repository.str()) && !may(head, http::Verb::kAdmin, repository.str()))
+    co_return fail(Code::kDenied, "preheating agents requires push or admin permission on {}", repository.str());
+  if (!request.include.empty()) KR_CO_CHECK(service.deps.metadata.require_version(4, "preheat --include"));
+  if (encode(request.include).size() > kIncludeBytesMax || std::ranges::any_of(request.include, &std::string::empty))
+    co_return fail(Code::kInvalidArgument, "file patterns must not be empty, or exceed {} bytes in total", kIncludeBytesMax);
   const std::string& platform = request.platform;
   if (!is_word(platform, "/._") || !(platform.empty() || platform == registry::kAllPlatforms || platform.contains('/')))
     co_return fail(Code::kInvalidArgument, "invalid platform: expected OS/ARCH[/VARIANT] or all");
   if (request.timeout_seconds < 1 || request.timeout_seconds > kTimeoutSecondsMax)
     co_return fail(Code::kInvalidArgument, "the timeout must be from 1 to {} seconds", kTimeoutSecondsMax);
+  Job job;
   KR_CO_TRY(const Digest digest,
-            co_await resolve(service.deps.images, repository, request.image.substr(repository.str().size())));
+            co_await resolve(service.deps, repository, request.image.substr(repository.str().size()), job.warning));
   KR_CO_TRY(auto selection, co_await service.fleet->select(std::move(request.agents)));
   if (head.audit) head.audit->note("image", request.image);
 
-  Job job;
   job.id = std::move(id);
   job.image = request.image;
   job.repository = repository.str();
   job.digest = digest.str();
   job.platform = platform;
   job.by = http::actor_of(head);
-  job.warning = selection.warning;
+  job.include = std::move(request.include);
+  if (TagName::parse(request.tag)) job.tag = request.tag;
+  job.warning += (job.warning.empty() || selection.warning.empty() ? "" : "; ") + selection.warning;
   job.timeout_seconds = request.timeout_seconds;
   co_return co_await service.jobs->create(std::move(job), std::move(selection.agents));
 }
@@ -189,7 +203,7 @@ net::Task<> take_notification(Exchange& exchange, Service& service, std::string 
     if (member_text(event, "action") != "push" || !Manifest::known(member_text(target, "mediaType"))) continue;
     const std::string id = member_text(event, "id");
     const StartRequest request{.image = member_text(target, "repository") + "@" + member_text(target, "digest"),
-                               .agents = agents};
+                               .agents = agents, .tag = member_text(target, "tag")};
     const auto job = co_await start_job(service, head, request, is_word(id, "-_") ? id : "");
     if (job) continue;
     if (job.error().code != Code::kInvalidArgument && service.deps.metadata.knows(kClusterVersion))
@@ -205,7 +219,7 @@ Service::Service(Deps dependencies)
     : deps(std::move(dependencies)),
       jobs(std::make_unique<Jobs>(deps.metadata, deps.settings_changed)),
       fleet(std::make_unique<Fleet>(*jobs, deps.agents, deps.ring, deps.client, deps.admin_addresses)),
-      coordinator(std::make_unique<Coordinator>(*jobs, *fleet, deps.blobs, deps.images, deps.leads, deps.executor)) {}
+      coordinator(std::make_unique<Coordinator>(*jobs, *fleet, deps)) {}
 
 Service::~Service() = default;
 void Service::start() { coordinator->start(); }

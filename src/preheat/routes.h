@@ -9,6 +9,7 @@
 #include "src/blobs/service.h"
 #include "src/jobs/routes.h"
 #include "src/net/event.h"
+#include "src/preheat/fetch.h"
 #include "src/registry/registry.h"
 #include "src/tracker/agents.h"
 
@@ -24,6 +25,8 @@ struct Deps {
   net::Event& settings_changed;
   std::function<bool()> leads;  // the system group
   blobs::Service& blobs;
+  IsUp is_up;
+  blobs::BackendImporter* importer;  // null without backends
   registry::Interfaces images;  // `manifests` and `aliases`
   const tracker::Agents& agents;
   const ring::CurrentRing& ring;

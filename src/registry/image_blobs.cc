@@ -1,5 +1,7 @@
 #include "src/registry/image_blobs.h"
 
+#include <algorithm>
+#include <fnmatch.h>
 #include <set>
 
 #include "src/core/json_shape.h"
@@ -24,18 +26,38 @@ Result<std::set<std::string>> entries_for(const std::string& index, const std::s
   return digests;
 }
 
+bool is_included(const nlohmann::json& layer, const std::vector<std::string>& patterns) {
+  const auto annotations = layer.find("annotations");
+  if (annotations == layer.end() || !annotations->is_object()) return false;
+  std::string path = text_at(*annotations, "org.cncf.model.filepath");
+  if (path.empty()) path = text_at(*annotations, "org.opencontainers.image.title");
+  return !path.empty() && std::ranges::any_of(patterns, [&](const std::string& pattern) { return ::fnmatch(pattern.c_str(), path.c_str(), 0) == 0; });
+}
+
+/// The digests of the included layers and, if there are any, of the configuration. REQUIRES: as entries_for.
+Result<std::set<std::string>> files_for(const std::string& manifest, const std::vector<std::string>& patterns) {
+  if (json_shape(manifest).values > kManifestValuesMax) return fail(Code::kTooLarge, "the manifest is too large");
+  auto document = nlohmann::json::parse(manifest, nullptr, false);
+  std::set<std::string> digests;
+  for (const auto& layer : document["layers"])
+    if (is_included(layer, patterns)) digests.insert(text_at(layer, "digest"));
+  if (!digests.empty()) digests.insert(text_at(document["config"], "digest"));
+  return digests;
+}
+
 struct ImageWalk {
   Interfaces source;
   Repository repository;
   std::string platform;
+  std::vector<std::string> include;
   std::set<Digest> seen = {};
   std::map<Digest, std::uint64_t> blobs = {};
 
   net::Task<> visit_manifest(Reference reference, int depth) {
     KR_CO_TRY(const auto content, co_await source.manifests->get(repository, std::move(reference)));
     KR_CO_TRY(auto manifest, Manifest::parse(content.body, content.media_type));
-    if (manifest.is_index && platform != kAllPlatforms) {
-      KR_CO_TRY(const auto wanted, entries_for(content.body, platform));
+    if (manifest.is_index ? platform != kAllPlatforms : !include.empty()) {
+      KR_CO_TRY(const auto wanted, manifest.is_index ? entries_for(content.body, platform) : files_for(content.body, include));
       std::erase_if(manifest.references, [&](const Descriptor& entry) {
         return !wanted.contains(entry.sha512 ? entry.sha512->str() : entry.digest.str());
       });
@@ -63,9 +85,11 @@ struct ImageWalk {
 }  // namespace
 
 net::Task<std::map<Digest, std::uint64_t>> image_blobs(Interfaces source, Repository repository, Reference reference,
-                                                       std::string platform) {
-  ImageWalk walk{source, std::move(repository), platform};
+                                                       std::string platform, std::vector<std::string> include) {
+  ImageWalk walk{source, std::move(repository), platform, include};
   KR_CO_CHECK(co_await walk.visit_manifest(std::move(reference), 0));
+  if (walk.blobs.empty() && !include.empty())
+    co_return fail(Code::kNotFound, "no file of the image matches {}", fmt::join(include, " or "));
   if (walk.blobs.empty() && platform != kAllPlatforms)
     co_return fail(Code::kNotFound, "the index has no image for {}", platform);
   co_return std::move(walk.blobs);
