@@ -63,7 +63,7 @@ Result<> read(const std::string& key, const Tree& value, NotifiedEndpoint& out) 
     out.name = value.scalar;
   } else if (key == "url") {
     if (!value.scalar.starts_with("http://") && !value.scalar.starts_with("https://"))
-      return fail(Code::kInvalidArgument, "\"{}\" must start with http:// or https://", value.scalar);
+      return fail(Code::kInvalidArgument, "must start with http:// or https://");
     out.url = value.scalar;
   } else if (key == "headers") {
     KR_TRY(out.headers, headers_of(value));

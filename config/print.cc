@@ -138,9 +138,22 @@ std::string schema(const std::string& title, const std::vector<Option<C>>& optio
   return root.dump(2) + "\n";
 }
 
+/// Services such as Slack and Jenkins put a webhook's token in its path or query.
+std::string without_secrets(std::string url) {
+  const std::size_t host = url.find("//") + 2, path = url.find_first_of("/?#", host);
+  if (path != url.npos && url.substr(path) != "/") url.replace(path, url.npos, "/***");
+  if (const std::size_t at = url.rfind('@'); at != url.npos) url.replace(host, at - host, "***");
+  return url;
+}
+
 }  // namespace
 
-std::string print(const NodeConfig& config) { return print_all(config, node_options()); }
+std::string print(const NodeConfig& config) {
+  // Not in the option's getter, because shared_values must keep agreeing with other releases.
+  NodeConfig shown = config;
+  for (NotifiedEndpoint& endpoint : shown.notifications.endpoints) endpoint.url = without_secrets(endpoint.url);
+  return print_all(shown, node_options());
+}
 
 std::string print(const AgentConfig& config) { return print_all(config, agent_options()); }
 

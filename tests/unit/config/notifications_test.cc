@@ -60,7 +60,16 @@ notifications:
   EXPECT_FALSE(endpoints[1].pulls) << "there are many";
   const auto again = load(print(loaded->config));
   ASSERT_TRUE(again) << again.error().detail;
-  EXPECT_EQ(again->config.notifications.endpoints, endpoints);
+  auto hidden = endpoints;
+  hidden[0].url = "https://scanner.internal/***";
+  EXPECT_EQ(again->config.notifications.endpoints, hidden);
+}
+
+TEST_F(NotificationsTest, SecretsAreNotPrinted) {
+  for (const std::string url : {"http://ci/hooks/hunter2", "http://ci?token=hunter2", "http://me:hunter2@ci:80/a@b"}) {
+    const auto loaded = load("notifications: {endpoints: [{name: a, headers: {Key: hunter2}, url: '" + url + "'}]}");
+    EXPECT_FALSE(print(loaded.value().config).contains("hunter2")) << url;
+  }
 }
 
 TEST_F(NotificationsTest, AWrongOneKeepsTheNodeFromStarting) {
