@@ -40,14 +40,14 @@ void AdminSession::print(std::string_view schema, const nlohmann::ordered_json& 
 }
 
 CLI::App* add_admin_command(CLI::App& above, Invocation& invocation, const std::string& name, const std::string& help,
-                            std::function<Result<int>(const AdminSession&)> run) {
+                            std::function<Result<int>(const AdminSession&)> run, Asked asked) {
   CLI::App* command = add_command(above, name, help);
   const auto host = std::make_shared<std::string>();
   add_host_option(*command, *host);
   add_output_option(*command, invocation);
-  const auto execute = [&invocation, host, run = std::move(run)] {
+  const auto execute = [&invocation, host, asked, run = std::move(run)] {
     Caller caller;
-    const auto node = find_asked(caller, *host);
+    const auto node = find_asked(caller, *host, asked);
     const Result<int> code = node ? run({caller, *node, invocation.output}) : std::unexpected(node.error());
     if (code) return *code;
     const int usual = refused(code.error());

@@ -3,7 +3,7 @@
 
 #include <nlohmann/json_fwd.hpp>
 
-#include "tools/caller.h"
+#include "tools/asked.h"
 #include "tools/command.h"
 
 namespace kraken::tools {
@@ -24,7 +24,7 @@ struct AdminSession {
 
 /// Adds a subcommand with --host and --output. `run` returns the exit code, or an error to report.
 CLI::App* add_admin_command(CLI::App& above, Invocation& invocation, const std::string& name, const std::string& help,
-                            std::function<Result<int>(const AdminSession&)> run);
+                            std::function<Result<int>(const AdminSession&)> run, Asked asked = Asked::kAnyNode);
 
 /// A field as a table cell; "-" if it is null or missing.
 std::string table_cell(const nlohmann::ordered_json& object, const char* key);

@@ -21,6 +21,7 @@ struct Ports {
   std::uint16_t proxy = 15000;
   std::uint16_t agent = 16000;
   std::uint16_t agent_api = 16002;
+  std::uint16_t balanced = 5000;
 };
 
 std::optional<std::string> process_environment(const std::string& name) {
@@ -54,7 +55,8 @@ class Places {
 
   void add_node(std::string_view host) {
     if (asked_ == Asked::kOwnAgent) return;
-    add(host, asked_ == Asked::kAnyNode || asked_ == Asked::kOwnNode ? ports_.admin : ports_.proxy);
+    add(host, asked_ == Asked::kPush || asked_ == Asked::kPull ? ports_.proxy : ports_.admin);
+    if (asked_ == Asked::kCatalog) add(host, ports_.balanced);
   }
   void add_agent(std::string_view host) {
     if (asked_ == Asked::kPull) add(host, ports_.agent);

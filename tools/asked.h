@@ -27,6 +27,7 @@ enum class Asked : std::uint8_t {
   kOwnNode,   // the same, but of this host's node alone: what is asked for differs from node to node
   kPush,      // a registry that takes pushes: a node's
   kPull,      // a registry to pull from: this host's agent, else a node's
+  kCatalog,   // a node's admin port or, where a firewall blocks that, its port for clients
   kOwnAgent,  // the API of this host's agent
 };
 

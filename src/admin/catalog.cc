@@ -9,9 +9,13 @@
 
 #include "http/guard.h"
 #include "http/request_info.h"
+#include "src/base/human.h"
 #include "src/metadata/catalog.h"
+#include "src/metadata/image.h"
 #include "src/metadata/tag_history.h"
 #include "src/metadata/undelete.h"
+#include "src/tasks/repository_size.h"
+#include "src/tasks/untagged.h"
 
 namespace kraken::admin {
 namespace catalog {
@@ -115,9 +119,71 @@ net::Task<> list_repositories(http::Exchange& exchange, Client& client) {
                              {{"repositories", std::move(found)}, {"next", more ? json(last_visible) : json()}});
 }
 
+/// Rows are stored by name, so every page reads all of them.
+net::Task<> list_newest_tags(http::Exchange& exchange, Client& client, Repository repository, Search search) {
+  std::map<std::string, metadata::state::NamedTag> newest;  // by cursor; one more than the page holds
+  const bool with_signatures = exchange.request().query("signatures") != "false";
+  std::uint64_t total = 0;
+  for (std::string after;;) {
+    KR_CO_TRY(const auto page, co_await client.list_tags(repository, after, kPageMax));
+    if (!page.repository_known) co_return fail(Code::kNotFound, "repository {} not found", repository.str());
+    total += page.tags.size();
+    if (total > kScansMax * kPageMax)
+      co_return fail(Code::kTooLarge, "cannot sort more than {} tags by time; sort by name", kScansMax * kPageMax);
+    for (const auto& named : page.tags) {
+      after = named.tag.str();
+      if (!search.matches(after) || (!with_signatures && metadata::names_subject(after))) continue;
+      const auto move = named.row.last_move();
+      std::string cursor = fmt::format("{:016x}{:016x}{}", ~move.change.time_ms, ~move.revision, after);
+      if (cursor > search.after) newest.emplace(std::move(cursor), named);
+      if (newest.size() > search.limit + 1) newest.erase(std::prev(newest.end()));
+    }
+    if (!page.more || page.tags.empty()) break;
+  }
+  const bool more = newest.size() > search.limit;
+  if (more) newest.erase(std::prev(newest.end()));
+  json found = json::array();
+  for (const auto& [cursor, named] : newest) found.push_back(tag_json(named.tag, named.row));
+  co_return co_await respond(exchange, {{"repository", repository.str()}, {"tags", std::move(found)}, {"next", more ? json(newest.rbegin()->first) : json()}, {"total", total}});
+}
+
+/// Without the platforms of an index and the attachments of an image, which appear with those.
+net::Task<> list_untagged(http::Exchange& exchange, Client& client) {
+  KR_CO_CHECK(client.require_version(2, "listing untagged images"));
+  KR_CO_TRY(const Repository repository, Repository::parse(exchange.param(0)));
+  KR_CO_TRY(const Search search, Search::parse(exchange.request()));
+  KR_CO_TRY(const Digest from, search.after.empty() ? Result<Digest>(Digest()) : Digest::parse(search.after));
+  std::optional after = metadata::state::NamedManifest{repository, from};
+  json found = json::array();
+  for (int scans = 0; after && found.size() < search.limit && scans < kScansMax; ++scans) {
+    KR_CO_TRY(auto page, co_await tasks::next_untagged(client, repository, after));
+    std::erase_if(page, [&](const auto& one) { return one.is_attached || !search.matches(one.manifest.str()); });
+    if (found.size() + page.size() > search.limit) {
+      page.resize(search.limit - found.size());
+      after = page.back();
+    }
+    for (const auto& one : page) {
+      KR_CO_TRY(const auto manifest, co_await client.get_manifest(repository, one.manifest));
+      const std::chrono::milliseconds pushed(manifest.row ? manifest.row->provenance.time_ms : 0);
+      found.push_back({{"digest", one.manifest.str()}, {"time", pushed.count() == 0 ? json() : json(to_rfc3339(WallTime(pushed)))}});
+    }
+  }
+  co_return co_await respond(exchange, {{"repository", repository.str()}, {"images", std::move(found)}, {"next", after ? json(after->manifest.str()) : json()}});
+}
+
+net::Task<> get_size(http::Exchange& exchange, Client& client, tasks::RepositorySizes& sizes) {
+  KR_CO_CHECK(client.require_version(2, "measuring a repository"));
+  KR_CO_TRY(const Repository repository, Repository::parse(exchange.param(0)));
+  KR_CO_TRY(const auto size, co_await sizes.of(repository));
+  co_return co_await respond(exchange, {{"repository", repository.str()}, {"bytes", size.bytes}, {"complete", size.is_complete}});
+}
+
 net::Task<> list_tags(http::Exchange& exchange, Client& client) {
   KR_CO_TRY(const Repository repository, Repository::parse(exchange.param(0)));
   KR_CO_TRY(Search search, Search::parse(exchange.request()));
+  const std::string sort = exchange.request().query("sort").value_or("name");
+  if (sort == "time") co_return co_await list_newest_tags(exchange, client, repository, search);
+  if (sort != "name") co_return fail(Code::kInvalidArgument, "sort must be name or time");
   json found = json::array();
   bool more = true;
   for (int scans = 0; more && found.size() < search.limit && scans < kScansMax; ++scans) {
@@ -247,6 +313,11 @@ void add_catalog_routes(http::Router& router, metadata::Client& metadata, metada
              [&](http::Exchange& exchange) { return catalog::list_repositories(exchange, metadata); });
   router.add(http::Method::kGet, "/catalog/tags/<name...>", http::Need::right(http::Verb::kPull),
              [&](http::Exchange& exchange) { return catalog::list_tags(exchange, metadata); });
+  router.add(http::Method::kGet, "/catalog/untagged/<name...>", http::Need::right(http::Verb::kPull),
+             [&](http::Exchange& exchange) { return catalog::list_untagged(exchange, metadata); });
+  const auto sizes = std::make_shared<tasks::RepositorySizes>(metadata);
+  router.add(http::Method::kGet, "/catalog/size/<name...>", http::Need::right(http::Verb::kPull),
+             [&metadata, sizes](http::Exchange& exchange) { return catalog::get_size(exchange, metadata, *sizes); });
   router.add(http::Method::kGet, "/catalog/history/<tag...>", http::Need::right(http::Verb::kPull),
              [&](http::Exchange& exchange) { return catalog::get_history(exchange, metadata); });
   router.add(http::Method::kGet, "/catalog/tag/<tag...>", http::Need::right(http::Verb::kPull),

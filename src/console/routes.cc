@@ -44,11 +44,13 @@ net::Task<void> get_file(Exchange& exchange, std::string name) {
   co_return co_await exchange.reply(200, std::move(headers), std::string(file->content));
 }
 
+net::Task<void> get_index(Exchange& exchange) { return get_file(exchange, "index.html"); }
+
 net::Task<void> get_session(Exchange& exchange, const Deps& deps) {
   const http::RequestHead& request = exchange.request();
   return reply_json(exchange,
                     {{"subject", request.subject.empty() ? json() : json(request.subject)},
-                     {"admin", !request.permits || request.permits(http::Verb::kAdmin, http::kEveryRepository)},
+                     {"admin", deps.registry_port != 0 && (!request.permits || request.permits(http::Verb::kAdmin, http::kEveryRepository))},
                      {"node", deps.status.self},
                      {"version", build_version()},
                      {"registry_port", deps.registry_port}});
@@ -106,17 +108,24 @@ net::Task<void> get_rates(Exchange& exchange, const Deps& deps) {
 
 }  // namespace
 
-void add_routes(http::Router& router, Deps deps) {
+void add_user_routes(http::Router& router, Deps deps) {
   const auto shared = std::make_shared<const Deps>(std::move(deps));
-  const auto index = [](Exchange& exchange) { return get_file(exchange, "index.html"); };
-  router.add(Method::kGet, "/", Need::a_name(), index);  // makes the browser ask for a password
-  router.add(Method::kGet, "/swarm", Need::a_node(), index);
+  // The browser asks for a password here, and then sends it to the same directory. That must include /catalog.
+  router.add(Method::kGet, "/console", Need::a_name(), get_index);
+  router.add(Method::kGet, "/console/", Need::nothing(), [](Exchange& exchange) { return exchange.reply(302, {{"Location", "/console"}}, ""); });
   router.add(Method::kGet, "/console/<file>", Need::nothing(),
              [](Exchange& exchange) { return get_file(exchange, exchange.param(0)); });
   router.add(Method::kGet, "/console/session", Need::a_name(),
              [shared](Exchange& exchange) { return get_session(exchange, *shared); });
   router.add(Method::kGet, "/console/images/<repository>/<reference>", Need::right(http::Verb::kPull),
              [shared](Exchange& exchange) { return get_image(exchange, *shared); });
+}
+
+void add_routes(http::Router& router, Deps deps) {
+  add_user_routes(router, deps);
+  const auto shared = std::make_shared<const Deps>(std::move(deps));
+  router.add(Method::kGet, "/", Need::a_name(), get_index);
+  router.add(Method::kGet, "/swarm", Need::a_node(), get_index);
   router.add(Method::kGet, "/console/agents", Need::a_node(),
              [shared](Exchange& exchange) { return get_agents(exchange, *shared); });
   router.add(Method::kGet, "/console/rates", Need::a_node(),

@@ -1,5 +1,5 @@
 #pragma once
-// The web console's routes on the admin port; docs/reference/http-api.md lists them. All are read-only.
+// The web console's routes; docs/reference/http-api.md lists them. All are read-only.
 // Threads: handlers run on any loop. What Deps points to outlives the server.
 
 #include <cstdint>
@@ -14,9 +14,12 @@ struct Deps {
   admin::StatusDeps status;
   ImageSources images;
   const RateHistory* rates = nullptr;
-  std::uint16_t registry_port = 0;
+  std::uint16_t registry_port = 0;  // 0: these routes are on it
 };
 
+/// The pages of repositories, for the registry port.
+void add_user_routes(http::Router& router, Deps deps);
+/// All pages, for the admin port.
 void add_routes(http::Router& router, Deps deps);
 
 }  // namespace kraken::console

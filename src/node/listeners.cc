@@ -197,6 +197,9 @@ void Servers::make_servers() {
   http::Router proxy_routes;
   proxy::add_routes(proxy_routes, proxy);
   preheat::add_notification_routes(proxy_routes, *preheat_);
+  admin::add_catalog_routes(proxy_routes, *metadata_.client, storage_.manifest_reader());
+  console::add_user_routes(proxy_routes, {.status = status_,
+                                          .images = {metadata_.client.get(), registry_manifests_.get(), storage_.registry_blobs.get(), registry_referrers_.get()}});
   http::add_health(proxy_routes, ready);
   node::add_install_routes(proxy_routes, *storage_.registry_blobs, [this] { return installer(); });
   proxy_routes.merge(index_routes);

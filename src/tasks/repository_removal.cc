@@ -20,16 +20,6 @@ constexpr std::uint32_t kPage = 500;
 constexpr int kAtOnce = 32;
 constexpr Duration kWorkMax = std::chrono::seconds(30);
 
-/// A page of the repository's manifests that nothing names; `after` moves on, and none is left when it is empty.
-net::Task<std::vector<UntaggedManifest>> next_untagged(metadata::Client& metadata, Repository repository,
-                                                       std::optional<NamedManifest>& after) {
-  KR_CO_TRY(auto page, co_await list_untagged(metadata, metadata.shards().of(repository), std::move(after)));
-  after = std::move(page.last);
-  if (after && after->repository != repository) after.reset();
-  std::erase_if(page.manifests, [&](const UntaggedManifest& one) { return one.repository != repository; });
-  co_return std::move(page.manifests);
-}
-
 /// One look at all of it. `left` counts anew.
 class Pass {
  public:

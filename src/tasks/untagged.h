@@ -12,4 +12,8 @@ namespace kraken::tasks {
 net::Task<metadata::state::UntaggedAnswer> list_untagged(metadata::Client& metadata, metadata::ShardId shard,
                                                          std::optional<metadata::state::NamedManifest> after);
 
+/// A page of the repository's manifests that nothing names; `after` moves on, and none is left when it is empty.
+net::Task<std::vector<metadata::state::UntaggedManifest>> next_untagged(metadata::Client& metadata, Repository repository,
+                                                       std::optional<metadata::state::NamedManifest>& after);
+
 }  // namespace kraken::tasks

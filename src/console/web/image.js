@@ -36,7 +36,7 @@ function pullCard(name, reference, image, session) {
   const from = (address, what) => command(pullCommand(address, name, what, image));
   return card("Pull", facts({
     Agent: from(AGENT_ADDRESS, reference),
-    Node: from(`${location.hostname}:${session.registry_port}`, reference),
+    Node: from(session.registry_port ? `${location.hostname}:${session.registry_port}` : location.host, reference),
     Pinned: !isDigest(reference) && from(AGENT_ADDRESS, image.digest),
   }));
 }

@@ -5,6 +5,7 @@ import {get, latestOnly, showError, sleep} from "./api.js";
 import {html, render} from "./dom.js";
 import {capitalize} from "./format.js";
 import {showImage} from "./image.js";
+import {showJobs} from "./jobs.js";
 import {showOverview} from "./overview.js";
 import {showRepositories, showTags} from "./repositories.js";
 import {showStorage} from "./storage.js";
@@ -20,6 +21,7 @@ const PAGES = [
   {name: "agents", show: showAgents, admin: true},
   {name: "swarms", show: showSwarms, admin: true},
   {name: "storage", show: showStorage, admin: true},
+  {name: "jobs", show: showJobs, admin: true},
 ];
 
 const nextSignal = latestOnly(new AbortController().signal);
@@ -41,7 +43,7 @@ async function navigate(signal) {
   document.getElementById("page").replaceWith(root);
   showError("");
   if (!page) throw new Error("This page does not exist.");
-  if (!allowed.includes(page)) throw new Error("This page requires the admin permission.");
+  if (!allowed.includes(page)) throw new Error("This page requires the admin permission and the admin port.");
   await page.show({root, query: Object.fromEntries(new URLSearchParams(query)), session, signal});
 }
 

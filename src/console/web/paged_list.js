@@ -8,11 +8,11 @@ const PAGE_SIZE = 25;
 const PARALLEL_REQUESTS = 4;
 
 /** A node limits the names that one request searches, so a page can take several. */
-async function loadPage(path, field, search, after, signal) {
+async function loadPage(path, sort, field, search, after, signal) {
   const items = [];
   let next = after;
   do {
-    const page = await get(path, {q: search, after: next, limit: PAGE_SIZE - items.length}, signal);
+    const page = await get(path, {q: search, sort, after: next, limit: PAGE_SIZE - items.length}, signal);
     items.push(...page[field]);
     next = page.next;
   } while (next && items.length < PAGE_SIZE);
@@ -23,7 +23,7 @@ async function loadPage(path, field, search, after, signal) {
  * `field` names the response's array. Once a page is shown, each item gets the result of `detailsOf(item, signal)` as
  * `details`, or its failure as `error`.
  */
-export function pagedList({path, field, columns, detailsOf, whenEmpty, query, signal}) {
+export function pagedList({path, sort, field, columns, detailsOf, whenEmpty, query, signal}) {
   let {search} = query;
   let cursors = query.after ? ["", query.after] : [""]; // of this page and the earlier ones
   let next = null;
@@ -34,7 +34,7 @@ export function pagedList({path, field, columns, detailsOf, whenEmpty, query, si
   const forward = html("button", {disabled: true, onclick: () => next && open([...cursors, next])}, "Next");
 
   async function load(current) {
-    const page = await loadPage(path, field, search, cursors.at(-1), current).catch(error => {
+    const page = await loadPage(path, sort, field, search, cursors.at(-1), current).catch(error => {
       if (!current.aborted) render(list);
       throw error;
     });

@@ -1,19 +1,22 @@
 // The repositories that the user may pull, and the tags of one of them.
 
-import {get} from "./api.js";
-import {html} from "./dom.js";
-import {bytes} from "./format.js";
+import {get, withQuery} from "./api.js";
+import {html, render} from "./dom.js";
+import {bytes, count} from "./format.js";
 import {AGENT_ADDRESS, kindOf, loadImage, pullCommand} from "./oci.js";
 import {pagedList} from "./paged_list.js";
 import {badge, copyButton, digest, heading, icon, link, muted, strong, time} from "./widgets.js";
 
-const TAGS_COUNTED = 100;
 const BADGES_MAX = 3;
+const VIEWS = {"": "Tags by name", newest: "Newest tags", untagged: "Untagged images"};
 
-const tagsPath = name => `/catalog/tags/${encodeURIComponent(name)}`;
+const catalogPath = (route, name) => `/catalog/${route}/${encodeURIComponent(name)}`;
 const isCosignTag = tag => /^sha256-[0-9a-f]{64}/.test(tag);
 const tagLabel = tag => (isCosignTag(tag) ? `${tag.slice(0, 15)}…${tag.slice(71)}` : tag);
 const changeOf = tag => [time(tag.time), tag.by && muted(` by ${tag.by.replace(/^user:/, "")}`)];
+
+const sizeText = (name, signal) => get(catalogPath("size", name), {}, signal).then(
+  size => `${size.complete ? "" : "at least "}${bytes(size.bytes)}`, () => "unknown");
 
 /** A column that needs the item's details. */
 const detail = cellOf => item =>
@@ -21,14 +24,16 @@ const detail = cellOf => item =>
 
 export async function showRepositories({root, query, signal}) {
   async function detailsOf({name}, current) {
-    const {tags, next} = await get(tagsPath(name), {limit: TAGS_COUNTED}, current);
-    // Tags are listed by name, so the newest are known only if these are all.
-    const newest = next ? [] : tags.filter(({tag}) => !isCosignTag(tag)).sort((a, b) => new Date(b.time) - new Date(a.time));
-    return {total: `${tags.length}${next ? "+" : ""}`, newest: newest.slice(0, BADGES_MAX)};
+    const [{tags, total}, size] = await Promise.all([
+      get(catalogPath("tags", name), {sort: "time", signatures: "false", limit: BADGES_MAX}, current),
+      sizeText(name, current),
+    ]);
+    return {total, size, newest: tags};
   }
   const columns = {
     Repository: ({name}) => link("tags", {name}, html("span", {class: "named"}, icon("repositories"), strong(name))),
-    Tags: detail(({total}) => total),
+    Tags: detail(({total}) => count(total)),
+    Size: detail(({size}) => html("span", {class: "nowrap"}, size)),
     Newest: detail(({newest}, {name}) => newest[0] && newest.map(({tag}) => link("image", {name, reference: tag}, badge(tag)))),
     Updated: detail(({newest}) => newest[0] && changeOf(newest[0])),
   };
@@ -45,7 +50,8 @@ function platformBadges(image) {
 }
 
 export async function showTags({root, query, signal}) {
-  const {name} = query;
+  const {name, view = ""} = query;
+  const untagged = view === "untagged";
   async function detailsOf(tag, current) {
     const load = reference => loadImage(name, reference, current, {local: true});
     const image = await load(tag.digest);
@@ -53,15 +59,22 @@ export async function showTags({root, query, signal}) {
     return {...image, size: image.size ?? first?.size, sizeOf: first?.platforms[0]};
   }
   const columns = {
-    Tag: ({tag}) => link("image", {name, reference: tag}, strong(tagLabel(tag))),
-    Digest: tag => digest(tag.digest),
+    ...(untagged ? {} : {Tag: ({tag}) => link("image", {name, reference: tag}, strong(tagLabel(tag)))}),
+    Digest: item => (untagged ? link("image", {name, reference: item.digest}, digest(item.digest)) : digest(item.digest)),
     Platforms: detail(platformBadges),
     Size: detail(({size, sizeOf}) => html("span", {class: "nowrap", title: sizeOf && `for ${sizeOf}`}, bytes(size))),
     Signature: detail(image => (image.hasSignature ? badge("Attached", "good") : muted(image.warnings.length ? "?" : "None"))),
     Updated: changeOf,
-    Pull: ({tag, details}) => copyButton(pullCommand(AGENT_ADDRESS, name, tag, details)),
+    Pull: item => copyButton(pullCommand(AGENT_ADDRESS, name, item.tag ?? item.digest, item.details)),
   };
-  root.append(heading(name, null, [link("repositories", {}, "Repositories")]), pagedList({
-    path: tagsPath(name), field: "tags", columns, detailsOf, query, signal, whenEmpty: "This repository has no tags.",
-  }));
+  const source = untagged
+    ? {path: catalogPath("untagged", name), field: "images", whenEmpty: "This repository has no untagged images."}
+    : {path: catalogPath("tags", name), field: "tags", sort: view === "newest" && "time", whenEmpty: "This repository has no tags."};
+  const size = html("span", {}, "…");
+  root.append(
+    heading(name, ["Size: ", size], [link("repositories", {}, "Repositories")]),
+    html("nav", {class: "toolbar views", "aria-label": "View"}, Object.entries(VIEWS).map(([key, title]) =>
+      html("a", {href: withQuery("#/tags", {name, view: key}), "aria-current": key === view && "page"}, title))),
+    pagedList({...source, columns, detailsOf, query, signal}));
+  render(size, await sizeText(name, signal));
 }
