@@ -6,7 +6,7 @@ import statistics
 import subprocess
 import time
 from collections.abc import Callable, Iterator
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import Future, ThreadPoolExecutor
 
 from bench.clients import ADMIN_PORT, Result
 from bench.context import Context
@@ -17,9 +17,11 @@ from tests.harness import Cluster, request, wait_for
 
 REPOSITORY = "bench/old"
 # The first line continues the `blobs` section. It lets the startup scrub finish before anything is measured.
-SETTINGS = "  scrub_records_per_second: 1000000\ngc: {hold: 10s, grace: 10s}\n"
+SETTINGS = "  scrub_records_per_second: 1000000\ngc: {{hold: {0}s, grace: {0}s}}\n"
 QUIET_SECONDS = 12  # longer than the delay of the startup scrub
-PUSH_SECONDS = 20
+PUSH_SECONDS = 10
+CLIENTS = 4  # that measure the capacity
+SHORT_GRACE = 2  # seconds; time spent waiting for hold and grace would flatter both ratios
 TIMEOUT_SECONDS = 3600
 
 
@@ -29,14 +31,14 @@ def wait_until_quiet(cluster: Cluster) -> None:
 
 
 @contextlib.contextmanager
-def filled_cluster(context: Context, kraken: str) -> Iterator[tuple[Cluster, int]]:
+def filled_cluster(context: Context, kraken: str, grace_seconds: int = 10) -> Iterator[tuple[Cluster, int]]:
     """Yield an idle cluster and the number of manifests in REPOSITORY."""
 
     def scanned() -> bool:
         status = request("GET", cluster.nodes[0].host, ADMIN_PORT, "/gc").json()
         return bool(status["shards_looked_through"] == status["shards"])
 
-    with Cluster(kraken, max_replica=2, node_yaml=SETTINGS) as cluster:
+    with Cluster(kraken, max_replica=2, node_yaml=SETTINGS.format(grace_seconds)) as cluster:
         cluster.start()
         wait_for(scanned, 120, "the initial scan is done")  # or it would treat the new rows as leftovers of cluster version 1
         for node in cluster.nodes:
@@ -99,19 +101,42 @@ def million(context: Context) -> Iterator[Figure]:
     yield results[0][0]["memory"]
 
 
-def push_latencies(cluster: Cluster, is_over: Callable[[], bool]) -> list[float]:
-    """Milliseconds per 100 KB image, pushed without pause by one client to each node in turn."""
-    latencies: list[float] = []
-    while not is_over():
-        start = time.monotonic()
-        cluster.nodes[len(latencies) % 3].push_image("bench/new", f"t{time.monotonic_ns()}", [os.urandom(100_000)])
-        latencies.append((time.monotonic() - start) * 1e3)
-    return latencies
+def push(cluster: Cluster, number: int, due: float) -> float:
+    """Pushes a 100 KB image. Returns the milliseconds since it was due."""
+    cluster.nodes[number % 3].push_image("bench/new", f"t{time.monotonic_ns()}", [os.urandom(100_000)])
+    return (time.monotonic() - due) * 1e3
 
 
-def idle_median(cluster: Cluster) -> float:
+def capacity(cluster: Cluster) -> float:
+    """Pushes per second by clients that never pause."""
     deadline = time.monotonic() + PUSH_SECONDS
-    return statistics.median(push_latencies(cluster, lambda: time.monotonic() > deadline))
+
+    def client(first: int) -> int:
+        count = 0
+        while time.monotonic() < deadline:
+            push(cluster, first + count, 0)
+            count += 1
+        return count
+
+    with ThreadPoolExecutor(CLIENTS) as pool:
+        return sum(pool.map(client, range(CLIENTS))) / PUSH_SECONDS
+
+
+def push_p90(cluster: Cluster, rate: float, is_over: Callable[[], bool]) -> float:
+    """Pushes start at a fixed rate, however long earlier ones take."""
+    started: list[Future[float]] = []
+    with ThreadPoolExecutor(32) as pool:
+        due = time.monotonic()
+        while not is_over():
+            started.append(pool.submit(push, cluster, len(started), due))
+            due += 1 / rate
+            time.sleep(max(0, due - time.monotonic()))
+    return statistics.quantiles((one.result() for one in started), n=10)[-1]
+
+
+def idle_p90(cluster: Cluster, rate: float) -> float:
+    deadline = time.monotonic() + PUSH_SECONDS
+    return push_p90(cluster, rate, lambda: time.monotonic() > deadline)
 
 
 def seconds_to_free(cluster: Cluster, manifests: int) -> float:
@@ -122,23 +147,21 @@ def seconds_to_free(cluster: Cluster, manifests: int) -> float:
 
 
 def pushes(context: Context) -> Iterator[Figure]:
-    """Frees a repository on an idle cluster, then on one under pushes. Both times include hold and grace."""
-    with filled_cluster(context, context.kraken) as (cluster, manifests):
+    """Frees a repository on an idle cluster, then on one that takes pushes at a quarter of its capacity."""
+    with filled_cluster(context, context.kraken, SHORT_GRACE) as (cluster, manifests):
         idle_seconds = seconds_to_free(cluster, manifests)
-    with filled_cluster(context, context.kraken) as (cluster, manifests), ThreadPoolExecutor(1) as pool:
-        before, memory = idle_median(cluster), MemoryGrowth(cluster)
+        rate = capacity(cluster) / 4
+    with filled_cluster(context, context.kraken, SHORT_GRACE) as (cluster, manifests), ThreadPoolExecutor(1) as pool:
+        before, memory = idle_p90(cluster, rate), MemoryGrowth(cluster)
         freeing = pool.submit(seconds_to_free, cluster, manifests)
-        latencies = push_latencies(cluster, freeing.done)
-        median = statistics.median(latencies)
+        p90 = push_p90(cluster, rate, freeing.done)
         seconds = freeing.result()
         yield memory.figure("collection/memory_under_pushes")
         wait_until_quiet(cluster)
-        baseline = statistics.mean([before, idle_median(cluster)])  # the host drifts
+        baseline = statistics.mean([before, idle_p90(cluster, rate)])  # the host drifts
 
+    yield Figure("collection/push_rate", "1/s", [rate])
     yield Figure("collection/space_back_under_pushes", "s", [seconds], [idle_seconds], peer="idle")
-    yield Figure("collection/slowdown", "x", [seconds / idle_seconds], target=2, at_most=True)
-    yield Figure("collection/push_median_ms", "ms", [median], [baseline], peer="idle")
-    # More pushes fit into the pauses than between them, which favors the median.
-    yield Figure("collection/push_mean_ms", "ms", [statistics.mean(latencies)])
-    yield Figure("collection/push_p90_ms", "ms", [statistics.quantiles(latencies, n=10)[-1]])
-    yield Figure("collection/push_median", "x", [median / baseline], target=1.5, at_most=True)
+    yield Figure("collection/slowdown", "x", [seconds / idle_seconds], target=2.5, at_most=True)
+    yield Figure("collection/push_p90_ms", "ms", [p90], [baseline], peer="idle")
+    yield Figure("collection/push_p90", "x", [p90 / baseline], target=2, at_most=True)

@@ -32,8 +32,8 @@ net::Task<void> Backlog::run() {
       continue;
     }
     last_ = *shard;
-    KR_CO_CHECK(co_await run_page(*shard, throttle.step_size(work_.page_max)));
-    const Duration pause = throttle.pause();
+    KR_CO_CHECK(co_await run_page(*shard, throttle.begin_step(work_.page_max)));
+    const Duration pause = throttle.end_step();
     KR_CO_CHECK(co_await (pause > Duration::zero() ? net::sleep_for(pause) : net::yield()));
   }
 }

@@ -67,11 +67,11 @@ class Pass {
   /// Until the time is over or one fails: without a quorum each of the others would wait for its own deadline.
   net::Task<void> in_steps(std::vector<net::Task<void>> deletes) {
     for (auto next = deletes.begin(); next != deletes.end() && !is_over();) {
-      const auto end = std::ranges::next(next, throttle_.step_size(kAtOnce), deletes.end());
+      const auto end = std::ranges::next(next, throttle_.begin_step(kAtOnce), deletes.end());
       std::vector some(std::make_move_iterator(std::exchange(next, end)), std::make_move_iterator(end));
       for (const auto& done : co_await net::parallel(std::move(some), kAtOnce)) KR_CO_CHECK(done);
       if (progress_) KR_CO_CHECK(progress_(removal_));
-      if (const Duration pause = throttle_.pause(); pause > Duration::zero())
+      if (const Duration pause = throttle_.end_step(); pause > Duration::zero())
         KR_CO_CHECK(co_await net::sleep_for(pause));
     }
     co_return Result<>{};

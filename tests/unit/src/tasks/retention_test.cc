@@ -7,6 +7,7 @@
 #include <gtest/gtest.h>
 
 #include <boost/asio/io_context.hpp>
+#include <set>
 
 #include "src/tasks/pull_notes.h"
 #include "src/tasks/repository_removal.h"
@@ -280,7 +281,7 @@ TEST_F(RetentionTest, ARemovalEndsWithTheStepThatFails) {
   EXPECT_EQ(entries, 1 + 32);
 }
 
-TEST(Throttle, PausesUntilTheEndOfEachPeriodInProportionToPushes) {
+TEST(Throttle, PausesAfterEveryStepInProportionToPushes) {
   using std::chrono::milliseconds;
   struct : Clock {
     MonotonicTime monotonic() const override { return MonotonicTime(time + milliseconds(333)); }
@@ -289,22 +290,22 @@ TEST(Throttle, PausesUntilTheEndOfEachPeriodInProportionToPushes) {
   } clock;
   Duration load{};
   Throttle throttle([&] { return load; }, clock);
-  // Returns the step size and the pause in the last of three periods.
-  const auto under_load = [&](int percent) {
-    Duration longest{};
-    for (int ms = 1; ms <= 6000; ++ms) {
-      clock.time += milliseconds(1);
-      load += std::chrono::microseconds(10) * percent;
-      const Duration pause = throttle.pause();
-      if (pause == Duration::zero()) continue;
-      EXPECT_EQ((clock.time + pause) % milliseconds(2000), Duration::zero());
-      if (ms > 4000) longest = std::max(longest, pause);
+  // The sizes and pauses of 200 steps, once the load is steady.
+  const auto under_load = [&](int permille, Duration step) {
+    std::set<std::pair<std::uint32_t, Duration>> seen;
+    for (int i = -200; i < 200; ++i) {
+      const std::uint32_t size = throttle.begin_step(512);
+      clock.time += step;
+      load += step * permille / 1000;
+      if (i >= 0) seen.emplace(size, throttle.end_step());
     }
-    return std::pair(throttle.step_size(512), static_cast<int>(longest / milliseconds(1)));
+    return seen;
   };
-  EXPECT_EQ(under_load(2), std::pair(512U, 159));
-  EXPECT_EQ(under_load(300), std::pair(64U, 999));
-  EXPECT_EQ(under_load(0), std::pair(512U, 0));
+  using ::testing::Pair;
+  EXPECT_THAT(under_load(25, milliseconds(10)), ElementsAre(Pair(64U, milliseconds(15))));
+  EXPECT_THAT(under_load(3000, milliseconds(10)), ElementsAre(Pair(32U, milliseconds(30))));
+  EXPECT_THAT(under_load(3000, milliseconds(9000)), ElementsAre(Pair(32U, milliseconds(1000))));
+  EXPECT_THAT(under_load(0, milliseconds(10)), ElementsAre(Pair(512U, milliseconds(0))));
 }
 
 TEST_F(RetentionTest, AProtectedTagKeepsWhatItReaches) {
