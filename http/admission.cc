@@ -12,8 +12,8 @@ namespace {
 
 constexpr std::string_view kRegistry = "/v2/";
 constexpr std::string_view kCatalog = "/catalog/";  // changes tags, as the registry API does
-constexpr std::string_view kToken = "/token";  // changes nothing, and is asked by POST too
-constexpr std::string_view kJoin = "/join";    // where agents get the certificate that they would have to show
+constexpr std::string_view kToken = "/token";       // changes nothing, and is asked by POST too
+constexpr std::string_view kJoin = "/join";         // where agents get the certificate that they would have to show
 
 /// For probes and new hosts, which do not have the CA.
 bool is_served_without_tls(std::string_view path) {
@@ -29,7 +29,8 @@ bool is_notification(std::string_view path) {
 
 bool needs_certificate(const RequestHead& head, Writers writers) {
   if (writers == Writers::kAnybody || head.method == Method::kGet || head.method == Method::kHead) return false;
-  if (writers == Writers::kCertifiedBesidesRegistry && (head.path.starts_with(kRegistry) || head.path.starts_with(kCatalog) || is_notification(head.path)))
+  if (writers == Writers::kCertifiedBesidesRegistry &&
+      (head.path.starts_with(kRegistry) || head.path.starts_with(kCatalog) || is_notification(head.path)))
     return false;
   return head.remote_address != "127.0.0.1" || is_proxied(head.headers);
 }

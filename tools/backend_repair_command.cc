@@ -36,8 +36,14 @@ int repair_backends(const std::string& host, bool dry_run, Output output) {
   auto status =
       ask(caller, *target, http::Method::kPost, fmt::format("/repair/backends{}", dry_run ? "?dry_run=1" : ""));
   while (status && status->value("running", false)) {
-    std::this_thread::sleep_for(kPause);
-    status = ask(caller, *target, http::Method::kGet, "/repair/backends");
+    const std::string job = status->value("job", "");
+    const MonotonicTime until = system_clock().monotonic() + std::chrono::minutes(1);
+    do {
+      std::this_thread::sleep_for(kPause);
+      status = ask(caller, *target, http::Method::kGet, "/repair/backends");
+    } while (!status && !job.empty() && system_clock().monotonic() < until);
+    if (!job.empty() && (!status || status->value("job", "") != job))
+      status = fail(Code::kUnavailable, "the node is unreachable or has restarted; see `kraken job show {}`", job);
   }
   if (!status) return report(status.error(), "repair");
   if (output == Output::kJson) {

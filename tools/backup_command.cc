@@ -78,18 +78,18 @@ Result<json> follow_operation(const std::string& host, const std::string& operat
   json last;
   PhaseLine phase;
   KR_CHECK(follow_job(caller, target, fmt::format("/backup/{}?{}", operation, query_of(request)), "schema",
-                          [&](const json& event) {
-                            const std::string kind = event.value("event", "");
-                            if (kind == "progress") return phase.show(event);
-                            phase.clear();
-                            last = event;
-                            if (output == Output::kJson) {
-                              fmt::print("{}\n", event.dump());
-                            } else if (!event.contains("schema")) {
-                              fmt::print(kind == "note" ? stderr : stdout, "{}\n", printable(event.value("text", "")));
-                            }
-                            flush_output();
-                          }));
+                      [&](const json& event) {
+                        const std::string kind = event.value("event", "");
+                        if (kind == "progress") return phase.show(event);
+                        phase.clear();
+                        last = event;
+                        if (output == Output::kJson) {
+                          fmt::print("{}\n", event.dump());
+                        } else if (!event.contains("schema")) {
+                          fmt::print(kind == "note" ? stderr : stdout, "{}\n", printable(event.value("text", "")));
+                        }
+                        flush_output();
+                      }));
   if (last.value("event", "") == "result") return last;
   Error error{.detail = last.value("text", "")};
   for (int code = 0; code <= std::to_underlying(Code::kPending); ++code)

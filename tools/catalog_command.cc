@@ -126,7 +126,8 @@ void add_repo_list(CLI::App& repo, Invocation& invocation) {
   const auto arguments = std::make_shared<catalog::Arguments>();
   CLI::App* list = add_admin_command(
       repo, invocation, "ls", "List the repositories that you may pull",
-      [arguments](const AdminSession& session) { return catalog::list_repositories(*arguments, session); }, Asked::kCatalog);
+      [arguments](const AdminSession& session) { return catalog::list_repositories(*arguments, session); },
+      Asked::kCatalog);
   catalog::add_search(*list, *arguments);
   list->footer("Example:\n  kraken repo ls --search team/");
 }
@@ -136,9 +137,9 @@ void add_tag(CLI::App& app, Invocation& invocation) {
   tag->require_subcommand(1);
   const auto arguments = std::make_shared<catalog::Arguments>();
   const auto add = [&](const std::string& verb, const char* help, const char* example, auto run) {
-    CLI::App* command = add_admin_command(*tag, invocation, verb, help, [arguments, run](const AdminSession& session) {
-      return run(*arguments, session);
-    }, Asked::kCatalog);
+    CLI::App* command = add_admin_command(
+        *tag, invocation, verb, help,
+        [arguments, run](const AdminSession& session) { return run(*arguments, session); }, Asked::kCatalog);
     command->add_option("name", arguments->name, verb == "ls" ? "Repository name" : "REPOSITORY:TAG")->required();
     return command->footer(fmt::format("Example:\n  kraken tag {} {}", verb, example));
   };

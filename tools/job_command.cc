@@ -40,8 +40,8 @@ std::string result_of(const jobs::Record& job) {
 std::string job_table(const std::vector<jobs::Record>& records) {
   std::vector<std::vector<std::string>> rows{{"ID", "JOB", "STATE", "NODE", "BY", "STARTED", "PROGRESS", "RESULT"}};
   for (const jobs::Record& job : records)
-    rows.push_back({job.id, title_of(job) + (job.dry_run ? " (dry run)" : ""), name(job.state), cell(job.node), cell(job.by),
-                    time_of(job.started_ms), progress_of(job), result_of(job)});
+    rows.push_back({job.id, title_of(job) + (job.dry_run ? " (dry run)" : ""), name(job.state), cell(job.node),
+                    cell(job.by), time_of(job.started_ms), progress_of(job), result_of(job)});
   return format_table(rows);
 }
 
@@ -57,7 +57,8 @@ Result<int> list(const Arguments& /*arguments*/, const AdminSession& session) {
 }
 
 /// Prints the job once it has ended or `timeout` has passed.
-Result<jobs::State> print_job(const AdminSession& session, std::string_view schema, const std::string& id, Duration timeout) {
+Result<jobs::State> print_job(const AdminSession& session, std::string_view schema, const std::string& id,
+                              Duration timeout) {
   const MonotonicTime began = system_clock().monotonic();
   for (std::string shown;; std::this_thread::sleep_for(std::chrono::seconds(1))) {
     KR_TRY(const auto response, session.call(Method::kGet, "/jobs/" + http::path_escape(id)));
@@ -67,12 +68,14 @@ Result<jobs::State> print_job(const AdminSession& session, std::string_view sche
       return job.state;
     }
     const std::string line = job.phase.empty() ? result_of(job) : progress_of(job);
-    if (session.output == Output::kTable && std::exchange(shown, line) != line) fmt::print(stderr, "{}: {}\n", title_of(job), line);
+    if (session.output == Output::kTable && std::exchange(shown, line) != line)
+      fmt::print(stderr, "{}: {}\n", title_of(job), line);
   }
 }
 
 Result<int> show(const Arguments& arguments, const AdminSession& session) {
-  KR_TRY(const auto state, print_job(session, "job_show", arguments.id, arguments.watch ? Duration::max() : Duration()));
+  KR_TRY(const auto state,
+         print_job(session, "job_show", arguments.id, arguments.watch ? Duration::max() : Duration()));
   return state <= jobs::State::kSuccess ? kExitOk : kExitFailed;
 }
 
@@ -93,10 +96,12 @@ void add_job(CLI::App& app, Invocation& invocation) {
   const auto arguments = std::make_shared<job_command::Arguments>();
   const auto add = [&](const char* verb, const char* help, const char* example, auto run) {
     const auto bound = [arguments, run](const AdminSession& session) { return run(*arguments, session); };
-    return add_admin_command(*parent, invocation, verb, help, bound)->footer(fmt::format("Example:\n  kraken job {} {}", verb, example));
+    return add_admin_command(*parent, invocation, verb, help, bound)
+        ->footer(fmt::format("Example:\n  kraken job {} {}", verb, example));
   };
   add("ls", "List running and recent jobs, and the schedules", "-o json", job_command::list)->alias("list");
-  CLI::App* show = add("show", "Show a job; exit with code 1 if it failed or was cancelled", "5f0c2a9e41d7b368 --watch", job_command::show);
+  CLI::App* show = add("show", "Show a job; exit with code 1 if it failed or was cancelled", "5f0c2a9e41d7b368 --watch",
+                       job_command::show);
   show->add_flag("--watch", arguments->watch, "Wait until the job has ended");
   CLI::App* cancel = add("cancel", "Stop a job, without undoing its work", "5f0c2a9e41d7b368", job_command::cancel);
   for (CLI::App* command : {show, cancel}) command->add_option("id", arguments->id, "Job ID")->required();

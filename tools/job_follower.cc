@@ -63,7 +63,8 @@ struct JobStream {
     } else if (!line.is_object()) {
       result = fail(Code::kProtocol, "the server is not a kraken node; check the address and port in --host");
     } else if (line.contains("error")) {
-      result = fail(line.value("cancelled", false) ? Code::kCancelled : Code::kUnavailable, "{}", line.value("error", ""));
+      result =
+          fail(line.value("cancelled", false) ? Code::kCancelled : Code::kUnavailable, "{}", line.value("error", ""));
     } else if (const auto skipped = line.value("skipped_lines", std::uint64_t{0})) {
       fmt::print(stderr, "kraken: warning: {} lines of output were lost; the totals are complete\n", skipped);
       lines += skipped;
@@ -102,15 +103,17 @@ Result<> follow_job(Caller& caller, const Target& target, const std::string& pat
         fmt::print(stderr, "kraken: the job may still be running; run `kraken job cancel {}`\n", id);
       return fail(Code::kCancelled, "interrupted");
     }
-    const Error error = !reply ? reply.error() : reply->status != 200 ? error_of(*reply, target.host)
-                                 : Error{Code::kUnavailable, "the node's response ended early"};
+    const Error error = !reply                 ? reply.error()
+                        : reply->status != 200 ? error_of(*reply, target.host)
+                                               : Error{Code::kUnavailable, "the node's response ended early"};
     if (!stream.can_resume) return std::unexpected(error);
     if ((reply && reply->status / 100 == 4) || system_clock().monotonic() - stream.heard > kReconnectFor)
       return fail(Code::kUnavailable, "{}; see `kraken job show {}`", error.detail, id);
     if (pause == Duration()) fmt::print(stderr, "kraken: {}; reconnecting to job {}\n", error.detail, id);
     std::this_thread::sleep_for(pause = kReconnect.next(pause));
     stream.partial.clear();
-    reply = caller.fetch(request(http::Method::kGet, fmt::format("/jobs/{}/output?from={}", id, stream.lines), 15s), take);
+    reply =
+        caller.fetch(request(http::Method::kGet, fmt::format("/jobs/{}/output?from={}", id, stream.lines), 15s), take);
   }
   return *stream.result;
 }

@@ -112,7 +112,8 @@ Result<int> start(const Arguments& arguments, const AdminSession& session) {
   KR_TRY(const auto agents, expand_files(arguments.agents));
   // An older node would ignore the patterns and download every file. It also lacks this route.
   if (!arguments.include.empty())
-    if (const auto probe = session.call(Method::kGet, "/jobs/-/output"); !probe && probe.error().code == Code::kUnsupported)
+    if (const auto probe = session.call(Method::kGet, "/jobs/-/output");
+        !probe && probe.error().code == Code::kUnsupported)
       return std::unexpected(probe.error());
   json jobs = json::array();
   int refused_code = kExitOk;
@@ -178,7 +179,11 @@ void add_preheat(CLI::App& app, Invocation& invocation) {
                    "Also download to these agents: labels, patterns, `all`, a share such as 10%, or a ./FILE of labels")
       ->delimiter(',')
       ->allow_extra_args(false);
-  start->add_option("--include", arguments->include, "Download only the files of a model or directory that match this pattern; may be repeated")->type_name("GLOB")->allow_extra_args(false);
+  start
+      ->add_option("--include", arguments->include,
+                   "Download only the files of a model or directory that match this pattern; may be repeated")
+      ->type_name("GLOB")
+      ->allow_extra_args(false);
   start->add_option("--platform", arguments->platform,
                     "OS/ARCH[/VARIANT] or `all`. By default, nodes download all platforms and agents their own");
   start

@@ -29,7 +29,8 @@ void show(bool dry_run, Output output, const json& line) {
                dry_run || different == 0 ? "" : "; replication is queued, follow it with `kraken status`");
   } else if (line.contains("value")) {
     const std::string there = line.value("there", "");
-    fmt::print("{}: local {}, remote {}\n", line.value("value", ""), line.value("here", ""), there.empty() ? "missing" : there);
+    fmt::print("{}: local {}, remote {}\n", line.value("value", ""), line.value("here", ""),
+               there.empty() ? "missing" : there);
   }
   flush_output();
 }
@@ -38,7 +39,8 @@ int run(const Words& words, Output output) {
   Caller caller;
   const auto target = find_asked(caller, words.host);
   if (!target) return refused(target.error());
-  const std::string path = fmt::format("/replicate?remote={}&dry_run={}", http::query_escape(words.remote), words.dry_run);
+  const std::string path =
+      fmt::format("/replicate?remote={}&dry_run={}", http::query_escape(words.remote), words.dry_run);
   const auto done = follow_job(caller, *target, path, "compared", std::bind_front(show, words.dry_run, output));
   if (done) return kExitOk;
   show(words.dry_run, output, {{"error", done.error().detail}});

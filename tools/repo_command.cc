@@ -39,7 +39,8 @@ Result<json> remove_all(Caller& caller, const Target& target, const std::string&
   for (bool more = true; more;) {
     json step;
     const auto take = [&step](const json& line) { step = line; };
-    KR_CHECK(follow_job(caller, target, "/repository?name=" + http::query_escape(name), "more", take, http::Method::kDelete));
+    KR_CHECK(follow_job(caller, target, "/repository?name=" + http::query_escape(name), "more", take,
+                        http::Method::kDelete));
     for (const char* key : {"manifests", "tags"}) sum[key] = sum.value(key, 0) + step.value(key, 0);
     sum["left"] = step.value("left", 0);
     more = step.value("more", false);

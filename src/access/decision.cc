@@ -45,7 +45,8 @@ std::optional<Denial> decide_repository(const Rules& rules, const Caller& caller
                                    repository.substr(0, 255))};
   }
   // The console leaves a login in the browser, and POST is the one write that needs no CORS preflight.
-  if (head.method == http::Method::kPost && is_cross_site(head)) return Denial{403, "cross-site requests are not allowed"};
+  if (head.method == http::Method::kPost && is_cross_site(head))
+    return Denial{403, "cross-site requests are not allowed"};
   if (caller.token && !caller.token->covers(need.verb, repository))
     return Denial{401, "insufficient token scope; request a token with scope " + scope_for(head, need),
                   "insufficient_scope"};

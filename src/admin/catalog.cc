@@ -144,7 +144,10 @@ net::Task<> list_newest_tags(http::Exchange& exchange, Client& client, Repositor
   if (more) newest.erase(std::prev(newest.end()));
   json found = json::array();
   for (const auto& [cursor, named] : newest) found.push_back(tag_json(named.tag, named.row));
-  co_return co_await respond(exchange, {{"repository", repository.str()}, {"tags", std::move(found)}, {"next", more ? json(newest.rbegin()->first) : json()}, {"total", total}});
+  co_return co_await respond(exchange, {{"repository", repository.str()},
+                                        {"tags", std::move(found)},
+                                        {"next", more ? json(newest.rbegin()->first) : json()},
+                                        {"total", total}});
 }
 
 /// Without the platforms of an index and the attachments of an image, which appear with those.
@@ -165,17 +168,21 @@ net::Task<> list_untagged(http::Exchange& exchange, Client& client) {
     for (const auto& one : page) {
       KR_CO_TRY(const auto manifest, co_await client.get_manifest(repository, one.manifest));
       const std::chrono::milliseconds pushed(manifest.row ? manifest.row->provenance.time_ms : 0);
-      found.push_back({{"digest", one.manifest.str()}, {"time", pushed.count() == 0 ? json() : json(to_rfc3339(WallTime(pushed)))}});
+      found.push_back({{"digest", one.manifest.str()},
+                       {"time", pushed.count() == 0 ? json() : json(to_rfc3339(WallTime(pushed)))}});
     }
   }
-  co_return co_await respond(exchange, {{"repository", repository.str()}, {"images", std::move(found)}, {"next", after ? json(after->manifest.str()) : json()}});
+  co_return co_await respond(exchange, {{"repository", repository.str()},
+                                        {"images", std::move(found)},
+                                        {"next", after ? json(after->manifest.str()) : json()}});
 }
 
 net::Task<> get_size(http::Exchange& exchange, Client& client, tasks::RepositorySizes& sizes) {
   KR_CO_CHECK(client.require_version(2, "measuring a repository"));
   KR_CO_TRY(const Repository repository, Repository::parse(exchange.param(0)));
   KR_CO_TRY(const auto size, co_await sizes.of(repository));
-  co_return co_await respond(exchange, {{"repository", repository.str()}, {"bytes", size.bytes}, {"complete", size.is_complete}});
+  co_return co_await respond(exchange,
+                             {{"repository", repository.str()}, {"bytes", size.bytes}, {"complete", size.is_complete}});
 }
 
 net::Task<> list_tags(http::Exchange& exchange, Client& client) {

@@ -37,7 +37,8 @@ json json_of(const tasks::Removal& removal) {
   return {{"manifests", removal.manifests}, {"tags", removal.tags}, {"left", removal.left}, {"more", removal.more}};
 }
 
-net::Task<void> run_removal(metadata::Client& metadata, tasks::PushLoad push_load, Repository repository, RequestInfo request, jobs::Run& run) {
+net::Task<void> run_removal(metadata::Client& metadata, tasks::PushLoad push_load, Repository repository,
+                            RequestInfo request, jobs::Run& run) {
   const auto progress = [&run](const tasks::Removal& removal) {
     run.record.counts = {{"manifests", removal.manifests}, {"tags", removal.tags}, {"left", removal.left}};
     return run.check();
@@ -50,11 +51,13 @@ net::Task<void> run_removal(metadata::Client& metadata, tasks::PushLoad push_loa
   co_return Result<>();
 }
 
-net::Task<void> remove(http::Exchange& exchange, jobs::Runner& runner, metadata::Client& metadata, tasks::PushLoad push_load) {
+net::Task<void> remove(http::Exchange& exchange, jobs::Runner& runner, metadata::Client& metadata,
+                       tasks::PushLoad push_load) {
   KR_CO_TRY(const Repository repository, named(metadata, exchange));
   const RequestInfo request = http::info_of(exchange.request());
   if (exchange.request().query("job"))
-    co_return co_await jobs::serve(exchange, runner, {.kind = "repo-rm", .subject = repository.str()}, std::bind_front(run_removal, std::ref(metadata), push_load, repository, request));
+    co_return co_await jobs::serve(exchange, runner, {.kind = "repo-rm", .subject = repository.str()},
+                                   std::bind_front(run_removal, std::ref(metadata), push_load, repository, request));
   KR_CO_TRY(const auto removal, co_await tasks::remove_repository(metadata, push_load, repository, request));
   co_return co_await reply(exchange, json_of(removal));
 }
@@ -93,8 +96,8 @@ net::Task<void> undelete(http::Exchange& exchange, metadata::Client& metadata, m
 
 }  // namespace
 
-void add_repository_routes(http::Router& router, jobs::Runner& runner, metadata::Client& metadata, metadata::ManifestReader read,
-                           tasks::PushLoad push_load) {
+void add_repository_routes(http::Router& router, jobs::Runner& runner, metadata::Client& metadata,
+                           metadata::ManifestReader read, tasks::PushLoad push_load) {
   router.add(http::Method::kGet, "/repository", http::Need::a_node(),
              [&](http::Exchange& exchange) { return show(exchange, metadata); });
   router.add(http::Method::kDelete, "/repository", http::Need::a_node(),

@@ -16,7 +16,7 @@
 
 namespace kraken::admin {
 
-void add_repository_routes(http::Router& router, jobs::Runner& runner, metadata::Client& metadata, metadata::ManifestReader read,
-                           tasks::PushLoad push_load);
+void add_repository_routes(http::Router& router, jobs::Runner& runner, metadata::Client& metadata,
+                           metadata::ManifestReader read, tasks::PushLoad push_load);
 
 }  // namespace kraken::admin

@@ -6,7 +6,8 @@ namespace {
 net::Task<void> run(http::Exchange& exchange, jobs::Runner& runner, const tasks::Retention& retention) {
   KR_CO_TRY(const bool dry_run, jobs::dry_run_of(exchange.request()));
   if (const std::string off = retention.why_off(); !off.empty()) co_return fail(Code::kUnsupported, "{}", off);
-  co_return co_await jobs::serve(exchange, runner, {.kind = "retention", .dry_run = dry_run}, std::bind_front(&tasks::Retention::run_now, &retention));
+  co_return co_await jobs::serve(exchange, runner, {.kind = "retention", .dry_run = dry_run},
+                                 std::bind_front(&tasks::Retention::run_now, &retention));
 }
 
 }  // namespace

@@ -88,7 +88,7 @@ net::Task<> Preheater::download_loop() {
     const std::shared_ptr<Job> job = *next;
     Result<> result = co_await download(*job);
     for (std::uint32_t attempt = 1; attempt < kPreheatAttempts && !result && result.error().retryable() &&
-                          result.error().code != Code::kDiskFull && !job->is_withdrawn;
+                                    result.error().code != Code::kDiskFull && !job->is_withdrawn;
          ++attempt) {
       KR_CO_CHECK(co_await net::sleep_for(kPreheatRetry.after(attempt + 1)));
       result = co_await download(*job);
@@ -107,7 +107,8 @@ net::Task<> Preheater::download(Job& job) {
   KR_CO_TRY(const auto manifest, Digest::parse(job.assignment.digest));
   const std::string platform = job.assignment.platform.empty() ? host_platform() : job.assignment.platform;
   const registry::Interfaces source{.manifests = &blobs_, .aliases = &aliases_};
-  KR_CO_TRY(const auto parts, co_await registry::image_blobs(source, repository, manifest, platform, job.assignment.include));
+  KR_CO_TRY(const auto parts,
+            co_await registry::image_blobs(source, repository, manifest, platform, job.assignment.include));
   job.progress = {};
   for (const auto& [digest, bytes] : parts) job.progress.total_bytes += bytes;
 

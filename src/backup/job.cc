@@ -66,7 +66,8 @@ net::Task<> Job::report_progress() {
   if (run_ == nullptr) co_return Result<>();
   run_->record.phase = progress.phase;
   run_->record.done = progress.items;
-  if (!is_scheduled_) co_return co_await emit("progress", progress.phase, {{"done", progress.items}, {"done_bytes", progress.bytes}});
+  if (!is_scheduled_)
+    co_return co_await emit("progress", progress.phase, {{"done", progress.items}, {"done_bytes", progress.bytes}});
   // As after `backup cancel`, this counts as a failure, which delays the next attempt.
   if (const auto checked = run_->check(); !checked) co_return fail(Code::kConflict, "{}", checked.error().detail);
   co_return Result<>();

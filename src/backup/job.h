@@ -34,7 +34,12 @@ class Job {
  public:
   /// Without `run`, or if `is_scheduled`, events go to the log.
   Job(const Cluster& of, net::FilePool& threads, Request asked, jobs::Run* run, bool is_scheduled = false)
-      : cluster(of), metadata(of.metadata), pool(threads), request(std::move(asked)), run_(run), is_scheduled_(is_scheduled) {}
+      : cluster(of),
+        metadata(of.metadata),
+        pool(threads),
+        request(std::move(asked)),
+        run_(run),
+        is_scheduled_(is_scheduled) {}
 
   /// Sends an event to the client. `text` is its line in the CLI's plain output.
   net::Task<> emit(std::string event, std::string text, Json fields = Json::object());
@@ -75,7 +80,6 @@ class Job {
  private:
   jobs::Run* const run_;
   const bool is_scheduled_;
-};
 };
 
 }  // namespace kraken::backup

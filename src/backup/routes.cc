@@ -1,11 +1,12 @@
 // The admin port's /backup and /scrub routes (docs/reference/http-api.md).
 
+#include "src/jobs/routes.h"
+
 #include "config/values.h"
 #include "http/router.h"
 #include "src/backup/content.h"
 #include "src/backup/service.h"
 #include "src/blobs/hash_scrubber.h"
-#include "src/jobs/routes.h"
 
 namespace kraken::backup {
 namespace {
@@ -31,7 +32,8 @@ Result<Request> request_of(const http::RequestHead& head) {
   return request;
 }
 
-net::Task<> run_operation(Service& service, const Cluster& cluster, net::FilePool& pool, Request request, jobs::Run& run) {
+net::Task<> run_operation(Service& service, const Cluster& cluster, net::FilePool& pool, Request request,
+                          jobs::Run& run) {
   const std::string operation = run.record.subject;
   Job job(cluster, pool, std::move(request), &run);
   const auto result = co_await service.run(operation, job);
@@ -52,8 +54,13 @@ net::Task<> run_operation(Service& service, const Cluster& cluster, net::FilePoo
 net::Task<> post_operation(http::Exchange& exchange, Service& service, const Cluster& cluster, net::FilePool& pool) {
   KR_CO_TRY(const Request request, request_of(exchange.request()));
   const std::string operation = exchange.param(0).substr(0, 64);
-  const jobs::Record record{.kind = "backup", .subject = operation, .dry_run = request.dry_run, .is_listed = operation != "ls" && operation != "cancel"};
-  co_return co_await jobs::serve(exchange, cluster.runner, record, std::bind_front(run_operation, std::ref(service), std::cref(cluster), std::ref(pool), request));
+  const jobs::Record record{.kind = "backup",
+                            .subject = operation,
+                            .dry_run = request.dry_run,
+                            .is_listed = operation != "ls" && operation != "cancel"};
+  co_return co_await jobs::serve(
+      exchange, cluster.runner, record,
+      std::bind_front(run_operation, std::ref(service), std::cref(cluster), std::ref(pool), request));
 }
 
 /// Settings are not served: every node has them.

@@ -252,7 +252,8 @@ net::Task<> Service::run_if_due() {
   const bool has_just_failed =
       state.failure && state.failure->operation == "create" && now - state.failure->at < kRetrySeconds;
   if (now < due_at(state) || has_just_failed) co_return Result<>();
-  KR_CO_CHECK(co_await cluster_.runner.run({.kind = "backup", .subject = "create", .by = "schedule"}, std::bind_front(&Service::run_scheduled, this, state, now)));
+  KR_CO_CHECK(co_await cluster_.runner.run({.kind = "backup", .subject = "create", .by = "schedule"},
+                                           std::bind_front(&Service::run_scheduled, this, state, now)));
   co_return Result<>();
 }
 

@@ -99,11 +99,14 @@ net::Task<> BackendImporter::refresh(QualifiedTag name) {
   co_return Result<>();
 }
 
-net::Task<Digest> BackendImporter::look_up(const backend::Place& place, QualifiedTag name, std::optional<Digest> current) {
+net::Task<Digest> BackendImporter::look_up(const backend::Place& place, QualifiedTag name,
+                                           std::optional<Digest> current) {
   // A lookup that began before the tag was last imported must not move it back.
   const std::string key = current ? name.str() + "@" + current->str() : name.str();
   if (const auto last = lookups_.find(key, system_clock().wall()); last && last->is_late) co_return last->digest;
-  Runs::Work work = [this, &place, name, key](std::shared_ptr<Run> run) { return look_up_now(place, name, key, std::move(run)); };
+  Runs::Work work = [this, &place, name, key](std::shared_ptr<Run> run) {
+    return look_up_now(place, name, key, std::move(run));
+  };
   const auto ended = co_await runs_.join(scope_, "lookup of " + key, std::move(work), kLookupTimeout);
   if (!ended && ended.error().code != Code::kPending) co_return std::unexpected(ended.error());
   const auto last = lookups_.find(key, system_clock().wall());
@@ -111,14 +114,17 @@ net::Task<Digest> BackendImporter::look_up(const backend::Place& place, Qualifie
   co_return last->digest;
 }
 
-net::Task<> BackendImporter::look_up_now(const backend::Place& place, QualifiedTag name, std::string key, std::shared_ptr<Run> run) {
+net::Task<> BackendImporter::look_up_now(const backend::Place& place, QualifiedTag name, std::string key,
+                                         std::shared_ptr<Run> run) {
   const StallWatch watch(scope_, place, std::move(run));
   const MonotonicTime began = system_clock().monotonic();
   auto digest = co_await net::with_deadline(place.is_written ? kLateLookup : kUpstreamLookupMax,
                                             place.tag(name.repository, name.tag));
   if (!digest && digest.error().code != Code::kNotFound) co_return std::unexpected(digest.error());
   const WallTime now = system_clock().wall();
-  const Duration ttl = place.is_written ? kLateLookup : digest ? std::clamp(upstream_ttl_, kLateLookup, kFoundTtl) : kMissingTtl;
+  const Duration ttl = place.is_written ? kLateLookup
+                       : digest         ? std::clamp(upstream_ttl_, kLateLookup, kFoundTtl)
+                                        : kMissingTtl;
   lookups_.add(key, {std::move(digest), system_clock().monotonic() - began >= kLookupTimeout}, now + ttl, now);
   co_return Result<>();
 }

@@ -1,8 +1,8 @@
 #pragma once
 // Imports tags, manifests, referrers and SHA-512 names from backends into the catalog (src/metadata/catalog.h).
 //
-// An imported tag follows its backend: each node checks it at most once a minute, or per `upstream_ttl`, and keeps serving it during an
-// outage. Threads: any loop. Lifetime: stop() before the references go.
+// An imported tag follows its backend: each node checks it at most once a minute, or per `upstream_ttl`, and keeps
+// serving it during an outage. Threads: any loop. Lifetime: stop() before the references go.
 
 #include "src/base/remembered.h"
 #include "src/blobs/runs.h"
@@ -17,7 +17,12 @@ class BackendImporter final : public metadata::Importer {
  public:
   BackendImporter(const backend::Backends& backends, metadata::Client& metadata, Service& blobs,
                   metadata::ManifestReader read, net::Loop& loop, Duration upstream_ttl)
-      : backends_(backends), metadata_(metadata), blobs_(blobs), read_(std::move(read)), upstream_ttl_(upstream_ttl), scope_(loop.executor()) {}
+      : backends_(backends),
+        metadata_(metadata),
+        blobs_(blobs),
+        read_(std::move(read)),
+        upstream_ttl_(upstream_ttl),
+        scope_(loop.executor()) {}
   /// Starts importing what cluster version 2 served without rows.
   void start() { scope_.spawn("blobs.migrate", migrate()); }
   void stop() { scope_.stop_and_wait(); }

@@ -50,7 +50,8 @@ net::Task<void> get_session(Exchange& exchange, const Deps& deps) {
   const http::RequestHead& request = exchange.request();
   return reply_json(exchange,
                     {{"subject", request.subject.empty() ? json() : json(request.subject)},
-                     {"admin", deps.registry_port != 0 && (!request.permits || request.permits(http::Verb::kAdmin, http::kEveryRepository))},
+                     {"admin", deps.registry_port != 0 &&
+                                   (!request.permits || request.permits(http::Verb::kAdmin, http::kEveryRepository))},
                      {"node", deps.status.self},
                      {"version", build_version()},
                      {"registry_port", deps.registry_port}});
@@ -112,7 +113,8 @@ void add_user_routes(http::Router& router, Deps deps) {
   const auto shared = std::make_shared<const Deps>(std::move(deps));
   // The browser asks for a password here, and then sends it to the same directory. That must include /catalog.
   router.add(Method::kGet, "/console", Need::a_name(), get_index);
-  router.add(Method::kGet, "/console/", Need::nothing(), [](Exchange& exchange) { return exchange.reply(302, {{"Location", "/console"}}, ""); });
+  router.add(Method::kGet, "/console/", Need::nothing(),
+             [](Exchange& exchange) { return exchange.reply(302, {{"Location", "/console"}}, ""); });
   router.add(Method::kGet, "/console/<file>", Need::nothing(),
              [](Exchange& exchange) { return get_file(exchange, exchange.param(0)); });
   router.add(Method::kGet, "/console/session", Need::a_name(),

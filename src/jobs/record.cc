@@ -23,7 +23,8 @@ std::vector<Record> take_old(std::vector<Record>& records) {
   std::map<std::pair<std::string, bool>, int> ended;  // dry runs must not displace real ones
   std::vector<Record> old;
   for (Record& record : std::exchange(records, {}))
-    (record.is_active() || ++ended[{record.kind, record.dry_run}] <= kKept ? records : old).push_back(std::move(record));
+    (record.is_active() || ++ended[{record.kind, record.dry_run}] <= kKept ? records : old)
+        .push_back(std::move(record));
   return old;
 }
 

@@ -24,7 +24,7 @@ struct Record {
   std::string id = {};
   std::string kind;
   std::string subject = {};  // such as a repository or a remote
-  std::string node = {};  // empty: the job spans the cluster
+  std::string node = {};     // empty: the job spans the cluster
   std::string by = {};
   bool dry_run = false;
   State state = State::kRunning;

@@ -80,7 +80,8 @@ net::Task<> serve(Exchange& exchange, Runner& runner, Record record, Job job) {
     co_return fail(Code::kInvalidArgument, "job must be 16 lowercase hexadecimal digits");
   record.id = id.value_or("");
   record.by = http::actor_of(exchange.request());
-  KR_CO_TRY(const auto run, co_await net::on(runner.executor(), runner.submit(std::move(record), std::move(job), true)));
+  KR_CO_TRY(const auto run,
+            co_await net::on(runner.executor(), runner.submit(std::move(record), std::move(job), true)));
   const auto streamed = co_await stream(exchange, runner, *run, 0, id.has_value());
   if (!streamed && !id) std::ignore = co_await net::on(runner.executor(), runner.cancel(run->record.id));
   co_return streamed;

@@ -106,7 +106,8 @@ net::Task<std::vector<Record>> Runner::load(Read read) {
       records.push_back(std::move(record));
     }
   }
-  for (const auto& [id, run] : runs_) if (run->record.is_listed) records.push_back(run->record);
+  for (const auto& [id, run] : runs_)
+    if (run->record.is_listed) records.push_back(run->record);
   std::ranges::sort(records, std::greater(), &Record::started_ms);
   co_return records;
 }

@@ -67,7 +67,8 @@ net::Task<> Scheduler::keep_polling(std::size_t index) {
 
 net::Task<> Scheduler::sync(Entry& entry) {
   if (!metadata_.knows(kClusterVersion)) co_return Result<>();
-  KR_CO_TRY(const auto found, co_await metadata::list_settings(metadata_, entry.row(""), metadata::Read::kLinearizable));
+  KR_CO_TRY(const auto found,
+            co_await metadata::list_settings(metadata_, entry.row(""), metadata::Read::kLinearizable));
   std::map<std::string, metadata::state::SettingRow> rows;
   for (const auto& [name, row] : found) rows.emplace(name, row);
   for (std::uint32_t i = 0; i < metadata_.shards().count(); ++i) {
@@ -137,7 +138,8 @@ net::Task<> Scheduler::run_due(Entry& entry, Run& run) {
 
 net::Task<> Scheduler::mark_done(Entry& entry, ShardId shard) {
   const std::int64_t now = entry.last_ms[shard] = unix_ms(clock_);
-  const metadata::state::PutSetting command{entry.row(std::to_string(shard.value())), std::to_string(now), std::nullopt};
+  const metadata::state::PutSetting command{entry.row(std::to_string(shard.value())), std::to_string(now),
+                                            std::nullopt};
   if (metadata_.knows(kClusterVersion)) KR_CO_CHECK(co_await metadata::put_setting(metadata_, command));
   co_return Result<>();
 }
@@ -148,7 +150,8 @@ net::Task<std::vector<ScheduleStatus>> Scheduler::status() {
   for (Entry& entry : entries_) {
     if (synced) synced = co_await net::with_deadline(2s, sync(entry));
     const Schedule& schedule = entry.schedule;
-    ScheduleStatus one{schedule.kind, schedule.subject, schedule.interval / 1ms, INT64_MAX, INT64_MAX, schedule.why_paused()};
+    ScheduleStatus one{schedule.kind, schedule.subject, schedule.interval / 1ms,
+                       INT64_MAX,     INT64_MAX,        schedule.why_paused()};
     for (std::uint32_t i = 0; i < metadata_.shards().count(); ++i) {
       const ShardId shard = metadata_.shards().at(i);
       one.last_ms = std::min(one.last_ms, entry.last_ms[shard]);

@@ -33,18 +33,18 @@ Result<> BackgroundJobs::open() {
     versions = std::make_unique<blobs::BackendVersions>(*external_.backends, *metadata_.client);
     write_back = std::make_unique<tasks::WriteBack>(
         tasks::WriteBack::Options{.read = storage_.manifest_reader(),
-                                  .write_version = std::bind_front(&blobs::BackendVersions::write, versions.get()), .has_led = std::bind_front(&jobs::Scheduler::has_led, scheduler.get())},
+                                  .write_version = std::bind_front(&blobs::BackendVersions::write, versions.get()),
+                                  .has_led = std::bind_front(&jobs::Scheduler::has_led, scheduler.get())},
         *metadata_.client, write_blob, *external_.backends);
     write_back->add_to(*executor);
-    backend_repair = std::make_unique<tasks::BackendRepair>(*metadata_.client, *external_.backends,
-                                                            storage_.manifest_reader());
+    backend_repair =
+        std::make_unique<tasks::BackendRepair>(*metadata_.client, *external_.backends, storage_.manifest_reader());
   }
   const remotes::Content content(*metadata_.client, *storage_.blobs, *runtime_.pool);
   replication =
       std::make_unique<remotes::Replication>(remotes::Lane::Options{}, *external_.remotes, content, *external_.client);
   replication->add_to(*executor);
-  comparison =
-      std::make_unique<remotes::Comparison>(*replication, content, *runtime_.jobs_loop);
+  comparison = std::make_unique<remotes::Comparison>(*replication, content, *runtime_.jobs_loop);
   missing_images = std::make_unique<remotes::MissingImages>(remotes::MissingImages::Options{}, *replication,
                                                             *storage_.blobs, *runtime_.jobs_loop);
   metadata_.missing_images = missing_images.get();
@@ -71,10 +71,14 @@ void BackgroundJobs::add_schedules() {
                   .settings = config::shared_values(config_)["retention"] + config::shared_values(config_)["protect"],
                   .why_paused = why_paused,
                   .job = std::bind_front(&tasks::Retention::run_scheduled, retention.get())});
-  const auto expire = [this](jobs::Run&, kv::ShardId shard) { return metadata::expire_tag_history(*metadata_.client, shard); };
+  const auto expire = [this](jobs::Run&, kv::ShardId shard) {
+    return metadata::expire_tag_history(*metadata_.client, shard);
+  };
   scheduler->add({.kind = "tag-history", .job = expire});
   for (const std::string& remote : replication->names())
-    scheduler->add({.kind = "replicate", .subject = remote, .job = std::bind_front(&remotes::Comparison::run_scheduled, comparison.get())});
+    scheduler->add({.kind = "replicate",
+                    .subject = remote,
+                    .job = std::bind_front(&remotes::Comparison::run_scheduled, comparison.get())});
 }
 
 bool BackgroundJobs::task_failed(kv::ShardId shard, const metadata::state::TaskRow& task) {
@@ -145,7 +149,8 @@ void BackgroundJobs::make_backup() {
 
 void BackgroundJobs::start() {
   const auto start_all = [](const auto&... part) { ((part ? part->start() : void()), ...); };
-  start_all(runner, scheduler, pull_notes, backup, notifier, pull_events, executor, repair, scrubber, hash_scrubber, evictor);
+  start_all(runner, scheduler, pull_notes, backup, notifier, pull_events, executor, repair, scrubber, hash_scrubber,
+            evictor);
   upgrade_walk->start(*scheduler);
   metadata_.set_listener(this);
 }

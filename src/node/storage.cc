@@ -44,8 +44,9 @@ Result<void> Storage::open() {
   if (external_.backends) {
     backend_names = std::make_unique<blobs::BackendNames>(*external_.backends, *metadata_.client,
                                                           config_.build_index.write_through);
-    importer = std::make_unique<blobs::BackendImporter>(*external_.backends, *metadata_.client, *blobs,
-                                                        manifest_reader(), *runtime_.jobs_loop, config_.build_index.upstream_tag_ttl);
+    importer =
+        std::make_unique<blobs::BackendImporter>(*external_.backends, *metadata_.client, *blobs, manifest_reader(),
+                                                 *runtime_.jobs_loop, config_.build_index.upstream_tag_ttl);
     metadata_.client->set_importer(importer.get());
   }
   return {};

@@ -11,7 +11,8 @@ namespace kraken::preheat {
 class Coordinator {
  public:
   /// The references and interfaces live until stop().
-  Coordinator(Jobs& jobs, Fleet& fleet, const Deps& deps) : jobs_(jobs), fleet_(fleet), deps_(deps), scope_(deps.executor) {}
+  Coordinator(Jobs& jobs, Fleet& fleet, const Deps& deps)
+      : jobs_(jobs), fleet_(fleet), deps_(deps), scope_(deps.executor) {}
   void start();
   void stop() { scope_.stop_and_wait(); }
 

@@ -8,8 +8,8 @@
 
 namespace kraken::preheat {
 
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Job, id, image, repository, digest, platform, include, tag, by, warning, created_ms,
-                                                timeout_seconds, agent_count, summary)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Job, id, image, repository, digest, platform, include, tag, by, warning,
+                                                created_ms, timeout_seconds, agent_count, summary)
 
 namespace {
 
@@ -76,11 +76,12 @@ net::Task<Jobs::List> Jobs::load(metadata::Read read) {
 net::Task<Job> Jobs::create(Job job, Targets agents) {
   KR_CO_TRY(const List jobs, co_await read());
   for (const Job& other : *jobs) {
-    const bool is_same_image =
-        other.repository == job.repository && other.digest == job.digest && other.platform == job.platform && other.include == job.include;
+    const bool is_same_image = other.repository == job.repository && other.digest == job.digest &&
+                               other.platform == job.platform && other.include == job.include;
     if (other.id == job.id && !is_same_image)
       co_return fail(Code::kInvalidArgument, "another job has the id {}", job.id);
-    if (other.id == job.id || (job.id.empty() && is_same_image && other.tag == job.tag && other.agents && *other.agents == agents))
+    if (other.id == job.id ||
+        (job.id.empty() && is_same_image && other.tag == job.tag && other.agents && *other.agents == agents))
       co_return other;
   }
   if (std::cmp_greater_equal(std::ranges::count_if(*jobs, &Job::is_active), kActiveMax))

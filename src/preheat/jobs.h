@@ -40,7 +40,7 @@ struct Job {
   std::string digest;
   std::string platform;
   std::vector<std::string> include;  // file patterns
-  std::string tag;  // of a notification; imported after the blobs
+  std::string tag;                   // of a notification; imported after the blobs
   std::string by;
   std::string warning;
   std::int64_t created_ms = 0;  // Unix time

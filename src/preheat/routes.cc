@@ -36,7 +36,7 @@ constexpr std::size_t kBodyValuesMax = 100'000;
 constexpr std::size_t kBodyDepthMax = 32;
 constexpr std::int64_t kTimeoutSecondsMax = 24 * 3600;
 constexpr std::size_t kIncludeBytesMax = 2048;  // the job must fit in a setting
-constexpr int kCancelAttempts = 5;  // the coordinator updates the job too
+constexpr int kCancelAttempts = 5;              // the coordinator updates the job too
 
 net::Task<std::string> read_json(Exchange& exchange) {
   KR_CO_TRY(std::string body, co_await exchange.read_all(kBodyBytesMax));
@@ -101,11 +101,13 @@ net::Task<Job> start_job(Service& service, const RequestHead& head, StartRequest
   if (!may(head, http::Verb::kPull, repository.str()))
     co_return fail(Code::kDenied, "preheat requires pull permission on {}", repository.str());
   // It can evict other images from the agents' caches.
-  if (!request.agents.empty() && !may(head, http::Verb::kPush, repository.str()) && !may(head, http::Verb::kAdmin, repository.str()))
+  if (!request.agents.empty() && !may(head, http::Verb::kPush, repository.str()) &&
+      !may(head, http::Verb::kAdmin, repository.str()))
     co_return fail(Code::kDenied, "preheating agents requires push or admin permission on {}", repository.str());
   if (!request.include.empty()) KR_CO_CHECK(service.deps.metadata.require_version(4, "preheat --include"));
   if (encode(request.include).size() > kIncludeBytesMax || std::ranges::any_of(request.include, &std::string::empty))
-    co_return fail(Code::kInvalidArgument, "file patterns must not be empty, or exceed {} bytes in total", kIncludeBytesMax);
+    co_return fail(Code::kInvalidArgument, "file patterns must not be empty, or exceed {} bytes in total",
+                   kIncludeBytesMax);
   const std::string& platform = request.platform;
   if (!is_word(platform, "/._") || !(platform.empty() || platform == registry::kAllPlatforms || platform.contains('/')))
     co_return fail(Code::kInvalidArgument, "invalid platform: expected OS/ARCH[/VARIANT] or all");
@@ -203,7 +205,8 @@ net::Task<> take_notification(Exchange& exchange, Service& service, std::string 
     if (member_text(event, "action") != "push" || !Manifest::known(member_text(target, "mediaType"))) continue;
     const std::string id = member_text(event, "id");
     const StartRequest request{.image = member_text(target, "repository") + "@" + member_text(target, "digest"),
-                               .agents = agents, .tag = member_text(target, "tag")};
+                               .agents = agents,
+                               .tag = member_text(target, "tag")};
     const auto job = co_await start_job(service, head, request, is_word(id, "-_") ? id : "");
     if (job) continue;
     if (job.error().code != Code::kInvalidArgument && service.deps.metadata.knows(kClusterVersion))
@@ -233,8 +236,15 @@ net::Task<std::vector<jobs::Record>> Service::records() {
   for (const Job& job : *all) {
     const Summary& summary = job.summary;
     const auto failure = summary.failures.begin();
-    records.push_back({.id = job.id, .kind = "preheat", .subject = job.image, .by = job.by, .state = summary.state, .started_ms = job.created_ms,
-                       .phase = "targets", .done = summary.done, .total = job.agent_count + 1,
+    records.push_back({.id = job.id,
+                       .kind = "preheat",
+                       .subject = job.image,
+                       .by = job.by,
+                       .state = summary.state,
+                       .started_ms = job.created_ms,
+                       .phase = "targets",
+                       .done = summary.done,
+                       .total = job.agent_count + 1,
                        .counts = {{"bytes", summary.done_bytes}, {"failed", summary.failed}},
                        .error = summary.failures.empty() ? "" : failure->first + ": " + failure->second});
   }

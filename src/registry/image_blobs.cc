@@ -1,7 +1,8 @@
 #include "src/registry/image_blobs.h"
 
-#include <algorithm>
 #include <fnmatch.h>
+
+#include <algorithm>
 #include <set>
 
 #include "src/core/json_shape.h"
@@ -31,7 +32,9 @@ bool is_included(const nlohmann::json& layer, const std::vector<std::string>& pa
   if (annotations == layer.end() || !annotations->is_object()) return false;
   std::string path = text_at(*annotations, "org.cncf.model.filepath");
   if (path.empty()) path = text_at(*annotations, "org.opencontainers.image.title");
-  return !path.empty() && std::ranges::any_of(patterns, [&](const std::string& pattern) { return ::fnmatch(pattern.c_str(), path.c_str(), 0) == 0; });
+  return !path.empty() && std::ranges::any_of(patterns, [&](const std::string& pattern) {
+    return ::fnmatch(pattern.c_str(), path.c_str(), 0) == 0;
+  });
 }
 
 /// The digests of the included layers and, if there are any, of the configuration. REQUIRES: as entries_for.
@@ -57,7 +60,8 @@ struct ImageWalk {
     KR_CO_TRY(const auto content, co_await source.manifests->get(repository, std::move(reference)));
     KR_CO_TRY(auto manifest, Manifest::parse(content.body, content.media_type));
     if (manifest.is_index ? platform != kAllPlatforms : !include.empty()) {
-      KR_CO_TRY(const auto wanted, manifest.is_index ? entries_for(content.body, platform) : files_for(content.body, include));
+      KR_CO_TRY(const auto wanted,
+                manifest.is_index ? entries_for(content.body, platform) : files_for(content.body, include));
       std::erase_if(manifest.references, [&](const Descriptor& entry) {
         return !wanted.contains(entry.sha512 ? entry.sha512->str() : entry.digest.str());
       });

@@ -8,7 +8,8 @@ net::Task<void> replicate(jobs::Runner& runner, Comparison& comparison, http::Ex
   KR_CO_TRY(const bool dry_run, jobs::dry_run_of(exchange.request(), "false"));
   // Whatever is wrong from the start gets a status of its own.
   KR_CO_CHECK(co_await comparison.next(remote, Place(), false));
-  co_return co_await jobs::serve(exchange, runner, {.kind = "replicate", .subject = remote, .dry_run = dry_run}, std::bind_front(&Comparison::run_now, &comparison));
+  co_return co_await jobs::serve(exchange, runner, {.kind = "replicate", .subject = remote, .dry_run = dry_run},
+                                 std::bind_front(&Comparison::run_now, &comparison));
 }
 
 }  // namespace

@@ -38,7 +38,8 @@ net::Task<void> BackendRepair::run(jobs::Run& run) {
   auto done = co_await compare_blobs(dry_run);
   if (done) done = co_await compare_tags(dry_run);
   if (done && metadata_.notes_backends()) done = co_await compare_untagged(dry_run);
-  log::info("tasks.backends_compared", "blobs={} lost={} tags={} missing={} dry_run={} error=\"{}\"", count("blobs"), count("blobs_lost"), count("tags"), count("tags_missing"), dry_run, done ? "" : done.error().detail);
+  log::info("tasks.backends_compared", "blobs={} lost={} tags={} missing={} dry_run={} error=\"{}\"", count("blobs"),
+            count("blobs_lost"), count("tags"), count("tags_missing"), dry_run, done ? "" : done.error().detail);
   co_return done;
 }
 

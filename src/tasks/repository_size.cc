@@ -16,7 +16,8 @@ constexpr std::size_t kReadsAtOnce = 64;
 
 class SizeScan {
  public:
-  SizeScan(metadata::Client& metadata, Repository repository) : metadata_(metadata), repository_(std::move(repository)) {}
+  SizeScan(metadata::Client& metadata, Repository repository)
+      : metadata_(metadata), repository_(std::move(repository)) {}
 
   net::Task<RepositorySize> run() {
     for (std::string after; may_continue();) {

@@ -84,13 +84,15 @@ net::Task<void> Retention::run_now(jobs::Run& run) const {
   const jobs::ShardJob job = [this](jobs::Run& own, ShardId shard) { return execute(own, shard, false); };
   KR_CO_CHECK(co_await run.each_shard(metadata_.shards(), job));
   auto& counts = run.record.counts;
-  run.set_result({{"tags", counts["tags"]}, {"manifests", counts["manifests"]}, {"more", counts.contains("unfinished_shards")}});
+  run.set_result(
+      {{"tags", counts["tags"]}, {"manifests", counts["manifests"]}, {"more", counts.contains("unfinished_shards")}});
   co_return Result<>{};
 }
 
 net::Task<void> Retention::run_scheduled(jobs::Run& run, ShardId shard) const {
   const auto done = co_await execute(run, shard, true);
-  if (!done && run.check()) log::warn("retention.failed", "shard={} error=\"{}\"", shard.value(), done.error().to_string());
+  if (!done && run.check())
+    log::warn("retention.failed", "shard={} error=\"{}\"", shard.value(), done.error().to_string());
   co_return done;
 }
 

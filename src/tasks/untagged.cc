@@ -40,12 +40,13 @@ net::Task<metadata::state::UntaggedAnswer> list_untagged(metadata::Client& metad
   }
 }
 
-net::Task<std::vector<metadata::state::UntaggedManifest>> next_untagged(metadata::Client& metadata, Repository repository,
-                                                       std::optional<metadata::state::NamedManifest>& after) {
+net::Task<std::vector<metadata::state::UntaggedManifest>> next_untagged(
+    metadata::Client& metadata, Repository repository, std::optional<metadata::state::NamedManifest>& after) {
   KR_CO_TRY(auto page, co_await list_untagged(metadata, metadata.shards().of(repository), std::move(after)));
   after = std::move(page.last);
   if (after && after->repository != repository) after.reset();
-  std::erase_if(page.manifests, [&](const metadata::state::UntaggedManifest& one) { return one.repository != repository; });
+  std::erase_if(page.manifests,
+                [&](const metadata::state::UntaggedManifest& one) { return one.repository != repository; });
   co_return std::move(page.manifests);
 }
 

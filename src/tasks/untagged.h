@@ -13,7 +13,7 @@ net::Task<metadata::state::UntaggedAnswer> list_untagged(metadata::Client& metad
                                                          std::optional<metadata::state::NamedManifest> after);
 
 /// A page of the repository's manifests that nothing names; `after` moves on, and none is left when it is empty.
-net::Task<std::vector<metadata::state::UntaggedManifest>> next_untagged(metadata::Client& metadata, Repository repository,
-                                                       std::optional<metadata::state::NamedManifest>& after);
+net::Task<std::vector<metadata::state::UntaggedManifest>> next_untagged(
+    metadata::Client& metadata, Repository repository, std::optional<metadata::state::NamedManifest>& after);
 
 }  // namespace kraken::tasks

@@ -42,7 +42,7 @@ class UpgradeWalk {
   const metadata::ManifestReader read_;
   std::set<metadata::ShardId> done_;
   bool all_indexed_ = false;
-  net::Scope scope_;                     // last
+  net::Scope scope_;  // last
 };
 
 }  // namespace kraken::tasks

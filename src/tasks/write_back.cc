@@ -81,7 +81,8 @@ std::map<std::string, std::string> WriteBack::failing() const {
   const auto is_own = [this](const auto& failed) { return options_.has_led(failed.first, failed.second); };
   const std::scoped_lock lock(mutex_);
   for (const auto& [name, failure] : failures_)
-    if (now() - failure.at < kFailureLasts && std::ranges::any_of(failure.shards, is_own)) out.emplace(name, failure.why);
+    if (now() - failure.at < kFailureLasts && std::ranges::any_of(failure.shards, is_own))
+      out.emplace(name, failure.why);
   return out;
 }
 

@@ -1,5 +1,6 @@
 """Kills, full and hung locations, and changes during a backup."""
 
+import json
 import os
 import re
 import subprocess
@@ -163,7 +164,8 @@ def test_a_hung_location_holds_neither_the_lease_nor_the_node(kraken: str) -> No
             assert "was cancelled" in client.communicate()[0]
         with hang(site) as client:
             client.kill()
-        wait_for(lambda: not node.status()["backup"]["running"], 30, "the backup ends with its client", interval=0.2)
+        site.command("job", "cancel", json.loads(site.command("job", "ls", "-o", "json"))["jobs"][0]["id"])
+        wait_for(lambda: not node.status()["backup"]["running"], 30, "the backup ends with its job", interval=0.2)
         with hang(site) as client:
             assert node.stop() == 0 and "is stopping" in client.communicate()[0]
 
@@ -181,9 +183,10 @@ def test_a_hung_location_holds_neither_the_lease_nor_the_node(kraken: str) -> No
 @pytest.mark.full
 @pytest.mark.slow
 def test_a_dead_nodes_lease_expires(kraken: str) -> None:
-    with BackupSite(kraken, nodes=3, backup={"timeout": "1h"}) as site, hang(site.start()):
+    with BackupSite(kraken, nodes=3, backup={"timeout": "1h"}) as site, hang(site.start()) as client:
         create = ["create", "--to", f"{site.folder}/other", "--host", site.nodes[1].host]
         refusal = site.run("backup", *create).stdout
         site.nodes[0].kill()
+        client.kill()
         assert "origin0 is running `create`" in refusal
         site.backup(*create)

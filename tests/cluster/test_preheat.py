@@ -182,3 +182,56 @@ def test_a_job_survives_the_loss_of_every_node(site: Site) -> None:
     late.start()
     assert site.preheat("status", job_id, "--watch")["done"] == 3
     assert is_cached(late, layer)
+
+
+def test_a_moved_tag_is_looked_up_again(site: Site) -> None:
+    def pulled() -> set[str]:
+        return {digest_of(process.pull_manifest("upstream/app", "moving").body) for process in site.nodes + site.agents}
+
+    old = site.upstream.image("moving", [b"old"])
+    assert pulled() == {old}
+    new = site.upstream.image("moving", [b"new"])
+    assert site.preheat("start", "upstream/app:moving")["digest"] == new
+    assert pulled() == {new}
+
+
+def test_only_the_included_files_are_downloaded(site: Site) -> None:
+    agent = site.agents[0]
+    files = {path: random_bytes(100_000, path) for path in ("config.json", "fp16/model.safetensors", "model.onnx")}
+    manifest = json.loads(site.upstream.blobs[site.upstream.image("model", list(files.values()))])
+    for layer, path in zip(manifest["layers"], files, strict=True):
+        layer["annotations"] = {"org.cncf.model.filepath" if "/" in path else "org.opencontainers.image.title": path}
+    site.upstream.tags["model"] = site.upstream.put(json.dumps(manifest).encode())
+    job = site.preheat("start", "--include", "*.json", "--include", "*.safetensors", "upstream/app:model", "--agents", agent.name, "--detach")
+    site.heartbeat(agent)
+    site.preheat("status", job["id"], "--watch")
+    assert [is_cached(agent, content) for content in files.values()] == [True, True, False]
+    assert not any(node.has_file(digest_of(files["model.onnx"])) for node in site.nodes)
+    assert "no file of the image matches" in site.preheat("start", "upstream/app:model", "--include", "*.gguf", code=1)["failures"]["nodes"]
+    assert site.run("preheat", "start", "upstream/app:model", "--include", "x" * 3000).returncode == 2
+
+
+def test_a_reader_may_preheat_only_the_nodes(site: Site) -> None:
+    digest, _ = site.nodes[0].push_image("public/base", "v1", [b"public"])
+    assert site.as_user("bob", "PUT", "/preheat", {"image": "public/base:v1"}).status == 200
+    assert site.as_user("bob", "PUT", "/preheat", {"image": "public/base:v1", "agents": ["all"]}).status == 403
+    assert site.as_user("bob", "POST", "/preheat/all/registry/notifications", harbor_event("reader", "public/base", digest), 5000).status == 403
+
+
+def test_a_node_and_then_the_upstream_are_down(kraken: str) -> None:
+    with Site(kraken, agents=1, max_replica=2, settings={"build_index": {"upstream_tag_ttl": "1s"}}) as site:
+        agent = site.start().agents[0]
+        for content in (b"old", b"new"):
+            site.upstream.image("short", [content])
+            wait_for(lambda: digest_of(agent.pull_manifest("upstream/app", "short").body) == site.upstream.tags["short"], 40, "the tag expires", 0.5)
+
+        site.nodes[2].stop()
+        site.wait_ready(site.nodes[:2])
+        layers = [b"layer %d" % number for number in range(8)]
+        digest = site.upstream.image("v1", layers)
+        assert site.as_user("replicator", "POST", "/registry/notifications", harbor_event("down", "upstream/app", digest), 5000).status == 200
+        site.preheat("status", "down", "--watch")
+        site.upstream.fault = "limited"
+        assert digest_of(agent.pull_manifest("upstream/app", "v1").body) == digest
+        assert [agent.pull_blob("upstream/app", digest_of(layer)) for layer in layers] == layers
+        assert "the tag may be out of date" in site.preheat("start", "upstream/app:v1")["warning"]

@@ -24,9 +24,10 @@ def public_key_hash(host):
 
 
 class Browser:
-    def __init__(self, host, user, screenshots=None):
+    def __init__(self, host, user, screenshots=None, port=14002):
         self.screenshots = screenshots
-        self.origin = f"https://{host}:14002"
+        self.origin = f"https://{host}:{port}"
+        self.path = "/" if port == 14002 else "/console"
         options = webdriver.ChromeOptions()
         options.binary_location = require_program("chromium")
         for argument in (
@@ -45,7 +46,7 @@ class Browser:
         self.run = self.driver.execute_script
         try:
             self.emulate(1280, "light")
-            self.driver.get(f"https://{user}:{PASSWORD}@{host}:14002/")  # answers the Basic challenge
+            self.driver.get(f"https://{user}:{PASSWORD}@{host}:{port}{self.path}")  # answers the Basic challenge
             self.expect(user, within="#session")
         except BaseException:
             self.close()
@@ -59,7 +60,7 @@ class Browser:
         self.driver.execute_cdp_cmd("Emulation.setEmulatedMedia", {"features": [{"name": "prefers-color-scheme", "value": scheme}]})
 
     def open(self, page):
-        self.driver.get(f"{self.origin}/#/{page}")
+        self.driver.get(f"{self.origin}{self.path}#/{page}")
 
     def texts(self, selector):
         return self.run("return [...document.querySelectorAll(arguments[0])].map(element => element.innerText.trim())", selector)

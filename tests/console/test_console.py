@@ -122,11 +122,11 @@ def test_from_a_search_to_the_layers(browser):
 
 
 def test_users_see_only_what_they_may_pull(site):
-    with closing(Browser(site.nodes[0].host, "bob")) as browser:
+    with closing(Browser(site.nodes[0].host, "bob", port=5000)) as browser:
         browser.expect_rows(["public/base", "team-b/chart"])
         assert browser.texts("#menu a") == ["Repositories"]
         browser.press("1.0.0")
-        browser.expect("helm pull oci://localhost:16000/team-b/chart --version 1.0.0")
+        browser.expect("helm pull oci://localhost:16000/team-b/chart --version 1.0.0", f"{site.nodes[0].host}:5000/team-b/chart")
         assert browser.errors() == []
         browser.open(f"image?name={APP}")
         browser.expect("does not have pull permission")
@@ -134,6 +134,54 @@ def test_users_see_only_what_they_may_pull(site):
         browser.expect("requires the admin permission")
     digest = get(site, "/console/images/team-a%2Fcheckout/latest", "alice").json()["digest"]
     assert get(site, f"/console/images/team-b%2Fchart/{digest}", "bob").status == 404
+
+
+def test_the_port_for_clients_serves_tags_but_no_administration(site):
+    def send(user, method, target, **headers):
+        remote = {"X-Forwarded-For": "192.0.2.1"}  # loopback clients never need a certificate
+        return request(method, site.nodes[0].host, 5000, target, headers=basic(user) | remote | headers, tls=site.no_certificate)
+
+    assert [send(user, "PUT", f"/catalog/tag/{APP}:moved?to=v2.2.0").status for user in ("bob", "alice")] == [403, 200]
+    assert site.run("tag", "rm", f"{APP}:moved", "--host", f"{site.nodes[0].host}:5000").returncode == 0
+    assert {send("admin", "GET", target).status for target in ("/status", "/jobs", "/rights", "/console/agents")} == {404}
+    assert send("admin", "GET", "/console/session").json()["admin"] is False
+    assert send("alice", "POST", f"/v2/{APP}/blobs/uploads/", Origin="https://other.example").status == 403
+
+
+def test_newest_tags_untagged_images_and_size(site, browser):
+    repository = Repository(site.nodes[0], "team-a/nightly")
+    replaced, current = (repository.image("latest", config=config) for config in (b"{}", b"{ }"))
+    pinned = repository.image(config=b"{}  ")
+    signature = repository.artifact("application/spdx+json", subject=current)
+    repository.add_tags(current["digest"], [f"n{number:03}" for number in range(110)])
+    for tag in ("a-older", "z-newest"):
+        repository.add_tags(current["digest"], [tag])
+
+    def paged(route, query, field):
+        page = {"next": ""}
+        while page["next"] is not None:
+            page = get(site, f"/catalog/{route}/{repository.name}?{query}&after={page['next']}").json()
+            yield from page[field]
+
+    tags = [one["tag"] for one in paged("tags", "sort=time&limit=7", "tags")]
+    assert (tags[:2], tags[-1], len(tags), len(set(tags))) == (["z-newest", "a-older"], "latest", 113, 113)
+    untagged = sorted(image["digest"] for image in (replaced, pinned))
+    assert [one["digest"] for one in paged("untagged", "limit=1", "images")] == untagged
+    size = sum(STEPS.values()) + 2 + 3 + 4 + sum(one["size"] for one in (replaced, current, pinned, signature))
+    assert get(site, f"/catalog/size/{repository.name}").json() == {"repository": repository.name, "bytes": size, "complete": True}
+
+    browser.open("repositories")
+    browser.expect(repository.name, "113", f"{size / 1024:.1f} KB", "z-newest", within="tr")
+    browser.press(repository.name)
+    browser.press("Newest tags")
+    browser.expect_rows(tags[:25])
+    browser.press("Next")
+    browser.expect_rows(tags[25:50])
+    browser.press("Untagged images")
+    browser.expect_rows([digest[:19] for digest in untagged])
+    browser.audit("untagged")
+    browser.press(untagged[0][:19])
+    browser.expect("Layers")
 
 
 def test_browsing_is_not_a_pull(site):
@@ -275,6 +323,10 @@ def test_backups_and_backends(site, browser):
     browser.expect("Up", "Read-only", within=card("Backends"))
     browser.expect("origin2", "days", within=card("Certificate expiry"))
     browser.audit("storage")
+    browser.press("Jobs")
+    browser.expect("backup create", "SUCCESS", "by admin", "tags:", within="tr")
+    browser.expect("retention", "Never", "in 24 h", within=card("Schedules"))
+    browser.audit("jobs")
 
 
 def test_a_hidden_tab_sends_no_requests(browser):

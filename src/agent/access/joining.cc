@@ -302,7 +302,8 @@ net::Task<void> Joining::keep(std::function<void()> taken) {
     if (renewed.error().code == Code::kCancelled) co_return renewed;
     log::warn("agent.certificate_not_renewed", "again_in_s={} error=\"{}\"", after_failure / 1s,
               renewed.error().detail);
-    pause = std::exchange(after_failure, Backoff{kPauseMin, held.lives(now) ? kRenewalPauseMax : kPauseMax}.next(after_failure));
+    pause = std::exchange(after_failure,
+                          Backoff{kPauseMin, held.lives(now) ? kRenewalPauseMax : kPauseMax}.next(after_failure));
   }
 }
 

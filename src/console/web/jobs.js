@@ -17,7 +17,7 @@ const totals = counts => Object.entries(counts).filter(([, value]) => value).map
 
 const JOB_COLUMNS = {
   Job: job => [title(job), html("div", {}, html("code", {class: "digest"}, job.id))],
-  State: job => badge(job.state, {SUCCESS: "good", FAIL: "bad"}[job.state]),
+  State: job => html("span", {class: "nowrap"}, badge(job.state, {SUCCESS: "good", FAIL: "bad"}[job.state])),
   Started: job => [time(job.started_ms), muted(job.by && ` by ${job.by}`, job.node && ` on ${job.node}`)],
   Progress: progress,
   Result: job => (job.error ? prose(job.error) : totals(job.counts)),

@@ -35,9 +35,9 @@ def sole_problem(cluster: Cluster, code: str, pattern: str) -> Any:
     return problem
 
 
-def wait_healthy(cluster: Cluster, seconds: float = 90) -> None:
+def wait_healthy(cluster: Cluster) -> None:
     cluster.wait_ready(cluster.nodes)
-    wait_for(lambda: cluster.nodes[0].status()["health"]["text"] == "Healthy: pushes and pulls work; 1 node may fail", seconds, "no problem remains", interval=0.5)
+    wait_for(lambda: cluster.nodes[0].status()["health"]["text"] == "Healthy: pushes and pulls work; 1 node may fail", 90, "no problem remains", interval=0.5)
 
 
 def restart(process: Process) -> None:

@@ -229,7 +229,7 @@ def test_revoked_s3_credentials(site: Site) -> None:
     assert min(node.metric("kraken_backend_up", backend=problem["subject"]) for node in site.nodes) == 0
     assert max(node.metric("kraken_task_oldest_age_seconds") for node in site.nodes) > 0
     site.bucket.status = None
-    wait_healthy(site, 240)  # a node that loses its tasks to another leader reports the last failure for three minutes
+    wait_healthy(site)
 
 
 def test_a_slow_disk(site: Site, tools: Tools) -> None:

@@ -41,6 +41,11 @@ class AskedTest : public testing::Test {
   std::vector<std::string> notes_;
 };
 
+TEST_F(AskedTest, TagCommandsFallBackToThePortForClients) {
+  EXPECT_THAT(places("registry", Asked::kCatalog), ElementsAre("registry:14002", "registry:5000"));
+  EXPECT_THAT(places("registry:443", Asked::kCatalog), ElementsAre("registry:443"));
+}
+
 constexpr const char* kNode = R"(
 node: {host: "${KRAKEN_HOST}"}
 admin: {port: 24002}

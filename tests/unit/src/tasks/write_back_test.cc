@@ -105,8 +105,9 @@ class WriteBackTest : public ::testing::Test {
   const backend::Layout& layout_ = fill(backends_, store_, cluster_);
   metadata::Client metadata_{cluster_.port(), cluster_.port().shards(), client_options()};
   HeldClock clock_;
+  std::atomic<bool> leads_ = true;
   WriteBack write_back_{
-      {.late_max = 300ms, .blobs_at_once = 4, .soon = 10ms},
+      {.late_max = 300ms, .blobs_at_once = 4, .soon = 10ms, .has_led = [this](auto, auto) { return leads_.load(); }},
       metadata_,
       [this](Digest digest, std::string place) { return cluster_.service(0).write_back(digest, std::move(place)); },
       backends_,
@@ -146,6 +147,14 @@ TEST_F(WriteBackTest, OfATagThatMovedWhileTheServiceWasAwayTheLastValueArrives) 
   EXPECT_TRUE(Cluster::eventually([&] { return tasks() == 0; }));
   EXPECT_TRUE(write_back_.failing().empty());
   EXPECT_EQ(stored(layout_.tag(app_, v1_)), last.manifest.str());
+}
+
+TEST_F(WriteBackTest, AFailureEndsWhenItsTasksMoveToAnotherLeader) {
+  store_.stop();
+  push(pattern(1000, 1), {v1_});
+  EXPECT_TRUE(Cluster::eventually([&] { return write_back_.failing().contains("~store"); }));
+  leads_ = false;
+  EXPECT_TRUE(write_back_.failing().empty());
 }
 
 TEST_F(WriteBackTest, WhatAnEarlierLeaderWritesLateDoesNotStay) {
