@@ -64,13 +64,13 @@ void AdminSession::print(std::string_view schema, const nlohmann::ordered_json& 
 }
 
 CLI::App* add_admin_command(CLI::App& above, Invocation& invocation, const std::string& name, const std::string& help,
-                            std::function<Result<int>(const AdminSession&)> run) {
+                            std::function<Result<int>(const AdminSession&)> run, Asked asked) {
   CLI::App* command = add_command(above, name, help);
   const auto host = std::make_shared<std::string>();
   add_host_option(*command, *host);
   add_output_option(*command, invocation);
-  const auto execute = [&invocation, host, run = std::move(run)] {
-    AdminSession session(*host, invocation.output);
+  const auto execute = [&invocation, host, asked, run = std::move(run)] {
+    AdminSession session(*host, invocation.output, asked);
     session.timeout = std::chrono::minutes(2);
     const auto connected = session.connect();
     const Result<int> code = connected ? run(session) : std::unexpected(connected.error());

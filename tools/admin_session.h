@@ -62,7 +62,7 @@ class AdminSession {
 
 /// Adds a subcommand with --host and --output. `run` returns the exit code, or an error to report.
 CLI::App* add_admin_command(CLI::App& above, Invocation& invocation, const std::string& name, const std::string& help,
-                            std::function<Result<int>(const AdminSession&)> run);
+                            std::function<Result<int>(const AdminSession&)> run, Asked asked = Asked::kAnyNode);
 
 /// A field as a table cell; "-" if it is null or missing.
 std::string table_cell(const nlohmann::ordered_json& object, const char* key);
