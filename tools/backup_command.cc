@@ -11,7 +11,7 @@
 #include "config/values.h"
 #include "http/url.h"
 #include "src/base/printable.h"
-#include "tools/asked.h"
+#include "tools/admin_session.h"
 #include "tools/confirm.h"
 #include "tools/host_config.h"
 #include "tools/job_follower.h"
@@ -73,23 +73,22 @@ class PhaseLine {
 /// Prints the events, and returns the result.
 Result<json> follow_operation(const std::string& host, const std::string& operation, const backup::Request& request,
                               Output output) {
-  Caller caller;
-  KR_TRY(const Target target, find_asked(caller, host));
+  const AdminSession cluster(host);
   json last;
   PhaseLine phase;
-  KR_CHECK(follow_job(caller, target, fmt::format("/backup/{}?{}", operation, query_of(request)), "schema",
-                      [&](const json& event) {
-                        const std::string kind = event.value("event", "");
-                        if (kind == "progress") return phase.show(event);
-                        phase.clear();
-                        last = event;
-                        if (output == Output::kJson) {
-                          fmt::print("{}\n", event.dump());
-                        } else if (!event.contains("schema")) {
-                          fmt::print(kind == "note" ? stderr : stdout, "{}\n", printable(event.value("text", "")));
-                        }
-                        flush_output();
-                      }));
+  KR_CHECK(
+      follow_job(cluster, fmt::format("/backup/{}?{}", operation, query_of(request)), "schema", [&](const json& event) {
+        const std::string kind = event.value("event", "");
+        if (kind == "progress") return phase.show(event);
+        phase.clear();
+        last = event;
+        if (output == Output::kJson) {
+          fmt::print("{}\n", event.dump());
+        } else if (!event.contains("schema")) {
+          fmt::print(kind == "note" ? stderr : stdout, "{}\n", printable(event.value("text", "")));
+        }
+        flush_output();
+      }));
   if (last.value("event", "") == "result") return last;
   Error error{.detail = last.value("text", "")};
   for (int code = 0; code <= std::to_underlying(Code::kPending); ++code)

@@ -5,11 +5,9 @@
 #include <nlohmann/json.hpp>
 
 #include "http/url.h"
-#include "tools/asked.h"
-#include "tools/caller.h"
+#include "tools/admin_session.h"
 #include "tools/command.h"
 #include "tools/job_follower.h"
-#include "tools/json_lines.h"
 
 namespace kraken::tools {
 namespace {
@@ -22,26 +20,10 @@ struct Words {
   bool dry_run = false;
 };
 
-class Asking {
- public:
-  explicit Asking(const std::string& host) : target_(find_asked(caller_, host)) {}
-  const Result<Target>& target() const { return target_; }
-
-  Result<json> ask(http::Method method, std::string path) {
-    http::ClientRequest request;
-    request.method = method;
-    request.host = target_->host;
-    request.port = target_->port;
-    request.target = std::move(path);
-    request.timeout = kPatience;
-    return call_for_object(caller_, std::move(request), target_->host);
-  }
-
- private:
-  static constexpr Duration kPatience = std::chrono::minutes(5);  // a million blobs may wait
-  Caller caller_;
-  const Result<Target> target_;
-};
+Result<json> ask_patiently(AdminSession cluster, std::string path) {
+  cluster.timeout = std::chrono::minutes(5);  // a million blobs may wait
+  return cluster.call(http::Method::kGet, std::move(path));
+}
 
 std::string count_of(std::uint64_t blobs, std::uint64_t bytes) {
   return fmt::format("{} {}, {}", blobs, blobs == 1 ? "blob" : "blobs", human_bytes(static_cast<double>(bytes)));
@@ -55,9 +37,9 @@ std::string line_of(const json& sum, std::string_view next) {
 }
 
 int show_status(const Words& words, Output output) {
-  Asking asking(words.host);
-  if (!asking.target()) return refused(asking.target().error());
-  const auto status = asking.ask(http::Method::kGet, "/gc");
+  const AdminSession cluster(words.host);
+  if (const auto connected = cluster.connect(); !connected) return refused(connected.error());
+  const auto status = ask_patiently(cluster, "/gc");
   if (!status) return report(status.error(), "gc status");
   if (output == Output::kJson) {
     fmt::print("{}\n", status->dump(2));
@@ -110,9 +92,9 @@ std::string fate_of(const json& blob) {
 }
 
 int explain(const Words& words, Output output) {
-  Asking asking(words.host);
-  if (!asking.target()) return refused(asking.target().error());
-  const auto blob = asking.ask(http::Method::kGet, "/gc/blobs/" + http::path_escape(words.digest));
+  const AdminSession cluster(words.host);
+  if (const auto connected = cluster.connect(); !connected) return refused(connected.error());
+  const auto blob = ask_patiently(cluster, "/gc/blobs/" + http::path_escape(words.digest));
   if (!blob) return report(blob.error(), "gc explain");
   if (output == Output::kJson) {
     fmt::print("{}\n", blob->dump(2));
@@ -130,9 +112,8 @@ int explain(const Words& words, Output output) {
 }
 
 int run(const Words& words, Output output) {
-  Caller caller;
-  const auto target = find_asked(caller, words.host);
-  if (!target) return refused(target.error());
+  const AdminSession cluster(words.host);
+  if (const auto connected = cluster.connect(); !connected) return refused(connected.error());
   json sum;
   const auto take = [&](const json& said) {
     if (said.contains("blobs")) {
@@ -144,7 +125,7 @@ int run(const Words& words, Output output) {
     }
     flush_output();
   };
-  const auto ran = follow_job(caller, *target, fmt::format("/gc?dry_run={}", words.dry_run), "blobs", take);
+  const auto ran = follow_job(cluster, fmt::format("/gc?dry_run={}", words.dry_run), "blobs", take);
   if (!ran) return report(ran.error(), "gc run");
   if (output == Output::kJson) return kExitOk;
   fmt::print("{} {}\n", count_of(sum.value("blobs", std::uint64_t{0}), sum.value("bytes", std::uint64_t{0})),

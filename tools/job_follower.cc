@@ -78,14 +78,15 @@ struct JobStream {
 
 }  // namespace
 
-Result<> follow_job(Caller& caller, const Target& target, const std::string& path, const std::string& end,
+Result<> follow_job(const AdminSession& cluster, const std::string& path, const std::string& end,
                     const std::function<void(const nlohmann::ordered_json&)>& each, http::Method method) {
+  KR_CHECK(cluster.connect());
   const std::string id = fmt::format("{:016x}", random_seed());
   const auto request = [&](http::Method how, std::string what, Duration timeout) {
     http::ClientRequest out;
     out.method = how;
-    out.host = target.host;
-    out.port = target.port;
+    out.host = cluster.node.host;
+    out.port = cluster.node.port;
     out.target = std::move(what);
     out.timeout = out.idle_timeout = timeout;
     return out;
@@ -94,17 +95,17 @@ Result<> follow_job(Caller& caller, const Target& target, const std::string& pat
   JobStream stream{end, each};
   const auto take = std::bind_front(&JobStream::take, &stream);
   // Earlier releases send nothing while there is no output.
-  auto reply = caller.fetch(request(method, path + "&job=" + id, 5min), take);
+  auto reply = cluster.caller().fetch(request(method, path + "&job=" + id, 5min), take);
   stream.heard = system_clock().monotonic();
   for (Duration pause{}; !stream.result;) {
     if (Interrupt::happened) {
-      const auto cancelled = caller.call(request(http::Method::kDelete, "/jobs/" + id, 15s));
+      const auto cancelled = cluster.caller().call(request(http::Method::kDelete, "/jobs/" + id, 15s));
       if (stream.can_resume && (!cancelled || cancelled->status != 200))
         fmt::print(stderr, "kraken: the job may still be running; run `kraken job cancel {}`\n", id);
       return fail(Code::kCancelled, "interrupted");
     }
     const Error error = !reply                 ? reply.error()
-                        : reply->status != 200 ? error_of(*reply, target.host)
+                        : reply->status != 200 ? error_of(*reply, cluster.node.host)
                                                : Error{Code::kUnavailable, "the node's response ended early"};
     if (!stream.can_resume) return std::unexpected(error);
     if ((reply && reply->status / 100 == 4) || system_clock().monotonic() - stream.heard > kReconnectFor)
@@ -112,8 +113,8 @@ Result<> follow_job(Caller& caller, const Target& target, const std::string& pat
     if (pause == Duration()) fmt::print(stderr, "kraken: {}; reconnecting to job {}\n", error.detail, id);
     std::this_thread::sleep_for(pause = kReconnect.next(pause));
     stream.partial.clear();
-    reply =
-        caller.fetch(request(http::Method::kGet, fmt::format("/jobs/{}/output?from={}", id, stream.lines), 15s), take);
+    reply = cluster.caller().fetch(
+        request(http::Method::kGet, fmt::format("/jobs/{}/output?from={}", id, stream.lines), 15s), take);
   }
   return *stream.result;
 }

@@ -4,8 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "http/url.h"
-#include "tools/asked.h"
-#include "tools/caller.h"
+#include "tools/admin_session.h"
 #include "tools/command.h"
 #include "tools/job_follower.h"
 
@@ -36,12 +35,11 @@ void show(bool dry_run, Output output, const json& line) {
 }
 
 int run(const Words& words, Output output) {
-  Caller caller;
-  const auto target = find_asked(caller, words.host);
-  if (!target) return refused(target.error());
+  const AdminSession cluster(words.host);
+  if (const auto connected = cluster.connect(); !connected) return refused(connected.error());
   const std::string path =
       fmt::format("/replicate?remote={}&dry_run={}", http::query_escape(words.remote), words.dry_run);
-  const auto done = follow_job(caller, *target, path, "compared", std::bind_front(show, words.dry_run, output));
+  const auto done = follow_job(cluster, path, "compared", std::bind_front(show, words.dry_run, output));
   if (done) return kExitOk;
   show(words.dry_run, output, {{"error", done.error().detail}});
   return report(done.error(), "replicate");

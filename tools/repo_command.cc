@@ -5,11 +5,10 @@
 
 #include "http/url.h"
 #include "src/core/names.h"
-#include "tools/asked.h"
+#include "tools/admin_session.h"
 #include "tools/command.h"
 #include "tools/confirm.h"
 #include "tools/job_follower.h"
-#include "tools/json_lines.h"
 
 namespace kraken::tools {
 namespace {
@@ -22,25 +21,19 @@ struct Words {
   bool yes = false;
 };
 
-Result<json> ask_node(Caller& caller, const Target& target, http::Method method, const std::string& name,
+Result<json> ask_node(AdminSession cluster, http::Method method, const std::string& name,
                       std::string_view path = "/repository") {
-  http::ClientRequest request;
-  request.method = method;
-  request.host = target.host;
-  request.port = target.port;
-  request.target = fmt::format("{}?name={}", path, http::query_escape(name));
-  request.timeout = std::chrono::minutes(5);
-  return call_for_object(caller, std::move(request), target.host);
+  cluster.timeout = std::chrono::minutes(5);
+  return cluster.call(method, fmt::format("{}?name={}", path, http::query_escape(name)));
 }
 
 /// Nodes of 0.3.0 and earlier need a request for each step.
-Result<json> remove_all(Caller& caller, const Target& target, const std::string& name) {
+Result<json> remove_all(const AdminSession& cluster, const std::string& name) {
   json sum{{"manifests", 0}, {"tags", 0}, {"left", 0}};
   for (bool more = true; more;) {
     json step;
     const auto take = [&step](const json& line) { step = line; };
-    KR_CHECK(follow_job(caller, target, "/repository?name=" + http::query_escape(name), "more", take,
-                        http::Method::kDelete));
+    KR_CHECK(follow_job(cluster, "/repository?name=" + http::query_escape(name), "more", take, http::Method::kDelete));
     for (const char* key : {"manifests", "tags"}) sum[key] = sum.value(key, 0) + step.value(key, 0);
     sum["left"] = step.value("left", 0);
     more = step.value("more", false);
@@ -51,18 +44,17 @@ Result<json> remove_all(Caller& caller, const Target& target, const std::string&
 int remove(const Words& words, Output output) {
   const std::string what = "repo rm " + words.name;
   if (const auto name = Repository::parse(words.name); !name) return report(name.error(), what);
-  Caller caller;
-  const auto target = find_asked(caller, words.host);
-  if (!target) return refused(target.error());
+  const AdminSession cluster(words.host);
+  if (const auto connected = cluster.connect(); !connected) return refused(connected.error());
   if (!words.yes) {
-    const auto content = ask_node(caller, *target, http::Method::kGet, words.name);
+    const auto content = ask_node(cluster, http::Method::kGet, words.name);
     if (!content) return report(content.error(), what);
     const auto answer = confirm(fmt::format("{} has {} tags and {} untagged manifests. Delete all?", words.name,
                                             content->value("tags", 0), content->value("untagged", 0)));
     if (!answer) return report(answer.error(), what);
     if (!*answer) return kExitOk;
   }
-  const auto removed = remove_all(caller, *target, words.name);
+  const auto removed = remove_all(cluster, words.name);
   if (!removed) return report(removed.error(), what);
   if (output == Output::kJson) {
     fmt::print("{}\n", removed->dump(2));
@@ -81,10 +73,9 @@ int remove(const Words& words, Output output) {
 }
 
 int show_deleted(const Words& words, Output output) {
-  Caller caller;
-  const auto target = find_asked(caller, words.host);
-  if (!target) return refused(target.error());
-  const auto deleted = ask_node(caller, *target, http::Method::kGet, words.name, "/deleted");
+  const AdminSession cluster(words.host);
+  if (const auto connected = cluster.connect(); !connected) return refused(connected.error());
+  const auto deleted = ask_node(cluster, http::Method::kGet, words.name, "/deleted");
   if (!deleted) return report(deleted.error(), "repo deleted " + words.name);
   if (output == Output::kJson) {
     fmt::print("{}\n", deleted->dump(2));
@@ -98,10 +89,9 @@ int show_deleted(const Words& words, Output output) {
 }
 
 int undelete(const Words& words, Output output) {
-  Caller caller;
-  const auto target = find_asked(caller, words.host);
-  if (!target) return refused(target.error());
-  const auto back = ask_node(caller, *target, http::Method::kPost, words.name, "/deleted");
+  const AdminSession cluster(words.host);
+  if (const auto connected = cluster.connect(); !connected) return refused(connected.error());
+  const auto back = ask_node(cluster, http::Method::kPost, words.name, "/deleted");
   if (!back) return report(back.error(), "repo undelete " + words.name);
   if (output == Output::kJson) {
     fmt::print("{}\n", back->dump(2));

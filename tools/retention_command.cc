@@ -3,7 +3,7 @@
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
 
-#include "tools/asked.h"
+#include "tools/admin_session.h"
 #include "tools/command.h"
 #include "tools/confirm.h"
 #include "tools/job_follower.h"
@@ -47,7 +47,7 @@ void show(const json& gone, Output output) {
   flush_output();
 }
 
-Result<Sum> ask_node(Caller& caller, const Target& target, bool dry_run, Output output, bool shows) {
+Result<Sum> ask_node(const AdminSession& cluster, bool dry_run, Output output, bool shows) {
   Sum sum;
   const auto take = [&](const json& said) {
     if (said.contains("tags"))
@@ -55,22 +55,21 @@ Result<Sum> ask_node(Caller& caller, const Target& target, bool dry_run, Output 
     else if (shows)
       show(said, output);
   };
-  KR_CHECK(follow_job(caller, target, fmt::format("/retention?dry_run={}", dry_run), "tags", take));
+  KR_CHECK(follow_job(cluster, fmt::format("/retention?dry_run={}", dry_run), "tags", take));
   return sum;
 }
 
 int run(const Words& words, Output output) {
-  Caller caller;
-  const auto target = find_asked(caller, words.host);
-  if (!target) return refused(target.error());
+  const AdminSession cluster(words.host);
+  if (const auto connected = cluster.connect(); !connected) return refused(connected.error());
   const bool asks = !words.dry_run && !words.yes;
-  auto sum = ask_node(caller, *target, words.dry_run || asks, output, true);
+  auto sum = ask_node(cluster, words.dry_run || asks, output, true);
   if (!sum) return report(sum.error(), "retention run");
   if (asks && sum->tags + sum->manifests > 0) {
     const auto answer = confirm("Delete " + sum->str() + "?");
     if (!answer) return report(answer.error(), "retention run");
     if (!*answer) return kExitOk;
-    sum = ask_node(caller, *target, false, output, false);
+    sum = ask_node(cluster, false, output, false);
     if (!sum) return report(sum.error(), "retention run");
   }
   if (output == Output::kJson) return kExitOk;
