@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "src/base/backoff.h"
 #include "src/base/log.h"
 #include "src/registry/image_blobs.h"
 
@@ -12,7 +13,8 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr int kPreheatAttempts = 5;
+constexpr std::uint32_t kPreheatAttempts = 5;
+constexpr Backoff kPreheatRetry{1s, 30s};
 constexpr Duration kYieldMax = 30s;  // per blob, so that a busy host still finishes
 
 std::string host_platform() {
@@ -44,12 +46,12 @@ net::Task<> Preheater::poll_loop() {
     seen = poll_now_.version();
     const auto polled = co_await poll();
     if (!polled) log::debug("agent.preheat_poll_failed", "error=\"{}\"", polled.error().detail);
-    interval = std::clamp<Duration>(polled.value_or(2 * interval), 1s, 30s);
+    interval = polled ? std::clamp(*polled, kPreheatRetry.min, kPreheatRetry.max) : kPreheatRetry.next(interval);
   }
 }
 
 net::Task<Duration> Preheater::poll() {
-  preheat::Report report{name_, address_, {}};
+  preheat::Report report{.name = name_, .address = address_, .jobs = {}, .supports_include = true};
   for (const auto& job : jobs_) {
     preheat::Progress& progress = report.jobs[job->assignment.id] = job->progress;
     if (!job->downloading) continue;
@@ -85,10 +87,10 @@ net::Task<> Preheater::download_loop() {
     }
     const std::shared_ptr<Job> job = *next;
     Result<> result = co_await download(*job);
-    for (int attempt = 1; attempt < kPreheatAttempts && !result && result.error().retryable() &&
-                          result.error().code != Code::kDiskFull && !job->is_withdrawn;
+    for (std::uint32_t attempt = 1; attempt < kPreheatAttempts && !result && result.error().retryable() &&
+                                    result.error().code != Code::kDiskFull && !job->is_withdrawn;
          ++attempt) {
-      KR_CO_CHECK(co_await net::sleep_for(attempt * 2s));
+      KR_CO_CHECK(co_await net::sleep_for(kPreheatRetry.after(attempt + 1)));
       result = co_await download(*job);
     }
     job->progress.finished = true;
@@ -105,7 +107,8 @@ net::Task<> Preheater::download(Job& job) {
   KR_CO_TRY(const auto manifest, Digest::parse(job.assignment.digest));
   const std::string platform = job.assignment.platform.empty() ? host_platform() : job.assignment.platform;
   const registry::Interfaces source{.manifests = &blobs_, .aliases = &aliases_};
-  KR_CO_TRY(const auto parts, co_await registry::image_blobs(source, repository, manifest, platform));
+  KR_CO_TRY(const auto parts,
+            co_await registry::image_blobs(source, repository, manifest, platform, job.assignment.include));
   job.progress = {};
   for (const auto& [digest, bytes] : parts) job.progress.total_bytes += bytes;
 

@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
+#include "src/base/backoff.h"
 #include "src/base/log.h"
+#include "src/blobs/garbage.h"
 #include "src/net/deadline.h"
 #include "src/tasks/repair_impl.h"
 
@@ -131,6 +133,15 @@ net::Task<void> Repair::Impl::probe() {
   co_return Result<>();
 }
 
+net::Task<bool> Repair::Impl::is_abandoned(Digest digest) {
+  constexpr std::size_t kRememberedMax = 10'000;
+  KR_CO_TRY(const auto needs, co_await metadata.get_needs(digest));
+  if (!needs.refs.empty() && lost_from_images.size() < kRememberedMax) lost_from_images.insert(digest);
+  // A recent upload may still be waiting for its manifest.
+  const bool is_recent = std::ranges::any_of(needs.marks, [&](const auto& mark) { return mark.row.deadline > needs.now; });
+  co_return blobs::awaits_collection(needs) && (!is_recent || lost_from_images.contains(digest));
+}
+
 net::Task<void> Repair::Impl::recheck_losses() {
   const auto ring = blobs.ring();
   const auto in_ring = [&ring](const std::string& label) { return ring->find(label) != nullptr; };
@@ -145,7 +156,11 @@ net::Task<void> Repair::Impl::recheck_losses() {
       const auto found = co_await metadata.get_blob(digest, false, metadata::Read::kLocal);
       if (!found) break;
       const auto& row = found->row;
-      const bool is_lost = row && has_no_copy(*row, blobs::plan(*row, ring->owners(digest, blobs.max_replica()), in_ring, live(), evicting));
+      bool is_lost = row && has_no_copy(*row, blobs::plan(*row, ring->owners(digest, blobs.max_replica()), in_ring, live(), evicting));
+      if (is_lost) {
+        const auto abandoned = co_await is_abandoned(digest);
+        is_lost = !abandoned.value_or(false);
+      }
       if (is_lost != lost.contains(digest)) want(*state, Duration::zero());
     }
   }
@@ -164,6 +179,10 @@ net::Task<void> Repair::Impl::records(ShardId shard, std::shared_ptr<const ring:
       }
       const std::vector<std::string> owners = ring->owners(record.digest, blobs.max_replica());
       const blobs::Plan plan = blobs::plan(record.row, owners, in_ring, answering, evicting);
+      if (record.row.readable() && has_no_copy(record.row, plan) && plan.lost.empty()) {
+        const auto abandoned = co_await is_abandoned(record.digest);
+        if (abandoned.value_or(false)) continue;
+      }
       if (!each(record.digest, record.row, owners, plan)) co_return Result<>();
     }
     if (!page.more || page.blobs.empty()) co_return Result<>();
@@ -229,7 +248,7 @@ net::Task<void> Repair::Impl::walk(ShardId shard, std::shared_ptr<Led> state) {
 
 bool Repair::Impl::walked(ShardId shard, Led& state, Walk found, bool whole) {
   if (!whole) {
-    state.backoff = std::clamp(state.backoff * 2, options.backoff_min, options.backoff_max);
+    state.backoff = Backoff{options.backoff_min, options.backoff_max}.next(state.backoff);
     state.next_at = now() + state.backoff;
     return false;
   }
@@ -252,7 +271,7 @@ void Repair::Impl::worked(Led& state) {
   if (std::exchange(state.again, false)) {
     state.next_at = std::min(state.next_at, now() + options.backoff_min);
   } else if (state.failed) {
-    state.backoff = std::clamp(state.backoff * 2, options.backoff_min, options.backoff_max);
+    state.backoff = Backoff{options.backoff_min, options.backoff_max}.next(state.backoff);
     state.next_at = std::min(state.next_at, now() + state.backoff);
   } else {
     state.backoff = Duration::zero();

@@ -38,9 +38,12 @@ EDGES = {
     "src/admin": ["src/access", "http", "src/net", "src/metadata", "src/metadata/state", "consensus/group", "storage/kv", "storage/blob/layout.h", "src/blobs", "src/tasks", "src/remotes", "src/p2p"] + GROUND,
 }
 ROLE = ["src/blobs", "src/tasks", "src/registry", "src/metadata", "src/metadata/state", "src/ring", "src/p2p", "http", "src/net"] + GROUND
+EDGES["src/jobs"] = ["src/metadata", "http", "src/net"] + GROUND
+for user in ("src/tasks", "src/remotes", "src/backup", "src/admin"):
+    EDGES[user].append("src/jobs")
 for role in ("src/proxy", "src/origin", "src/tracker", "src/build_index"):
     EDGES[role] = ROLE
-EDGES["src/preheat"] = ROLE + ["src/admin/ask_node.h", "src/tracker/agents.h"]
+EDGES["src/preheat"] = ROLE + ["src/admin/ask_node.h", "src/tracker/agents.h", "src/jobs"]
 EDGES["src/artifact"] = ["src/base", "src/core"]
 EDGES["src/hub"] = ["src/artifact", "src/registry", "http", "src/net"] + GROUND
 EDGES["src/hub/import"] = EDGES["src/hub"] + ["src/hub", "src/blobs", "src/metadata", "src/ring", "storage/backend"]
@@ -51,7 +54,7 @@ EDGES["src/deploy"] = ["src/access", "src/admin", "src/artifact", "src/client/ta
 EDGES["src/inspect"] = ["src/admin", "storage/kv", "storage/blob/layout.h", "http"] + GROUND
 EDGES["src/offline_repair"] = ["consensus/group", "src/metadata/state", "src/ring", "storage/blob", "storage/kv"] + GROUND
 EDGES["src/runtime"] = ["src/registry/mirror_request.h", "storage/backend/factory.h"] + GROUND
-EDGES["tools"] = ["src/artifact", "src/client", "src/deploy", "src/inspect", "src/offline_repair", "src/runtime", "src/access", "src/admin", "src/agent", "src/backup", "src/node", "src/ring", "storage/backend", "http", "src/net"] + GROUND
+EDGES["tools"] = ["src/artifact", "src/client", "src/deploy", "src/inspect", "src/offline_repair", "src/runtime", "src/access", "src/admin", "src/agent", "src/backup", "src/jobs/record.h", "src/node", "src/ring", "storage/backend", "http", "src/net"] + GROUND
 EDGES["tools"] += ["storage/kv", "consensus/group/recovery.h"]  # for a stopped node
 ANYTHING = ("src/node", "tests", "bench")
 
