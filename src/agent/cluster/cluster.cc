@@ -20,6 +20,7 @@ namespace {
 constexpr std::size_t kAnnounceBytesMax = 1u << 20;
 constexpr std::size_t kErrorBytesMax = 64 * 1024;  // of a refusal where few bytes were asked for
 constexpr Duration kSoon = 500ms;        // for what a node has at hand; one that is only busy is given longer in the next round
+constexpr Duration kSlowFor = 30s;
 constexpr Duration kPendingMax = 15min;  // stock's agents poll so long (facts §1.5)
 
 std::string text_of(const net::HostPort& host) { return fmt::format("{}:{}", host.host, host.port); }
@@ -48,16 +49,22 @@ net::Task<Cluster::Answer> Cluster::ask(Hosts& hosts, Ask ask) {
   const MonotonicTime end = now() + ask.all;
   Error last{Code::kUnavailable, "no node responded"};
   std::optional<Answer> lack;
+  // A timeout costs the node a new TLS handshake. Two in one request mean that nodes are busy rather than down, and
+  // then all requests that can afford it skip their short first round.
+  const bool can_wait = 8 * ask.each <= ask.all;
+  int timeouts = 0;
   for (int round = 0; round < ask.rounds && !lack; ++round) {
     KR_CO_TRY(const auto order, co_await hosts.in_order(ask.key));
     for (const net::HostPort& host : order) {
-      const Duration limit = std::min(ask.each * (1 << 2 * round), end - now());
+      const int step = std::max(round, can_wait && now() < slow_until_.load() ? 1 : 0);
+      const Duration limit = std::min(ask.each * (1 << 2 * step), end - now());
       if (limit <= Duration::zero()) break;
       auto answer = co_await net::with_deadline(end - now(), ask_one(host, ask, limit), text_of(host));
       if (!answer && answer.error().code == Code::kCancelled) co_return std::unexpected(answer.error());
       if (!answer && answer.error().code == Code::kTooLarge) co_return std::unexpected(answer.error());
       if (!answer) {
         hosts.failed(host);
+        if (can_wait && answer.error().code == Code::kDeadlineExceeded && ++timeouts >= 2) slow_until_ = now() + kSlowFor;
         last = answer.error().within(text_of(host));
         log::debug("agent.host_failed", "host={} target={} error={}", text_of(host), ask.target, answer.error().to_string());
         continue;

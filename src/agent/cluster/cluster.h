@@ -145,6 +145,7 @@ class Cluster final : public p2p::Announcer, public hub::Imports {
   http::Client& client_;
   ClusterHosts hosts_;
   std::atomic<MonotonicTime::rep> heard_{MonotonicTime::min().count()};
+  std::atomic<MonotonicTime> slow_until_{MonotonicTime::min()};
   std::atomic<MonotonicTime> found_down_{MonotonicTime::min()};
   const std::size_t own_key_ = random_seed();  // spreads a fleet over the nodes
 };

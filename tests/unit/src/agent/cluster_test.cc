@@ -65,6 +65,17 @@ TEST(Cluster, AFrozenTrackerDelaysAnAnnounceByAboutASecond) {
   EXPECT_LT(std::chrono::steady_clock::now() - start, 5s);
 }
 
+TEST(Cluster, BusyNodesAreNotAskedEverythingRepeatedly) {
+  FakeCluster fake;
+  fake.metainfo_latency = 600ms;
+  const Digest digest = fake.put("content");
+  Client client(fake.hosts(true, {fake.address(), fake.address()}));
+  ASSERT_TRUE(run(client.loops, client.cluster.describe("library/app", digest, {})));
+  fake.metainfo_reads = 0;
+  ASSERT_TRUE(run(client.loops, client.cluster.describe("library/app", digest, {})));
+  EXPECT_EQ(fake.metainfo_reads, 1);
+}
+
 TEST(Cluster, ATagIsReadFromTheNextHostWhenOneIsFrozen) {
   FakeCluster fake;
   Frozen frozen;

@@ -117,6 +117,7 @@ struct FakeCluster {
   }
   net::Task<void> get_metainfo(http::Exchange& exchange) {
     ++metainfo_reads;
+    KR_CO_CHECK(co_await net::sleep_for(metainfo_latency));
     if (pending > 0) {
       --pending;
       co_return co_await exchange.reply(202);
@@ -186,6 +187,7 @@ struct FakeCluster {
   std::map<std::string, std::map<PeerId, PeerInfo>> peers;
   std::vector<std::string> announced;
   std::atomic<int> metainfo_reads{0};
+  std::atomic<Duration> metainfo_latency{};
   std::atomic<int> blob_reads{0};  // without the first bytes, which a slow machine may ask for
   std::atomic<int> type_reads{0};
   std::atomic<bool> lost{false};  // the nodes have records of blobs, and the files are gone
