@@ -11,7 +11,7 @@ from tests.harness import Agent, Cluster, Node, digest_of, random_bytes, request
 
 BYTES = 8 << 20
 HALF = BYTES // 2
-EARLY = HALF - 32  # an agent holds a few bytes back, to keep the connection alive
+EARLY = HALF - 64  # an agent holds a few bytes back, to keep the connection alive
 
 
 def send_half(node: Node, port: int, method: str, target: str, content: bytes, **headers: str) -> Callable[[], int]:
