@@ -31,6 +31,36 @@ struct Alarm : std::enable_shared_from_this<Alarm> {
   bool disarmed = false;
 };
 
+/// Runs `task` until the alarm that `watch` arms has fired. `watch` also words the errors.
+template <class T, class Watch>
+Task<T> with_alarm(Task<T> task, Watch watch) {
+  auto executor = co_await boost::asio::this_coro::executor;
+  auto cancellation = co_await boost::asio::this_coro::cancellation_state;
+  if (cancellation.cancelled() != boost::asio::cancellation_type::none) co_return watch.cancelled();
+  auto alarm = std::make_shared<Alarm>(executor);
+  watch.arm(alarm);
+  if (cancellation.slot().is_connected())
+    cancellation.slot().assign([alarm](boost::asio::cancellation_type type) { alarm->signal.emit(type); });
+  auto token = boost::asio::bind_cancellation_slot(alarm->signal.slot(), kTuple);
+  std::optional<Result<T>> result;
+  auto [exception] = co_await boost::asio::co_spawn(executor, quiet(std::move(task), result), token);
+  alarm->disarm();
+  auto outcome = detail::outcome(exception, std::move(result));
+  if (alarm->fired && !outcome && outcome.error().code == Code::kCancelled) co_return watch.expired();
+  co_return outcome;
+}
+
+struct Deadline {
+  void arm(const std::shared_ptr<Alarm>& alarm) const { alarm->arm(limit); }
+  auto cancelled() const { return fail(Code::kCancelled, "{}: cancelled", what); }
+  auto expired() const {
+    return fail(Code::kDeadlineExceeded, "{}: timed out after {} ms", what,
+                std::chrono::duration_cast<std::chrono::milliseconds>(limit).count());
+  }
+  Duration limit;
+  std::string what;
+};
+
 }  // namespace detail
 
 /// Calls `call` on the loop after `delay`, unless the loop has ended. Nobody can cancel it or wait for it, so it holds
@@ -41,23 +71,7 @@ void later(const Executor& loop, Duration delay, std::function<void()> call);
 /// (unless it ended well after all). `what` names it in the error.
 template <class T>
 Task<T> with_deadline(Duration limit, Task<T> task, std::string what = "deadline") {
-  auto executor = co_await boost::asio::this_coro::executor;
-  auto cancellation = co_await boost::asio::this_coro::cancellation_state;
-  if (cancellation.cancelled() != boost::asio::cancellation_type::none)
-    co_return fail(Code::kCancelled, "{}: cancelled", what);
-  auto alarm = std::make_shared<detail::Alarm>(executor);
-  alarm->arm(limit);
-  if (cancellation.slot().is_connected())
-    cancellation.slot().assign([alarm](boost::asio::cancellation_type type) { alarm->signal.emit(type); });
-  auto token = boost::asio::bind_cancellation_slot(alarm->signal.slot(), kTuple);
-  std::optional<Result<T>> result;
-  auto [exception] = co_await boost::asio::co_spawn(executor, detail::quiet(std::move(task), result), token);
-  alarm->disarm();
-  auto outcome = detail::outcome(exception, std::move(result));
-  if (alarm->fired && !outcome && outcome.error().code == Code::kCancelled)
-    co_return fail(Code::kDeadlineExceeded, "{}: timed out after {} ms", what,
-                   std::chrono::duration_cast<std::chrono::milliseconds>(limit).count());
-  co_return outcome;
+  return detail::with_alarm(std::move(task), detail::Deadline{limit, std::move(what)});
 }
 
 /// Runs `task` on another loop and comes back to this one with what it gave. Cancelling the caller cancels the task.
