@@ -1,5 +1,6 @@
 #pragma once
 // A registry client with the CLI's credentials (credentials.h). Blocks.
+// Threads: the main thread.
 
 #include "src/client/registry.h"
 

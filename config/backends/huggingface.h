@@ -1,4 +1,5 @@
 #pragma once
+// Settings of a Hugging Face hub as an upstream. Threads: plain values.
 
 #include "config/backends/common.h"
 

@@ -1,6 +1,7 @@
 #pragma once
 // The responses that nodes collect from each other, besides /status. diagnosis.h, repair.h, rights.h and swarm.h list
 // the routes. Member names are JSON keys.
+// Threads: plain values.
 
 #include "src/admin/status_messages.h"
 

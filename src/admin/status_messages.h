@@ -1,6 +1,7 @@
 #pragma once
 // The schema of /status. Member names are JSON keys, which tests/golden/status pins for each release. An optional that
 // is absent is unknown, usually because an older release did not report it.
+// Threads: plain values.
 
 #include <map>
 #include <optional>

@@ -1,5 +1,6 @@
 #pragma once
 // A directory to and from an artifact with one layer per file. Both return the manifest's digest. Blocks.
+// Threads: not on a loop.
 
 #include "src/client/transfer.h"
 

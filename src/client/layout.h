@@ -1,5 +1,6 @@
 #pragma once
 // An OCI image layout to and from a registry. Both return the manifest's digest. Blocks.
+// Threads: not on a loop.
 
 #include "src/client/transfer.h"
 

@@ -41,6 +41,7 @@ net::Task<> with_retries(const std::uint64_t& position, std::function<net::Task<
     if (position > furthest) failures = 1;
     if (failures == kFailuresMax) co_return result;
     furthest = std::max(furthest, position);
+    // The random wait alone may be too short for an agent to restart.
     KR_CO_CHECK(co_await net::sleep_for(std::chrono::milliseconds(500) * (failures - 1)));
     KR_CO_CHECK(co_await backend::wait_after(failures));
   }

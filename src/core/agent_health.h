@@ -1,5 +1,6 @@
 #pragma once
 // What an agent's clients and peers experience: "health" in its report to a node (src/tracker/agents.h).
+// Threads: plain values.
 
 #include <vector>
 

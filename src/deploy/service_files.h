@@ -1,5 +1,6 @@
 #pragma once
 // The files that an installed node or agent reads besides its configuration. Blocks.
+// Threads: not on a loop.
 
 #include "config/config.h"
 

@@ -1,5 +1,6 @@
 #pragma once
 // How commands print problems.
+// Threads: the main thread.
 
 #include "src/admin/status_messages.h"
 
