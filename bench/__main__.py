@@ -4,12 +4,14 @@ import argparse
 import dataclasses
 import itertools
 import sys
+import time
 import traceback
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from bench.context import Benchmark, Context, Options
 from bench.figure import Figure
+from bench.host import identity
 from bench.report import Report
 from bench.suites import BENCHMARKS
 from tests.harness import ROOT
@@ -32,6 +34,7 @@ def make_parser() -> argparse.ArgumentParser:
     add("--build", type=Path, metavar="DIR", default=ROOT / "build/release", help="take the programs from this build")
     add("--kraken", type=Path, metavar="FILE", help="measure this binary instead of the build's")
     add("--runs", type=positive, metavar="N", default=5, help="runs per figure (%(default)s)")
+    add("--fleet-runs", type=positive, metavar="N", help="runs of each pull by a rate-limited fleet (default: --runs)")
     add("--seconds", type=float, metavar="S", default=4, help="seconds of load per run (%(default)s)")
     add("--tags", type=positive, metavar="N", default=1_000_000, help="tags in consensus/restart and backup/memory (%(default)s)")
     add("--old-tags", type=positive, metavar="N", default=100_000, help="tags in collection, with ten manifests each (%(default)s)")
@@ -40,6 +43,18 @@ def make_parser() -> argparse.ArgumentParser:
     add("--mbit", type=float, metavar="RATE", help="link rate in fleet, instead of each scenario's own")
     add("--no-peers", action="store_true", help="in fleet, skip the released binary and docker-registry, which take far longer")
     return parser
+
+
+def describe(options: Options) -> dict[str, str]:
+    """The commit is unknown for a binary that was given with --kraken."""
+    parser = make_parser()
+    changed = {name: value for name, value in vars(options).items() if value != parser.get_default(name) and not isinstance(value, Path)}
+    return {
+        "started": time.strftime("%FT%TZ", time.gmtime()),
+        "commit": "" if options.kraken else identity.commit(),
+        "machine": identity.machine(),
+        "options": " ".join(f"--{name.replace('_', '-')}" + ("" if value is True else f" {value:.12g}") for name, value in changed.items()),
+    }
 
 
 def suite_of(name: str) -> str:
@@ -60,7 +75,7 @@ def run(benchmarks: Mapping[str, Benchmark], options: Options, report: Report) -
                         run_one(name, benchmarks[name], context, report)
             except Exception as error:  # noqa: BLE001
                 traceback.print_exc()
-                report.add(Figure(name, "", [], note=f"failed: {error}"))
+                report.add(name, Figure(name, "", [], note=f"failed: {error}"))
                 succeeded = False
     return succeeded
 
@@ -68,9 +83,9 @@ def run(benchmarks: Mapping[str, Benchmark], options: Options, report: Report) -
 def run_one(name: str, benchmark: Benchmark, context: Context, report: Report) -> None:
     try:
         for figure in benchmark(context):
-            report.add(figure)
+            report.add(name, figure)
     except MissingPrerequisite as reason:
-        report.add(Figure(name, "", [], note=str(reason)))
+        report.add(name, Figure(name, "", [], note=str(reason)))
 
 
 def main(argv: Sequence[str], benchmarks: Mapping[str, Benchmark] = BENCHMARKS) -> int:
@@ -86,7 +101,7 @@ def main(argv: Sequence[str], benchmarks: Mapping[str, Benchmark] = BENCHMARKS) 
         print("\n".join(selected))
         return 0
     options = Options(**{field.name: getattr(arguments, field.name) for field in dataclasses.fields(Options)})
-    report = Report(arguments.json)
+    report = Report(arguments.json, describe(options))
     succeeded = run(selected, options, report)
     if arguments.check and report.misses():
         print(f"error: missed or not measured: {', '.join(report.misses())}", file=sys.stderr)

@@ -25,6 +25,7 @@ class Options:
     build: Path
     kraken: Path | None
     runs: int
+    fleet_runs: int | None
     seconds: float
     tags: int
     old_tags: int
@@ -41,6 +42,7 @@ class Context(contextlib.ExitStack):
         super().__init__()
         self.options = options
         self.runs, self.seconds = options.runs, options.seconds
+        self.fleet_runs = options.fleet_runs or options.runs
         self.kraken = str(options.kraken or options.build / "tools/kraken")
         self.clients = Clients(options.build)
         self._shared: dict[object, Any] = {}

@@ -17,15 +17,21 @@ def json_row(figure: Figure) -> dict[str, Any]:
         "min": min(figure.values, default=None),
         "median": statistics.median(figure.values) if figure.values else None,
         "max": max(figure.values, default=None),
+        "value": figure.summary(figure.values) if figure.values else None,
         "peer": figure.peer,
         "peer_median": figure.peer_summary,
         "ratio": figure.ratio,
         "bar": figure.target,
+        "at_most": figure.at_most,
         "met": figure.met,
         "values": list(figure.values),
         "peer_values": list(figure.peer_values),
         "note": figure.note,
     }
+
+
+def is_miss(row: dict[str, Any]) -> bool:
+    return row["met"] is False or not row["values"]
 
 
 def number(value: float | None) -> str:
@@ -47,21 +53,21 @@ def table_row(figure: Figure) -> str:
 class Report:
     """Prints and saves each figure as it arrives, so that an interrupted run keeps its results."""
 
-    def __init__(self, json_path: Path | None) -> None:
-        self.json_path = json_path
-        self.figures: list[Figure] = []
+    def __init__(self, json_path: Path | None, run: dict[str, str]) -> None:
+        self.json_path, self.run = json_path, run
+        self.rows: list[dict[str, Any]] = []
         self._save()
         print(COLUMNS.format("figure", "unit", "min", "median", "max", "compared with", "ratio", "target", "").rstrip(), flush=True)
 
-    def add(self, figure: Figure) -> None:
-        self.figures.append(figure)
+    def add(self, benchmark: str, figure: Figure) -> None:
+        self.rows.append(json_row(figure) | {"benchmark": benchmark, "run": self.run})
         self._save()
         print(table_row(figure), flush=True)
 
     def misses(self) -> list[str]:
         """The figures that missed their target or were not measured."""
-        return [figure.name for figure in self.figures if figure.met is False or not figure.values]
+        return [row["figure"] for row in self.rows if is_miss(row)]
 
     def _save(self) -> None:
         if self.json_path:
-            self.json_path.write_text(json.dumps([json_row(figure) for figure in self.figures], indent=1), encoding="utf-8")
+            self.json_path.write_text(json.dumps(self.rows, indent=1), encoding="utf-8")

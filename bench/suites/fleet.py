@@ -41,13 +41,13 @@ class Scenario:
     vanishing: int = 0  # hosts that lose their link halfway; they are not timed
 
     def __call__(self, context: Context) -> Iterator[Figure]:
-        ours = measure(context, self, context.kraken)
+        ours = measure(context, self, context.kraken, context.fleet_runs)
         for key, unit in (UNITS | {flow: "copies" for flow in FLOWS if flow in self.targets}).items():
             yield Figure(f"fleet/{self.name}_{key}", unit, [run[key] for run in ours], target={"busy": 80, **self.targets}.get(key), at_most=True)
         if context.options.no_peers or self.store or self.cache_bytes:
             return
         for peer, binary in (("released", context.binaries()[1]), ("docker-registry", None)):
-            theirs = measure(context, self, binary)
+            theirs = measure(context, self, binary, context.fleet_runs)
             for key in ("last", "copies"):
                 yield Figure(f"fleet/{self.name}_{key}_{peer}", UNITS[key], [run[key] for run in ours], [run[key] for run in theirs], peer=peer)
 
@@ -149,9 +149,9 @@ def race(cluster: Cluster, links: Links, scenario: Scenario, mbit: float, tag: s
     }
 
 
-def measure(context: Context, scenario: Scenario, binary: str | None, runs: int = 0) -> list[dict[str, float]]:
+def measure(context: Context, scenario: Scenario, binary: str | None, runs: int) -> list[dict[str, float]]:
     """Without a binary, docker-registry serves the hosts directly, over plain HTTP."""
-    tags, mbit = [f"v{run}" for run in range(runs or context.runs)], context.options.mbit or scenario.mbit
+    tags, mbit = [f"v{run}" for run in range(runs)], context.options.mbit or scenario.mbit
     with (
         Links(NODES, scenario.hosts) as links,
         Deployed(binary or context.kraken, agents=scenario.hosts if binary else 0, node_yaml=PLAIN_HTTP, agent_yaml=PLAIN_HTTP) as cluster,
@@ -194,7 +194,7 @@ def cpu(context: Context) -> Iterator[Figure]:
     """Four agents on unlimited links."""
     for name, is_secure in (("plain", False), ("encrypted", True)):
         scenario = Scenario("", 4, 0, image.LAYERS, {}, is_secure=is_secure)
-        ours, theirs = ([run["agent_cpu"] for run in measure(context, scenario, binary)] for binary in context.binaries())
+        ours, theirs = ([run["agent_cpu"] for run in measure(context, scenario, binary, context.runs)] for binary in context.binaries())
         yield Figure(f"fleet/agent_cpu_{name}", "s/GB", ours, theirs, peer="released", target=0.7, at_most=True)
 
 

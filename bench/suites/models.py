@@ -36,7 +36,7 @@ def cold(context: Context) -> Iterator[Figure]:
         cluster.node_yaml = f"{PLAIN_HTTP}backends: {json.dumps([hub.backend()])}\n"
         start_in(cluster, links.nodes + links.hosts)
         links.limit(mbit, 0)
-        for run in range(context.runs):
+        for run in range(context.fleet_runs):
             sizes = {"config.json": 1000, "tokenizer.json": 500_000} | {f"model-{i}.safetensors": shard_bytes for i in range(4)}
             files = {name: random_bytes(size, context.next_seed("hub")) for name, size in sizes.items()}
             commit, size, clients = hub.publish(f"bench/m{run}", files), sum(sizes.values()), []

@@ -55,10 +55,15 @@ def test_check_names_the_misses(capsys: pytest.CaptureFixture[str]) -> None:
 
 def test_json_keeps_its_fields_and_continues_after_a_failure(tmp_path: Path) -> None:
     path = tmp_path / "figures.json"
-    main(["broken", "met", "--json", str(path)], SAMPLES)
+    main(["broken", "met", "--runs", "3", "--no-peers", "--kraken", "other", "--json", str(path)], SAMPLES)
     broken, met = json.loads(path.read_text(encoding="utf-8"))
     assert (broken["figure"], broken["met"], broken["note"]) == ("broken", None, "failed: 'digest'")
+    run = met.pop("run")
+    assert (run["options"], run["commit"]) == ("--runs 3 --no-peers", "")
     assert met == {
+        "benchmark": "met",
+        "value": 20,
+        "at_most": False,
         "figure": "fast",
         "unit": "1/s",
         "min": 10,
