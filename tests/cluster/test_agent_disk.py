@@ -22,7 +22,7 @@ def test_an_agent_keeps_its_reserve_free_and_evicts_no_more(kraken: str) -> None
         layers = [random_bytes(size * MB, seed) for seed, size in enumerate((6, 6, 6, 10))]
 
         def cached() -> list[bool]:
-            return [any(Path(agent.folder, "cache").rglob(digest_of(layer)[7:])) for layer in layers]
+            return [any(agent.find(f"cache/*/*/{digest_of(layer)[7:]}")) for layer in layers]
 
         for layer in layers[:3]:
             assert agent.pull_blob("team-a/app", node.push_blob("team-a/app", layer)) == layer

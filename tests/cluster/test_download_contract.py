@@ -134,7 +134,7 @@ def test_agents_share_every_blob_and_the_upstream_sends_it_once(kraken):
         assert site.upstream.bytes_sent < 1.2 * sum(SIZES.values())  # a sixth may have been read as a range too
         assert sum(agent.metric("kr_p2p_received_bytes_total", **{"from": "peer"}) for agent in site.agents) > 4 * MB
         for agent in site.agents:
-            assert sum(path.stat().st_size for path in Path(agent.folder).rglob("data")) <= CACHE_BYTES
+            assert sum(path.stat().st_size for path in agent.find("**/data")) <= CACHE_BYTES
 
 
 def test_the_download_limit_holds_for_every_origin(kraken):
@@ -191,7 +191,7 @@ def test_a_blob_stays_readable_while_the_commit_of_its_push_waits(kraken):
 
         def read_twice(blob):
             first = read(site.agents[0], blob, "whole")
-            wait_for(lambda: any(Path(site.agents[0].folder).glob(f"cache/*/*/{blob.digest[7:]}")), 30, "the agent has cached it")
+            wait_for(lambda: any(site.agents[0].find(f"cache/*/*/{blob.digest[7:]}")), 30, "the agent has cached it")
             return first, read(site.agents[0], blob, "ranged")
 
         reads = site.pool.map(read_twice, blobs)
@@ -228,6 +228,6 @@ def test_corrupt_bytes_complete_no_response_and_are_not_kept(kraken):
 
             def is_clean(agent=agent, wrong=wrong):
                 with contextlib.suppress(FileNotFoundError):
-                    return not any(path.read_bytes()[:100] in wrong for path in Path(agent.folder).rglob("data"))
+                    return not any(path.read_bytes()[:100] in wrong for path in agent.find("**/data"))
 
             wait_for(is_clean, 30, "the agent has removed the wrong pieces")

@@ -64,7 +64,7 @@ def test_an_agent_outlives_the_only_node_that_it_was_given(cluster):
     agent, (given, other, _) = cluster.agents[0], cluster.nodes
     layers = [random_bytes(3_000_000, seed) for seed in (4, 5)]
     digests = [other.push_blob(REPOSITORY, layer) for layer in layers]
-    stored = wait_for(lambda: next(Path(agent.folder).rglob("_nodes"), None), 60, "the agent stores the list of nodes")
+    stored = wait_for(lambda: next(iter(agent.find("**/_nodes")), None), 60, "the agent stores the list of nodes")
     agent.stop()
     stored.write_text("{ corrupt")
     config = Path(agent.config)

@@ -63,7 +63,7 @@ def site(shared_site: Site) -> Site:
 
 
 def is_cached(agent: Agent, layer: bytes) -> bool:
-    return any(Path(agent.folder).rglob(f"{digest_of(layer)[7:]}/data"))
+    return any(agent.find(f"**/{digest_of(layer)[7:]}/data"))
 
 
 def harbor_event(event_id: str, repository: str, digest: str) -> Any:

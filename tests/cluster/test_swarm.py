@@ -8,7 +8,6 @@ import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
-from pathlib import Path
 from typing import Any
 
 from tests.harness import Agent, Cluster, random_bytes, request, wait_for
@@ -114,7 +113,7 @@ def test_the_small_blobs_of_an_image_come_with_its_manifest(kraken: str) -> None
         config = agent.pull_manifest("r/x", "v1").json()["config"]["digest"]
 
         def cached(name: str) -> set[str]:
-            return {f"sha256:{file.parent.name}" for file in Path(agent.folder, "cache").rglob(name)}
+            return {f"sha256:{file.parent.name}" for file in agent.find(f"cache/**/{name}")}
 
         ahead = {config, *digests[1:]}
         wait_for(lambda: cached("data") >= {manifest, *ahead}, 60, "the small blobs are in the cache")

@@ -1,12 +1,14 @@
 """Node and agent processes, and the requests that tests send them."""
 
 import contextlib
+import glob
 import json
 import os
 import re
 import signal
 import subprocess
 from collections.abc import Sequence
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self
 
 from tests.harness.client import UNREACHABLE, Answer, request
@@ -100,6 +102,10 @@ class Process:
                 if line.startswith("VmHWM:" if peak else "VmRSS:"):
                     return int(line.split()[1]) * 1024
         raise AssertionError("no resident memory in /proc")
+
+    def find(self, pattern: str) -> list[Path]:
+        """Files in its directory. Unlike Path.glob, this tolerates directories that vanish meanwhile."""
+        return [Path(self.folder, name) for name in glob.glob(pattern, root_dir=self.folder, recursive=True)]
 
     def open_files(self) -> list[str]:
         """The targets of the open file descriptors."""

@@ -1,6 +1,7 @@
 #include "src/agent/cache/layout.h"
 
 #include <fcntl.h>
+#include <unistd.h>
 
 #include "src/base/file.h"
 
@@ -26,6 +27,10 @@ std::string boot_id() {
 fs::path folder_of(const fs::path& top, const Digest& digest) {
   const std::string hex = digest.hex();
   return top / hex.substr(0, 2) / hex.substr(2, 2) / hex;
+}
+
+void remove_empty_parent(const fs::path& top, const Digest& digest) {
+  ::rmdir(folder_of(top, digest).parent_path().c_str());
 }
 
 void walk(const fs::path& top, const std::function<void(const fs::path&, const Digest&)>& take) {

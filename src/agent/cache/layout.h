@@ -19,6 +19,9 @@ inline constexpr std::string_view kCapabilityName = "_capability";
 
 std::filesystem::path folder_of(const std::filesystem::path& top, const Digest& digest);
 
+/// Removes <top>/aa/bb if it is empty; all 65,536 would take 256 MiB. The caller keeps others from creating a blob.
+void remove_empty_parent(const std::filesystem::path& top, const Digest& digest);
+
 /// Calls `take` for every folder <top>/aa/bb/<hex>.
 void walk(const std::filesystem::path& top,
           const std::function<void(const std::filesystem::path&, const Digest&)>& take);

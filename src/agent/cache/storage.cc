@@ -140,10 +140,12 @@ Result<> Storage::Impl::remove(const Digest& digest) {
     cached.erase(digest);
     parts.erase(digest);
   }
-  std::error_code ec;
-  fs::remove_all(folder_of(options.cache_dir, digest), ec);
-  if (!ec) fs::remove_all(folder_of(options.download_dir, digest), ec);
-  if (ec) return fail(Code::kIo, "removing {}: {}", digest.str(), ec.message());
+  for (const fs::path& top : {options.cache_dir, options.download_dir}) {
+    std::error_code ec;
+    fs::remove_all(folder_of(top, digest), ec);
+    if (ec) return fail(Code::kIo, "removing {}: {}", digest.str(), ec.message());
+    remove_empty_parent(top, digest);
+  }
   return {};
 }
 
@@ -341,6 +343,7 @@ Result<std::shared_ptr<p2p::Torrent>> Storage::Impl::create(const std::shared_pt
     if (auto allocated = has_remains ? Result<>{} : allocate(fd.get(), metainfo.length); !allocated) {
       std::error_code ec;
       fs::remove_all(folder, ec);
+      remove_empty_parent(options.download_dir, digest);
       return std::unexpected(std::move(allocated).error());
     }
     std::scoped_lock lock(mutex);
@@ -393,6 +396,7 @@ Result<> Storage::Impl::adopt(const Digest& digest, std::uint64_t bytes, bool sh
     cached[digest] = {.bytes = bytes, .used_at = wall_seconds(), .last_use = ++uses, .shareable = shareable, .checks = std::move(checks), .stamp = stamp};
   }
   if (has_remains) fs::remove_all(part, ec);
+  if (const auto swarm = Digest::from_hex(from.filename().string())) remove_empty_parent(options.download_dir, *swarm);
   return {};
 }
 

@@ -112,6 +112,18 @@ TEST_F(StorageTest, AfterACleanStopPiecesAreTakenAsMarked) {
   EXPECT_EQ((*torrent)->have().count(), 2U);
 }
 
+TEST_F(StorageTest, ARemovedBlobLeavesNoEmptyParentAndSparesItsNeighbour) {
+  open();
+  for (const bool has_neighbour : {false, true}) {
+    download_all();
+    EXPECT_FALSE(fs::exists(part_folder().parent_path()));
+    if (has_neighbour) fs::create_directory(cache_folder().parent_path() / "neighbour");
+    ASSERT_TRUE(run(storage->remove(metainfo.digest)));
+    EXPECT_FALSE(fs::exists(cache_folder()));
+    EXPECT_EQ(fs::exists(cache_folder().parent_path()), has_neighbour);
+  }
+}
+
 TEST_F(StorageTest, AFinishedBlobIsMovedToTheCacheInStocksLayout) {
   open();
   download_all();
