@@ -71,9 +71,9 @@ SUBJECTS = {
         "backends/tasks_cpu": "The same per rewritten tag",
     },
     "Metadata": {
-        "tag_puts_500_etcd_on_6_connections": "Tag writes, 500 clients; etcd's share six connections",
+        "tag_puts_500_etcd_on_6_connections": "Tag writes, 500 clients; etcd on six shared connections",
         "tag_puts_500_clients": "The same, one connection per client",
-        "tag_gets_64_etcd_on_6_connections": "Linearizable reads, 64 clients; etcd's share six connections",
+        "tag_gets_64_etcd_on_6_connections": "Linearizable reads, 64 clients; etcd on six shared connections",
         "tag_put_one_client_p50": "Write latency, p50",
         "tag_put_one_client_p99": "Write latency, p99",
         "access/manifest_cpu": "Lowest CPU time per authenticated manifest read",
