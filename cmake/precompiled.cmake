@@ -3,6 +3,19 @@
 # Without optimisation, a header also has an object file with its inline functions and templates. Other files call those instead of
 # generating their own copies.
 
+# Sets <result> to the hash of the header and of every file that it may include.
+function(kraken_hash_header header result)
+  get_property(hash GLOBAL PROPERTY KRAKEN_HASH_${header})
+  if(NOT hash)
+    execute_process(
+      COMMAND ${CMAKE_CXX_COMPILER} -std=c++23 -I. -DBOOST_ASIO_SEPARATE_COMPILATION -E -frewrite-includes -x c++-header ${header}
+      WORKING_DIRECTORY ${CMAKE_SOURCE_DIR} OUTPUT_VARIABLE text COMMAND_ERROR_IS_FATAL ANY)
+    string(SHA256 hash "${text}")
+    set_property(GLOBAL PROPERTY KRAKEN_HASH_${header} ${hash})
+  endif()
+  set(${result} ${hash} PARENT_SCOPE)
+endfunction()
+
 # Creates the target <name>, which compiles the header.
 function(kraken_add_precompiled name code has_asio)
   set(source ${CMAKE_BINARY_DIR}/generated/${name}.cc)
@@ -23,13 +36,13 @@ function(kraken_add_precompiled name code has_asio)
   # In quotes, or CMake writes the whole path into a file that the cache hashes for each user of the header.
   target_precompile_headers(${name} PRIVATE "\"${header}\"")
 
+  # An upgraded package's files are dated before the last build, so Ninja misses them. It does notice a changed command line.
+  kraken_hash_header(${header} hash)
+  target_compile_definitions(${name} PRIVATE KRAKEN_PRECOMPILED_${hash})
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${header} cmake/precompiled.h cmake/precompiled_templates.h)
+
   # The compiler cache identifies the header by this file. Only the header's inputs may go in, since a change recompiles everything.
   set(sum "$<TARGET_PROPERTY:${name},COMPILE_OPTIONS> $<TARGET_PROPERTY:${name},COMPILE_DEFINITIONS> ${CMAKE_CXX_COMPILER_VERSION}")
-  foreach(input IN ITEMS ${header} cmake/precompiled.h cmake/precompiled_templates.h)
-    file(SHA256 ${CMAKE_SOURCE_DIR}/${input} hash)
-    string(APPEND sum " ${hash}")
-    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${input})
-  endforeach()
   file(GENERATE OUTPUT ${CMAKE_BINARY_DIR}/CMakeFiles/${name}.dir/cmake_pch.hxx.pch.sum CONTENT "${sum}\n")
 endfunction()
 
