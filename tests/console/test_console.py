@@ -251,6 +251,7 @@ def test_tags_are_paged_and_searched(site, browser):
 
 
 @pytest.mark.long
+@pytest.mark.alone
 @pytest.mark.timeout(1800)
 def test_a_hundred_thousand_tags(kraken):
     # Without a backend and a webhook, whose backlog from the import would compete for the processor.

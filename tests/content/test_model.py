@@ -274,6 +274,7 @@ def test_two_clusters_agree_with_the_model(kraken: str) -> None:
 
 
 @pytest.mark.long
+@pytest.mark.slow
 @pytest.mark.timeout(600 + 120 * FRESH_SEEDS)
 def test_fresh_seeds_agree_with_the_model(kraken: str) -> None:
     first = random.SystemRandom().randrange(1_000, 1_000_000_000)

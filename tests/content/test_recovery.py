@@ -213,6 +213,7 @@ def test_a_recovery_agrees_with_the_model(kraken: str, seed: int) -> None:
 
 
 @pytest.mark.long
+@pytest.mark.slow
 @pytest.mark.timeout(60 * FRESH_SEEDS)
 def test_fresh_recoveries_agree_with_the_model(kraken: str) -> None:
     for _ in range(FRESH_SEEDS):
