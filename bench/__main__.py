@@ -51,7 +51,7 @@ def describe(options: Options) -> dict[str, str]:
     changed = {name: value for name, value in vars(options).items() if value != parser.get_default(name) and not isinstance(value, Path)}
     return {
         "started": time.strftime("%FT%TZ", time.gmtime()),
-        "commit": "" if options.kraken else identity.commit(),
+        "commit": "" if options.kraken else identity.commit(options.build / "tools/kraken"),
         "machine": identity.machine(),
         "options": " ".join(f"--{name.replace('_', '-')}" + ("" if value is True else f" {value:.12g}") for name, value in changed.items()),
     }

@@ -2,16 +2,16 @@
 
 import os
 import platform
+import re
 import subprocess
 from pathlib import Path
 
-from tests.harness import ROOT
 
-
-def commit() -> str:
-    """Empty outside a Git checkout, or if tracked files have changed."""
-    done = subprocess.run(["git", "describe", "--always", "--dirty", "--exclude=*"], cwd=ROOT, capture_output=True, text=True, check=False)
-    return "" if "dirty" in done.stdout else done.stdout.strip()
+def commit(kraken: Path) -> str:
+    """The commit that the binary was built from. Empty if it is unknown, or if tracked files had changed."""
+    version = subprocess.run([kraken, "version"], capture_output=True, text=True, check=False).stdout if kraken.exists() else ""
+    match = re.search(r"\(commit ([0-9a-f]+)\)", version)
+    return match[1] if match else ""
 
 
 def machine() -> str:

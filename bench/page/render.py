@@ -68,7 +68,7 @@ def paragraphs(rows: Sequence[Row]) -> Iterator[str]:
     if not run or any(row.get("run") != run for row in rows):
         raise ValueError("the figures must come from exactly one run")
     if not run["commit"]:
-        raise ValueError("the measured commit is unknown; commit your changes, and do not use --kraken")
+        raise ValueError("the measured commit is unknown; commit your changes, rebuild, and do not use --kraken")
     command = f"scripts/bench {run['options']}".strip()
     yield f"All figures come from one run of `{command}` at commit {run['commit']}, on one machine: {run['machine']}."
     unused = {row["figure"]: row for row in rows}

@@ -53,6 +53,16 @@ def test_check_names_the_misses(capsys: pytest.CaptureFixture[str]) -> None:
     assert output.err.endswith(": slow\n")
 
 
+@pytest.mark.parametrize(("built_from", "recorded"), [("abc1234", "abc1234"), ("abc1234-dirty", ""), ("unknown", "")])
+def test_a_run_names_the_commit_of_the_binary(tmp_path: Path, built_from: str, recorded: str) -> None:
+    binary, path = tmp_path / "tools/kraken", tmp_path / "figures.json"
+    binary.parent.mkdir()
+    binary.write_text(f"#!/bin/sh\necho 'kraken 0.4.0 (commit {built_from})'\n")
+    binary.chmod(0o755)
+    main(["met", "--build", str(tmp_path), "--json", str(path)], SAMPLES)
+    assert json.loads(path.read_text(encoding="utf-8"))[0]["run"]["commit"] == recorded
+
+
 def test_json_keeps_its_fields_and_continues_after_a_failure(tmp_path: Path) -> None:
     path = tmp_path / "figures.json"
     main(["broken", "met", "--runs", "3", "--no-peers", "--kraken", "other", "--json", str(path)], SAMPLES)
