@@ -5,6 +5,7 @@ import shutil
 import threading
 
 from tests.harness import Production, wait_for
+from tests.harness.deployed import merged
 from tests.harness.disks import small_disk
 
 AGENTS = 4
@@ -18,6 +19,8 @@ SETTINGS = {
     "backup": {"keep_last": 2, "keep_days": 0},
     "tracker": {"peerstore": {"local": {"ttl": "5m"}}},
 }
+# At their defaults these take hours to fill, so a run would never reach cache eviction or log compaction.
+SMALL_LIMITS = {"metadata": {"block_cache": "2MB", "write_buffers": "8MB"}, "raft": {"log_keep_bytes": "64KB"}}
 
 
 class Site(Production):
@@ -30,7 +33,9 @@ class Site(Production):
         self.upgraded = kraken
         self.hosts = {agent: threading.Lock() for agent in self.agents}  # held while the host pulls, or is being replaced
         self.replaced = 0
+        self.deployed["node"] = merged(self.deployed["node"], SMALL_LIMITS)
         for node in self.nodes:
+            self.write_config(node)
             self.cleanup.enter_context(small_disk(node.folder, NODE_DISK))
 
     def command(self, *arguments):
