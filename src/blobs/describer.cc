@@ -17,9 +17,11 @@ constexpr Duration kGatherPerPoll = 100us;
 
 bool knows_blob(const Result<TorrentInfo>& info) { return info || info.error().code == Code::kPending; }
 
-bool is_evicted(const metadata::BlobRow& row) {
-  return !row.backends.empty() && std::ranges::all_of(row.holders, &metadata::Holder::suspect);
+bool has_no_replica(const metadata::BlobRow& row) {
+  return std::ranges::all_of(row.holders, &metadata::Holder::suspect);
 }
+
+bool is_evicted(const metadata::BlobRow& row) { return !row.backends.empty() && has_no_replica(row); }
 
 }  // namespace
 
@@ -51,8 +53,8 @@ net::Task<TorrentInfo> Describer::cached(Digest digest) {
 
 net::Task<TorrentInfo> Describer::describe(std::string name, Digest digest, HashQuery query) {
   KR_CO_TRY(const auto row, co_await record(name, digest, query.waits));
-  if (query.waits && row && row->holders.empty() && row->backends.empty())
-    co_return fail(Code::kNotFound, "the backend has lost blob {}", digest.str());
+  if (query.waits && row && has_no_replica(*row) && row->backends.empty())
+    co_return fail(Code::kNotFound, "no node or backend has blob {}", digest.str());
   const bool is_held = row && !is_evicted(*row);
   if (is_held) {
     KR_CO_TRY(const TorrentInfo info, co_await cached(digest));

@@ -33,6 +33,8 @@ net::Task<std::unique_ptr<blobs::SwarmReader>> CopyPeer::join(p2p::Scheduler& sc
   auto info = co_await describe(name, digest, {});
   for (int attempt = 1; !info && info.error().code == Code::kPending && attempt < kAttemptsMax; ++attempt)
     info = co_await describe(name, digest, {});
+  // A poll fails for a lost blob. Its copy would stall and start another fetch, which would start more copies.
+  if (info && !info->growth) info = co_await describe(name, digest, {.waits = true});
   if (!info) co_return fail(Code::kUnavailable, "{}", info.error().detail);
   KR_CO_TRY(auto download, co_await scheduler.download(std::move(name), *std::move(info)));
   co_return std::make_unique<DownloadReader>(scheduler, pool_, std::move(download));

@@ -7,6 +7,13 @@ namespace kraken::p2p {
 namespace {
 
 constexpr Duration kFetchSlotTimeout = std::chrono::minutes(1);
+constexpr std::size_t kFailuresBeforeGivingUp = 3;  // leaves time to find an agent that still has the blob
+
+/// Whether neither nodes nor peers deliver this piece. follow_tracker watches a growing blob.
+bool lacks_source(const Session& session, std::uint32_t piece) {
+  return !session.failed && !session.info.growth && session.failed_fetches >= kFailuresBeforeGivingUp &&
+         !session.swarm.have().test(piece) && !session.swarm.is_available(piece);
+}
 
 }  // namespace
 
@@ -21,7 +28,14 @@ net::Task<void> Scheduler::Impl::fall_back(SessionPtr session, std::uint32_t pie
   session->swarm.fetch_ended(now(), piece, fetched.has_value());
   if (fetched) note_progress(*session);
   settle(session);
-  co_return Result<>{};
+  if (fetched || !lacks_source(*session, piece)) co_return Result<>{};
+  // Nodes describe a lost blob, because agents may have it. Only a poll reports the loss.
+  const Digest digest = session->metainfo().digest;
+  const auto polled = co_await announcer->describe(session->ns, digest, {.known = HashQuery::kNone, .waits = true});
+  if (polled || polled.error().code != Code::kNotFound || !lacks_source(*session, piece)) co_return Result<>{};
+  log::warn("p2p.source_failed", "digest={} error={}", digest.str(), polled.error().to_string());
+  Error error{Code::kUnavailable, fmt::format("no node, backend or peer has blob {}", digest.str())};
+  co_return co_await discard(session, std::move(error));
 }
 
 net::Task<void> Scheduler::Impl::fetch_piece(SessionPtr session, std::uint32_t piece) {

@@ -231,3 +231,38 @@ def test_corrupt_bytes_complete_no_response_and_are_not_kept(kraken):
                     return not any(path.read_bytes()[:100] in wrong for path in agent.find("**/data"))
 
             wait_for(is_clean, 30, "the agent has removed the wrong pieces")
+
+
+def assert_reads_fail(site: Site, blob: Blob):
+    """The agents read together, so each has peers, which lack the same piece."""
+    results = list(site.pool.map(lambda agent: read(agent, blob, "whole"), site.agents))
+    assert all(result.startswith("failed") for result in results), results
+
+
+def test_reads_fail_once_the_bucket_has_lost_a_blob_and_until_it_is_back(kraken):
+    with Site(kraken) as site:
+        blob = Blob("evicted", "ordinary")
+        site.start().nodes[0].push_image(blob.repository, "old", [blob.content])
+        wait_for(lambda: not any(node.has_file(blob.digest) for node in site.nodes), 60, "the blob is evicted")
+        stored = next(Path(site.backend.root).rglob(f"{blob.digest[7:]}/data"))
+        stored.write_bytes(blob.wrong)
+        assert read(site.agents[0], blob, "whole").startswith("failed")
+        wait_for(lambda: any("blobs.lost_by_backend" in node.log_text() for node in site.nodes), 30, "the loss is recorded")
+        assert_reads_fail(site, blob)
+        stored.write_bytes(blob.content)
+        wait_for(lambda: read(site.agents[1], blob, "whole") == "right", 60, "the restored object is served")
+
+
+def test_reads_fail_when_every_replica_is_corrupt_unless_an_agent_has_the_blob(kraken):
+    with Site(kraken) as site:
+        site.start()
+        lost, cached = blobs = [Blob("pushed", "ordinary") for _ in range(2)]
+        for blob in blobs:
+            site.nodes[0].push_blob(blob.repository, blob.content)
+        assert read(site.agents[0], cached, "whole") == "right"
+        for blob in blobs:
+            for node in site.nodes:
+                if node.has_file(blob.digest):
+                    Path(node.blob_file(blob.digest)).write_bytes(blob.wrong)
+        assert_reads_fail(site, lost)
+        assert read(site.agents[1], cached, "whole") == "right"
