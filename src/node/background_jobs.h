@@ -64,6 +64,7 @@ class BackgroundJobs final : private ShardListener {
 
   void leadership(kv::ShardId shard, bool leads) override;
   void tasks_added(kv::ShardId shard) override;
+  void copy_lost(kv::ShardId shard, const Digest& digest) override { repair->recheck(shard, digest); }
   void ring_changed() override { repair->ring_changed(); }
 
   Runtime& runtime_;

@@ -211,6 +211,10 @@ void Metadata::tasks_added(metadata::ShardId shard) {
   if (ShardListener* listener = listener_) listener->tasks_added(shard);
 }
 
+void Metadata::copy_lost(metadata::ShardId shard, const Digest& digest) {
+  if (ShardListener* listener = listener_) listener->copy_lost(shard, digest);
+}
+
 void Metadata::restored(metadata::ShardId shard, const kv::View& view) {
   peer_feed->restored(shard, view);
   if (shard == group::kSystemShard) settings.notify();

@@ -26,6 +26,7 @@ class ShardListener {
   virtual ~ShardListener() = default;
   virtual void leadership(kv::ShardId shard, bool leads) = 0;
   virtual void tasks_added(kv::ShardId shard) = 0;
+  virtual void copy_lost(kv::ShardId shard, const Digest& digest) = 0;
   virtual void ring_changed() = 0;
 };
 
@@ -69,6 +70,7 @@ class Metadata final : private metadata::state::Observer {
 
   void peers_changed(metadata::ShardId shard, std::span<const metadata::state::NamedPeer> peers, Duration now) override;
   void tasks_added(metadata::ShardId shard) override;
+  void copy_lost(metadata::ShardId shard, const Digest& digest) override;
   void settings_changed() override { settings.notify(); }
   void restored(metadata::ShardId shard, const kv::View& view) override;
 

@@ -32,6 +32,8 @@ std::string Machine::apply(const ApplyContext& context, std::string_view bytes, 
     news.settings = news.settings || applier.settings_changed();
     news.peers.insert(news.peers.end(), applier.peers().begin(), applier.peers().end());
   }
+  if (const auto* suspect = std::get_if<Suspect>(&*command); suspect != nullptr && observer_ != nullptr)
+    news_[context.shard].lost_copies.push_back(suspect->digest);
   return encode(outcome);
 }
 
@@ -42,6 +44,7 @@ void Machine::applied(ShardId shard) {
   news_.erase(at);
   if (!news.peers.empty()) observer_->peers_changed(shard, news.peers, news.now);
   if (news.tasks) observer_->tasks_added(shard);
+  for (const Digest& digest : news.lost_copies) observer_->copy_lost(shard, digest);
   if (news.settings) observer_->settings_changed();
 }
 

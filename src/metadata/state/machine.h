@@ -32,6 +32,8 @@ class Observer {
   virtual void peers_changed(ShardId, std::span<const NamedPeer>, Duration /*now*/) {}
   /// The shard has a task that is due now.
   virtual void tasks_added(ShardId) {}
+  /// A holder has lost its copy of the blob, which may have been the last.
+  virtual void copy_lost(ShardId, const Digest&) {}
   /// A setting was written or removed: shard 0's rows have it.
   virtual void settings_changed() {}
   /// The whole state of the shard is what `view` holds: at start, and after a snapshot was installed.
@@ -63,6 +65,7 @@ class Machine {
  private:
   struct News {
     std::vector<NamedPeer> peers;
+    std::vector<Digest> lost_copies;
     bool tasks = false;
     bool settings = false;
     Duration now{};

@@ -105,6 +105,7 @@ def test_a_closed_peer_port_is_reported_until_it_opens(kraken: str) -> None:
 def test_deleting_an_image_ends_the_problem_of_its_lost_layer(cluster: Production) -> None:
     (node,) = cluster.nodes
     manifest, (layer,) = node.push_image("team-a/app", "v1", [os.urandom(200_000)])
+    assert cluster.run("repair").returncode == 0  # so the loss comes after the first scan, and long before the next
     os.remove(node.blob_file(layer))
     assert node.registry("GET", f"/v2/team-a/app/blobs/{layer}").status >= 500
     sole_problem(cluster, "no_copy", layer)
