@@ -100,7 +100,7 @@ def test_nodes_started_one_by_one_with_other_ports_and_a_shared_secret(sandbox, 
     *nodes, agent = boot(sandbox, deb, 4)
     secret = "a secret with spaces & signs"
     ports = {"ORIGIN_PORT": 8080, "TRACKER_PORT": 8081, "BUILD_INDEX_PORT": 8082, "PROXY_PORT": 8083}
-    write_env(sandbox, nodes, AUTH_SECRET=secret, PACKAGE_DIR=".", NODE_CONFIG="quick.yaml", **ports)
+    write_env(sandbox, nodes, AUTH_SECRET=secret, PACKAGE_DIR=".", NODE_CONFIG="quick.yaml", CACHE_RESERVE=sandbox.environment["CACHE_RESERVE"], **ports)
 
     def start(number, host, **options):
         return host.run(f"NODE_ID={number} NODE_IP={host} ./cluster/cluster_start_node.sh", **options)
