@@ -30,10 +30,7 @@ def send_half(node: Node, port: int, method: str, target: str, content: bytes, *
 
 
 def uploaded(node: Node) -> int:
-    try:
-        return sum(path.stat().st_size for path in Path(node.folder, "uploads").iterdir())
-    except FileNotFoundError:  # one has just ended
-        return -1
+    return node.bytes_in("uploads/*")
 
 
 def by_post(node: Node, digest: str, content: bytes) -> Callable[[], int]:

@@ -134,7 +134,7 @@ def test_agents_share_every_blob_and_the_upstream_sends_it_once(kraken):
         assert site.upstream.bytes_sent < 1.2 * sum(SIZES.values())  # a sixth may have been read as a range too
         assert sum(agent.metric("kr_p2p_received_bytes_total", **{"from": "peer"}) for agent in site.agents) > 4 * MB
         for agent in site.agents:
-            assert sum(path.stat().st_size for path in agent.find("**/data")) <= CACHE_BYTES
+            assert 0 < agent.bytes_in("**/data") <= CACHE_BYTES
 
 
 def test_the_download_limit_holds_for_every_origin(kraken):

@@ -13,7 +13,8 @@ QUICK = "gc:\n  hold: 1s\n  grace: 1s\n"  # node_yaml for prompt garbage collect
 
 
 def files_of(node: Node) -> set[str]:
-    found = subprocess.run(["find", f"{node.folder}/blobs", "-type", "f", "-name", "?" * 64], check=True, capture_output=True, text=True)
+    command = ["find", f"{node.folder}/blobs", "-ignore_readdir_race", "-type", "f", "-name", "?" * 64]
+    found = subprocess.run(command, check=True, capture_output=True, text=True)
     return {"sha256:" + path.rsplit("/", 1)[1] for path in found.stdout.split()}
 
 

@@ -107,6 +107,13 @@ class Process:
         """Files in its directory. Unlike Path.glob, this tolerates directories that vanish meanwhile."""
         return [Path(self.folder, name) for name in glob.glob(pattern, root_dir=self.folder, recursive=True)]
 
+    def bytes_in(self, pattern: str) -> int:
+        """The total size of the matching files. Counts again if one is moved or deleted meanwhile."""
+        for _ in range(100):
+            with contextlib.suppress(FileNotFoundError):
+                return sum(path.stat().st_size for path in self.find(pattern))
+        raise AssertionError(f"{self.name}: files matching {pattern} keep vanishing")
+
     def open_files(self) -> list[str]:
         """The targets of the open file descriptors."""
         folder, names = f"/proc/{self.running.pid}/fd", []
