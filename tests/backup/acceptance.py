@@ -12,7 +12,7 @@ import time
 from typing import Any
 
 from tests.content.images import Client, make_image, make_index, name_of
-from tests.harness import Answer, digest_of, request
+from tests.harness import Answer, digest_of, request, wait_for
 from tests.harness.access import PASSWORD, basic
 
 RETENTION = [{"repositories": ["ci/**"], "tags": [{"match": "pr-.*", "keep": {"newest": 2}}], "untagged": {"keep": {"pushed_within": "1s"}}}]
@@ -59,6 +59,12 @@ class Registry:
         assert self.registry("PUT", upload).status == 200
         time.sleep(1)  # for pushed_within
 
+    def metainfo(self) -> Any:
+        """None while the layer is being fetched from the backend."""
+        answer = request("GET", self.host, 15003, f"/namespace/team-c%2Fapp/blobs/{LAYER}/metainfo", tls=self.admin)
+        assert answer.status in (200, 202), answer
+        return answer.json() if answer.status == 200 else None
+
     def answers(self) -> dict[str, Any]:
         app = Client(self, "team-c/app")
         images = [*TAGGED.values(), UNTAGGED, *SIGNATURES]
@@ -72,7 +78,7 @@ class Registry:
         for path in paths:
             answer = self.registry("GET", f"/v2/{path}", keep_alive=True)
             found[path] = [answer.headers["Docker-Content-Digest"], answer.headers["Content-Type"], digest_of(answer.body)] if answer.status == 200 else answer.status
-        found["metainfo"] = request("GET", self.host, 15003, f"/namespace/team-c%2Fapp/blobs/{LAYER}/metainfo", tls=self.admin).json()
+        found["metainfo"] = wait_for(self.metainfo, 30, "the tracker has the metainfo")
         logins = [basic("carol"), basic("dave"), basic("carol", "wrong"), {}]
         found["logins"] = [self.registry("GET", "/v2/team-c/app/manifests/v1", tls=self.anonymous, headers=login).status for login in logins]
         found["access"] = [self.run("explain", "access", "--as", f"user:{user}", "--repository", "team-c/app", "--verb", "pull", check=False) for user in ("carol", "dave")]
