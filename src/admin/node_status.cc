@@ -77,26 +77,30 @@ ShardView shard_view(const group::ShardStatus& status) {
   return view;
 }
 
-/// A node without a replica remembers the last leader even after the shard has lost its quorum.
-bool has_stale_leader(const NodeStatus& node, const group::ShardStatus& shard) {
+/// A node without a replica learns of a leader only by sending a request, and remembers it after the quorum is lost.
+/// It therefore goes by the voters that it can reach.
+bool lacks_leader(const NodeStatus& node, const group::ShardStatus& shard) {
+  if (shard.local || is_removed(node, node.label)) return shard.leader.empty();
   const auto is_reachable = [&](const std::string& label) {
     return std::ranges::any_of(
         node.peers, [&](const PeerStatus& peer) { return peer.label == label && (peer.up || !peer.way.empty()); });
   };
-  return !shard.local && !is_removed(node, node.label) && !is_reachable(shard.leader) &&
+  return !is_reachable(shard.leader) &&
          2 * std::ranges::count_if(shard.voters, is_reachable) <= std::ssize(shard.voters);
 }
 
 void add_shard_views(NodeStatus& node, std::vector<group::ShardStatus> shards) {
   ShardSums& sums = node.groups = {.total = shards.size()};
   for (group::ShardStatus& status : shards) {
-    if (has_stale_leader(node, status)) status.leader.clear();
+    if (lacks_leader(node, status)) {
+      status.leader.clear();
+      sums.without_leader.push_back(status.shard.value());
+    }
     node.shards.push_back(shard_view(status));
     sums.local += status.local ? 1 : 0;
     sums.led += status.is_leader ? 1 : 0;
     sums.lag_entries = std::max(sums.lag_entries, status.commit - std::min(status.commit, status.applied));
     sums.log_bytes += status.log_bytes;
-    if (status.leader.empty()) sums.without_leader.push_back(status.shard.value());
     if (!status.fenced.empty()) node.fenced.push_back({status.shard.value(), status.fenced});
   }
 }

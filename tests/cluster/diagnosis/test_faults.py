@@ -318,6 +318,19 @@ def test_a_debug_bundle_has_no_secrets(site: Site, tmp_path: Path) -> None:
         assert not [name for name, content in files.items() if secret in content], secret
 
 
+@pytest.mark.cluster(nodes=5, agents=0, settings={"raft": {"shards": 32}})
+def test_shards_on_other_nodes_lack_a_leader_only_without_a_quorum(cluster: Production) -> None:
+    def counts() -> set[float]:
+        return {node.metric("kraken_shards_without_leader") for node in cluster.nodes if node.alive()}
+
+    wait_for(lambda: counts() == {0} and not any(node.metric("kraken_problems") for node in cluster.nodes), 30, "no node sees a problem", interval=0.5)
+    lost = sum(2 * len({"origin3", "origin4"} & set(shard["voters"])) >= len(shard["voters"]) for shard in cluster.nodes[0].status()["shards"])
+    assert lost > 0
+    for node in cluster.nodes[3:]:
+        node.kill()
+    wait_for(lambda: counts() == {lost}, 60, f"every node counts {lost} shards", interval=0.5)
+
+
 @pytest.mark.cluster(nodes=4, agents=0, settings=SMALL)
 def test_a_removed_node_is_no_problem_but_two_lost_disks_are(cluster: Production) -> None:
     wait_healthy(cluster)
