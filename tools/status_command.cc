@@ -80,11 +80,12 @@ void print_ring(const admin::ClusterStatus& status) {
   if (moving > kShardsShown) fmt::print("  and {} more shards\n", moving - kShardsShown);
 }
 
-std::string repair_text(const admin::RepairStatus& repair) {
-  const auto led = repair.shards_led;
+std::string repair_text(const admin::ClusterStatus& status) {
+  const admin::RepairStatus& repair = status.repair;
+  const auto all = status.shards_to_repair();
   const auto satisfied = repair.shards_satisfied;
-  if (led > 0 && satisfied == led) return fmt::format("all blobs are balanced for ring {}", repair.epoch);
-  std::string text = fmt::format("ring {}: {} of {} shards balanced, {} copies ({}) to make, {} to delete", repair.epoch, satisfied, led,
+  if (all > 0 && satisfied == all) return fmt::format("all blobs are balanced for ring {}", repair.epoch);
+  std::string text = fmt::format("ring {}: {} of {} shards balanced, {} copies ({}) to make, {} to delete", repair.epoch, satisfied, all,
                                  repair.copies_left, bytes_text(repair.bytes_left), repair.let_go_left);
   if (repair.bytes_per_second > 0) text += fmt::format(", {}/s", human_bytes(repair.bytes_per_second));
   if (repair.eta_s) text += fmt::format(", about {} left", human_duration(*repair.eta_s));
@@ -200,7 +201,7 @@ void print_table(const admin::ClusterStatus& status) {
       break;
     }
   }
-  fmt::print("Repair: {}\n", repair_text(status.repair));
+  fmt::print("Repair: {}\n", repair_text(status));
   print_remotes(status);
   print_backlogs(status);
   if (status.backup) print_backup(parse_message<BackupSummary>(status.backup->text));

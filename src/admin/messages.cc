@@ -26,6 +26,10 @@ bool ClusterStatus::has_problem(std::string_view code) const {
   return std::ranges::count(problems, code, &Problem::code) > 0;
 }
 
+std::uint64_t ClusterStatus::shards_to_repair() const {
+  return summary.total > repair.shards_led ? summary.total - 1 : repair.shards_led;
+}
+
 }  // namespace kraken::admin
 
 namespace kraken {

@@ -86,12 +86,14 @@ std::string refusing(const std::vector<NodeStatus>& nodes) {
 }
 
 /// What a second disk could not make good if it went now.
-std::string copies_wait(const std::vector<NodeStatus>& nodes, const RepairStatus& repair) {
-  const std::uint64_t led = repair.shards_led;
+std::string copies_wait(const ClusterStatus& status) {
+  const auto& nodes = status.nodes;
+  const RepairStatus& repair = status.repair;
+  const std::uint64_t all = status.shards_to_repair();
   const std::uint64_t satisfied = repair.shards_satisfied;
   if (const auto lost = repair.without_copy; lost > 0) return fmt::format("{} blobs have no healthy replica", lost);
   if (const auto left = repair.copies_left; left > 0) return fmt::format("{} blob replicas remain to be copied", left);
-  if (led == 0 || satisfied < led) return fmt::format("repair is scanning {} of {} shards", led - satisfied, led);
+  if (all == 0 || satisfied < all) return fmt::format("repair is scanning {} of {} shards", all - satisfied, all);
   // Longer than it takes the others to see which disk of blobs it has.
   for (const NodeStatus& node : nodes)
     if (node.up && node.uptime_s < kSeen) return node.label + " has just started";
@@ -201,7 +203,7 @@ NextNode next_node(const ClusterStatus& status, std::size_t max_replica) {
                               "unavailable meanwhile (hashring.max_replica)",
                               waits),
                   {});
-  if (const std::string why = copies_wait(nodes, status.repair); !why.empty())
+  if (const std::string why = copies_wait(status); !why.empty())
     return answer(true, false, fmt::format("the next node may be restarted{}, but not replaced yet", waits), why);
   return answer(true, true, fmt::format("the next node may be restarted or replaced{}", waits), {});
 }

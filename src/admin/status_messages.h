@@ -342,6 +342,8 @@ struct ClusterStatus {
   /// Its epoch is 0 if no node has a ring.
   RingStatus newest_ring() const;
   bool has_problem(std::string_view code) const;
+  /// All but the system shard. `repair.shards_led` misses a shard that is between two leaders.
+  std::uint64_t shards_to_repair() const;
 };
 
 }  // namespace kraken::admin

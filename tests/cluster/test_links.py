@@ -154,11 +154,14 @@ def check_empty_disk(cluster):
     def may_go():
         following_status = first.status()
         seen.append(following_status["next"]["words"])
-        return following_status["next"]["replace"]
+        if not following_status["next"]["replace"]:
+            return False
+        assert emptied.is_ready() and following_status["repair"]["shards_satisfied"] >= cluster.shards
+        # The two can differ: a shard is scanned again whenever its leadership moves.
+        return "may be restarted or replaced" in run_status(cluster, first).stdout
     wait_for(may_go, 120, "the next node may go")
     assert any("started with an empty disk" in words or "is not ready" in words or "is unreachable" in words for words in seen), seen
     assert seen[-1] == "the next node may be restarted or replaced", seen[-1]
-    assert emptied.is_ready() and "may be restarted or replaced" in run_status(cluster, first).stdout
     following.kill()
     subprocess.run(["rm", "-rf", following.folder], check=True)
     digest = first.push_blob("library/after", b"written with the next disk gone")

@@ -38,7 +38,8 @@ Result<> check_scale_down(const ChartArguments& arguments) {
                     running, arguments.replicas, pod);
   }
   auto& repair = status.repair;
-  if (ring.epoch != 0 && (!ring.settled || repair.shards_satisfied != repair.shards_led || repair.copies_left > 0))
+  if (ring.epoch != 0 &&
+      (!ring.settled || repair.shards_satisfied != status.shards_to_repair() || repair.copies_left > 0))
     return fail(Code::kConflict,
                 "shards or blobs are still moving; run `kraken repair` in a node's pod, then try again");
   return {};

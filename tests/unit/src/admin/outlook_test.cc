@@ -20,7 +20,9 @@ struct State {
   std::vector<ShardStatus> shards = {{.shard = 0, .leader = "a"}, {.shard = 1, .leader = "b"}};
   RepairStatus repair = {{}, 128, 128};
   std::size_t max_replica = 2;
-  NextNode next() const { return next_node({.nodes = nodes, .repair = repair, .shards = shards}, max_replica); }
+  NextNode next() const {
+    return next_node({.nodes = nodes, .summary = {.total = 129}, .repair = repair, .shards = shards}, max_replica);
+  }
   std::string words() const { return promise(nodes.size(), max_replica, next()); }
 };
 
@@ -64,6 +66,12 @@ TEST(Outlook, ADiskWaitsForTheCopiesOfTheOneBefore) {
   expect(state, true, false, "may be restarted, but not replaced yet: 7 blob replicas remain to be copied");
   state.repair.copies_left = 0;
   expect(state, true, false, "repair is scanning 8 of 128 shards");
+}
+
+TEST(Outlook, AShardBetweenTwoLeadersIsNotKnownToBeRepaired) {
+  State state;
+  state.repair.shards_led = state.repair.shards_satisfied = 127;
+  expect(state, true, false, "repair is scanning 1 of 128 shards");
 }
 
 // With blobs on a disk that is another one, maybe.
