@@ -38,7 +38,8 @@ inline bool is_before_0_4(std::string_view version) { return is_early_release(ve
 /// True for a release that this binary does not know.
 inline bool supports_cluster_version(std::string_view release, std::uint32_t cluster_version) {
   if (is_early_release(release)) return cluster_version <= 2;
-  return !release.starts_with("0.3.") || cluster_version <= 3;
+  if (release.starts_with("0.3.")) return cluster_version <= 3;
+  return !release.starts_with("0.4.") || cluster_version <= 4;
 }
 
 }  // namespace kraken::tools::deploy

@@ -107,12 +107,13 @@ def test_a_drill_serves_nobody_else(kraken: str) -> None:
 
 
 @pytest.mark.full
-def test_the_backup_of_the_last_release_restores(kraken: str, tmp_path: Path) -> None:
-    kept = unpack(str(tmp_path), "aaa4420")
+@pytest.mark.parametrize("release", ["aaa4420", "a5d0580"])
+def test_the_backup_of_each_release_restores(kraken: str, tmp_path: Path, release: str) -> None:
+    kept = unpack(str(tmp_path), release)
     saved = kept["version3"]["backup"]["blobs"]
     with BackupSite(kraken, backends=[], backup={"to": str(tmp_path / "backups")}) as site:
         node = site.start().nodes[0]
-        assert "before 0.4.0" in site.command("backup", "verify")
+        assert ("before 0.4.0" in site.command("backup", "verify")) == (release == "aaa4420")
         restored = site.backup("restore", "--yes", "--take-over")
         site.backup("resume", "--yes")
         served = {name: digest_of(node.pull_manifest(*name.split(":")).body) for name, tag in kept["tags"].items() if tag["digest"] in saved}

@@ -52,7 +52,7 @@ mirrors: {{ concat $mirrors (dig "registry" "mirrors" list .Values.node.config) 
 {{- end }}
 
 {{- define "kraken.container" -}}
-image: {{ required "set `image` to the Kraken image, for example --set image=registry.example.com/kraken:0.4.0" .Values.image | quote }}
+image: {{ required "set `image` to the Kraken image, for example --set image=registry.example.com/kraken:0.5.0" .Values.image | quote }}
 securityContext:
   readOnlyRootFilesystem: true
   allowPrivilegeEscalation: false

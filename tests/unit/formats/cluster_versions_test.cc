@@ -12,7 +12,7 @@
 namespace kraken::metadata::state::released {
 namespace {
 
-constexpr std::uint32_t kLastReleased = 3;
+constexpr std::uint32_t kLastReleased = 4;
 
 /// Sorted type numbers by cluster version.
 using TypesByVersion = std::map<std::uint32_t, std::vector<int>>;
@@ -51,7 +51,8 @@ TEST(ReleasedVersions, GainNoCommands) {
   const TypesByVersion types{
       {1, {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 32, 33, 34, 35, 36, 64, 65, 66, 67, 68, 69}},
       {2, {16, 17, 18, 19, 20, 21, 22, 37, 38, 40, 41, 42, 43, 44, 48, 49, 50, 70}},
-      {3, {23, 51, 61, 80}}};
+      {3, {23, 51, 61, 80}},
+      {4, {62}}};
   const TypesByVersion extensions{{2, {5, 19, 32, 33, 34, 35, 37, 41, 42, 43}},
                                   {3, {32, 32, 33, 33, 33, 34, 34, 35, 37, 37, 41, 41, 41, 42, 43, 43}}};
   EXPECT_EQ(declared.types, types);

@@ -122,6 +122,12 @@ TEST_F(Rollout, RefusesARollbackAfterFinish) {
   EXPECT_THAT(steps(), ElementsAre(HasSubstr("cannot go back")));
   status_.rollout->version = 3;
   EXPECT_EQ(steps().front(), "restart a");
+
+  goal_.version = "0.4.0+git1.a5d0580";
+  status_.rollout->version = 5;
+  EXPECT_THAT(steps(), ElementsAre(HasSubstr("cannot go back")));
+  status_.rollout->version = 4;
+  EXPECT_EQ(steps().front(), "restart a");
 }
 
 TEST_F(Rollout, RefusesUnfitHosts) {

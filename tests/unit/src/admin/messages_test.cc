@@ -27,12 +27,13 @@ json changes_by_round_trip(const json& sent) {
 NodeStatus recorded_node() { return parse_message<NodeStatus>(recorded("aaa4420")["node"].dump()).value(); }
 
 TEST(StatusMessages, KeepEveryFieldOfEveryRelease) {
-  for (const std::string release : {"a5d13ac", "3a4cc6c", "aaa4420"}) {
+  for (const std::string release : {"a5d13ac", "3a4cc6c", "aaa4420", "a5d0580"}) {
     const json sent = recorded(release);
     EXPECT_EQ(changes_by_round_trip<NodeStatus>(sent["node"]), json::array()) << release;
     for (const char* state : {"healthy", "without_quorum"})
       for (const json& change : changes_by_round_trip<ClusterStatus>(sent[state]))
-        EXPECT_TRUE(change["op"] == "add" && release != "aaa4420") << release << " " << state << " " << change;
+        EXPECT_TRUE(change["op"] == "add" && (release == "a5d13ac" || release == "3a4cc6c"))
+            << release << " " << state << " " << change;
   }
 }
 
