@@ -159,6 +159,10 @@ if(CMAKE_BUILD_TYPE STREQUAL "Release" AND NOT KRAKEN_SANITIZE AND NOT KRAKEN_QU
   endif()
 endif()
 
+if(NOT KRAKEN_LTO)
+  target_compile_definitions(kraken_options INTERFACE KRAKEN_MUTANTS)  # see consensus/raft/mutants.h
+endif()
+
 function(kraken_library target)
   cmake_parse_arguments(arg "" "" "SOURCES;DEPS" ${ARGN})
   add_library(${target} STATIC ${arg_SOURCES})
@@ -166,12 +170,12 @@ function(kraken_library target)
   set(code product)
   if(KRAKEN_QUICK AND NOT target MATCHES "${KRAKEN_QUICK_OPTIMISES}")
     set(code cold)
-  elseif(KRAKEN_QUICK AND NOT target MATCHES "_(mutants|memory)$")
+  elseif(KRAKEN_QUICK AND NOT target MATCHES "_memory$")
     set_property(GLOBAL APPEND PROPERTY KRAKEN_OPTIMISED_OBJECTS $<TARGET_OBJECTS:${target}>)
   # LTO optimises everything a second time, which is worth it only for code that serves pushes and pulls.
   elseif(KRAKEN_LTO AND target MATCHES "^kraken_(tools|config|src_(admin|backup|client|console|deploy|hub_import|inspect|offline_repair|preheat|runtime))$")
     set(code cold)
-  elseif(KRAKEN_LTO AND target MATCHES "_mutants$|^kraken_(swarm_sim|tests_.*)$")
+  elseif(KRAKEN_LTO AND target MATCHES "^kraken_(swarm_sim|tests_.*)$")
     target_compile_options(${target} PRIVATE -O1)
   elseif(KRAKEN_LTO)
     target_compile_options(${target} PRIVATE ${KRAKEN_RELEASE_OPTIONS})

@@ -22,17 +22,9 @@ kraken_library(kraken_consensus_group
   SOURCES ${engine} node.cc recovery.cc runtime/runtime.cc runtime/snapshots.cc runtime/threads.cc runtime/tls_links.cc runtime/transport.cc
   DEPS kraken_consensus_group_formats kraken_src_net)
 
-# The engine with the deliberate bugs of mutants.h compiled in. Only tests/sim links it.
-kraken_library(kraken_consensus_group_mutants
-  SOURCES ${engine} ${formats}
-  DEPS kraken_consensus_raft_mutants kraken_storage_kv kraken_src_net kraken_src_core kraken_src_base PkgConfig::xxhash)
-set_target_properties(kraken_consensus_group_mutants PROPERTIES EXCLUDE_FROM_ALL ON)
-target_compile_definitions(kraken_consensus_group_mutants PUBLIC KR_GROUP_MUTANTS)
-kraken_optimize(kraken_consensus_group_mutants)
-
 option(KRAKEN_COVERAGE "Instrument consensus/group for scripts/coverage" OFF)
 if(KRAKEN_COVERAGE)
-  foreach(target kraken_consensus_group_formats kraken_consensus_group kraken_consensus_group_mutants)
+  foreach(target kraken_consensus_group_formats kraken_consensus_group)
     target_compile_options(${target} PRIVATE -fprofile-instr-generate -fcoverage-mapping)
     target_link_options(${target} INTERFACE -fprofile-instr-generate)
   endforeach()

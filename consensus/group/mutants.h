@@ -1,5 +1,4 @@
 // Deliberate bugs of this folder, to prove that the simulator's invariants notice them (tests/sim): as consensus/raft/mutants.h.
-// They exist only in the second build, `kraken_consensus_group_mutants`; in the product mutant() is the constant false.
 #pragma once
 
 #include <cstdint>
@@ -66,9 +65,9 @@ enum class Mutant : std::uint8_t {
   kCount,
 };
 
-#ifdef KR_GROUP_MUTANTS
-inline Mutant active_mutant = Mutant::kNone;
-inline bool mutant(Mutant m) { return active_mutant == m; }
+[[gnu::weak, gnu::visibility("hidden")]] extern Mutant active_mutant;
+#ifdef KRAKEN_MUTANTS
+inline bool mutant(Mutant m) { return &active_mutant != nullptr && active_mutant == m; }
 #else
 constexpr bool mutant(Mutant) { return false; }
 #endif

@@ -1,5 +1,6 @@
-// Deliberate bugs, to prove that the simulator's invariants notice them (tests/sim). They exist only in the second build of this
-// folder, `kraken_consensus_raft_mutants`; in the product's build mutant() is the constant false and nothing of them remains.
+// Deliberate bugs, to prove that the simulator's invariants notice them (tests/sim).
+// Only the simulators define `active_mutant` (tests/sim/hooks.cc). In other programs the linker makes its address null, so there is no
+// switch to set, not even from a preloaded library. In the optimised release mutant() is the constant false and nothing of them remains.
 #pragma once
 
 #include <cstdint>
@@ -32,9 +33,9 @@ enum class Mutant : uint8_t {
   kIdsUnchecked,         // a change may name any id (with group::Mutant::kReplicaIdReused)
 };
 
-#ifdef KR_RAFT_MUTANTS
-inline Mutant active_mutant = Mutant::kNone;
-inline bool mutant(Mutant m) { return active_mutant == m; }
+[[gnu::weak, gnu::visibility("hidden")]] extern Mutant active_mutant;
+#ifdef KRAKEN_MUTANTS
+inline bool mutant(Mutant m) { return &active_mutant != nullptr && active_mutant == m; }
 #else
 constexpr bool mutant(Mutant) { return false; }
 #endif

@@ -4,10 +4,3 @@ kraken_library(kraken_src_blobs
     read.cc resumed.cc runs.cc scrubber.cc service.cc sessions.cc spans.cc stall_watch.cc
     backend_versions.cc file_hasher.cc hash_scrubber.cc
   DEPS kraken_src_base kraken_src_core kraken_src_ring kraken_src_net kraken_http kraken_storage_backend kraken_storage_blob kraken_src_metadata)
-
-# The steps of write-back and eviction over the build with deliberate bugs (mutants.h). Only tests/sim links it.
-kraken_library(kraken_src_blobs_mutants
-  SOURCES backing.cc proof.cc
-  DEPS kraken_storage_backend kraken_src_metadata_mutants kraken_src_net kraken_src_core kraken_src_base)
-set_target_properties(kraken_src_blobs_mutants PROPERTIES EXCLUDE_FROM_ALL ON)
-target_compile_definitions(kraken_src_blobs_mutants PUBLIC KR_BACKING_MUTANTS)

@@ -1,7 +1,6 @@
 #pragma once
 // Deliberate bugs of what concerns backends, here and in src/tasks/write_back.cc, to prove that the simulator notices
-// them (tests/sim), as src/metadata/state/mutants.h. They exist only in a second build; in the product mutant() is the
-// constant false.
+// them (tests/sim), as consensus/raft/mutants.h.
 
 #include <cstdint>
 
@@ -20,9 +19,9 @@ enum class Mutant : std::uint8_t {
   kCount,
 };
 
-#ifdef KR_BACKING_MUTANTS
-inline Mutant active_mutant = Mutant::kNone;
-inline bool mutant(Mutant m) { return active_mutant == m; }
+[[gnu::weak, gnu::visibility("hidden")]] extern Mutant active_mutant;
+#ifdef KRAKEN_MUTANTS
+inline bool mutant(Mutant m) { return &active_mutant != nullptr && active_mutant == m; }
 #else
 constexpr bool mutant(Mutant) { return false; }
 #endif

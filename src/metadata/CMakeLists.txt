@@ -4,9 +4,3 @@ add_subdirectory(state)
 kraken_library(kraken_src_metadata
   SOURCES aliases.cc available.cc client.cc client_blobs.cc catalog.cc complete_index.cc image.cc manifest_push.cc protected_tags.cc reach.cc ref_sweeper.cc replicated.cc settings.cc tag_history.cc undelete.cc upgrade_walk.cc
   DEPS kraken_src_metadata_state kraken_src_net kraken_src_core kraken_src_base)
-
-# The client over the build with deliberate bugs (state/mutants.h). Only tests/sim links it.
-kraken_library(kraken_src_metadata_mutants
-  SOURCES aliases.cc client.cc client_blobs.cc catalog.cc complete_index.cc image.cc manifest_push.cc protected_tags.cc reach.cc ref_sweeper.cc undelete.cc upgrade_walk.cc
-  DEPS kraken_src_metadata_state_mutants kraken_src_net kraken_src_core kraken_src_base)
-set_target_properties(kraken_src_metadata_mutants PROPERTIES EXCLUDE_FROM_ALL ON)

@@ -1,9 +1,3 @@
 kraken_library(kraken_src_tasks
   SOURCES backend_repair.cc backlog.cc executor.cc garbage_run.cc name_patterns.cc protection.cc pull_notes.cc purge.cc repair.cc repair_act.cc repository_removal.cc repository_size.cc retention.cc retention_rules.cc throttle.cc untagged.cc upgrade_walk.cc write_back.cc
   DEPS PkgConfig::re2 kraken_config kraken_storage_backend kraken_src_blobs kraken_src_jobs kraken_src_metadata kraken_src_net kraken_src_base)
-
-# As src/blobs/mutants.h has it. Only tests/sim links it.
-kraken_library(kraken_src_tasks_mutants
-  SOURCES garbage_run.cc write_back.cc
-  DEPS kraken_src_blobs_mutants)
-set_target_properties(kraken_src_tasks_mutants PROPERTIES EXCLUDE_FROM_ALL ON)

@@ -1,7 +1,7 @@
-# Exhaustive search of small groups. It links the build with the deliberate bugs compiled in (none is active unless asked).
+# Exhaustive search of small groups.
 kraken_executable(raft_model
   SOURCES main.cc check.cc replica.cc search.cc ../scenario/print.cc
-  DEPS kraken_consensus_raft_mutants)
+  DEPS kraken_consensus_raft kraken_tests_sim_hooks)
 # Millions of states: worth optimising.
 kraken_optimize(raft_model)
 

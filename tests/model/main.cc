@@ -9,6 +9,7 @@
 
 #include "consensus/raft/mutants.h"
 #include "tests/model/search.h"
+#include "tests/sim/hooks.h"
 
 namespace {
 
@@ -46,7 +47,7 @@ Result search(const Run& run) {
 int run_mutants(const Run& run, int fewest) {
   int found = 0;
   for (int m = 1; m < static_cast<int>(raft::Mutant::kCount); m++) {
-    raft::active_mutant = static_cast<raft::Mutant>(m);
+    kraken::sim::set_mutant(raft::active_mutant, static_cast<raft::Mutant>(m));
     const Result result = search(run);
     std::cout << fmt::format("mutant {:2}: {}\n", m, result.violation.empty() ? "not found" : fmt::format("{}, after {} steps", result.violation, result.trace.size())) << std::flush;
     found += result.violation.empty() ? 0 : 1;
@@ -86,7 +87,7 @@ int main(int argc, char** argv) {
     } else if (word == "--instant") {
       run.limits.instant_disk = number != 0;
     } else if (word == "--mutant") {
-      raft::active_mutant = static_cast<raft::Mutant>(number);
+      kraken::sim::set_mutant(raft::active_mutant, static_cast<raft::Mutant>(number));
     } else if (word == "--mutants") {
       fewest = static_cast<int>(number);
     } else {

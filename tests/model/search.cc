@@ -7,6 +7,7 @@
 
 #include "consensus/raft/assert.h"
 #include "tests/scenario/print.h"
+#include "tests/sim/hooks.h"
 
 namespace kraken::model {
 

@@ -11,6 +11,7 @@
 #include "consensus/raft/mutants.h"
 #include "tests/scenario/commands.h"
 #include "tests/scenario/script.h"
+#include "tests/sim/hooks.h"
 
 namespace {
 
@@ -106,7 +107,7 @@ bool some_fails(const std::vector<std::string>& files, std::string& which) {
 int run_mutants(const std::vector<std::string>& files, int fewest) {
   int count = 0;
   for (int m = 1; m < static_cast<int>(raft::Mutant::kCount); m++) {
-    raft::active_mutant = static_cast<raft::Mutant>(m);
+    kraken::sim::set_mutant(raft::active_mutant, static_cast<raft::Mutant>(m));
     std::string which;
     const bool found = some_fails(files, which);
     std::cout << fmt::format("mutant {:2}: {}\n", m, found ? which : "NOT FOUND");
@@ -129,7 +130,7 @@ int main(int argc, char** argv) {
     } else if (word == "--mutants" && i + 1 < argc) {
       mutants = std::stoi(argv[++i]);
     } else if (word == "--mutant" && i + 1 < argc) {
-      raft::active_mutant = static_cast<raft::Mutant>(std::stoi(argv[++i]));
+      kraken::sim::set_mutant(raft::active_mutant, static_cast<raft::Mutant>(std::stoi(argv[++i])));
     } else if (word.starts_with("-")) {
       std::cerr << kUsage;
       return 2;

@@ -1,7 +1,9 @@
-# The deterministic simulator of the Raft core. It links the build with the deliberate bugs compiled in (none is active unless asked).
+kraken_library(kraken_tests_sim_hooks SOURCES hooks.cc)
+
+# The deterministic simulator of the Raft core.
 kraken_executable(raft_sim
   SOURCES main.cc cluster.cc disk.cc invariants.cc node.cc workload.cc
-  DEPS kraken_consensus_raft_mutants)
+  DEPS kraken_consensus_raft kraken_tests_sim_hooks)
 # Hundreds of seeds: worth optimising.
 kraken_optimize(raft_sim)
 
@@ -19,7 +21,7 @@ set_tests_properties(sim_raft_mutants PROPERTIES TIMEOUT 600 LABELS "sim;mutants
 kraken_library(kraken_tests_sim_clients
   SOURCES whole/backing.cc whole/backing_process.cc whole/blobs.cc whole/bucket.cc whole/cached_images.cc whole/handlers.cc whole/images.cc
           whole/kept_tags.cc whole/mutants.cc whole/old_images.cc whole/undeleted_tags.cc
-  DEPS kraken_consensus_group_mutants kraken_src_metadata_mutants kraken_src_metadata_state_mutants kraken_src_tasks_mutants kraken_src_ring)
+  DEPS kraken_consensus_group kraken_src_metadata kraken_src_metadata_state kraken_src_tasks kraken_src_ring kraken_tests_sim_hooks)
 if(KRAKEN_LTO)
   target_compile_options(kraken_tests_sim_clients PRIVATE ${KRAKEN_OPTIONS_tests})
   set_target_properties(kraken_tests_sim_clients PROPERTIES KRAKEN_CODE "")  # the product's precompiled header is optimised
@@ -30,7 +32,7 @@ kraken_executable(kraken_sim
   SOURCES whole/history.cc whole/membership.cc whole/store.cc whole/oracle.cc
           whole/cluster.cc whole/cluster_held.cc whole/drills.cc whole/links.cc whole/main.cc whole/node.cc whole/operator.cc whole/port.cc whole/process.cc
           whole/snapshots.cc whole/sockets.cc whole/threads.cc
-  DEPS kraken_consensus_group_mutants kraken_src_metadata_state_mutants kraken_tests_sim_clients)
+  DEPS kraken_consensus_group kraken_src_metadata_state kraken_tests_sim_clients)
 kraken_optimize(kraken_sim)
 # A simulated node must neither end the simulator nor log in real time, so whole/process.cc replaces end_process and log::write.
 set(end_process _ZN6kraken11end_processESt17basic_string_viewIcSt11char_traitsIcEES3_)
@@ -50,8 +52,8 @@ add_test(NAME sim_nodes_seeds_long COMMAND kraken_sim --from 1001 --count 1000)
 set_tests_properties(sim_nodes_seeds_long PROPERTIES TIMEOUT 3600 LABELS "sim;long")
 add_test(NAME sim_nodes_mutants_sample COMMAND kraken_sim --mutants --count 2000
   --only vote_before_sync,session_executes_twice,applied_not_in_batch,entry_unchecked,frame_unchecked,cas_ignores_revision,snapshot_misses_family,wiped_keeps_id,there_is_proof,tag_first,collects_needed,collects_marked)
-set_tests_properties(sim_nodes_mutants_sample PROPERTIES TIMEOUT 1800 LABELS "sim;full")
+set_tests_properties(sim_nodes_mutants_sample PROPERTIES TIMEOUT 1800 LABELS "sim;mutants;full")
 # One mutant for each of the engine's mechanisms, and each bug that it once had.
 add_test(NAME sim_engine_mutants COMMAND kraken_sim --mutants --count 2000
   --only relay_misaddressed,held_without_limit,fence_not_stored,skips_newer_entry,repair_skips_journal,forms_before_sync,fenced_withholds_rows,fenced_never_leads,lost_sync_reported_once,compacts_during_install,handshake_before_sync,idle_reads_never_expire,request_ids_reused,unreadable_ring_ignored,resumes_destroyed)
-set_tests_properties(sim_engine_mutants PROPERTIES TIMEOUT 1800 LABELS "sim;full")
+set_tests_properties(sim_engine_mutants PROPERTIES TIMEOUT 1800 LABELS "sim;mutants;full")

@@ -19,6 +19,7 @@
 #include "consensus/raft/assert.h"
 #include "consensus/raft/mutants.h"
 #include "tests/sim/cluster.h"
+#include "tests/sim/hooks.h"
 
 namespace {
 
@@ -104,7 +105,7 @@ int run_seeds(const Arguments& a) {
 int hunt_mutants(const Arguments& a) {
   int missed = 0;
   for (size_t m = 1; m < std::size(kMutantNames); m++) {
-    kraken::raft::active_mutant = static_cast<Mutant>(m);
+    kraken::sim::set_mutant(kraken::raft::active_mutant, static_cast<Mutant>(m));
     bool found = false;
     for (uint64_t seed = a.from; seed < a.from + a.count && !found; seed++) {
       const Outcome o = run_seed(seed, false);
@@ -161,6 +162,6 @@ int main(int argc, char** argv) {
   }
   if (!counted) a.count = 500;
   if (a.all_mutants) return hunt_mutants(a);
-  kraken::raft::active_mutant = a.mutant;
+  kraken::sim::set_mutant(kraken::raft::active_mutant, a.mutant);
   return run_seeds(a);
 }

@@ -1,6 +1,5 @@
-// Deliberate bugs of the state machine, to prove that the simulator notices them (tests/sim): as consensus/raft/mutants.h. They exist
-// only in the second build, `kraken_src_metadata_mutants`; in the product mutant() is the constant false. rules.h has the
-// preconditions of a blob's life, which tests of this folder switch off one by one.
+// Deliberate bugs of the state machine, to prove that the simulator notices them (tests/sim): as consensus/raft/mutants.h.
+// rules.h has the preconditions of a blob's life, which tests of this folder switch off one by one.
 #pragma once
 
 #include <cstdint>
@@ -35,9 +34,9 @@ enum class Mutant : std::uint8_t {
   kCount,
 };
 
-#ifdef KR_STATE_MUTANTS
-inline Mutant active_mutant = Mutant::kNone;
-inline bool mutant(Mutant m) { return active_mutant == m; }
+[[gnu::weak, gnu::visibility("hidden")]] extern Mutant active_mutant;
+#ifdef KRAKEN_MUTANTS
+inline bool mutant(Mutant m) { return &active_mutant != nullptr && active_mutant == m; }
 #else
 constexpr bool mutant(Mutant) { return false; }
 #endif

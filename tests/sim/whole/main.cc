@@ -22,6 +22,7 @@
 
 #include "consensus/raft/assert.h"
 #include "src/base/log.h"
+#include "tests/sim/hooks.h"
 #include "tests/sim/whole/cluster.h"
 #include "tests/sim/whole/mutants.h"
 

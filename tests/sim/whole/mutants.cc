@@ -1,5 +1,7 @@
 #include "tests/sim/whole/mutants.h"
 
+#include "tests/sim/hooks.h"
+
 namespace kraken::sim::whole {
 
 const std::vector<NamedMutant>& all_mutants() {
@@ -52,6 +54,7 @@ void activate(const NamedMutant* m) {
   metadata::state::active_mutant = metadata::state::Mutant::kNone;
   blobs::active_mutant = blobs::Mutant::kNone;
   if (m == nullptr) return;
+  require_mutants();
   if (m->layer == "raft") raft::active_mutant = static_cast<raft::Mutant>(m->number);
   if (m->layer == "group") group::active_mutant = static_cast<group::Mutant>(m->number);
   // Bugs that the core would stop by itself, so that it must have one, too.
