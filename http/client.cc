@@ -16,6 +16,7 @@
 #include "src/net/certificates.h"
 #include "src/net/dial.h"
 #include "src/net/pace.h"
+#include "src/net/timer.h"
 
 namespace kraken::http {
 
@@ -31,8 +32,6 @@ constexpr std::uint64_t kFileStepBytes = 8 << 20;  // between two looks for an e
 constexpr Duration kEarlyAnswerTimeout = std::chrono::seconds(2);
 constexpr Duration kContinueTimeout = std::chrono::seconds(1);
 constexpr Duration kHandshakeTimeout = std::chrono::seconds(5);
-
-MonotonicTime steady_now() { return std::chrono::steady_clock::now().time_since_epoch(); }
 
 }  // namespace
 
@@ -91,7 +90,7 @@ class Lease {
     connection->wire.watchdog.disarm();
     connection->wire.in.shrink();
     connection->reused = true;
-    connection->idle_since = steady_now();
+    connection->idle_since = net::steady_now();
     host_->idle.push_back(std::move(connection));
     ++pool_->idle;
     host_ = nullptr;  // its place in `open` goes on with it
@@ -250,7 +249,7 @@ struct ClientImpl {
 };
 
 void ClientImpl::sweep(LoopPool& pool) const {
-  const auto now = steady_now();
+  const auto now = net::steady_now();
   if (now - pool.swept_at < std::chrono::seconds(5)) return;
   pool.swept_at = now;
   for (auto& [name, host] : pool.hosts) {
@@ -283,7 +282,7 @@ net::Task<Lease> ClientImpl::checkout(const ClientRequest& request, bool fresh_o
     host.idle.pop_back();
     --pool.idle;
     --host.open;
-    if (fresh_only || steady_now() - connection->idle_since > limits.idle_keep || !is_quiet(*connection)) continue;
+    if (fresh_only || net::steady_now() - connection->idle_since > limits.idle_keep || !is_quiet(*connection)) continue;
     Lease lease(pool, host);
     lease.connection = std::move(connection);
     co_return lease;

@@ -14,6 +14,7 @@
 #include "http/guard.h"
 #include "src/base/log.h"
 #include "src/net/certificates.h"
+#include "src/net/timer.h"
 #include "src/net/x509.h"
 
 namespace kraken::http {
@@ -33,8 +34,6 @@ constexpr Duration kLingerMax = std::chrono::minutes(10);
 // For a client beyond the connection limit that has not said what it wants.
 constexpr Duration kRefusedRequest = std::chrono::seconds(1);
 constexpr std::size_t kScratchBytes = 16 * 1024;
-
-MonotonicTime steady_now() { return std::chrono::steady_clock::now().time_since_epoch(); }
 
 /// One host has one text: a listener on "::" sees IPv4 as a part of IPv6.
 std::string text_of(const boost::asio::ip::address& address) {
@@ -327,10 +326,10 @@ net::Task<void> Connection::serve() {
       (void)co_await refuse(head_status_, std::move(head).error().detail + "\n");
       co_return Result<>{};
     }
-    const auto began = steady_now();
+    const auto began = net::steady_now();
     auto handled = co_await handle();
     buffered_.release();
-    const auto took = steady_now() - began;
+    const auto took = net::steady_now() - began;
     core_.probe.request_done(head_.method, answer_.status, took);
     count_outcome(answer_.status);
     log::debug("http.request", "method={} path={} status={} us={} trace={}", head_.method_name, head_.path,
@@ -500,9 +499,9 @@ net::Task<void> Connection::drain() {
 net::Task<void> Connection::linger() {
   if (const auto ended = co_await wire_.stream.end(&wire_.watchdog); !ended) co_return Result<>{};
   std::vector<char> scratch(kScratchBytes);
-  const auto began = steady_now();
+  const auto began = net::steady_now();
   wire_.watchdog.expect(core_.limits.body_bytes_per_second_min * kLingerSeconds, kLinger);
-  while (steady_now() - began < (core_.stopping.load(std::memory_order_relaxed) ? kLinger : kLingerMax)) {
+  while (net::steady_now() - began < (core_.stopping.load(std::memory_order_relaxed) ? kLinger : kLingerMax)) {
     auto n = co_await net::read_or_end(wire_.stream, scratch, &wire_.watchdog);
     if (!n || *n == 0) break;
   }

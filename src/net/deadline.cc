@@ -5,7 +5,7 @@ namespace kraken::net {
 namespace asio = boost::asio;
 
 void later(const Executor& loop, Duration delay, std::function<void()> call) {
-  const auto timer = std::make_shared<asio::steady_timer>(loop, delay);
+  const auto timer = std::make_shared<Timer>(loop, delay);
   timer->async_wait([timer, call = std::move(call)](const boost::system::error_code&) { call(); });
 }
 

@@ -5,7 +5,6 @@
 #include <boost/asio/cancellation_signal.hpp>
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/dispatch.hpp>
-#include <boost/asio/steady_timer.hpp>
 
 #include <functional>
 #include <memory>
@@ -14,6 +13,7 @@
 #include <utility>
 
 #include "src/net/task.h"
+#include "src/net/timer.h"
 
 namespace kraken::net {
 
@@ -25,7 +25,7 @@ struct Alarm : std::enable_shared_from_this<Alarm> {
   explicit Alarm(const Executor& executor) : timer(executor) {}
   void arm(Duration after);
   void disarm();
-  boost::asio::steady_timer timer;
+  Timer timer;
   boost::asio::cancellation_signal signal;
   bool fired = false;
   bool disarmed = false;

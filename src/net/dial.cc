@@ -1,6 +1,5 @@
 #include "src/net/dial.h"
 
-#include <boost/asio/steady_timer.hpp>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 
@@ -11,6 +10,7 @@
 
 #include "src/net/congestion.h"
 #include "src/net/resolver.h"
+#include "src/net/timer.h"
 
 namespace kraken::net {
 
@@ -73,7 +73,7 @@ struct Race {
   }
 
   const Executor executor;
-  asio::steady_timer news;  // cancelled when an attempt ends
+  Timer news;  // cancelled when an attempt ends
   std::deque<Attempt> attempts;
   std::size_t open = 0;
   std::size_t ended = 0;

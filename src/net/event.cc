@@ -1,13 +1,13 @@
 #include "src/net/event.h"
 
 #include <boost/asio/post.hpp>
-#include <boost/asio/steady_timer.hpp>
 
 #include <algorithm>
 #include <mutex>
 #include <vector>
 
 #include "src/base/assert.h"
+#include "src/net/timer.h"
 
 namespace kraken::net {
 
@@ -18,7 +18,7 @@ namespace {
 /// Touched on its own loop only; notify() posts the cancellation there.
 struct Sleeper {
   explicit Sleeper(const Executor& executor) : timer(executor) {}
-  asio::steady_timer timer;
+  Timer timer;
 };
 
 }  // namespace
@@ -85,7 +85,7 @@ Task<void> Latch::wait(Duration timeout) {
 
 struct Semaphore::Waiter {
   explicit Waiter(const Executor& executor, Duration timeout) : timer(executor, timeout) {}
-  asio::steady_timer timer;
+  Timer timer;
   bool granted = false;
 };
 

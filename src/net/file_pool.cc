@@ -12,6 +12,7 @@
 
 #include "src/base/assert.h"
 #include "src/base/metrics.h"
+#include "src/net/manual_clock.h"
 
 namespace kraken::net {
 
@@ -31,7 +32,7 @@ struct FilePool::Impl {
         refused.add();
         return Offer::kFull;
       }
-      jobs.push_back(std::move(job));
+      jobs.push_back(ManualClock::track(std::move(job)));
     }
     more.notify_one();
     return Offer::kTaken;

@@ -7,13 +7,13 @@
 
 #include <boost/asio/execution_context.hpp>
 #include <boost/asio/query.hpp>
-#include <boost/asio/steady_timer.hpp>
 
 #include <algorithm>
 #include <array>
 #include <cerrno>
 
 #include "src/base/page_cache.h"
+#include "src/net/timer.h"
 
 namespace kraken::net {
 
@@ -27,8 +27,6 @@ constexpr std::uint64_t kProbeBytesMax = 4 << 20;       // asked of the page cac
 constexpr std::uint64_t kBytesBetweenYields = 4 << 20;  // a fast reader must not keep the loop to itself
 constexpr Duration kPoolPause = std::chrono::milliseconds(10);
 constexpr int kPoolRefusalsMax = 3000;  // 30 s
-
-MonotonicTime steady_now() { return std::chrono::steady_clock::now().time_since_epoch(); }
 
 }  // namespace
 
@@ -69,7 +67,7 @@ class WatchdogService final : public asio::execution_context::service {
   /// Up to kTick late, so that deadlines that lie close together share one look and loops without any near sleep on.
   void look_at(MonotonicTime deadline) {
     next_look_ = deadline - deadline % kTick + kTick;
-    timer_.expires_at(std::chrono::steady_clock::time_point(next_look_));
+    timer_.expires_at(TimerClock::time_point(next_look_));
     timer_.async_wait([this](const boost::system::error_code& ec) {
       if (!ec) look();
     });
@@ -94,7 +92,7 @@ class WatchdogService final : public asio::execution_context::service {
     if (first_ != nullptr) look_at(nearest);
   }
 
-  asio::steady_timer timer_;
+  Timer timer_;
   Watchdog* first_ = nullptr;
   MonotonicTime next_look_ = MonotonicTime::max();  // when the timer is set for, if it is
 };

@@ -12,17 +12,21 @@
 
 #include "src/base/assert.h"
 #include "src/base/log.h"
+#include "src/net/manual_clock.h"
 
 namespace kraken::net {
 
 namespace asio = boost::asio;
 
 struct Loop::Impl {
-  explicit Impl(std::string thread_name) : name(std::move(thread_name)), work(context.get_executor()) {}
+  explicit Impl(std::string thread_name) : name(std::move(thread_name)), work(context.get_executor()) {
+    if (manual_clock != nullptr) manual_clock->attach(context);
+  }
 
   void run() noexcept {
     pthread_setname_np(pthread_self(), name.substr(0, 15).c_str());
     try {
+      if (manual_clock != nullptr) return manual_clock->serve(context);
       context.run();
     } catch (const std::exception& error) {
       log::error("net.loop_failed", "loop={} error={}", name, error.what());
@@ -35,6 +39,7 @@ struct Loop::Impl {
     using io_context::shutdown;  // destroys pending handlers
   };
 
+  ManualClock* const manual_clock = ManualClock::current();
   std::string name;
   Context context{1};
   asio::executor_work_guard<asio::io_context::executor_type> work;

@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/post.hpp>
-#include <boost/asio/steady_timer.hpp>
 #include <cerrno>
 #include <cstring>
 #include <map>
@@ -17,6 +16,8 @@
 #include <utility>
 
 #include "src/base/log.h"
+#include "src/net/manual_clock.h"
+#include "src/net/timer.h"
 
 namespace kraken::net {
 
@@ -37,7 +38,7 @@ struct Resolver::Name {
   std::uint64_t lookups = 0;                      // that have ended
   /// Somebody waited in vain: where an older answer is known, nobody waits again before there is a new one.
   bool silent = false;
-  std::vector<std::weak_ptr<asio::steady_timer>> waiting;
+  std::vector<std::weak_ptr<Timer>> waiting;
 };
 
 /// Belongs to the resolver and to every thread that looks something up.
@@ -61,7 +62,7 @@ struct Resolver::State : std::enable_shared_from_this<State> {
     if (running >= limits.lookups_max)
       return fail(Code::kUnavailable, "too many DNS lookups in progress ({})", running);
     try {
-      std::thread([state = shared_from_this(), text, name] { state->run(text, *name); }).detach();
+      std::thread(ManualClock::track([state = shared_from_this(), text, name] { state->run(text, *name); })).detach();
     } catch (const std::system_error& error) {
       return fail(Code::kUnavailable, "cannot start a thread for the DNS lookup: {}", error.what());
     }
@@ -112,7 +113,7 @@ struct Resolver::State : std::enable_shared_from_this<State> {
 class Resolver::Wait {
  public:
   Wait(std::shared_ptr<State> state, std::shared_ptr<Name> name, const Executor& executor)
-      : timer(std::make_shared<asio::steady_timer>(executor)), state_(std::move(state)), name_(std::move(name)) {}
+      : timer(std::make_shared<Timer>(executor)), state_(std::move(state)), name_(std::move(name)) {}
   Wait(const Wait&) = delete;
   Wait& operator=(const Wait&) = delete;
   ~Wait() {
@@ -121,7 +122,7 @@ class Resolver::Wait {
                   [this](const auto& one) { return !one.owner_before(timer) && !timer.owner_before(one); });
   }
 
-  const std::shared_ptr<asio::steady_timer> timer;
+  const std::shared_ptr<Timer> timer;
 
  private:
   const std::shared_ptr<State> state_;

@@ -2,7 +2,8 @@
 
 #include <boost/asio/error.hpp>
 #include <boost/asio/post.hpp>
-#include <boost/asio/steady_timer.hpp>
+
+#include "src/net/timer.h"
 
 namespace kraken::net {
 
@@ -34,7 +35,7 @@ Error error_of(const boost::system::error_code& ec, std::string_view what) {
 
 Task<void> sleep_for(Duration duration) {
   auto executor = co_await asio::this_coro::executor;
-  asio::steady_timer timer(executor, duration);
+  Timer timer(executor, duration);
   auto [ec] = co_await timer.async_wait(kTuple);
   if (ec) co_return fail(Code::kCancelled, "sleep cancelled");
   co_return Result<>{};

@@ -1,13 +1,11 @@
 """What real agents do while a layer arrives: ranges in any order, limits, zones, neighbours that die, and what `kraken swarm` shows of it."""
 
-import http.client
 import json
 import os
 import signal
 import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing
 from typing import Any
 
 from tests.harness import Agent, Cluster, random_bytes, request, wait_for
@@ -23,18 +21,6 @@ def limited(key: str, megabytes_per_second: int) -> str:
 def torrent(agent: Agent) -> dict[str, Any]:
     """Its only one."""
     return wait_for(lambda: agent.api("GET", "/x/swarm").json()["torrents"], 30, "the download has begun")[0]
-
-
-def read_in_steps(agent: Agent, digest: str, headers: dict[str, str]) -> tuple[bytes, list[int]]:
-    """The answer, and how much of it was there after each read."""
-    with closing(http.client.HTTPConnection(agent.host, agent.registry_port, timeout=120)) as connection:
-        connection.request("GET", f"/v2/r/x/blobs/{digest}", headers=headers)
-        answer = connection.getresponse()
-        got, steps = bytearray(), []
-        while part := answer.read1(MIB):
-            got += part
-            steps.append(len(got))
-        return bytes(got), steps
 
 
 def test_any_range_comes_before_the_rest_of_its_layer(kraken: str) -> None:
@@ -64,33 +50,6 @@ def test_any_range_comes_before_the_rest_of_its_layer(kraken: str) -> None:
         agent.process.send_signal(signal.SIGHUP)
         assert agent.pull_blob("r/x", digest) == content
         assert time.monotonic() - began < len(content) / 4e6, "and it ends while the download runs"
-
-
-def with_slow_pieces(kraken: str) -> Cluster:
-    """A piece takes twelve seconds."""
-    return Cluster(kraken, nodes=1, agents=1, node_yaml="metainfogen: {piece_lengths: {0: 12MB}}\n", agent_yaml=limited("torrent_ingress", 1))
-
-
-def test_a_client_gets_bytes_while_a_slow_piece_comes(kraken: str) -> None:
-    with with_slow_pieces(kraken) as cluster:
-        node, agent = cluster.start().nodes[0], cluster.agents[0]
-        content = random_bytes(24 * MIB, 2)
-        got, steps = read_in_steps(agent, node.push_blob("r/x", content), {})
-        assert got == content
-        assert 12 * MIB - 63 in steps and 12 * MIB - 51 not in steps, "one of the 64 bytes that were held back, every five seconds"
-
-
-def test_a_client_gets_bytes_before_its_first_piece(kraken: str) -> None:
-    with with_slow_pieces(kraken) as cluster, ThreadPoolExecutor() as pool:
-        node, agent = cluster.start().nodes[0], cluster.agents[0]
-
-        def check(first: int) -> None:
-            content = random_bytes(12 * MIB, first)
-            got, steps = read_in_steps(agent, node.push_blob("r/x", content), {"Range": f"bytes={first}-"} if first else {})
-            assert got == content[first:]
-            assert steps[0] == 1 and 13 not in steps, steps
-
-        list(pool.map(check, (0, 3 * MIB + 5)))
 
 
 def test_a_tag_brings_its_manifest_to_whoever_says_that_it_has_another(kraken: str) -> None:

@@ -1,7 +1,5 @@
-"""Uploads that are repeated, abandoned or slow, as clients and the proxies in front of them make them."""
+"""Uploads that are repeated or abandoned, as clients and the proxies in front of them make them."""
 import socket
-import threading
-import time
 
 from tests.harness import UNREACHABLE, Cluster, digest_of, random_bytes
 
@@ -64,51 +62,6 @@ def test_abandoned_uploads_keep_nobody_from_pushing(kraken):
         for job in range(200):
             begin(node, f"ci/job{job}")
         node.push_blob("team/app", random_bytes(100_000, 3))
-
-
-def test_clients_that_pause_or_are_slow_are_waited_for(kraken):
-    """One stops reading for 35 s, one reads at 15 KB/s, one stops in the middle of what it sends."""
-    with Cluster(kraken, nodes=1) as cluster:
-        node = cluster.start().nodes[0]
-        content = random_bytes(32 << 20, 4)
-        digest = node.push_blob("team/app", content)
-        seconds, whole = 35, {}
-
-        def pull(name, read_slowly):
-            with socket.create_connection((node.host, 15000), timeout=60) as connection:
-                connection.sendall(f"GET /v2/team/app/blobs/{digest} HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n".encode())
-                got = bytearray()
-                end = time.monotonic() + seconds
-                while time.monotonic() < end:
-                    got += read_slowly(connection, end)
-                while part := connection.recv(1 << 20):
-                    got += part
-            whole[name] = bytes(got).split(b"\r\n\r\n", 1)[1] == content
-
-        def pause(connection, end):
-            part = connection.recv(1 << 20)
-            time.sleep(end - time.monotonic())
-            return part
-
-        def steadily(connection, _end):
-            time.sleep(0.2)
-            return connection.recv(3000)
-
-        def push():
-            location = begin(node)
-            with socket.create_connection((node.host, 15000), timeout=60) as connection:
-                connection.sendall(f"PATCH {location} HTTP/1.1\r\nHost: x\r\nContent-Length: 2000\r\n\r\n".encode() + content[:1000])
-                time.sleep(seconds)
-                connection.sendall(content[1000:2000])
-                whole["push"] = connection.recv(1000).startswith(b"HTTP/1.1 202 ")
-
-        threads = [threading.Thread(target=pull, args=("pause", pause)), threading.Thread(target=pull, args=("steadily", steadily)),
-                   threading.Thread(target=push)]
-        for thread in threads:
-            thread.start()
-        for thread in threads:
-            thread.join()
-        assert whole == {"pause": True, "steadily": True, "push": True}, whole
 
 
 def test_only_the_first_host_hashes_a_blob_without_midstates(kraken):

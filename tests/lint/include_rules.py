@@ -74,7 +74,7 @@ PURE = ("src/core", "src/ring", "consensus/raft", "consensus/group", "src/metada
 # The simulator runs all of consensus/group but these. Hash tables with integer keys iterate repeatably, and callers wait on Asio executors.
 NOT_SIMULATED = tuple(f"consensus/group/{name}" for name in ("runtime/", "node."))
 TOLERATED = {"consensus/group/requests/": "unordered_", "consensus/group/ports/pending.": "<boost/asio"}
-IMPURE = re.compile(r"clock::now|\b(?:system|steady|high_resolution)_clock\b|random_device|mt19937|\brand\(|std::thread|std::jthread|std::async|this_thread|\bpthread_|\bgetenv\(|gettimeofday|clock_gettime|<boost/asio|std::unordered_|<unordered_|<sys/socket")
+IMPURE = re.compile(r"clock::now|steady_now|\b(?:system|steady|high_resolution)_clock\b|random_device|mt19937|\brand\(|std::thread|std::jthread|std::async|this_thread|\bpthread_|\bgetenv\(|gettimeofday|clock_gettime|<boost/asio|std::unordered_|<unordered_|<sys/socket")
 
 INCLUDE = re.compile(r'^\s*#\s*include\s+(["<][^">]+[">])')
 FOLDERS = sorted(list(EDGES) + list(ANYTHING), key=len, reverse=True)
@@ -129,6 +129,8 @@ def check(root):
                     if pattern.search(name) and not path.startswith(tuple(p + "/" for p in places)) and folder not in ("tests", "bench"):
                         offences.append(f"{path}:{number}: {name} belongs in {' or '.join(places)} only")
                         break
+            if re.search(r"\b(steady|system|deadline)_timer\b", code) and folder not in ("tests", "bench"):
+                offences.append(f"{path}:{number}: use net::Timer, which follows a test's manual clock")
             tolerated = any(path.startswith(prefix) and word in code for prefix, word in TOLERATED.items())
             pure = path.startswith(tuple(p + "/" for p in PURE)) and not path.startswith(NOT_SIMULATED)
             if pure and not tolerated and IMPURE.search(code):
@@ -172,6 +174,7 @@ def self_test():
         "consensus/raft/b.cc": ("std::random_device device;\n", "repeatable"),
         "consensus/raft/c.cc": ("std::jthread thread;\n", "repeatable"),
         "consensus/group/storage/sessions.cc": ("auto now = std::chrono::steady_clock::now();\n", "repeatable"),
+        "src/agent/a.cc": ("asio::steady_timer timer(loop);\n", "net::Timer"),
         "http/a.h": ("int x;\n", "#pragma once"),
         "src/blobs/a.cc": ('#include "service.h"\n', "repository root"),
     }

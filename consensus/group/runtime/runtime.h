@@ -2,7 +2,6 @@
 // Runs an Engine in production: owns its loop, threads, sockets and files, and stops them in order.
 
 #include <atomic>
-#include <boost/asio/steady_timer.hpp>
 #include <functional>
 
 #include "consensus/group/engine/engine.h"
@@ -10,6 +9,7 @@
 #include "consensus/group/runtime/threads.h"
 #include "consensus/group/runtime/transport.h"
 #include "src/net/file_pool.h"
+#include "src/net/timer.h"
 
 namespace kraken::group {
 
@@ -44,7 +44,7 @@ class Runtime final : private Scheduler, private Workers {
   SystemMachine machine_;
   kv::DiskGuard disk_guard_;
   net::Loop loop_{"raft"};
-  boost::asio::steady_timer timer_{loop_.context()};
+  net::Timer timer_{loop_.context()};
   Snapshots snapshots_;
   net::FilePool repairer_{1, 1, "raft/mend"};
   net::FilePool readers_{1, 4096, "raft/read"};

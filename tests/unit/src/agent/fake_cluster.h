@@ -208,7 +208,9 @@ struct Reply {
 /// One agent with its own threads and folder, and requests to it.
 struct TestAgent {
   explicit TestAgent(ClusterHosts hosts, std::filesystem::path folder = {}, std::uint64_t direct_max = 32 * 1024,
-                     std::uint64_t reserve = 0, std::uint64_t size = 0, std::string tags = "strict") {
+                     std::uint64_t reserve = 0, std::uint64_t size = 0, std::string tags = "strict",
+                     config::AgentConfig settings = {})
+      : config(std::move(settings)) {
     config.agent.tags = std::move(tags);
     config.agent.registry_port = config.agent.peer_port = config.agent.server_port = 0;
     config.agent.direct_max = direct_max;

@@ -2,7 +2,9 @@
 
 #include "tests/unit/src/blobs/cluster.h"
 
+#include "src/net/manual_clock.h"
 #include "src/proxy/cluster_blobs.h"
+#include "tests/unit/http/http_fixture.h"
 #include "tests/unit/src/proxy/fixture.h"
 
 namespace kraken::proxy::test {
@@ -158,6 +160,50 @@ TEST_F(ProxyCluster, WrongBytesAreRefusedAndNothingIsStored) {
     // The answer does not wait for the upload's file to be removed.
     EXPECT_TRUE(blobs::test::Cluster::eventually([&] { return cluster_.leftovers(node) == 0; }));
   }
+}
+
+struct WithManualClock {
+  net::ManualClock clock_;
+};
+
+class SlowClients : protected WithManualClock, public ProxyCluster {
+ protected:
+  /// Sends the first half of a chunk.
+  void begin_push(http::RawClient& client) {
+    const std::string location = http(0).post("/v2/team/app/blobs/uploads/").header("Location");
+    ASSERT_TRUE(client.send(fmt::format("PATCH {} HTTP/1.1\r\nHost: x\r\nContent-Length: 2000\r\n\r\n{}", location, half_)));
+  }
+  const std::string half_ = std::string(1000, 'x');
+};
+
+// For 35 s, one stops reading, one reads at 15 KB/s, and one stops in the middle of its upload.
+TEST_F(SlowClients, AreWaitedFor) {
+  const std::string content = blobs::test::pattern(32 << 20);
+  const std::string digest = Digest::of(content).str();
+  ASSERT_EQ(http(0).post("/v2/team/app/blobs/uploads/?digest=" + digest, content).status, 201);
+  http::RawClient paused(http(0).port()), slow(http(0).port()), pusher(http(0).port());
+  for (auto* puller : {&paused, &slow}) {
+    ASSERT_TRUE(puller->send("GET /v2/team/app/blobs/" + digest + " HTTP/1.1\r\nHost: x\r\n\r\n"));
+    ASSERT_TRUE(puller->read_until("\r\n\r\n").starts_with("HTTP/1.1 200 "));
+  }
+  begin_push(pusher);
+  std::string received;
+  while (clock_.elapsed() < std::chrono::seconds(35)) {
+    clock_.advance(std::chrono::milliseconds(200));
+    received += slow.read_exactly(3000);
+  }
+  EXPECT_TRUE(paused.read_exactly(content.size()) == content);
+  EXPECT_TRUE(received + slow.read_exactly(content.size() - received.size()) == content);
+  ASSERT_TRUE(pusher.send(half_));
+  EXPECT_TRUE(pusher.read_until("\r\n").starts_with("HTTP/1.1 202 "));
+}
+
+TEST_F(SlowClients, AnUploadThatStaysSilentTimesOut) {
+  http::RawClient pusher(http(0).port());
+  begin_push(pusher);
+  clock_.advance(std::chrono::minutes(5));
+  pusher.send(half_);
+  EXPECT_FALSE(pusher.read_until("\r\n").starts_with("HTTP/1.1 202 "));
 }
 
 }  // namespace
