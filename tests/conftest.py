@@ -1,8 +1,10 @@
 """Fixtures for all Python tests. The options that they read are defined in tests/harness/plugin.py."""
 
+import contextlib
 import os
 import subprocess
 import sys
+import zlib
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -10,6 +12,7 @@ import pytest
 
 from tests.harness import ROOT, Cluster, Production
 from tests.harness.plugin import FAILED
+from tests.harness.pool import Pool
 from tests.harness.tools import Tools
 
 Cluster.shards = 8  # a test that depends on the number passes its own
@@ -41,10 +44,28 @@ def update(pytestconfig: pytest.Config) -> bool:
     return pytestconfig.option.update
 
 
+@pytest.fixture(scope="session")
+def pool(kraken: str) -> Iterator[Pool]:
+    with contextlib.closing(Pool(kraken)) as clusters:
+        yield clusters
+
+
 @pytest.fixture
-def cluster(request: pytest.FixtureRequest, kraken: str) -> Iterator[Production]:
+def team(request: pytest.FixtureRequest) -> str:
+    """A name of the test's own, as a repository prefix and a seed for content on a shared cluster."""
+    return f"team-{zlib.crc32(request.node.nodeid.encode()):08x}"
+
+
+@pytest.fixture
+def cluster(request: pytest.FixtureRequest, kraken: str, pool: Pool) -> Iterator[Cluster]:
     """A running cluster in the production profile: the default for new process tests. Takes options from the `cluster` marker."""
     marker = request.node.get_closest_marker("cluster")
+    if shared := request.node.get_closest_marker("shared"):
+        assert not marker, "a shared cluster takes no options"
+        profile = request.getfixturevalue("profile") if "profile" in request.fixturenames else shared.kwargs.get("profile", Production)
+        yield pool.take(profile)
+        pool.give_back(profile, request.node.stash.get(FAILED, False))
+        return
     production = Production(kraken, **(marker.kwargs if marker else {}))
     failed = True
     try:

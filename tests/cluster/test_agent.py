@@ -7,6 +7,8 @@ import struct
 import threading
 import time
 
+import pytest
+
 from tests.harness import (
     OCI_MANIFEST,
     SLACK,
@@ -163,20 +165,19 @@ def test_peer_that_sends_wrong_bytes_is_dropped_and_the_pull_completes(kraken):
             print(f"  the liar was dialled {len(served)} times, {agent.metric('kr_p2p_bad_pieces_total'):.0f} wrong pieces", flush=True)
 
 
-def test_range_and_head_through_an_agent(kraken):
-    with Cluster(kraken, nodes=3, agents=1) as cluster:
-        cluster.start()
-        content = random_bytes(10_000_000, 1)
-        digest = cluster.nodes[0].push_blob("r/x", content)
-        agent = cluster.agents[0]
-        ranged = agent.registry("GET", f"/v2/r/x/blobs/{digest}", headers={"Range": "bytes=9000000-9000099"})
-        assert ranged.status == 206 and ranged.body == content[9_000_000:9_000_100], ranged
-        assert ranged.headers["Content-Range"] == "bytes 9000000-9000099/10000000"
-        head = agent.registry("HEAD", f"/v2/r/x/blobs/{digest}")
-        assert head.status == 200 and head.headers["Content-Length"] == "10000000" and head.body == b""
-        assert agent.registry("GET", f"/v2/r/x/blobs/{digest}", headers={"Range": "bytes=10000000-"}).status == 416
-        assert agent.registry("GET", f"/v2/r/x/blobs/{digest_of(b'absent')}").status == 404
-        assert agent.registry("POST", "/v2/r/x/blobs/uploads/", body=b"").status == 405
+@pytest.mark.shared(profile=Cluster)
+def test_range_and_head_through_an_agent(cluster, team):
+    content = random_bytes(10_000_000, team)
+    digest = cluster.nodes[0].push_blob(f"{team}/x", content)
+    agent = cluster.agents[0]
+    ranged = agent.registry("GET", f"/v2/{team}/x/blobs/{digest}", headers={"Range": "bytes=9000000-9000099"})
+    assert ranged.status == 206 and ranged.body == content[9_000_000:9_000_100], ranged
+    assert ranged.headers["Content-Range"] == "bytes 9000000-9000099/10000000"
+    head = agent.registry("HEAD", f"/v2/{team}/x/blobs/{digest}")
+    assert head.status == 200 and head.headers["Content-Length"] == "10000000" and head.body == b""
+    assert agent.registry("GET", f"/v2/{team}/x/blobs/{digest}", headers={"Range": "bytes=10000000-"}).status == 416
+    assert agent.registry("GET", f"/v2/{team}/x/blobs/{digest_of(b'absent')}").status == 404
+    assert agent.registry("POST", f"/v2/{team}/x/blobs/uploads/", body=b"").status == 405
 
 
 def cached_files(agent):

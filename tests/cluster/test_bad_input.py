@@ -3,6 +3,8 @@ import json
 import os
 import subprocess
 
+import pytest
+
 from tests.harness import OCI_MANIFEST, Cluster, digest_of, random_bytes, request
 
 
@@ -29,33 +31,32 @@ def with_digest(location, digest):
     return location + ("&" if "?" in location else "?") + "digest=" + digest
 
 
-def test_bad_uploads(kraken):
-    with Cluster(kraken, nodes=3) as cluster:
-        cluster.start()
-        node = cluster.nodes[0]
-        wrong = node.registry("PUT", with_digest(begin(node), digest_of(b"other")), body=b"content")
-        assert wrong.status == 400 and error_code(wrong) == "DIGEST_INVALID", wrong
-        assert node.registry("HEAD", f"/v2/r/x/blobs/{digest_of(b'content')}").status == 404
-        assert node.registry("HEAD", f"/v2/r/x/blobs/{digest_of(b'other')}").status == 404
+@pytest.mark.shared(profile=Cluster)
+def test_bad_uploads(cluster, team):
+    node = cluster.nodes[0]
+    wrong = node.registry("PUT", with_digest(begin(node, f"{team}/x"), digest_of(b"other")), body=b"content")
+    assert wrong.status == 400 and error_code(wrong) == "DIGEST_INVALID", wrong
+    assert node.registry("HEAD", f"/v2/{team}/x/blobs/{digest_of(b'content')}").status == 404
+    assert node.registry("HEAD", f"/v2/{team}/x/blobs/{digest_of(b'other')}").status == 404
 
-        short = node.registry("PATCH", begin(node), body=b"x" * 10, headers={"Content-Range": "0-99", "Content-Length": "10"})
-        assert short.status in (400, 416), short
+    short = node.registry("PATCH", begin(node, f"{team}/x"), body=b"x" * 10, headers={"Content-Range": "0-99", "Content-Length": "10"})
+    assert short.status in (400, 416), short
 
-        location = begin(node)
-        first = node.registry("PATCH", location, body=b"0123456789", headers={"Content-Range": "0-9"})
-        assert first.status == 202, first
-        location = first.headers["Location"].replace(f"http://{node.host}:15000", "")
-        late = node.registry("PATCH", location, body=b"abcdefghij", headers={"Content-Range": "20-29"})
-        assert late.status == 416, late
-        assert node.registry("GET", location).headers["Range"] == "0-9"
-        cancelled = node.registry("DELETE", location)
-        assert cancelled.status == 204, cancelled
-        gone = node.registry("PATCH", location, body=b"x")
-        assert gone.status == 404 and error_code(gone) == "BLOB_UPLOAD_UNKNOWN", gone
+    location = begin(node, f"{team}/x")
+    first = node.registry("PATCH", location, body=b"0123456789", headers={"Content-Range": "0-9"})
+    assert first.status == 202, first
+    location = first.headers["Location"].replace(f"http://{node.host}:15000", "")
+    late = node.registry("PATCH", location, body=b"abcdefghij", headers={"Content-Range": "20-29"})
+    assert late.status == 416, late
+    assert node.registry("GET", location).headers["Range"] == "0-9"
+    cancelled = node.registry("DELETE", location)
+    assert cancelled.status == 204, cancelled
+    gone = node.registry("PATCH", location, body=b"x")
+    assert gone.status == 404 and error_code(gone) == "BLOB_UPLOAD_UNKNOWN", gone
 
-        for digest in ("sha256:xyz", "sha512:" + "0" * 128, "../../etc/passwd", "sha256:" + "0" * 63 + "%00"):
-            answer = node.registry("PUT", with_digest(begin(node), digest), body=b"content")
-            assert answer.status == 400 and error_code(answer) == "DIGEST_INVALID", (digest, answer)
+    for digest in ("sha256:xyz", "sha512:" + "0" * 128, "../../etc/passwd", "sha256:" + "0" * 63 + "%00"):
+        answer = node.registry("PUT", with_digest(begin(node, f"{team}/x"), digest), body=b"content")
+        assert answer.status == 400 and error_code(answer) == "DIGEST_INVALID", (digest, answer)
 
 
 def test_bad_names(kraken):
@@ -81,51 +82,49 @@ def test_bad_names(kraken):
         assert json.loads(node.registry("GET", "/v2/_catalog").body)["repositories"] == []
 
 
-def test_bad_manifests(kraken):
-    with Cluster(kraken, nodes=3) as cluster:
-        cluster.start()
-        node = cluster.nodes[0]
+@pytest.mark.shared(profile=Cluster)
+def test_bad_manifests(cluster, team):
+    node = cluster.nodes[0]
 
-        def put(content, reference="bad"):
-            return node.registry("PUT", f"/v2/r/x/manifests/{reference}", body=content, headers={"Content-Type": OCI_MANIFEST})
+    def put(content, reference="bad"):
+        return node.registry("PUT", f"/v2/{team}/x/manifests/{reference}", body=content, headers={"Content-Type": OCI_MANIFEST})
 
-        for content in (b"not json", b"[]", b"{}", b"[" * 100_000):
-            answer = put(content)
-            assert answer.status == 400 and error_code(answer) == "MANIFEST_INVALID", answer
-        large = put(b" " * 5_000_000)
-        assert large.status == 413, large
-        absent = digest_of(b"absent")
-        missing = put(json.dumps({"schemaVersion": 2, "mediaType": OCI_MANIFEST, "layers": [],
-                                  "config": {"mediaType": "application/vnd.oci.image.config.v1+json", "digest": absent, "size": 6}}).encode())
-        assert missing.status == 400 and absent in missing.body.decode(), missing
-        assert error_code(missing) in ("MANIFEST_BLOB_UNKNOWN", "BLOB_UNKNOWN")
-        assert node.pull_manifest("r/x", "bad").status == 404
-        config = node.push_blob("r/x", b"{}")
-        good = json.dumps({"schemaVersion": 2, "mediaType": OCI_MANIFEST, "layers": [],
-                           "config": {"mediaType": "application/vnd.oci.image.config.v1+json", "digest": config, "size": 2}}).encode()
-        wrong = put(good, reference=digest_of(b"something else"))
-        assert wrong.status == 400 and error_code(wrong) == "DIGEST_INVALID", wrong
-        assert put(good, reference="good").status == 201
+    for content in (b"not json", b"[]", b"{}", b"[" * 100_000):
+        answer = put(content)
+        assert answer.status == 400 and error_code(answer) == "MANIFEST_INVALID", answer
+    large = put(b" " * 5_000_000)
+    assert large.status == 413, large
+    absent = digest_of(b"absent")
+    missing = put(json.dumps({"schemaVersion": 2, "mediaType": OCI_MANIFEST, "layers": [],
+                              "config": {"mediaType": "application/vnd.oci.image.config.v1+json", "digest": absent, "size": 6}}).encode())
+    assert missing.status == 400 and absent in missing.body.decode(), missing
+    assert error_code(missing) in ("MANIFEST_BLOB_UNKNOWN", "BLOB_UNKNOWN")
+    assert node.pull_manifest(f"{team}/x", "bad").status == 404
+    config = node.push_blob(f"{team}/x", b"{}")
+    good = json.dumps({"schemaVersion": 2, "mediaType": OCI_MANIFEST, "layers": [],
+                       "config": {"mediaType": "application/vnd.oci.image.config.v1+json", "digest": config, "size": 2}}).encode()
+    wrong = put(good, reference=digest_of(b"something else"))
+    assert wrong.status == 400 and error_code(wrong) == "DIGEST_INVALID", wrong
+    assert put(good, reference="good").status == 201
 
 
-def test_bad_requests_of_stocks_apis(kraken):
-    with Cluster(kraken, nodes=3) as cluster:
-        cluster.start()
-        node = cluster.nodes[0]
-        digest = digest_of(b"content")
-        for body in (b"", b"not json", b"{}", b"[]", b'{"peer":null}', b'{"info_hash":[1],"peer":{}}'):
-            answer = request("POST", node.host, 15003, f"/announce/{'0' * 40}", body=body)
-            assert 400 <= answer.status <= 500, (body, answer)
-        assert request("POST", node.host, 15003, "/announce/xyz", body=b"{}").status in (400, 500)
-        begun = node.origin("POST", f"/namespace/r%2Fx/blobs/{digest}/uploads", body=b"")
-        assert begun.status == 200, begun
-        upload = begun.headers["Location"]
-        for value in (None, "x", "5", "9-3", "0-"):
-            answer = node.origin("PATCH", f"/namespace/r%2Fx/blobs/{digest}/uploads/{upload}", body=b"abc", headers={"Content-Range": value} if value else {})
-            assert answer.status == 400, (value, answer)
-        assert node.origin("PUT", f"/namespace/r%2Fx/blobs/{digest}/uploads/{upload}", body=b"").status == 500
-        assert node.origin("PUT", f"/namespace/r%2Fx/blobs/{digest}/uploads/00000000-0000-4000-8000-000000000000", body=b"").status == 404
-        assert node.is_ready()
+@pytest.mark.shared(profile=Cluster)
+def test_bad_requests_of_stocks_apis(cluster, team):
+    node = cluster.nodes[0]
+    digest = digest_of(b"content")
+    for body in (b"", b"not json", b"{}", b"[]", b'{"peer":null}', b'{"info_hash":[1],"peer":{}}'):
+        answer = request("POST", node.host, 15003, f"/announce/{'0' * 40}", body=body)
+        assert 400 <= answer.status <= 500, (body, answer)
+    assert request("POST", node.host, 15003, "/announce/xyz", body=b"{}").status in (400, 500)
+    begun = node.origin("POST", f"/namespace/{team}%2Fx/blobs/{digest}/uploads", body=b"")
+    assert begun.status == 200, begun
+    upload = begun.headers["Location"]
+    for value in (None, "x", "5", "9-3", "0-"):
+        answer = node.origin("PATCH", f"/namespace/{team}%2Fx/blobs/{digest}/uploads/{upload}", body=b"abc", headers={"Content-Range": value} if value else {})
+        assert answer.status == 400, (value, answer)
+    assert node.origin("PUT", f"/namespace/{team}%2Fx/blobs/{digest}/uploads/{upload}", body=b"").status == 500
+    assert node.origin("PUT", f"/namespace/{team}%2Fx/blobs/{digest}/uploads/00000000-0000-4000-8000-000000000000", body=b"").status == 404
+    assert node.is_ready()
 
 
 def refused(kraken, config, *expected):

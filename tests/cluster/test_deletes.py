@@ -1,6 +1,8 @@
 """What a repository deletes is gone there at once, and nobody else notices."""
 import threading
 
+import pytest
+
 from tests.harness import Cluster, digest_of, random_bytes
 
 
@@ -14,74 +16,74 @@ def status_of(node, repository, digest):
     return got
 
 
-def test_a_blob_is_deleted_from_one_repository(kraken):
-    with Cluster(kraken) as cluster:
-        first, second, third = cluster.start().nodes
-        content = random_bytes(300_000, 1)
-        digest = first.push_blob("team/a", content)
-        deleted = delete(second, "team/a", digest)
-        assert (deleted.status, deleted.headers["Docker-Content-Digest"]) == (202, digest), deleted
-        assert [status_of(node, "team/a", digest) for node in cluster.nodes] == [404, 404, 404]
-        assert delete(third, "team/a", digest).status == 404
-        assert third.pull_blob("team/b", digest) == content
+@pytest.mark.shared(profile=Cluster)
+def test_a_blob_is_deleted_from_one_repository(cluster, team):
+    first, second, third = cluster.nodes
+    content = random_bytes(300_000, team)
+    digest = first.push_blob(f"{team}/a", content)
+    deleted = delete(second, f"{team}/a", digest)
+    assert (deleted.status, deleted.headers["Docker-Content-Digest"]) == (202, digest), deleted
+    assert [status_of(node, f"{team}/a", digest) for node in cluster.nodes] == [404, 404, 404]
+    assert delete(third, f"{team}/a", digest).status == 404
+    assert third.pull_blob(f"{team}/b", digest) == content
 
-        # A mount from where it was deleted is an upload like any other, and one from elsewhere brings it back.
-        mount = "/v2/team/c/blobs/uploads/?mount={}&from=team/{}"
-        assert first.registry("POST", mount.format(digest, "a"), body=b"").status == 202
-        back = "/v2/team/a/blobs/uploads/?mount={}&from=team/{}"
-        assert first.registry("POST", back.format(digest, "b"), body=b"").status == 201
-        assert second.pull_blob("team/a", digest) == content
+    # A mount from where it was deleted is an upload like any other, and one from elsewhere brings it back.
+    mount = f"/v2/{team}/c/blobs/uploads/?mount={{}}&from={team}/{{}}"
+    assert first.registry("POST", mount.format(digest, "a"), body=b"").status == 202
+    back = f"/v2/{team}/a/blobs/uploads/?mount={{}}&from={team}/{{}}"
+    assert first.registry("POST", back.format(digest, "b"), body=b"").status == 201
+    assert second.pull_blob(f"{team}/a", digest) == content
 
-        # So does a push.
-        assert delete(first, "team/a", digest).status == 202
-        assert second.push_blob("team/a", content) == digest
-        assert third.pull_blob("team/a", digest) == content
+    # So does a push.
+    assert delete(first, f"{team}/a", digest).status == 202
+    assert second.push_blob(f"{team}/a", content) == digest
+    assert third.pull_blob(f"{team}/a", digest) == content
 
 
-def test_an_image_is_deleted_and_pushed_again(kraken):
+@pytest.mark.shared(profile=Cluster)
+def test_an_image_is_deleted_and_pushed_again(cluster, team):
     """Its manifest, then its layers, as clients do; another repository with the same layers keeps its image."""
-    with Cluster(kraken) as cluster:
-        first, second, third = cluster.start().nodes
-        layers = [random_bytes(200_000, seed) for seed in (2, 3)]
-        manifest, _ = first.push_image("team/a", "v1", layers)
-        assert second.push_image("team/b", "v1", layers)[0] == manifest
-        refused = delete(third, "team/a", digest_of(layers[0]))
-        assert refused.status == 405, refused
-        assert refused.json()["errors"][0]["code"] == "DENIED" and manifest in refused.json()["errors"][0]["message"], refused
-        for _ in range(3):
-            assert delete(first, "team/a", manifest, "manifests").status == 202
-            for layer in layers:
-                assert delete(second, "team/a", digest_of(layer)).status == 202
-                assert status_of(third, "team/a", digest_of(layer)) == 404
-            assert third.push_image("team/a", "v1", layers)[0] == manifest
-            for layer in layers:
-                assert first.pull_blob("team/a", digest_of(layer)) == layer
-        assert digest_of(third.pull_manifest("team/b", "v1").body) == manifest
-        assert third.pull_blob("team/b", digest_of(layers[0])) == layers[0]
+    first, second, third = cluster.nodes
+    layers = [random_bytes(200_000, seed) for seed in (2, 3)]
+    manifest, _ = first.push_image(f"{team}/a", "v1", layers)
+    assert second.push_image(f"{team}/b", "v1", layers)[0] == manifest
+    refused = delete(third, f"{team}/a", digest_of(layers[0]))
+    assert refused.status == 405, refused
+    assert refused.json()["errors"][0]["code"] == "DENIED" and manifest in refused.json()["errors"][0]["message"], refused
+    for _ in range(3):
+        assert delete(first, f"{team}/a", manifest, "manifests").status == 202
+        for layer in layers:
+            assert delete(second, f"{team}/a", digest_of(layer)).status == 202
+            assert status_of(third, f"{team}/a", digest_of(layer)) == 404
+        assert third.push_image(f"{team}/a", "v1", layers)[0] == manifest
+        for layer in layers:
+            assert first.pull_blob(f"{team}/a", digest_of(layer)) == layer
+    assert digest_of(third.pull_manifest(f"{team}/b", "v1").body) == manifest
+    assert third.pull_blob(f"{team}/b", digest_of(layers[0])) == layers[0]
 
 
-def test_a_push_that_was_told_that_a_layer_is_there_may_name_it(kraken):
+@pytest.mark.shared(profile=Cluster)
+def test_a_push_that_was_told_that_a_layer_is_there_may_name_it(cluster, team):
     """While another repository deletes the layer, again and again."""
-    with Cluster(kraken) as cluster:
-        first, second, _ = cluster.start().nodes
-        layer = random_bytes(100_000, 4)
-        first.push_blob("team/a", layer)
-        end, deleted = threading.Event(), []
+    first, second, _ = cluster.nodes
+    layer = random_bytes(100_000, team)
+    first.push_blob(f"{team}/a", layer)
+    end, deleted = threading.Event(), []
 
-        def keep_deleting():
-            while not end.is_set():
-                deleted.append(delete(first, "team/a", digest_of(layer)).status)
-                first.push_blob("team/a", layer)
+    def keep_deleting():
+        while not end.is_set():
+            deleted.append(delete(first, f"{team}/a", digest_of(layer)).status)
+            first.push_blob(f"{team}/a", layer)
 
-        deleting = threading.Thread(target=keep_deleting)
-        deleting.start()
-        try:
-            for number in range(30):
-                assert second.registry("HEAD", f"/v2/team/b/blobs/{digest_of(layer)}").status == 200
-                config = b'{"number": %d}' % number
-                config_digest = second.push_blob("team/b", config)
-                second.push_manifest("team/b", f"v{number}", (config_digest, len(config)), [(digest_of(layer), len(layer))])
-        finally:
-            end.set()
-            deleting.join()
-        assert set(deleted) == {202}, deleted
+    deleting = threading.Thread(target=keep_deleting)
+    deleting.start()
+    try:
+        for number in range(30):
+            assert second.registry("HEAD", f"/v2/{team}/b/blobs/{digest_of(layer)}").status == 200
+            config = b'{"number": %d}' % number
+            config_digest = second.push_blob(f"{team}/b", config)
+            second.push_manifest(f"{team}/b", f"v{number}", (config_digest, len(config)), [(digest_of(layer), len(layer))])
+    finally:
+        end.set()
+        deleting.join()
+    assert set(deleted) == {202}, deleted

@@ -16,17 +16,18 @@ from tests.harness.access import PASSWORD, basic
 from tests.harness.pulls import check_pull
 
 
-def test_nodes_authenticate_authorize_and_audit_over_tls(cluster: Production) -> None:
+@pytest.mark.shared
+def test_nodes_authenticate_authorize_and_audit_over_tls(cluster: Production, team: str) -> None:
     assert len(cluster.nodes) == 3
     for node in cluster.nodes:
         for headers, status in (({}, 401), (basic("alice", "wrong"), 401), (basic("bob"), 403), (basic("alice"), 202)):
-            response = node.registry("POST", "/v2/team-a/app/blobs/uploads/", body=b"", headers=headers, tls=cluster.no_certificate)
+            response = node.registry("POST", f"/v2/team-a/{team}/blobs/uploads/", body=b"", headers=headers, tls=cluster.no_certificate)
             assert response.status == status, (headers, response)
         assert request("GET", node.host, 14002, "/status", tls=cluster.ci).status == 403
         assert request("GET", node.host, 14002, "/status").status == 200
-    cluster.nodes[0].push_blob("team-a/app", b"pushed with the default identity")
+    cluster.nodes[0].push_blob(f"team-a/{team}", b"pushed with the default identity")
 
-    audited = [(record.get("who"), record["answer"]) for record in cluster.audit_records() if record.get("repository") == "team-a/app"]
+    audited = [(record.get("who"), record["answer"]) for record in cluster.audit_records() if record.get("repository") == f"team-a/{team}"]
     assert audited.count(("user:alice", 202)) == audited.count(("user:bob", 403)) == 3
     assert ("user:ci", 201) in audited
 
@@ -44,20 +45,27 @@ def test_agents_keep_the_certificates_that_they_got_by_joining(cluster: Producti
 
 
 @pytest.mark.sanitized
-def test_an_evicted_blob_is_served_from_the_backend(cluster: Production) -> None:
-    layers = [random_bytes(2_000_000, 1)]
-    manifest, (digest,) = cluster.nodes[0].push_image("team-a/app", "v1", layers)
-    wait_for(lambda: cluster.backend.tag("team-a/app", "v1") == manifest, 60, "the tag reaches the backend")
+@pytest.mark.shared
+def test_an_evicted_blob_is_served_from_the_backend(cluster: Production, team: str) -> None:
+    layers = [random_bytes(2_000_000, team)]
+    manifest, (digest,) = cluster.nodes[0].push_image(f"team-a/{team}", "v1", layers)
+    wait_for(lambda: cluster.backend.tag(f"team-a/{team}", "v1") == manifest, 60, "the tag reaches the backend")
     wait_for(lambda: not any(node.has_file(digest) for node in cluster.nodes), 60, "every node evicts the layer")
-    check_pull(cluster.agents[0], "team-a/app", "v1", manifest, layers)
-    wait_for(lambda: sum(node.metric("kraken_blobs_refreshed_bytes_total") for node in cluster.nodes) >= len(layers[0]), 30, "the fetch is counted")
+
+    def fetched() -> float:
+        return sum(node.metric("kraken_blobs_refreshed_bytes_total") for node in cluster.nodes)
+
+    before = fetched()
+    check_pull(cluster.agents[0], f"team-a/{team}", "v1", manifest, layers)
+    wait_for(lambda: fetched() - before >= len(layers[0]), 30, "the fetch is counted")
 
 
 @pytest.mark.sanitized
-def test_an_upstream_image_is_pulled_through_an_agent(cluster: Production) -> None:
-    layers = [random_bytes(2_000_000, 1)]
-    manifest = cluster.upstream.image("v1", layers)
-    check_pull(cluster.agents[0], "upstream/app", "v1", manifest, layers)
+@pytest.mark.shared
+def test_an_upstream_image_is_pulled_through_an_agent(cluster: Production, team: str) -> None:
+    layers = [random_bytes(2_000_000, team)]
+    manifest = cluster.upstream.image(team, layers)
+    check_pull(cluster.agents[0], "upstream/app", team, manifest, layers)
 
 
 @pytest.mark.cluster(agents=3, upstream_link={"latency": 0.5, "rate": 1e6}, bucket_link={"latency": 0.1, "rate": 1e6})
@@ -81,21 +89,22 @@ def test_first_pulls_from_a_distant_upstream_and_bucket_succeed(cluster: Product
 
 
 @pytest.mark.sanitized
-def test_protection_retention_and_the_webhook_apply(cluster: Production) -> None:
+@pytest.mark.shared
+def test_protection_retention_and_the_webhook_apply(cluster: Production, team: str) -> None:
     node = cluster.nodes[0]
-    release, _ = node.push_image("prod/app", "v1", [b"release"])
-    node.push_image("prod/app", "latest", [b"next"])
-    other = node.pull_manifest("prod/app", "latest").body
-    assert node.registry("PUT", "/v2/prod/app/manifests/v1", body=other, headers={"Content-Type": OCI_MANIFEST}).status == 403
-    assert node.registry("DELETE", "/v2/prod/app/manifests/v1").status == 403
-    assert node.registry("DELETE", "/v2/prod/app/manifests/latest").status == 202
+    release, _ = node.push_image(f"prod/{team}", "v1", [b"release"])
+    node.push_image(f"prod/{team}", "latest", [b"next"])
+    other = node.pull_manifest(f"prod/{team}", "latest").body
+    assert node.registry("PUT", f"/v2/prod/{team}/manifests/v1", body=other, headers={"Content-Type": OCI_MANIFEST}).status == 403
+    assert node.registry("DELETE", f"/v2/prod/{team}/manifests/v1").status == 403
+    assert node.registry("DELETE", f"/v2/prod/{team}/manifests/latest").status == 202
 
-    builds = [node.push_image("ci/app", f"pr-{number}", [b"build"])[0] for number in range(3)]
+    builds = [node.push_image(f"ci/{team}", f"pr-{number}", [b"build"])[0] for number in range(3)]
     result = cluster.run("retention", "run", "--yes")
     assert result.returncode == 0, result.stdout
-    assert [node.pull_manifest("ci/app", f"pr-{number}").status for number in range(3)] == [404, 200, 200]
+    assert [node.pull_manifest(f"ci/{team}", f"pr-{number}").status for number in range(3)] == [404, 200, 200]
 
-    events = {("push", "prod/app", "v1", release), ("delete", "ci/app", "pr-0", builds[0])}
+    events = {("push", f"prod/{team}", "v1", release), ("delete", f"ci/{team}", "pr-0", builds[0])}
     wait_for(lambda: events <= set(cluster.webhook.told()), 60, "the webhook receives the push and the deletion")
 
 
@@ -114,7 +123,8 @@ def test_pushes_and_deletes_reach_the_second_cluster(cluster: Production) -> Non
 
 
 @pytest.mark.needs("skopeo")
-def test_skopeo_pushes_and_pulls_through_joined_agents(cluster: Production, tmp_path: Path) -> None:
+@pytest.mark.shared
+def test_skopeo_pushes_and_pulls_through_joined_agents(cluster: Production, tmp_path: Path, team: str) -> None:
     """Run with -s to see the commands and their output."""
 
     def copy(*arguments: str) -> int:
@@ -127,13 +137,13 @@ def test_skopeo_pushes_and_pulls_through_joined_agents(cluster: Production, tmp_
     write_layout(str(tmp_path / "image"), layers)
     (tmp_path / "certs").mkdir()
     shutil.copy(cluster.ca, tmp_path / "certs")
-    push = ("--dest-cert-dir", "certs", "oci:image", f"docker://{cluster.nodes[0].host}:15000/team-a/app:v1")
+    push = ("--dest-cert-dir", "certs", "oci:image", f"docker://{cluster.nodes[0].host}:15000/team-a/{team}:v1")
     assert copy("--dest-creds", f"bob:{PASSWORD}", *push) != 0
     assert copy("--dest-creds", f"alice:{PASSWORD}", *push) == 0
 
     for agent in cluster.agents:
         # A joined agent's certificate is not a server certificate.
-        assert copy("--src-tls-verify=false", f"docker://{agent.host}:16000/team-a/app:v1", f"dir:{agent.name}") == 0
+        assert copy("--src-tls-verify=false", f"docker://{agent.host}:16000/team-a/{team}:v1", f"dir:{agent.name}") == 0
         pulled = {digest_of(path.read_bytes()) for path in (tmp_path / agent.name).iterdir()}
         assert set(map(digest_of, layers)) <= pulled
         print(f"{agent.name} received {agent.metric('kr_p2p_received_bytes_total', **{'from': 'peer'}):.0f} bytes from other agents")

@@ -37,23 +37,21 @@ def test_any_node_takes_any_request(kraken, profile):
                     assert other.get_tag(f"team/x:t{k}").body.decode() == manifest
 
 
-def test_every_thread_of_a_node_waits_its_turn_and_an_agents_do_not(kraken, profile):
-    with profile(kraken, nodes=1, agents=1) as cluster:
-        cluster.start()
-        for daemon, policy in ((cluster.nodes[0], os.SCHED_BATCH), (cluster.agents[0], os.SCHED_OTHER)):
-            threads = os.listdir(f"/proc/{daemon.process.pid}/task")
-            assert len(threads) > 3, threads
-            assert {os.sched_getscheduler(int(thread)) for thread in threads} == {policy}, daemon.name
+@pytest.mark.shared
+def test_every_thread_of_a_node_waits_its_turn_and_an_agents_do_not(cluster, profile):
+    for daemon, policy in ((cluster.nodes[0], os.SCHED_BATCH), (cluster.agents[0], os.SCHED_OTHER)):
+        threads = os.listdir(f"/proc/{daemon.process.pid}/task")
+        assert len(threads) > 3, threads
+        assert {os.sched_getscheduler(int(thread)) for thread in threads} == {policy}, daemon.name
 
 
-def test_tag_pushed_again_serves_the_new_digest_on_every_node(kraken, profile):
-    with profile(kraken, nodes=3) as cluster:
-        cluster.start()
-        for round_number in range(5):
-            digest = cluster.nodes[round_number % 3].push_taggable("r/app", f"content {round_number}".encode())
-            assert cluster.nodes[round_number % 3].put_tag("r/app:latest", digest).status == 200
-            for node in cluster.nodes:
-                assert node.get_tag("r/app:latest").body.decode() == digest
+@pytest.mark.shared
+def test_tag_pushed_again_serves_the_new_digest_on_every_node(cluster, profile, team):
+    for round_number in range(5):
+        digest = cluster.nodes[round_number % 3].push_taggable(f"{team}/app", f"content {round_number}".encode())
+        assert cluster.nodes[round_number % 3].put_tag(f"{team}/app:latest", digest).status == 200
+        for node in cluster.nodes:
+            assert node.get_tag(f"{team}/app:latest").body.decode() == digest
 
 
 @pytest.mark.sanitized

@@ -2,6 +2,8 @@
 import json
 import os
 
+import pytest
+
 from tests.harness import Cluster, digest_of, image_manifest, random_bytes, request, wait_for
 
 OCI_INDEX = "application/vnd.oci.image.index.v1+json"
@@ -68,41 +70,41 @@ def nothing_there(cluster, repository, reference, digest):
         assert node.pull_manifest(repository, digest).status == 404, node.name
 
 
-def test_an_index_names_images_of_another_repository(kraken):
-    with Cluster(kraken, agents=1) as cluster:
-        first, second, third = cluster.start().nodes
-        images = [Image(platform, 1) for platform in ("amd64", "arm64")]
-        for image in images:
-            for part in image.parts:
-                first.push_blob("team/source", part)
-            assert put_manifest(first, "team/source", image.platform, image.manifest, OCI_MANIFEST).status == 201
-        body = index_of(images)
-        assert put_manifest(second, "team/app", "v1", body).status == 201
-        pull_everything(cluster, "team/app", "v1", body, images)
+@pytest.mark.shared(profile=Cluster)
+def test_an_index_names_images_of_another_repository(cluster, team):
+    first, second, third = cluster.nodes
+    images = [Image(platform, 1) for platform in ("amd64", "arm64")]
+    for image in images:
+        for part in image.parts:
+            first.push_blob(f"{team}/source", part)
+        assert put_manifest(first, f"{team}/source", image.platform, image.manifest, OCI_MANIFEST).status == 201
+    body = index_of(images)
+    assert put_manifest(second, f"{team}/app", "v1", body).status == 201
+    pull_everything(cluster, f"{team}/app", "v1", body, images)
 
-        # A list of docker's that names an index, by digest and with a tag.
-        outer = index_of([body], DOCKER_LIST, OCI_INDEX)
-        assert put_manifest(third, "team/outer", f"{digest_of(outer)}?tag=v1", outer, DOCKER_LIST).status == 201
-        pull_everything(cluster, "team/outer", "v1", outer, images)
-        assert second.pull_manifest("team/outer", digest_of(body)).body == body
+    # A list of docker's that names an index, by digest and with a tag.
+    outer = index_of([body], DOCKER_LIST, OCI_INDEX)
+    assert put_manifest(third, f"{team}/outer", f"{digest_of(outer)}?tag=v1", outer, DOCKER_LIST).status == 201
+    pull_everything(cluster, f"{team}/outer", "v1", outer, images)
+    assert second.pull_manifest(f"{team}/outer", digest_of(body)).body == body
 
-        # The source may go.
-        for image in images:
-            assert first.registry("DELETE", f"/v2/team/source/manifests/{image.digest}").status == 202
-        pull_everything(cluster, "team/app", "v1", body, images)
+    # The source may go.
+    for image in images:
+        assert first.registry("DELETE", f"/v2/{team}/source/manifests/{image.digest}").status == 202
+    pull_everything(cluster, f"{team}/app", "v1", body, images)
 
-        # What nobody has is named, and the push can be repeated when it is there.
-        late = Image("riscv64", 1)
-        body = index_of([*images, late])
-        refused = put_manifest(first, "team/app", "v2", body)
-        assert refused.status == 400, refused
-        assert [(error["code"], error["detail"]["digest"]) for error in refused.json()["errors"]] == [(UNKNOWN, late.digest)], refused
-        nothing_there(cluster, "team/app", "v2", digest_of(body))
-        for part in late.parts:
-            second.push_blob("team/app", part)
-        assert put_manifest(second, "team/app", late.digest, late.manifest, OCI_MANIFEST).status == 201
-        assert put_manifest(third, "team/app", "v2", body).status == 201
-        pull_everything(cluster, "team/app", "v2", body, [*images, late])
+    # What nobody has is named, and the push can be repeated when it is there.
+    late = Image("riscv64", 1)
+    body = index_of([*images, late])
+    refused = put_manifest(first, f"{team}/app", "v2", body)
+    assert refused.status == 400, refused
+    assert [(error["code"], error["detail"]["digest"]) for error in refused.json()["errors"]] == [(UNKNOWN, late.digest)], refused
+    nothing_there(cluster, f"{team}/app", "v2", digest_of(body))
+    for part in late.parts:
+        second.push_blob(f"{team}/app", part)
+    assert put_manifest(second, f"{team}/app", late.digest, late.manifest, OCI_MANIFEST).status == 201
+    assert put_manifest(third, f"{team}/app", "v2", body).status == 201
+    pull_everything(cluster, f"{team}/app", "v2", body, [*images, late])
 
 
 def test_an_image_is_named_again_without_a_read(kraken):
@@ -120,57 +122,57 @@ def test_an_image_is_named_again_without_a_read(kraken):
         assert digest_of(node.registry("GET", f"/v2/team/other/manifests/{image}", headers={"Accept": OCI_MANIFEST}).body) == image
 
 
-def test_a_stock_proxy_pushes_an_index(kraken):
+@pytest.mark.shared(profile=Cluster)
+def test_a_stock_proxy_pushes_an_index(cluster, team):
     """Blobs and manifests to an origin, then the tag to a build-index: nobody has said that the children are manifests."""
-    with Cluster(kraken, agents=1) as cluster:
-        first, second, third = cluster.start().nodes
-        images = [Image(platform, 2) for platform in ("amd64", "arm64")]
-        for image in images:
-            for part in [*image.parts, image.manifest]:
-                upload(first, part)
-        body = index_of(images)
-        upload(second, body)
-        assert third.put_tag("team/app:v1", digest_of(body)).status == 200
-        pull_everything(cluster, "team/app", "v1", body, images)
+    first, second, third = cluster.nodes
+    images = [Image(platform, 2) for platform in ("amd64", "arm64")]
+    for image in images:
+        for part in [*image.parts, image.manifest]:
+            upload(first, part)
+    body = index_of(images)
+    upload(second, body)
+    assert third.put_tag(f"{team}/app:v1", digest_of(body)).status == 200
+    pull_everything(cluster, f"{team}/app", "v1", body, images)
 
-        # Again, after the repository deleted all of it: the proxy does not say for whom it pushes.
-        for digest in (digest_of(body), *(image.digest for image in images)):
-            assert first.registry("DELETE", f"/v2/team/app/manifests/{digest}").status == 202
-        parts = [body, *(part for image in images for part in [*image.parts, image.manifest])]
-        for part in parts:
-            assert second.registry("DELETE", f"/v2/team/app/blobs/{digest_of(part)}").status == 202
-        for part in parts:
-            upload(third, part)
-        assert first.put_tag("team/app:v1", digest_of(body)).status == 200
-        pull_everything(cluster, "team/app", "v1", body, images)
+    # Again, after the repository deleted all of it: the proxy does not say for whom it pushes.
+    for digest in (digest_of(body), *(image.digest for image in images)):
+        assert first.registry("DELETE", f"/v2/{team}/app/manifests/{digest}").status == 202
+    parts = [body, *(part for image in images for part in [*image.parts, image.manifest])]
+    for part in parts:
+        assert second.registry("DELETE", f"/v2/{team}/app/blobs/{digest_of(part)}").status == 202
+    for part in parts:
+        upload(third, part)
+    assert first.put_tag(f"{team}/app:v1", digest_of(body)).status == 200
+    pull_everything(cluster, f"{team}/app", "v1", body, images)
 
 
-def test_a_stock_build_index_replicates_an_index(kraken):
+@pytest.mark.shared(profile=Cluster)
+def test_a_stock_build_index_replicates_an_index(cluster, team):
     """Stock sends an index with its children and without their layers. Its task is tried again after any answer but 200."""
-    with Cluster(kraken) as cluster:
-        first, second, third = cluster.start().nodes
-        images = [Image(platform, 3) for platform in ("amd64", "arm64")]
-        body = index_of(images)
-        for part in (*(image.manifest for image in images), body):
-            upload(first, part, "team/app:v1")
-        put = f"/tags/team%2Fapp:v1/digest/{digest_of(body)}"
-        for node in cluster.nodes:
-            refused = node.put_tag("team/app:v1", digest_of(body))
-            assert refused.status == 500 and b"missing dependency sha256:" in refused.body, refused
-            # It asks first whether the tag is there, and is done if so.
-            assert request("HEAD", node.host, 15004, put.split("/digest")[0]).status == 404
-        # A neighbour's duplicate is repeated after 503, and not after 500.
-        duplicate = request("PUT", second.host, 15004, "/internal/duplicate" + put, body=b'{"delay":0}')
-        assert duplicate.status == 503, duplicate
-        nothing_there(cluster, "team/app", "v1", digest_of(body))
+    first, second, third = cluster.nodes
+    images = [Image(platform, 3) for platform in ("amd64", "arm64")]
+    body = index_of(images)
+    for part in (*(image.manifest for image in images), body):
+        upload(first, part, f"{team}/app:v1")
+    put = f"/tags/{team}%2Fapp:v1/digest/{digest_of(body)}"
+    for node in cluster.nodes:
+        refused = node.put_tag(f"{team}/app:v1", digest_of(body))
+        assert refused.status == 500 and b"missing dependency sha256:" in refused.body, refused
+        # It asks first whether the tag is there, and is done if so.
+        assert request("HEAD", node.host, 15004, put.split("/digest")[0]).status == 404
+    # A neighbour's duplicate is repeated after 503, and not after 500.
+    duplicate = request("PUT", second.host, 15004, "/internal/duplicate" + put, body=b'{"delay":0}')
+    assert duplicate.status == 503, duplicate
+    nothing_there(cluster, f"{team}/app", "v1", digest_of(body))
 
-        # The layers come with the tags of the single platforms.
-        for image in images:
-            for part in image.parts:
-                upload(third, part, f"team/app:{image.platform}")
-            assert first.put_tag(f"team/app:{image.platform}", image.digest).status == 200
-        assert second.put_tag("team/app:v1", digest_of(body)).status == 200
-        pull_everything(cluster, "team/app", "v1", body, images)
+    # The layers come with the tags of the single platforms.
+    for image in images:
+        for part in image.parts:
+            upload(third, part, f"{team}/app:{image.platform}")
+        assert first.put_tag(f"{team}/app:{image.platform}", image.digest).status == 200
+    assert second.put_tag(f"{team}/app:v1", digest_of(body)).status == 200
+    pull_everything(cluster, f"{team}/app", "v1", body, images)
 
 
 def test_a_layer_that_every_disk_has_lost_is_pushed_again(kraken):
@@ -196,17 +198,17 @@ def test_a_layer_that_every_disk_has_lost_is_pushed_again(kraken):
         assert digest_of(node.pull_manifest("team/app", "v1").body) == image
 
 
-def test_what_an_index_lists_is_deleted_after_it(kraken):
-    with Cluster(kraken) as cluster:
-        first, second, _ = cluster.start().nodes
-        image, _ = first.push_image("team/app", "amd64", [random_bytes(1000, 6)])
-        body = json.dumps({"schemaVersion": 2, "manifests": [{"mediaType": OCI_MANIFEST, "digest": image, "size": len(first.pull_manifest("team/app", image).body)}]}).encode()
-        assert put_manifest(first, "team/app", "v1", body, OCI_INDEX).status == 201
-        delete = lambda digest: second.registry("DELETE", f"/v2/team/app/manifests/{digest}")
-        refused = delete(image)
-        assert (refused.status, refused.json()["errors"][0]["code"]) == (405, "DENIED") and digest_of(body) in refused.json()["errors"][0]["message"], refused
-        assert first.pull_manifest("team/app", "amd64").status == 200
-        assert [delete(digest_of(body)).status, delete(image).status, delete(image).status] == [202, 202, 404]
+@pytest.mark.shared(profile=Cluster)
+def test_what_an_index_lists_is_deleted_after_it(cluster, team):
+    first, second, _ = cluster.nodes
+    image, _ = first.push_image(f"{team}/app", "amd64", [random_bytes(1000, team)])
+    body = json.dumps({"schemaVersion": 2, "manifests": [{"mediaType": OCI_MANIFEST, "digest": image, "size": len(first.pull_manifest(f"{team}/app", image).body)}]}).encode()
+    assert put_manifest(first, f"{team}/app", "v1", body, OCI_INDEX).status == 201
+    delete = lambda digest: second.registry("DELETE", f"/v2/{team}/app/manifests/{digest}")
+    refused = delete(image)
+    assert (refused.status, refused.json()["errors"][0]["code"]) == (405, "DENIED") and digest_of(body) in refused.json()["errors"][0]["message"], refused
+    assert first.pull_manifest(f"{team}/app", "amd64").status == 200
+    assert [delete(digest_of(body)).status, delete(image).status, delete(image).status] == [202, 202, 404]
 
 
 def test_platforms_that_were_left_out(kraken):

@@ -5,49 +5,48 @@ import struct
 import threading
 import time
 
+import pytest
+
 from tests.harness import UNREACHABLE, Cluster, announce, digest_of, infohash_of, random_bytes, request, wait_for
 
 
-def test_two_writers_of_one_tag_leave_nodes_that_agree(kraken):
-    with Cluster(kraken, nodes=3) as cluster:
-        cluster.start()
-        digests = [cluster.nodes[0].push_taggable("r/x", f"writer {i}".encode()) for i in range(2)]
-        for tag in range(20):
-            writers = [threading.Thread(target=cluster.nodes[i].put_tag, args=(f"r/x:t{tag}", digests[i])) for i in range(2)]
-            for writer in writers:
-                writer.start()
-            for writer in writers:
-                writer.join()
-            values = {node.get_tag(f"r/x:t{tag}").body.decode() for node in cluster.nodes}
-            assert len(values) == 1 and values <= set(digests), values
-
-
-def test_compare_and_swap_has_one_winner(kraken):
-    with Cluster(kraken, nodes=3) as cluster:
-        cluster.start()
-        digests = [cluster.nodes[0].push_taggable("r/x", f"writer {i}".encode()) for i in range(6)]
-        answers = []
-        writers = [threading.Thread(target=lambda i=i: answers.append((i, cluster.nodes[i % 3].put_tag("r/x:one", digests[i], headers={"If-None-Match": "*"}))))
-                   for i in range(6)]
+@pytest.mark.shared(profile=Cluster)
+def test_two_writers_of_one_tag_leave_nodes_that_agree(cluster, team):
+    digests = [cluster.nodes[0].push_taggable(f"{team}/x", f"writer {i}".encode()) for i in range(2)]
+    for tag in range(20):
+        writers = [threading.Thread(target=cluster.nodes[i].put_tag, args=(f"{team}/x:t{tag}", digests[i])) for i in range(2)]
         for writer in writers:
             writer.start()
         for writer in writers:
             writer.join()
-        winners = [i for i, answer in answers if answer.status == 200]
-        assert len(winners) == 1, answers
-        for i, answer in answers:
-            assert answer.status in (200, 409, 412), answer
-        for node in cluster.nodes:  # a put that was refused cannot be read afterwards
-            assert node.get_tag("r/x:one").body.decode() == digests[winners[0]]
+        values = {node.get_tag(f"{team}/x:t{tag}").body.decode() for node in cluster.nodes}
+        assert len(values) == 1 and values <= set(digests), values
 
 
-def test_tag_of_a_blob_that_is_not_there_is_refused_and_cannot_be_read(kraken):
-    with Cluster(kraken, nodes=3) as cluster:
-        cluster.start()
-        answer = cluster.nodes[0].put_tag("r/x:ghost", digest_of(b"never pushed"))
-        assert answer.status == 500 and b"not found" in answer.body, answer
-        for node in cluster.nodes:
-            assert node.get_tag("r/x:ghost").status == 404
+@pytest.mark.shared(profile=Cluster)
+def test_compare_and_swap_has_one_winner(cluster, team):
+    digests = [cluster.nodes[0].push_taggable(f"{team}/x", f"writer {i}".encode()) for i in range(6)]
+    answers = []
+    writers = [threading.Thread(target=lambda i=i: answers.append((i, cluster.nodes[i % 3].put_tag(f"{team}/x:one", digests[i], headers={"If-None-Match": "*"}))))
+               for i in range(6)]
+    for writer in writers:
+        writer.start()
+    for writer in writers:
+        writer.join()
+    winners = [i for i, answer in answers if answer.status == 200]
+    assert len(winners) == 1, answers
+    for i, answer in answers:
+        assert answer.status in (200, 409, 412), answer
+    for node in cluster.nodes:  # a put that was refused cannot be read afterwards
+        assert node.get_tag(f"{team}/x:one").body.decode() == digests[winners[0]]
+
+
+@pytest.mark.shared(profile=Cluster)
+def test_tag_of_a_blob_that_is_not_there_is_refused_and_cannot_be_read(cluster, team):
+    answer = cluster.nodes[0].put_tag(f"{team}/x:ghost", digest_of(b"never pushed"))
+    assert answer.status == 500 and b"not found" in answer.body, answer
+    for node in cluster.nodes:
+        assert node.get_tag(f"{team}/x:ghost").status == 404
 
 
 def test_server_that_dies_in_mid_answer_leaves_no_complete_looking_200(kraken):

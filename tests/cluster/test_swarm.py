@@ -8,6 +8,8 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
+import pytest
+
 from tests.harness import Agent, Cluster, random_bytes, request, wait_for
 from tests.harness.pulls import pull_in_thread
 
@@ -52,16 +54,16 @@ def test_any_range_comes_before_the_rest_of_its_layer(kraken: str) -> None:
         assert time.monotonic() - began < len(content) / 4e6, "and it ends while the download runs"
 
 
-def test_a_tag_brings_its_manifest_to_whoever_says_that_it_has_another(kraken: str) -> None:
-    with Cluster(kraken, nodes=1) as cluster:
-        node = cluster.start().nodes[0]
-        old, _ = node.push_image("r/x", "v1", [b"old"])
-        digest, _ = node.push_image("r/x", "v1", [b"new"])
-        manifest = node.pull_manifest("r/x", "v1").body
-        for known, enclosed in ((None, b""), (digest, b""), ("none", b"\n" + manifest), (old, b"\n" + manifest)):
-            answer = request("GET", node.host, 15004, "/tags/r%2Fx:v1", headers={"Kraken-Known-Manifest": known} if known else {})
-            assert answer.body == digest.encode() + enclosed, (known, answer.body)
-            assert ("vary" in answer.headers) == bool(enclosed), answer.headers
+@pytest.mark.shared(profile=Cluster)
+def test_a_tag_brings_its_manifest_to_whoever_says_that_it_has_another(cluster: Cluster, team: str) -> None:
+    node = cluster.nodes[0]
+    old, _ = node.push_image(f"{team}/x", "v1", [b"old"])
+    digest, _ = node.push_image(f"{team}/x", "v1", [b"new"])
+    manifest = node.pull_manifest(f"{team}/x", "v1").body
+    for known, enclosed in ((None, b""), (digest, b""), ("none", b"\n" + manifest), (old, b"\n" + manifest)):
+        answer = request("GET", node.host, 15004, f"/tags/{team}%2Fx:v1", headers={"Kraken-Known-Manifest": known} if known else {})
+        assert answer.body == digest.encode() + enclosed, (known, answer.body)
+        assert ("vary" in answer.headers) == bool(enclosed), answer.headers
 
 
 def test_the_small_blobs_of_an_image_come_with_its_manifest(kraken: str) -> None:

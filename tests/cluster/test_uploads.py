@@ -1,6 +1,8 @@
 """Uploads that are repeated or abandoned, as clients and the proxies in front of them make them."""
 import socket
 
+import pytest
+
 from tests.harness import UNREACHABLE, Cluster, digest_of, random_bytes
 
 
@@ -36,24 +38,23 @@ def test_a_put_that_is_sent_again_gets_the_first_ones_outcome(kraken):
         assert second.pull_blob("ci/app", digest) == content
 
 
-def test_a_client_goes_on_from_where_its_upload_stands(kraken):
+@pytest.mark.shared(profile=Cluster)
+def test_a_client_goes_on_from_where_its_upload_stands(cluster, team):
     """A chunk whose answer got lost comes again, then the connection breaks in the middle of the next."""
-    with Cluster(kraken, nodes=2) as cluster:
-        cluster.start()
-        content = random_bytes(3_000_000, 2)
-        location = begin(cluster.nodes[0])
-        chunk = {"Content-Range": "0-999999"}
-        assert cluster.nodes[0].registry("PATCH", location, body=content[:1_000_000], headers=chunk).status == 202
-        for node in cluster.nodes:
-            again = node.registry("PATCH", location, body=content[:1_000_000], headers=chunk)
-            assert (again.status, again.headers["Range"], again.headers["Location"]) == (416, "0-999999", location), again
-        with socket.create_connection((cluster.nodes[1].host, 15000)) as broken:
-            broken.sendall(f"PATCH {location} HTTP/1.1\r\nHost: x\r\nContent-Range: 1000000-2999999\r\nContent-Length: 2000000\r\n\r\n".encode())
-            broken.sendall(content[1_000_000:2_500_000])
-        rest = cluster.nodes[1].registry("PATCH", location, body=content[1_000_000:], headers={"Content-Range": "1000000-2999999"})
-        assert (rest.status, rest.headers["Range"]) == (202, "0-2999999"), rest
-        done = cluster.nodes[1].registry("PUT", f"{location}?digest={digest_of(content)}", body=b"")
-        assert done.status == 201, done
+    content = random_bytes(3_000_000, team)
+    location = begin(cluster.nodes[0], f"{team}/app")
+    chunk = {"Content-Range": "0-999999"}
+    assert cluster.nodes[0].registry("PATCH", location, body=content[:1_000_000], headers=chunk).status == 202
+    for node in cluster.nodes:
+        again = node.registry("PATCH", location, body=content[:1_000_000], headers=chunk)
+        assert (again.status, again.headers["Range"], again.headers["Location"]) == (416, "0-999999", location), again
+    with socket.create_connection((cluster.nodes[1].host, 15000)) as broken:
+        broken.sendall(f"PATCH {location} HTTP/1.1\r\nHost: x\r\nContent-Range: 1000000-2999999\r\nContent-Length: 2000000\r\n\r\n".encode())
+        broken.sendall(content[1_000_000:2_500_000])
+    rest = cluster.nodes[1].registry("PATCH", location, body=content[1_000_000:], headers={"Content-Range": "1000000-2999999"})
+    assert (rest.status, rest.headers["Range"]) == (202, "0-2999999"), rest
+    done = cluster.nodes[1].registry("PUT", f"{location}?digest={digest_of(content)}", body=b"")
+    assert done.status == 201, done
 
 
 def test_abandoned_uploads_keep_nobody_from_pushing(kraken):

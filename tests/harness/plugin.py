@@ -14,6 +14,7 @@ from tests.harness.paths import ROOT
 from tests.harness.prerequisites import require_program
 
 FAILED = pytest.StashKey[bool]()  # on a test item, for fixtures that keep their data after a failure
+CPU_BEFORE = pytest.StashKey[float]()
 thread_errors: list[str] = []
 
 
@@ -39,7 +40,8 @@ def pytest_configure() -> None:
 @pytest.hookimpl(trylast=True)
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     serial = config.getini("serial_files")
-    items.sort(key=lambda item: (item.location[0] not in serial, item.get_closest_marker("slow") is None))
+    # Shared clusters come last, so that they do not idle beside the other tests.
+    items.sort(key=lambda item: (bool(item.get_closest_marker("shared")), item.location[0] not in serial, not item.get_closest_marker("slow")))
 
 
 def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> Any:
@@ -52,6 +54,24 @@ def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> Any:
             return file if file in config.getini("serial_files") else nodeid
 
     return Scheduler(config, log)
+
+
+def cpu_seconds() -> float:
+    """Of this process and the children that it has waited for."""
+    return sum(os.times()[:4])
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, Any, None]:
+    item.stash[CPU_BEFORE] = cpu_seconds()
+    yield
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_teardown(item: pytest.Item) -> Generator[None, Any, None]:
+    """For the JUnit report. A cluster that several tests use counts for the last one."""
+    yield
+    item.user_properties.append(("cpu_seconds", round(cpu_seconds() - item.stash[CPU_BEFORE], 2)))
 
 
 def pytest_runtest_setup(item: pytest.Item) -> None:
@@ -85,6 +105,8 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
 
 
 @pytest.fixture(autouse=True)
-def no_leftover_processes() -> Iterator[None]:
+def no_leftover_processes(request: pytest.FixtureRequest) -> Iterator[None]:
+    if request.node.get_closest_marker("shared"):
+        request.getfixturevalue("cluster")  # its processes outlive the test
     with reaping_children():
         yield

@@ -79,3 +79,24 @@ def test_a_hanging_test_times_out_and_leaves_no_process(tmp_path: Path) -> None:
 def test_the_harness_imports_with_only_the_standard_library() -> None:
     names = [path.stem for path in (ROOT / "tests/harness").glob("*.py") if not path.stem.startswith(("_", "test_", "plugin"))]
     subprocess.run([sys.executable, "-S", "-c", "; ".join(f"import tests.harness.{name}" for name in names)], cwd=ROOT, check=True)
+
+
+def test_a_shared_cluster_lasts_until_a_test_fails_or_a_process_exits(tmp_path: Path, kraken: str) -> None:
+    source = """
+        pytestmark = pytest.mark.shared(profile=Cluster)
+        seen = []
+
+        @pytest.mark.parametrize("step", ["first", "fails", "kills", "last"])
+        def test_step(cluster, step):
+            assert cluster.nodes[0].alive()
+            seen.append(cluster)
+            assert step != "fails"
+            if step == "kills":
+                cluster.nodes[0].kill()
+            if step == "last":
+                assert [seen.index(one) for one in seen] == [0, 0, 2, 3]
+                for kept in seen[1:3]:
+                    subprocess.run(["rm", "-r", kept.folder], check=True)
+    """
+    result = run_sample(tmp_path, source, "-p", "tests.conftest", f"--kraken={kraken}")
+    assert "1 failed, 3 passed, 1 error" in result.stdout and "shared cluster exited" in result.stdout, result.stdout
