@@ -1,10 +1,11 @@
 """Runs clang-format, clang-tidy, ruff and (except on tests) mypy on files added after the first release.
 
-usage: python3 -m tests.lint.new_files BUILD [--fix]
+usage: python3 -m tests.lint.new_files BUILD [--all] [--fix]
 
-first_release.txt lists the older files. clang-tidy skips a file if neither it nor its project headers have changed since the commit in
-tidy_clean.txt; advance that after a clean run. Other clean clang-tidy results are cached in ~/.cache/kraken-lint or $KRAKEN_LINT_CACHE, keyed by the
-file, its project headers and its command. --fix formats the files in place. ruff and mypy are installed from PyPI into BUILD/lint."""
+first_release.txt lists the older files. clang-tidy reads the files that changed in the day before the last commit, or since. Its clean
+results are cached in ~/.cache/kraken-lint or $KRAKEN_LINT_CACHE, keyed by the file, its project headers and its command. With --all it reads
+every file, and ignores the cache.
+--fix formats the files in place. ruff and mypy are installed from PyPI into BUILD/lint."""
 
 import concurrent.futures
 import hashlib
@@ -21,6 +22,7 @@ from cmake import unity
 CPP = (".cc", ".h")
 TIDY = "clang-tidy-19"
 FORMAT = "clang-format-19"
+RECENT_SECONDS = 24 * 3600
 PYTHON_TOOLS = ("ruff==0.17.7", "mypy==2.4.1")
 
 
@@ -49,15 +51,18 @@ def new_files(root: Path) -> list[str]:
     return sorted(name for name in set(present.splitlines()) - set(old) if (root / name).is_file())
 
 
-def changed_since_clean(root: Path, paths: list[Path]) -> list[Path]:
-    """All of them if the clone does not have that commit."""
-    commit = (root / "tests/lint/tidy_clean.txt").read_text(encoding="utf-8").strip()
-    code, changed = run("git", "-C", root, "diff", "--name-only", "--no-renames", commit, "--")
-    if code != 0:
+def recently_changed(root: Path, paths: list[Path]) -> list[Path]:
+    """All of them if the checks changed, or if the clone's history is too short to tell."""
+
+    def git(*words: str) -> list[str]:
+        return subprocess.check_output(["git", "-C", root, *words], text=True).splitlines()
+
+    since = int(git("log", "-1", "--format=%ct")[0]) - RECENT_SECONDS
+    base = git("rev-list", "-1", "--first-parent", f"--min-age={since}", "HEAD")
+    if not base:
         return paths
-    known = run("git", "-C", root, "ls-tree", "-r", "--name-only", commit)[1]
-    unchanged = {root / name for name in set(known.splitlines()) - set(changed.splitlines())}
-    return [path for path in paths if not unchanged.issuperset([path, root / ".clang-tidy", *unity.headers_of(path)])]
+    changed = {root / name for name in git("diff", "--name-only", *base, "--") + git("ls-files", "--others", "--exclude-standard")}
+    return [path for path in paths if changed & {path, root / ".clang-tidy"}]
 
 
 def is_python(path: Path) -> bool:
@@ -81,7 +86,7 @@ def commands(root: Path, build: Path) -> dict[str, dict[str, str]]:
 
 
 def commands_of_headers(headers: set[Path], checked: list[Path], known: dict[str, dict[str, str]]) -> dict[Path, dict[str, str]]:
-    """For each header that no checked file includes, the command of an older file that does."""
+    """For each header that no checked file includes, the command of another file that does."""
     unseen = headers.difference(*map(unity.headers_of, checked))
     sources = [path for path in map(Path, known) if path.is_file()]
     return {header: known[str(path)] for path in reversed(sources) for header in sorted(unseen & unity.headers_of(path))}
@@ -126,11 +131,11 @@ def tidy(group: list[Path], root: Path, build: Path, known: dict[str, dict[str, 
 
 
 def main() -> None:
-    words = [word for word in sys.argv[1:] if word != "--fix"]
+    words = [word for word in sys.argv[1:] if word not in ("--all", "--fix")]
     if len(words) != 1:
         sys.exit(__doc__)
     root, build = unity.ROOT, Path(words[0]).resolve()
-    fix = len(words) != len(sys.argv) - 1
+    fix, everything = "--fix" in sys.argv, "--all" in sys.argv
     cache = Path(os.environ.get("KRAKEN_LINT_CACHE", Path.home() / ".cache" / "kraken-lint"))
     names = new_files(root)
     sources = [root / name for name in names if name.endswith(CPP)]
@@ -143,11 +148,12 @@ def main() -> None:
     compiled = [path for path in sources if path.suffix == ".cc" and str(path) in known]
     problems += [f"{path}: no target compiles it, so clang-tidy cannot read it" for path in sources if path.suffix == ".cc" and path not in compiled]
     headers = {path for path in sources if path.suffix == ".h"}
-    alone = commands_of_headers(headers, compiled, known)
+    selected = set(sources if everything else recently_changed(root, sources))
+    checked = [path for path in compiled if path in selected]
+    alone = commands_of_headers(headers & selected, checked, known)
     known |= {str(path): entry for path, entry in alone.items()}
-    compiled += alone
-    keys = {path: cache / key_of(path, root, known[str(path)]) for path in changed_since_clean(root, compiled)}
-    groups = compiled_alike([path for path in keys if not keys[path].exists()], known)
+    keys = {path: cache / key_of(path, root, known[str(path)]) for path in [*checked, *alone]}
+    groups = compiled_alike([path for path in keys if everything or not keys[path].exists()], known)
     cache.mkdir(parents=True, exist_ok=True)
     os.environ["GLIBC_TUNABLES"] = "glibc.malloc.hugetlb=1"  # huge pages, as scripts/lib.sh gives the compiler
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
@@ -167,7 +173,7 @@ def main() -> None:
         code, said = run(sys.executable, "-m", "mypy", "--scripts-are-modules", "--ignore-missing-imports", *typed, cwd=root)
         problems += [said] if code != 0 else []
     print("\n".join(problems))
-    print(f"{len(sources)} C++ files, {len(compiled)} of them compiled ({len(keys)} changed), and {len(scripts)} scripts are new; {len(problems)} problems")
+    print(f"{len(sources)} C++ files and {len(scripts)} scripts are new; clang-tidy covered {len(selected)}; {len(problems)} problems")
     sys.exit(1 if problems else 0)
 
 

@@ -6,33 +6,32 @@ import subprocess
 import pytest
 
 from cmake import unity
-from tests.lint.new_files import TIDY, changed_since_clean, commands_of_headers, tidy
+from tests.lint.new_files import TIDY, commands_of_headers, recently_changed, tidy
 
 
-def test_only_files_that_are_unchanged_since_the_clean_commit_are_skipped(tmp_path, monkeypatch):
-    def git(*words):
-        return subprocess.check_output(["git", "-C", tmp_path, "-c", "user.name=test", "-c", "user.email=test@localhost", *words], text=True)
+def test_the_last_days_commits_and_uncommitted_files_are_selected(tmp_path, monkeypatch):
+    def commit(hour, *names):
+        monkeypatch.setenv("GIT_COMMITTER_DATE", f"{1_700_000_000 + hour * 3600} +0000")
+        for name in names:
+            (tmp_path / name).write_text(str(hour))
+        for words in (["init"], ["add", "."], ["commit", "-m", "Change files"]):
+            subprocess.check_output(["git", "-C", tmp_path, "-c", "user.name=test", "-c", "user.email=test@localhost", *words])
 
-    def changed():
-        return [path.name for path in changed_since_clean(tmp_path, sorted(tmp_path.glob("*.cc")))]
+    def selected():
+        return [path.stem for path in recently_changed(tmp_path, sorted(tmp_path.glob("*.cc")))]
 
-    monkeypatch.setattr(unity, "ROOT", tmp_path)
-    for name, text in {"a.cc": '#include "a.h"\n', "a.h": "", "b.cc": "", ".clang-tidy": ""}.items():
-        (tmp_path / name).write_text(text)
-    git("init", "-q")
-    git("add", ".")
-    git("commit", "-qm", "Add files")
-    record = tmp_path / "tests/lint/tidy_clean.txt"
-    record.parent.mkdir(parents=True)
-    record.write_text("1" * 40)
-    assert changed() == ["a.cc", "b.cc"], "the commit is unknown"
-    record.write_text(git("rev-parse", "HEAD"))
-    assert changed() == []
-    (tmp_path / "a.h").write_text("int a;")
+    commit(0, "a.cc", "b.cc", "c.cc", "d.cc", ".clang-tidy")
+    assert selected() == ["a", "b", "c", "d"], "there is no older commit"
+    commit(100, "a.cc")
+    commit(123, "b.cc")
+    assert selected() == ["a", "b"]
+    commit(125, "README")
+    assert selected() == ["b"]
+    (tmp_path / "c.cc").write_text("edited")
     (tmp_path / "new.cc").touch()
-    assert changed() == ["a.cc", "new.cc"]
+    assert selected() == ["b", "c", "new"]
     (tmp_path / ".clang-tidy").write_text("Checks: '*'")
-    assert changed() == ["a.cc", "b.cc", "new.cc"]
+    assert selected() == ["a", "b", "c", "d", "new"]
 
 
 @pytest.mark.full

@@ -100,9 +100,10 @@ TEST(SwarmSim, AnOrdinaryImageReachesAFleetOnSlowLinksNearTheFloor) {
 
 TEST(SwarmSim, HostsThatStartLaterDoNotHoldUpTheFirst) {
   const Shape shape = *find_shape("rolling");
-  int met = 0;
-  for (std::uint64_t seed = 1; seed <= 5; ++seed) met += report(shape, Fleet(shape, seed).run(120s)).met ? 1 : 0;
-  EXPECT_GE(met, 3) << "the median run";
+  for (std::uint64_t seed = 1; seed <= 5; ++seed) {
+    const Report made = report(shape, Fleet(shape, seed).run(120s));
+    EXPECT_TRUE(made.met) << "seed " << seed << ": " << made.text;
+  }
 }
 
 TEST(SwarmSim, TheRequestWindowGrowsWithTheRoundTrip) {
