@@ -1,9 +1,8 @@
 #include "src/net/manual_clock.h"
 
+#include <algorithm>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
-
-#include <algorithm>
 #include <memory>
 #include <utility>
 

@@ -3,7 +3,6 @@
 // Threads: a timer belongs to one loop; any thread may read the clock.
 
 #include <boost/asio/basic_waitable_timer.hpp>
-
 #include <chrono>
 
 #include "src/base/clock.h"

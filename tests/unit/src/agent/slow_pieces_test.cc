@@ -15,7 +15,7 @@ class SlowPieces : public ::testing::Test {
   struct Received {
     std::string body;
     std::vector<std::size_t> sizes;  // of the body, after each read
-    Duration longest_pause{};
+    Duration longest_pause{};        // before the headers or a read
   };
 
   static config::AgentConfig limited() {
@@ -35,9 +35,11 @@ class SlowPieces : public ::testing::Test {
   }
 
   net::Task<Received> receive(http::ClientRequest request) {
-    Duration last_read = clock_.elapsed();
+    const Duration began = clock_.elapsed();
     KR_CO_TRY(auto response, co_await agent_.client.send(std::move(request)));
+    Duration last_read = clock_.elapsed();
     Received received;
+    received.longest_pause = last_read - began;
     std::vector<char> buffer(1 << 20);
     for (;;) {
       KR_CO_TRY(const std::size_t count, co_await response.read(buffer));
@@ -60,7 +62,7 @@ TEST_F(SlowPieces, AClientGetsAWithheldByteEveryFiveSeconds) {
   EXPECT_TRUE(received->body == blob);
   EXPECT_THAT(received->sizes, ::testing::Contains(kPieceBytes - 63));
   EXPECT_THAT(received->sizes, ::testing::Not(::testing::Contains(kPieceBytes - 51)));
-  EXPECT_LT(received->longest_pause, 6s);
+  EXPECT_EQ(received->longest_pause, 5s);
 }
 
 TEST_F(SlowPieces, AClientGetsBytesBeforeItsFirstPiece) {
@@ -71,7 +73,7 @@ TEST_F(SlowPieces, AClientGetsBytesBeforeItsFirstPiece) {
     ASSERT_TRUE(received->body == blob.substr(offset));
     EXPECT_EQ(received->sizes.front(), 1U);
     EXPECT_THAT(received->sizes, ::testing::Not(::testing::Contains(13U)));
-    EXPECT_LT(received->longest_pause, 6s);
+    EXPECT_EQ(received->longest_pause, 5s);
   }
 }
 
