@@ -18,7 +18,8 @@ set(KRAKEN_SANITIZE "" CACHE STRING "Sanitizers to build with: address,undefined
 find_program(KRAKEN_CCACHE ccache)
 if(KRAKEN_CCACHE)
   # A precompiled header counts by the sum beside it (kraken_precompiled below), not by its bytes, which name the build directory.
-  set(environment CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_PCH_EXTSUM=1)
+  # Depend mode spares each cache miss a run of the preprocessor.
+  set(environment CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_PCH_EXTSUM=1 CCACHE_DEPEND=1)
   # Paths below the checkout are hashed relative to it, so that every clone on a machine shares what one has compiled.
   if(CMAKE_BINARY_DIR MATCHES "^${CMAKE_SOURCE_DIR}/")
     list(APPEND environment CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1)
@@ -69,6 +70,11 @@ target_compile_definitions(kraken_options INTERFACE
 target_link_options(kraken_options INTERFACE -fuse-ld=lld -Wl,-z,relro,-z,now -Wl,--gc-sections)
 target_compile_options(kraken_options INTERFACE -ffunction-sections)
 target_link_libraries(kraken_options INTERFACE Threads::Threads fmt::fmt)
+
+option(KRAKEN_ASSERTIONS "Quick builds: turn on the standard library's assertions" OFF)
+if(KRAKEN_QUICK AND KRAKEN_ASSERTIONS)
+  target_compile_definitions(kraken_options INTERFACE _GLIBCXX_ASSERTIONS)
+endif()
 
 if(KRAKEN_SANITIZE)
   target_compile_options(kraken_options INTERFACE -fsanitize=${KRAKEN_SANITIZE} -fno-sanitize-recover=all)

@@ -3,13 +3,22 @@
 # Without optimisation, a header also has an object file with its inline functions and templates. Other files call those instead of
 # generating their own copies.
 
-# Sets <result> to the hash of the header and of every file that it may include.
+if(KRAKEN_UNITY)
+  set(KRAKEN_PRECOMPILE_FLAGS -DKRAKEN_PRECOMPILE_PROJECT)
+endif()
+add_custom_target(kraken_precompiled)  # clang-tidy needs every header, even if none of its users is built
+
+# Sets <result> to the hash of the header and of every file that it may include. Editing one of them configures again.
 function(kraken_hash_header header result)
   get_property(hash GLOBAL PROPERTY KRAKEN_HASH_${header})
   if(NOT hash)
     execute_process(
-      COMMAND ${CMAKE_CXX_COMPILER} -std=c++23 -I. -DBOOST_ASIO_SEPARATE_COMPILATION -E -frewrite-includes -x c++-header ${header}
+      COMMAND ${CMAKE_CXX_COMPILER} -std=c++23 -I. -DBOOST_ASIO_SEPARATE_COMPILATION ${KRAKEN_PRECOMPILE_FLAGS}
+        -E -frewrite-includes -x c++-header ${header}
       WORKING_DIRECTORY ${CMAKE_SOURCE_DIR} OUTPUT_VARIABLE text COMMAND_ERROR_IS_FATAL ANY)
+    string(REGEX MATCHALL "\n# 1 \"[.]/[^\"]+" own "${text}")
+    list(TRANSFORM own REPLACE ".*\"[.]/" "")
+    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${header} ${own})
     string(SHA256 hash "${text}")
     set_property(GLOBAL PROPERTY KRAKEN_HASH_${header} ${hash})
   endif()
@@ -20,9 +29,10 @@ endfunction()
 function(kraken_add_precompiled name code has_asio)
   set(source ${CMAKE_BINARY_DIR}/generated/${name}.cc)
   file(CONFIGURE OUTPUT ${source} CONTENT "")
-  add_library(${name} OBJECT ${source})  # part of `all`: clang-tidy needs it even if no user is built
+  add_library(${name} OBJECT ${source})
+  add_dependencies(kraken_precompiled ${name})
   target_link_libraries(${name} PRIVATE kraken_options nlohmann_json::nlohmann_json $<${has_asio}:kraken_asio>)
-  target_compile_options(${name} PRIVATE ${KRAKEN_OPTIONS_${code}} "SHELL:-Xclang -fno-pch-timestamp")
+  target_compile_options(${name} PRIVATE ${KRAKEN_OPTIONS_${code}} ${KRAKEN_PRECOMPILE_FLAGS} "SHELL:-Xclang -fno-pch-timestamp")
   set(header cmake/precompiled.h)
   if(code STREQUAL "tests")
     set(header cmake/precompiled_test.h)
@@ -39,7 +49,6 @@ function(kraken_add_precompiled name code has_asio)
   # An upgraded package's files are dated before the last build, so Ninja misses them. It does notice a changed command line.
   kraken_hash_header(${header} hash)
   target_compile_definitions(${name} PRIVATE KRAKEN_PRECOMPILED_${hash})
-  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${header} cmake/precompiled.h cmake/precompiled_templates.h)
 
   # The compiler cache identifies the header by this file. Only the header's inputs may go in, since a change recompiles everything.
   set(sum "$<TARGET_PROPERTY:${name},COMPILE_OPTIONS> $<TARGET_PROPERTY:${name},COMPILE_DEFINITIONS> ${CMAKE_CXX_COMPILER_VERSION}")

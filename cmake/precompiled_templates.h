@@ -21,6 +21,7 @@ void use_json(std::string text, const std::string& key, std::string_view view, c
 inline void use_strings(const std::string& text, std::string_view view, Strings strings) {
   use_json<nlohmann::json>(text, text, view, strings);
   use_json<nlohmann::ordered_json>(text, text, view, strings);
+  const nlohmann::json plain = nlohmann::ordered_json(nlohmann::json());
   strings.push_back(text);
   strings.push_back(fmt::format("{}{}{}{}{}{}{}{}", text, view, "", 1, 1U, 1L, 1UL, 1.0));
   strings.emplace_back(view.substr(view.find(text), view.rfind(' ')));
@@ -42,8 +43,6 @@ inline boost::asio::awaitable<void> use_asio(boost::asio::cancellation_slot slot
   co_await asio::this_coro::throw_if_cancelled(false);
   auto token = asio::bind_cancellation_slot(slot, as_tuple);
   co_await asio::co_spawn(executor, use_asio(slot), token);
-  asio::steady_timer timer(executor);
-  co_await timer.async_wait(as_tuple);
   asio::ip::tcp::socket socket(executor);
   asio::io_context loop;
   executor = loop.get_executor();

@@ -16,7 +16,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 ROOT = Path(__file__).absolute().parents[1]
-FILES_MAX = 16  # larger units save little, and make every edit slower to compile
+FILES_MAX = 32  # larger units save little, and make every edit slower to compile
 
 ALIAS = re.compile(r"(?:using|namespace)\s+(\w+)\s*=")
 USING = re.compile(r"using\s+[\w:]*::(\w+);")

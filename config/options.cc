@@ -267,9 +267,14 @@ Tree get_value(const Said& said, const T& value) {
 template <class C>
 class Table {
  public:
-  /// `field` gives a reference to the member, from a C& or a const C&.
+  /// `field` gives a reference to the member, from a C& or a const C&. It has no captures.
   template <class F>
   void add(std::string name, F field, Said said) {
+    add_member<std::remove_reference_t<decltype(field(std::declval<C&>()))>>(std::move(name), field, field, std::move(said));
+  }
+  /// Compiled once for each type, not for each option.
+  template <class T>
+  void add_member(std::string name, T& (*field)(C&), const T& (*value)(const C&), Said said) {
     if (said.kind == Kind::kInteger) said.most = std::min<std::uint64_t>(said.most, std::numeric_limits<std::uint32_t>::max());
     if (said.kind == Kind::kDuration) said.most = std::min(said.most, kLongest);
     Option<C> option;
@@ -282,9 +287,9 @@ class Table {
     option.when = said.when;
     option.reloads = said.reloads;
     option.set = [field, said](C& config, const Tree& tree) { return set_value(said, field(config), tree); };
-    option.get = [field, said](const C& config) { return get_value(said, field(config)); };
-    option.same = [field](const C& one, const C& other) { return field(one) == field(other); };
-    option.copy = [field](C& to, const C& from) { field(to) = field(from); };
+    option.get = [value, said](const C& config) { return get_value(said, value(config)); };
+    option.same = [value](const C& one, const C& other) { return value(one) == value(other); };
+    option.copy = [field, value](C& to, const C& from) { field(to) = value(from); };
     options_.push_back(std::move(option));
   }
   std::vector<Option<C>> take() { return std::move(options_); }
@@ -297,7 +302,7 @@ class Table {
 #define KR_OPTION(member, ...) table.add(#member, [](auto& c) -> auto& { return c.member; }, __VA_ARGS__)
 // The same below another field, whose path is `prefix`.
 #define KR_UNDER(member, ...) \
-  table.add(prefix + #member, [at](auto& c) -> auto& { return at(c).member; }, __VA_ARGS__)
+  table.add(prefix + #member, [](auto& c) -> auto& { return decltype(at)()(c).member; }, __VA_ARGS__)
 
 /// What both the agent's and the origin's scheduler have.
 template <class C, class F>

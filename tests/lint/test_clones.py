@@ -42,8 +42,6 @@ def compile_base(build: Path) -> list[str]:
 def test_clones_share_the_compiler_cache(tmp_path, monkeypatch):
     one, other = tmp_path / "one", tmp_path / "other"
     monkeypatch.setenv("CCACHE_DIR", str(tmp_path / "cache"))
-    # Depend mode, as in CI, hashes the most: also what the precompiled header was made of.
-    monkeypatch.setenv("CCACHE_DEPEND", "1")
     first, second = configured(one, "One."), configured(other, "Another.")
 
     known = new_files.commands(one, first)

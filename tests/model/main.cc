@@ -31,10 +31,10 @@ struct Run {
   bool verbose = false;
 };
 
-Result search(const Run& run) {
+model::Result search(const Run& run) {
   const auto began = std::chrono::steady_clock::now();
   Search s(run.limits, run.states);
-  Result result = s.run([&](size_t depth, uint64_t states) {
+  model::Result result = s.run([&](size_t depth, uint64_t states) {
     if (run.verbose) std::cout << fmt::format("depth {:2}: {} states\n", depth, states) << std::flush;
   });
   const double seconds = std::chrono::duration<double>(std::chrono::steady_clock::now() - began).count();
@@ -48,7 +48,7 @@ int run_mutants(const Run& run, int fewest) {
   int found = 0;
   for (int m = 1; m < static_cast<int>(raft::Mutant::kCount); m++) {
     kraken::sim::set_mutant(raft::active_mutant, static_cast<raft::Mutant>(m));
-    const Result result = search(run);
+    const model::Result result = search(run);
     std::cout << fmt::format("mutant {:2}: {}\n", m, result.violation.empty() ? "not found" : fmt::format("{}, after {} steps", result.violation, result.trace.size())) << std::flush;
     found += result.violation.empty() ? 0 : 1;
   }
@@ -100,7 +100,7 @@ int main(int argc, char** argv) {
     return 2;
   }
   if (fewest > 0) return run_mutants(run, fewest);
-  const Result result = search(run);
+  const model::Result result = search(run);
   if (result.violation.empty()) return 0;
   std::cout << result.violation << "\n";
   for (size_t i = 0; i < result.trace.size(); i++) std::cout << fmt::format("{:3}. {}\n", i + 1, result.trace[i]);
