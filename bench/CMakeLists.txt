@@ -1,7 +1,4 @@
 # The programs that scripts/bench runs; each prints one line of JSON.
-if(NOT KRAKEN_UNIT_TESTS)
-  set_property(DIRECTORY PROPERTY EXCLUDE_FROM_ALL ON)
-endif()
 kraken_library(kraken_bench SOURCES http_client.cc load.cc probe.cc DEPS kraken_src_base CLI11::CLI11)
 foreach(program IN ITEMS http_rate http_probe blob_push blob_pull blob_hash)
   kraken_executable(${program} SOURCES ${program}.cc DEPS kraken_bench kraken_src_core CLI11::CLI11)

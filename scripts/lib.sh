@@ -13,8 +13,11 @@ KRAKEN_BUILD_PACKAGES=(
 )
 # Also for optimised and instrumented builds, simulators and benchmarks.
 KRAKEN_PACKAGES=("${KRAKEN_BUILD_PACKAGES[@]}" llvm-19 libclang-rt-19-dev libgtest-dev libgmock-dev python3-pip curl skopeo zstd iproute2)
-KRAKEN_TEST_PACKAGES=(python3-pytest python3-pytest-timeout python3-pytest-xdist python3-markdown-it python3-selenium python3-yaml
-  tinyproxy-bin libnss-wrapper rocksdb-tools redis-tools mariadb-server-core mariadb-client-core)
+# For scripts/test without options.
+KRAKEN_RUNNER_PACKAGES=(libgtest-dev libgmock-dev python3-pytest python3-pytest-timeout python3-pytest-xdist python3-yaml rocksdb-tools)
+# For scripts/test --all.
+KRAKEN_TEST_PACKAGES=("${KRAKEN_RUNNER_PACKAGES[@]}" python3-markdown-it python3-selenium
+  tinyproxy-bin libnss-wrapper redis-tools mariadb-server-core mariadb-client-core)
 # For scripts/test --full: linters, a browser, Prometheus, and the tools that build and test packages.
 KRAKEN_CHECK_PACKAGES=(clang-format-19 clang-tidy-19 debhelper rpm patchelf lintian systemd systemd-container dbus
   shellcheck openssh-server sudo nginx libnginx-mod-stream chromium chromium-driver fonts-inter-variable prometheus)
@@ -91,12 +94,19 @@ package_of_commit() {
   [[ $commit = *-dirty ]] || compgen -G "$KRAKEN_ROOT/dist/kraken_*.${commit}_$(dpkg --print-architecture).deb" || true
 }
 
+release_is_optimised() { grep -qs '^KRAKEN_QUICK:BOOL=OFF' "$KRAKEN_ROOT/build/release/CMakeCache.txt"; }
+
+# select_quick_build: sets `preset` and `tree` (below build/) to a build that has mutants, without replacing an optimised one.
+select_quick_build() {
+  if release_is_optimised; then preset=spare tree=spare; else preset=quick tree=release; fi
+}
+
 # configure PRESET [-DOPTION=VALUE...]: configures build/PRESET. The preset quick is a less optimised release in the same directory; an
 # optimised build that is already there stays optimised.
 configure() {
   local preset=$1 output
-  if [ "$preset" = quick ] && grep -qs '^KRAKEN_QUICK:BOOL=OFF' "$KRAKEN_ROOT/build/release/CMakeCache.txt"; then preset=release; fi
-  output=$(cmake -S "$KRAKEN_ROOT" --preset "$preset" -DKRAKEN_UNIT_TESTS=ON "${@:2}" 2>&1) || { say "$output"; die "cmake --preset $preset failed"; }
+  if [ "$preset" = quick ] && release_is_optimised; then preset=release; fi
+  output=$(cmake -S "$KRAKEN_ROOT" --preset "$preset" "${@:2}" 2>&1) || { say "$output"; die "cmake --preset $preset failed"; }
 }
 
 # build PRESET [-DOPTION=VALUE...] [TARGET...]

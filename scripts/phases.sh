@@ -1,8 +1,8 @@
 # Runs named phases and reports their wall and CPU time. Sourced after lib.sh.
 
-# start_phases DIRECTORY: empties the directory, keeps the records in it, and prints them when the script exits.
+# start_phases DIRECTORY: empties the directory, keeps the records in it, and prints them when the script exits, followed by $summary.
 start_phases() {
-  phase_dir=$1
+  phase_dir=$1 summary=
   rm -rf "$phase_dir"
   mkdir -p "$phase_dir"
   trap report_phases EXIT
@@ -38,5 +38,6 @@ report_phases() {
     BEGIN { row("phase", "wall (s)", "CPU (s)") }
     { row($1, $2, $3 + $4); cpu += $3 + $4 }
     END { row("total", wall, cpu) }' "$phase_dir/times" >&2
+  [ -z "$summary" ] || printf '\n%s\n' "$summary"
   [ ! -e "$phase_dir/failed" ] || say "Failed: $(paste -sd ' ' "$phase_dir/failed")"
 }

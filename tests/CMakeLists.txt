@@ -8,3 +8,8 @@ foreach(file IN LISTS lists)
   get_filename_component(folder ${file} DIRECTORY)
   add_subdirectory(${folder})
 endforeach()
+
+# What the process tests run (harness/tools.py).
+if(NOT KRAKEN_SANITIZE)
+  add_custom_target(kraken_test_tools DEPENDS kraken chaos_proxy disk_faults forget_unsynced history_check nemesis_shim raft_sim silent_names)
+endif()

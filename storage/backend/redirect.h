@@ -1,5 +1,5 @@
 #pragma once
-// Redirects of a service that is read. Each is followed where outside.h lets it lead, never from https to http, and at
+// Redirects of a service that is read. Each is followed if egress_policy.h allows it, never from https to http, and at
 // most five in a row. Threads: any loop.
 
 #include <memory>

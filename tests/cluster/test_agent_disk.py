@@ -12,6 +12,7 @@ MB = 1 << 20
 
 
 @pytest.mark.sanitized
+@pytest.mark.external
 def test_an_agent_keeps_its_reserve_free_and_evicts_no_more(kraken: str) -> None:
     with Production(kraken, nodes=1, agents=1, upstream_link={"rate": 2 * MB}) as cluster:
         (node,), (agent,) = cluster.nodes, cluster.agents

@@ -16,6 +16,7 @@ from tests.harness.access import PASSWORD, basic
 from tests.harness.pulls import check_pull
 
 
+@pytest.mark.sanitized
 @pytest.mark.shared
 def test_nodes_authenticate_authorize_and_audit_over_tls(cluster: Production, team: str) -> None:
     assert len(cluster.nodes) == 3

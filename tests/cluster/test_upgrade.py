@@ -129,6 +129,7 @@ def test_the_data_of_the_latest_release_survives_upgrade_and_rollback(kraken, tm
         writers.check(cluster.nodes)
 
 
+@pytest.mark.sanitized
 def test_a_production_cluster_of_the_latest_release_is_upgraded_and_rolled_back(kraken, tmp_path):
     old = released_binary(str(tmp_path), LATEST)
     with Production(old, agents=1) as cluster:

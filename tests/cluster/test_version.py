@@ -24,6 +24,7 @@ def test_the_binary_prints_the_project_version_and_its_commit(kraken: str) -> No
     assert subprocess.check_output([kraken, "--version"], text=True) == f"kraken {version} (commit {commit})\n"
 
 
+@pytest.mark.sanitized
 @pytest.mark.shared
 def test_nodes_and_agents_export_build_info(kraken: str, cluster: Production) -> None:
     version, commit = build_info(kraken)

@@ -9,7 +9,6 @@ from unittest.mock import Mock
 
 import pytest
 
-from tests.console.browser import Browser
 from tests.console.content import STEPS, Repository
 from tests.harness import ROOT, SLACK, Production, random_bytes, request, wait_for
 from tests.harness.access import HASH, basic
@@ -18,6 +17,12 @@ pytestmark = [pytest.mark.full, pytest.mark.needs("chromium", "chromedriver", "o
 
 APP = "team-a/checkout"
 SLOW_DOWNLOADS = "scheduler: {conn: {bandwidth: {enable: true, ingress_bits_per_sec: 32Mbit}}}\n"
+
+
+def open_browser(*arguments, **options):
+    from tests.console.browser import Browser  # the default tier collects this file without Selenium
+
+    return Browser(*arguments, **options)
 
 
 def push_content(node):
@@ -51,7 +56,7 @@ def site(kraken, tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def admin_browser(site, build, update):
-    with closing(Browser(site.nodes[0].host, "admin", build / "screenshots" if update else None)) as browser:
+    with closing(open_browser(site.nodes[0].host, "admin", build / "screenshots" if update else None)) as browser:
         yield browser
 
 
@@ -122,7 +127,7 @@ def test_from_a_search_to_the_layers(browser):
 
 
 def test_users_see_only_what_they_may_pull(site):
-    with closing(Browser(site.nodes[0].host, "bob", port=5000)) as browser:
+    with closing(open_browser(site.nodes[0].host, "bob", port=5000)) as browser:
         browser.expect_rows(["public/base", "team-b/chart"])
         assert browser.texts("#menu a") == ["Repositories"]
         browser.press("1.0.0")
@@ -257,7 +262,7 @@ def test_a_hundred_thousand_tags(kraken):
     # Without a backend and a webhook, whose backlog from the import would compete for the processor.
     with (
         Production(kraken, nodes=1, agents=0, settings={"backends": [], "notifications": {}}) as cluster,
-        closing(Browser(cluster.start().nodes[0].host, "alice")) as browser,
+        closing(open_browser(cluster.start().nodes[0].host, "alice")) as browser,
     ):
         seconds = dict(browse_many_tags(cluster.nodes[0], browser, 100_000))
         print(seconds)

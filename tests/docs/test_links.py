@@ -8,17 +8,21 @@ from pathlib import Path, PurePosixPath
 from urllib.parse import unquote, urlsplit
 
 import pytest
-from markdown_it import MarkdownIt
 
 ROOT = Path(__file__).resolve().parents[2]
 # The first lists the files of an old release; the second contains deliberately broken examples.
 EXEMPT = {"tests/lint/first_release.txt", "tests/docs/test_links.py"}
 # Cited in src/core.
 OCI_SPEC_PAGES = {"descriptor.md", "image-index.md", "manifest.md"}
-MARKDOWN = MarkdownIt("commonmark").enable("table")
 PAGE_NAME = re.compile(r"(?<![\w./-])([\w./-]*\w\.md)\b(?:#([\w-]+))?")
 # URLs, and escapes such as \n that would otherwise become part of the name after them.
 NOT_A_NAME = re.compile(r"https?://\S+|\\[nt]")
+
+
+def parse_markdown(text):
+    from markdown_it import MarkdownIt  # the default tier collects this file without the package
+
+    return MarkdownIt("commonmark").enable("table").parse(text)
 
 
 def tracked_files():
@@ -61,7 +65,7 @@ def candidates(source, name, pages):
 
 
 def broken_references(files):
-    pages = {path: MARKDOWN.parse(text) for path, text in files.items() if path.endswith(".md")}
+    pages = {path: parse_markdown(text) for path, text in files.items() if path.endswith(".md")}
     directories = {str(parent) for path in files for parent in PurePosixPath(path).parents}
     valid = {(path, "") for path in [*files, *directories]}
     valid |= {(path, anchor) for path, tokens in pages.items() for anchor in heading_anchors(tokens)}
@@ -86,7 +90,7 @@ def test_links_and_page_names_resolve():
 def test_the_index_links_every_page():
     files = tracked_files()
     index = "docs/README.md"
-    linked = {resolve(index, target) for target, _ in relative_links(MARKDOWN.parse(files[index]))}
+    linked = {resolve(index, target) for target, _ in relative_links(parse_markdown(files[index]))}
     assert [path for path in files if path.startswith("docs/") and path.endswith(".md") and path not in linked | {index}] == []
 
 

@@ -83,6 +83,7 @@ def test_the_harness_imports_with_only_the_standard_library() -> None:
 
 def test_a_shared_cluster_lasts_until_a_test_fails_or_a_process_exits(tmp_path: Path, kraken: str) -> None:
     source = """
+        from tests.conftest import build, cluster, kraken, pool, tools
         pytestmark = pytest.mark.shared(profile=Cluster)
         seen = []
 
@@ -98,5 +99,5 @@ def test_a_shared_cluster_lasts_until_a_test_fails_or_a_process_exits(tmp_path: 
                 for kept in seen[1:3]:
                     subprocess.run(["rm", "-r", kept.folder], check=True)
     """
-    result = run_sample(tmp_path, source, "-p", "tests.conftest", f"--kraken={kraken}")
+    result = run_sample(tmp_path, source, f"--kraken={kraken}")
     assert "1 failed, 3 passed, 1 error" in result.stdout and "shared cluster exited" in result.stdout, result.stdout

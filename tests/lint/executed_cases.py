@@ -1,7 +1,7 @@
-"""Fails if a test case belongs to no tier: python3 -m tests.lint.executed_cases RESULTS
+"""Fails if a test case belongs to no tier: python3 -m tests.lint.executed_cases RESULTS BUILD [--partial]
 
 Compares the cases in the source with the reports that scripts/test --full left in RESULTS/<build>/<runner>/. A case must have run in
-at least one build, or belong to the long tier."""
+at least one build, or belong to the long tier. With --partial, for the default tier, it only says what did not run."""
 
 import json
 import re
@@ -44,9 +44,9 @@ def written_cases(root: Path) -> set[str]:
     return cases
 
 
-def registered_cases(tier: str = "") -> set[str]:
+def registered_cases(build: str, tier: str = "") -> set[str]:
     """What CTest and pytest list, of one tier or of all."""
-    programs = json.loads(output_of("ctest", "--test-dir", "build/release", "--show-only=json-v1", *(["-L", tier] if tier else [])))
+    programs = json.loads(output_of("ctest", "--test-dir", build, "--show-only=json-v1", *(["-L", tier] if tier else [])))
     node_ids = output_of(sys.executable, "-m", "pytest", "-q", "--collect-only", "-m", tier).splitlines()
     return {test["name"] for test in programs["tests"]} | {python_name(line) for line in node_ids if "::" in line}
 
@@ -73,23 +73,34 @@ def missing_cases(expected: set[str], results: Iterable[tuple[str, str]], long: 
     return sorted(expected - covered - {name.partition("[")[0] for name in covered})
 
 
+def describe_omitted(names: list[str]) -> str:
+    python = sum(name.startswith("tests.") for name in names)
+    unit = sum("." in name for name in names) - python
+    return f"""Left out: {python} Python cases, and {len(names) - python - unit} test programs and simulator runs with {unit} unit cases.
+  scripts/test --all    the other unit tests, whole-node simulation, fault injection, upgrades, backends and model clients
+  scripts/test --full   what CI runs: also the console, packages, deployments and linters
+  scripts/test --asan, --tsan and --long: sanitizers, and the suites that take hours"""
+
+
 def main() -> None:
-    if len(sys.argv) != 2:
+    if len(sys.argv) < 3 or sys.argv[3:] not in ([], ["--partial"]):
         sys.exit(__doc__)
+    build, partial = sys.argv[2], len(sys.argv) > 3
     results = []
     for directory in sorted(Path(sys.argv[1]).glob("*/*/")):
         found = [outcome for report in directory.glob("*.xml") for outcome in outcomes(report)]
         print(f"{directory.parent.name:8} {directory.name:7} {len(found):5} cases")
         results += found
-    missing = missing_cases(written_cases(ROOT) | registered_cases(), results, registered_cases("long"))
+    missing = missing_cases(written_cases(ROOT) | registered_cases(build), results, set() if partial else registered_cases(build, "long"))
     for name, outcome in results:
         if outcome != "passed":
             print(f"{outcome}: {name}")
-    for name in missing:
-        print(f"no tier runs {name}")
     totals = Counter(outcome for _, outcome in results)
     print(f"{totals['passed']} passed, {totals['failed']} failed, {totals['skipped']} skipped")
-    sys.exit(1 if missing else 0)
+    if partial:
+        print(describe_omitted(missing))
+    elif missing:
+        sys.exit("\n".join(f"no tier runs {name}" for name in missing))
 
 
 if __name__ == "__main__":

@@ -1,6 +1,6 @@
 """A case that is written but never runs is reported."""
 
-from tests.lint.executed_cases import missing_cases, outcomes, written_cases
+from tests.lint.executed_cases import describe_omitted, missing_cases, outcomes, written_cases
 
 FILES = {
     "tests/a_test.cc": "TEST(A, Runs) {}\nTEST_P(B,\n  Runs) {}\n#if 0\nTEST_F(A, CompiledOut) {}\n#endif\nTEST(A, Skips) {}\nTEST(A, DISABLED_Off) {}\n",
@@ -27,3 +27,8 @@ def test_cases_that_no_tier_runs_are_found(tmp_path):
         "tests.misnamed.test_lost",
         "tests.test_b.test_runs[two]",
     ]
+
+
+def test_omitted_cases_are_counted_by_kind():
+    text = describe_omitted(["tests.test_a.test_b[0.5]", "sim_nodes", "unit_http", "A.B", "A.C", "A.D"])
+    assert "1 Python cases, and 2 test programs and simulator runs with 3 unit cases" in text

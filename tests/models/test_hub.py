@@ -23,6 +23,7 @@ def model(seed: int, weight_bytes: int = MB) -> dict[str, bytes]:
 
 
 @pytest.mark.sanitized
+@pytest.mark.external
 def test_the_hub_sends_each_requested_file_once(site: Site) -> None:
     wanted = model(1, 5 * MB) | {"tokenizer.json": random_bytes(300_000, 2), "empty": b"", "nested/resolve/100%25 ü#.txt": b"odd", "copy.txt": b"odd"}
     commit = site.hub.publish("Acme/Big_-_Model", wanted | {"unused.bin": random_bytes(MB, 3)})
@@ -39,6 +40,7 @@ def test_the_hub_sends_each_requested_file_once(site: Site) -> None:
     assert output_of(site.client(code)).endswith(f"{len(wanted)} []")
 
 
+@pytest.mark.sanitized
 def test_requests_to_all_nodes_wait_for_one_slow_import(site: Site) -> None:
     commit = site.hub.publish("acme/slow", {"slow.json": b"x" * 1000})
     held = site.hub.held["slow.json"] = threading.Event()

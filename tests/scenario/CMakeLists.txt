@@ -8,3 +8,4 @@ add_test(NAME scenario_raft_mutants COMMAND raft_scenario --mutants 15 ${CMAKE_C
 set_tests_properties(scenario_raft PROPERTIES TIMEOUT 300 LABELS sim)
 set_tests_properties(scenario_raft_mutants PROPERTIES TIMEOUT 300 LABELS "sim;mutants")
 add_dependencies(kraken_simulators raft_scenario)
+kraken_label_test(scenario_raft raft_scenario default)

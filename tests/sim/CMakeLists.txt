@@ -14,6 +14,7 @@ if(KRAKEN_SANITIZE)
 endif()
 add_test(NAME sim_raft_seeds COMMAND raft_sim --from 1 --count ${seeds})
 set_tests_properties(sim_raft_seeds PROPERTIES TIMEOUT 600 LABELS sim)
+kraken_label_test(sim_raft_seeds raft_sim default)
 add_test(NAME sim_raft_mutants COMMAND raft_sim --mutants --from 1 --count 2000)
 set_tests_properties(sim_raft_mutants PROPERTIES TIMEOUT 600 LABELS "sim;mutants")
 

@@ -133,7 +133,7 @@ struct Backing::Process : std::enable_shared_from_this<Process> {
     std::optional<Digest> digest;
     Time until{};
   };
-  std::map<std::string, Known> known;  // as src/blobs/backend_tags.h remembers tags
+  std::map<std::string, Known> known;  // the backend's tags, as last read
 };
 
 }  // namespace kraken::sim::whole

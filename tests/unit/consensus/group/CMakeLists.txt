@@ -7,7 +7,7 @@ kraken_unit_test(unit_consensus_group_cluster THREADS
   SOURCES applier_test.cc cluster_test.cc fences_test.cc log_writer_test.cc membership_test.cc readiness_test.cc reads_test.cc recovery_test.cc take_rows_test.cc tls_links_test.cc transport_test.cc versions_test.cc
   DEPS ${group_deps})
 if(NOT KRAKEN_SANITIZE)  # it has a time limit
-  kraken_unit_test(unit_consensus_group_pause MEASURES SOURCES pause_test.cc DEPS ${group_deps})
+  kraken_unit_test(unit_consensus_group_pause SOURCES pause_test.cc DEPS ${group_deps})
 endif()
 kraken_unit_test(unit_consensus_group_snapshot THREADS
   SOURCES snapshot_test.cc snapshot_transfer_test.cc

@@ -1,1 +1,1 @@
-kraken_unit_test(unit_src_p2p_swarm SOURCES swarm_test.cc giver_test.cc simulated_swarm_test.cc DEPS kraken_src_p2p_swarm)
+kraken_unit_test(unit_src_p2p_swarm DEFAULT SOURCES swarm_test.cc giver_test.cc simulated_swarm_test.cc DEPS kraken_src_p2p_swarm)
