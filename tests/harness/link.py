@@ -40,13 +40,15 @@ class Link:
                     near.close()
                     continue
                 self.open += [near, far]
+                if self.is_cut:  # since connect()
+                    self.hang_up((near, far))
                 last_sender = [far]
                 for source, sink in ((near, far), (far, near)):
-                    sink.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
                     threading.Thread(target=self.pass_on, args=(source, sink, last_sender), daemon=True).start()
 
     def pass_on(self, source: socket.socket, sink: socket.socket, last_sender: list[socket.socket]) -> None:
         with contextlib.suppress(OSError):
+            sink.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             while data := source.recv(1 << 16):
                 if last_sender[0] is not source:  # the bytes that follow were under way at the same time
                     last_sender[0] = source
