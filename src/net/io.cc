@@ -13,6 +13,7 @@
 #include <cerrno>
 
 #include "src/base/page_cache.h"
+#include "src/net/manual_clock.h"
 #include "src/net/timer.h"
 
 namespace kraken::net {
@@ -263,7 +264,9 @@ class Parts {
 
 Task<void> write_all(Socket& socket, Pieces pieces, Watchdog* watchdog) {
   Parts parts(pieces);
-  const int flags = MSG_NOSIGNAL | MSG_DONTWAIT | (pieces.more ? MSG_MORE : 0);
+  // The kernel holds such bytes back for up to 200 ms of real time, which a manual clock would skip.
+  const bool more = pieces.more && ManualClock::current() == nullptr;
+  const int flags = MSG_NOSIGNAL | MSG_DONTWAIT | (more ? MSG_MORE : 0);
   while (!parts.empty()) {
     const ssize_t n = parts.send(socket.native_handle(), flags);
     if (n >= 0) {
