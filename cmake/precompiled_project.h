@@ -69,7 +69,7 @@ inline void use_basic_types(const kraken::Digest& digest, std::string text) {
 #include "http/errors.h"
 #include "http/router.h"
 #include "http/url.h"
-#include "src/base/remembered.h"
+#include "src/base/ttl_cache.h"
 #include "src/blobs/service.h"
 #include "src/core/manifest.h"
 #include "src/core/peer.h"

@@ -16,7 +16,7 @@
 #include "http/client.h"
 #include "src/access/jwks.h"
 #include "src/access/tokens.h"
-#include "src/base/remembered.h"
+#include "src/base/ttl_cache.h"
 #include "src/net/event.h"
 #include "src/net/file_pool.h"
 
@@ -66,7 +66,7 @@ class Issuers {
   mutable std::mutex mutex_;
   std::vector<std::shared_ptr<Issuer>> issuers_;
   std::atomic<std::uint64_t> generation_{0};  // of the issuers and their keys; part of the keys of known_
-  Remembered<Token> known_;
+  TtlCache<Token> known_;
 };
 
 }  // namespace kraken::access

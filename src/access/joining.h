@@ -13,7 +13,7 @@
 #include "src/access/agent_names.h"
 #include "src/access/guesses.h"
 #include "src/access/join_tokens.h"
-#include "src/base/remembered.h"
+#include "src/base/ttl_cache.h"
 #include "src/core/join_token.h"
 #include "src/net/certificates.h"
 #include "src/net/event.h"
@@ -108,7 +108,7 @@ class Joining {
   Guesses guesses_;
   net::Semaphore turns_;  // on loop_
 
-  Remembered<bool> reserved_;  // by key
+  TtlCache<bool> reserved_;  // by key
   std::mutex mutex_;
   std::map<std::string, AgentNames::Holder> observed_;  // guarded by mutex_
   net::Event has_observed_;

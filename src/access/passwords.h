@@ -9,7 +9,7 @@
 #include <string>
 
 #include "src/access/htpasswd.h"
-#include "src/base/remembered.h"
+#include "src/base/ttl_cache.h"
 #include "src/net/event.h"
 #include "src/net/file_pool.h"
 #include "src/net/task.h"
@@ -44,7 +44,7 @@ class Passwords {
   std::shared_ptr<const Htpasswd> users_;
   std::map<std::string, std::string> marks_;            // of users_
   std::map<std::string, std::shared_ptr<Look>> looks_;  // under way
-  Remembered<bool> right_;
+  TtlCache<bool> right_;
   net::FilePool hashing_;
 };
 

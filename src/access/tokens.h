@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "http/need.h"
-#include "src/base/remembered.h"
+#include "src/base/ttl_cache.h"
 #include "src/net/certificates.h"
 
 namespace kraken::access {
@@ -72,7 +72,7 @@ class Tokens {
   std::string cache_key(std::string_view text) const;
   Result<Verified> verify(const std::string& text, WallTime now) const;
   const std::shared_ptr<const net::Certificates> certificates_;
-  mutable Remembered<Token> known_;
+  mutable TtlCache<Token> known_;
 };
 
 }  // namespace kraken::access

@@ -2,7 +2,7 @@
 
 #include "consensus/group/identity.h"
 #include "consensus/group/log_store.h"
-#include "src/blobs/file_hasher.h"
+#include "src/blobs/upkeep/file_hasher.h"
 #include "src/metadata/state/keys.h"
 #include "src/metadata/state/shards.h"
 #include "storage/blob/layout.h"

@@ -8,8 +8,8 @@
 #include "http/router.h"
 #include "http/url.h"
 #include "src/admin/ask_nodes.h"
-#include "src/blobs/hash_scrubber.h"
-#include "src/blobs/scrubber.h"
+#include "src/blobs/upkeep/hash_scrubber.h"
+#include "src/blobs/upkeep/scrubber.h"
 #include "src/tasks/repair.h"
 
 namespace kraken::admin {

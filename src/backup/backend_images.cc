@@ -1,6 +1,6 @@
 #include "src/backup/backend_images.h"
 
-#include "src/blobs/proof.h"
+#include "src/blobs/backends/proof.h"
 #include "src/core/manifest.h"
 
 namespace kraken::backup {

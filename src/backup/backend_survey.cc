@@ -1,7 +1,7 @@
 #include "src/backup/backend_survey.h"
 
 #include "src/backup/stream.h"
-#include "src/blobs/backend_names.h"
+#include "src/blobs/backends/backend_names.h"
 #include "src/core/manifest.h"
 #include "src/metadata/catalog.h"
 #include "src/metadata/image.h"

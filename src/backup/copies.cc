@@ -2,7 +2,7 @@
 
 #include "src/backup/content.h"
 #include "src/backup/operations.h"
-#include "src/blobs/hash_scrubber.h"
+#include "src/blobs/upkeep/hash_scrubber.h"
 
 namespace kraken::backup {
 namespace {

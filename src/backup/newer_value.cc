@@ -1,6 +1,6 @@
 #include "src/backup/newer_value.h"
 
-#include "src/blobs/backend_versions.h"
+#include "src/blobs/backends/backend_versions.h"
 #include "src/metadata/tag_history.h"
 
 namespace kraken::backup {

@@ -7,7 +7,7 @@
 #include "src/backup/operations.h"
 #include "src/backup/permissions.h"
 #include "src/backup/succession.h"
-#include "src/blobs/backing.h"
+#include "src/blobs/backends/backing.h"
 #include "src/metadata/aliases.h"
 #include "src/tasks/retention.h"
 #include "storage/backend/backends.h"

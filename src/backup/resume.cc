@@ -2,7 +2,7 @@
 #include "src/backup/newer_value.h"
 #include "src/backup/operations.h"
 #include "src/backup/succession.h"
-#include "src/blobs/backend_versions.h"
+#include "src/blobs/backends/backend_versions.h"
 #include "src/metadata/catalog.h"
 #include "src/metadata/client_ask.h"
 #include "src/remotes/comparison.h"

@@ -6,7 +6,7 @@
 #include "http/router.h"
 #include "src/backup/content.h"
 #include "src/backup/service.h"
-#include "src/blobs/hash_scrubber.h"
+#include "src/blobs/upkeep/hash_scrubber.h"
 
 namespace kraken::backup {
 namespace {

@@ -1,6 +1,8 @@
 kraken_library(kraken_src_blobs
-  SOURCES backed.cc backing.cc backend_importer.cc backend_names.cc collector.cc coming.cc component.cc disk.cc endpoints.cc evict.cc evictor.cc fetch.cc follow.cc forward.cc http_peers.cc ingest.cc large_buffers.cc leave.cc locks.cc members.cc metainfo_cache.cc plan.cc proof.cc push.cc refresh.cc
-    backend_fetch.cc backend_ranges.cc describer.cc hash_feed.cc piece_hashes.cc swarm_copies.cc
-    read.cc resumed.cc runs.cc scrubber.cc service.cc sessions.cc spans.cc stall_watch.cc
-    backend_versions.cc file_hasher.cc hash_scrubber.cc
+  SOURCES
+    component.cc endpoints.cc forward.cc http_peers.cc locks.cc runs.cc service.cc
+    receiving/follow.cc receiving/ingest.cc receiving/large_buffers.cc receiving/push.cc receiving/sessions.cc receiving/spans.cc receiving/swarm_copies.cc
+    reading/describer.cc reading/growing.cc reading/hash_feed.cc reading/metainfo_cache.cc reading/piece_hashes.cc reading/read.cc reading/refresh.cc
+    backends/backed.cc backends/backend_fetch.cc backends/backend_importer.cc backends/backend_names.cc backends/backend_ranges.cc backends/backend_versions.cc backends/backing.cc backends/members.cc backends/proof.cc backends/resumed.cc backends/stall_watch.cc
+    upkeep/collector.cc upkeep/disk.cc upkeep/evict.cc upkeep/evictor.cc upkeep/fetch.cc upkeep/file_hasher.cc upkeep/hash_scrubber.cc upkeep/leave.cc upkeep/plan.cc upkeep/scrubber.cc
   DEPS kraken_src_base kraken_src_core kraken_src_ring kraken_src_net kraken_http kraken_storage_backend kraken_storage_blob kraken_src_metadata)

@@ -5,9 +5,9 @@
 #include <memory>
 #include <mutex>
 
-#include "src/blobs/ingest.h"
 #include "src/blobs/locks.h"
-#include "src/blobs/metainfo_cache.h"
+#include "src/blobs/reading/metainfo_cache.h"
+#include "src/blobs/receiving/ingest.h"
 #include "src/blobs/runs.h"
 #include "src/blobs/service.h"
 #include "src/metadata/client.h"

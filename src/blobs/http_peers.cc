@@ -7,7 +7,7 @@
 #include "http/url.h"
 #include "src/blobs/endpoints.h"
 #include "src/blobs/forward.h"
-#include "src/blobs/spans.h"
+#include "src/blobs/receiving/spans.h"
 
 namespace kraken::blobs {
 namespace {

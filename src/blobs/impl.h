@@ -2,8 +2,8 @@
 // The components behind Service. Each owns its state and refers only to those declared before it. Private to src/blobs.
 
 
-#include "src/blobs/collector.h"
-#include "src/blobs/describer.h"
+#include "src/blobs/upkeep/collector.h"
+#include "src/blobs/reading/describer.h"
 
 namespace kraken::blobs {
 

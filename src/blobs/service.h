@@ -21,8 +21,8 @@
 
 #include "src/base/clock.h"
 #include "src/base/error.h"
-#include "src/blobs/evictable.h"
-#include "src/blobs/hash_feed.h"
+#include "src/blobs/upkeep/evictable.h"
+#include "src/blobs/reading/hash_feed.h"
 #include "src/blobs/peers.h"
 #include "src/core/digest.h"
 #include "src/core/digest_name.h"

@@ -3,7 +3,7 @@
 // manifest is read and pushed with all that it reaches by the one function for that (src/metadata/manifest_push.h).
 // Threads: any. What is passed to the constructor outlives it.
 
-#include "src/blobs/backend_names.h"
+#include "src/blobs/backends/backend_names.h"
 #include "src/build_index/routes.h"
 #include "src/metadata/client.h"
 #include "src/metadata/manifest_push.h"

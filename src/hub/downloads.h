@@ -4,7 +4,7 @@
 
 #include "http/exchange.h"
 #include "src/artifact/files.h"
-#include "src/base/remembered.h"
+#include "src/base/ttl_cache.h"
 #include "src/registry/registry.h"
 
 namespace kraken::hub {
@@ -22,7 +22,7 @@ class Downloads {
   net::Task<> attempt(Transfer& transfer);
 
   /// Blobs whose source failed after a client got part of them. That part may be wrong, and a resume would complete it.
-  Remembered<bool> suspect_{10'000};
+  TtlCache<bool> suspect_{10'000};
 };
 
 }  // namespace kraken::hub

@@ -1,7 +1,7 @@
 #pragma once
 // Finds the manifest that a request's revision stands for. Threads: any loop.
 
-#include "src/base/remembered.h"
+#include "src/base/ttl_cache.h"
 #include "src/hub/imports.h"
 #include "src/hub/responses.h"
 #include "src/registry/registry.h"
@@ -29,8 +29,8 @@ class Revisions {
   registry::Manifests& manifests_;
   Imports& imports_;
   // Clients make two requests for each file. These keep them from reaching a node.
-  Remembered<std::shared_ptr<const Revision>> by_commit_{32};
-  Remembered<bool> polled_{10'000};
+  TtlCache<std::shared_ptr<const Revision>> by_commit_{32};
+  TtlCache<bool> polled_{10'000};
 };
 
 }  // namespace kraken::hub

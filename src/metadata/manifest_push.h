@@ -17,7 +17,7 @@
 #include <string>
 #include <vector>
 
-#include "src/base/remembered.h"
+#include "src/base/ttl_cache.h"
 #include "src/core/manifest.h"
 #include "src/metadata/client.h"
 
@@ -71,7 +71,7 @@ net::Task<ManifestPushed> push_manifest(Client& client, ManifestPush push, Manif
 net::Task<> import_manifest(Client& client, ManifestPush push);
 
 /// The media types of manifests that were seen to be images, by digest: that never changes.
-using KnownImages = Remembered<std::string>;
+using KnownImages = TtlCache<std::string>;
 
 /// Names an image that the repository has, without a look at its bytes: one entry. nullopt: it has to be pushed, since the repository does not
 /// have it, or since it is an index, whose children are looked at.

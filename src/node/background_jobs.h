@@ -4,9 +4,9 @@
 #include <memory>
 
 #include "src/backup/service.h"
-#include "src/blobs/backend_versions.h"
-#include "src/blobs/evictor.h"
-#include "src/blobs/hash_scrubber.h"
+#include "src/blobs/backends/backend_versions.h"
+#include "src/blobs/upkeep/evictor.h"
+#include "src/blobs/upkeep/hash_scrubber.h"
 #include "src/jobs/scheduler.h"
 #include "src/node/pulls.h"
 #include "src/node/storage.h"

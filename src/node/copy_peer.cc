@@ -1,6 +1,6 @@
 #include "src/node/copy_peer.h"
 
-#include "src/blobs/refresh.h"
+#include "src/blobs/reading/refresh.h"
 #include "src/net/file_pool.h"
 
 namespace kraken::node {

@@ -4,11 +4,11 @@
 #include <memory>
 #include <string>
 
-#include "src/blobs/backend_importer.h"
-#include "src/blobs/backend_names.h"
+#include "src/blobs/backends/backend_importer.h"
+#include "src/blobs/backends/backend_names.h"
 #include "src/blobs/http_peers.h"
-#include "src/blobs/scrubber.h"
 #include "src/blobs/service.h"
+#include "src/blobs/upkeep/scrubber.h"
 #include "src/hub/import/importer.h"
 #include "src/node/metadata.h"
 #include "src/proxy/cluster_blobs.h"

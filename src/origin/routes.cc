@@ -6,7 +6,7 @@
 #include "http/range.h"
 #include "src/base/hex.h"
 #include "src/blobs/endpoints.h"
-#include "src/blobs/refresh.h"
+#include "src/blobs/reading/refresh.h"
 #include "src/core/names.h"
 #include "src/core/peer.h"
 #include "src/origin/handlers.h"

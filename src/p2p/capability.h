@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "src/base/clock.h"
-#include "src/base/remembered.h"
+#include "src/base/ttl_cache.h"
 #include "src/core/digest.h"
 #include "src/core/peer.h"
 #include "src/net/certificates.h"
@@ -63,8 +63,8 @@ class Capabilities {
                            WallTime now) const;
 
   const std::shared_ptr<const net::Certificates> certificates_;
-  mutable Remembered<Capability> known_;  // by the text's hash
-  mutable Remembered<Signer> signers_;    // by that of the certificate
+  mutable TtlCache<Capability> known_;  // by the text's hash
+  mutable TtlCache<Signer> signers_;    // by that of the certificate
 };
 
 }  // namespace kraken::p2p

@@ -1,6 +1,6 @@
 #include "src/preheat/fetch.h"
 
-#include "src/blobs/refresh.h"
+#include "src/blobs/reading/refresh.h"
 
 namespace kraken::preheat {
 namespace {

@@ -1,7 +1,7 @@
 #pragma once
 // Brings blobs to the nodes. Transfers continue in the background. Threads: any loop. `blobs` outlives each call.
 
-#include "src/blobs/backend_importer.h"
+#include "src/blobs/backends/backend_importer.h"
 #include "src/blobs/service.h"
 
 namespace kraken::preheat {

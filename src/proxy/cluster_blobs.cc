@@ -1,7 +1,7 @@
 #include "src/proxy/cluster_blobs.h"
 
 #include "src/blobs/forward.h"
-#include "src/blobs/refresh.h"
+#include "src/blobs/reading/refresh.h"
 #include "src/blobs/service.h"
 
 namespace kraken::proxy {

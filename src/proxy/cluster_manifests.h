@@ -5,7 +5,7 @@
 // backend has; null: there are none.
 // Threads: any. What is passed to the constructor outlives it.
 
-#include "src/blobs/backend_names.h"
+#include "src/blobs/backends/backend_names.h"
 #include "src/metadata/client.h"
 #include "src/metadata/manifest_push.h"
 #include "src/registry/registry.h"

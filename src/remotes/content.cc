@@ -5,7 +5,7 @@
 #include <set>
 
 #include "src/base/file.h"
-#include "src/blobs/refresh.h"
+#include "src/blobs/reading/refresh.h"
 #include "src/core/manifest.h"
 #include "src/metadata/catalog.h"
 #include "src/metadata/replicated.h"

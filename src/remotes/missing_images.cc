@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "src/base/log.h"
-#include "src/blobs/resumed.h"
+#include "src/blobs/backends/resumed.h"
 #include "src/core/manifest.h"
 #include "src/net/deadline.h"
 #include "src/net/parallel.h"

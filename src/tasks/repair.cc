@@ -4,7 +4,7 @@
 
 #include "src/base/backoff.h"
 #include "src/base/log.h"
-#include "src/blobs/garbage.h"
+#include "src/blobs/upkeep/garbage.h"
 #include "src/net/deadline.h"
 #include "src/tasks/repair_impl.h"
 

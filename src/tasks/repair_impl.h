@@ -11,7 +11,7 @@
 #include <utility>
 
 #include "src/base/metrics.h"
-#include "src/blobs/plan.h"
+#include "src/blobs/upkeep/plan.h"
 #include "src/blobs/service.h"
 #include "src/net/event.h"
 #include "src/net/scope.h"

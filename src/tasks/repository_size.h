@@ -3,7 +3,7 @@
 
 #include <atomic>
 
-#include "src/base/remembered.h"
+#include "src/base/ttl_cache.h"
 #include "src/metadata/client.h"
 
 namespace kraken::tasks {
@@ -22,7 +22,7 @@ class RepositorySizes {
 
  private:
   metadata::Client& metadata_;
-  Remembered<RepositorySize> recent_{10'000};
+  TtlCache<RepositorySize> recent_{10'000};
   std::atomic<int> scans_{0};
 };
 

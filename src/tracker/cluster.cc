@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "src/blobs/refresh.h"
+#include "src/blobs/reading/refresh.h"
 #include "src/net/deadline.h"
 
 namespace kraken::tracker {

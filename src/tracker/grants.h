@@ -9,7 +9,7 @@
 #include <map>
 #include <string>
 
-#include "src/base/remembered.h"
+#include "src/base/ttl_cache.h"
 #include "src/p2p/capability.h"
 #include "src/tracker/announce.h"
 
@@ -48,7 +48,7 @@ class Grants {
   const p2p::Capabilities capabilities_;
   const std::function<bool()> is_on_;
   const RepositoriesOf repositories_of_;
-  Remembered<InfoHash> members_;  // of blobs that a repository has, by the hash of both names
+  TtlCache<InfoHash> members_;  // of blobs that a repository has, by the hash of both names
 };
 
 }  // namespace kraken::tracker

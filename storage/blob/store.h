@@ -27,7 +27,7 @@
 #include "src/base/clock.h"
 #include "src/base/error.h"
 #include "src/base/file.h"
-#include "src/base/remembered.h"
+#include "src/base/ttl_cache.h"
 #include "src/core/digest.h"
 #include "src/core/digest_name.h"
 #include "src/core/metainfo.h"
@@ -229,7 +229,7 @@ class Store {
   UniqueFd lock_;
   std::atomic<std::uint64_t> in_flight_bytes_{0};
   std::unique_ptr<Syncer> syncer_;
-  mutable Remembered<std::string> recent_{128};  // 4 MB at most
+  mutable TtlCache<std::string> recent_{128};  // 4 MB at most
   std::mutex mutex_;  // all below
   std::bitset<65536> folders_;  // by the digest's first 16 bits: known to be there, durably
   std::unordered_map<Digest, Compared> compared_;

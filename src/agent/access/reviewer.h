@@ -7,7 +7,7 @@
 #include "src/access/guesses.h"
 #include "src/access/review.h"
 #include "src/agent/cluster/cluster.h"
-#include "src/base/remembered.h"
+#include "src/base/ttl_cache.h"
 
 namespace kraken::agent {
 
@@ -25,7 +25,7 @@ class Reviewer {
   Cluster& cluster_;
   const std::size_t node_;  // always the same one, which counts failed logins and caches good ones
   std::string secret_;      // keeps the keys of approved_ from being password hashes
-  Remembered<access::ReviewResult> approved_;
+  TtlCache<access::ReviewResult> approved_;
   access::Guesses guesses_;  // against approved_
 };
 

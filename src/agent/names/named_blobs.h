@@ -7,7 +7,7 @@
 #include <string>
 
 #include "src/agent/cluster/cluster.h"
-#include "src/base/remembered.h"
+#include "src/base/ttl_cache.h"
 
 namespace kraken::agent {
 
@@ -40,7 +40,7 @@ class NamedBlobs {
   const bool is_on_;
   const Duration grace_;
   std::atomic<MonotonicTime> retry_at_{MonotonicTime::min()};  // after a timeout
-  Remembered<Verdict> verdicts_{kMost};                        // by the hash of both names
+  TtlCache<Verdict> verdicts_{kMost};                          // by the hash of both names
 };
 
 }  // namespace kraken::agent

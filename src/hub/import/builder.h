@@ -3,7 +3,7 @@
 // fetched. The others have to be, to learn it. Threads: any loop.
 
 #include "src/artifact/files.h"
-#include "src/base/remembered.h"
+#include "src/base/ttl_cache.h"
 #include "src/blobs/service.h"
 #include "src/metadata/client.h"
 #include "storage/backend/huggingface/hub_client.h"
@@ -37,8 +37,8 @@ class Builder {
   blobs::Service& blobs_;
   net::FilePool& pool_;
   backend::Slots builds_{8};
-  backend::Slots downloads_{8};        // each holds a file in memory
-  Remembered<Digest> stored_{50'000};  // by git hash and repository: for the next attempt, and the next commit
+  backend::Slots downloads_{8};      // each holds a file in memory
+  TtlCache<Digest> stored_{50'000};  // by git hash and repository: for the next attempt, and the next commit
 };
 
 }  // namespace kraken::hub

@@ -17,7 +17,7 @@ constexpr Duration kResultTtl = 3s;  // agents try each node in turn, which must
 constexpr std::size_t kRunsMax = 1000;
 
 template <class Value>
-void remember(Remembered<Value>& cache, std::string key, std::type_identity_t<Value> value, Duration ttl) {
+void remember(TtlCache<Value>& cache, std::string key, std::type_identity_t<Value> value, Duration ttl) {
   const WallTime now = system_clock().wall();
   cache.add(std::move(key), std::move(value), now + ttl, now);
 }

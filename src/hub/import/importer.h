@@ -48,10 +48,10 @@ class Importer final : public Imports, public backend::HubCatalog {
 
   const Deps deps_;
   Builder builder_{deps_.metadata, deps_.blobs, deps_.pool};
-  Remembered<std::string> spellings_{1000};                       // by repository
-  Remembered<bool> at_hub_{1000};                                 // repositories that lacked only a revision
-  Remembered<Result<Digest>> built_{1000};                        // by commit tag, briefly
-  Remembered<std::shared_ptr<const artifact::Files>> files_{16};  // by manifest
+  TtlCache<std::string> spellings_{1000};                       // by repository
+  TtlCache<bool> at_hub_{1000};                                 // repositories that lacked only a revision
+  TtlCache<Result<Digest>> built_{1000};                        // by commit tag, briefly
+  TtlCache<std::shared_ptr<const artifact::Files>> files_{16};  // by manifest
   blobs::Runs runs_;
   net::Scope scope_;  // last
 };

@@ -6,7 +6,7 @@
 #include <set>
 #include <string>
 
-#include "src/base/remembered.h"
+#include "src/base/ttl_cache.h"
 #include "storage/backend/backend.h"
 #include "storage/backend/registry/registry_client.h"
 
@@ -49,7 +49,7 @@ class Registry final : public Backend {
   net::Task<std::vector<std::string>> referrers(std::string key);
 
   RegistryClient client_;
-  Remembered<std::shared_ptr<const TagList>> tag_lists_{16};  // by repository
+  TtlCache<std::shared_ptr<const TagList>> tag_lists_{16};  // by repository
 };
 
 }  // namespace kraken::backend

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "src/blobs/backing.h"
+#include "src/blobs/backends/backing.h"
 
 namespace kraken::sim::whole {
 

@@ -1,5 +1,5 @@
 // One process of a node, as far as backends go: it runs tasks as src/tasks/executor.cc does, and lets copies go as
-// src/blobs/evictor.cc does. A killed one does nothing more, though what it had sent may still arrive.
+// src/blobs/upkeep/evictor.cc does. A killed one does nothing more, though what it had sent may still arrive.
 #pragma once
 
 #include <algorithm>

@@ -1,16 +1,16 @@
-#include "src/base/remembered.h"
-
 #include <gtest/gtest.h>
 
 #include <random>
 #include <vector>
+
+#include "src/base/ttl_cache.h"
 
 namespace kraken {
 namespace {
 
 TEST(Remembered, AFullOneStillKeepsWhatCameLately) {
   constexpr std::size_t kMost = 128;
-  Remembered<int> remembered(kMost);
+  TtlCache<int> remembered(kMost);
   std::mt19937 random(1);
   std::vector<std::string> keys;
   for (int i = 0; i < 10'000; ++i) {

@@ -1,6 +1,6 @@
 // A body's way into an upload, through large buffers and through its own.
 
-#include "src/blobs/ingest.h"
+#include "src/blobs/receiving/ingest.h"
 
 #include "tests/unit/src/blobs/cluster.h"
 

@@ -1,8 +1,8 @@
-// How a store ceases to have a blob, and the scrub: src/blobs/leave.cc, scrubber.cc.
+// How a store ceases to have a blob, and the scrub: src/blobs/upkeep/leave.cc, scrubber.cc.
 
 #include <fstream>
 
-#include "src/blobs/scrubber.h"
+#include "src/blobs/upkeep/scrubber.h"
 #include "tests/unit/src/blobs/cluster.h"
 
 namespace kraken::blobs {

@@ -1,4 +1,4 @@
-#include "src/blobs/plan.h"
+#include "src/blobs/upkeep/plan.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,6 +1,6 @@
 // Whose a blob is, as a backend tells it.
 
-#include "src/blobs/proof.h"
+#include "src/blobs/backends/proof.h"
 
 #include <gtest/gtest.h>
 

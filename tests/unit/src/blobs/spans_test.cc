@@ -1,8 +1,8 @@
 // The body of a copy, as its taker reads it.
 
-#include "src/blobs/spans.h"
+#include "src/blobs/receiving/spans.h"
 
-#include "src/blobs/ingest.h"
+#include "src/blobs/receiving/ingest.h"
 #include "tests/unit/src/blobs/cluster.h"
 
 namespace kraken::blobs {

@@ -2,7 +2,7 @@
 
 #include <fstream>
 
-#include "src/blobs/refresh.h"
+#include "src/blobs/reading/refresh.h"
 #include "src/core/manifest.h"
 #include "src/metadata/manifest_push.h"
 #include "tests/unit/src/blobs/cluster.h"

@@ -1,0 +1,87 @@
+#pragma once
+// Imports tags, manifests, referrers and SHA-512 names from backends into the catalog (src/metadata/catalog.h).
+//
+// An imported tag follows its backend: each node checks it at most once a minute, or per `upstream_ttl`, and keeps
+// serving it during an outage. Threads: any loop. Lifetime: stop() before the references go.
+
+#include "src/base/ttl_cache.h"
+#include "src/blobs/runs.h"
+#include "src/blobs/service.h"
+#include "src/metadata/catalog.h"
+#include "src/metadata/manifest_push.h"
+#include "storage/backend/backends.h"
+
+namespace kraken::blobs {
+
+class BackendImporter final : public metadata::Importer {
+ public:
+  BackendImporter(const backend::Backends& backends, metadata::Client& metadata, Service& blobs,
+                  metadata::ManifestReader read, net::Loop& loop, Duration upstream_ttl)
+      : backends_(backends),
+        metadata_(metadata),
+        blobs_(blobs),
+        read_(std::move(read)),
+        upstream_ttl_(upstream_ttl),
+        scope_(loop.executor()) {}
+  /// Starts importing what cluster version 2 served without rows.
+  void start() { scope_.spawn("blobs.migrate", migrate()); }
+  void stop() { scope_.stop_and_wait(); }
+
+  net::Task<metadata::TagFound> tag(Repository repository, TagName tag, metadata::TagFound known,
+                                    metadata::Intent intent) override;
+  net::Task<metadata::ManifestRow> manifest(Repository repository, Digest digest, metadata::Intent intent,
+                                            bool is_listed) override;
+  net::Task<> referrers(Repository repository, DigestName subject) override;
+  net::Task<> history(QualifiedTag name) override;
+  net::Task<> tags(Repository repository) override;
+  net::Task<> manifests(Repository repository) override;
+  net::Task<> blob(Repository repository, Digest digest) override { return blobs_.restore(repository.str(), digest); }
+  net::Task<Digest> alias(DigestName name) override;
+  /// Looks an absent or imported tag up now, and commits its value. kNotFound leaves the tag as it is.
+  net::Task<> refresh(QualifiedTag name);
+
+ private:
+  using Work = std::function<net::Task<>()>;
+  using Visitor = std::function<net::Task<>(std::string name)>;
+  /// Runs `work` once for all concurrent callers. kPending after `patience`; it then continues, up to `timeout`.
+  net::Task<> share(std::string key, Work work, Duration patience, Duration timeout);
+  /// Visits each name below `prefix`, unless that succeeded recently.
+  net::Task<> scan(const backend::Place& place, std::string prefix, Visitor visit);
+  net::Task<> scan_now(const backend::Place& place, std::string prefix, Visitor visit);
+  net::Task<> visit_tag(Repository repository, std::string name);
+  net::Task<> visit_manifest(Repository repository, std::string hex);
+
+  struct Lookup {
+    Result<Digest> digest;
+    bool is_late = false;  // its first caller had given up, so it also answers later ones
+  };
+  /// The backend's value. Concurrent callers share one request, which continues after they time out.
+  net::Task<Digest> look_up(const backend::Place& place, QualifiedTag name, std::optional<Digest> current);
+  net::Task<> look_up_now(const backend::Place& place, QualifiedTag name, std::string key, std::shared_ptr<Run> run);
+  /// What the tag should be now. `current` is what the catalog has.
+  net::Task<std::optional<Digest>> resolve(const backend::Place& place, QualifiedTag name,
+                                           std::optional<Digest> current);
+  net::Task<> commit_tag(QualifiedTag name, std::optional<Digest> digest, metadata::Expectation expect);
+  /// kNotFound unless the backend has the manifest for this repository.
+  net::Task<> check_manifest(const backend::Place& place, Repository repository, Digest digest, bool is_listed);
+  net::Task<std::string> read_manifest(Repository repository, Digest digest, bool is_listed);
+  net::Task<> commit_manifest(metadata::ManifestPush push);
+  /// The SHA-512 name of the manifest, if it was pushed by that.
+  net::Task<std::optional<DigestName>> import_sha512(Repository repository, Digest digest);
+  net::Task<> migrate();
+  net::Task<> migrate_tag(QualifiedTag name);
+  net::Task<> migrate_shard(metadata::ShardId shard);
+
+  const backend::Backends& backends_;
+  metadata::Client& metadata_;
+  Service& blobs_;
+  const metadata::ManifestReader read_;
+  const Duration upstream_ttl_;
+  TtlCache<std::optional<Digest>> resolved_{10'000};  // by repository:tag
+  TtlCache<Lookup> lookups_{10'000};                  // the same, and the catalog's value
+  TtlCache<bool> scanned_{10'000};                    // by backend and prefix
+  Runs runs_;
+  net::Scope scope_;  // last
+};
+
+}  // namespace kraken::blobs

@@ -1,0 +1,56 @@
+#pragma once
+// Describes a blob to its downloaders, wherever its bytes are: on a holder, on their way from a backend, or in a push.
+// All downloaders that ask this node share one watch, which follows the node that has the hashes and finds another
+// source if that fails. Private to src/blobs. Threads: any loop.
+
+#include "src/blobs/backends/backend_cache.h"
+
+namespace kraken::blobs {
+
+class Describer : public Component {
+ public:
+  Describer(Resources& resources, Uploads& uploads, ReplicaReader& reader, PieceHashes& hashes, BackendCache& cache)
+      : Component(resources), uploads_(uploads), reader_(reader), hashes_(hashes), cache_(cache) {}
+
+  // See the methods of Service with these names.
+  net::Task<TorrentInfo> describe(std::string name, Digest digest, HashQuery query);
+  net::Task<TorrentInfo> describe_stored(Known known);
+  net::Task<TorrentInfo> describe_here(HashRequest request);
+
+ private:
+  struct Watch {
+    HashFeed feed;
+    std::atomic<MonotonicTime> read_at{system_clock().monotonic()};
+    std::atomic<bool> is_incomplete{false};  // its last search
+  };
+  /// Where a watch gets its hashes.
+  struct Search {
+    HashRequest request;
+    std::string source = {};     // empty: none yet
+    std::string failed = {};     // the previous one, if it was unreachable
+    bool is_incomplete = false;  // a node that might be the source did not respond
+  };
+
+  /// nullopt: the repository does not have it.
+  net::Task<std::optional<metadata::BlobRow>> record(std::string name, Digest digest, bool only_local);
+  /// With the hashes that this node knows without asking.
+  net::Task<TorrentInfo> cached(Digest digest);
+  net::Task<void> run_watch(std::string key, std::shared_ptr<Watch> watch, Search search);
+  net::Task<void> follow(Watch& watch, Search& search);
+  net::Task<TorrentInfo> find_source(Search& search);
+  net::Task<TorrentInfo> ask_holders(Search& search, const metadata::BlobRow& row);
+  net::Task<TorrentInfo> ask_fetchers(Search& search);
+  /// In parallel; the first in order that knows the blob becomes the source.
+  net::Task<TorrentInfo> ask_all(Search& search, HashRequest::Of of, std::vector<std::string> labels);
+  net::Task<TorrentInfo> ask(std::string label, HashRequest request);
+
+  Uploads& uploads_;
+  ReplicaReader& reader_;
+  PieceHashes& hashes_;
+  BackendCache& cache_;
+  std::atomic<int> polls_{0};  // that are being held
+  std::mutex mutex_;
+  std::map<std::string, std::shared_ptr<Watch>> watches_;  // guarded by mutex_
+};
+
+}  // namespace kraken::blobs

@@ -1,0 +1,172 @@
+#pragma once
+// Upload sessions (sessions.cc), their copies in flight (follow.cc) and their commit on a write quorum (push.cc).
+// Private to src/blobs. Threads: any loop.
+
+#include <deque>
+#include <map>
+#include <set>
+
+#include "src/blobs/upkeep/replicas.h"
+#include "src/net/event.h"
+
+namespace kraken::blobs {
+
+/// Readers give up on a push that sends nothing for so long.
+inline constexpr Duration kPusherSilenceMax = std::chrono::seconds(30);
+
+/// Sends a session's bytes to one other owner while they arrive.
+struct Follower {
+  std::string label;
+  std::string transfer;  // its name there
+  std::optional<Digest> digest;
+  net::Event ended_event;
+  std::atomic<bool> ended{false};
+  Result<> result;                     // read once ended
+  std::atomic<bool> is_needed{false};  // the push places what it sent, or will
+};
+
+struct Session {
+  UploadId id;
+  Digest swarm;                          // random; names the swarm of a push
+  UploadHints hints;                     // whoever has the lease may add digest and bytes, under Uploads::mutex_
+  std::shared_ptr<blob::Upload> upload;  // from the first bytes on
+  std::atomic<std::uint64_t> received{0};
+  net::Event grown;
+  std::atomic<bool> complete{false};      // no more bytes come, and they are what the digest says
+  std::atomic<bool> is_as_hinted{false};  // once complete: a client may commit something else than it announced
+  std::atomic<bool> abandoned{false};
+  std::vector<std::shared_ptr<Follower>> followers;  // set by the first append
+  bool following = false;
+  std::optional<std::string> swarm_namespace;  // set: the followers take their copies from the swarm
+  /// Where the body of a request began that got no good answer yet: it may come again. Of whoever has the lease.
+  std::optional<std::uint64_t> unanswered;
+  net::Event freed;  // no request works on it any more, or one has begun to store it
+  // Guarded by Uploads::mutex_:
+  bool busy = false;  // a request works on it
+  MonotonicTime touched{};
+};
+
+/// The commit of a session: there from its beginning, and for a while afterwards, for whoever did not get the answer
+/// and asks again.
+struct Commit {
+  explicit Commit(const Digest& committed) : digest(committed) {}
+  const Digest digest;
+  net::Event ended_event;
+  std::atomic<bool> ended{false};
+  Result<bool> outcome;  // of the commit; read once ended
+};
+
+/// What a request finds: a session for itself alone, or how that ends, or, where it asked to commit, both.
+struct LeasedSession {
+  std::shared_ptr<Session> session;
+  std::shared_ptr<Commit> ending;
+};
+
+/// What a request hears that wants something else of the session than this commit.
+std::unexpected<Error> closed_to(const Commit& ending, const UploadId& id, Code while_it_stores);
+
+/// After an error with this code the same request may succeed, and the session stays.
+bool is_retryable(Code code);
+
+class Uploads;
+
+/// The right to work on a session. Released by the request that took it when all its writes have ended, or, where that
+/// request was cancelled, by the last of those writes.
+class Lease {
+ public:
+  Lease(std::shared_ptr<Uploads> uploads, std::shared_ptr<Session> session)
+      : uploads_(std::move(uploads)), session_(std::move(session)) {}
+  ~Lease() { release(); }
+  Lease(const Lease&) = delete;
+  Lease& operator=(const Lease&) = delete;
+  void release();
+
+ private:
+  std::shared_ptr<Uploads> uploads_;
+  std::shared_ptr<Session> session_;
+  std::atomic<bool> released_{false};
+};
+
+class Uploads : public Component {
+ public:
+  Uploads(Resources& resources, Disk& disk, Replicas& replicas)
+      : Component(resources), disk_(disk), replicas_(replicas) {}
+
+  net::Task<UploadId> start_upload(UploadHints hints);
+  net::Task<std::uint64_t> append(UploadId id, std::optional<std::uint64_t> offset, std::optional<std::uint64_t> length,
+                                  BodyReader body, Resent resent);
+  net::Task<void> append_last(UploadId id, DigestName digest, std::optional<std::uint64_t> offset,
+                              std::optional<std::uint64_t> length, BodyReader body);
+  Result<std::uint64_t> upload_bytes(const UploadId& id) const;
+  net::Task<void> cancel_upload(UploadId id);
+  net::Task<void> sweep();
+  net::Task<bool> commit(UploadId id, Digest digest);
+  net::Task<bool> commit_named(UploadId id, DigestName name);
+  net::Task<void> push_again(Digest digest);
+  net::Task<StoreId> place_on(std::string label, std::shared_ptr<Session> session, Digest digest);
+  Result<std::unique_ptr<Source>> open_arriving(const Repository& repository, const Digest& digest) const;
+  /// kNotFound: nobody pushes it here. kPending: its size is unknown.
+  Result<std::shared_ptr<Session>> find_push(const Repository& repository, const Digest& digest) const;
+  /// An upload that this node fills itself, with its file open.
+  net::Task<std::shared_ptr<Session>> start_internal(UploadHints hints);
+  /// These two are for the owner of such an upload, between its appends.
+  void replace_hints(Session& session, UploadHints hints);
+  void copy_through_swarm(const std::shared_ptr<Session>& session, std::string name);
+  /// Null: there is none.
+  std::shared_ptr<Session> find(const UploadId& id) const;
+  /// How many sessions have bytes.
+  std::size_t active() const;
+  void clear();
+
+ private:
+  friend class Lease;
+  /// What a request's body ends: its commit of this digest, where that is known yet.
+  struct Last {
+    std::optional<Digest> digest;
+  };
+  /// Both of them. `last`: the request is answered after that.
+  net::Task<std::uint64_t> receive(UploadId id, std::optional<std::uint64_t> offset,
+                                   std::optional<std::uint64_t> length, BodyReader body, Resent resent,
+                                   std::optional<Last> last);
+  /// Gives the session its place and its file, unless it has them. REQUIRES: the caller has the lease.
+  net::Task<void> open_file(std::shared_ptr<Session> session);
+  /// The one whose place may be given to another; null: all of them move. REQUIRES: mutex_.
+  std::shared_ptr<Session> longest_idle() const;
+
+  /// Begins the copies, if their owners can be known. `bytes`: so many the session will have at least.
+  void follow(const std::shared_ptr<Session>& session, std::optional<std::uint64_t> bytes);
+  net::Task<void> send_growing(std::shared_ptr<Session> session, std::shared_ptr<Follower> follower);
+  net::Task<void> await_swarm_copy(std::shared_ptr<Session> session, std::shared_ptr<Follower> follower);
+  net::Task<void> run_follower(std::shared_ptr<Session> session, std::shared_ptr<Follower> follower);
+
+  net::Task<StoreId> place_remotely(std::string label, std::shared_ptr<Session> session, Digest digest);
+  /// The SHA-256 of an upload that is to be committed by this name. All nodes know it by both from then on.
+  net::Task<Digest> digest_of(UploadId id, DigestName name);
+  /// What the commit that another request began answers.
+  net::Task<bool> outcome_of(std::shared_ptr<Commit> ending, UploadId id, Digest digest);
+  net::Task<bool> push(std::shared_ptr<Session> session, Digest digest);
+  net::Task<std::vector<metadata::Holder>> place_quorum(std::shared_ptr<Session> session, Digest digest,
+                                                        std::vector<metadata::Holder> have);
+  /// Waits for whoever works on the session: a request whose client or proxy went away ends soon, and may be this one.
+  net::Task<LeasedSession> take(UploadId id, std::optional<Digest> commit);
+  /// Ends the session: its bytes go, here and where they were sent.
+  void forget(const std::shared_ptr<Session>& session);
+  /// Its commit has this outcome: who waits for it is told, and after success also who asks later. After an error that
+  /// may pass the session stays.
+  void end(const std::shared_ptr<Session>& session, const std::shared_ptr<Commit>& ending, Result<bool> outcome);
+  /// Null while a node of the first release may be among those who get the copies, and where there are none.
+  std::shared_ptr<const Midstates> midstates_to_send(const blob::Upload& upload) const;
+
+  Disk& disk_;
+  Replicas& replicas_;
+  std::atomic<std::uint32_t> following_{0};  // followers that send
+
+  mutable std::mutex mutex_;  // the tables; never across a wait
+  std::map<UploadId, std::shared_ptr<Session>> sessions_;
+  std::set<std::shared_ptr<Session>> placed_;            // those with bytes
+  std::deque<UploadId> begun_;                           // the last that were started, oldest first
+  std::map<UploadId, std::shared_ptr<Commit>> endings_;  // of sessions that are being stored, and of the last that were
+  std::deque<UploadId> ended_;                           // the latter, oldest first
+};
+
+}  // namespace kraken::blobs
