@@ -30,6 +30,8 @@ struct Security {
   Writers writers = Writers::kAnybody;
   std::shared_ptr<Guard> guard = nullptr;  // null: nobody is asked who he is
   config::HostList plain_from = {};        // may use plain HTTP, like loopback
+  /// Unless null, hears of client certificates that could not be verified.
+  std::function<void(const std::string& address, std::string_view error)> rejected = nullptr;
 };
 
 /// How a connection came.

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "config/host.h"
+#include "http/client_pool.h"
 #include "http/host_line.h"
 #include "http/proxy.h"
 #include "http/wire.h"
@@ -21,6 +22,7 @@
 namespace kraken::http {
 
 namespace beast_http = boost::beast::http;
+using Lease = LoopPool::Lease;
 
 namespace {
 
@@ -32,82 +34,27 @@ constexpr std::uint64_t kFileStepBytes = 8 << 20;  // between two looks for an e
 constexpr Duration kEarlyAnswerTimeout = std::chrono::seconds(2);
 constexpr Duration kContinueTimeout = std::chrono::seconds(1);
 constexpr Duration kHandshakeTimeout = std::chrono::seconds(5);
+constexpr Duration kClusterHandshakeTimeout = std::chrono::seconds(30);  // a busy node queues handshakes
+// The kernel of even a frozen server acknowledges a short request at once. A NAT that forgot the connection does not.
+constexpr Duration kUnacknowledgedMax = std::chrono::seconds(2);
 
 }  // namespace
 
-/// One connection to one host; owned by whoever uses it, or by the pool while idle.
-struct ClientConnection {
-  explicit ClientConnection(net::Socket socket) : wire(std::move(socket)) {}
-  Wire wire;
-  std::optional<Proxy> proxy;  // that takes its plain requests; none in a tunnel
-  bool reused = false;
-  MonotonicTime idle_since{};
-};
-
-/// The connections of one loop. Touched on that loop only.
-struct LoopPool {
-  struct Host {
-    std::vector<std::unique_ptr<ClientConnection>> idle;  // the most recently used is last
-    std::size_t open = 0;                                 // in use and idle
-  };
-  std::unordered_map<std::string, Host> hosts;
-  std::size_t idle = 0;
-  MonotonicTime swept_at{};
-};
-
-/// A place in a host's count of open connections, for as long as it lives, with the connection if there is one.
-class Lease {
- public:
-  Lease() = default;
-  Lease(LoopPool& pool, LoopPool::Host& host) : pool_(&pool), host_(&host) { ++host.open; }
-  Lease(Lease&& other) noexcept
-      : connection(std::move(other.connection)),
-        pool_(std::exchange(other.pool_, nullptr)),
-        host_(std::exchange(other.host_, nullptr)) {}
-  Lease& operator=(Lease&& other) noexcept {
-    if (this != &other) {
-      drop();
-      connection = std::move(other.connection);
-      pool_ = std::exchange(other.pool_, nullptr);
-      host_ = std::exchange(other.host_, nullptr);
-    }
-    return *this;
-  }
-  ~Lease() { drop(); }
-
-  /// Closes the connection.
-  void drop() {
-    connection.reset();
-    if (host_ != nullptr) --host_->open;
-    host_ = nullptr;
-  }
-
-  void give_back(const ClientLimits& limits) {
-    if (host_ == nullptr) return;
-    if (!connection->wire.in.empty() || host_->idle.size() >= limits.idle_per_host_max ||
-        pool_->idle >= limits.idle_max)
-      return drop();
-    connection->wire.watchdog.disarm();
-    connection->wire.in.shrink();
-    connection->reused = true;
-    connection->idle_since = net::steady_now();
-    host_->idle.push_back(std::move(connection));
-    ++pool_->idle;
-    host_ = nullptr;  // its place in `open` goes on with it
-  }
-
-  std::unique_ptr<ClientConnection> connection;
-
- private:
-  LoopPool* pool_ = nullptr;
-  LoopPool::Host* host_ = nullptr;
-};
-
 namespace {
 
-/// Nothing to read and not closed. A server that closed an idle connection is seen here, most of the time.
-bool is_quiet(ClientConnection& connection) {
-  return connection.wire.stream.pending() == net::Stream::Pending::kNothing;
+/// To a member of the cluster.
+net::Task<ConnectionPtr> connect_within(net::HostPort to, Duration dial_timeout, std::shared_ptr<const net::TlsClient> tls, bool may_be_plain) {
+  KR_CO_TRY(auto socket, co_await net::dial(to.host, to.port, dial_timeout));
+  auto connection = std::make_unique<ClientConnection>(std::move(socket));
+  if (tls == nullptr) co_return std::move(connection);
+  connection->limit_unacknowledged(kHandshakeTimeout);
+  connection->wire.watchdog.arm(kClusterHandshakeTimeout);
+  const auto secured = co_await connection->wire.stream.secure(*tls, to.host, &connection->wire.watchdog);
+  if (secured) co_return std::move(connection);
+  // One of a release before TLS ends a handshake at once, or answers it in words.
+  const bool is_refused = secured.error().code == Code::kClosed || secured.error().code == Code::kProtocol;
+  if (!is_refused || !may_be_plain) co_return std::unexpected(secured.error());
+  co_return co_await connect_within(std::move(to), dial_timeout, nullptr, false);
 }
 
 bool has_input(ClientConnection& connection) {
@@ -206,6 +153,7 @@ struct ClientResponse::Impl {
   Body body;
   Duration idle_timeout{};
   bool reusable = false;
+  std::string lines;  // read, and not yet returned by read_line
 
   void body_ended();
 };
@@ -217,7 +165,7 @@ struct ClientImpl {
     const auto* context = &boost::asio::query(executor, boost::asio::execution::context);
     std::scoped_lock lock(mutex);
     auto& pool = pools[context];
-    if (!pool) pool = std::make_unique<LoopPool>();
+    if (!pool) pool = std::make_shared<LoopPool>(executor, limits, generations);
     return *pool;
   }
 
@@ -226,10 +174,11 @@ struct ClientImpl {
     return limits.proxies->route(request.tls != nullptr, request.host, request.port);
   }
 
+  bool has_identity() const { return limits.certificates && !limits.certificates->identity().empty(); }
   net::Task<void> open_tunnel(const ClientRequest& request, const Proxy& proxy, Lease& lease);
-  net::Task<Lease> checkout(const ClientRequest& request, bool fresh_only);
+  net::Task<Lease> checkout(const ClientRequest& request);
   net::Task<void> connect(const ClientRequest& request, std::shared_ptr<const net::TlsClient> tls, Lease& lease);
-  void sweep(LoopPool& pool) const;
+  Error note_failure(Lease& lease, Error error, Duration waited) const;
   net::Task<ClientResponse> exchange(const ClientRequest& request, Lease lease, bool& anything_received);
   net::Task<void> send_request(const ClientRequest& request, ClientConnection& connection, bool& early);
   net::Task<void> send_source(const BodySource& source, ClientConnection& connection, bool& early);
@@ -240,7 +189,8 @@ struct ClientImpl {
   net::FilePool& files;
   const ClientLimits limits;
   std::mutex mutex;  // of the map; a pool itself belongs to its loop
-  std::unordered_map<const boost::asio::execution_context*, std::unique_ptr<LoopPool>> pools;
+  std::unordered_map<const boost::asio::execution_context*, std::shared_ptr<LoopPool>> pools;
+  const std::shared_ptr<LoopPool::Generations> generations = std::make_shared<LoopPool::Generations>();
   metrics::Counter& retries =
       metrics::counter("kr_http_client_retries_total", "Outgoing HTTP requests retried because a keep-alive connection had been closed");
   metrics::Counter& dials = metrics::counter("kr_http_client_dials_total", "Outgoing HTTP connections opened");
@@ -248,18 +198,14 @@ struct ClientImpl {
       metrics::counter("kr_http_client_failures_total", "Outgoing HTTP requests that got no response");
 };
 
-void ClientImpl::sweep(LoopPool& pool) const {
-  const auto now = net::steady_now();
-  if (now - pool.swept_at < std::chrono::seconds(5)) return;
-  pool.swept_at = now;
-  for (auto& [name, host] : pool.hosts) {
-    const auto dropped = std::erase_if(host.idle, [&](const auto& connection) {
-      return now - connection->idle_since > limits.idle_keep || !is_quiet(*connection);
-    });
-    host.open -= dropped;
-    pool.idle -= dropped;
-  }
-  std::erase_if(pool.hosts, [](const auto& entry) { return entry.second.open == 0; });
+/// For a request that got no response.
+Error ClientImpl::note_failure(Lease& lease, Error error, Duration waited) const {
+  if (error.code == Code::kUnavailable && lease.connection->unacknowledged_max > Duration::zero())
+    error.code = Code::kClosed;  // TCP gave up, but the request may have arrived
+  // A proxy acknowledges even what it cannot deliver. A silent node is more likely busy, and new handshakes would add to that.
+  const bool was_silent = waited >= (limits.certificates ? 5 : 1) * kUnacknowledgedMax;
+  if (lease.connection->reused && (error.code == Code::kClosed || was_silent || net::is_retransmitting(lease.connection->wire.socket))) lease.discard_idle();
+  return error;
 }
 
 /// Of a handshake: to the caller as if nobody had been reached, but for a certificate that is not good.
@@ -269,32 +215,21 @@ Error nothing_sent(Error error) {
 }
 
 /// A kept connection or a new one. The host's place is taken before the dial, so that the bound holds meanwhile.
-net::Task<Lease> ClientImpl::checkout(const ClientRequest& request, bool fresh_only) {
+net::Task<Lease> ClientImpl::checkout(const ClientRequest& request) {
   auto executor = co_await boost::asio::this_coro::executor;
   auto& pool = pool_of(executor);
-  sweep(pool);
   // Whoever trusts others gets no connection that these checked.
   const auto within = request.tls == nullptr && limits.certificates ? limits.certificates->client(request.servers) : nullptr;
   const auto tls = request.tls != nullptr ? request.tls : within;
-  auto& host = pool.hosts[fmt::format("{}:{} {} {}", request.host, request.port, fmt::ptr(tls.get()), request.bypasses_proxy)];
-  while (!host.idle.empty()) {
-    auto connection = std::move(host.idle.back());
-    host.idle.pop_back();
-    --pool.idle;
-    --host.open;
-    if (fresh_only || net::steady_now() - connection->idle_since > limits.idle_keep || !is_quiet(*connection)) continue;
-    Lease lease(pool, host);
-    lease.connection = std::move(connection);
-    co_return lease;
-  }
-  if (host.open >= limits.connections_per_host_max)
-    co_return fail(Code::kOverloaded, "too many open connections ({}) to {}:{}", host.open, request.host, request.port);
-  Lease lease(pool, host);
-  auto connected = co_await connect(request, tls, lease);
-  // One of a release before TLS ends a handshake at once, or answers it in words.
-  const bool is_refused = !connected && (connected.error().code == Code::kClosed || connected.error().code == Code::kProtocol);
-  if (is_refused && within != nullptr && limits.certificates->dials_plain())
-    connected = co_await connect(request, nullptr, lease);
+  const std::string key = fmt::format("{}:{} {} {}", request.host, request.port, fmt::ptr(tls.get()), request.bypasses_proxy);
+  KR_CO_TRY(Lease lease, pool.lease(key, request.discards_idle));
+  if (lease.connection) co_return lease;
+  const auto handshake = [&] {
+    dials.add();
+    return connect_within({request.host, request.port}, request.dial_timeout, within, limits.certificates->dials_plain());
+  };
+  const bool is_shared = within != nullptr && request.addresses.empty() && limits.proxies == nullptr;
+  auto connected = co_await (is_shared ? pool.await_connection(key, lease, handshake, std::min(request.timeout, request.handshake_timeout)) : connect(request, tls, lease));
   if (!connected) co_return std::unexpected(nothing_sent(std::move(connected).error()));
   co_return lease;
 }
@@ -473,10 +408,13 @@ net::Task<void> ClientImpl::receive_head(ClientResponse::Impl& response, Duratio
 net::Task<ClientResponse> ClientImpl::exchange(const ClientRequest& request, Lease lease, bool& anything_received) {
   bool early = false;
   auto timeout = request.timeout;
+  const MonotonicTime began = net::steady_now();
+  const bool is_short = std::holds_alternative<std::string>(request.body) && length_of(request) <= kBodyInHeadBytes;
+  lease.connection->limit_unacknowledged(lease.connection->reused && is_short ? kUnacknowledgedMax : Duration::zero());
   auto sent = co_await send_request(request, *lease.connection, early);
   if (!sent) {
     // A server may answer and close before it has read all: 413, 507. Then its answer is worth more than our error.
-    if (sent.error().code != Code::kClosed) co_return std::unexpected(std::move(sent).error());
+    if (sent.error().code != Code::kClosed) co_return std::unexpected(note_failure(lease, std::move(sent).error(), net::steady_now() - began));
     early = true;
     timeout = std::min(timeout, kEarlyAnswerTimeout);
   }
@@ -487,13 +425,19 @@ net::Task<ClientResponse> ClientImpl::exchange(const ClientRequest& request, Lea
   impl.idle_timeout = request.idle_timeout;
   const bool head_only = request.method == Method::kHead;
   auto received = co_await receive_head(impl, timeout, head_only, anything_received);
-  if (!received) co_return std::unexpected(sent ? std::move(received).error() : std::move(sent).error());
+  if (!received) co_return std::unexpected(note_failure(impl.lease, sent ? std::move(received).error() : std::move(sent).error(), net::steady_now() - began));
 
   const auto& parser = *impl.parser;
   response.status = parser.status();
   response.headers = std::move(impl.headers);
   if (const auto length = parser.content_length()) response.content_length = *length;
   impl.reusable = !early && parser.keep_alive();
+  // The server did not accept our certificate. That verdict lasts as long as a connection or a session.
+  if (auto& stream = impl.lease.connection->wire.stream; response.status == 401 && stream.has_tls() && has_identity() && !request.headers.has("Authorization")) {
+    stream.tls().forget_session();
+    impl.lease.discard_idle();
+    impl.reusable = false;
+  }
   if (!parser.is_done()) {
     impl.body.done = false;
     if (parser.chunked())
@@ -510,7 +454,7 @@ net::Task<ClientResponse> ClientImpl::exchange(const ClientRequest& request, Lea
 void ClientResponse::Impl::body_ended() {
   if (!lease.connection) return;
   if (reusable && body.framing != Framing::kUntilClose)
-    lease.give_back(client->limits);
+    lease.give_back();
   else
     lease.drop();
 }
@@ -553,10 +497,27 @@ net::Task<std::string> ClientResponse::read_all(std::size_t bytes_max) {
   }
 }
 
+net::Task<std::string> ClientResponse::read_line(std::size_t bytes_max) {
+  std::string& text = impl_->lines;
+  for (std::size_t searched = 0; searched <= bytes_max;) {
+    text.erase(0, text.find_first_not_of('\n'));
+    if (const std::size_t end = text.find('\n', searched); end != std::string::npos) co_return std::exchange(text, text.substr(end)).substr(0, end);
+    searched = text.size();
+    text.resize(searched + kBodyInHeadBytes);
+    const auto n = co_await read(std::span(text).subspan(searched));
+    text.resize(searched + n.value_or(0));
+    KR_CO_CHECK(n);
+    if (*n == 0) co_return std::exchange(text, {});
+  }
+  co_return fail(Code::kTooLarge, "a line of the response is longer than {} bytes", bytes_max);
+}
+
 Client::Client(net::FilePool& pool, ClientLimits limits) : impl_(std::make_shared<ClientImpl>(pool, limits)) {}
 Client::~Client() = default;
 
 ClientLimits outbound(std::shared_ptr<net::Pace> pace) { return {.pace = std::move(pace), .proxies = Proxies::system()}; }
+
+bool Client::has_identity() const { return impl_->has_identity(); }
 
 bool Client::is_proxied(const ClientRequest& request) const { return impl_->route(request).value_or(std::nullopt).has_value(); }
 
@@ -568,7 +529,7 @@ net::Task<ClientResponse> Client::send(ClientRequest request) {
                                 std::string_view(request.target).substr(0, request.target.find('?')));
   std::optional<Error> first_error;
   for (;;) {
-    auto lease = co_await impl->checkout(request, first_error.has_value());
+    auto lease = co_await impl->checkout(request);
     if (!lease) {
       impl->failures.add();
       co_return std::unexpected((first_error ? std::move(*first_error) : std::move(lease).error()).within(what));

@@ -69,6 +69,8 @@ struct ClientRequest {
   Duration idle_timeout = std::chrono::seconds(30);  // without a byte, of either body
   net::Servers servers = net::Servers::kNamed;       // with ClientLimits::certificates
   bool bypasses_proxy = false;                       // for metadata services
+  bool discards_idle = false;                        // the host's idle connections may be broken
+  Duration handshake_timeout = std::chrono::seconds(15);  // within the cluster; the handshake itself goes on
 };
 
 /// Movable; on the loop that sent. Dropping it before the body's end closes the connection; after it, the connection
@@ -88,6 +90,8 @@ class ClientResponse {
   net::Task<std::size_t> read(std::span<char> into);
   /// kTooLarge beyond.
   net::Task<std::string> read_all(std::size_t bytes_max);
+  /// The next line that is not empty, without its newline; "" at the end. kTooLarge beyond. Not to be mixed with the other reads.
+  net::Task<std::string> read_line(std::size_t bytes_max);
 
  private:
   friend class Client;
@@ -125,6 +129,8 @@ class Client {
   net::Task<ClientResponse> send(ClientRequest request);
   /// Whether a proxy would resolve and dial the request's host.
   bool is_proxied(const ClientRequest& request) const;
+  /// Whether it shows a certificate of the cluster.
+  bool has_identity() const;
 
  private:
   std::shared_ptr<struct ClientImpl> impl_;

@@ -72,6 +72,16 @@ std::string_view trace_id_in(std::string_view traceparent) {
   return id;
 }
 
+metrics::Counter& handshakes(const char* session) {
+  return metrics::counter("kraken_tls_handshakes_total", "Completed TLS handshakes of incoming HTTP connections", {{"session", session}});
+}
+
+/// Probes, monitoring, other nodes' requests and the rest of an upload never wait.
+bool is_new_work(const Need& need) {
+  using enum Need::Who;
+  return !need.goes_on && need.who != kAnybody && need.who != kMonitor && need.who != kNode;
+}
+
 std::string new_trace_id() {
   thread_local Rng rng(random_seed());
   constexpr std::string_view kDigits = "0123456789abcdef";
@@ -97,7 +107,10 @@ Probe::Probe(std::string server)
       handshakes_failed_(metrics::counter("kraken_tls_handshakes_failed_total", "Incoming connections that failed the TLS handshake",
                                           {{"server", server_}})),
       plain_(metrics::counter("kraken_plain_connections_total",
-                              "Unencrypted connections from other hosts to a TLS port", {{"server", server_}})) {
+                              "Unencrypted connections from other hosts to a TLS port", {{"server", server_}})),
+      full_(handshakes("new")),
+      resumed_(handshakes("resumed")),
+      queue_seconds_(metrics::counter("kraken_http_queue_seconds_total", "Time that new requests and TLS handshakes waited for running work, in seconds")) {
   requests(Method::kGet, 200);  // served from the start
 }
 
@@ -150,6 +163,18 @@ Duration Connection::patience() const {
   return refused_ ? kRefusedRequest : fresh_ && stopping ? kFirstRequest : core_.limits.idle_timeout;
 }
 
+/// kOverloaded: the wait was longer than the limit, or than the client would wait.
+net::Task<void> Connection::wait_for_turn() {
+  const MonotonicTime began = net::steady_now();
+  KR_CO_TRY(ticket_, co_await queue_.wait(user()));
+  const Duration waited = net::steady_now() - began;
+  core_.probe.queued(waited);
+  const std::chrono::milliseconds timeout(leading_number(head_.headers.first(kTimeoutHeader)));
+  const bool has_left = (timeout.count() > 0 && waited > timeout) || (waited > kFirstRequest && wire_.stream.pending() == net::Stream::Pending::kEnd);
+  if (has_left || waited > core_.limits.queue_timeout) co_return fail(Code::kOverloaded, "the server is overloaded; retry later");
+  co_return Result<>{};
+}
+
 /// A port that has a certificate takes TLS and plain HTTP; the first byte is of the one or the other.
 net::Task<void> Connection::find_out_language() {
   const auto tls = core_.security.certificates ? core_.security.certificates->server() : nullptr;
@@ -167,11 +192,21 @@ net::Task<void> Connection::find_out_language() {
     if (!config::is_loopback(remote_address_)) core_.probe.came_plain();
     co_return Result<>{};
   }
+  wire_.watchdog.disarm();
+  if (!try_enter()) KR_CO_CHECK(co_await wait_for_turn());
+  ticket_.reset();
   wire_.watchdog.arm(core_.limits.header_timeout);
   auto secured = co_await wire_.stream.secure(*tls, &wire_.watchdog);
   if (!secured) {
     core_.probe.handshake_failed();
     log::debug("http.no_tls", "from={} error=\"{}\"", remote_address_, secured.error().to_string());
+    co_return secured;
+  }
+  core_.probe.handshake_done(wire_.stream.tls().is_resumed());
+  // The next handshake may accept the certificate, for instance once a clock has been corrected.
+  if (const std::string_view error = wire_.stream.tls().peer_error(); !error.empty()) {
+    serves_once_ = true;
+    if (core_.security.rejected) core_.security.rejected(remote_address_, error);
   }
   way_.is_secure = true;
   co_return secured;
@@ -303,7 +338,7 @@ Result<> Connection::check_head() {
     body_ = Body{.framing = Framing::kLength, .remaining = *head_.content_length, .done = false};
   expects_continue_ =
       is_1_1 && !body_.done && equal_ignoring_case(head_.headers.first("Expect"), "100-continue");
-  close_ = close_ || !parser_->keep_alive();
+  close_ = close_ || serves_once_ || !parser_->keep_alive();
   return {};
 }
 
@@ -389,6 +424,9 @@ net::Task<void> Connection::handle() {
   }
   if (match.handler != nullptr) {
     end_.was_authorized = true;
+    if (is_new_work(match.need) && !try_enter()) {
+      if (const auto turn = co_await wait_for_turn(); !turn) co_return co_await answer_error(turn.error());
+    }
     auto outcome = co_await run_handler(*match.handler);
     co_return co_await answer_outcome(std::move(outcome).value());
   }
@@ -544,8 +582,9 @@ net::Task<std::string> Connection::read_all(std::size_t bytes_max) {
   for (std::size_t used = 0;;) {
     if (used == out.size()) {  // memory follows what has arrived, not what was announced
       const std::size_t size = std::min(std::max(2 * used, BodyBudget::kFreeBytes), size_max);
-      if (!buffered_.grow_to(size))
-        co_return fail(Code::kOverloaded, "too many large request bodies are in memory; retry later or raise http.buffered_bytes");
+      if (!buffered_.grow_to(size, head_.subject))
+        co_return fail(Code::kOverloaded, "too many large request bodies {}are in memory; retry later or raise http.buffered_bytes",
+                       head_.subject.empty() ? "" : "of " + head_.subject + " ");
       out.resize(size);
     }
     KR_CO_TRY(const auto n, co_await read(std::span<char>(out).subspan(used)));
@@ -560,6 +599,7 @@ net::Task<std::string> Connection::read_all(std::size_t bytes_max) {
 /// Writes the head into wire_.out and settles how the body is framed.
 void Connection::begin_answer(int status, const Headers& headers, Framing framing, std::uint64_t length) {
   KR_ASSERT(!answer_.started);
+  ticket_.reset();
   const bool is_1_1 = parser_->version() >= 11;
   const bool bodyless = status < 200 || status == 204 || status == 304;
   if (framing == Framing::kChunked && !is_1_1) framing = Framing::kUntilClose;
@@ -583,6 +623,7 @@ void Connection::begin_answer(int status, const Headers& headers, Framing framin
     if (equal_ignoring_case(line.name, "Connection") && equal_ignoring_case(line.value, "close")) close_ = true;
     if (!is_framing_header(line.name)) append_header(out, line.name, line.value);
   }
+  if (status == 429 || refused_ || (status >= 500 && queue_.is_overloaded())) append_header(out, kBusyHeader, "1");
   if (!headers.has("Date")) append_header(out, "Date", http_date());
   if (framing == Framing::kLength) {
     out += "Content-Length: ";

@@ -13,6 +13,7 @@
 #include "http/client_outcomes.h"
 #include "http/server.h"
 #include "http/wire.h"
+#include "http/work_queue.h"
 #include "src/base/metrics.h"
 #include "src/base/rng.h"
 
@@ -27,6 +28,8 @@ class Probe {
   void connection_closed() { connections_.add(-1); }
   void connection_refused() { refused_.add(); }
   void handshake_failed() { handshakes_failed_.add(); }
+  void handshake_done(bool is_resumed) { (is_resumed ? resumed_ : full_).add(); }
+  void queued(Duration waited) { queue_seconds_.add(std::chrono::duration<double>(waited).count()); }
   void came_plain() { plain_.add(); }
   void answer_aborted() { aborted_.add(); }
 
@@ -42,6 +45,9 @@ class Probe {
   metrics::Counter& aborted_;
   metrics::Counter& handshakes_failed_;
   metrics::Counter& plain_;
+  metrics::Counter& full_;
+  metrics::Counter& resumed_;
+  metrics::Counter& queue_seconds_;
 };
 
 /// What all connections of a server share.
@@ -102,6 +108,9 @@ class Connection final : public Exchange, public boost::intrusive::list_base_hoo
 
   net::Task<void> find_out_language();
   Duration patience() const;
+  const std::string& user() const { return head_.subject.empty() ? remote_address_ : head_.subject; }
+  bool try_enter() { return (ticket_ = queue_.try_enter(user())).has_value(); }
+  net::Task<void> wait_for_turn();
   net::Task<void> read_head();
   Result<> parse_buffered(std::size_t& header_bytes);
   Result<> check_head();
@@ -126,6 +135,8 @@ class Connection final : public Exchange, public boost::intrusive::list_base_hoo
   Core& core_;
   Set& set_;
   Wire wire_;
+  WorkQueue& queue_ = WorkQueue::of(wire_.socket.get_executor());
+  std::optional<WorkQueue::Ticket> ticket_;
   RequestHead head_;
   std::optional<MessageParser<true>> parser_;
   Body body_;
@@ -142,6 +153,7 @@ class Connection final : public Exchange, public boost::intrusive::list_base_hoo
   bool fresh_ = true;     // no request has come yet
   bool reading_ = false;  // the handler has begun with the body
   bool close_ = false;
+  bool serves_once_ = false;
   bool expects_continue_ = false;  // and has not got it
 };
 

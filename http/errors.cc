@@ -1,8 +1,31 @@
 #include "http/errors.h"
 
+#include <charconv>
+
 #include "src/base/abbreviate.h"
 
 namespace kraken::http {
+
+Error for_client(const Error& error) { return error.refused == Refused::kLogin ? error.as(Code::kUnavailable) : error; }
+
+void add_refusal(Headers& headers, const Error& error) {
+  if (!error.is_refusal()) return;
+  headers.set(kRefusedHeader, "1");
+  if (error.retry_after_s > 0) headers.set("Retry-After", std::to_string(error.retry_after_s));
+}
+
+Error with_refusal(Error error, const Headers& headers) {
+  if (!headers.has(kRefusedHeader)) return error;
+  error.refused = Refused::kPaused;
+  error.retry_after_s = leading_number(headers.first("Retry-After"));
+  return error;
+}
+
+std::uint32_t leading_number(std::string_view value) {
+  std::uint32_t number = 0;
+  std::from_chars(value.data(), value.data() + value.size(), number);
+  return number;
+}
 
 int status_of(Code code) {
   switch (code) {
@@ -105,8 +128,9 @@ std::string_view reason_of(int status) {
 
 Answer plain_error(const RequestHead& /*head*/, const Error& error) {
   Answer out;
-  out.status = status_of(error.code);
+  out.status = status_of(for_client(error).code);
   if (out.status == 429 || out.status == 503) out.headers.add("Retry-After", "1");
+  add_refusal(out.headers, error);
   if (out.status == 202 || out.status == 404 || out.status == 409) return out;
   out.headers.add("Content-Type", "text/plain; charset=utf-8");
   out.body = error.detail;

@@ -8,6 +8,21 @@
 
 namespace kraken::http {
 
+/// On a request: for how many milliseconds its sender will wait.
+inline constexpr const char* kTimeoutHeader = "Kraken-Timeout-Ms";
+/// On an error response: the server is overloaded, which may be the only cause.
+inline constexpr const char* kBusyHeader = "Kraken-Busy";
+/// On an error response: a backend has refused, so other nodes would respond alike.
+inline constexpr const char* kRefusedHeader = "Kraken-Refused";
+
+/// A refusal of our own credentials is no fault of the client, so it becomes kUnavailable.
+Error for_client(const Error& error);
+/// Carry a refusal (Error::refused) from one of our processes to the next.
+void add_refusal(Headers& headers, const Error& error);
+Error with_refusal(Error error, const Headers& headers);
+/// The number at the start of a header's value, or 0.
+std::uint32_t leading_number(std::string_view value);
+
 /// The status that answers an error, where a handler has no better one. See the table in errors.cc.
 int status_of(Code code);
 /// What a status from another of our servers means here; 2xx is a bug of the caller (kInternal).

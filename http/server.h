@@ -41,6 +41,7 @@ struct Limits {
   std::size_t header_bytes = 16 * 1024;           // of a request's head; beyond: 431
   Duration header_timeout = std::chrono::seconds(10);  // from its first byte to its end; beyond: 408
   Duration idle_timeout = std::chrono::seconds(60);    // between requests
+  Duration queue_timeout = std::chrono::seconds(20);   // of new work (work_queue.h); beyond: 429
   // A body may flow as slowly as this, either way, and besides keep us waiting for `rate_window`: a client that unpacks pauses.
   std::uint64_t body_bytes_per_second_min = 1024;
   Duration rate_window = std::chrono::seconds(90);

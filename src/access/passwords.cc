@@ -15,7 +15,6 @@ constexpr std::size_t kWaitingMax = 1024;  // each address has at most one in th
 constexpr std::size_t kRememberedMax = 10'000;
 constexpr std::size_t kMarkLetters = 16;
 constexpr std::chrono::minutes kRemember{5};
-constexpr Duration kPatience = std::chrono::minutes(2);
 
 std::string random_secret() {
   std::array<std::byte, 32> bytes{};
@@ -58,52 +57,25 @@ bool Passwords::remembers(const std::string& user, const std::string& password) 
   return !hash.empty() && right_.find(key_of(user, hash, password), system_clock().wall()).has_value();
 }
 
-net::Task<bool> Passwords::look(std::string hash, std::string password) {
-  const auto work = [&]() -> Result<bool> { return is_password_of(hash, password); };
-  auto found = co_await hashing_.run(work);
-  co_return found;
+net::Task<bool> Passwords::compare(std::string key, std::string hash, std::string password, bool is_known) {
+  if (right_.find(key, system_clock().wall())) co_return true;
+  KR_CO_TRY(const bool matches,
+            co_await hashing_.run([&]() -> Result<bool> { return is_password_of(hash, password); }));
+  const WallTime now = system_clock().wall();
+  if (matches && is_known) right_.add(key, true, now + kRemember, now);
+  co_return matches&& is_known;
 }
 
 net::Task<bool> Passwords::check(std::string user, std::string password) {
-  std::string hash;
-  bool is_known = false;
-  std::string key;
-  std::shared_ptr<Look> look_at;
-  bool is_first = false;
-  {
-    const std::scoped_lock lock(mutex_);
-    hash = users_->hash_of(user);
-    is_known = !hash.empty();
-    key = key_of(user, hash, password);
-    if (!is_known) hash = users_->any_hash();
-    if (hash.empty()) co_return false;
-    if (right_.find(key, system_clock().wall())) co_return true;
-    auto& place = looks_[key];
-    is_first = place == nullptr;
-    if (is_first) place = std::make_shared<Look>();
-    look_at = place;
-  }
-  if (is_first) {
-    auto looked = co_await look(std::move(hash), std::move(password));
-    const auto result = looked ? Result<bool>(*looked && is_known) : looked;
-    const WallTime now = system_clock().wall();
-    if (result && *result) right_.add(key, true, now + kRemember, now);
-    {
-      const std::scoped_lock lock(mutex_);
-      look_at->result = result;
-      looks_.erase(key);
-    }
-    look_at->done.notify();
-    co_return result;
-  }
-  for (;;) {
-    const auto seen = look_at->done.version();
-    {
-      const std::scoped_lock lock(mutex_);
-      if (look_at->result) co_return *look_at->result;
-    }
-    KR_CO_CHECK(co_await look_at->done.wait(seen, kPatience));
-  }
+  std::unique_lock lock(mutex_);
+  const auto users = users_;
+  lock.unlock();
+  std::string hash = users->hash_of(user);
+  const bool is_known = !hash.empty();
+  const std::string key = key_of(user, hash, password);
+  if (!is_known) hash = users->any_hash();
+  if (hash.empty()) co_return false;
+  co_return co_await comparisons_.run(key, compare(key, std::move(hash), std::move(password), is_known));
 }
 
 }  // namespace kraken::access

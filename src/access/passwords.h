@@ -10,8 +10,8 @@
 
 #include "src/access/htpasswd.h"
 #include "src/base/ttl_cache.h"
-#include "src/net/event.h"
 #include "src/net/file_pool.h"
+#include "src/net/single_flight.h"
 #include "src/net/task.h"
 
 namespace kraken::access {
@@ -32,18 +32,14 @@ class Passwords {
   net::Task<bool> check(std::string user, std::string password);
 
  private:
-  struct Look {
-    net::Event done;
-    std::optional<Result<bool>> result;  // guarded by mutex_
-  };
   std::string key_of(const std::string& user, const std::string& hash, const std::string& password) const;
-  net::Task<bool> look(std::string hash, std::string password);
+  net::Task<bool> compare(std::string key, std::string hash, std::string password, bool is_known);
 
   const std::string secret_;  // of this process: keys of what is remembered mean nothing elsewhere
   mutable std::mutex mutex_;
   std::shared_ptr<const Htpasswd> users_;
-  std::map<std::string, std::string> marks_;            // of users_
-  std::map<std::string, std::shared_ptr<Look>> looks_;  // under way
+  std::map<std::string, std::string> marks_;  // of users_
+  net::SingleFlight<std::string, bool> comparisons_;
   TtlCache<bool> right_;
   net::FilePool hashing_;
 };

@@ -5,8 +5,15 @@
 #include <cstdint>
 
 #include "src/base/clock.h"
+#include "src/base/rng.h"
 
 namespace kraken {
+
+/// From three quarters to all of `delay`, so that hosts that failed together do not return together.
+inline Duration jittered(Duration delay) {
+  thread_local Rng rng(random_seed());
+  return delay - std::chrono::duration_cast<Duration>(delay * rng.unit() / 4);
+}
 
 struct Backoff {
   Duration min;
@@ -21,6 +28,9 @@ struct Backoff {
     for (; failures > 1 && delay < max; --failures) delay = next(delay);
     return delay;
   }
+
+  /// `after`, with jitter.
+  Duration delay(std::uint32_t failures) const { return jittered(after(failures)); }
 };
 
 }  // namespace kraken

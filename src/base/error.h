@@ -51,11 +51,25 @@ struct CodeInfo {
 /// The table's row. Total: an unknown value answers the row of kInternal.
 const CodeInfo& info(Code code) noexcept;
 
+/// What another service has refused. Every node would get the same response, so no caller tries elsewhere.
+enum class Refused : std::uint8_t {
+  kNothing,
+  kObject,  // requests for this object
+  kRate,    // requests of this kind
+  kLogin,   // our credentials
+  kPaused,  // one of those, and such requests have been paused
+};
+
 struct [[nodiscard]] Error {
   Code code = Code::kInternal;
   std::string detail;
+  Refused refused = Refused::kNothing;
+  std::uint32_t retry_after_s = 0;  // of a refusal; 0: unknown
 
   bool retryable() const noexcept { return info(code).retryable; }
+  bool is_refusal() const noexcept { return refused != Refused::kNothing; }
+  /// The same error under another code.
+  Error as(Code other) const { return {other, detail, refused, retry_after_s}; }
   /// "not_found: tag library/app:v1"
   std::string to_string() const;
   /// The same error, with what was being done put in front: "push of sha256:ab..: <detail>".

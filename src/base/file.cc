@@ -121,5 +121,18 @@ Result<DiskSpace> disk_space(const std::filesystem::path& path) {
   return DiskSpace{.total_bytes = status.f_blocks * status.f_frsize, .available_bytes = status.f_bavail * status.f_frsize};
 }
 
+Result<> check_writable(const std::filesystem::path& directory) {
+  const std::filesystem::path path = directory / ".probe";
+  // Without a name if possible, so that nobody who lists the directory sees it.
+  auto fd = open(directory, O_TMPFILE | O_WRONLY);
+  if (!fd) {
+    fd = open(path, O_CREAT | O_WRONLY);
+    ::unlink(path.c_str());
+  }
+  const Result<> written = fd ? write_at(fd->get(), "x", 0) : std::unexpected(fd.error());
+  if (written || written.error().code == Code::kDiskFull) return {};
+  return std::unexpected(written.error().as(Code::kIo));
+}
+
 }  // namespace file
 }  // namespace kraken

@@ -57,5 +57,8 @@ struct DiskSpace {
 };
 Result<DiskSpace> disk_space(const std::filesystem::path& path);
 
+/// Creates, writes and removes a small file in `directory`. A disk that is merely full passes.
+Result<> check_writable(const std::filesystem::path& directory);
+
 }  // namespace file
 }  // namespace kraken

@@ -147,6 +147,12 @@ void limit_unacknowledged(Socket& socket, Duration limit) {
   socket.set_option(Timeout(static_cast<int>(std::chrono::duration_cast<std::chrono::milliseconds>(limit).count())), ignored);
 }
 
+bool is_retransmitting(Socket& socket) {
+  tcp_info info{};
+  socklen_t length = sizeof info;
+  return ::getsockopt(socket.native_handle(), IPPROTO_TCP, TCP_INFO, &info, &length) == 0 && info.tcpi_retransmits > 0;
+}
+
 Result<HostPort> parse_host_port(std::string_view text) {
   const auto colon = text.rfind(':');
   if (colon == std::string_view::npos) return fail(Code::kInvalidArgument, "invalid address \"{}\": expected host:port", text);

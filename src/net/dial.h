@@ -24,6 +24,8 @@ Task<Socket> dial(std::string host, std::vector<boost::asio::ip::address> addres
 /// What was written and is not acknowledged for so long ends the connection. Without it TCP repeats itself at ever longer
 /// intervals, so that after a partition of a minute a connection may rest for another one.
 void limit_unacknowledged(Socket& socket, Duration limit);
+/// Whether TCP is repeating bytes because the other side has not acknowledged them.
+bool is_retransmitting(Socket& socket);
 
 /// "host:port" taken apart; IPv6 as "[::1]:80". kInvalidArgument.
 struct HostPort {

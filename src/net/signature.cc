@@ -4,6 +4,7 @@
 #include <openssl/err.h>
 #include <openssl/pem.h>
 
+#include "src/base/ttl_cache.h"
 #include "src/net/openssl.h"
 #include "src/net/verify.h"
 #include "src/net/x509.h"
@@ -13,10 +14,10 @@ namespace {
 
 using openssl::Certificate;
 using openssl::is_p256;
-using openssl::Key;
 
 constexpr std::size_t kNumberBytes = 32;  // of each of the signature's two
 constexpr std::size_t kCertificateBytesMax = 8192;
+constexpr std::size_t kParsedMax = 2;  // own keys and certificates: parsing one costs ten signatures
 
 using Context = std::unique_ptr<EVP_MD_CTX, openssl::Release<EVP_MD_CTX_free>>;
 using Numbers = std::unique_ptr<ECDSA_SIG, openssl::Release<ECDSA_SIG_free>>;
@@ -41,6 +42,15 @@ std::string flat(const std::string& der) {
   return out;
 }
 
+std::shared_ptr<EVP_PKEY> key_of(const TlsFiles& own) {
+  static auto& parsed = *new TtlCache<std::shared_ptr<EVP_PKEY>>(kParsedMax);
+  const std::string text = own.key.text + own.passphrase.text;
+  if (auto known = parsed.find(text, {})) return *std::move(known);
+  std::shared_ptr<EVP_PKEY> key = openssl::read_key(own.key.text, own.passphrase.text);
+  parsed.add(text, key, WallTime::max(), {});
+  return key;
+}
+
 Certificate certificate_in(std::string_view der) {
   if (der.size() > kCertificateBytesMax) return nullptr;
   const unsigned char* at = bytes_of(der);
@@ -50,17 +60,21 @@ Certificate certificate_in(std::string_view der) {
 }  // namespace
 
 Result<std::string> certificate_of(const TlsFiles& own) {
+  static auto& parsed = *new TtlCache<std::string>(kParsedMax);
+  if (auto known = parsed.find(own.certificate.text, {})) return *std::move(known);
   ERR_clear_error();
   const openssl::Bio pem = openssl::reader(own.certificate.text);
   const Certificate certificate = openssl::next_certificate(pem.get());
   ERR_clear_error();
   if (!certificate) return fail(Code::kInvalidArgument, "{} contains no PEM certificate", own.certificate.path);
-  return der_of(certificate.get());
+  std::string der = der_of(certificate.get());
+  parsed.add(own.certificate.text, der, WallTime::max(), {});
+  return der;
 }
 
 Result<std::string> sign(const TlsFiles& own, std::string_view text) {
   ERR_clear_error();
-  const Key key = openssl::read_key(own.key.text, own.passphrase.text);
+  const auto key = key_of(own);
   if (!key || !is_p256(key.get()))
     return fail(Code::kInvalidArgument,
                 "{} contains no usable P-256 signing key; create one with `kraken cert issue node`", own.key.path);

@@ -25,6 +25,8 @@ class Stream {
   Result<> move_to(const Executor& loop);
   Socket& socket() { return socket_; }
   bool has_tls() const { return tls_ != nullptr; }
+  /// REQUIRES: has_tls()
+  Tls& tls() { return *tls_; }
   enum class Pending { kNothing, kBytes, kEnd };
   /// What a read would find at once.
   Pending pending();

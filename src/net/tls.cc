@@ -1,11 +1,13 @@
 #include "src/net/tls.h"
 
+#include <netdb.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <climits>
 #include <cstring>
@@ -19,6 +21,21 @@
 namespace kraken::net {
 
 using openssl::reason;
+
+namespace {
+
+/// Parsing a chain costs as much as a resumed handshake, and a host opens several connections at a time.
+Result<std::shared_ptr<const PeerCertificate>> parse_peer(const std::string& text) {
+  static auto& parsed = *new TtlCache<std::shared_ptr<const PeerCertificate>>(512);
+  if (auto known = parsed.find(text, {})) return *std::move(known);
+  PemFile pem{.path = "the peer's certificate", .text = text};
+  KR_TRY(auto chain, read_certificates(pem));
+  auto peer = std::make_shared<const PeerCertificate>(std::move(pem), std::move(chain));
+  parsed.add(text, peer, WallTime::max(), {});
+  return peer;
+}
+
+}  // namespace
 
 Result<std::unique_ptr<Tls>> Tls::make(const TlsClient& client, int fd, const std::string& host) {
   ERR_clear_error();
@@ -35,6 +52,8 @@ Result<std::unique_ptr<Tls>> Tls::make(const TlsClient& client, int fd, const st
                                                     SSL_set_tlsext_host_name(ssl, name.c_str()) == 1;  // NOLINT
   if (!named) return fail(Code::kInvalidArgument, "TLS: invalid server name \"{}\"", name);
   if (SSL_set_fd(ssl, fd) != 1) return fail(Code::kInternal, "TLS: {}", reason());
+  tls->session_key_ = host;
+  tls->offer_session(client, fd);
   return tls;
 }
 
@@ -50,6 +69,35 @@ Result<std::unique_ptr<Tls>> Tls::make(const TlsServer& server, int fd, TlsVersi
 }
 
 Tls::~Tls() { SSL_free(ssl_); }
+
+// Sessions are copied both ways, because OpenSSL invalidates that of a connection that closes without an alert.
+void Tls::offer_session(const TlsClient& client, int fd) {
+  sockaddr_storage storage{};
+  socklen_t length = sizeof storage;
+  auto* const remote = reinterpret_cast<sockaddr*>(&storage);
+  std::array<char, NI_MAXHOST> address{};
+  if (::getpeername(fd, remote, &length) == 0)
+    ::getnameinfo(remote, length, address.data(), NI_MAXHOST, nullptr, 0, NI_NUMERICHOST);
+  session_key_ += fmt::format(" {}", address.data());  // a node's ports share their ticket key
+  sessions_ = client.sessions_;
+  SSL_set_ex_data(ssl_, 0, this);
+  const auto kept = sessions_->find(session_key_, system_clock().wall()).value_or(nullptr);
+  if (!kept) return;
+  const std::shared_ptr<SSL_SESSION> copy(SSL_SESSION_dup(kept.get()), SSL_SESSION_free);
+  SSL_set_session(ssl_, copy.get());
+}
+
+int Tls::keep_session(SSL* ssl, SSL_SESSION* session) {
+  const Tls& tls = *static_cast<Tls*>(SSL_get_ex_data(ssl, 0));
+  if (!tls.peer_) return 0;  // TLS 1.2 issues its ticket before the certificate has been accepted
+  tls.sessions_->add(tls.session_key_, {SSL_SESSION_dup(session), SSL_SESSION_free},
+                     std::ranges::min(tls.peer_->chain, {}, &CertificateFacts::until).until, system_clock().wall());
+  return 0;
+}
+
+void Tls::forget_session() { sessions_->add(session_key_, nullptr, {}, system_clock().wall()); }
+
+bool Tls::is_resumed() const { return SSL_session_reused(ssl_) == 1; }
 
 // OpenSSL's errors are a queue of the thread, so each call clears it first and is asked at once.
 Result<Tls::Step> Tls::step(int result, const char* what) {
@@ -85,13 +133,15 @@ Result<Tls::Step> Tls::handshake() {
   KR_TRY(const Step done, step(SSL_do_handshake(ssl_), "TLS handshake"));
   if (done.wants != Wants::kNothing) return done;
   const X509* const certificate = SSL_get0_peer_certificate(ssl_);
+  if (certificate == nullptr) return done;
   // A resumed session has the verdict of its first handshake, so the expiry is checked again.
-  if (certificate == nullptr || SSL_get_verify_result(ssl_) != X509_V_OK ||
-      X509_cmp_current_time(X509_get0_notAfter(certificate)) <= 0)
+  const bool has_expired = X509_cmp_current_time(X509_get0_notAfter(certificate)) <= 0;
+  if (const long verdict = has_expired ? X509_V_ERR_CERT_HAS_EXPIRED : SSL_get_verify_result(ssl_);
+      verdict != X509_V_OK) {
+    peer_error_ = X509_verify_cert_error_string(verdict);
     return done;
-  PemFile pem{.path = "the peer's certificate", .text = shown()};
-  KR_TRY(auto chain, read_certificates(pem));
-  peer_ = std::make_shared<const PeerCertificate>(std::move(pem), std::move(chain));
+  }
+  KR_TRY(peer_, parse_peer(shown()));
   requires_peer_ = is_certified();
   if (!requires_peer_ && !host_.empty())
     return fail(Code::kDenied, "cannot verify the certificate of {}: certificate revoked", host_);

@@ -9,9 +9,11 @@
 
 #include "src/base/clock.h"
 #include "src/base/error.h"
+#include "src/base/ttl_cache.h"
 
 struct ssl_st;
 struct ssl_ctx_st;
+struct ssl_session_st;
 
 namespace kraken::net {
 
@@ -57,6 +59,9 @@ struct TlsPolicy {
   Servers servers = Servers::kNamed;
 };
 
+/// A client's resumable sessions, by server name and address.
+using TlsSessions = TtlCache<std::shared_ptr<ssl_session_st>>;
+
 class TlsClient {
  public:
   /// kInvalidArgument names the file that cannot be used, and why.
@@ -78,6 +83,7 @@ class TlsClient {
   ssl_ctx_st* const context_;
   const std::string name_;
   const std::shared_ptr<const TlsPolicy> policy_;
+  const std::shared_ptr<TlsSessions> sessions_ = std::make_shared<TlsSessions>(256);
 };
 
 /// Clients are asked for a certificate and need none: what they showed is told by Tls::is_certified.
@@ -138,8 +144,18 @@ class Tls {
   const std::shared_ptr<const PeerCertificate>& peer() const;
   /// Whether reads and writes fail with kClosed once `peer` is null. On after a handshake that verified a certificate.
   void require_peer(bool required) { requires_peer_ = required; }
+  /// Why the handshake did not accept the certificate that the other side showed. Empty if it did, or there was none.
+  std::string_view peer_error() const { return peer_error_; }
+
+  bool is_resumed() const;
+  /// Of a client: the next connection to this server has a full handshake.
+  void forget_session();
 
  private:
+  friend class TlsClient;
+  /// For SSL_CTX_sess_set_new_cb.
+  static int keep_session(ssl_st* ssl, ssl_session_st* session);
+  void offer_session(const TlsClient& client, int fd);
   Tls(ssl_st* ssl, std::string host, std::shared_ptr<const TlsPolicy> policy)
       : ssl_(ssl), host_(std::move(host)), policy_(std::move(policy)) {}
   Result<> check_peer() const;
@@ -147,6 +163,9 @@ class Tls {
   ssl_st* const ssl_;
   const std::string host_;  // who was dialled; "": nobody, we are the server
   const std::shared_ptr<const TlsPolicy> policy_;
+  std::shared_ptr<TlsSessions> sessions_;  // of a client
+  std::string session_key_;
+  std::string_view peer_error_;
   bool requires_peer_ = false;
   mutable std::shared_ptr<const PeerCertificate> peer_;
   mutable std::uint64_t checked_generation_ = 0;

@@ -94,7 +94,9 @@ int show_only_where_it_is_known(SSL* ssl, void*) {
 
 /// Whoever shows a certificate that is not good is served as one who showed none: the fault stays with the connection.
 int take_any(int is_good, X509_STORE_CTX* context) {
-  openssl::check_signers(is_good, context);
+  auto* const ssl = static_cast<SSL*>(X509_STORE_CTX_get_ex_data(context, SSL_get_ex_data_X509_STORE_CTX_idx()));
+  // A ticket would preserve the verdict, although a wrong clock may have caused it.
+  if (openssl::check_signers(is_good, context) != 1) SSL_set_num_tickets(ssl, 0);
   return 1;
 }
 
@@ -167,6 +169,8 @@ Result<std::shared_ptr<const TlsClient>> TlsClient::make(const TlsFiles& files, 
   KR_CHECK(add_authorities(context.get(), files.authorities, false));
   KR_CHECK(show(context.get(), files));
   SSL_CTX_set_cert_cb(context.get(), show_only_where_it_is_known, nullptr);
+  SSL_CTX_set_session_cache_mode(context.get(), SSL_SESS_CACHE_CLIENT | SSL_SESS_CACHE_NO_INTERNAL);
+  SSL_CTX_sess_set_new_cb(context.get(), Tls::keep_session);
   return std::shared_ptr<const TlsClient>(
       new TlsClient(context.release(), std::move(name), {std::move(trust), files.authorities, system_roots, servers}));
 }

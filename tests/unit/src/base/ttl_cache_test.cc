@@ -1,14 +1,14 @@
+#include "src/base/ttl_cache.h"
+
 #include <gtest/gtest.h>
 
 #include <random>
 #include <vector>
 
-#include "src/base/ttl_cache.h"
-
 namespace kraken {
 namespace {
 
-TEST(Remembered, AFullOneStillKeepsWhatCameLately) {
+TEST(TtlCache, AFullOneStillKeepsWhatCameLately) {
   constexpr std::size_t kMost = 128;
   TtlCache<int> remembered(kMost);
   std::mt19937 random(1);

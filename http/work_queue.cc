@@ -1,0 +1,118 @@
+#include "http/work_queue.h"
+
+#include <boost/asio/post.hpp>
+#include <boost/asio/query.hpp>
+
+#include "src/net/deadline.h"
+#include "src/net/timer.h"
+
+namespace kraken::http {
+namespace {
+
+constexpr Duration kSliceMin = std::chrono::microseconds(500);
+constexpr int kRunningShare = 8;                            // times that of new work, which therefore never starves
+constexpr Duration kStall = std::chrono::milliseconds(70);  // a CPU quota is renewed every 100 ms
+constexpr Duration kContentionLasts = std::chrono::seconds(3);
+constexpr Duration kLongWait = std::chrono::milliseconds(500);
+constexpr Duration kOverloadLasts = std::chrono::seconds(6);  // as long as the timeouts that it may trigger
+
+}  // namespace
+
+WorkQueue& WorkQueue::of(const net::Executor& loop) {
+  auto& queue = boost::asio::use_service<WorkQueue>(boost::asio::query(loop, boost::asio::execution::context));
+  queue.loop_ = loop;
+  return queue;
+}
+
+bool WorkQueue::is_contended(MonotonicTime now) const {
+  return now - std::min(stalls_.front(), user_changed_) < kContentionLasts;
+}
+
+/// A request that takes long is probably waiting for something else than the CPU.
+bool WorkQueue::is_held(const std::string& user, MonotonicTime now) const {
+  const auto found = running_.find(user);
+  return found != running_.end() && now - found->second < kLongWait && is_contended(now);
+}
+
+WorkQueue::Ticket WorkQueue::admit(const std::string& user, MonotonicTime now) {
+  if (last_user_ != user) {
+    last_user_ = user;
+    user_changed_ = now;
+  }
+  if (!is_contended(now)) return nullptr;
+  running_[user] = now;
+  return {this, [this, user, now](void*) {
+            if (const auto found = running_.find(user); found != running_.end() && found->second == now)
+              running_.erase(found);
+            wake();
+          }};
+}
+
+void WorkQueue::wake() {
+  if (!turn_began_ && !order_.empty()) begin_turn();
+}
+
+std::optional<WorkQueue::Ticket> WorkQueue::try_enter(const std::string& user) {
+  const MonotonicTime now = net::steady_now();
+  if (!order_.empty() || now - turn_began_.value_or(now) >= kSliceMin || is_held(user, now)) return std::nullopt;
+  if (!turn_began_) begin_turn();
+  return admit(user, now);
+}
+
+net::Task<WorkQueue::Ticket> WorkQueue::wait(std::string user) {
+  namespace asio = boost::asio;
+  const MonotonicTime began = net::steady_now();
+  if (!turn_began_) begin_turn();
+  const auto enqueue = [this, &user](auto resume) {
+    const auto [line, is_new] = lines_.try_emplace(user);
+    line->second.emplace_back(std::move(resume));
+    if (is_new) order_.push_back(line);
+  };
+  co_await asio::async_initiate<const asio::use_awaitable_t<>, void()>(enqueue, asio::use_awaitable);
+  const MonotonicTime now = net::steady_now();
+  if (now - began > kLongWait) overloaded_until_ = now + kOverloadLasts;
+  co_return admit(user, now);
+}
+
+bool WorkQueue::is_overloaded() const { return net::steady_now() < overloaded_until_; }
+
+/// The turn ends when everything that is ready now has run.
+void WorkQueue::begin_turn() {
+  turn_began_ = net::steady_now();
+  boost::asio::post(loop_, [this] { end_turn(); });
+}
+
+void WorkQueue::end_turn() {
+  const MonotonicTime now = net::steady_now();
+  const Duration length = now - turn_began_.value_or(now);
+  if (length >= kStall) stalls_ = {stalls_[1], stalls_[2], now};
+  const MonotonicTime until = now + std::max(kSliceMin, length / kRunningShare);
+  const auto find_next = [&] {
+    return std::ranges::find_if(order_, [&](auto line) { return !is_held(line->first, now); });
+  };
+  auto next = find_next();
+  if (next == order_.end()) {
+    turn_began_.reset();
+    if (order_.empty() || std::exchange(has_timer_, true)) return;
+    return net::later(loop_, kStall, [this] {
+      has_timer_ = false;
+      wake();
+    });
+  }
+  do {
+    const auto line = *next;
+    order_.erase(next);
+    Waiter resume = std::move(line->second.front());
+    line->second.pop_front();
+    if (line->second.empty()) {
+      lines_.erase(line);
+    } else {
+      order_.push_back(line);
+    }
+    resume();
+    next = find_next();
+  } while (next != order_.end() && net::steady_now() < until);
+  begin_turn();
+}
+
+}  // namespace kraken::http
