@@ -108,7 +108,8 @@ void Backends::add(const config::Backend& entry, bool blobs, bool tags, http::Cl
                     .files = files,
                     .writes = sends,
                     .slots = std::make_shared<Slots>(entry.concurrency),
-                    .hub_link = hub_link_};
+                    .hub_link = hub_link_,
+                    .pauses = pauses_.of_backend(entry.name + " " + entry.names)};
   auto backend = make_backend(entry, means);
   if (!backend) {
     log::error("backend.not_used", "backend={} namespace={} error=\"{}\"", entry.name, entry.names,
@@ -122,7 +123,7 @@ void Backends::add(const config::Backend& entry, bool blobs, bool tags, http::Cl
     made.hosts = std::move(traits.hosts);
     const std::string name = (entry.durable.value_or(traits.is_durable) ? "" : "~") + entry.name;
     auto watched = std::make_unique<CircuitBreaker>(*std::move(backend), means.slots,
-                                                    pace_of(entry.bandwidth.ingress_bits_per_sec, nodes));
+                                                    pace_of(entry.bandwidth.ingress_bits_per_sec, nodes), means.pauses);
     places_.push_back(std::make_unique<const Place>(
         name, traits.is_written, made.keeps_blobs, made.keeps_tags, entry.must_ready, std::move(traits.layout),
         std::move(watched), entry.deletes, entry.purges && traits.is_written && made.keeps_blobs,
@@ -165,6 +166,7 @@ void Backends::set_mirrors(const std::vector<std::string>& addresses) {
       entry.type = "registry_blob";
       entry.name = "registry:" + address;
       entry.settings.emplace<config::RegistryBackend>().address = address;
+      one.pauses_ = pauses_;
       one.add(entry, true, true, mirrored_->client, mirrored_->files, 1);
       one.entries_.front().needs_selector = true;
     }

@@ -11,6 +11,7 @@
 #include "config/config.h"
 #include "storage/backend/backend.h"
 #include "storage/backend/layout.h"
+#include "storage/backend/pauses.h"
 
 namespace kraken::http {
 class Client;
@@ -76,6 +77,8 @@ class Backends {
   Result<std::optional<Repository>> mirror_of(std::string_view host, const Repository& repository) const;
   /// One message for each backend that cannot be set up.
   std::vector<std::pair<const Place*, std::string>> setup_failures() const;
+  /// Of all backends.
+  const Pauses& pauses() const { return pauses_; }
   bool empty() const { return places().empty(); }
   std::vector<const Place*> places() const;
   /// The hosts that `mirror_of` knows.
@@ -97,6 +100,7 @@ class Backends {
 
   std::unique_ptr<Mirrored> mirrored_;
   std::shared_ptr<HubLink> hub_link_;
+  Pauses pauses_;
   std::vector<std::unique_ptr<http::Client>> clients_;  // of entries with a limited bandwidth
   std::vector<Entry> entries_;                          // in their order
   std::vector<std::unique_ptr<const Place>> places_;

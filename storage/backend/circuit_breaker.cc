@@ -44,7 +44,7 @@ class Transfer final : public Download {
 
 Result<> CircuitBreaker::check_answering() const {
   const std::scoped_lock lock(mutex_);
-  if (silent_ < kSilentMax || clock_.monotonic() >= try_at_) return {};
+  if (silent_ < kSilentMax || system_clock().monotonic() >= try_at_) return {};
   return fail(Code::kUnavailable, "the backend is unreachable: {}", why_);
 }
 
@@ -52,13 +52,14 @@ Result<> CircuitBreaker::may_ask() {
   KR_CHECK(check_answering());
   const std::scoped_lock lock(mutex_);
   if (silent_ < kSilentMax) return {};
-  const MonotonicTime now = clock_.monotonic();
+  const MonotonicTime now = system_clock().monotonic();
   pause_ = Backoff{kPauseMin, kPauseMax}.next(pause_);
-  try_at_ = now + pause_;
+  try_at_ = now + jittered(pause_);
   return {};
 }
 
-void CircuitBreaker::note(const Error* error, Duration took) {
+void CircuitBreaker::note(const Error* error, Duration took, const std::string& object) {
+  if (error != nullptr && error->refused == Refused::kPaused) return;
   const bool gave_up = error != nullptr && error->code == Code::kCancelled && took >= kPatience;
   if (error != nullptr && error->code == Code::kCancelled && !gave_up) return;  // nobody knows
   const bool is_silent =
@@ -70,73 +71,100 @@ void CircuitBreaker::note(const Error* error, Duration took) {
     pause_ = {};
     return;
   }
+  if (error->is_refusal() && !object.empty() && std::exchange(refused_object_, object) == object) return;
   ++silent_;
   why_ = gave_up ? "timed out" : error->detail;
 }
 
 template <class T>
-net::Task<T> CircuitBreaker::ask(net::Task<T> request) {
+net::Task<T> CircuitBreaker::ask(net::Task<T> request, std::string object) {
   KR_CO_CHECK(may_ask());
-  const MonotonicTime began = clock_.monotonic();
+  const MonotonicTime began = system_clock().monotonic();
   auto answer = co_await std::move(request);
-  note(answer ? nullptr : &answer.error(), clock_.monotonic() - began);
+  note(answer ? nullptr : &answer.error(), system_clock().monotonic() - began, object);
   co_return answer;
 }
 
-net::Task<Object> CircuitBreaker::stat(std::string key) { return ask(inner_->stat(std::move(key))); }
+template <class T>
+net::Task<T> CircuitBreaker::read(std::string object, std::function<net::Task<T>()> request) {
+  return pauses_.run<T>({.object = object, .rate = "reads", .login = "login"}, true,
+                        [this, object, request = std::move(request)] { return ask(request(), object); });
+}
 
-net::Task<void> CircuitBreaker::ping(std::string absent_key) { return ask(inner_->ping(std::move(absent_key))); }
+net::Task<void> CircuitBreaker::change(std::function<net::Task<void>()> request) {
+  return pauses_.run<void>({.rate = "writes", .login = "login"}, false,
+                           [this, request = std::move(request)] { return ask(request()); });
+}
+
+net::Task<Object> CircuitBreaker::stat(std::string key) {
+  return read<Object>("stat " + key, [=, this] { return inner_->stat(key); });
+}
+
+net::Task<void> CircuitBreaker::ping(std::string absent_key) {
+  return read<void>("", [=, this] { return inner_->ping(absent_key); });
+}
 net::Task<void> CircuitBreaker::check_login() { return inner_->check_login(); }
 
-net::Task<Slots::Slot> CircuitBreaker::download_slot(std::string key) {
-  if (auto slot = slots_->try_take()) co_return *std::move(slot);
+net::Task<Slots::Slot> CircuitBreaker::download_slot(std::string repository, std::string key) {
+  if (auto slot = slots_->try_take(repository)) co_return *std::move(slot);
   {
-    KR_CO_TRY(Slots::Slot slot, co_await small_slots_.take());
-    const auto object = co_await net::with_deadline(kPatience, inner_->stat(std::move(key)));
+    KR_CO_TRY(Slots::Slot slot, co_await small_slots_.take(repository));
+    const Pauses::Keys keys{.object = "stat " + key, .rate = "reads", .login = "login"};
+    const auto object =
+        co_await net::with_deadline(kPatience, pauses_.run<Object>(keys, false, [&] { return inner_->stat(key); }));
     if (!object && object.error().code == Code::kCancelled) co_return std::unexpected(object.error());
     // A size of 0 may be unknown. A blob that a registry does not find is a manifest, or missing.
     if (object ? object->bytes > 0 && object->bytes < kSmallBytes : object.error().code == Code::kNotFound)
       co_return std::move(slot);
   }
-  co_return co_await slots_->take();
+  co_return co_await slots_->take(std::move(repository));
 }
 
 net::Task<std::unique_ptr<Download>> CircuitBreaker::open(std::string key, std::uint64_t offset) {
+  return open_for("", std::move(key), offset);
+}
+
+net::Task<std::unique_ptr<Download>> CircuitBreaker::open_for(std::string repository, std::string key,
+                                                              std::uint64_t offset) {
   KR_CO_CHECK(check_answering());
-  KR_CO_TRY(Slots::Slot slot, co_await download_slot(key));
-  KR_CO_TRY(auto download, co_await ask(inner_->open(std::move(key), offset)));
+  KR_CO_TRY(Slots::Slot slot, co_await download_slot(std::move(repository), key));
+  KR_CO_TRY(auto download,
+            co_await read<std::unique_ptr<Download>>("open " + key, [=, this] { return inner_->open(key, offset); }));
   co_return std::make_unique<Transfer>(std::move(download), std::move(slot), reads_);
 }
 
 net::Task<std::unique_ptr<Download>> CircuitBreaker::open_range(std::string key, std::uint64_t offset,
                                                                 std::uint64_t length) {
   KR_CO_CHECK(check_answering());
-  KR_CO_TRY(Slots::Slot slot, co_await small_slots_.take());
-  KR_CO_TRY(auto download, co_await ask(inner_->open_range(std::move(key), offset, length)));
+  KR_CO_TRY(Slots::Slot slot, co_await small_slots_.take(key));
+  KR_CO_TRY(auto download, co_await read<std::unique_ptr<Download>>(
+                               "range " + key, [=, this] { return inner_->open_range(key, offset, length); }));
   co_return std::make_unique<Transfer>(std::move(download), std::move(slot), reads_);
 }
 
 net::Task<std::string> CircuitBreaker::read_small(std::string key, std::size_t bytes_max) {
-  return ask(inner_->read_small(std::move(key), bytes_max));
+  return read<std::string>("open " + key, [=, this] { return inner_->read_small(key, bytes_max); });
 }
 
 net::Task<std::vector<std::string>> CircuitBreaker::list(std::string prefix, std::size_t limit) {
-  return ask(inner_->list(std::move(prefix), limit));
+  return read<std::vector<std::string>>("list " + prefix, [=, this] { return inner_->list(prefix, limit); });
 }
 
 net::Task<std::vector<std::string>> CircuitBreaker::names(std::string prefix, std::string after, std::size_t limit) {
-  return ask(inner_->names(std::move(prefix), std::move(after), limit));
+  return read<std::vector<std::string>>("list " + prefix, [=, this] { return inner_->names(prefix, after, limit); });
 }
 
 net::Task<void> CircuitBreaker::write(std::string key, File file) {
   KR_CO_CHECK(check_answering());
   KR_CO_TRY(const Slots::Slot slot, co_await slots_->take());
-  co_return co_await ask(inner_->write(std::move(key), file));
+  co_return co_await change([=, this] { return inner_->write(key, file); });
 }
 
 net::Task<void> CircuitBreaker::put(std::string key, std::string value) {
-  return ask(inner_->put(std::move(key), std::move(value)));
+  return change([=, this] { return inner_->put(key, value); });
 }
-net::Task<void> CircuitBreaker::remove(std::string key) { return ask(inner_->remove(std::move(key))); }
+net::Task<void> CircuitBreaker::remove(std::string key) {
+  return change([=, this] { return inner_->remove(key); });
+}
 
 }  // namespace kraken::backend

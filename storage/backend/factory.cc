@@ -77,6 +77,8 @@ Result<std::unique_ptr<Backend>> make(const config::RegistryBackend& settings, c
   KR_TRY(Registry::Options options, registry_options(settings, entry.tls));
   KR_TRY(options.elsewhere.allowed, config::HostList::parse(entry.allow_redirect));
 
+  options.pauses = means.pauses;
+  options.pauses_logins = true;
   return std::make_unique<Registry>(means.client, means.files, std::move(options));
 }
 
@@ -193,6 +195,7 @@ Result<std::unique_ptr<Backend>> make(const config::HuggingFaceBackend& settings
   options.elsewhere.tls = std::move(clients.elsewhere);
   options.token_file = settings.token_file;
   options.strip_prefix = settings.strip_prefix;
+  options.pauses = means.pauses;
   return std::make_unique<HuggingFace>(HubClient(means.client, means.files, std::move(options)), means.hub_link);
 }
 

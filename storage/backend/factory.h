@@ -7,6 +7,7 @@
 #include "src/base/error.h"
 #include "storage/backend/backend.h"
 #include "storage/backend/layout.h"
+#include "storage/backend/pauses.h"
 #include "storage/backend/registry/registry.h"
 #include "storage/backend/slots.h"
 
@@ -42,6 +43,7 @@ struct Means {
   std::shared_ptr<net::Pace> writes = nullptr;  // how fast files may be sent; the client keeps to it by itself
   std::shared_ptr<Slots> slots = std::make_shared<Slots>();
   std::shared_ptr<const HubLink> hub_link = nullptr;
+  Pauses pauses = {};
 };
 
 /// Null: the entry keeps nothing.

@@ -3,7 +3,10 @@
 #include <algorithm>
 #include <vector>
 
-#include "src/base/rng.h"
+#include "http/errors.h"
+#include "src/base/backoff.h"
+#include "storage/backend/dates.h"
+#include "storage/backend/pauses.h"
 
 namespace kraken::backend {
 namespace {
@@ -13,8 +16,7 @@ using namespace std::chrono_literals;
 constexpr std::size_t kErrorBytesMax = 64 << 10;
 constexpr std::size_t kErrorShown = 200;
 constexpr std::size_t kSkipBytes = 256 << 10;
-constexpr Duration kWaitMin = 200ms;
-constexpr Duration kWaitMax = 10s;
+constexpr Backoff kRequestBackoff{200ms, 10s};
 
 Code meaning_of(int status) {
   switch (status) {
@@ -43,12 +45,27 @@ Code meaning_of(int status) {
 
 bool is_transient(const Result<http::ClientResponse>& response) {
   if (!response) return response.error().code == Code::kClosed;
-  constexpr int kStatuses[] = {408, 425, 429, 500, 502, 503, 504};
+  constexpr int kStatuses[] = {408, 425, 500, 502, 503, 504};
   return std::ranges::count(kStatuses, response->status) > 0 && !response->headers.has("Retry-After");
 }
 
-net::Task<void> sleep_up_to(Duration longest) {
-  return net::sleep_for(std::chrono::duration_cast<Duration>(longest * Rng(random_seed()).unit()));
+/// From Retry-After, or after a 429 from one of the drafts of RateLimit. 0: the response does not say.
+std::uint32_t seconds_to_wait(const http::ClientResponse& response) {
+  const std::string text(response.headers.first("Retry-After"));
+  if (const auto date = parse_time(text, kHttpDate))
+    return static_cast<std::uint32_t>(
+        std::clamp<std::int64_t>((*date - system_clock().wall()) / 1s + 1, 0, UINT32_MAX));
+  if (!text.empty() || response.status != 429) return http::leading_number(text);
+  std::string limits = ";" + response.headers.get("RateLimit").value_or("");
+  std::erase(limits, ' ');
+  const std::size_t exhausted = limits.contains(";r=0") ? limits.rfind(',', limits.find(";r=0")) + 1 : 0;
+  for (const std::string_view name : {";t=", "reset="})
+    if (const std::size_t at = limits.find(name, exhausted); at != std::string::npos)
+      return http::leading_number(limits.substr(at + name.size()));
+  // Some servers send a Unix time here.
+  const std::int64_t reset = http::leading_number(response.headers.first("RateLimit-Reset"));
+  const std::int64_t now = std::chrono::system_clock::to_time_t(system_clock().wall());
+  return static_cast<std::uint32_t>(reset > now / 2 ? std::max<std::int64_t>(reset - now, 0) : reset);
 }
 
 class HttpDownload final : public Download {
@@ -64,13 +81,21 @@ class HttpDownload final : public Download {
 
 }  // namespace
 
+Error as_refusal(Error error, const http::ClientResponse& response) {
+  const bool is_server_error = response.status >= 500 && error.retryable();
+  if (!is_server_error && error.code != Code::kDenied && error.code != Code::kOverloaded) return error;
+  error.refused = error.code == Code::kOverloaded && !is_server_error ? Refused::kRate : Refused::kObject;
+  error.retry_after_s = seconds_to_wait(response);
+  return error;
+}
+
 net::Task<http::ClientResponse> accepted(http::ClientResponse response, std::string host) {
   if (response.status / 100 == 2) co_return std::move(response);
   const auto text = co_await response.read_all(kErrorBytesMax);
   std::string_view said = text ? std::string_view(*text).substr(0, kErrorShown) : std::string_view();
   while (said.ends_with('\n') || said.ends_with('\r')) said.remove_suffix(1);
-  co_return fail(meaning_of(response.status), "{} returned HTTP {}{}{}", host, response.status,
-                 said.empty() ? "" : ": ", said);
+  std::string detail = fmt::format("{} returned HTTP {}{}{}", host, response.status, said.empty() ? "" : ": ", said);
+  co_return std::unexpected(as_refusal({meaning_of(response.status), std::move(detail)}, response));
 }
 
 net::Task<std::unique_ptr<Download>> body_of(http::ClientResponse response, std::uint64_t skipped) {
@@ -94,7 +119,9 @@ net::Task<WholeAnswer> answer_to_change(Result<http::ClientResponse> response, s
 
 bool may_pass(const Error& error) { return error.retryable() || error.code == Code::kOutcomeUnknown; }
 
-net::Task<void> wait_after(int tries) { return sleep_up_to(std::min(kWaitMin * (1 << tries), kWaitMax)); }
+net::Task<void> wait_after(int tries) {
+  return net::sleep_for(kRequestBackoff.delay(static_cast<std::uint32_t>(tries)));
+}
 
 net::Task<void> discard_body(http::ClientResponse& response) {
   const auto body = co_await response.read_all(kErrorBytesMax);
@@ -104,9 +131,9 @@ net::Task<void> discard_body(http::ClientResponse& response) {
 
 net::Task<http::ClientResponse> send_with_retries(http::Client& client, http::ClientRequest request) {
   if (request.method == http::Method::kGet || request.method == http::Method::kHead) {
-    for (const Duration pause : {100ms, 200ms, 400ms, 800ms}) {
+    for (int tries = 1; tries < Pauses::kAttemptsMax; ++tries) {
       if (auto response = co_await client.send(request); !is_transient(response)) co_return response;
-      KR_CO_CHECK(co_await sleep_up_to(pause));
+      KR_CO_CHECK(co_await net::sleep_for(kRequestBackoff.delay(static_cast<std::uint32_t>(tries)) / 4));
     }
   }
   co_return co_await client.send(std::move(request));

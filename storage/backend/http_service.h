@@ -11,12 +11,16 @@
 
 namespace kraken::backend {
 
+/// Adds what the response refuses, if anything, and for how long. Only the caller can tell whether a 401 is about its
+/// credentials, so that counts as a refusal of the object.
+Error as_refusal(Error error, const http::ClientResponse& response);
+
 /// The answer, if it is 2xx; any other is an error that says what `host` answered.
 net::Task<http::ClientResponse> accepted(http::ClientResponse response, std::string host);
 /// Reads a short body, so that the connection can be reused. Fails only if it is cancelled.
 net::Task<void> discard_body(http::ClientResponse& response);
-/// As Client::send, but tries a GET or HEAD up to five times after a reset or a transient status without Retry-After.
-/// The pauses add up to at most 1.5 seconds.
+/// As Client::send, but tries a GET or HEAD up to three times after a reset or a server error without Retry-After.
+/// The pauses add up to at most 150 ms, so they end before an agent turns to another node.
 net::Task<http::ClientResponse> send_with_retries(http::Client& client, http::ClientRequest request);
 /// Its body, without the first `skipped` bytes.
 net::Task<std::unique_ptr<Download>> body_of(http::ClientResponse response, std::uint64_t skipped);
@@ -32,8 +36,7 @@ net::Task<WholeAnswer> answer_to_change(Result<http::ClientResponse> response, s
 
 /// Whether the same request may succeed later.
 bool may_pass(const Error& error);
-/// Before a request that failed `tries` times is repeated: twice as long each time, and any part of it, so that many do
-/// not come back at once.
+/// The backoff before a request that has failed `tries` times is repeated.
 net::Task<void> wait_after(int tries);
 
 class HttpService {

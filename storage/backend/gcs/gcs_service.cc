@@ -4,6 +4,7 @@
 
 #include "storage/backend/backend.h"
 #include "storage/backend/gcs/gcs_json.h"
+#include "storage/backend/http_service.h"
 
 namespace kraken::backend {
 namespace {
@@ -112,7 +113,9 @@ net::Task<http::ClientResponse> GcsService::ask(GcsRequest request) {
       continue;
     }
     const auto text = co_await response.read_all(kAnswerBytesMax);
-    co_return std::unexpected(refusal(request, response.status, text ? std::string_view(*text) : std::string_view()));
+    Error error = as_refusal(refusal(request, response.status, text.value_or("")), response);
+    if (response.status == 401) error.refused = Refused::kLogin;
+    co_return std::unexpected(std::move(error));
   }
 }
 

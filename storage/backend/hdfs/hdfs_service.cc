@@ -52,6 +52,7 @@ std::string without_token(std::string text, std::string_view target) {
 
 Error refusal(const http::ClientRequest& request, int status, std::string_view text) {
   const std::string from = fmt::format("{}:{} returned HTTP {}", request.host, request.port, status);
+  if (status == 429) return {Code::kOverloaded, from};
   const auto said = hdfs_json::parse_refusal(text);
   if (!said) {
     if (status == 401)
@@ -127,7 +128,9 @@ net::Task<http::ClientResponse> HdfsService::send(http::ClientRequest request) {
   KR_CO_TRY(auto response, co_await client_.send(request));
   if (response.status / 100 == 2 || response.status == 307) co_return response;
   const auto text = co_await response.read_all(kRefusalBytesMax);
-  co_return std::unexpected(refusal(request, response.status, text ? std::string_view(*text) : std::string_view()));
+  Error error = as_refusal(refusal(request, response.status, text.value_or("")), response);
+  if (response.status == 401) error.refused = Refused::kLogin;
+  co_return std::unexpected(std::move(error));
 }
 
 /// The one that worked last is asked first.

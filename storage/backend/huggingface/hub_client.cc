@@ -69,8 +69,22 @@ net::Task<http::ClientResponse> HubClient::get(std::string target, std::string r
     KR_CO_TRY(const std::string token, co_await read_secret(files_, options_.token_file));
     request.headers.set("Authorization", "Bearer " + token);
   }
+  const std::string mark = Pauses::mark_of(request.headers.first("Authorization"));
+  // The hub limits downloads and its API separately.
+  Pauses::Keys keys{.rate = (request.target.contains("/resolve/") ? "files " : "api ") + mark,
+                    .login = "login " + mark};
+  co_return co_await options_.pauses.run<http::ClientResponse>(std::move(keys), true, [&] { return send(request); });
+}
+
+net::Task<http::ClientResponse> HubClient::send(http::ClientRequest request) {
   KR_CO_TRY(auto response, co_await send_with_retries(client_, request));
-  co_return co_await follow(client_, request, std::move(response), options_.elsewhere);
+  KR_CO_TRY(response, co_await follow(client_, request, std::move(response), options_.elsewhere));
+  if (response.status == 429) co_return co_await accept(std::move(response), "");
+  if (response.status != 401 || !request.headers.has("Authorization") || response.headers.has("X-Error-Code"))
+    co_return std::move(response);
+  co_return std::unexpected(Error{Code::kUnavailable,
+                                  options_.address.host + " returned HTTP 401; check the token in `token_file`",
+                                  Refused::kLogin});
 }
 
 /// The bodies of errors are not quoted: they may repeat a token or a signed URL.
@@ -83,10 +97,11 @@ net::Task<http::ClientResponse> HubClient::accept(http::ClientResponse response,
   // To anonymous clients, the hub answers 401 for a repository that does not exist.
   if (status == 404 || code == "RepoNotFound" || (status == 401 && code.empty() && options_.token_file.empty()))
     co_return fail(Code::kNotFound, "{} does not have {}", host, id);
+  Error error{status == 429 ? Code::kOverloaded : Code::kUnavailable, fmt::format("{} returned HTTP {}", host, status)};
   if (status == 401 || status == 403)
-    co_return fail(Code::kDenied, "{} denies access to {} (HTTP {}); check the token in `token_file`", host, id,
-                   status);
-  co_return fail(status == 429 ? Code::kOverloaded : Code::kUnavailable, "{} returned HTTP {}", host, status);
+    error = {Code::kDenied,
+             fmt::format("{} denies access to {} (HTTP {}); check the token in `token_file`", host, id, status)};
+  co_return std::unexpected(as_refusal(std::move(error), response));
 }
 
 net::Task<std::optional<HubRevision>> HubClient::find(std::string id, std::string revision) {

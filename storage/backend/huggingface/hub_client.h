@@ -4,6 +4,7 @@
 
 #include "src/net/file_pool.h"
 #include "storage/backend/backend.h"
+#include "storage/backend/pauses.h"
 #include "storage/backend/redirect.h"
 
 namespace kraken::backend {
@@ -28,6 +29,7 @@ class HubClient {
     Elsewhere elsewhere;
     std::string token_file;  // read for every request
     std::string strip_prefix;
+    Pauses pauses = {};
   };
 
   /// `client` and `files` outlive it.
@@ -47,7 +49,9 @@ class HubClient {
 
  private:
   http::ClientRequest request_for(std::string target) const;
-  /// Any status, after redirects.
+  /// Fails if the hub refuses the token or the rate.
+  net::Task<http::ClientResponse> send(http::ClientRequest request);
+  /// Any other status, after redirects.
   net::Task<http::ClientResponse> get(std::string target, std::string range = {});
   net::Task<http::ClientResponse> accept(http::ClientResponse response, std::string id) const;
 

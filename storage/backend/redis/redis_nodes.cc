@@ -161,8 +161,9 @@ net::Task<void> RedisNodes::log_in(Connection& connection, net::HostPort node, R
   if (reply.text.starts_with("ERR max number of clients"))
     co_return fail(Code::kOverloaded, "redis {}:{} has reached its client limit (maxclients)", node.host, node.port);
   // Not in the server's own words: one that does not know AUTH repeats what it was sent.
-  co_return fail(Code::kDenied, "redis {}:{}: authentication failed ({}); check username and password", node.host,
-                 node.port, reply.text.substr(0, reply.text.find(' ')));
+  std::string detail = fmt::format("redis {}:{}: authentication failed ({}); check username and password", node.host,
+                                   node.port, reply.text.substr(0, reply.text.find(' ')));
+  co_return std::unexpected(Error{Code::kDenied, std::move(detail), Refused::kLogin});
 }
 
 Result<> RedisNodes::check_place(const net::HostPort& node, const net::Socket& socket) {

@@ -1,13 +1,11 @@
 #include "storage/backend/registry/registry_client.h"
 
 #include <algorithm>
-#include <charconv>
 #include <ranges>
 #include <set>
 
 #include "config/host.h"
 #include "src/core/manifest.h"
-#include "storage/backend/dates.h"
 #include "storage/backend/egress_policy.h"
 #include "storage/backend/http_service.h"
 #include "storage/backend/json_field.h"
@@ -20,7 +18,6 @@ using namespace std::chrono_literals;
 constexpr std::size_t kLoginsMax = 1000;
 constexpr std::size_t kTokenBytesMax = 64 << 10;
 constexpr Duration kDefaultLifetime = 60s;
-constexpr Duration kRetryAfterMax = 1h;
 constexpr const char* kForm = "application/x-www-form-urlencoded";
 
 /// The scope of `repository`, with our actions and the challenge's, followed by the challenge's read-only scopes.
@@ -41,12 +38,17 @@ std::vector<std::string> scopes_for(const Challenge& challenge, const std::strin
   return scopes;
 }
 
-Duration retry_after(const http::ClientResponse& response) {
-  const std::string text(response.headers.first("Retry-After"));
-  if (const auto date = parse_time(text, kHttpDate)) return *date - system_clock().wall();
-  std::uint32_t seconds = 0;
-  std::from_chars(text.data(), text.data() + text.size(), seconds);
-  return std::chrono::seconds(seconds);
+/// Registries limit these separately. Docker Hub counts only the GET of a manifest.
+std::string rate_key_of(const http::ClientRequest& request) {
+  if (request.method != http::Method::kGet && request.method != http::Method::kHead) return "writes";
+  std::string_view path = std::string_view(request.target).substr(0, request.target.find('?'));
+  path = path.substr(0, path.rfind('/'));
+  if (path.ends_with("/manifests")) return fmt::format("manifests {}", http::name_of(request.method));
+  return fmt::format("{} {}", request.host, path.substr(path.rfind('/') + 1));
+}
+
+Pauses::Keys login_key_of(const RegistryCredentials::Value& credentials) {
+  return {.login = "login " + Pauses::mark_of(credentials.basic() + credentials.identity_token)};
 }
 
 bool is_streamed(const http::ClientRequest& request) { return std::holds_alternative<http::BodySource>(request.body); }
@@ -65,19 +67,13 @@ void RegistryClient::address(http::ClientRequest& request) const {
   request.dial_timeout = options_.dial_timeout;
 }
 
-Result<> RegistryClient::check_rate_limit() const {
-  const Duration left = limited_until_.load() - system_clock().monotonic();
-  if (left <= Duration::zero()) return {};
-  return fail(Code::kOverloaded, "{} returned HTTP 429; requests resume in {} s", options_.address.host, left / 1s + 1);
-}
-
-void RegistryClient::note_rate_limit(const http::ClientResponse& response) {
-  if (response.status == 429 && response.headers.has("Retry-After"))
-    limited_until_ = system_clock().monotonic() + std::min(retry_after(response), kRetryAfterMax);
-}
-
 net::Task<http::ClientResponse> RegistryClient::exchange(http::ClientRequest& request) {
-  KR_CO_CHECK(check_rate_limit());
+  const bool is_read = request.method == http::Method::kGet || request.method == http::Method::kHead;
+  return options_.pauses.run<http::ClientResponse>({.rate = rate_key_of(request)}, is_read,
+                                                   [this, &request] { return exchange_once(request); });
+}
+
+net::Task<http::ClientResponse> RegistryClient::exchange_once(http::ClientRequest& request) {
   KR_CO_TRY(auto response, co_await send_with_retries(client_, request));
   const bool is_read = request.method == http::Method::kGet || request.method == http::Method::kHead;
   // A form contains credentials, which must not follow a redirect.
@@ -85,18 +81,20 @@ net::Task<http::ClientResponse> RegistryClient::exchange(http::ClientRequest& re
   if (is_read || (response.status >= 307 && !is_streamed(request) && !is_form)) {
     KR_CO_TRY(response, co_await follow(client_, request, std::move(response), options_.elsewhere));
   }
-  note_rate_limit(response);
+  if (response.status == 429) co_return co_await accepted(std::move(response), request.host);
   co_return std::move(response);
 }
 
 net::Task<http::ClientResponse> RegistryClient::greet() {
-  KR_CO_CHECK(check_rate_limit());
+  const Pauses::Keys keys{.rate = "ping"};
+  KR_CO_CHECK(co_await options_.pauses.admit(keys, {}));
   http::ClientRequest request;
   address(request);
   request.target = "/v2/";
   request.timeout = options_.timeout;
   KR_CO_TRY(auto response, co_await client_.send(std::move(request)));
-  note_rate_limit(response);
+  Error limited = as_refusal({Code::kOverloaded, options_.address.host + " returned HTTP 429"}, response);
+  options_.pauses.record(keys, response.status == 429 ? &limited : nullptr);
   KR_CO_CHECK(co_await discard_body(response));
   co_return std::move(response);
 }
@@ -118,7 +116,8 @@ net::Task<http::ClientResponse> RegistryClient::send(http::ClientRequest request
       auto current = co_await login->get();
       if (!current) {
         const std::scoped_lock lock(mutex_);
-        last_.erase(use);  // the next request may get another challenge, or none
+        if (current.error().refused != Refused::kPaused)
+          last_.erase(use);  // the next request may get another challenge, or none
         co_return std::unexpected(std::move(current).error());
       }
       used = *std::move(current);
@@ -132,11 +131,29 @@ net::Task<http::ClientResponse> RegistryClient::send(http::ClientRequest request
       login->drop(used);
       if (used.header.starts_with("Basic ")) credentials_.reject(used.credentials);
     }
+    if (is_registry && used.header.starts_with("Basic ") && options_.pauses_logins) {
+      if (response.status != 401) options_.pauses.record(login_key_of(used.credentials), nullptr);
+      if (response.status == 401 && answered.contains(true)) KR_CO_CHECK(co_await check_password(used));
+    }
     if (response.status != 401 || !answered.insert(is_registry).second) co_return std::move(response);
     login = login_for(response, request, repository, is_registry ? use : "");
     if (is_streamed(request)) co_return std::move(response);
     KR_CO_CHECK(co_await discard_body(response));
   }
+}
+
+net::Task<void> RegistryClient::check_password(Authorization used) {
+  http::ClientRequest request;
+  address(request);
+  request.target = "/v2/";
+  request.timeout = options_.timeout;
+  request.headers.set("Authorization", used.header);
+  KR_CO_TRY(const auto response, co_await client_.send(std::move(request)));
+  if (response.status != 401) co_return Result<>();
+  Error error{Code::kDenied, options_.address.host + " returned HTTP 401 for the username and password",
+              Refused::kLogin};
+  options_.pauses.record(login_key_of(used.credentials), &error);
+  co_return std::unexpected(std::move(error));
 }
 
 std::shared_ptr<RegistryClient::Login> RegistryClient::last_login(const std::string& use) {
@@ -177,9 +194,14 @@ net::Task<Lasting<RegistryClient::Authorization>> RegistryClient::log_in(Challen
   if (!is_redirected) {
     KR_CO_TRY(credentials, co_await credentials_.get());
   }
+  if (auto admitted = co_await options_.pauses.admit(login_key_of(credentials)); !admitted) {
+    credentials_.reject(credentials);
+    co_return std::unexpected(std::move(admitted).error());
+  }
   if (challenge.scheme != "bearer") {
     if (is_redirected) co_return fail(Code::kDenied, "{} redirected to a server that returned HTTP 401", host);
-    if (credentials.username.empty()) co_return fail(Code::kDenied, "{} requires a username and password", host);
+    if (credentials.username.empty())
+      co_return std::unexpected(Error{Code::kDenied, host + " requires a username and password", Refused::kObject});
     co_return Lasting<Authorization>{{credentials.basic(), credentials, ++serial_}, kDefaultLifetime};
   }
 
@@ -193,8 +215,16 @@ net::Task<Lasting<RegistryClient::Authorization>> RegistryClient::log_in(Challen
                    "refusing to send the password for {} to token server {}, which is in a different domain; add it to "
                    "`security.realms` to permit this",
                    host, realm->host);
-  auto token = co_await fetch_token(*realm, challenge.value("service"), std::move(scopes), credentials);
-  if (!token && token.error().code == Code::kDenied) credentials_.reject(credentials);
+  auto token = co_await fetch_token(*realm, challenge.value("service"), scopes, credentials);
+  if (!token && token.error().code == Code::kDenied) {
+    credentials_.reject(credentials);
+    if (options_.pauses_logins && !credentials.empty() && token.error().is_refusal()) {
+      const auto bare =
+          scopes.empty() ? token : co_await fetch_token(*realm, challenge.value("service"), {}, credentials);
+      if (!bare && bare.error().code == Code::kDenied) token.error().refused = Refused::kLogin;
+    }
+  }
+  options_.pauses.record(login_key_of(credentials), token ? nullptr : &token.error());
   if (!token) co_return std::unexpected(std::move(token).error());
   co_return Lasting<Authorization>{{"Bearer " + token->login, credentials, ++serial_}, token->lasts};
 }

@@ -9,6 +9,7 @@
 
 #include "http/client.h"
 #include "http/url.h"
+#include "storage/backend/pauses.h"
 #include "storage/backend/redirect.h"
 #include "storage/backend/registry/challenge.h"
 #include "storage/backend/registry/registry_credentials.h"
@@ -30,6 +31,8 @@ class RegistryClient {
     Duration dial_timeout = std::chrono::seconds(2);
     std::string actions = "pull";  // that every token is requested for
     Elsewhere elsewhere = {};
+    Pauses pauses = {};
+    bool pauses_logins = false;  // costs a second login after a 401, which tells whether the credentials are at fault
   };
   /// `client` and `files` outlive it.
   RegistryClient(http::Client& client, net::FilePool& files, Options options)
@@ -38,7 +41,7 @@ class RegistryClient {
   const Options& options() const { return options_; }
   /// Returns any status. `repository` is without the prefix, and may be empty. The request's target is a path, or a
   /// URL that the registry named. A streamed body is sent once: after a 401, the next request has the new login.
-  /// kOverloaded until a 429's Retry-After has passed.
+  /// A 429 is kOverloaded, and pauses requests of its kind.
   net::Task<http::ClientResponse> send(http::ClientRequest request, std::string repository);
   /// GET /v2/ without credentials. The body is discarded.
   net::Task<http::ClientResponse> greet();
@@ -59,8 +62,9 @@ class RegistryClient {
   void address(http::ClientRequest& request) const;
   /// One attempt, with its redirects. `request` ends as the last one that was sent.
   net::Task<http::ClientResponse> exchange(http::ClientRequest& request);
-  Result<> check_rate_limit() const;
-  void note_rate_limit(const http::ClientResponse& response);
+  net::Task<http::ClientResponse> exchange_once(http::ClientRequest& request);
+  /// After a 401 for a password. Fails, and pauses logins, if the password does not work without a repository either.
+  net::Task<void> check_password(Authorization used);
 
   std::shared_ptr<Login> last_login(const std::string& use);
   /// `use` is empty for a server that the registry redirected to.
@@ -73,7 +77,6 @@ class RegistryClient {
   http::Client& client_;
   const Options options_;
   RegistryCredentials credentials_;
-  std::atomic<MonotonicTime> limited_until_ = MonotonicTime::zero();
   std::atomic<std::uint64_t> serial_ = 0;
   std::mutex mutex_;                                      // guards the maps, which are bounded
   std::map<std::string, std::shared_ptr<Login>> logins_;  // by server, realm, service and scopes

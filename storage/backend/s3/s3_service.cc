@@ -189,7 +189,9 @@ net::Task<http::ClientResponse> S3Service::ask(S3Request request) {
     }
     const bool has_ended = reason && reason->code == "ExpiredToken";
     if (has_ended && !std::exchange(is_renewed, true) && login_.drop(credentials)) continue;
-    Error refused = refusal(request, response.status, said);
+    Error refused = as_refusal(refusal(request, response.status, said), response);
+    if (has_ended || (reason && (reason->code == "InvalidAccessKeyId" || reason->code == "SignatureDoesNotMatch")))
+      refused.refused = Refused::kLogin;
     if (refused.code == Code::kOverloaded) slots().slow_down();
     co_return std::unexpected(std::move(refused));
   }

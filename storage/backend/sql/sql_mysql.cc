@@ -226,8 +226,10 @@ Result<std::unique_ptr<SqlClient>> open_mysql(const config::MysqlServer& server,
             : "";
     // Of a connection that stood, it would only mean that it is gone.
     const bool is_not_trusted = number == CR_SSL_CONNECTION_ERROR;
-    return fail(is_not_trusted ? Code::kDenied : meaning_of(number, Code::kUnavailable), "mysql {}: {} ({}){}",
-                server.host, ::mysql_error(connection.get()), number, cure);
+    return std::unexpected(
+        Error{is_not_trusted ? Code::kDenied : meaning_of(number, Code::kUnavailable),
+              fmt::format("mysql {}: {} ({}){}", server.host, ::mysql_error(connection.get()), number, cure),
+              number == ER_ACCESS_DENIED_ERROR ? Refused::kLogin : Refused::kNothing});
   }
   if (server.tls == Tls::kUnverified && ::mysql_get_ssl_cipher(connection.get()) == nullptr)
     return fail(Code::kDenied, "mysql {}: the server does not support TLS", server.host);

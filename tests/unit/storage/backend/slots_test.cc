@@ -55,6 +55,37 @@ net::Task<void> wait(Slots* slots, std::vector<std::size_t>* served, std::size_t
   co_return Result<>();
 }
 
+TEST_F(SlotsTest, ALoneRepositoryGetsAllSlotsAndKeepsNoOtherWaiting) {
+  Slots slots(8, clock_);
+  std::vector<Slots::Slot> held;
+  while (auto slot = slots.try_take("hub/team-a/app")) held.push_back(*std::move(slot));
+  EXPECT_EQ(held.size(), 8U);
+  while (auto slot = slots.try_take(fmt::format("hub/team-a/{}", held.size()))) held.push_back(*std::move(slot));
+  EXPECT_EQ(held.size(), 10U);
+  const auto other = slots.try_take("hub/team-b/app");
+  EXPECT_TRUE(other);
+  EXPECT_FALSE(slots.try_take("hub/team-b/app"));
+}
+
+net::Task<void> wait_as(Slots* slots, std::string repository, std::string* served) {
+  KR_CO_TRY(const Slots::Slot slot, co_await slots->take(repository));
+  *served += repository;
+  co_return Result<>();
+}
+
+TEST_F(SlotsTest, AFreeSlotGoesToTheRepositoryWithTheFewest) {
+  Slots slots(4, clock_);
+  std::vector<Slots::Slot> held;
+  for (const char* repository : {"b", "a", "a", "a"}) held.push_back(run(slots.take(repository)).value());
+  std::string served;
+  net::Scope scope(loops_.at(0).executor());
+  for (const char* repository : {"a", "a", "b"}) scope.spawn("waits", wait_as(&slots, repository, &served));
+  ASSERT_TRUE(run(net::yield()));
+  held.pop_back();
+  scope.stop_and_wait(1min);
+  EXPECT_EQ(served, "baa");
+}
+
 TEST_F(SlotsTest, TheLineIsServedInItsOrderAndHasAnEnd) {
   Slots slots(1, clock_);
   auto first = run(slots.take()).value();
