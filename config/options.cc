@@ -350,7 +350,7 @@ void add_process(Table<C>& table) {
   KR_OPTION(http.header_bytes, bytes(1 * kKiB, 1 * kMiB, "Maximum size of the request line and headers. Larger requests get 431."));
   KR_OPTION(http.header_timeout, time(kMillisecond, kHour, "Timeout for receiving request headers."));
   KR_OPTION(http.idle_timeout, time(kMillisecond, 24 * kHour, "Time after which an idle connection is closed."));
-  KR_OPTION(http.buffered_bytes, bytes(8 * kMiB, 64 * kGiB, "Total size of the request bodies, such as manifests, held in memory at one time. Further requests get 429. Blobs are streamed, and bodies up to 16 KB do not count."));
+  KR_OPTION(http.buffered_bytes, bytes(8 * kMiB, 64 * kGiB, "Total size of the request bodies, such as manifests, held in memory at one time; one user gets at most half. Further requests get 429. Blobs are streamed, and bodies up to 16 KB do not count."));
   KR_OPTION(http.trusted_proxies, list("Addresses or CIDR networks of reverse proxies. On their requests, `X-Forwarded-For` gives the client address for login throttling, the audit log and `agent.trusted_networks`."));
   KR_OPTION(http.drain, time(0, kHour, "Time that in-flight requests get to finish at shutdown."));
 }
@@ -393,9 +393,9 @@ std::vector<Option<NodeConfig>> make_node_options() {
   KR_OPTION(metadata.write_buffers, bytes(8 * kMiB, 4 * kGiB, "Memory for RocksDB's write buffers, across all column families."));
   KR_OPTION(blobs.path, path("Directory of the blob store."));
   KR_OPTION(blobs.uploads_path, path("Directory of uploads in progress, on the same file system as `blobs.path`. If empty, `uploads` next to `blobs.path`."));
-  KR_OPTION(blobs.reserve, bytes(0, kAny, "Minimum free space on the blob disk. Below it, uploads get 507; reads continue."));
+  KR_OPTION(blobs.reserve, bytes(0, kAny, "Minimum free space on the blob disk. Below it, uploads get 507; reads continue, and fetches from backends may use half of it."));
   KR_OPTION(blobs.sync, boolean("Fsync each blob and its directory before acknowledging the upload.", "testing; with `false`, a power failure can lose acknowledged blobs"));
-  KR_OPTION(blobs.uploads_max, number(1, 100'000, "Maximum uploads with data on this node. At the limit the longest-idle upload is dropped; if all were active in the last minute, new uploads get 429."));
+  KR_OPTION(blobs.uploads_max, number(1, 100'000, "Maximum uploads with data on this node; one user gets at most half. At the limit the longest-idle upload is dropped; if all were active in the last minute, new uploads get 429."));
   KR_OPTION(blobs.upload_ttl, time(kSecond, kAny, "Idle time after which an unfinished upload is deleted."));
   KR_OPTION(blobs.eviction.disabled, boolean("Disable eviction of blobs that are stored in a durable backend."));
   KR_OPTION(blobs.eviction.above, number(0, 100, "Disk usage, in percent, above which blobs stored in a durable backend are evicted, least recently read first. A pull fetches them again. 0 disables eviction by usage.", "other programs write to the same disk"));

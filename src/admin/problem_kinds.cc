@@ -21,6 +21,9 @@ std::span<const ProblemKind> problem_kinds() {
        "rest again."},
       {"audit_log", "page", "kraken doctor", "The audit log cannot be written.",
        "Free space for access.audit.file, or make it writable by the service user."},
+      {"agents_refused", "ticket", "kraken doctor", "A node cannot verify the certificates of some agents.",
+       "Compare the clocks of the node and the hosts. Otherwise run `kraken doctor` on the host that the message "
+       "names."},
       {"host_failing", "ticket", "kraken doctor", "Pulls keep failing on a few hosts, and work on the others.",
        "Run `kraken doctor` on the hosts that the message names."},
       {"peers_failing", "ticket", "kraken help peers_failing",
@@ -28,7 +31,7 @@ std::span<const ProblemKind> problem_kinds() {
        "Allow agent.peer_port (16001) between the hosts, and check that their p2p settings and CAs match."},
       {"down", "ticket", "kraken heal", "A node is unreachable.",
        "Run `kraken heal` on its host. If the host is permanently lost, replace it; see docs/operations/nodes.md."},
-      {"not_ready", "ticket", "kraken doctor", "A node is catching up, or one of its disks is full.",
+      {"not_ready", "ticket", "kraken doctor", "A node is catching up, or one of its disks is full or has failed.",
        "Wait for a node that has just started. Otherwise run `kraken doctor` on its host."},
       {"port_closed", "ticket", "kraken doctor",
        "A running node does not accept connections from another node on some ports.",

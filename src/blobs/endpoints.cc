@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "http/errors.h"
+#include "src/blobs/reading/hash_stream.h"
 
 namespace kraken::blobs {
 namespace {
@@ -22,6 +23,7 @@ http::Handler internal(Inner inner) {
       const int status = error.code == Code::kPending ? 202 : http::status_of(error.code);
       http::Headers headers{{"Content-Type", "text/plain; charset=utf-8"},
                             {std::string(kCodeHeader), std::to_string(static_cast<unsigned>(error.code))}};
+      http::add_refusal(headers, error);
       std::string body = error.detail;
       auto replied = co_await at->reply(status, std::move(headers), std::move(body));
       co_return replied;
@@ -87,12 +89,13 @@ net::Task<void> store(Service& service, http::Exchange& exchange) {
 
 net::Task<void> stage_body(Service& service, http::Exchange& exchange, std::string transfer, std::optional<Digest> digest) {
   const http::RequestHead& head = exchange.request();
-  if (!head.headers.has(kMidstatesHeader)) co_return co_await service.stage_here(std::move(transfer), digest, head.content_length, body_of(exchange));
+  const auto reserve = head.headers.has(kFetchedHeader) ? blob::Reserve::kHalf : blob::Reserve::kKept;
+  if (!head.headers.has(kMidstatesHeader)) co_return co_await service.stage_here(std::move(transfer), digest, head.content_length, body_of(exchange), Framing::kPlain, reserve);
   std::optional<std::uint64_t> bytes;
   if (head.headers.has(kBlobBytesHeader)) {
     KR_CO_TRY(bytes, number(kBlobBytesHeader, head.headers.first(kBlobBytesHeader)));
   }
-  co_return co_await service.stage_here(std::move(transfer), digest, bytes, body_of(exchange), Framing::kWithMidstates);
+  co_return co_await service.stage_here(std::move(transfer), digest, bytes, body_of(exchange), Framing::kWithMidstates, reserve);
 }
 
 net::Task<void> put(Service& service, http::Exchange& exchange) {
@@ -179,7 +182,9 @@ net::Task<void> describe(Service& service, http::Exchange& exchange) {
   KR_CO_TRY(const std::uint64_t known, number(head, "known"));
   if (of > static_cast<std::uint64_t>(HashRequest::Of::kPush)) co_return fail(Code::kUnsupported, "unknown value of={}", of);
   HashRequest request{head.query("namespace").value_or(""), digest, static_cast<HashRequest::Of>(of), {static_cast<std::uint32_t>(known), head.query("wait") == "1"}};
-  KR_CO_TRY(const TorrentInfo info, co_await service.describe_here(std::move(request)));
+  KR_CO_TRY(const TorrentInfo info, co_await service.describe_here(request));
+  if (head.query("stream") == "1")
+    co_return co_await stream_hashes(exchange, info, [&](HashQuery query) { return service.describe_here({request.name, digest, request.of, query}); });
   co_return co_await exchange.reply(200, store_headers(service.store_id()), info.json());
 }
 

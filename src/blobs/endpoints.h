@@ -29,6 +29,7 @@
 namespace kraken::blobs {
 
 inline constexpr std::string_view kStoreHeader = "Kraken-Store";
+inline constexpr std::string_view kFetchedHeader = "Kraken-Fetched";  // Body::is_fetched
 inline constexpr std::string_view kFullHeader = "Kraken-Store-Full";
 inline constexpr std::string_view kEvictsHeader = "Kraken-Store-Evicts";
 inline constexpr std::string_view kCodeHeader = "Kraken-Code";

@@ -65,6 +65,7 @@ net::Task<http::ClientResponse> HttpPeers::ask(std::string label, Ask ask) {
   request.headers = std::move(ask.headers);
   request.timeout = ask.timeout;
   request.idle_timeout = kIdleTimeout;
+  if (ask.body.is_fetched) request.headers.add(std::string(kFetchedHeader), "1");
   if (ask.body.midstates) {
     request.headers.add(std::string(kMidstatesHeader), "1");
     if (ask.body.bytes) request.headers.add(std::string(kBlobBytesHeader), std::to_string(*ask.body.bytes));
@@ -84,7 +85,7 @@ net::Task<http::ClientResponse> HttpPeers::ask(std::string label, Ask ask) {
   http::ClientResponse response = *std::move(sent);
   if (response.status / 100 == 2 && response.status != 202) co_return response;
   auto text = co_await response.read_all(64 * 1024);
-  Error error = http::error_from(response.status, text ? *text : std::string(), "node " + label);
+  Error error = http::with_refusal(http::error_from(response.status, text ? *text : std::string(), "node " + label), response.headers);
   const std::string_view code = response.headers.first(kCodeHeader);
   if (found->by_way && response.status == 404 && code.empty())
     co_return fail(Code::kUnavailable, "node {} is unreachable from this node, and {} does not relay requests to it", label, found->host);
@@ -233,13 +234,17 @@ net::Task<Coming> HttpPeers::open_coming(std::string label, std::string name, Di
   co_return coming;
 }
 
-net::Task<TorrentInfo> HttpPeers::describe(std::string label, HashRequest request) {
-  Ask what{.target = fmt::format("{}/hashes?namespace={}&of={}&known={}&wait={:d}", blob_target(request.digest), http::query_escape(request.name),
-                                 static_cast<int>(request.of), request.query.known, request.query.waits),
+net::Task<TorrentInfo> HttpPeers::describe(std::string label, HashRequest request, GoesOn goes_on) {
+  Ask what{.target = fmt::format("{}/hashes?namespace={}&of={}&known={}&wait={:d}&stream={:d}", blob_target(request.digest), http::query_escape(request.name),
+                                 static_cast<int>(request.of), request.query.known, request.query.waits, goes_on != nullptr),
            .is_new = true};
   KR_CO_TRY(auto response, co_await ask(std::move(label), std::move(what)));
-  KR_CO_TRY(const std::string json, co_await response.read_all(TorrentInfo::kJsonBytesMax));
-  co_return TorrentInfo::parse(json);
+  for (Result<TorrentInfo> info = fail(Code::kProtocol, "the description of the blob is empty");;) {
+    KR_CO_TRY(const std::string line, co_await response.read_line(TorrentInfo::kJsonBytesMax));
+    if (line.empty()) co_return info;
+    info = TorrentInfo::parse(line);
+    if (!info || (goes_on && info->growth && !goes_on(*info))) co_return info;
+  }
 }
 
 net::Task<void> HttpPeers::copy(std::string label, std::string name, Digest digest, std::string transfer) {

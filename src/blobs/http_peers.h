@@ -36,7 +36,7 @@ class HttpPeers final : public Peers {
   net::Task<void> refresh(std::string label, std::string name, Digest digest, Duration patience) override;
   net::Task<Coming> open_coming(std::string label, std::string name, Digest digest, std::uint64_t offset,
                                 std::optional<std::uint64_t> length) override;
-  net::Task<TorrentInfo> describe(std::string label, HashRequest request) override;
+  net::Task<TorrentInfo> describe(std::string label, HashRequest request, GoesOn goes_on) override;
   net::Task<void> copy(std::string label, std::string name, Digest digest, std::string transfer) override;
   net::Task<void> release(std::string label, std::vector<Digest> digests) override;
   /// Its node.zone.

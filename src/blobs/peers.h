@@ -35,6 +35,7 @@ struct Body {
   std::function<net::Task<std::uint64_t>(std::uint64_t sent)> grown{};
   /// Sent with the bytes, unless null. Nodes of the first release would take them for part of the blob.
   std::shared_ptr<const Midstates> midstates{};
+  bool is_fetched = false;  // from a backend, so it may use a part of the reserve
 };
 
 /// Bytes of a blob on their way from another node.
@@ -117,7 +118,9 @@ class Peers {
   virtual net::Task<Coming> open_coming(std::string label, std::string name, Digest digest, std::uint64_t offset,
                                         std::optional<std::uint64_t> length) = 0;
   /// kNotFound: the node has no such bytes. kPending: their size is not known yet. kConflict: their transfer has ended.
-  virtual net::Task<TorrentInfo> describe(std::string label, HashRequest request) = 0;
+  /// With `goes_on`, the node keeps sending updates while the blob grows and that function, which sees each, returns true. The last one is returned.
+  using GoesOn = std::function<bool(const TorrentInfo&)>;
+  virtual net::Task<TorrentInfo> describe(std::string label, HashRequest request, GoesOn goes_on) = 0;
   /// The node stages a growing blob from its swarm. kPending: ask again, or it gives up.
   virtual net::Task<void> copy(std::string label, std::string name, Digest digest, std::string transfer) = 0;
   /// The records may be gone: the node looks, and unlinks the files of those that are. One to kReleasedMax of them.

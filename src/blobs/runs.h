@@ -1,16 +1,8 @@
 #pragma once
-// Runs: long work that several may ask for. It runs once, and whoever asks meanwhile waits for the same one.
+// Long work on blobs that several requests share, and that outlasts their patience.
 // Threads: any. Lifetime: the scopes that the work runs on are stopped before this goes.
 
-#include <atomic>
-#include <functional>
-#include <map>
-#include <memory>
-#include <mutex>
-#include <string>
-
-#include "src/net/event.h"
-#include "src/net/scope.h"
+#include "src/net/single_flight.h"
 
 namespace kraken::blobs {
 
@@ -18,15 +10,12 @@ struct Session;
 struct GrowingBlob;
 class BackendRanges;
 
-struct Run {
-  net::Event changed;  // one of the flags
-  std::atomic<bool> ended{false};
-  Result<> result;  // read once ended
+struct RunProgress {
   std::atomic<bool> fills{false};
   std::shared_ptr<Session> upload;        // read once it fills one
   std::shared_ptr<GrowingBlob> growing;   // the same; may be null
   std::shared_ptr<BackendRanges> ranges;  // the same; may be null
-  std::atomic<bool> stalled{false};       // see stall_watch.h
+  std::atomic<bool> stalled{false};       // see backends/stall_watch.h
 
   Result<> check_progress(std::string_view name) const {
     if (stalled) return fail(Code::kDeadlineExceeded, "{}: the backend request timed out", name);
@@ -34,22 +23,12 @@ struct Run {
   }
 };
 
-class Runs {
+class Runs : public net::SingleFlight<std::string, void, RunProgress> {
  public:
-  using Work = std::function<net::Task<void>(std::shared_ptr<Run>)>;
-
-  /// The run of this name; where there is none, `work` is begun on `scope`.
-  std::shared_ptr<Run> begin(net::Scope& scope, std::string name, Work work);
-  /// Null: there is none.
-  std::shared_ptr<Run> find(const std::string& name);
-  /// What it ends with. kPending: not within `patience`, and it goes on.
+  Runs() = default;
+  /// `start`, and then its result. kPending: not within `patience`, and it goes on.
   net::Task<void> join(net::Scope& scope, std::string name, Work work, Duration patience);
-
- private:
-  net::Task<void> run(std::string name, std::shared_ptr<Run> run, Work work);
-
-  std::mutex mutex_;
-  std::map<std::string, std::shared_ptr<Run>> runs_;
 };
+using Run = Runs::Flight;
 
 }  // namespace kraken::blobs

@@ -54,6 +54,7 @@ std::optional<std::string> Service::session_owner(const UploadId& id) const {
 
 std::size_t Service::sessions() const { return impl_->uploads.active(); }
 
+std::string Service::disk_failure() const { return impl_->disk.failure(); }
 net::Task<std::string> Service::room_elsewhere() { return impl_->disk.room_elsewhere(); }
 Room Service::room() const { return impl_->disk.room(); }
 
@@ -182,8 +183,8 @@ net::Task<Held> Service::have_here(Digest digest) {
 }
 
 net::Task<void> Service::stage_here(std::string transfer, std::optional<Digest> digest, std::optional<std::uint64_t> bytes, BodyReader body,
-                                    Framing framing) {
-  return impl_->replicas.stage_here(std::move(transfer), digest, bytes, std::move(body), framing);
+                                    Framing framing, blob::Reserve reserve) {
+  return impl_->replicas.stage_here(std::move(transfer), digest, bytes, std::move(body), framing, reserve);
 }
 
 net::Task<StoreId> Service::place_here(std::string transfer, Digest digest) {

@@ -127,6 +127,7 @@ struct UploadHints {
   std::optional<std::uint64_t> piece_length = std::nullopt;  // of a restored blob, to keep its infohash
   enum class Origin : std::uint8_t { kPush, kBackend, kSwarm };
   Origin origin = Origin::kPush;
+  std::string user = {};  // whose share of the upload slots a push takes
 };
 
 /// Where there is room for what is uploaded to this node.
@@ -209,6 +210,8 @@ class Service {
   net::Task<std::string> room_elsewhere();
   /// As of the last two seconds.
   Room room() const;
+  /// Why the disk cannot be written, which counts as having no room. Empty if it can.
+  std::string disk_failure() const;
 
   // Reads.
 
@@ -289,7 +292,7 @@ class Service {
   /// This node's copy leaves the disk; its bytes. kConflict: no durable backend has the blob, or shows it now.
   net::Task<std::uint64_t> evict(Digest digest, Evictable what = {});
   /// Evicts blobs until an upload of so many bytes fits. Called before an upload is refused; usable until stop().
-  using Reclaimer = std::function<net::Task<void>(std::uint64_t bytes)>;
+  using Reclaimer = std::function<net::Task<void>(std::uint64_t bytes, blob::Reserve reserve, Evictable what)>;
   /// REQUIRES: at most once.
   void set_reclaimer(Reclaimer reclaimer);
   /// Whether blobs leave for want of room (evictor.h): then repair gives this node no copy of what a durable backend has.
@@ -355,7 +358,7 @@ class Service {
   net::Task<bool> has_room_here();
   net::Task<Held> have_here(Digest digest);
   net::Task<void> stage_here(std::string transfer, std::optional<Digest> digest, std::optional<std::uint64_t> bytes, BodyReader body,
-                             Framing framing = Framing::kPlain);
+                             Framing framing = Framing::kPlain, blob::Reserve reserve = blob::Reserve::kKept);
   net::Task<StoreId> place_here(std::string transfer, Digest digest);
   net::Task<void> discard_here(std::string transfer);
   net::Task<void> release_here(std::vector<Digest> digests);

@@ -35,7 +35,7 @@ http::Answer refusal(int status, std::string code, std::string_view message) {
 }
 
 http::Answer failure(const Error& error) {
-  if (error.code == Code::kDenied) return refusal(403, "GatedRepo", error.detail);
+  if (http::for_client(error).code == Code::kDenied) return refusal(403, "GatedRepo", error.detail);
   const bool is_permanent =
       error.code == Code::kInvalidArgument || error.code == Code::kTooLarge || error.code == Code::kUnsupported;
   return refusal(is_permanent ? 400 : 503, "", error.detail);

@@ -4,15 +4,38 @@
 #include <set>
 
 #include "src/admin/problems.h"
+#include "src/base/file.h"
 
 namespace kraken::node {
+
+admin::Reason Health::FullDisk::reason(std::string_view before, std::string_view after) const {
+  if (!failure.empty())
+    return {"disk_failed",
+            fmt::format("{}the disk of {} has failed ({}){}. Repair or replace it", before, path, failure, after)};
+  return {admin::disk_full_code(store),
+          fmt::format("{}the disk of {} is full, below {}.reserve{}. Free some space", before, path, store, after)};
+}
+
+net::Task<void> Health::watch_metadata() {
+  const auto current = std::filesystem::path(config_.metadata.path) / "CURRENT";
+  for (;;) {
+    KR_CO_CHECK(co_await net::sleep_for(std::chrono::seconds(2)));
+    const auto opened = co_await runtime_.pool->run([&current] { return file::open(current, O_RDONLY); });
+    has_metadata_ = opened || opened.error().code != Code::kNotFound;
+  }
+}
+
+void Health::note_rejected_agent(const std::string& address, std::string_view error) {
+  rejected_agents_.failed(fmt::format("{} (at {})", error, address));
+}
 
 std::vector<Health::FullDisk> Health::full_disks() const {
   std::vector<FullDisk> full;
   if (const group::DiskStatus disk = metadata_.groups->disk(); disk.full)
     full.push_back({config_.metadata.path, "metadata", "the other nodes lead its shards", disk.others_lead});
   if (const blobs::Room room = storage_.blobs->room(); room != blobs::Room::kHere)
-    full.push_back({config_.blobs.path, "blobs", "uploads go to the other nodes", room == blobs::Room::kElsewhere});
+    full.push_back({config_.blobs.path, "blobs", "uploads go to the other nodes", room == blobs::Room::kElsewhere,
+                    storage_.blobs->disk_failure()});
   return full;
 }
 
@@ -21,15 +44,18 @@ std::vector<Health::FullDisk> Health::full_disks() const {
 admin::Reason Health::why_not_ready() const {
   if (stopping_) return {"stopping", "the node is stopping"};
   if (!listening_) return {"starting", "the node is starting"};
+  if (!has_metadata_)
+    return {
+        "disk_failed",
+        fmt::format(
+            "the metadata in {} is gone. Restore the directory, or replace this node with `kraken repair replace {}`",
+            config_.metadata.path, runtime_.label)};
   std::string waits_for = metadata_.groups->not_ready();
   if (waits_for.empty()) {
     if (runtime_.gate && runtime_.gate->shared_state().empty())
       return {"access", "users and permissions are not loaded yet"};
     for (const FullDisk& disk : full_disks())
-      if (disk.others_have_room)
-        return {admin::disk_full_code(disk.store),
-                fmt::format("the disk of {} is full, below {}.reserve: {}. Free some space", disk.path, disk.store,
-                            disk.instead)};
+      if (disk.others_have_room) return disk.reason("", fmt::format(": {}", disk.instead));
     return {"backend", external_.backend_health ? external_.backend_health->not_ready() : std::string()};
   }
   std::string absent;
@@ -65,11 +91,7 @@ std::string Health::not_serving() {
 admin::Reason Health::why_no_pushes() const {
   for (const FullDisk& disk : full_disks())
     if (!disk.others_have_room)
-      return {admin::disk_full_code(disk.store),
-              fmt::format("pushes are refused: the disk of {} is full, below {}.reserve, and the other nodes have no "
-                          "space either. Free some "
-                          "space",
-                          disk.path, disk.store)};
+      return disk.reason("pushes are refused: ", ", and the other nodes have no space either");
   // Too few disks can be reached for a blob: after the loss of most nodes for instance, when what is left may serve
   // what it has.
   const auto ring = membership_.ring().get();
@@ -145,6 +167,9 @@ admin::Condition Health::condition() const {
       .foreign_backends = jobs_.purge->foreign()};
   for (const auto& [name, facts] : runtime_.certificates->in_use()) out.expiries[name] = facts.until;
   add_content_problems(out);
+  if (const Outcomes rejected = rejected_agents_.recent(); rejected.keeps_failing())
+    out.problems.push_back({"agents_refused", runtime_.label, runtime_.label,
+                            "this node rejects agents' certificates: " + rejected.commonest_error()});
   for (const backup::Problem& problem : jobs_.backup->problems()) {
     out.problems.push_back({.code = problem.code, .subject = "cluster", .text = problem.text, .next = problem.next});
     if (problem.since != 0) out.problems.back().since = WallTime(std::chrono::seconds(problem.since));

@@ -8,6 +8,7 @@
 
 #include "config/shared.h"
 #include "src/admin/status.h"
+#include "src/base/outcomes.h"
 #include "src/node/background_jobs.h"
 
 namespace kraken::node {
@@ -34,17 +35,24 @@ class Health {
   /// The reason, or empty if the node accepts pushes.
   std::string takes_no_pushes() const { return why_no_pushes().text; }
   admin::Condition condition() const;
+  /// Open files hide that the metadata directory is gone, until the next restart. Runs until cancelled.
+  net::Task<void> watch_metadata();
+  /// An agent whose certificate fails cannot report that itself.
+  void note_rejected_agent(const std::string& address, std::string_view error);
   /// The settings in effect that must match on all nodes.
   std::map<std::string, std::string> settings() const;
   void reload(const config::NodeConfig& running);
 
  private:
-  /// A disk below its reserve.
+  /// A disk that is below its reserve, or has failed.
   struct FullDisk {
     std::string path;
     const char* store;
     const char* instead;  // what the others do meanwhile
     bool others_have_room;
+    std::string failure = {};
+
+    admin::Reason reason(std::string_view before, std::string_view after) const;
   };
   admin::Reason why_not_ready() const;
   admin::Reason why_no_pushes() const;
@@ -62,6 +70,8 @@ class Health {
   std::atomic<bool> listening_{false};
   std::atomic<bool> stopping_{false};
   std::atomic<bool> was_serving_{false};
+  std::atomic<bool> has_metadata_{true};
+  OutcomeWindow rejected_agents_;
   const MonotonicTime opened_ = system_clock().monotonic();
   mutable std::mutex settings_mutex_;
   std::map<std::string, std::string> settings_ = config::shared_values(config_);

@@ -6,6 +6,7 @@
 #include "src/base/build_info.h"
 #include "src/base/events.h"
 #include "src/base/log.h"
+#include "src/node/raft_priority.h"
 #include "src/node/servers.h"
 
 namespace kraken::node {
@@ -56,6 +57,7 @@ class Node::Impl {
     metadata->start();
     storage->start();
     jobs->start();
+    prefer_raft_threads();
     health->set_listening();
     events::record("started", runtime->label, fmt::format("version {} ({})", build_version(), build_commit()));
     log::info("node.listening", "label={} host={} words=\"Once all are ready: {}\"", runtime->label,

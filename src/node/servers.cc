@@ -49,6 +49,9 @@ Result<> Servers::open() {
                     .client = *runtime_.client,
                     .admin_addresses = metadata_.ways(config_.admin.port),
                     .executor = runtime_.jobs_loop->executor()});
+  pause_relay_ = std::make_unique<PauseRelay>(external_.backends ? external_.backends->pauses() : backend::Pauses(),
+                                              *runtime_.client, membership_.ring(), runtime_.label,
+                                              metadata_.ways(config_.origin.port), runtime_.loops->at(0).executor());
   status_ = status_deps();
   make_servers();
   proxy_server_->count_into(outcomes_);
@@ -128,12 +131,14 @@ Result<> Servers::start() {
   admin::start_monitor(*runtime_.watching, status_);
   runtime_.watching->spawn("node.joining", joining_->watch());
   runtime_.watching->spawn("node.agent_names", joining_->reserve_names());
+  runtime_.watching->spawn("node.metadata_directory", health_.watch_metadata());
   runtime_.watching->spawn("node.rates", rates_.run());
   return {};
 }
 
 void Servers::stop() {
   preheat_->stop();
+  pause_relay_->stop();
   std::vector<std::thread> stopping;
   for (http::Server* server :
        {proxy_server_.get(), build_index_server_.get(), tracker_server_.get(), origin_server_.get()}) {

@@ -13,6 +13,7 @@
 #include "src/node/health.h"
 #include "src/node/install.h"
 #include "src/node/mirrors.h"
+#include "src/node/pause_relay.h"
 #include "src/node/shared_settings.h"
 #include "src/node/swarm.h"
 #include "src/preheat/routes.h"
@@ -75,6 +76,7 @@ class Servers {
   std::unique_ptr<build_index::ClusterTags> tags_;
   std::unique_ptr<preheat::Service> preheat_;
   http::ClientOutcomes outcomes_;
+  std::unique_ptr<PauseRelay> pause_relay_;
   admin::StatusDeps status_;
   std::unique_ptr<http::Server> admin_server_;
   std::unique_ptr<http::Server> proxy_server_;

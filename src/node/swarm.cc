@@ -73,7 +73,7 @@ Result<> Swarm::start() {
 net::Task<void> Swarm::learn_zones() {
   constexpr Backoff kBackoff{std::chrono::milliseconds(250), std::chrono::seconds(30)};
   for (Duration pause = kBackoff.min;; pause = kBackoff.next(pause)) {
-    KR_CO_CHECK(co_await net::sleep_for(pause));
+    KR_CO_CHECK(co_await net::sleep_for(jittered(pause)));
     const auto ring = membership_.ring().get();
     for (const auto& member : ring->members()) {
       const auto zone = co_await storage_.peers->zone(member.label);

@@ -55,8 +55,8 @@ net::Task<> Coordinator::loop() {
     const bool leads = !jobs->empty() && deps_.leads();
     auto ended = std::exchange(runs, {});
     std::vector<net::Task<>> steps;
-    for (const Job& job : *jobs) {
-      if (!leads || !job.is_active()) continue;
+    for (const Job& job : in_turns(*jobs)) {
+      if (!leads) break;
       if (!runs.insert(ended.extract(job.id)).inserted) runs[job.id] = std::make_shared<Run>();
       steps.push_back(advance(job, runs[job.id]));
     }

@@ -150,7 +150,7 @@ Work Fleet::exchange(Report report, const http::RequestHead& head) {
   Work work{.jobs = {}, .poll_seconds = static_cast<std::uint32_t>(1 + agents_.size() / kPollsPerSecond)};
   const std::string long_name = report.name + "@" + report.address;
   const Jobs::List jobs = jobs_.local();
-  for (const Job& job : *jobs) {
+  for (const Job& job : in_turns(*jobs)) {
     if (!job.agents) continue;
     const std::string& target = job.agents->contains(long_name) ? long_name : report.name;
     if (!job.agents->contains(target)) continue;

@@ -1,9 +1,11 @@
 #include "src/preheat/jobs.h"
 
 #include <algorithm>
+#include <ranges>
 #include <sstream>
 
 #include "src/base/rng.h"
+#include "src/base/shares.h"
 #include "src/metadata/settings.h"
 
 namespace kraken::preheat {
@@ -25,6 +27,17 @@ std::string agent_rows_of(const std::string& id) { return kAgentRows + id + "/";
 }  // namespace
 
 std::chrono::milliseconds Job::age() const { return std::chrono::milliseconds(unix_ms() - created_ms); }
+
+std::vector<std::reference_wrapper<const Job>> in_turns(const std::vector<Job>& jobs) {
+  std::map<std::string, std::size_t> counts;
+  std::map<std::string, std::size_t> backlogs;
+  for (const Job& job : jobs) backlogs[job.by] += job.is_active() ? 1 : 0;
+  std::multimap<std::pair<std::size_t, std::size_t>, std::reference_wrapper<const Job>> ranked;
+  for (const Job& job : jobs)
+    if (job.is_active()) ranked.emplace(std::pair(counts[job.by]++, backlogs[job.by]), job);
+  const auto ordered = std::views::values(ranked);
+  return {ordered.begin(), ordered.end()};
+}
 
 Jobs::List Jobs::local() const {
   const std::scoped_lock lock(mutex_);
@@ -84,8 +97,12 @@ net::Task<Job> Jobs::create(Job job, Targets agents) {
         (job.id.empty() && is_same_image && other.tag == job.tag && other.agents && *other.agents == agents))
       co_return other;
   }
-  if (std::cmp_greater_equal(std::ranges::count_if(*jobs, &Job::is_active), kActiveMax))
-    co_return fail(Code::kOverloaded, "{} preheat jobs are active; try again later", kActiveMax);
+  Shares active(kActiveMax);
+  for (const Job& other : *jobs) active.add(other.by, other.is_active() ? 1 : 0);
+  if (!active.allows(job.by))
+    co_return fail(
+        Code::kOverloaded, "{} preheat jobs are active{}; try again later", active.total(),
+        job.by.empty() ? "" : fmt::format(", and {} has reached its share of {}", job.by, active.held(job.by)));
 
   if (job.id.empty()) job.id = fmt::format("{:016x}", random_seed());
   job.created_ms = unix_ms();

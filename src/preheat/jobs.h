@@ -56,6 +56,9 @@ struct Job {
   std::chrono::milliseconds age() const;
 };
 
+/// The active jobs: each user's first, then each user's second, and so on. Users with fewer jobs go ahead.
+std::vector<std::reference_wrapper<const Job>> in_turns(const std::vector<Job>& jobs);
+
 class Jobs {
  public:
   static constexpr std::size_t kActiveMax = 256;
@@ -71,7 +74,7 @@ class Jobs {
   net::Task<List> read() { return load(metadata::Read::kLinearizable); }
 
   /// Returns an existing job with the same id or, if the id is empty, an active one with the same image and agents.
-  /// kOverloaded with kActiveMax active jobs.
+  /// kOverloaded beyond the user's share of kActiveMax active jobs.
   net::Task<Job> create(Job job, Targets agents);
   /// kConflict if the job has changed since it was read.
   net::Task<> update(Job job);

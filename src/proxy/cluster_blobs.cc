@@ -101,8 +101,9 @@ net::Task<std::unique_ptr<registry::BlobSource>> ClusterBlobs::open(Repository r
   co_return source;
 }
 
-net::Task<UploadId> ClusterBlobs::start(Repository repository) {
+net::Task<UploadId> ClusterBlobs::start(Repository repository, std::string user) {
   blobs::UploadHints hints;
+  hints.user = std::move(user);
   hints.repository = std::move(repository);
   return blobs_.start_upload(std::move(hints));
 }
@@ -114,8 +115,9 @@ net::Task<UploadId> ClusterBlobs::start_manifest(Repository repository) {
   return blobs_.start_upload(std::move(hints));
 }
 
-net::Task<UploadId> ClusterBlobs::start_sha512(Repository repository) {
+net::Task<UploadId> ClusterBlobs::start_sha512(Repository repository, std::string user) {
   blobs::UploadHints hints;
+  hints.user = std::move(user);
   hints.repository = std::move(repository);
   hints.sha512 = true;
   return blobs_.start_upload(std::move(hints));

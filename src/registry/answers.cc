@@ -87,7 +87,8 @@ http::Answer refuse(int status, std::string_view code, std::string message) {
   return refuse(status, code, std::move(message), nlohmann::json());
 }
 
-http::Answer answer_of(const Error& error, ErrorNames names) {
+http::Answer answer_of(const Error& cause, ErrorNames names) {
+  const Error error = http::for_client(cause);
   int status = http::status_of(error.code);
   // A peer that closed, or our own stop, is no fault of this client: it may try again.
   if (error.code == Code::kClosed || error.code == Code::kCancelled || error.code == Code::kNotLeader ||
@@ -95,7 +96,9 @@ http::Answer answer_of(const Error& error, ErrorNames names) {
     status = 503;
   if (error.code == Code::kDigestMismatch) status = 400;
   if (error.code == Code::kUnsupported) status = 405;
-  return refuse(status, code_of(error, names), error.detail + std::string(advice(error.code)));
+  http::Answer answer = refuse(status, code_of(error, names), error.detail + std::string(advice(error.code)));
+  http::add_refusal(answer.headers, error);
+  return answer;
 }
 
 bool is_registry_path(std::string_view path) { return path == "/v2" || path.starts_with("/v2/"); }

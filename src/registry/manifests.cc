@@ -144,6 +144,7 @@ net::Task<> Handlers::put_manifest(http::Exchange& exchange, Repository reposito
       co_return co_await send(exchange, refuse(414, "TAG_INVALID", "too many tags in one request (limit 16)"));
   }
 
+  if (interfaces_.writer != nullptr && interfaces_.writer->has_failed()) co_return co_await not_started(exchange, {Code::kDiskFull, ""});
   auto body = co_await exchange.read_all(kManifestBytesMax);
   if (!body && body.error().code == Code::kTooLarge)
     co_return co_await send(exchange, refuse(413, "MANIFEST_INVALID", "the manifest is too large (limit 4194304 bytes)"));

@@ -88,14 +88,17 @@ using BodyReader = std::function<net::Task<std::size_t>(std::span<char>)>;
 class BlobWriter {
  public:
   virtual ~BlobWriter() = default;
-  virtual net::Task<UploadId> start(Repository repository) = 0;
+  /// The session counts against the share of `user`.
+  virtual net::Task<UploadId> start(Repository repository, std::string user) = 0;
   /// The same for a manifest, which is small: also where the disk takes no blobs.
-  virtual net::Task<UploadId> start_manifest(Repository repository) { return start(std::move(repository)); }
+  virtual net::Task<UploadId> start_manifest(Repository repository) { return start(std::move(repository), ""); }
   /// The same for what will be finished by its SHA-512, which is then computed while the bytes come.
-  virtual net::Task<UploadId> start_sha512(Repository repository) { return start(std::move(repository)); }
+  virtual net::Task<UploadId> start_sha512(Repository repository, std::string user) { return start(std::move(repository), std::move(user)); }
   /// After a `start` that was kDiskFull: another node that has room answers the whole request. kDiskFull: there is none, and nothing was
   /// answered.
   virtual net::Task<> start_elsewhere(http::Exchange& exchange) = 0;
+  /// Not even a manifest can be written here, so `start_elsewhere` has to take those too.
+  virtual bool has_failed() const { return false; }
   /// Bytes received so far. kNotFound: no such session here.
   virtual net::Task<std::uint64_t> status(Repository repository, UploadId id) = 0;
   /// Appends the body at `offset` (nullopt: wherever the session stands), exactly `length` bytes where given, and

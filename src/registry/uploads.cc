@@ -131,14 +131,14 @@ net::Task<> Handlers::start_upload(http::Exchange& exchange) {
     co_return co_await push_in_one(exchange, *repository, *std::move(digest));
   }
 
-  auto starting = algorithm == "sha512" ? interfaces_.writer->start_sha512(*repository) : interfaces_.writer->start(*repository);
+  auto starting = algorithm == "sha512" ? interfaces_.writer->start_sha512(*repository, exchange.request().subject) : interfaces_.writer->start(*repository, exchange.request().subject);
   const auto id = co_await std::move(starting);
   if (!id) co_return co_await not_started(exchange, id.error());
   co_return co_await exchange.reply(202, upload_headers(*repository, *id, 0), "");
 }
 
 net::Task<> Handlers::push_in_one(http::Exchange& exchange, Repository repository, DigestName digest) {
-  auto starting = digest.is_sha512() ? interfaces_.writer->start_sha512(repository) : interfaces_.writer->start(repository);
+  auto starting = digest.is_sha512() ? interfaces_.writer->start_sha512(repository, exchange.request().subject) : interfaces_.writer->start(repository, exchange.request().subject);
   const auto id = co_await std::move(starting);
   if (!id) co_return co_await not_started(exchange, id.error());
   auto body = body_of(exchange);

@@ -86,7 +86,7 @@ net::Task<std::optional<Duration>> Lane::send(Value value, std::string task) {
 
 net::Task<Duration> Lane::failed(const std::string& task, const Value& value, const Error& error) {
   const std::uint32_t times = waiting_.failed(task, error);
-  if (error.code == Code::kPending) co_return Backoff{options_.soon, options_.value_backoff_max}.after(times);
+  if (error.code == Code::kPending) co_return Backoff{options_.soon, options_.value_backoff_max}.delay(times);
   failures_of(remote_.name(), error.code).add();
   if (is_trouble(error.code)) {
     // If the remote is up and one value keeps failing, only that value waits.
@@ -94,7 +94,7 @@ net::Task<Duration> Lane::failed(const std::string& task, const Value& value, co
       const auto greeting = co_await server_.greet();
       if (greeting && greeting->status < 500 && greeting->status != 429) {
         works();
-        co_return Backoff{options_.backoff_min, options_.backoff_max}.after(times);
+        co_return Backoff{options_.backoff_min, options_.backoff_max}.delay(times);
       }
     }
     if (failures_ == 0)
@@ -108,12 +108,12 @@ net::Task<Duration> Lane::failed(const std::string& task, const Value& value, co
     log::warn("replication.not_taken", "remote={} value={} error=\"{}\"", remote_.name(), value.str(), error.detail);
   // Only somebody over there can change that.
   if (error.code == Code::kConflict) co_return options_.kept_backoff;
-  co_return Backoff{options_.backoff_min, options_.value_backoff_max}.after(times);
+  co_return Backoff{options_.backoff_min, options_.value_backoff_max}.delay(times);
 }
 
 /// Those that were on their way together fail together, which counts once.
 Duration Lane::backed_off() {
-  if (until_ <= now()) until_ = now() + Backoff{options_.backoff_min, options_.backoff_max}.after(++failures_);
+  if (until_ <= now()) until_ = now() + Backoff{options_.backoff_min, options_.backoff_max}.delay(++failures_);
   return until_ - now();
 }
 

@@ -51,7 +51,7 @@ net::Task<std::string> MissingImages::get_here(metadata::MissingImages missing) 
   std::vector<std::shared_ptr<blobs::Run>> runs;
   for (const Digest& digest : missing.manifests) {
     const std::string name = fmt::format("{}@{}", missing.repository.str(), digest.str());
-    runs.push_back(runs_.begin(scope_, name, [this, repository = missing.repository, digest, remotes](auto) {
+    runs.push_back(runs_.start(scope_, name, [this, repository = missing.repository, digest, remotes](auto) {
       return get_one(repository, digest, remotes);
     }));
   }

@@ -6,6 +6,7 @@
 
 #include "http/url.h"
 #include "src/net/deadline.h"
+#include "storage/backend/http_service.h"
 
 namespace kraken::remotes {
 namespace {
@@ -13,7 +14,7 @@ namespace {
 constexpr std::uint64_t kChunkBytes = 64 << 20;
 constexpr std::uint64_t kChunkBytesMin = 256 << 10;
 constexpr int kBreaksMax = 5;  // in a row, without a byte in between
-constexpr Duration kAfterBreak = std::chrono::milliseconds(200);
+constexpr Duration kBusyPoll = std::chrono::milliseconds(200);
 constexpr std::size_t kSentMax = 10'000;
 constexpr std::size_t kBrokenMax = 1000;
 constexpr std::size_t kAnswerBytesMax = 64 << 10;
@@ -44,7 +45,7 @@ std::uint64_t bytes_in(std::string_view range) {
 void Uploads::use_chunks() { chunk_bytes_ = chunk_bytes_.value_or(kChunkBytes); }
 
 net::Task<void> Uploads::send(Repository repository, Digest digest, DigestName name) {
-  while (busy_.contains(digest)) KR_CO_CHECK(co_await net::sleep_for(kAfterBreak));
+  while (busy_.contains(digest)) KR_CO_CHECK(co_await net::sleep_for(kBusyPoll));
   struct Busy {
     std::set<Digest>& all;
     const Digest digest;
@@ -128,7 +129,7 @@ net::Task<void> Uploads::send_rest(std::string repository, Session& session, Dig
     const Code code = sent.error().code;
     if (code == Code::kCancelled || code == Code::kPending || code == Code::kTooLarge || breaks == kBreaksMax)
       co_return sent;
-    KR_CO_CHECK(co_await net::sleep_for(kAfterBreak * (1 << breaks)));
+    KR_CO_CHECK(co_await backend::wait_after(breaks + 1));
     // Where it does not say, the first error tells more.
     if (const auto known = co_await look_up(repository, session); !known) co_return sent;
     breaks = session.offset > before ? 0 : breaks + 1;

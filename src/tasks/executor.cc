@@ -320,7 +320,7 @@ MonotonicTime Executor::Impl::next_again(ShardId shard) const {
 
 void Executor::Impl::defer(const Id& id, Duration least) {
   Deferred& waits = deferred[id];
-  waits.until = now() + std::max(least, Backoff{options.backoff_min, options.backoff_max}.after(++waits.failures));
+  waits.until = now() + std::max(least, Backoff{options.backoff_min, options.backoff_max}.delay(++waits.failures));
 }
 
 net::Task<void> Executor::Impl::run_task(ShardId shard, Task task) {

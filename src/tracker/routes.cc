@@ -7,6 +7,7 @@
 #include "http/exchange.h"
 #include "http/guard.h"
 #include "http/router.h"
+#include "src/blobs/reading/hash_stream.h"
 #include "src/tracker/announce.h"
 #include "src/tracker/batches.h"
 #include "src/tracker/grants.h"
@@ -36,6 +37,7 @@ class Handlers {
  private:
   net::Task<> announce(http::Exchange& exchange, bool infohash_in_path);
   net::Task<> describe(http::Exchange& exchange, Namespace ns, Digest digest, std::string known);
+  net::Task<TorrentInfo> poll(Namespace ns, Digest digest, HashQuery query);
   net::Task<std::vector<PeerInfo>> handout(InfoHash infohash, Digest digest, PeerInfo peer, bool ours, std::vector<std::string> growing_at);
 
   net::Task<std::string> grant(const http::RequestHead& head, Announce announce) {
@@ -129,11 +131,18 @@ net::Task<> Handlers::describe(http::Exchange& exchange, Namespace ns, Digest di
   HashQuery query{.waits = exchange.request().query("wait") == "true"};
   const auto [end, ec] = std::from_chars(known.data(), known.data() + known.size(), query.known);
   if (ec != std::errc() || end != known.data() + known.size()) co_return co_await refuse(exchange, {Code::kInvalidArgument, "hashes must be a number of pieces"});
-  const auto described = co_await deps_.metainfo->describe(std::move(ns), digest, query);
+  const auto described = co_await deps_.metainfo->describe(ns, digest, query);
+  if (described && described->info.growth && exchange.request().query("stream") == "true")
+    co_return co_await blobs::stream_hashes(exchange, described->info, std::bind_front(&Handlers::poll, this, ns, digest));
   if (described) co_return co_await exchange.reply(200, {{"Content-Type", "application/json"}}, described->info.json());
   // The backend has failed, so the downloader need not try other nodes.
   const bool is_final = query.waits && described.error().code == Code::kDeadlineExceeded;
   co_return co_await (is_final ? exchange.reply(409, text_headers(), described.error().detail) : refuse(exchange, described.error()));
+}
+
+net::Task<TorrentInfo> Handlers::poll(Namespace ns, Digest digest, HashQuery query) {
+  KR_CO_TRY(auto described, co_await deps_.metainfo->describe(std::move(ns), digest, query));
+  co_return std::move(described.info);
 }
 
 net::Task<> Handlers::metainfo(http::Exchange& exchange) {

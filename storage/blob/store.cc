@@ -45,6 +45,13 @@ struct FileState {
   }
 };
 
+/// A missing directory must not look like a missing blob.
+template <class T>
+Result<T> of_disk(Result<T> result) {
+  if (!result && result.error().code == Code::kNotFound) result.error().code = Code::kIo;
+  return result;
+}
+
 bool name_is_safe(std::string_view name) {
   return !name.empty() && name.size() <= 128 && name.front() != '.' && std::ranges::all_of(name, [](char c) {
     return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '.' || c == '-';
@@ -145,9 +152,15 @@ Result<> Store::make_folder_of(const Digest& digest) {
   return {};
 }
 
-Result<> Store::check_space(std::uint64_t bytes) const {
-  KR_TRY(const file::DiskSpace space, file::disk_space(options_.uploads_path));
-  const std::uint64_t promised = in_flight_bytes_.load() + options_.reserve_bytes;
+Result<> Store::check_writable() const {
+  if (::access((options_.path / kStoreIdFile).c_str(), W_OK) != 0 && errno != EACCES) return of_disk<void>(fail_errno(errno, options_.path.string()));
+  return file::check_writable(options_.uploads_path);
+}
+
+Result<> Store::check_space(std::uint64_t bytes, Reserve reserve) const {
+  if (reserve == Reserve::kUsed) return {};
+  KR_TRY(const file::DiskSpace space, of_disk(file::disk_space(options_.uploads_path)));
+  const std::uint64_t promised = in_flight_bytes_.load() + options_.reserve_bytes / (reserve == Reserve::kHalf ? 2 : 1);
   if (space.available_bytes >= promised && space.available_bytes - promised >= bytes) return {};
   return fail(Code::kDiskFull, "{}: not enough disk space ({} bytes free, {} allocated to running uploads, {} reserved) for "
               "{} more bytes; free some space or lower blobs.reserve", options_.path.string(), space.available_bytes,
@@ -156,9 +169,9 @@ Result<> Store::check_space(std::uint64_t bytes) const {
 
 Result<std::unique_ptr<Upload>> Store::create_upload(std::string_view name, std::uint64_t expected_bytes, Reserve reserve) {
   if (!name_is_safe(name)) return fail(Code::kInvalidArgument, "invalid upload name \"{:.80}\"", name);
-  if (reserve == Reserve::kKept) KR_CHECK(check_space(expected_bytes));
+  KR_CHECK(check_space(expected_bytes, reserve));
   std::filesystem::path path = options_.uploads_path / name;
-  KR_TRY(UniqueFd fd, file::open(path, O_RDWR | O_CREAT | O_EXCL));
+  KR_TRY(UniqueFd fd, of_disk(file::open(path, O_RDWR | O_CREAT | O_EXCL)));
   in_flight_bytes_ += expected_bytes;
   return std::unique_ptr<Upload>(new Upload(*this, std::move(path), std::move(fd), expected_bytes, reserve));
 }

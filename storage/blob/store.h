@@ -58,6 +58,7 @@ struct Options {
 /// What an upload leaves of Options::reserve_bytes.
 enum class Reserve : std::uint8_t {
   kKept,
+  kHalf,  // for what a pull fetches from a backend, so that pushes cannot take its space
   kUsed,  // for what is small, and without which the rest is of no use
 };
 
@@ -210,7 +211,9 @@ class Store {
   void doubt(const Digest& digest);
 
   /// kDiskFull where `bytes` more would leave less than the reserve, counting what uploads still have to write.
-  Result<> check_space(std::uint64_t bytes) const;
+  Result<> check_space(std::uint64_t bytes, Reserve reserve = Reserve::kKept) const;
+  /// kIo: its directory is gone or cannot be written.
+  Result<> check_writable() const;
   std::uint64_t in_flight_bytes() const { return in_flight_bytes_.load(); }
   std::filesystem::path path_of(const Digest& digest) const;
 

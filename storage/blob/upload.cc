@@ -44,7 +44,7 @@ int Upload::fd() const { return writeback_->fd.get(); }
 
 Result<> Upload::reserve(std::uint64_t bytes) {
   const std::uint64_t reserved = std::min(bytes, reserved_bytes_);
-  if (bytes > reserved && reserve_ == Reserve::kKept) KR_CHECK(store_.check_space(bytes - reserved));
+  if (bytes > reserved) KR_CHECK(store_.check_space(bytes - reserved, reserve_));
   reserved_bytes_ -= reserved;
   store_.in_flight_bytes_ -= reserved;
   return {};
@@ -157,7 +157,7 @@ Result<> Upload::read_back(const std::function<Result<>(std::string_view, std::u
 /// A sync that failed proves nothing when it is repeated: the kernel may have dropped the pages and forgotten the error. So the bytes are
 /// read back, compared with the digest, and written to another file, which has a sync of its own.
 Result<> Upload::write_anew() {
-  if (reserve_ == Reserve::kKept) KR_CHECK(store_.check_space(bytes()));
+  KR_CHECK(store_.check_space(bytes(), reserve_));
   std::filesystem::path anew = path_;
   anew += kAnew;
   KR_TRY(const UniqueFd to, file::open(anew, O_RDWR | O_CREAT | O_TRUNC));

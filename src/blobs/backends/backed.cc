@@ -32,7 +32,8 @@ std::unexpected<Error> failed(const backend::Place& place, Error error) {
 }  // namespace
 
 bool may_differ(Code code) {
-  constexpr Code kOfOneNode[] = {Code::kUnavailable, Code::kClosed, Code::kUnsupported, Code::kCorrupt};
+  constexpr Code kOfOneNode[] = {Code::kUnavailable, Code::kClosed, Code::kUnsupported, Code::kCorrupt,
+                                 Code::kDiskFull};
   return std::ranges::find(kOfOneNode, code) != std::end(kOfOneNode);
 }
 
@@ -53,7 +54,8 @@ net::Task<void> BackendCache::write_back(Digest digest, std::string place) {
     auto written =
         co_await (label == options_.self ? write_back_here(digest, place) : peers_.write_back(label, digest, place));
     const bool is_missing = !written && written.error().code == Code::kNotFound;  // the file
-    if (written || (!may_differ(written.error().code) && !is_missing)) co_return written;
+    if (written || written.error().is_refusal() || (!may_differ(written.error().code) && !is_missing))
+      co_return written;
     last = std::move(written).error().within(label);
   }
   if (last.code == Code::kNotFound) last.code = Code::kUnavailable;
@@ -123,7 +125,9 @@ net::Task<void> BackendCache::refresh_noted(std::string name, Digest digest, std
   const std::string refresh = refresh_name(name, digest);
   auto got = co_await refresh_now(std::move(name), digest, std::move(run));
   if (got || got.error().code == Code::kCancelled) co_return got;
-  const Duration lasts = got.error().code == Code::kNotFound ? kKeepNotFound : kKeepFailure;
+  Duration lasts = got.error().code == Code::kNotFound ? kKeepNotFound : kKeepFailure;
+  if (const std::chrono::seconds paused(got.error().retry_after_s); paused.count() > 0)
+    lasts = std::min<Duration>(lasts, paused);
   const WallTime now = system_clock().wall();
   failures_.add(refresh, got.error(), now + lasts, now);
   co_return got;
@@ -205,7 +209,7 @@ net::Task<TorrentInfo> BackendCache::describe_fetch(HashRequest request) {
   const std::string refresh = refresh_name(request.name, request.digest);
   KR_CO_CHECK(refresh_failed(refresh));
   const auto run = request.of == HashRequest::Of::kFetch
-                       ? runs_.begin(scope(), refresh, refresh_work(request.name, request.digest))
+                       ? runs_.start(scope(), refresh, refresh_work(request.name, request.digest))
                        : runs_.find(refresh);
   if (!run) co_return fail(Code::kNotFound, "there is no {}", refresh);
   for (;;) {

@@ -82,7 +82,7 @@ net::Task<void> BackendCache::open(Fetch& fetch) {
   }
   net::Scope beside(co_await boost::asio::this_coro::executor);
   beside.spawn("blobs.learn_size", learn_size(fetch, kStatAfter));
-  auto download = co_await place.backend->open(fetch.key, 0);
+  auto download = co_await place.backend->open_for(fetch.name, fetch.key, 0);
   (void)co_await beside.stop();
   KR_CO_TRY(fetch.download, std::move(download));
   if (!fetch.run->fills && !fetch.download->bytes) KR_CO_CHECK(co_await learn_size(fetch, Duration::zero()));
@@ -102,6 +102,7 @@ net::Task<void> BackendCache::begin_upload(Fetch& fetch, std::optional<std::uint
   KR_CO_TRY(UploadHints hints, co_await hints_for(fetch.from.name, fetch.digest));
   hints.origin = UploadHints::Origin::kBackend;
   hints.bytes = bytes;
+  hints.reserve = blob::Reserve::kHalf;
   if (bytes) hints.piece_length = piece_lengths().of(*bytes);
   if (fetch.has_record) {
     KR_CO_TRY(const auto known, co_await metainfo(fetch.digest));
@@ -132,7 +133,9 @@ net::Task<void> BackendCache::begin_upload(Fetch& fetch, std::optional<std::uint
 net::Task<void> BackendCache::store(Fetch& fetch) {
   const Session& session = *fetch.session;
   const std::uint64_t first = session.received;
-  const auto reopen = [&](std::uint64_t offset) { return fetch.from.place->backend->open(fetch.key, first + offset); };
+  const auto reopen = [&](std::uint64_t offset) {
+    return fetch.from.place->backend->open_for(fetch.name, fetch.key, first + offset);
+  };
   Resumed object(reopen, std::move(fetch.download));
   std::optional<std::uint64_t> rest = session.hints.bytes;
   if (rest) *rest -= std::min(*rest, first);

@@ -387,7 +387,7 @@ net::Task<> BackendImporter::migrate_shard(metadata::ShardId shard) {
 net::Task<> BackendImporter::migrate() {
   while (!metadata_.records_origins()) KR_CO_CHECK(co_await net::sleep_for(2s));
   for (Duration pause = 2s;; pause = Backoff{2s, 1h}.next(pause)) {
-    KR_CO_CHECK(co_await net::sleep_for(pause));
+    KR_CO_CHECK(co_await net::sleep_for(jittered(pause)));
     Result<> result;
     for (std::uint32_t i = 0; i < metadata_.shards().count(); ++i) {
       if (auto done = co_await migrate_shard(metadata_.shards().at(i)); !done) result = std::move(done);

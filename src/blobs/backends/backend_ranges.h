@@ -5,7 +5,7 @@
 #include <deque>
 #include <mutex>
 
-#include "src/net/event.h"
+#include "src/net/single_flight.h"
 #include "storage/backend/backend.h"
 
 namespace kraken::blobs {
@@ -20,20 +20,17 @@ class BackendRanges {
   net::Task<std::shared_ptr<const std::string>> read(std::uint64_t offset, std::uint64_t length);
 
  private:
-  struct Range {
-    std::uint64_t offset = 0;
-    std::string content;  // of its full size from the start
-    net::Latch ended{1};
-    Result<> result;
-  };
-  net::Task<void> download(Range& range);
+  using Range = std::pair<std::uint64_t, std::uint64_t>;  // offset and length
+  using Content = std::shared_ptr<const std::string>;
+  net::Task<Content> find_or_download(Range range);
 
   backend::Backend& backend_;
   const std::string key_;
+  net::SingleFlight<Range, Content> downloads_;
   std::mutex mutex_;  // of all below
   std::uint64_t budget_bytes_;
   std::uint64_t kept_bytes_ = 0;
-  std::deque<std::shared_ptr<Range>> recent_;
+  std::deque<std::pair<Range, Content>> recent_;
 };
 
 }  // namespace kraken::blobs

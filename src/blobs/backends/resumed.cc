@@ -1,15 +1,17 @@
 #include "src/blobs/backends/resumed.h"
 
+#include "src/base/backoff.h"
+
 namespace kraken::blobs {
 namespace {
 
-constexpr int kBreaksMax = 5;  // in a row and without a byte
-constexpr Duration kAfterBreak = std::chrono::milliseconds(200);
+constexpr std::uint32_t kBreaksMax = 5;  // in a row and without a byte
+constexpr Backoff kAfterBreak{std::chrono::milliseconds(200), std::chrono::seconds(4)};
 
 }  // namespace
 
 net::Task<std::size_t> Resumed::read(std::span<char> into) {
-  for (int breaks = 0;; ++breaks) {
+  for (std::uint32_t breaks = 0;; ++breaks) {
     auto got = co_await try_read(into);
     if (got) {
       given_ += *got;
@@ -19,7 +21,8 @@ net::Task<std::size_t> Resumed::read(std::span<char> into) {
     const Code code = got.error().code;
     if (code == Code::kCancelled || code == Code::kNotFound || code == Code::kDenied || breaks == kBreaksMax)
       co_return got;
-    KR_CO_CHECK(co_await net::sleep_for(kAfterBreak * (1 << breaks)));
+    const Duration paused = std::chrono::seconds(got.error().retry_after_s);
+    KR_CO_CHECK(co_await net::sleep_for(std::clamp(paused, kAfterBreak.delay(breaks + 1), kAfterBreak.max)));
   }
 }
 

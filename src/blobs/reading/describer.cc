@@ -103,10 +103,13 @@ net::Task<void> Describer::run_watch(std::string key, std::shared_ptr<Watch> wat
 
 net::Task<void> Describer::follow(Watch& watch, Search& search) {
   bool has_begun = false;
-  for (int searches = 0; system_clock().monotonic() - watch.read_at.load() < kUnreadMax;) {
+  const auto is_read = [&watch] { return system_clock().monotonic() - watch.read_at.load() < kUnreadMax; };
+  const auto goes_on = [&](const TorrentInfo& update) { return watch.feed.publish(update) && is_read(); };
+  for (int searches = 0; is_read();) {
     const bool is_new = search.source.empty();
     search.request.query = {.known = watch.feed.hashes(), .waits = has_begun && !is_new};
-    auto info = co_await (is_new ? find_source(search) : ask(search.source, search.request));
+    auto info = co_await (is_new ? find_source(search) : ask(search.source, search.request, goes_on));
+    if (watch.feed.hashes() > search.request.query.known) searches = 0;
     if (info) {
       const bool is_final = !info->growth;
       if (info->hashes_end() > search.request.query.known) searches = 0;
@@ -199,9 +202,9 @@ net::Task<TorrentInfo> Describer::ask_all(Search& search, Of of, std::vector<std
   co_return std::move(*found);
 }
 
-net::Task<TorrentInfo> Describer::ask(std::string label, HashRequest request) {
+net::Task<TorrentInfo> Describer::ask(std::string label, HashRequest request, Peers::GoesOn goes_on) {
   if (label == options_.self) return describe_here(std::move(request));
-  return resources_.while_responding(label, peers_.describe(label, std::move(request)));
+  return resources_.while_responding(label, peers_.describe(label, std::move(request), std::move(goes_on)));
 }
 
 net::Task<TorrentInfo> Describer::describe_here(HashRequest request) {

@@ -42,7 +42,7 @@ class Describer : public Component {
   net::Task<TorrentInfo> ask_fetchers(Search& search);
   /// In parallel; the first in order that knows the blob becomes the source.
   net::Task<TorrentInfo> ask_all(Search& search, HashRequest::Of of, std::vector<std::string> labels);
-  net::Task<TorrentInfo> ask(std::string label, HashRequest request);
+  net::Task<TorrentInfo> ask(std::string label, HashRequest request, Peers::GoesOn goes_on = nullptr);
 
   Uploads& uploads_;
   ReplicaReader& reader_;

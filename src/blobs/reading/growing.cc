@@ -199,7 +199,7 @@ net::Task<std::unique_ptr<Source>> BackendCache::open_coming_here(std::string na
   if (metadata_.members_only() && !name.empty()) {
     KR_CO_TRY(in, Repository::parse(name));
   }
-  const auto run = runs_.begin(scope(), refresh, refresh_work(std::move(name), digest));
+  const auto run = runs_.start(scope(), refresh, refresh_work(std::move(name), digest));
   const MonotonicTime deadline = system_clock().monotonic() + options_.fetch_wait;
   for (;;) {
     const std::uint64_t seen = run->changed.version();

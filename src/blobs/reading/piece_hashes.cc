@@ -4,7 +4,6 @@ namespace kraken::blobs {
 namespace {
 
 constexpr std::uint64_t kRehashStepBytes = 16 << 20;
-constexpr std::size_t kRehashingMax = 64;
 
 /// Publishes the hashes of the first `pieces`. On the pool.
 Result<> publish_until(HashFeed& feed, TorrentInfo update, const blob::MidstateLog& log, std::uint32_t pieces) {
@@ -28,14 +27,8 @@ net::Task<TorrentInfo> PieceHashes::of_stored(Digest digest, HashQuery query) {
     metainfo_cache_.put(info.metainfo, info.hashes);
     co_return info.after(query.known);
   }
-  std::shared_ptr<HashFeed> feed;
-  if (const std::scoped_lock lock(mutex_); rehashing_.contains(digest)) {
-    feed = rehashing_[digest];
-  } else if (rehashing_.size() < kRehashingMax) {
-    feed = rehashing_[digest] = std::make_shared<HashFeed>();
-    scope().spawn("blobs.rehash", run_rehash(info.metainfo, feed));
-  }
-  if (!feed) co_return fail(Code::kOverloaded, "too many blobs are being hashed");
+  const auto feed = rehashing_.start(scope(), digest, std::bind_front(&PieceHashes::run_rehash, this, info.metainfo));
+  if (feed->ended) KR_CO_CHECK(feed->result);
   co_return co_await feed->read(query);
 }
 
@@ -43,8 +36,6 @@ net::Task<void> PieceHashes::run_rehash(MetaInfo metainfo, std::shared_ptr<HashF
   const auto hashed = co_await rehash(metainfo, *feed);
   if (!hashed) feed->end(hashed.error());
   if (!hashed && hashed.error().code == Code::kCorrupt) replicas_.damaged(metainfo.digest);
-  const std::scoped_lock lock(mutex_);
-  rehashing_.erase(metainfo.digest);
   co_return Result<>();
 }
 

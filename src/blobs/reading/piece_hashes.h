@@ -30,9 +30,9 @@ class PieceHashes : public Component {
   net::Task<void> rehash(const MetaInfo& metainfo, HashFeed& feed);
 
   Replicas& replicas_;
-  mutable std::mutex mutex_;  // of the maps
+  mutable std::mutex mutex_;  // guards shared_
   std::map<Digest, Shared> shared_;
-  std::map<Digest, std::shared_ptr<HashFeed>> rehashing_;
+  net::SingleFlight<Digest, void, HashFeed> rehashing_{64};
 };
 
 }  // namespace kraken::blobs

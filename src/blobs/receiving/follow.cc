@@ -67,7 +67,8 @@ net::Task<void> Uploads::send_growing(std::shared_ptr<Session> session, std::sha
     co_return fail(Code::kUnsupported, "the blob is too small to replicate during its upload");
   Body body{.fd = session->upload->fd(),
             .grown = [session](std::uint64_t sent) { return until_received(session, sent + 1); },
-            .midstates = midstates_to_send(*session->upload)};
+            .midstates = midstates_to_send(*session->upload),
+            .is_fetched = session->hints.reserve == blob::Reserve::kHalf};
   Result<> staged =
       fail(Code::kOverloaded, "too many replicas are being streamed during uploads (limit {})", kFollowingMax);
   if (++following_ <= kFollowingMax)

@@ -321,7 +321,7 @@ net::Task<StoreId> Uploads::place_remotely(std::string label, std::shared_ptr<Se
     follower->is_needed = false;
     break;  // it may have lost the bytes by a restart: once more, from here
   }
-  Body body{.bytes = upload->bytes(), .fd = upload->fd(), .midstates = midstates_to_send(*upload)};
+  Body body{.bytes = upload->bytes(), .fd = upload->fd(), .midstates = midstates_to_send(*upload), .is_fetched = session->hints.reserve == blob::Reserve::kHalf};
   auto placed = co_await peers_.put(label, new_name(), digest, std::move(body));
   co_return placed;
 }

@@ -18,10 +18,6 @@ constexpr std::size_t kFirstBytes = 64u << 10;
 // Longer than the server waits for a client that has gone without a word.
 constexpr Duration kBusyPatience = std::chrono::minutes(2);
 
-std::unexpected<Error> all_move(std::size_t uploads) {
-  return fail(Code::kOverloaded, "too many uploads in progress on this node ({}); retry later or raise blobs.uploads_max", uploads);
-}
-
 /// `first`, and then what `rest` gives.
 BodyReader joined(std::string first, BodyReader rest) {
   struct Left {
@@ -90,7 +86,7 @@ void Uploads::forget(const std::shared_ptr<Session>& session) {
   {
     const std::scoped_lock lock(mutex_);
     sessions_.erase(session->id);
-    placed_.erase(session);
+    free_slot(session);
   }
   session->abandoned = true;
   session->grown.notify();
@@ -131,9 +127,7 @@ net::Task<UploadId> Uploads::start_upload(UploadHints hints) {
                      *hints.bytes, piece_length, kPiecesMax);
     }
   }
-  if (hints.reserve == blob::Reserve::kKept) {
-    KR_CO_CHECK(co_await disk_.make_room(hints.bytes.value_or(0)));
-  }
+  KR_CO_CHECK(co_await disk_.make_room(hints.bytes.value_or(0), hints.reserve));
   std::array<char, 16> random{};
   random_bytes(std::as_writable_bytes(std::span(random)));
   const UploadId id = UploadId::make(options_.self, {random.data(), random.size()});
@@ -143,18 +137,19 @@ net::Task<UploadId> Uploads::start_upload(UploadHints hints) {
   session->hints = hints;
   session->touched = system_clock().monotonic();
   const std::scoped_lock lock(mutex_);
-  if (placed_.size() >= options_.uploads_max && !longest_idle()) co_return all_move(placed_.size());
-  if (begun_.size() >= kBegunForEachPlace * options_.uploads_max) {
-    const auto oldest = sessions_.find(begun_.front());
+  KR_CO_CHECK(find_slot(hints));
+  std::deque<UploadId>& begun = begun_[hints.reserve == blob::Reserve::kHalf ? "fetches" : hints.user];
+  if (begun.size() >= kBegunForEachPlace * options_.uploads_max) {
+    const auto oldest = sessions_.find(begun.front());
     if (oldest != sessions_.end() && !oldest->second->busy && !placed_.contains(oldest->second)) {
       if (oldest->second->touched > session->touched - options_.upload_moves) {
-        co_return fail(Code::kOverloaded, "too many empty uploads were started on this node in the last minute ({}); retry later", begun_.size());
+        co_return fail(Code::kOverloaded, "too many empty uploads were started on this node in the last minute ({}); retry later", begun.size());
       }
       sessions_.erase(oldest);
     }
-    begun_.pop_front();
+    begun.pop_front();
   }
-  begun_.push_back(id);
+  begun.push_back(id);
   sessions_.emplace(id, std::move(session));
   co_return id;
 }
@@ -172,13 +167,22 @@ void Uploads::replace_hints(Session& session, UploadHints hints) {
   session.hints = std::move(hints);
 }
 
-std::shared_ptr<Session> Uploads::longest_idle() const {
+Result<std::shared_ptr<Session>> Uploads::find_slot(const UploadHints& hints) {
+  const Shares& slots = slots_for(hints);
   std::shared_ptr<Session> found;
+  if (slots.allows(hints.user)) return found;
+  const std::size_t own = slots.held(hints.user);
   for (const auto& session : placed_) {
-    if (!session->busy && (!found || session->touched < found->touched)) found = session;
+    if (session->busy || &slots_for(session->hints) != &slots) continue;
+    if (slots.held(session->hints.user) >= own && (!found || session->touched < found->touched)) found = session;
   }
-  if (found && found->touched > system_clock().monotonic() - options_.upload_moves) found.reset();
-  return found;
+  if (found && found->touched <= system_clock().monotonic() - options_.upload_moves) return found;
+  const std::string count = hints.user.empty() ? std::to_string(slots.total()) : fmt::format("{} has reached its share, {} of {}", hints.user, own, options_.uploads_max);
+  return fail(Code::kOverloaded, "too many uploads in progress on this node ({}); retry later or raise blobs.uploads_max", count);
+}
+
+void Uploads::free_slot(const std::shared_ptr<Session>& session) {
+  if (placed_.erase(session) > 0) slots_for(session->hints).remove(session->hints.user);
 }
 
 net::Task<void> Uploads::open_file(std::shared_ptr<Session> session) {
@@ -186,13 +190,13 @@ net::Task<void> Uploads::open_file(std::shared_ptr<Session> session) {
   std::shared_ptr<Session> idle;
   {
     const std::scoped_lock lock(mutex_);
-    if (placed_.size() >= options_.uploads_max) {
-      idle = longest_idle();
-      if (!idle) co_return all_move(placed_.size());
+    KR_CO_TRY(idle, find_slot(session->hints));
+    if (idle) {
       sessions_.erase(idle->id);
-      placed_.erase(idle);
+      free_slot(idle);
     }
     placed_.insert(session);
+    slots_for(session->hints).add(session->hints.user);
   }
   if (idle) {
     log::info("blobs.upload_gave_way", "upload={} bytes={} to={}", idle->id.str(), idle->received.load(), session->id.str());
@@ -201,8 +205,9 @@ net::Task<void> Uploads::open_file(std::shared_ptr<Session> session) {
   const std::uint64_t bytes = session->hints.bytes.value_or(0);
   auto made = co_await file_pool_.run([this, session, bytes] { return store_.create_upload(session->id.str(), bytes, session->hints.reserve); });
   if (!made) {
+    if (const auto probed = co_await disk_.probe(); !probed) made = std::unexpected(probed.error());
     const std::scoped_lock lock(mutex_);
-    placed_.erase(session);
+    free_slot(session);
     co_return std::unexpected(std::move(made).error());
   }
   if (session->hints.sha512) (*made)->expect_sha512();
@@ -256,7 +261,7 @@ net::Task<std::uint64_t> Uploads::receive(UploadId id, std::optional<std::uint64
     co_return fail(Code::kTooLarge, "a blob of {} bytes exceeds the limit of {} pieces; raise metainfogen.piece_lengths",
                    there + *length, kPiecesMax);
   }
-  if (session->hints.reserve == blob::Reserve::kKept) body = disk_.making_room(std::move(body));
+  body = disk_.making_room(std::move(body), session->hints.reserve);
   if (!session->upload) {
     std::string first(std::min<std::uint64_t>(kFirstBytes, length.value_or(kFirstBytes)), '\0');
     std::size_t got = 0;
@@ -324,6 +329,8 @@ net::Task<void> Uploads::sweep() {
       for (const auto& [id, session] : sessions_) {
         if (!session->busy && session->touched < limit) idle.push_back(session);
       }
+      for (auto& [user, begun] : begun_) std::erase_if(begun, [this](const UploadId& id) { return !sessions_.contains(id); });
+      std::erase_if(begun_, [](const auto& entry) { return entry.second.empty(); });
     }
     replicas_.discard_older_than(limit);
     for (const auto& session : idle) {

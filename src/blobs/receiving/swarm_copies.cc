@@ -64,6 +64,7 @@ net::Task<void> SwarmCopies::receive(std::string name, Digest digest, Copy& copy
   const MetaInfo& metainfo = copy.reader->metainfo();
   KR_CO_TRY(copy.session, co_await uploads_.start_internal({.digest = digest,
                                                             .bytes = metainfo.length,
+                                                            .reserve = blob::Reserve::kHalf,
                                                             .piece_length = metainfo.piece_length,
                                                             .origin = UploadHints::Origin::kSwarm}));
   BodyReader body = [&copy](std::span<char> into) { return read(copy, into); };

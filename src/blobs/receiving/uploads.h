@@ -6,6 +6,7 @@
 #include <map>
 #include <set>
 
+#include "src/base/shares.h"
 #include "src/blobs/upkeep/replicas.h"
 #include "src/net/event.h"
 
@@ -130,8 +131,14 @@ class Uploads : public Component {
                                    std::optional<Last> last);
   /// Gives the session its place and its file, unless it has them. REQUIRES: the caller has the lease.
   net::Task<void> open_file(std::shared_ptr<Session> session);
-  /// The one whose place may be given to another; null: all of them move. REQUIRES: mutex_.
-  std::shared_ptr<Session> longest_idle() const;
+  /// Null if a slot is free, else the idle session that has to give up its own. kOverloaded. REQUIRES: mutex_.
+  Result<std::shared_ptr<Session>> find_slot(const UploadHints& hints);
+  /// Fetches and their copies never compete with pushes.
+  Shares& slots_for(const UploadHints& hints) {
+    return hints.reserve == blob::Reserve::kHalf ? fetch_slots_ : push_slots_;
+  }
+  /// REQUIRES: mutex_.
+  void free_slot(const std::shared_ptr<Session>& session);
 
   /// Begins the copies, if their owners can be known. `bytes`: so many the session will have at least.
   void follow(const std::shared_ptr<Session>& session, std::optional<std::uint64_t> bytes);
@@ -163,8 +170,10 @@ class Uploads : public Component {
 
   mutable std::mutex mutex_;  // the tables; never across a wait
   std::map<UploadId, std::shared_ptr<Session>> sessions_;
-  std::set<std::shared_ptr<Session>> placed_;            // those with bytes
-  std::deque<UploadId> begun_;                           // the last that were started, oldest first
+  std::set<std::shared_ptr<Session>> placed_;  // those with bytes
+  Shares push_slots_{options_.uploads_max};
+  Shares fetch_slots_{options_.uploads_max};
+  std::map<std::string, std::deque<UploadId>> begun_;    // the last that each user started, oldest first
   std::map<UploadId, std::shared_ptr<Commit>> endings_;  // of sessions that are being stored, and of the last that were
   std::deque<UploadId> ended_;                           // the latter, oldest first
 };

@@ -10,6 +10,7 @@ namespace {
 
 constexpr Duration kAsk = std::chrono::seconds(1);
 constexpr Duration kLook = std::chrono::seconds(2);
+constexpr Duration kBorrowFor = std::chrono::minutes(5);
 constexpr std::uint64_t kBodyStepBytes = 8 << 20;  // read between two checks of the free space
 constexpr int kReclaimsMax = 3;                    // the one that a caller joins may be for fewer bytes
 
@@ -24,28 +25,59 @@ void Disk::note_push(MonotonicTime began) {
   if (!is_short_ && !evicts_) push_load_ += (system_clock().monotonic() - began).count();
 }
 
-net::Task<void> Disk::make_room(std::uint64_t bytes) {
+std::string Disk::failure() const {
+  const std::scoped_lock lock(mutex_);
+  return failure_;
+}
+
+net::Task<void> Disk::probe() {
+  const auto written = co_await file_pool_.run([this] { return store_.check_writable(); });
+  if (!written && written.error().code != Code::kIo) co_return written;
+  const std::scoped_lock lock(mutex_);
+  if (!written && failure_.empty()) log::error("blobs.disk_failed", "error=\"{}\"", written.error().detail);
+  failure_ = written ? "" : written.error().detail;
+  if (written) co_return written;
+  co_return fail(Code::kDiskFull, "the blob disk of {} has failed: {}", options_.self, failure_);
+}
+
+net::Task<void> Disk::make_room(std::uint64_t bytes, blob::Reserve reserve) {
+  if (!failure().empty()) KR_CO_CHECK(co_await probe());
+  if (reserve == blob::Reserve::kUsed) co_return Result<>();
+  auto room = co_await evict_for(bytes, blob::Reserve::kKept);
+  if (!room && room.error().code == Code::kIo) KR_CO_CHECK(co_await probe());
+  if (room || room.error().code != Code::kDiskFull || reserve == blob::Reserve::kKept) co_return room;
+  borrowed_until_ = system_clock().monotonic() + kBorrowFor;
+  co_return co_await evict_for(bytes, reserve);
+}
+
+net::Task<void> Disk::evict_for(std::uint64_t bytes, blob::Reserve reserve) {
+  // Otherwise a blob in the reserve would go while hosts pull it, and gain pushes nothing.
+  const bool evicts_cached = reserve == blob::Reserve::kHalf || system_clock().monotonic() >= borrowed_until_.load();
   for (int reclaims = 0;; ++reclaims) {
-    auto room = co_await file_pool_.run([this, bytes] { return store_.check_space(bytes); });
+    auto room = co_await file_pool_.run([=, this] { return store_.check_space(bytes, reserve); });
     if (room || room.error().code != Code::kDiskFull || !can_reclaim_ || reclaims == kReclaimsMax) co_return room;
-    Runs::Work reclaim = [this, bytes](const std::shared_ptr<Run>&) { return reclaimer_(bytes); };
+    Runs::Work reclaim = [=, this](const std::shared_ptr<Run>&) {
+      return reclaimer_(bytes, reserve, {.cached = evicts_cached, .small = true});
+    };
     const auto reclaimed = co_await runs_.join(scope(), "eviction", std::move(reclaim), options_.fetch_wait);
     if (!reclaimed && reclaimed.error().code == Code::kCancelled) co_return reclaimed;
   }
 }
 
-BodyReader Disk::making_room(BodyReader body) {
-  if (!can_reclaim_) return body;
-  return [this, body = std::move(body), credit = std::make_shared<std::uint64_t>(0)](std::span<char> into) {
-    return read_with_room(body, credit, into);
+BodyReader Disk::making_room(BodyReader body, blob::Reserve reserve) {
+  if (!can_reclaim_ || reserve == blob::Reserve::kUsed) return body;
+  return [this, reserve, body = std::move(body), credit = std::make_shared<std::uint64_t>(0)](std::span<char> into) {
+    return read_with_room(body, reserve, credit, into);
   };
 }
 
-net::Task<std::size_t> Disk::read_with_room(BodyReader body, std::shared_ptr<std::uint64_t> credit,
-                                            std::span<char> into) {
+net::Task<std::size_t> Disk::read_with_room(BodyReader body, blob::Reserve reserve,
+                                            std::shared_ptr<std::uint64_t> credit, std::span<char> into) {
   if (*credit == 0) {
     // Two steps, because the last one may still be in buffers. If there is no room, the write reports it.
-    const auto room = co_await make_room(2 * kBodyStepBytes);
+    auto room = co_await evict_for(2 * kBodyStepBytes, blob::Reserve::kKept);
+    if (!room && room.error().code == Code::kDiskFull && reserve == blob::Reserve::kHalf)
+      room = co_await evict_for(2 * kBodyStepBytes, reserve);
     if (!room && room.error().code == Code::kCancelled) co_return std::unexpected(room.error());
     *credit = kBodyStepBytes;
   }
@@ -69,6 +101,9 @@ net::Task<std::string> Disk::room_elsewhere() {
     if (room && *room) co_return member.label;
     others += fmt::format(", {} {}", member.label, room ? "is full" : "is unreachable");
   }
+  if (const std::string why = failure(); !why.empty())
+    co_return fail(Code::kDiskFull, "no node can store an upload: the disk of {} has failed ({}){}", options_.self, why,
+                   others);
   co_return fail(Code::kDiskFull, "no node has space for an upload: free space on {} is below blobs.reserve{}",
                  options_.self, others);
 }
@@ -77,6 +112,7 @@ net::Task<void> Disk::watch_room() {
   auto self = retain(this);
   for (;;) {
     KR_CO_CHECK(co_await net::sleep_for(kLook));
+    if (const auto probed = co_await probe(); !probed && probed.error().code == Code::kCancelled) co_return probed;
     const auto here = co_await has_room_here();
     const auto spare = co_await file_pool_.run([this] { return store_.check_space(options_.short_of_space_bytes); });
     is_short_ = !spare;

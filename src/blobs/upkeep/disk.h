@@ -11,14 +11,17 @@ class Disk : public Component {
 
   /// REQUIRES: before the first upload.
   void set_reclaimer(Service::Reclaimer reclaimer);
-  /// Evicts blobs if `bytes` do not fit. kDiskFull: they still do not.
-  net::Task<void> make_room(std::uint64_t bytes);
+  /// Evicts blobs if `bytes` do not fit. kDiskFull: they still do not, or the disk has failed.
+  net::Task<void> make_room(std::uint64_t bytes, blob::Reserve reserve = blob::Reserve::kKept);
   /// A body that makes room for itself as it is read.
-  BodyReader making_room(BodyReader body);
+  BodyReader making_room(BodyReader body, blob::Reserve reserve);
   net::Task<bool> has_room_here();
   net::Task<std::string> room_elsewhere();
   net::Task<void> watch_room();
   Room room() const { return room_; }
+  /// Tries a write, and updates `failure`. kDiskFull if it fails.
+  net::Task<void> probe();
+  std::string failure() const;
   bool evicts() const { return evicts_; }
   void set_evicts(bool evicts) { evicts_ = evicts; }
 
@@ -27,7 +30,9 @@ class Disk : public Component {
   Duration push_load() const { return Duration(push_load_.load()); }
 
  private:
-  net::Task<std::size_t> read_with_room(BodyReader body, std::shared_ptr<std::uint64_t> credit, std::span<char> into);
+  net::Task<void> evict_for(std::uint64_t bytes, blob::Reserve reserve);
+  net::Task<std::size_t> read_with_room(BodyReader body, blob::Reserve reserve, std::shared_ptr<std::uint64_t> credit,
+                                        std::span<char> into);
 
   Service::Reclaimer reclaimer_;  // read once can_reclaim_ is set
   std::atomic<bool> can_reclaim_{false};
@@ -35,6 +40,9 @@ class Disk : public Component {
   std::atomic<bool> evicts_{false};
   std::atomic<bool> is_short_{false};  // of space
   std::atomic<Duration::rep> push_load_{0};
+  std::atomic<MonotonicTime> borrowed_until_{};  // until then, fetched blobs may stay in the reserve
+  mutable std::mutex mutex_;
+  std::string failure_;  // guarded by mutex_
 };
 
 }  // namespace kraken::blobs

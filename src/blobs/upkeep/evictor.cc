@@ -33,7 +33,7 @@ struct Evictor::Impl : std::enable_shared_from_this<Impl> {
 
   net::Task<void> run();
   net::Task<void> round();
-  net::Task<void> reclaim(std::uint64_t bytes);
+  net::Task<void> reclaim(std::uint64_t bytes, blob::Reserve reserve, Evictable what);
   /// Evicts files in order until `is_enough(bytes freed)`, which may block. Returns the bytes freed.
   net::Task<std::uint64_t> evict(std::vector<File> files, Evictable what, std::function<bool(std::uint64_t)> is_enough);
   /// Nobody has read it for Options::idle if not since then; none while this process is younger than that. Counted from
@@ -50,7 +50,7 @@ struct Evictor::Impl : std::enable_shared_from_this<Impl> {
   net::FilePool& pool;
   const MonotonicTime began = system_clock().monotonic();
   const WallTime began_wall = system_clock().wall();
-  MonotonicTime reclaim_after{};  // the service runs one reclaim at a time
+  std::array<MonotonicTime, 2> reclaim_after{};  // by Evictable::cached; the service runs one reclaim at a time
   net::Scope scope;
 };
 
@@ -120,20 +120,20 @@ net::Task<std::uint64_t> Evictor::Impl::evict(std::vector<File> files, Evictable
   co_return gone;
 }
 
-net::Task<void> Evictor::Impl::reclaim(std::uint64_t bytes) {
+net::Task<void> Evictor::Impl::reclaim(std::uint64_t bytes, blob::Reserve reserve, Evictable what) {
   const MonotonicTime started = system_clock().monotonic();
-  if (started < reclaim_after) co_return Result<>();
+  if (started < reclaim_after.at(what.cached)) co_return Result<>();
   KR_CO_TRY(const file::DiskSpace space, co_await pool.run([this] { return options.space(); }));
   if (bytes > space.total_bytes) co_return Result<>();
   blobs.set_evicts(true);
   KR_CO_TRY(auto files, co_await pool.run([this] { return oldest(WallTime::max()); }));
   // A little more, so that the next upload does not scan the store again.
-  const auto fits = [this, wanted = bytes + share(space.total_bytes, 1)](std::uint64_t) {
-    return store.check_space(wanted).has_value();
+  const auto fits = [this, reserve, wanted = bytes + share(space.total_bytes, 1)](std::uint64_t) {
+    return store.check_space(wanted, reserve).has_value();
   };
-  KR_CO_TRY(const std::uint64_t gone, co_await evict(std::move(files), {.cached = true, .small = true}, fits));
+  KR_CO_TRY(const std::uint64_t gone, co_await evict(std::move(files), what, fits));
   // Scans that free nothing take at most a tenth of the time.
-  if (gone == 0) reclaim_after = started + 10 * (system_clock().monotonic() - started);
+  if (gone == 0) reclaim_after.at(what.cached) = started + 10 * (system_clock().monotonic() - started);
   co_return Result<>();
 }
 
@@ -171,7 +171,7 @@ Evictor::Evictor(EvictorOptions options, Service& blobs, blob::Store& store, net
     : impl_(std::make_shared<Impl>(std::move(options), blobs, store, pool, loop)) {}
 Evictor::~Evictor() { stop(); }
 void Evictor::start() {
-  impl_->blobs.set_reclaimer([impl = impl_.get()](std::uint64_t bytes) { return impl->reclaim(bytes); });
+  impl_->blobs.set_reclaimer(std::bind_front(&Impl::reclaim, impl_.get()));
   impl_->scope.spawn("blobs.evict", impl_->run());
 }
 void Evictor::stop() { impl_->scope.stop_and_wait(); }

@@ -137,7 +137,7 @@ net::Task<void> Replicas::repair(Digest digest) {
 }
 
 net::Task<void> Replicas::stage_here(std::string transfer, std::optional<Digest> digest, std::optional<std::uint64_t> bytes,
-                                     BodyReader body, Framing framing) {
+                                     BodyReader body, Framing framing, blob::Reserve reserve) {
   {
     const std::scoped_lock lock(mutex_);
     if (staged_.size() >= options_.uploads_max) {
@@ -150,9 +150,9 @@ net::Task<void> Replicas::stage_here(std::string transfer, std::optional<Digest>
     }
   }
   const std::uint64_t expected = bytes.value_or(0);
-  KR_CO_CHECK(co_await disk_.make_room(expected));
-  if (!bytes) body = disk_.making_room(std::move(body));
-  KR_CO_TRY(auto made, co_await file_pool_.run([this, transfer, expected] { return store_.create_upload(transfer, expected); }));
+  KR_CO_CHECK(co_await disk_.make_room(expected, reserve));
+  if (!bytes) body = disk_.making_room(std::move(body), reserve);
+  KR_CO_TRY(auto made, co_await file_pool_.run([this, transfer, expected, reserve] { return store_.create_upload(transfer, expected, reserve); }));
   auto staged = std::make_shared<Staged>();
   staged->digest = digest;
   staged->upload = shared(std::move(made));

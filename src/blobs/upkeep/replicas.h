@@ -31,7 +31,7 @@ class Replicas : public Component {
   net::Task<std::vector<metadata::Holder>> who_has(Digest digest, std::vector<metadata::Holder> holders);
   void damaged(const Digest& digest);
   net::Task<void> stage_here(std::string transfer, std::optional<Digest> digest, std::optional<std::uint64_t> bytes,
-                             BodyReader body, Framing framing);
+                             BodyReader body, Framing framing, blob::Reserve reserve);
   /// Bytes that this node got by itself. `place_here` checks their digest.
   void stage(std::string transfer, std::shared_ptr<blob::Upload> upload);
   net::Task<StoreId> place_here(std::string transfer, Digest digest);

@@ -82,7 +82,8 @@ net::Task<Digest> Builder::fetch(Job& job, backend::HubFile file) {
 
 net::Task<> Builder::store(Repository repository, Digest digest, std::string_view content) {
   const std::uint64_t bytes = content.size();
-  const blobs::UploadHints hints{.digest = digest, .bytes = bytes, .repository = std::move(repository)};
+  const blobs::UploadHints hints{
+      .digest = digest, .bytes = bytes, .reserve = blob::Reserve::kHalf, .repository = std::move(repository)};
   KR_CO_TRY(const UploadId id, co_await blobs_.start_upload(hints));
   const auto body = [&content](std::span<char> into) { return read_from(content, into); };
   if (const auto appended = co_await blobs_.append(id, 0, bytes, body); !appended) {

@@ -40,7 +40,7 @@ net::Task<ImportState> Importer::poll(QualifiedTag name, std::string spelling) {
   if (code == Code::kPending) co_return ImportState::kRunning;
   if (code == Code::kDenied) co_return ImportState::kGated;
   if (code == Code::kTooLarge || code == Code::kInvalidArgument) co_return std::unexpected(done.error());
-  if (code != Code::kNotFound) co_return fail(Code::kUnavailable, "{}", done.error().detail);
+  if (code != Code::kNotFound) co_return std::unexpected(done.error().as(Code::kUnavailable));
   KR_CO_TRY(const auto tags, co_await deps_.metadata.list_tags(repository, "", 1));
   const bool exists = tags.repository_known || at_hub_.find(repository.str(), system_clock().wall());
   co_return exists ? ImportState::kNoRevision : ImportState::kNoRepository;

@@ -71,7 +71,7 @@ class Wire final : public Peers {
   net::Task<Coming> open_coming(std::string label, std::string name, Digest digest, std::uint64_t offset,
                                 std::optional<std::uint64_t> length) override
       KR_WIRE_CALL(open_coming(label, name, digest, offset, length))
-  net::Task<TorrentInfo> describe(std::string label, HashRequest request) override KR_WIRE_CALL(describe(label, request))
+  net::Task<TorrentInfo> describe(std::string label, HashRequest request, GoesOn goes_on) override KR_WIRE_CALL(describe(label, request, goes_on))
   net::Task<void> copy(std::string label, std::string name, Digest digest, std::string transfer) override
       KR_WIRE_CALL(copy(label, name, digest, transfer))
   net::Task<void> release(std::string label, std::vector<Digest> digests) override KR_WIRE_CALL(release(label, digests))

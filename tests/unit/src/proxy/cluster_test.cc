@@ -20,7 +20,7 @@ class LateBlobs final : public registry::BlobReader, public registry::BlobWriter
   net::Task<std::unique_ptr<registry::BlobSource>> open(Repository repository, Digest digest) override {
     return inner->open(std::move(repository), digest);
   }
-  net::Task<UploadId> start(Repository repository) override { return inner->start(std::move(repository)); }
+  net::Task<UploadId> start(Repository repository, std::string user) override { return inner->start(std::move(repository), std::move(user)); }
   net::Task<> start_elsewhere(http::Exchange& exchange) override { return inner->start_elsewhere(exchange); }
   net::Task<std::uint64_t> status(Repository repository, UploadId id) override {
     return inner->status(std::move(repository), id);

@@ -80,7 +80,7 @@ class MemoryBlobs : public BlobReader, public BlobWriter {
     std::unique_ptr<BlobSource> source = std::make_unique<MemorySource>(found->second, step, fail_after);
     co_return source;
   }
-  net::Task<UploadId> start(Repository) override {
+  net::Task<UploadId> start(Repository, std::string) override {
     KR_CO_CHECK(failure());
     const std::lock_guard lock(mutex_);
     const auto number = std::to_string(++started_);
