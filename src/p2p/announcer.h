@@ -33,6 +33,16 @@ class Announcer {
   virtual net::Task<AnnounceReply> announce(InfoHash infohash, Digest digest, PeerInfo self, Claim claim) = 0;
   /// kNotFound: the cluster has no such blob. kPending: its size is not known yet. kUnavailable may pass.
   virtual net::Task<TorrentInfo> describe(std::string ns, Digest digest, HashQuery query) = 0;
+  using TakeUpdate = std::function<Result<>(TorrentInfo)>;
+  /// Passes on one or more updates of a growing blob, on the caller's loop and about one a second at least. Fails as `describe` or `take`.
+  virtual net::Task<void> follow(std::string ns, Digest digest, std::uint32_t known, TakeUpdate take) {
+    KR_CO_TRY(auto update, co_await describe(std::move(ns), digest, {.known = known, .waits = true}));
+    co_return take(std::move(update));
+  }
+  /// The whole of a small blob from a node, checked against its digest. kTooLarge beyond `bytes_max`.
+  virtual net::Task<std::string> blob(std::string /*ns*/, Digest /*digest*/, std::uint64_t /*bytes_max*/) {
+    co_return fail(Code::kUnsupported, "this host downloads only pieces");
+  }
   /// [offset, offset + bytes) of a blob from a node that holds it, unchecked. Another `attempt` begins with another node.
   virtual net::Task<std::string> part(std::string ns, Digest digest, std::uint64_t offset, std::uint64_t bytes, std::size_t attempt) = 0;
   /// This host's outage capability (capability.h) for a repository, or "".

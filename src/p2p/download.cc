@@ -1,9 +1,11 @@
 // A reader's view of a session: which bytes it may have, and where its ranges should come from.
 
 #include <algorithm>
+#include <boost/asio/post.hpp>
 
 #include "src/net/deadline.h"
-#include "src/p2p/scheduler_impl.h"
+#include "src/p2p/node_fetcher.h"
+#include "src/p2p/planner.h"
 
 namespace kraken::p2p {
 namespace {
@@ -59,10 +61,10 @@ std::vector<ByteRange> better_from_nodes(const Session& session, const std::vect
   return incomplete;
 }
 
-class Handle final : public Download {
+class Handle final : public Download, Part {
  public:
-  Handle(Scheduler::Impl& impl, SessionPtr session)
-      : impl_(impl), executor_(impl.loop.executor()), session_(std::move(session)), reader_(session_->next_reader++) {
+  Handle(Context& context, SessionPtr session)
+      : Part(context), executor_(loop_.executor()), session_(std::move(session)), reader_(session_->next_reader++) {
     session_->readers[reader_] = {};
   }
   ~Handle() override {
@@ -89,7 +91,10 @@ class Handle final : public Download {
     return net::on(executor_, want_here(std::move(ranges), may_use_nodes));
   }
   net::Task<std::string> read_from_node(ByteRange range) override {
-    return net::on(executor_, impl_.fetch_range(session_, range));
+    return net::on(executor_, fetcher().fetch_range(session_, range));
+  }
+  net::Task<std::string> peek(ByteRange range, std::size_t attempt) override {
+    return net::on(executor_, fetcher().peek(session_, range, attempt));
   }
   net::Task<std::uint64_t> readable(std::uint64_t offset, Duration timeout) override {
     return net::on(executor_, readable_here(offset, timeout));
@@ -100,11 +105,11 @@ class Handle final : public Download {
   Demand& demand() { return session_->readers[reader_]; }
 
   net::Task<void> until(std::function<bool()> condition, Duration timeout) {
-    const MonotonicTime deadline = impl_.now() + timeout;
+    const MonotonicTime deadline = now() + timeout;
     for (;;) {
       if (session_->failed && (session_->is_discarded || !condition())) co_return std::unexpected(*session_->failed);
       if (condition()) co_return Result<>{};
-      const Duration left = deadline - impl_.now();
+      const Duration left = deadline - now();
       if (left <= Duration::zero())
         co_return fail(Code::kDeadlineExceeded, "timed out downloading {}", metainfo().digest.str());
       const auto waited = co_await session_->changed.wait(session_->changed.version(), left);
@@ -114,7 +119,7 @@ class Handle final : public Download {
 
   net::Task<std::vector<ByteRange>> want_here(std::vector<ByteRange> ranges, bool may_use_nodes) {
     demand() = {.ranges = Bitfield(metainfo().piece_count())};
-    impl_.note_demand(session_, Interest::kRanges);
+    planner().note_demand(session_, Interest::kRanges);
     std::vector<ByteRange> from_nodes;
     if (may_use_nodes) {
       // The first response of the tracker tells whether a fleet reads this blob.
@@ -126,7 +131,7 @@ class Handle final : public Download {
     for (const ByteRange& range : ranges)
       if (!std::ranges::binary_search(from_nodes, range.offset, {}, &ByteRange::offset))
         demand().ranges->set_range(metainfo().piece_at(range.offset), metainfo().piece_at(range.end() - 1) + 1);
-    impl_.plan(session_);
+    planner().plan(session_);
     co_return from_nodes;
   }
 
@@ -134,24 +139,23 @@ class Handle final : public Download {
     if (offset >= metainfo().length) co_return std::uint64_t{0};
     const std::uint32_t piece = metainfo().piece_at(offset);
     const auto before = std::exchange(demand().position, piece);
-    session_->swarm.reader_at(impl_.now(), reader_, piece);
+    session_->swarm.reader_at(now(), reader_, piece);
     if (const auto& ranges = demand().ranges) {
       session_->swarm.reader_wants(reader_, piece, ranges->first_missing(piece + 1));
     } else if (!before) {
-      impl_.note_demand(session_, Interest::kWhole);
+      planner().note_demand(session_, Interest::kWhole);
     }
-    if (session_->is_window() && before != piece) impl_.plan(session_);
+    if (session_->is_window() && before != piece) planner().plan(session_);
     std::uint64_t bytes = 0;
     KR_CO_CHECK(co_await until([&] { return (bytes = readable_bytes(*session_, demand(), offset)) > 0; }, timeout));
     co_return bytes;
   }
 
   net::Task<void> wait_here(Duration timeout) {
-    impl_.note_demand(session_, Interest::kWhole);
+    planner().note_demand(session_, Interest::kWhole);
     co_return co_await until([this] { return session_->swarm.is_verified(); }, timeout);
   }
 
-  Scheduler::Impl& impl_;
   net::Executor executor_;
   SessionPtr session_;
   std::uint32_t reader_;
@@ -159,9 +163,9 @@ class Handle final : public Download {
 
 }  // namespace
 
-std::shared_ptr<Download> Scheduler::Impl::add_reader(SessionPtr session) {
-  session->used_at = now();
-  return std::make_shared<Handle>(*this, std::move(session));
+std::shared_ptr<Download> add_reader(Context& context, SessionPtr session) {
+  session->used_at = system_clock().monotonic();
+  return std::make_shared<Handle>(context, std::move(session));
 }
 
 }  // namespace kraken::p2p

@@ -1,9 +1,15 @@
+#include "src/p2p/links.h"
+
 #include <algorithm>
 
 #include "src/base/assert.h"
 #include "src/base/log.h"
 #include "src/net/io.h"
-#include "src/p2p/scheduler_impl.h"
+#include "src/p2p/dialer.h"
+#include "src/p2p/listener.h"
+#include "src/p2p/receive.h"
+#include "src/p2p/sessions.h"
+#include "src/p2p/uploader.h"
 
 namespace kraken::p2p {
 
@@ -18,157 +24,156 @@ constexpr std::string_view kPartText = "reading / writing chunk of piece not sup
 
 }  // namespace
 
-net::Loop& Scheduler::Impl::loop_for_handshake() { return options.loops != nullptr && options.encryption.is_on ? options.loops->next() : loop; }
+net::Loop& Links::loop_for_handshake() { return options_.loops != nullptr && options_.encryption.is_on ? options_.loops->next() : loop_; }
 
-net::Loop& Scheduler::Impl::loop_for(const Session& session) {
-  const bool is_spread = options.loops != nullptr && !links.empty() && session.metainfo().piece_length >= kWorthALoopBytes;
-  return is_spread ? options.loops->at(next_loop++ % options.loops->size()) : loop;
+net::Loop& Links::loop_for(const Session& session) {
+  const bool is_spread = options_.loops != nullptr && !links_.empty() && session.metainfo().piece_length >= kWorthALoopBytes;
+  return is_spread ? options_.loops->at(next_loop_++ % options_.loops->size()) : loop_;
 }
 
 // --- handshakes
 
-void Scheduler::Impl::breach(const PeerInfo& peer, const Violation& violation) {
-  counters.breaches[static_cast<std::size_t>(violation.breach)]->add();
+void Links::breach(const PeerInfo& peer, const Violation& violation) {
+  counters_.breaches[static_cast<std::size_t>(violation.breach)]->add();
   log::info("p2p.breach", "peer={} ip={} reason={} detail={}", peer.peer_id.hex(), peer.ip, name_of(violation.breach), violation.detail);
 }
 
-Handshake Scheduler::Impl::handshake_for(const Digest& name) const {
+Handshake Links::handshake_for(const Digest& name) const {
   Handshake made;
   made.digest = name;
-  made.peer_id = options.peer_id;
-  made.requests_max = options.giver.waiting_each_max;
-  made.zone = options.zone;
+  made.peer_id = options_.peer_id;
+  made.requests_max = options_.giver.waiting_each_max;
+  made.zone = options_.zone;
   return made;
 }
 
-Handshake Scheduler::Impl::handshake_of(const Session& session, const Wire& wire, bool is_dialler) const {
+Handshake Links::handshake_of(const Session& session, const Wire& wire, bool is_dialler) const {
   Handshake made = handshake_for(session.name);
   made.infohash = session.infohash;
   made.bitfield = session.swarm.shown().encode();
   if (is_dialler) made.ns = session.ns;
-  if (is_dialler && !options.origin) {
-    made.host = options.host;
-    made.port = options.port;
+  if (is_dialler && !options_.origin) {
+    made.host = options_.host;
+    made.port = options_.port;
   }
-  if (is_dialler || !session.swarm.is_verified()) made.capability = options.sign_capability ? options.sign_capability(session.name, wire.local_address()) : session.capability;
+  if (is_dialler || !session.swarm.is_verified()) made.capability = options_.sign_capability ? options_.sign_capability(session.name, wire.local_address()) : session.capability;
   for (const auto& [peer, bitfield] : session.swarm.neighbours()) made.neighbours.emplace_back(peer, bitfield.encode());
   return made;
 }
 
-net::Task<void> Scheduler::Impl::admit(Digest digest, PeerInfo peer, std::string capability) {
-  if (options.admission == nullptr) co_return Result<>{};
-  auto checked = options.admission->check(digest, peer, capability, system_clock().wall());
+net::Task<void> Links::admit(Digest digest, PeerInfo peer, std::string capability) {
+  if (options_.admission == nullptr) co_return Result<>{};
+  auto checked = options_.admission->check(digest, peer, capability, system_clock().wall());
   if (checked && *checked) {
     Result<bool> applies = false;
-    if (announcer != nullptr) applies = co_await announcer->honours_outage_capability(**checked, digest);
+    if (announcer_ != nullptr) applies = co_await announcer_->honours_outage_capability(**checked, digest);
     if (!applies.value_or(false)) checked = fail(Code::kDenied, "the peer's capability covers only blobs of its repository, and only while all nodes are down");
   }
   co_return checked ? Result<>{} : note_denial(peer, fail(Code::kDenied, "{}: {}", digest.str(), checked.error().detail));
 }
 
 /// A capability may expire, or its holder be revoked, in the middle of a blob.
-void Scheduler::Impl::close_unauthorized() {
-  if (options.admission == nullptr) return;
+void Links::close_unauthorized() {
+  if (options_.admission == nullptr) return;
   std::vector<LinkPtr> denied;
-  for (const auto& [id, link] : links) {
+  for (const auto& [id, link] : links_) {
     if (link->capability.empty()) continue;
     const PeerInfo peer{link->peer.peer_id, link->wire->remote_address()};
-    const auto checked = options.admission->check(link->name, peer, link->capability, system_clock().wall());
+    const auto checked = options_.admission->check(link->name, peer, link->capability, system_clock().wall());
     if (!checked && !note_denial(peer, std::unexpected(checked.error()))) denied.push_back(link);
   }
   for (const LinkPtr& link : denied) {
     close(link);
-    settle(link->session);
+    sessions().settle(link->session);
   }
 }
 
 /// A swarm waits long for a silent peer, which may only be busy. TCP knows sooner when a host is gone, and that holds for all blobs.
-void Scheduler::Impl::close_unreachable() {
+void Links::close_unreachable() {
   std::set<PeerId> lost;
-  for (const auto& [id, link] : links) {
+  for (const auto& [id, link] : links_) {
     if (!link->out.empty()) link->wake.notify();  // deferred messages serve as probes
     if (link->session->links.size() > 1 && link->wire->is_unreachable()) lost.insert(link->peer.peer_id);
   }
   if (lost.empty()) return;
-  for (const auto& [id, link] : std::map(links)) {
+  for (const auto& [id, link] : std::map(links_)) {
     if (!lost.contains(link->peer.peer_id)) continue;
     log::debug("p2p.unreachable", "peer={} ip={}", link->peer.peer_id.hex(), link->peer.ip);
-    contacts.lost(now(), link->peer.peer_id);
+    dialer().contacts().lost(now(), link->peer.peer_id);
     close(link);
-    settle(link->session);
+    sessions().settle(link->session);
   }
 }
 
-Result<> Scheduler::Impl::note_denial(const PeerInfo& peer, Result<> result) {
+Result<> Links::note_denial(const PeerInfo& peer, Result<> result) {
   if (result || result.error().code != Code::kDenied) return result;
-  counters.denied.add();
-  if (now() - denial_told < kTellEvery) return result;
-  denial_told = now();
+  counters_.denied.add();
+  if (now() - denial_told_ < kTellEvery) return result;
+  denial_told_ = now();
   log::info("p2p.denied", "peer={} ip={} error=\"{}\"", peer.peer_id.hex(), peer.ip, result.error().detail);
   return result;
 }
 
-Result<LinkPtr> Scheduler::Impl::make_link(std::shared_ptr<Wire> wire, SessionPtr session, PeerInfo peer, const Handshake& theirs) {
+Result<LinkPtr> Links::make_link(std::shared_ptr<Wire> wire, SessionPtr session, PeerInfo peer, const Handshake& theirs) {
   KR_CHECK(wire->move_to(loop_for(*session)));
-  auto link = std::make_shared<Link>(swarm::ConnectionId(next_connection++), std::move(wire), std::move(session));
+  auto link = std::make_shared<Link>(swarm::ConnectionId(next_connection_++), std::move(wire), std::move(session));
   link->name = theirs.digest;
   link->is_reusable = theirs.requests_max > 0;
-  link->crosses_zones = are_apart(options.zone, theirs.zone.is_known() ? theirs.zone : Zone::of(peer.peer_id));
+  link->crosses_zones = are_apart(options_.zone, theirs.zone.is_known() ? theirs.zone : Zone::of(peer.peer_id));
   link->peer = std::move(peer);
   return link;
 }
 
-void Scheduler::Impl::adopt(LinkPtr link) {
+void Links::adopt(LinkPtr link) {
   const SessionPtr session = link->session;
   link->active_at = session->used_at = now();
-  links[link->id] = link;
+  links_[link->id] = link;
   session->links[link->id] = link;
   session->has_links = true;
-  counters.links.set(static_cast<double>(links.size()));
-  scope.spawn("p2p.read", read_loop(link));
-  scope.spawn("p2p.write", write_loop(link));
-  settle(session);
+  counters_.links.set(static_cast<double>(links_.size()));
+  scope_.spawn("p2p.read", read_loop(link));
+  scope_.spawn("p2p.write", write_loop(link));
+  sessions().settle(session);
 }
 
-void Scheduler::Impl::close(const LinkPtr& link) {
+void Links::close(const LinkPtr& link) {
   if (link->closed) return;
   link->wire->close();
   link->out.clear();
   detach(link);
 }
 
-void Scheduler::Impl::release(const LinkPtr& link, std::uint32_t in_transit) {
-  if (link->closed || !link->is_reusable || stopped) return close(link);
+void Links::release(const LinkPtr& link, std::uint32_t in_transit) {
+  if (link->closed || !link->is_reusable || stopped_) return close(link);
   queue(*link, Release{});
   link->drain = std::make_shared<Drain>();
   detach(link);
-  if (!link->is_outgoing) return await_next(link->wire, link->drain);
-  contacts.keep(now(), {link->peer, link->wire, link->drain, in_transit * link->session->metainfo().piece_length});
+  if (!link->is_outgoing) return listener().await_next(link->wire, link->drain);
+  dialer().contacts().keep(now(), {link->peer, link->wire, link->drain, in_transit * link->session->metainfo().piece_length});
 }
 
-void Scheduler::Impl::detach(const LinkPtr& link) {
+void Links::detach(const LinkPtr& link) {
   link->closed = true;
-  std::erase(uploading, link);
   link->wake.notify();
   link->landed.notify();
-  giver.disconnected(link->id);
-  links.erase(link->id);
+  uploader().remove_link(link);
+  links_.erase(link->id);
   link->session->links.erase(link->id);
   link->session->has_links = !link->session->links.empty();
   link->session->used_at = now();
-  counters.links.set(static_cast<double>(links.size()));
+  counters_.links.set(static_cast<double>(links_.size()));
   link->session->swarm.disconnected(now(), link->id);
 }
 
 // --- messages
 
-void Scheduler::Impl::queue(Link& link, const Message& message, bool can_wait) {
+void Links::queue(Link& link, const Message& message, bool can_wait) {
   if (link.closed) return;
   link.out.push_back(encode(message));
   if (!can_wait || link.out.size() >= kDeferredMax) link.wake.notify();
 }
 
-std::optional<Violation> Scheduler::Impl::handle(const LinkPtr& link, const Message& message) {
+std::optional<Violation> Links::handle(const LinkPtr& link, const Message& message) {
   swarm::Swarm& swarm = link->session->swarm;
   link->active_at = now();
   if (const auto* request = std::get_if<PieceRequest>(&message)) {
@@ -177,27 +182,27 @@ std::optional<Violation> Scheduler::Impl::handle(const LinkPtr& link, const Mess
       queue(*link, PieceError{request->piece, std::string(kPartText)});
     } else if (!swarm.have().test(request->piece)) {
       queue(*link, PieceError{request->piece, "piece not available"});
-    } else if (!giver.requested(now(), link->id, request->piece, swarm.share_of(link->id), request->length, std::hash<SessionPtr>{}(link->session),
+    } else if (!uploader().giver().requested(now(), link->id, request->piece, swarm.share_of(link->id), request->length, std::hash<SessionPtr>{}(link->session),
                                 swarm.requested(now(), link->id, request->piece))) {
       return Violation{Breach::kTooManyRequests, "too many pending requests"};
     }
   } else if (const auto* announced = std::get_if<AnnouncePiece>(&message)) {
     swarm.peer_has(now(), link->id, announced->piece);
-    giver.share_changed(link->id, swarm.share_of(link->id));
+    uploader().giver().share_changed(link->id, swarm.share_of(link->id));
   } else if (const auto* cancel = std::get_if<CancelPiece>(&message)) {
-    giver.cancelled(link->id, cancel->piece);
+    uploader().giver().cancelled(link->id, cancel->piece);
   } else if (const auto* error = std::get_if<PieceError>(&message)) {
     log::debug("p2p.peer_error", "peer={} piece={} text={}", link->peer.peer_id.hex(), error->piece, error->text);
     swarm.peer_error(now(), link->id, error->piece);
   } else if (std::holds_alternative<Complete>(message)) {
     swarm.peer_complete(now(), link->id);
   }
-  giver.awaited(link->id, swarm.first_missing_of(link->id));
-  if (std::holds_alternative<PieceRequest>(message)) give();
+  uploader().giver().awaited(link->id, swarm.first_missing_of(link->id));
+  if (std::holds_alternative<PieceRequest>(message)) uploader().give();
   return std::nullopt;
 }
 
-net::Task<void> Scheduler::Impl::read_loop(LinkPtr link) {
+net::Task<void> Links::read_loop(LinkPtr link) {
   const SessionPtr session = link->session;
   bool is_released = false;
   while (!is_released && (!link->closed || link->drain)) {
@@ -209,7 +214,7 @@ net::Task<void> Scheduler::Impl::read_loop(LinkPtr link) {
       violation = message.error();
     } else if (violation = check(*message, session->metainfo()); !violation) {
       if (const auto* payload = std::get_if<PiecePayload>(&*message)) {
-        auto received = co_await receive(link, *payload);
+        auto received = co_await receiver().receive(link, *payload);
         if (!received) break;
         violation = *received;
       } else if (std::holds_alternative<Release>(*message)) {
@@ -222,17 +227,17 @@ net::Task<void> Scheduler::Impl::read_loop(LinkPtr link) {
       breach(link->peer, *violation);
       break;
     }
-    settle(session);
+    sessions().settle(session);
   }
-  (void)co_await until_judged(link);  // what a giver sent before it left is worth keeping
+  (void)co_await receiver().until_judged(link);  // what a giver sent before it left is worth keeping
   if (!is_released) link->wire->close();
   is_released ? release(link) : close(link);
   if (link->drain) link->drain->read.count_down();
-  settle(session);
+  sessions().settle(session);
   co_return Result<>{};
 }
 
-net::Task<void> Scheduler::Impl::write_loop(LinkPtr link) {
+net::Task<void> Links::write_loop(LinkPtr link) {
   const SessionPtr session = link->session;
   Result<> sent;
   while (sent && !(link->closed && link->out.empty())) {
@@ -243,7 +248,7 @@ net::Task<void> Scheduler::Impl::write_loop(LinkPtr link) {
       link->out.clear();
       sent = co_await link->wire->write(std::move(batch));
     } else if (link->upload) {
-      sent = co_await send_piece(link, *link->upload);
+      sent = co_await uploader().send_piece(link, *link->upload);
     } else {
       auto waited = co_await link->wake.wait(seen, 1h);
       if (!waited && waited.error().code == Code::kCancelled) sent = waited;
@@ -255,8 +260,14 @@ net::Task<void> Scheduler::Impl::write_loop(LinkPtr link) {
     close(link);
   }
   if (link->drain) link->drain->written.count_down();
-  settle(session);
+  sessions().settle(session);
   co_return Result<>{};
+}
+
+void Links::close_all() {
+  for (const auto& [id, link] : std::map(links_)) close(link);
+  dialer().contacts().close_idle(MonotonicTime::max());
+  listener().close_awaiting();
 }
 
 }  // namespace kraken::p2p

@@ -1,3 +1,5 @@
+#include "src/p2p/receive.h"
+
 #include <atomic>
 #include <vector>
 
@@ -6,7 +8,8 @@
 #include "src/base/log.h"
 #include "src/net/io.h"
 #include "src/p2p/piece_proof.h"
-#include "src/p2p/scheduler_impl.h"
+#include "src/p2p/links.h"
+#include "src/p2p/sessions.h"
 
 // A piece's way from the socket to the file: read into a buffer on the loop, summed and written by the torrent's one writer, for which up to
 // kJobsMax buffers of a connection wait. The piece's sum is put together from the buffers' sums. The writer keeps the order, so what a
@@ -107,7 +110,7 @@ net::Task<void> until_landed(std::shared_ptr<Receipt> receipt, std::uint32_t pen
 
 }  // namespace
 
-net::Task<void> Scheduler::Impl::read_chunk(LinkPtr link, std::span<char> into) {
+net::Task<void> Receiver::read_chunk(LinkPtr link, std::span<char> into) {
   while (!into.empty()) {
     KR_CO_TRY(const auto n, co_await link->wire->read_payload(into));
     into = into.subspan(n);
@@ -118,14 +121,14 @@ net::Task<void> Scheduler::Impl::read_chunk(LinkPtr link, std::span<char> into) 
   co_return Result<>{};
 }
 
-net::Task<std::optional<Violation>> Scheduler::Impl::receive(LinkPtr link, PiecePayload payload) {
+net::Task<std::optional<Violation>> Receiver::receive(LinkPtr link, PiecePayload payload) {
   const SessionPtr session = link->session;
   const std::uint32_t piece = payload.piece;
   // Else the verdict on the first bytes would be taken for one on these.
   if (link->landing.contains(piece)) KR_CO_CHECK(co_await until_judged(link));
   const auto verdict = session->swarm.payload_begins(now(), link->id, piece);
   if (!verdict) co_return Violation{Breach::kUnasked, fmt::format("unrequested payload for piece {}", piece)};
-  settle(session);
+  sessions().settle(session);
   const auto receipt = std::make_shared<Receipt>(*session, piece);
   receipt->is_wanted = *verdict == swarm::Payload::kTake;
   receipt->is_behind = std::ranges::any_of(session->links, [](const auto& entry) { return !entry.second->landing.empty(); });
@@ -136,14 +139,14 @@ net::Task<std::optional<Violation>> Scheduler::Impl::receive(LinkPtr link, Piece
     const std::size_t bytes = static_cast<std::size_t>(std::min<std::uint64_t>(payload.length - offset, BufferPool::kBufferBytes));
     if (receipt->pending == kJobsMax) KR_CO_CHECK(co_await until_landed(receipt, kJobsFew));
     // Without a buffer, which other torrents may need.
-    for (TokenBucket* bucket : {&session->ingress, &ingress}) KR_CO_CHECK(co_await pause(delay(*bucket, bytes)));
-    KR_CO_TRY(auto buffer, co_await buffers.acquire());
+    KR_CO_CHECK(co_await throttle(session.get(), bytes));
+    KR_CO_TRY(auto buffer, co_await buffers_.acquire());
     const auto span = buffer.span().first(bytes);
     KR_CO_CHECK(co_await read_chunk(link, span));
     const auto chunk = std::make_shared<Chunk>(Chunk{std::move(buffer), bytes, start + offset, offset + bytes == payload.length, piece, session->torrent, receipt});
     for (;;) {
       receipt->is_wanted = receipt->is_wanted && !session->failed && session->swarm.may_write(link->id, piece);
-      if (!receipt->is_wanted || post_chunk(*session->writer, pool, chunk)) break;
+      if (!receipt->is_wanted || post_chunk(*session->writer, pool_, chunk)) break;
       KR_CO_CHECK(co_await net::sleep_for(2ms));
     }
     offset += bytes;
@@ -151,68 +154,68 @@ net::Task<std::optional<Violation>> Scheduler::Impl::receive(LinkPtr link, Piece
   session->swarm.payload_ends(now(), link->id);
   KR_CO_CHECK(co_await until_judged(link, kLandingMax - 1));
   link->landing.insert(piece);
-  scope.spawn("p2p.land", land(link, payload, receipt));
+  scope_.spawn("p2p.land", land(link, payload, receipt));
   co_return std::optional<Violation>{};
 }
 
-net::Task<void> Scheduler::Impl::until_judged(LinkPtr link, std::size_t landing_max) {
+net::Task<void> Receiver::until_judged(LinkPtr link, std::size_t landing_max) {
   while (link->landing.size() > landing_max && !link->closed) KR_CO_CHECK(co_await link->landed.wait(link->landed.version(), kDiskPatience));
   co_return Result<>{};
 }
 
-net::Task<void> Scheduler::Impl::land(LinkPtr link, PiecePayload payload, std::shared_ptr<Receipt> receipt) {
+net::Task<void> Receiver::land(LinkPtr link, PiecePayload payload, std::shared_ptr<Receipt> receipt) {
   if (co_await until_landed(receipt, 0)) {
     judge(link, payload, *receipt);
   } else {
-    close(link);
+    links().close(link);
   }
   link->landing.erase(payload.piece);
   link->landed.notify();
-  settle(link->session);
+  sessions().settle(link->session);
   co_return Result<>{};
 }
 
-void Scheduler::Impl::judge(const LinkPtr& link, const PiecePayload& payload, const Receipt& receipt) {
+void Receiver::judge(const LinkPtr& link, const PiecePayload& payload, const Receipt& receipt) {
   const SessionPtr session = link->session;
   const std::uint32_t piece = payload.piece;
-  if (!receipt.written) return fail_session(session, receipt.written.error().within("writing a piece"));
+  if (!receipt.written) return sessions().fail_session(session, receipt.written.error().within("writing a piece"));
   if (!receipt.is_wanted || !session->swarm.may_write(link->id, piece)) {
     session->swarm.payload_dropped(now(), link->id, piece);
-    ++totals.discarded_pieces;
-    counters.discarded.add();
+    ++totals_.discarded_pieces;
+    counters_.discarded.add();
     return;
   }
   const PeerInfo& peer = link->peer;
   if (!receipt.is_good) {
-    ++totals.bad_pieces;
+    ++totals_.bad_pieces;
     integrity_failures("piece").add();
-    counters.bad_pieces.add();
+    counters_.bad_pieces.add();
     session->swarm.piece_bad(now(), link->id, piece);  // which closes it
-    return breach(peer, {Breach::kBadPiece, fmt::format("checksum mismatch in piece {}", piece)});
+    return links().breach(peer, {Breach::kBadPiece, fmt::format("checksum mismatch in piece {}", piece)});
   }
   count_received(*session, peer.origin, payload.length);
   link->bytes_from += payload.length;
-  if (link->crosses_zones) counters.across_zones.add(payload.length);
+  if (link->crosses_zones) counters_.across_zones.add(payload.length);
   if (!peer.origin) session->contributors.insert(peer.peer_id);
   session->has_unproven_pieces |= !peer.origin;
   session->torrent->checks()->arrived(piece, receipt.sums);
   session->swarm.piece_good(now(), link->id, piece);
-  note_progress(*session);
+  sessions().note_progress(*session);
 }
 
-net::Task<void> Scheduler::Impl::store_piece(SessionPtr session, std::uint32_t piece, std::string_view content) {
+net::Task<void> Receiver::store_piece(SessionPtr session, std::uint32_t piece, std::string_view content) {
   const auto receipt = std::make_shared<Receipt>(*session, piece);
   for (std::uint64_t offset = session->metainfo().piece_offset(piece); !content.empty();) {
     if (receipt->pending == kJobsMax) KR_CO_CHECK(co_await until_landed(receipt, kJobsFew));
-    KR_CO_TRY(auto buffer, co_await buffers.acquire());
+    KR_CO_TRY(auto buffer, co_await buffers_.acquire());
     const std::size_t bytes = content.copy(buffer.span().data(), BufferPool::kBufferBytes);
     content.remove_prefix(bytes);
     const auto chunk = std::make_shared<Chunk>(Chunk{std::move(buffer), bytes, offset, content.empty(), piece, session->torrent, receipt});
-    while (!session->failed && !post_chunk(*session->writer, pool, chunk)) KR_CO_CHECK(co_await net::sleep_for(2ms));
+    while (!session->failed && !post_chunk(*session->writer, pool_, chunk)) KR_CO_CHECK(co_await net::sleep_for(2ms));
     offset += bytes;
   }
   KR_CO_CHECK(co_await until_landed(receipt, 0));
-  if (!receipt->written) fail_session(session, receipt->written.error().within("writing a piece"));
+  if (!receipt->written) sessions().fail_session(session, receipt->written.error().within("writing a piece"));
   if (session->failed) co_return std::unexpected(*session->failed);
   if (!receipt->is_good) co_return fail(Code::kCorrupt, "a node returned corrupt data");
   session->torrent->checks()->arrived(piece, receipt->sums);
@@ -220,16 +223,15 @@ net::Task<void> Scheduler::Impl::store_piece(SessionPtr session, std::uint32_t p
   co_return Result<>{};
 }
 
-void Scheduler::Impl::count_received(Session& session, bool from_origin, std::uint64_t bytes) {
-  (from_origin ? totals.bytes_from_origins : totals.bytes_from_peers) += bytes;
-  (from_origin ? counters.from_origins : counters.from_peers).add(static_cast<double>(bytes));
+void Receiver::count_received(Session& session, bool from_origin, std::uint64_t bytes) {
+  (from_origin ? totals_.bytes_from_origins : totals_.bytes_from_peers) += bytes;
+  (from_origin ? counters_.from_origins : counters_.from_peers).add(static_cast<double>(bytes));
   (from_origin ? session.bytes_from_origins : session.bytes_from_peers) += bytes;
 }
 
-void Scheduler::Impl::note_progress(Session& session) {
-  session.progress_at = session.used_at = now();
-  advance_prefix(session);
-  session.changed.notify();
+net::Task<void> Receiver::throttle(Session* session, std::uint64_t bytes) {
+  if (session != nullptr && session->ingress.limited()) KR_CO_CHECK(co_await pause(delay(session->ingress, bytes)));
+  co_return co_await pause(delay(ingress_, bytes));
 }
 
 }  // namespace kraken::p2p

@@ -123,6 +123,8 @@ class Scheduler {
   net::Task<std::shared_ptr<Download>> resume(std::string ns, Digest digest);
   /// Downloads from the agents that this host has met before, when no node responds. kNotFound: none offers the blob.
   net::Task<std::shared_ptr<Download>> download_from_contacts(std::string ns, Digest digest);
+  /// As Announcer::blob, within the ingress limit. The blob is known to have at least `bytes_min`.
+  net::Task<std::string> fetch_blob(std::string ns, Digest digest, std::uint64_t bytes_min, std::uint64_t bytes_max);
   /// Counts bytes that came from a node outside any download against the ingress limit, and waits accordingly.
   net::Task<void> throttle(std::uint64_t bytes);
   /// Stops the torrent, closes its connections; downloads of it fail with kCancelled. The file is the caller's business.

@@ -42,7 +42,7 @@ TorrentStatus status_of(const Session& session) {
 
 net::Task<std::vector<TorrentStatus>> torrents_here(const Scheduler::Impl* impl, std::optional<Digest> only) {
   std::vector<TorrentStatus> all;
-  for (const auto& [digest, session] : impl->sessions)
+  for (const auto& [digest, session] : impl->sessions.all())
     if (!only || session->metainfo().digest == *only) all.push_back(status_of(*session));
   co_return all;
 }

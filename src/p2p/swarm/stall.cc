@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "src/base/backoff.h"
+
 namespace kraken::p2p::swarm {
 
 using namespace std::chrono_literals;
@@ -14,15 +16,14 @@ constexpr Duration kFetchAfter = 5s;
 constexpr Duration kSpreadPerDownloader = 500ms;
 constexpr Duration kSpreadMax = 40s;
 constexpr Duration kTrickleMax = 60s;  // bytes that complete no piece count as progress for this long
-constexpr Duration kBackoffMin = 1s;
-constexpr Duration kBackoffMax = 16s;
+constexpr Backoff kStallBackoff{1s, 16s};
 
 Duration scaled(Duration duration, double factor) { return std::chrono::duration_cast<Duration>(duration * factor); }
 
 }  // namespace
 
-void Stall::Backoff::postpone(MonotonicTime now, Rng& rng) {
-  pause = std::clamp(2 * pause, kBackoffMin, kBackoffMax);
+void Stall::Retry::postpone(MonotonicTime now, Rng& rng) {
+  pause = kStallBackoff.next(pause);
   at = now + scaled(pause, 0.5 + rng.unit());
 }
 

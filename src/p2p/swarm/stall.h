@@ -32,7 +32,7 @@ class Stall {
   void fetch_ended(MonotonicTime now, bool succeeded);
 
  private:
-  struct Backoff {
+  struct Retry {
     MonotonicTime at{};
     Duration pause{};
     void postpone(MonotonicTime now, Rng& rng);
@@ -43,8 +43,8 @@ class Stall {
   double rank_;  // this host's place in the spread, from 0 to 1
   MonotonicTime last_bytes_{};
   MonotonicTime last_piece_{};
-  Backoff dial_;
-  Backoff fetch_;
+  Retry dial_;
+  Retry fetch_;
   bool is_fetching_ = false;
   bool is_supplier_ = false;
 };

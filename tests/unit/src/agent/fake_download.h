@@ -19,6 +19,7 @@ class FakeDownload final : public p2p::Download {
   bool is_hashed() const override { return true; }
   net::Task<std::vector<p2p::ByteRange>> want(std::vector<p2p::ByteRange> ranges, bool) override { co_return ranges; }
   net::Task<std::string> read_from_node(p2p::ByteRange) override { co_return fail(error, "no node"); }
+  net::Task<std::string> peek(p2p::ByteRange range, std::size_t) override { return read_from_node(range); }
   net::Task<std::uint64_t> readable(std::uint64_t offset, Duration timeout) override {
     if (offset < here) co_return here - offset;
     waited = timeout;

@@ -1,8 +1,9 @@
-// Opens a blob with a peer, on an idle connection if there is one.
+#include "src/p2p/dialer.h"
 
 #include "src/base/log.h"
 #include "src/net/dial.h"
-#include "src/p2p/scheduler_impl.h"
+#include "src/p2p/links.h"
+#include "src/p2p/sessions.h"
 
 namespace kraken::p2p {
 namespace {
@@ -31,80 +32,79 @@ swarm::DialFailure failure_of(Code code) {
 
 }  // namespace
 
-net::Task<Scheduler::Impl::Response> Scheduler::Impl::exchange(PeerInfo peer,
-                                                               std::function<Handshake(const Wire&)> make) {
-  if (contacts.is_lost(now(), peer.peer_id)) co_return fail(Code::kUnavailable, "it has just been unreachable");
-  auto connection = contacts.take(peer);
+net::Task<Dialer::Response> Dialer::exchange(PeerInfo peer, std::function<Handshake(const Wire&)> make) {
+  if (contacts_.is_lost(now(), peer.peer_id)) co_return fail(Code::kUnavailable, "it has just been unreachable");
+  auto connection = contacts_.take(peer);
   Result<Decoded<Message>> frame = fail(Code::kClosed, "no idle connection");
   if (connection) {
     Handshake own = make(*connection->wire);
     own.neighbours.clear();  // only Uber Kraken reads them
-    frame = co_await net::with_deadline(options.handshake_timeout, send_handshake(*connection, std::move(own)));
-    frame ? counters.reused.add() : connection->wire->close();
+    frame = co_await net::with_deadline(options_.handshake_timeout, send_handshake(*connection, std::move(own)));
+    frame ? counters_.reused.add() : connection->wire->close();
   }
   if (!frame && frame.error().code != Code::kCancelled) {
-    KR_CO_TRY(auto socket, co_await net::dial(peer.ip, peer.port, options.handshake_timeout));
-    counters.dialled.add();
+    KR_CO_TRY(auto socket, co_await net::dial(peer.ip, peer.port, options_.handshake_timeout));
+    counters_.dialled.add();
     const auto wire = std::make_shared<Wire>(std::move(socket));
-    KR_CO_CHECK(wire->move_to(loop_for_handshake()));
-    KR_CO_CHECK(note_denial(peer, co_await wire->run(options.encryption.dialled(wire->stream(), peer))));
+    KR_CO_CHECK(wire->move_to(links().loop_for_handshake()));
+    KR_CO_CHECK(links().note_denial(peer, co_await wire->run(options_.encryption.dialled(wire->stream(), peer))));
     connection = {peer, wire};
     frame = co_await send_handshake(*connection, make(*wire));
   }
   KR_CO_TRY(auto message, std::move(frame));
   if (message && std::holds_alternative<Release>(*message)) {
-    contacts.keep(now(), *std::move(connection));
+    contacts_.keep(now(), *std::move(connection));
     co_return fail(Code::kNotFound, "the peer lacks the blob, or has enough connections");
   }
   if (const auto violation = check_response(message, peer)) {
-    breach(peer, *violation);
+    links().breach(peer, *violation);
     co_return fail(Code::kProtocol, "{}: {}", name_of(violation->breach), violation->detail);
   }
   co_return Response{*std::move(connection), std::get<Handshake>(*std::move(message))};
 }
 
-net::Task<void> Scheduler::Impl::outbound(SessionPtr session, PeerInfo peer) {
-  const auto opened = co_await net::with_deadline(options.handshake_timeout * 2, open_link(session, peer), "dial");
-  if (!peer.origin && options.dialled_agent) options.dialled_agent(peer, opened);
+net::Task<void> Dialer::outbound(SessionPtr session, PeerInfo peer) {
+  const auto opened = co_await net::with_deadline(options_.handshake_timeout * 2, open_link(session, peer), "dial");
+  if (!peer.origin && options_.dialled_agent) options_.dialled_agent(peer, opened);
   if (opened) co_return opened;
-  if (opened.error().code != Code::kNotFound) counters.dials_failed.add();
+  if (opened.error().code != Code::kNotFound) counters_.dials_failed.add();
   log::debug("p2p.dial_failed", "peer={} at={}:{} error={}", peer.peer_id.hex(), peer.ip, peer.port,
              opened.error().to_string());
   // A download may finish before its dial, which a seeder then refuses.
-  if (opened.error().code == Code::kNotFound && session->swarm.is_verified()) contacts.met(now(), peer, session->ns);
+  if (opened.error().code == Code::kNotFound && session->swarm.is_verified()) contacts_.met(now(), peer, session->ns);
   if (session->failed) co_return Result<>{};
   session->swarm.dial_failed(now(), peer.peer_id, failure_of(opened.error().code));
-  settle(session);
+  sessions().settle(session);
   co_return Result<>{};
 }
 
-net::Task<void> Scheduler::Impl::open_link(SessionPtr session, PeerInfo peer) {
+net::Task<void> Dialer::open_link(SessionPtr session, PeerInfo peer) {
   Bitfield shown;
   Handshake own;
   KR_CO_TRY(const auto response, co_await exchange(peer, [&](const Wire& wire) {
               shown = session->swarm.have();
-              return own = handshake_of(*session, wire, true);
+              return own = links().handshake_of(*session, wire, true);
             }));
   const auto& [connection, theirs] = response;
   auto bitfield = check(theirs, own.digest, own.infohash, shown.size());
   if (!bitfield) {
-    breach(peer, bitfield.error());
+    links().breach(peer, bitfield.error());
     co_return fail(Code::kProtocol, "{}: {}", name_of(bitfield.error().breach), bitfield.error().detail);
   }
-  KR_CO_TRY(const LinkPtr link, make_link(connection.wire, session, peer, theirs));
+  KR_CO_TRY(const LinkPtr link, links().make_link(connection.wire, session, peer, theirs));
   link->is_outgoing = true;
-  if (options.admission != nullptr && options.admission->is_on()) {
+  if (options_.admission != nullptr && options_.admission->is_on()) {
     // A peer that has everything takes nothing, and shows no capability. The tracker vouches for a node.
     link->may_take = !bitfield->all();
     if (link->may_take && !peer.origin) {
       link->capability = theirs.capability;
       const auto admitted =
-          co_await admit(theirs.digest, {peer.peer_id, link->wire->remote_address()}, theirs.capability);
+          co_await links().admit(theirs.digest, {peer.peer_id, link->wire->remote_address()}, theirs.capability);
       if (!admitted) co_return fail(Code::kClosed, "the peer is not authorized to download the blob");
     }
   }
   if (session->failed) co_return Result<>{};
-  if (link->is_reusable) contacts.met(now(), peer, session->ns);
+  if (link->is_reusable) contacts_.met(now(), peer, session->ns);
   const auto in_transit = static_cast<std::uint32_t>(connection.bytes_in_transit / session->metainfo().piece_length);
   const bool is_kept =
       session->swarm.connected(now(), link->id, peer, true, *std::move(bitfield),
@@ -112,11 +112,11 @@ net::Task<void> Scheduler::Impl::open_link(SessionPtr session, PeerInfo peer) {
   if (is_kept) {
     // What arrived during the handshake.
     for (std::uint32_t piece = 0; piece < shown.size(); ++piece)
-      if (session->swarm.have().test(piece) && !shown.test(piece)) queue(*link, AnnouncePiece{piece});
-    if (session->swarm.is_verified()) queue(*link, Complete{});
+      if (session->swarm.have().test(piece) && !shown.test(piece)) links().queue(*link, AnnouncePiece{piece});
+    if (session->swarm.is_verified()) links().queue(*link, Complete{});
   }
-  adopt(link);
-  if (!is_kept) release(link, in_transit);
+  links().adopt(link);
+  if (!is_kept) links().release(link, in_transit);
   co_return Result<>{};
 }
 

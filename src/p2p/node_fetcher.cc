@@ -1,7 +1,8 @@
-// Bytes from a node over HTTP: single pieces for a stalled download, and clients' small ranges.
+#include "src/p2p/node_fetcher.h"
 
 #include "src/base/log.h"
-#include "src/p2p/scheduler_impl.h"
+#include "src/p2p/receive.h"
+#include "src/p2p/sessions.h"
 
 namespace kraken::p2p {
 namespace {
@@ -17,7 +18,7 @@ bool lacks_source(const Session& session, std::uint32_t piece) {
 
 }  // namespace
 
-net::Task<void> Scheduler::Impl::fall_back(SessionPtr session, std::uint32_t piece) {
+net::Task<void> NodeFetcher::fall_back(SessionPtr session, std::uint32_t piece) {
   const auto fetched = co_await fetch_piece(session, piece);
   if (session->failed) co_return Result<>{};
   if (!fetched) {
@@ -26,20 +27,20 @@ net::Task<void> Scheduler::Impl::fall_back(SessionPtr session, std::uint32_t pie
               fetched.error().to_string());
   }
   session->swarm.fetch_ended(now(), piece, fetched.has_value());
-  if (fetched) note_progress(*session);
-  settle(session);
+  if (fetched) sessions().note_progress(*session);
+  sessions().settle(session);
   if (fetched || !lacks_source(*session, piece)) co_return Result<>{};
   // Nodes describe a lost blob, because agents may have it. Only a poll reports the loss.
   const Digest digest = session->metainfo().digest;
-  const auto polled = co_await announcer->describe(session->ns, digest, {.known = HashQuery::kNone, .waits = true});
+  const auto polled = co_await announcer_->describe(session->ns, digest, {.known = HashQuery::kNone, .waits = true});
   if (polled || polled.error().code != Code::kNotFound || !lacks_source(*session, piece)) co_return Result<>{};
   log::warn("p2p.source_failed", "digest={} error={}", digest.str(), polled.error().to_string());
   Error error{Code::kUnavailable, fmt::format("no node, backend or peer has blob {}", digest.str())};
-  co_return co_await discard(session, std::move(error));
+  co_return co_await sessions().discard(session, std::move(error));
 }
 
-net::Task<void> Scheduler::Impl::fetch_piece(SessionPtr session, std::uint32_t piece) {
-  KR_CO_TRY(const auto permit, co_await fetches.acquire(kFetchSlotTimeout));
+net::Task<void> NodeFetcher::fetch_piece(SessionPtr session, std::uint32_t piece) {
+  KR_CO_TRY(const auto permit, co_await fetches_.acquire(kFetchSlotTimeout));
   if (session->failed) co_return Result<>{};
   const MetaInfo& metainfo = session->metainfo();
   const std::uint64_t bytes = metainfo.piece_bytes(piece);
@@ -47,27 +48,38 @@ net::Task<void> Scheduler::Impl::fetch_piece(SessionPtr session, std::uint32_t p
   if (!session->is_hashed && crc32(content) != metainfo.piece_sums[piece])
     co_return fail(Code::kCorrupt, "a node returned corrupt data");
   if (session->failed || !session->swarm.claim_fetched(piece)) co_return Result<>{};
-  KR_CO_CHECK(co_await store_piece(session, piece, content));
-  count_received(*session, true, bytes);
-  counters.fallback.add(static_cast<double>(bytes));
+  KR_CO_CHECK(co_await receiver().store_piece(session, piece, content));
+  receiver().count_received(*session, true, bytes);
+  counters_.fallback.add(static_cast<double>(bytes));
   co_return Result<>{};
 }
 
-net::Task<std::string> Scheduler::Impl::fetch_range(SessionPtr session, ByteRange range) {
+net::Task<std::string> NodeFetcher::fetch_range(SessionPtr session, ByteRange range) {
   KR_CO_TRY(std::string content, co_await ask_node(session, range));
   if (session->is_discarded) co_return std::unexpected(*session->failed);
-  count_received(*session, true, range.length);
+  receiver().count_received(*session, true, range.length);
   session->range_bytes += range.length;
-  counters.ranges.add(static_cast<double>(range.length));
+  counters_.ranges.add(static_cast<double>(range.length));
   co_return content;
 }
 
-net::Task<std::string> Scheduler::Impl::ask_node(SessionPtr session, ByteRange range) {
-  for (TokenBucket* bucket : {&session->ingress, &ingress}) KR_CO_CHECK(co_await pause(delay(*bucket, range.length)));
-  // Hosts spread over the nodes, and move on to the next after a failure.
-  const std::size_t attempt = static_cast<std::uint8_t>(options.peer_id.raw().back()) + session->failed_fetches;
-  auto content = co_await announcer->part(session->ns, session->metainfo().digest, range.offset, range.length, attempt);
+net::Task<std::string> NodeFetcher::ask_node(SessionPtr session, ByteRange range) {
+  KR_CO_CHECK(co_await receiver().throttle(session.get(), range.length));
+  auto content = co_await peek(session, range, session->failed_fetches);
   if (!content) ++session->failed_fetches;
+  co_return content;
+}
+
+net::Task<std::string> NodeFetcher::peek(SessionPtr session, ByteRange range, std::size_t attempt) {
+  attempt += static_cast<std::uint8_t>(options_.peer_id.raw().back());  // spreads hosts over the nodes
+  co_return co_await announcer_->part(session->ns, session->metainfo().digest, range.offset, range.length, attempt);
+}
+
+net::Task<std::string> NodeFetcher::fetch_blob(std::string ns, Digest digest, std::uint64_t bytes_min,
+                                               std::uint64_t bytes_max) {
+  KR_CO_CHECK(co_await receiver().throttle(nullptr, bytes_min));
+  KR_CO_TRY(std::string content, co_await announcer_->blob(std::move(ns), digest, bytes_max));
+  if (content.size() > bytes_min) KR_CO_CHECK(co_await receiver().throttle(nullptr, content.size() - bytes_min));
   co_return content;
 }
 

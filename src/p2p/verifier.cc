@@ -1,5 +1,4 @@
-// From the pieces on disk to a verified blob. With piece hashes, only what an earlier download left has to be read.
-// Without them, the whole file is read back in order while later pieces arrive, and kept only if it matches.
+#include "src/p2p/verifier.h"
 
 #include <algorithm>
 #include <vector>
@@ -7,7 +6,8 @@
 #include "src/base/log.h"
 #include "src/net/parallel.h"
 #include "src/p2p/piece_proof.h"
-#include "src/p2p/scheduler_impl.h"
+#include "src/p2p/planner.h"
+#include "src/p2p/sessions.h"
 
 namespace kraken::p2p {
 
@@ -78,7 +78,7 @@ net::Task<void> hash_some(BlobHasher& hasher, Session& session, net::FilePool& p
 
 }  // namespace
 
-net::Task<void> Scheduler::Impl::hash_loop(SessionPtr session) {
+net::Task<void> Verifier::hash_loop(SessionPtr session) {
   const MetaInfo& metainfo = session->metainfo();
   const std::shared_ptr<Torrent> torrent = session->torrent;
   BlobHasher hasher(session->midstates);
@@ -90,40 +90,41 @@ net::Task<void> Scheduler::Impl::hash_loop(SessionPtr session) {
       if (!waited && waited.error().code == Code::kCancelled) co_return Result<>{};
       continue;
     }
-    const auto done = co_await hash_some(hasher, *session, pool, options.loops == nullptr ? 1 : options.loops->size());
+    const auto done =
+        co_await hash_some(hasher, *session, pool_, options_.loops == nullptr ? 1 : options_.loops->size());
     if (done) continue;
     if (done.error().code == Code::kOverloaded) {
       KR_CO_CHECK(co_await net::sleep_for(2ms));
     } else {
-      fail_session(session, done.error());
+      sessions().fail_session(session, done.error());
     }
   }
   // Every byte was hashed, so every piece is here.
   if (hasher.finish() == metainfo.digest) co_return co_await finish(session);
-  const auto intact = co_await run_patiently(pool, [torrent] { return find_damage(*torrent); });
+  const auto intact = co_await run_patiently(pool_, [torrent] { return find_damage(*torrent); });
   if (session->failed) co_return Result<>{};
   if (!intact) {
     // This host's disk did it, and no sender is to blame.
     log::error("p2p.damaged", "digest={} error={}", metainfo.digest.str(), intact.error().to_string());
-    fail_session(session, intact.error());
+    sessions().fail_session(session, intact.error());
     co_return Result<>{};
   }
   log::warn("p2p.digest_mismatch", "digest={} senders={}", metainfo.digest.str(), session->contributors.size());
-  if (suspects.size() >= kSuspectsMax) suspects.erase(suspects.begin());
-  suspects[metainfo.digest].insert(session->contributors.begin(), session->contributors.end());
-  co_return co_await discard(
+  if (suspects_.size() >= kSuspectsMax) suspects_.erase(suspects_.begin());
+  suspects_[metainfo.digest].insert(session->contributors.begin(), session->contributors.end());
+  co_return co_await sessions().discard(
       session, {Code::kDigestMismatch, fmt::format("digest mismatch in downloaded blob {}; the download was discarded",
                                                    metainfo.digest.str())});
 }
 
-net::Task<void> Scheduler::Impl::check_loop(SessionPtr session) {
-  const std::size_t threads = options.loops == nullptr ? 1 : options.loops->size();
+net::Task<void> Verifier::check_loop(SessionPtr session) {
+  const std::size_t threads = options_.loops == nullptr ? 1 : options_.loops->size();
   Bitfield& unchecked = session->unchecked;
   while (!session->failed && !session->swarm.has_all()) {
     std::vector<net::Task<bool>> checks;
     for (std::uint32_t piece = unchecked.first_set(0);
          piece < session->info.hashes_end() && checks.size() < 2 * threads; piece = unchecked.first_set(piece + 1)) {
-      checks.push_back(run_patiently(pool,
+      checks.push_back(run_patiently(pool_,
                                      [torrent = session->torrent, piece,
                                       proof = PieceProof(session->info, piece, session->midstates)]() -> Result<bool> {
                                        KR_CHECK(torrent->checks()->compare(torrent->fd(), piece));
@@ -142,26 +143,26 @@ net::Task<void> Scheduler::Impl::check_loop(SessionPtr session) {
       if (is_good.value_or(false)) session->swarm.add_local(now(), piece);
     }
     session->moved_at.store(now(), std::memory_order_relaxed);
-    note_progress(*session);
-    plan(session);
+    sessions().note_progress(*session);
+    planner().plan(session);
   }
   co_return co_await finish(session);
 }
 
-net::Task<void> Scheduler::Impl::finish(SessionPtr session) {
+net::Task<void> Verifier::finish(SessionPtr session) {
   if (session->failed) co_return Result<>{};
-  const auto finished = co_await run_patiently(pool, [torrent = session->torrent] { return torrent->finish(); });
+  const auto finished = co_await run_patiently(pool_, [torrent = session->torrent] { return torrent->finish(); });
   if (session->failed) co_return Result<>{};
   if (!finished) {
-    fail_session(session, finished.error());
+    sessions().fail_session(session, finished.error());
     co_return Result<>{};
   }
-  suspects.erase(session->name);
-  counters.downloads_done.add();
+  suspects_.erase(session->name);
+  counters_.downloads_done.add();
   session->swarm.verified(now());
   session->used_at = now();
   session->changed.notify();
-  settle(session);
+  sessions().settle(session);
   co_return Result<>{};
 }
 

@@ -1,9 +1,8 @@
-// Which pieces a download wants at the moment: all, its readers' ranges, or a window ahead of its readers. Never one
-// whose hash is still unknown.
+#include "src/p2p/planner.h"
 
 #include <algorithm>
 
-#include "src/p2p/scheduler_impl.h"
+#include "src/p2p/sessions.h"
 #include "src/p2p/window.h"
 
 namespace kraken::p2p {
@@ -23,11 +22,11 @@ void add_demand(Bitfield& wanted, const Demand& demand, std::uint32_t count) {
 
 }  // namespace
 
-void Scheduler::Impl::plan(const SessionPtr& session) {
+void Planner::plan(const SessionPtr& session) {
   session->needs_plan = false;
   if (!session->downloading || session->failed || session->swarm.is_verified()) return;
   const std::uint32_t count = session->metainfo().piece_count();
-  const bool is_background = session == filling.lock();
+  const bool is_background = session == filling_.lock();
   Bitfield wanted(count);
   if (session->is_window()) {
     wanted = move_window(*session);
@@ -40,11 +39,11 @@ void Scheduler::Impl::plan(const SessionPtr& session) {
   if (session->is_hashed) barred.set_range(session->info.hashes_end(), count);
   wanted.subtract(barred);
   session->swarm.want(now(), std::move(wanted), is_background);
-  settle(session);
+  sessions().settle(session);
 }
 
 /// Two thirds of a window lie ahead of its readers. The rest serves peers that lag behind.
-Bitfield Scheduler::Impl::move_window(Session& session) {
+Bitfield Planner::move_window(Session& session) {
   const std::uint32_t capacity = session.torrent->window();
   const Bitfield& have = session.swarm.have();
   auto served = static_cast<std::uint32_t>(std::min<std::size_t>(session.readers.size(), capacity / kWindowPiecesMin));
@@ -77,25 +76,25 @@ Bitfield Scheduler::Impl::move_window(Session& session) {
   return wanted;
 }
 
-void Scheduler::Impl::note_demand(const SessionPtr& session, Interest interest) {
+void Planner::note_demand(const SessionPtr& session, Interest interest) {
   if (session->swarm.is_verified()) return;
   session->interest = std::max(session->interest, interest);
-  demanded_at = now();
-  if (const SessionPtr paused = std::exchange(filling, {}).lock()) plan(paused);
+  demanded_at_ = now();
+  if (const SessionPtr paused = std::exchange(filling_, {}).lock()) plan(paused);
   plan(session);
 }
 
 /// One lazily read blob at a time is completed, while no client waits for anything.
-void Scheduler::Impl::choose_filling() {
+void Planner::choose_filling() {
   SessionPtr chosen;
-  for (const auto& [swarm, session] : sessions) {
+  for (const auto& [swarm, session] : sessions().all()) {
     if (!session->downloading || session->swarm.has_all()) continue;
-    if (session->is_lazy() ? !session->readers.empty() : session->swarm.needed().count() > 0) demanded_at = now();
+    if (session->is_lazy() ? !session->readers.empty() : session->swarm.needed().count() > 0) demanded_at_ = now();
     const bool has_work = session->is_lazy() && !session->is_window() && session->prefix < session->info.hashes_end();
     if (has_work && (!chosen || session->read_at > chosen->read_at)) chosen = session;
   }
-  if (!options.fills_in_background || now() - demanded_at < kIdleAfter) chosen = nullptr;
-  const SessionPtr before = std::exchange(filling, chosen).lock();
+  if (!options_.fills_in_background || now() - demanded_at_ < kIdleAfter) chosen = nullptr;
+  const SessionPtr before = std::exchange(filling_, chosen).lock();
   if (before == chosen) return;
   if (before) plan(before);
   if (chosen) plan(chosen);

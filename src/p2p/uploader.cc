@@ -1,10 +1,11 @@
-// Sends pieces to peers, when Giver allows it.
+#include "src/p2p/uploader.h"
 
 #include <algorithm>
 
 #include "src/base/log.h"
+#include "src/p2p/links.h"
 #include "src/p2p/piece_proof.h"
-#include "src/p2p/scheduler_impl.h"
+#include "src/p2p/sessions.h"
 
 namespace kraken::p2p {
 
@@ -38,9 +39,9 @@ net::Task<void> load_piece(net::FilePool& pool, Session& session, std::uint32_t 
 }  // namespace
 
 /// A connection with nothing at the device waits for its receiver, so another upload would not slow it down.
-std::uint64_t Scheduler::Impl::uplink_backlog() {
+std::uint64_t Uploader::uplink_backlog() {
   std::uint64_t backlog = 0;
-  std::erase_if(uploading, [&](const LinkPtr& link) {
+  std::erase_if(uploading_, [&](const LinkPtr& link) {
     const auto [at_device, in_socket] = link->wire->send_queue();
     if (at_device >= kMessageBytes) backlog += at_device + in_socket;
     if (at_device >= kMessageBytes || !link->has_upload_begun) backlog += link->upload_left;
@@ -49,70 +50,70 @@ std::uint64_t Scheduler::Impl::uplink_backlog() {
   return backlog;
 }
 
-void Scheduler::Impl::give() {
-  if (giver.waiting() == 0) return;
-  for (const swarm::Upload& upload : giver.take(now(), uplink_backlog())) {
-    const LinkPtr& link = links.at(upload.connection);
+void Uploader::give() {
+  if (giver_.waiting() == 0) return;
+  for (const swarm::Upload& upload : giver_.take(now(), uplink_backlog())) {
+    const LinkPtr& link = links().all().at(upload.connection);
     link->upload = upload.piece;
     link->upload_left = link->session->metainfo().piece_bytes(upload.piece);
     link->has_upload_begun = false;
-    if (std::ranges::find(uploading, link) == uploading.end()) uploading.push_back(link);
+    if (std::ranges::find(uploading_, link) == uploading_.end()) uploading_.push_back(link);
     link->wake.notify();
   }
-  if (const MonotonicTime next = giver.next_tick(now()); next < give_at) {
-    give_at = next;
-    give_sooner.notify();
+  if (const MonotonicTime next = giver_.next_tick(now()); next < give_at_) {
+    give_at_ = next;
+    give_sooner_.notify();
   }
 }
 
-net::Task<void> Scheduler::Impl::give_loop() {
-  while (!stopped) {
-    if (give_at <= now()) {
-      give_at = MonotonicTime::max();
+net::Task<void> Uploader::give_loop() {
+  while (!stopped_) {
+    if (give_at_ <= now()) {
+      give_at_ = MonotonicTime::max();
       give();
     }
     const auto waited =
-        co_await give_sooner.wait(give_sooner.version(), std::clamp<Duration>(give_at - now(), 100us, 1h));
+        co_await give_sooner_.wait(give_sooner_.version(), std::clamp<Duration>(give_at_ - now(), 100us, 1h));
     if (!waited && waited.error().code == Code::kCancelled) break;
   }
   co_return Result<>{};
 }
 
-net::Task<void> Scheduler::Impl::send_piece(LinkPtr link, std::uint32_t piece) {
+net::Task<void> Uploader::send_piece(LinkPtr link, std::uint32_t piece) {
   const SessionPtr session = link->session;
   const std::uint64_t bytes = session->metainfo().piece_bytes(piece);
   link->has_upload_begun = true;
-  const auto loaded = co_await load_piece(pool, *session, piece);
+  const auto loaded = co_await load_piece(pool_, *session, piece);
   if (loaded) {
     KR_CO_CHECK(co_await send_payload(link, piece));
     link->active_at = session->used_at = session->given_at = now();
-    totals.bytes_given += bytes;
+    totals_.bytes_given += bytes;
     session->bytes_given += bytes;
     link->bytes_to += bytes;
-    ++totals.pieces_given;
-    counters.given.add(static_cast<double>(bytes));
-    counters.pieces_given.add();
+    ++totals_.pieces_given;
+    counters_.given.add(static_cast<double>(bytes));
+    counters_.pieces_given.add();
     session->swarm.gave(now(), link->id, piece);
-    giver.awaited(link->id, session->swarm.first_missing_of(link->id));
+    giver_.awaited(link->id, session->swarm.first_missing_of(link->id));
   } else if (loaded.error().code == Code::kCancelled) {
     co_return loaded;
   } else if (loaded.error().code == Code::kNotFound) {
-    queue(*link, PieceError{piece, loaded.error().detail});
+    links().queue(*link, PieceError{piece, loaded.error().detail});
   } else {
     log::error("p2p.damaged", "digest={} piece={} error={}", session->metainfo().digest.str(), piece,
                loaded.error().to_string());
     if (loaded.error().code == Code::kCorrupt) session->torrent->damaged(piece);
-    queue(*link, PieceError{piece, "piece is corrupt"});
+    links().queue(*link, PieceError{piece, "piece is corrupt"});
   }
   link->upload.reset();
   link->upload_left = 0;
-  giver.finished(link->id);
+  giver_.finished(link->id);
   give();
-  settle(session);
+  sessions().settle(session);
   co_return Result<>{};
 }
 
-net::Task<void> Scheduler::Impl::send_payload(LinkPtr link, std::uint32_t piece) {
+net::Task<void> Uploader::send_payload(LinkPtr link, std::uint32_t piece) {
   Session& session = *link->session;
   std::uint64_t offset = session.metainfo().piece_offset(piece);
   std::uint64_t& left = link->upload_left;
@@ -121,31 +122,36 @@ net::Task<void> Scheduler::Impl::send_payload(LinkPtr link, std::uint32_t piece)
       PiecePayload{piece, static_cast<std::uint32_t>(left), session.midstates->encode(hinted.offset, hinted.length)});
   while (left > 0) {
     std::uint64_t step = std::min(left, kSendBytes);
-    if (egress.limited() || session.egress.limited()) {
+    if (egress_.limited() || session.egress.limited()) {
       step = std::min(step, kQuantumBytes);
       // The head goes ahead, or the peer might request the piece elsewhere during the pause.
       if (!head.empty()) KR_CO_CHECK(co_await link->wire->write(std::exchange(head, {})));
       KR_CO_CHECK(co_await pause(delay(session.egress, step)));
-      const Duration wait = delay(egress, step);
-      giver.progress(now() + wait, link->id);  // it keeps its slot: another upload would only share the same limit
+      const Duration wait = delay(egress_, step);
+      giver_.progress(now() + wait, link->id);  // it keeps its slot: another upload would only share the same limit
       KR_CO_CHECK(co_await pause(wait));
     }
     KR_CO_CHECK(co_await send_bytes(link, std::exchange(head, {}), offset, step));
     offset += step;
     left -= step;
-    giver.progress(now(), link->id);
+    giver_.progress(now(), link->id);
   }
   co_return Result<>{};
 }
 
-net::Task<void> Scheduler::Impl::send_bytes(LinkPtr link, std::string head, std::uint64_t offset, std::uint64_t bytes) {
+net::Task<void> Uploader::send_bytes(LinkPtr link, std::string head, std::uint64_t offset, std::uint64_t bytes) {
   const Torrent& torrent = *link->session->torrent;
   const bool may_be_erased = torrent.window() > 0 && torrent.window() < torrent.metainfo().piece_count();
-  if (!may_be_erased) co_return co_await link->wire->send_file(std::move(head), pool, torrent.fd(), offset, bytes);
+  if (!may_be_erased) co_return co_await link->wire->send_file(std::move(head), pool_, torrent.fd(), offset, bytes);
   head.resize(head.size() + bytes);
   KR_CO_CHECK(
-      co_await run_patiently(pool, [&] { return file::read_at(torrent.fd(), std::span(head).last(bytes), offset); }));
+      co_await run_patiently(pool_, [&] { return file::read_at(torrent.fd(), std::span(head).last(bytes), offset); }));
   co_return co_await link->wire->write(std::move(head));
+}
+
+void Uploader::remove_link(const LinkPtr& link) {
+  std::erase(uploading_, link);
+  giver_.disconnected(link->id);
 }
 
 }  // namespace kraken::p2p

@@ -1,0 +1,36 @@
+#pragma once
+// Takes pieces from the network to their files, within the ingress limits.
+// A part of the scheduler (context.h).
+
+#include "src/p2p/buffers.h"
+#include "src/p2p/context.h"
+
+namespace kraken::p2p {
+
+struct Receipt;
+
+class Receiver : Part {
+ public:
+  using Part::Part;
+
+  net::Task<std::optional<Violation>> receive(LinkPtr link, PiecePayload payload);
+  /// Until at most so many pieces wait for their verdict.
+  static net::Task<void> until_judged(LinkPtr link, std::size_t landing_max = 0);
+  /// Verifies and writes a whole piece. A write error fails the session.
+  net::Task<void> store_piece(SessionPtr session, std::uint32_t piece, std::string_view content);
+  void count_received(Session& session, bool from_origin, std::uint64_t bytes);
+  /// Waits until the limits let so many bytes in. `session` may be null.
+  net::Task<void> throttle(Session* session, std::uint64_t bytes);
+  void reset_limit() { ingress_ = TokenBucket(options_.ingress_bytes_per_second); }
+  void trim_buffers() { buffers_.trim(); }
+
+ private:
+  net::Task<void> land(LinkPtr link, PiecePayload payload, std::shared_ptr<Receipt> receipt);
+  void judge(const LinkPtr& link, const PiecePayload& payload, const Receipt& receipt);
+  net::Task<void> read_chunk(LinkPtr link, std::span<char> into);
+
+  BufferPool buffers_{options_.buffers_max};
+  TokenBucket ingress_{options_.ingress_bytes_per_second};
+};
+
+}  // namespace kraken::p2p
