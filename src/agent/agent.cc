@@ -70,34 +70,32 @@ constexpr const char* kMirrorsName = "_mirrors";
 constexpr const char* kPeerAccessName = "_access";
 constexpr const char* kTrustName = "_trust";
 
-Result<std::unique_ptr<Hosts>> hosts_of(const config::AgentConfig::Hosts& own, const config::Cluster& cluster, std::uint16_t port, const Hosts::FailuresPtr& failures,
-                                        const std::shared_ptr<KnownNodes>& known) {
+Result<std::unique_ptr<Hosts>> hosts_of(const config::AgentConfig::Hosts& own, const config::Cluster& cluster, std::uint16_t port, const std::shared_ptr<KnownNodes>& known) {
   std::vector<net::HostPort> fixed;
   for (const std::string& text : own.hosts) {
     KR_TRY(auto host, net::parse_host_port(text));
     fixed.push_back(std::move(host));
   }
-  if (own.resolve && fixed.size() == 1) return std::make_unique<Hosts>(fixed[0].host, fixed[0].port, net::resolver(), 30s, failures);
-  if (!fixed.empty()) return std::make_unique<Hosts>(std::move(fixed), failures);
+  if (own.resolve && fixed.size() == 1) return std::make_unique<Hosts>(fixed[0].host, fixed[0].port);
+  if (!fixed.empty()) return std::make_unique<Hosts>(std::move(fixed));
   for (const auto* list : {&cluster.hosts, &cluster.members}) {
     for (const std::string& text : *list) {
       auto host = net::parse_host_port(text);
       fixed.push_back({host ? host->host : text, port});
     }
-    if (!fixed.empty()) return std::make_unique<Hosts>(std::move(fixed), failures, known);
+    if (!fixed.empty()) return std::make_unique<Hosts>(std::move(fixed), known);
   }
-  if (!cluster.dns.empty()) return std::make_unique<Hosts>(cluster.dns, port, net::resolver(), 30s, failures);
+  if (!cluster.dns.empty()) return std::make_unique<Hosts>(cluster.dns, port);
   return std::make_unique<Hosts>(std::vector<net::HostPort>{});
 }
 
 Result<ClusterHosts> cluster_hosts(const config::AgentConfig& config) {
   ClusterHosts hosts;
   hosts.known = std::make_shared<KnownNodes>(config);
-  const auto failures = std::make_shared<Failures>();
-  KR_TRY(hosts.trackers, hosts_of(config.tracker, config.cluster, config.node_ports.tracker, failures, hosts.known));
+  KR_TRY(hosts.trackers, hosts_of(config.tracker, config.cluster, config.node_ports.tracker, hosts.known));
   if (!config.tracker.hosts.empty()) hosts.trackers->use_rendezvous_hashing();
-  KR_TRY(hosts.build_indexes, hosts_of(config.build_index, config.cluster, config.node_ports.build_index, failures, hosts.known));
-  KR_TRY(hosts.origins, hosts_of({}, config.cluster, config.node_ports.origin, failures, hosts.known));
+  KR_TRY(hosts.build_indexes, hosts_of(config.build_index, config.cluster, config.node_ports.build_index, hosts.known));
+  KR_TRY(hosts.origins, hosts_of({}, config.cluster, config.node_ports.origin, hosts.known));
   if (hosts.trackers->empty() || hosts.build_indexes->empty())
     return fail(Code::kInvalidArgument, "no cluster is configured for the agent; set cluster.hosts to one or more nodes, for example [10.0.0.1, 10.0.0.2]");
   return hosts;
@@ -150,7 +148,7 @@ class Running final : public Agent {
         storage_(std::move(storage)),
         client_(pool, within_cluster(certificates_)),
         known_nodes_(hosts.known),
-        cluster_(client_, std::move(hosts)),
+        cluster_(client_, std::move(hosts), loops.at(0).executor()),
         tag_memory_(std::filesystem::path(config_.cache_dir()) / kTagsName),
         tags_(cluster_, tag_memory_, pool, loops.at(0).executor(), config_.agent.tags == registry::kTagsWithoutQuorum),
         referrers_(cluster_, pool, std::filesystem::path(config_.cache_dir()) / kReferrersName),
@@ -165,7 +163,7 @@ class Running final : public Agent {
         options_(peer_options(config_, *own_, admission_, certificates_, loops, health_)),
         scheduler_(loops.at(loops.size() - 1), pool, options_, *storage_, &neighbours_),
         blobs_(*storage_, scheduler_, cluster_, neighbours_, tags_, named_blobs_, config_.agent.direct_max, loops.at(0).executor()),
-        condition_(cluster_, scheduler_, config_.cache_dir(), config_.store.reserve, config_.scheduler.probe_timeout),
+        condition_(cluster_, scheduler_, tags_, *storage_, config_.cache_dir(), config_.store.reserve, config_.scheduler.probe_timeout),
         scope_(loops.at(0).executor()) {}
   ~Running() override { stop(); }
 
@@ -235,6 +233,7 @@ class Running final : public Agent {
     if (!listed_as_.empty()) (void)net::block_on(loops_.at(0).executor(), cluster_.tell_all(presence(listed_as_, {}, true)));
     scheduler_.stop();
     tags_.stop();
+    cluster_.stop();
     tag_memory_.close();
     aliases_.close();
     storage_->close();
@@ -306,8 +305,8 @@ class Running final : public Agent {
   }
 
   net::Task<void> presence_loop() {
-    Rng rng(random_seed());
-    Duration again = 1s;  // while the cluster is not there yet
+    constexpr Backoff kRetry{1s, kPresence};
+    std::uint32_t failures = 0;  // while the cluster is not there yet
     bool was_reachable = false;
     bool is_cluster_ready = false;  // by the last response, which saves two requests
     for (;;) {
@@ -318,6 +317,7 @@ class Running final : public Agent {
       const AgentHealth health = health_.report();
       const auto told = co_await cluster_.tell(presence(address, seen.problem(), false, health), std::hash<std::string>{}(address));
       if (!told && told.error().code == Code::kCancelled) co_return std::unexpected(told.error());
+      condition_.note_heartbeat(told ? nullptr : &told.error());
       if (told) {
         auto learn = [this, &told] { return peer_access_.learn(*told); };
         if (const auto learned = co_await pool_.run(learn); !learned) log::warn("agent.peer_access_unknown", "error=\"{}\"", learned.error().to_string());
@@ -335,10 +335,8 @@ class Running final : public Agent {
       const bool is_reachable = told || told.error().code != Code::kUnavailable;
       if (!std::exchange(was_reachable, is_reachable) && is_reachable) seeding_.refresh_soon();
       const bool well = (told || told.error().code == Code::kNotFound) && seen.not_ready.empty() && !is_outdated;
-      const Duration pause = well ? kPresence : again;
-      again = well ? Duration(1s) : std::min<Duration>(again * 2, kPresence);
-      // Not all of them at the same moment, also after they were started together.
-      KR_CO_CHECK(co_await health_.wait_for_next_report(health, pause * 3 / 4 + Duration(static_cast<Duration::rep>(rng.unit() * static_cast<double>((pause / 4).count())))));
+      failures = well ? 0 : failures + 1;
+      KR_CO_CHECK(co_await health_.wait_for_next_report(health, well ? jittered(kPresence) : kRetry.delay(failures)));
     }
   }
 

@@ -31,18 +31,19 @@ bool names_its_type(const std::string& manifest) {
 }  // namespace
 
 net::Task<SourcePtr> Blobs::open_here(Digest digest) {
-  KR_CO_TRY(auto small, co_await small_.find(digest));
-  if (small) co_return memory_source(std::move(small));
+  if (auto small = small_.find(digest)) co_return memory_source(std::move(small));
   KR_CO_TRY(auto cached, co_await storage_.open_cached(digest));
   co_return cached ? cached_source(storage_, *std::move(cached)) : nullptr;
 }
 
 net::Task<SourcePtr> Blobs::open_blob(std::string ns, Digest digest, p2p::Medium medium, std::optional<Duration> patience) {
   KR_CO_TRY(auto info, co_await images_.take(ns, digest));
-  KR_CO_TRY(auto here, co_await open_here(digest));
-  if (here) co_return here;
+  if (medium == p2p::Medium::kAny) {
+    KR_CO_TRY(auto here, co_await open_here(digest));
+    if (here) co_return here;
+  }
   KR_CO_TRY(auto opened, co_await or_from_peers(open_with_nodes(ns, digest, std::move(info), medium), cluster_, scheduler_, ns, digest));
-  co_return co_await source_of(std::move(ns), std::move(opened), patience);
+  co_return co_await source_of(std::move(opened), patience);
 }
 
 net::Task<Opened> Blobs::open_with_nodes(std::string ns, Digest digest, std::optional<TorrentInfo> info, p2p::Medium medium) {
@@ -55,11 +56,11 @@ net::Task<Opened> Blobs::open_with_nodes(std::string ns, Digest digest, std::opt
     if (described && info->swarm() == digest && !info->growth) named_.record(ns, digest, {});
   }
   if (is_small()) {
+    const MonotonicTime began = system_clock().monotonic();
     auto fetched = co_await small_.fetch(ns, digest, direct_max_, info->growth ? nullptr : std::make_shared<const MetaInfo>(info->metainfo));
     if (fetched || fetched.error().code == Code::kCancelled) co_return fetched;
     log::debug("agent.direct_failed", "digest={} error={}", digest.str(), fetched.error().to_string());
-    KR_CO_TRY(const bool is_down, co_await cluster_.is_down());
-    if (is_down) co_return fetched;
+    if (fetched.error().is_refusal() || (cluster_.heard() < began && (co_await cluster_.is_down()).value_or(true))) co_return fetched;
   }
   co_return co_await scheduler_.download(std::move(ns), *std::move(info), medium);
 }
@@ -68,13 +69,13 @@ net::Task<Opened> Blobs::open_with_nodes(std::string ns, Digest digest, std::opt
 net::Task<Opened> Blobs::open_manifest(std::string ns, Digest digest, std::uint64_t bytes_max) {
   if (goes_direct()) {
     auto fetched = co_await small_.fetch(ns, digest, bytes_max, nullptr);
-    if (fetched) co_return fetched;
+    if (fetched || fetched.error().is_refusal() || cluster_.silence() >= NodeHealth::kDownAfter) co_return fetched;
     if (const Code code = fetched.error().code; code == Code::kNotFound || code == Code::kTooLarge || code == Code::kCancelled) co_return fetched;
   }
   co_return co_await open_with_nodes(std::move(ns), digest, std::nullopt, p2p::Medium::kAny);
 }
 
-net::Task<SourcePtr> Blobs::source_of(std::string ns, Opened opened, std::optional<Duration> patience) {
+net::Task<SourcePtr> Blobs::source_of(Opened opened, std::optional<Duration> patience) {
   if (auto* bytes = std::get_if<SmallBlobs::Bytes>(&opened)) co_return memory_source(std::move(*bytes));
   auto download = std::get<std::shared_ptr<p2p::Download>>(std::move(opened));
   if (download->is_window()) {
@@ -82,7 +83,7 @@ net::Task<SourcePtr> Blobs::source_of(std::string ns, Opened opened, std::option
   } else if (patience) {
     KR_CO_CHECK(co_await download->wait_complete(*patience));
   }
-  co_return std::make_unique<DownloadSource>(storage_, cluster_, std::move(ns), std::move(download));
+  co_return std::make_unique<DownloadSource>(storage_, cluster_.knows_origins(), std::move(download));
 }
 
 net::Task<SourcePtr> Blobs::open_named(std::string ns, Digest digest, p2p::Medium medium) {
@@ -93,7 +94,7 @@ net::Task<SourcePtr> Blobs::open_named(std::string ns, Digest digest, p2p::Mediu
   KR_CO_TRY(auto info, co_await cluster_.describe_when_known(ns, digest));
   if (info.swarm() == digest) co_return co_await open_blob(std::move(ns), digest, medium);
   KR_CO_TRY(auto download, co_await scheduler_.download(ns, std::move(info), medium));
-  co_return co_await source_of(std::move(ns), std::move(download), std::nullopt);
+  co_return co_await source_of(std::move(download), std::nullopt);
 }
 
 SourcePtr Blobs::stream_of(std::string ns, Digest digest, SourcePtr source) {
@@ -103,8 +104,8 @@ SourcePtr Blobs::stream_of(std::string ns, Digest digest, SourcePtr source) {
 net::Task<SourcePtr> Blobs::fetch(std::string ns, Digest digest, Duration patience) {
   auto source = co_await open_blob(ns, digest, p2p::Medium::kAny, patience);
   const Code code = source ? Code::kInternal : source.error().code;
-  if (code == Code::kDigestMismatch || code == Code::kCorrupt || code == Code::kDiskFull)
-    source = co_await open_blob(ns, digest, code == Code::kDiskFull ? p2p::Medium::kMemory : p2p::Medium::kAny, patience);
+  if (code == Code::kDigestMismatch || code == Code::kCorrupt || code == Code::kDiskFull || code == Code::kIo)
+    source = co_await open_blob(ns, digest, code == Code::kDiskFull || code == Code::kIo ? p2p::Medium::kMemory : p2p::Medium::kAny, patience);
   if (!source) co_return source;
   co_return stream_of(std::move(ns), digest, *std::move(source));
 }
@@ -166,7 +167,7 @@ net::Task<std::string> Blobs::read(Repository repository, Digest digest, std::ui
   }
   const std::string& ns = repository.str();
   KR_CO_TRY(auto opened, co_await or_from_peers(open_manifest(ns, digest, bytes_max), cluster_, scheduler_, ns, digest));
-  auto source = co_await source_of(ns, std::move(opened), goes_direct() ? kNeighboursPatience : kSwarmPatience);
+  auto source = co_await source_of(std::move(opened), goes_direct() ? kNeighboursPatience : kSwarmPatience);
   if (!source && source.error().code != Code::kDeadlineExceeded) source = co_await fetch(ns, digest, kNeighboursPatience);
   if (!source && source.error().code == Code::kDeadlineExceeded) co_return fail(Code::kUnavailable, "timed out fetching {} from nodes and peers", digest.str());
   if (!source) co_return std::unexpected(std::move(source).error());
@@ -174,6 +175,10 @@ net::Task<std::string> Blobs::read(Repository repository, Digest digest, std::ui
 }
 
 net::Task<registry::ManifestContent> Blobs::get(Repository repository, registry::Reference reference) {
+  return net::with_deadline(NodeRequest::kTimeout, find_manifest(std::move(repository), std::move(reference)), "the manifest");
+}
+
+net::Task<registry::ManifestContent> Blobs::find_manifest(Repository repository, registry::Reference reference) {
   TagLookup::Found found;
   const auto* tag = std::get_if<TagName>(&reference);
   if (tag != nullptr) {

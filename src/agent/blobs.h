@@ -58,6 +58,7 @@ class Blobs final : public registry::BlobReader, public registry::Manifests, pub
  private:
   /// Whether small blobs come straight from nodes.
   bool goes_direct() const { return direct_max_ > 0 && cluster_.knows_origins(); }
+  net::Task<registry::ManifestContent> find_manifest(Repository repository, registry::Reference reference);
   net::Task<registry::ManifestContent> content_of(Repository repository, TagLookup::Found found, bool tagged);
   /// What this host has whole, or is about to; else null.
   net::Task<SourcePtr> open_here(Digest digest);
@@ -65,7 +66,7 @@ class Blobs final : public registry::BlobReader, public registry::Manifests, pub
   net::Task<SourcePtr> open_blob(std::string ns, Digest digest, p2p::Medium medium = p2p::Medium::kAny, std::optional<Duration> patience = {});
   net::Task<Opened> open_with_nodes(std::string ns, Digest digest, std::optional<TorrentInfo> info, p2p::Medium medium);
   net::Task<Opened> open_manifest(std::string ns, Digest digest, std::uint64_t bytes_max);
-  net::Task<SourcePtr> source_of(std::string ns, Opened opened, std::optional<Duration> patience);
+  net::Task<SourcePtr> source_of(Opened opened, std::optional<Duration> patience);
   /// Adds failover, for which the name is checked again.
   SourcePtr stream_of(std::string ns, Digest digest, SourcePtr source);
   net::Task<SourcePtr> open_named(std::string ns, Digest digest, p2p::Medium medium);
@@ -81,9 +82,9 @@ class Blobs final : public registry::BlobReader, public registry::Manifests, pub
   metrics::Counter& passed_total_ =
       metrics::counter("kr_agent_passed_through_total", "Blobs that the agent streamed to a client without caching them, for lack of disk space");
   PullLog pulls_;
-  SmallBlobs small_{storage_, cluster_, scheduler_, scope_};
+  SmallBlobs small_{storage_, scheduler_, scope_};
   ImageLookup images_{storage_, cluster_, neighbours_, small_, named_, scope_};
-  ManifestNames names_{cluster_, tags_, named_};
+  ManifestNames names_{cluster_, named_};
   net::Scope scope_;
 };
 

@@ -2,6 +2,7 @@
 // How this agent is, in the words that /readiness, `kraken status` and the metrics give. Threads: any loop.
 
 #include <memory>
+#include <mutex>
 #include <string>
 
 #include "src/base/clock.h"
@@ -19,11 +20,14 @@ class Scheduler;
 namespace kraken::agent {
 
 class Cluster;
+class Storage;
+class TagLookup;
 
 class Condition {
  public:
   /// What is given outlives this. `cache`: where, and how much of that disk is to stay free.
-  Condition(Cluster& cluster, p2p::Scheduler& scheduler, std::string cache, DiskAmount reserve, Duration probe_timeout);
+  Condition(Cluster& cluster, p2p::Scheduler& scheduler, const TagLookup& tags, const Storage& storage,
+            std::string cache, DiskAmount reserve, Duration probe_timeout);
 
   /// Before the first look.
   void set_certificates(std::shared_ptr<const net::Certificates> certificates) {
@@ -37,6 +41,8 @@ class Condition {
   };
   /// Asks the cluster unless it is known to be ready, which takes 13 s at most. Sets the gauges.
   net::Task<Seen> look(bool is_cluster_ready = false);
+  /// `error` is null if a node has accepted it.
+  void note_heartbeat(const Error* error);
   /// The gauges of what takes no time to find out.
   void measure() const { vitals::measure(disk()); }
 
@@ -45,10 +51,14 @@ class Condition {
 
   Cluster& cluster_;
   p2p::Scheduler& scheduler_;
+  const TagLookup& tags_;
+  const Storage& storage_;
   const std::string cache_;
   const DiskAmount reserve_;
   const Duration probe_timeout_;
   std::shared_ptr<const net::Certificates> certificates_;
+  std::mutex mutex_;
+  Result<> accepted_;  // whether the nodes accept this agent; guarded by mutex_
 };
 
 }  // namespace kraken::agent

@@ -58,9 +58,7 @@ net::Task<Duration> Preheater::poll() {
     KR_CO_TRY(const auto torrents, co_await scheduler_.torrents(job->downloading));
     for (const p2p::TorrentStatus& torrent : torrents) progress.done_bytes += torrent.bytes_here;
   }
-  const std::size_t node = std::hash<std::string>{}(address_);  // that of the heartbeat
-  KR_CO_TRY(const std::string response,
-            co_await cluster_.post_tracker("/preheat/work", preheat::encode(report), 2s, 6s, node));
+  KR_CO_TRY(const std::string response, co_await cluster_.post_tracker("/preheat/work", preheat::encode(report)));
   KR_CO_TRY(auto work, preheat::decode<preheat::Work>(response));
 
   const auto before = std::exchange(jobs_, {});
@@ -90,7 +88,7 @@ net::Task<> Preheater::download_loop() {
     for (std::uint32_t attempt = 1; attempt < kPreheatAttempts && !result && result.error().retryable() &&
                                     result.error().code != Code::kDiskFull && !job->is_withdrawn;
          ++attempt) {
-      KR_CO_CHECK(co_await net::sleep_for(kPreheatRetry.after(attempt + 1)));
+      KR_CO_CHECK(co_await net::sleep_for(kPreheatRetry.delay(attempt + 1)));
       result = co_await download(*job);
     }
     job->progress.finished = true;

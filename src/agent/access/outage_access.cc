@@ -42,8 +42,7 @@ net::Task<void> OutageAccess::renew(PeerInfo self) {
     if (repositories_.empty()) co_return Result<>{};
     request["namespaces"] = repositories_;
   }
-  KR_CO_TRY(const std::string body,
-            co_await cluster_.post_tracker("/capabilities", request.dump(), 2s, 6s, random_seed()));
+  KR_CO_TRY(const std::string body, co_await cluster_.post_tracker("/capabilities", request.dump()));
   const auto response = nlohmann::json::parse(body, nullptr, false);
   if (!response.is_object()) co_return fail(Code::kProtocol, "the response is not a JSON object");
   const std::scoped_lock lock(mutex_);

@@ -8,8 +8,6 @@
 namespace kraken::agent {
 namespace {
 
-using namespace std::chrono_literals;
-
 constexpr std::size_t kApprovalsMax = 10'000;
 constexpr std::chrono::hours kApprovalLasts{12};
 
@@ -33,8 +31,8 @@ net::Task<access::ReviewResult> Reviewer::review(access::Review request) {
   auto approved = approved_.find(key, now);
   const bool has_credentials = request.head.headers.has("Authorization") || !request.form.empty();
   // The time must not depend on whether the credentials were approved, and a node may have to hash a password.
-  const Duration each = has_credentials ? 2s : 1s;
-  const auto response = co_await cluster_.post_tracker("/access/review", request.encode(), each, 3 * each, node_);
+  const auto kind = has_credentials ? NodeRequest::Kind::kHeld : NodeRequest::Kind::kNormal;
+  const auto response = co_await cluster_.post_tracker("/access/review", request.encode(), node_, kind);
 
   if (!response && response.error().code == Code::kUnavailable) {
     const std::string& address = request.head.remote_address;

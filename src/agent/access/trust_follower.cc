@@ -29,7 +29,8 @@ Result<> TrustFollower::apply(const std::string& text) {
 }
 
 net::Task<void> TrustFollower::poll() {
-  KR_CO_TRY(const std::string text, co_await cluster_.post_tracker("/access/trust", applied_, 2s, 6s, polls_++));
+  KR_CO_TRY(const std::string text,
+            co_await cluster_.post_tracker("/access/trust", applied_, polls_++, NodeRequest::Kind::kHeld));
   if (text.empty()) co_return Result<>{};
   KR_CO_CHECK(apply(text));
   co_return co_await pool_.run([&] { return file::replace(file_, text); });

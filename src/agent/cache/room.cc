@@ -43,6 +43,7 @@ void Storage::Impl::note_open(const std::shared_ptr<blob::PieceChecks>& checks, 
 }
 
 Result<std::uint64_t> Storage::Impl::claim(std::uint64_t bytes) {
+  KR_CHECK(restore_directories());
   std::scoped_lock on_disk(disk);
   KR_TRY(const auto space, file::disk_space(options.cache_dir));
   std::scoped_lock lock(mutex);

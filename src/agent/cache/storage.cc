@@ -47,6 +47,9 @@ Result<> allocate(int fd, std::uint64_t bytes) {
   return {};
 }
 
+/// Pulls go on without the cache after these.
+bool is_disk_failure(const Error& error) { return error.code == Code::kIo || error.code == Code::kDiskFull || error.code == Code::kNotFound; }
+
 class StoredTorrent final : public p2p::Torrent {
  public:
   StoredTorrent(std::shared_ptr<Storage::Impl> store, TorrentInfo info, std::shared_ptr<PieceChecks> checks, UniqueFd fd, UniqueFd status,
@@ -129,6 +132,27 @@ Result<> Storage::Impl::load() {
     if (entry.path().filename().string().starts_with("tmp-")) fs::remove_all(entry.path(), ec);
   log::info("agent.storage_opened", "blobs={} parts={} clean={}", cached.size(), parts.size(), mark.clean);
   return {};
+}
+
+Result<> Storage::Impl::restore_directories() {
+  std::scoped_lock on_disk(disk);
+  for (const fs::path* directory : {&options.cache_dir, &options.download_dir}) {
+    if (std::error_code ec; fs::exists(*directory, ec) || ec) continue;
+    KR_CHECK(file::make_folders(*directory));
+    log::warn("agent.cache_removed", "path={} what=\"created the directory again\"", directory->string());
+    std::scoped_lock lock(mutex);
+    directory == &options.cache_dir ? cached.clear() : parts.clear();
+  }
+  return {};
+}
+
+Result<> Storage::Impl::probe() {
+  auto written = restore_directories();
+  if (written) written = file::check_writable(options.download_dir);
+  if (written) written = file::check_writable(options.cache_dir);
+  std::scoped_lock lock(mutex);
+  failure = written ? "" : written.error().detail;
+  return written;
 }
 
 Result<> Storage::Impl::remove(const Digest& digest) {
@@ -434,17 +458,21 @@ net::Task<std::shared_ptr<p2p::Torrent>> Storage::find(Digest digest, std::strin
     if (!impl->cached.contains(digest) && !impl->parts.contains(digest)) co_return fail(Code::kNotFound, "blob {} is not in the cache", digest.str());
   }
   auto job = [impl, digest] { return impl->find(impl, digest); };
-  co_return co_await impl->pool.run(job);
+  auto torrent = co_await impl->pool.run(job);
+  if (!torrent && is_disk_failure(torrent.error())) torrent.error().code = Code::kNotFound;
+  co_return torrent;
 }
 
 net::Task<std::shared_ptr<p2p::Torrent>> Storage::create(const TorrentInfo& info, p2p::Medium medium) {
   auto impl = impl_;
+  if (!failure().empty()) medium = p2p::Medium::kMemory;
   if (medium == p2p::Medium::kAny) {
     // What is left of it has its place already.
     auto claim = co_await make_room(impl, has_part(info.swarm()) ? 0 : info.metainfo.length);
     auto job = [&] { return impl->create(impl, info, *std::move(claim)); };
     auto torrent = claim ? co_await impl->pool.run(job) : std::unexpected(claim.error());
-    if (torrent || torrent.error().code != Code::kDiskFull) co_return torrent;
+    if (torrent || !is_disk_failure(torrent.error())) co_return torrent;
+    if (torrent.error().code != Code::kDiskFull) medium = p2p::Medium::kMemory;
   }
   co_return co_await make_window(impl, info, medium);
 }
@@ -461,7 +489,10 @@ net::Task<std::optional<CachedBlob>> Storage::open_cached(Digest digest) {
     if (!impl->cached.contains(digest)) co_return std::optional<CachedBlob>{};
   }
   auto job = [impl, digest] { return impl->open_cached(digest); };
-  co_return co_await impl->pool.run(job);
+  auto blob = co_await impl->pool.run(job);
+  if (blob || !is_disk_failure(blob.error())) co_return blob;
+  log::warn("agent.blob_unreadable", "digest={} error=\"{}\"", digest.str(), blob.error().detail);
+  co_return std::nullopt;
 }
 
 net::Task<std::size_t> Storage::read(int fd, PieceChecks& checks, std::uint64_t offset, std::span<char> into) {
@@ -511,7 +542,13 @@ net::Task<std::vector<Digest>> Storage::clean() {
   co_return gone;
 }
 
+std::string Storage::failure() const {
+  std::scoped_lock lock(impl_->mutex);
+  return impl_->failure;
+}
+
 net::Task<void> Storage::enforce_limits() {
+  KR_CO_CHECK(co_await impl_->pool.run([impl = impl_] { return impl->probe(); }));
   const auto claim = co_await make_room(impl_, 0, true);
   if (!claim && claim.error().code != Code::kDiskFull) co_return std::unexpected(claim.error());
   co_return Result<>{};

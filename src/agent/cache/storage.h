@@ -83,6 +83,8 @@ class Storage final : public p2p::PieceStore {
   net::Task<std::vector<Digest>> clean();
   /// Evicts until the reserve is free and size_max holds, or nothing evictable is left. Cheap if both hold.
   net::Task<void> enforce_limits();
+  /// Why the cache could not be written at the last `enforce_limits`. Empty if it could.
+  std::string failure() const;
 
   /// Whole blobs that peers can have; for announcing.
   std::vector<Digest> complete() const;

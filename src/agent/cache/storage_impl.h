@@ -65,6 +65,9 @@ struct Storage::Impl {
 
   // --- storage.cc
   Result<> load();
+  /// Starts again with an empty cache if its directory was removed.
+  Result<> restore_directories();
+  Result<> probe();
   Result<std::shared_ptr<p2p::Torrent>> find(const std::shared_ptr<Impl>& self, const Digest& digest);
   Result<std::shared_ptr<p2p::Torrent>> open_part(const std::shared_ptr<Impl>& self, const Digest& digest);
   Result<std::shared_ptr<p2p::Torrent>> create(const std::shared_ptr<Impl>& self, const TorrentInfo& info, Claim claim);
@@ -113,6 +116,7 @@ struct Storage::Impl {
   std::map<Digest, Cached> cached;
   std::map<Digest, Part> parts;
   std::vector<std::pair<std::weak_ptr<blob::PieceChecks>, std::uint64_t>> still_open;  // removed, and their bytes
+  std::string failure;
   std::uint64_t claimed = 0;
   std::uint64_t window_memory = 0;
   net::Event window_closed;

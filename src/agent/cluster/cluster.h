@@ -1,10 +1,5 @@
 #pragma once
-// The cluster as an agent sees it: any node answers anything, so each question goes to one host and, when that does not
-// answer, to the next (hosts.h). Threads: any loop.
-//
-// Times: a linearizable tag read has 2 s a host and 6 s in all (design §6), one that does without a quorum 0.9 s in all; an
-// announce 1 s a host, so that a tracker's node that is killed delays no pull by more than that; metainfo and small blobs half a second
-// a host, and in each further round four times as long. A response that has begun gets that time anew with every byte.
+// The nodes' API, as an agent uses it. Any node answers anything; node_requests.h chooses among them. Threads: any loop.
 
 #include <atomic>
 #include <map>
@@ -14,11 +9,11 @@
 #include <vector>
 
 #include "http/client.h"
-#include "src/agent/cluster/hosts.h"
-#include "src/base/rng.h"
+#include "src/agent/cluster/node_requests.h"
 #include "src/core/bundle.h"
 #include "src/core/names.h"
 #include "src/hub/imports.h"
+#include "src/net/deadline.h"
 #include "src/p2p/announcer.h"
 #include "src/registry/registry.h"
 
@@ -33,12 +28,27 @@ struct ClusterHosts {
 
 class Cluster final : public p2p::Announcer, public hub::Imports {
  public:
-  Cluster(http::Client& client, ClusterHosts hosts) : client_(client), hosts_(std::move(hosts)) {}
+  Cluster(http::Client& client, ClusterHosts hosts, net::Executor loop)
+      : hosts_(std::move(hosts)), requests_(client, {hosts_.trackers.get(), hosts_.build_indexes.get()}, std::move(loop)) {}
+  void stop() { requests_.stop(); }
+
+  /// For a caller that has a fallback: kUnavailable within a second, and at once while the nodes stay silent.
+  template <class T>
+  net::Task<T> promptly(net::Task<T> request) {
+    if (silence() >= NodeHealth::kFallBackAfter) {
+      KR_CO_TRY(const bool responds, co_await requests_.any_responds(NodeHealth::kFallBackAfter));
+      if (!responds) co_return fail(Code::kUnavailable, "the cluster is unreachable");
+    }
+    auto result = co_await net::with_deadline(NodeHealth::kFallBackAfter, std::move(request), "the nodes");
+    if (!result && result.error().code == Code::kDeadlineExceeded) result.error().code = Code::kUnavailable;
+    co_return result;
+  }
 
   net::Task<p2p::AnnounceReply> announce(InfoHash infohash, Digest digest, PeerInfo self, p2p::Claim claim) override;
   net::Task<TorrentInfo> describe(std::string ns, Digest digest, HashQuery query) override;
   /// The same, repeated while it is kPending.
   net::Task<TorrentInfo> describe_when_known(std::string ns, Digest digest, std::uint32_t known_hashes = 0);
+  net::Task<void> follow(std::string ns, Digest digest, std::uint32_t known, TakeUpdate take) override;
 
   struct LookedUp {
     TorrentInfo info;
@@ -68,13 +78,12 @@ class Cluster final : public p2p::Announcer, public hub::Imports {
     std::optional<DigestName> pushed_as = std::nullopt;  // as registry::TagValue has it
     std::string manifest = {};                           // checked against `digest`; empty: none was enclosed
   };
-  /// Linearizable. kUnavailable after 6 s. `known_manifest` is for registry::kKnownManifestHeader; empty: none is wanted.
+  /// Linearizable. `known_manifest` is for registry::kKnownManifestHeader; empty: none is wanted.
   net::Task<Tag> tag(QualifiedTag tag, std::string known_manifest = {});
   /// Linearizable, or, where a node finds no quorum, what its replica has; that it has none only where no other node knows better.
-  /// kUnavailable within a second.
-  net::Task<Tag> tag_without_quorum(QualifiedTag tag, std::string known_manifest = {});
+  net::Task<Tag> tag_without_quorum(QualifiedTag tag, std::string known_manifest = {}, NodeRequest::Kind kind = {});
   /// What a replica has. kUnavailable also where those that were asked have none.
-  net::Task<Tag> stale_tag(QualifiedTag tag, Duration limit = std::chrono::seconds(6));
+  net::Task<Tag> stale_tag(QualifiedTag tag);
   struct Referrers {
     std::string json;  // an OCI index
     bool more = false;
@@ -84,7 +93,7 @@ class Cluster final : public p2p::Announcer, public hub::Imports {
   net::Task<Referrers> referrers(Repository repository, DigestName subject, std::optional<DigestName> after);
   /// What stands under a SHA-512. kNotFound, also from nodes of an older release.
   net::Task<Digest> content_of(DigestName name);
-  /// As registry::Mirrors::find. None from nodes of an older release. Within a second.
+  /// As registry::Mirrors::find. None from nodes of an older release.
   net::Task<std::optional<Repository>> mirror_of(std::string host, Repository repository);
   /// The nodes' GET /registries. kNotFound from an older release.
   net::Task<std::string> registries();
@@ -93,16 +102,14 @@ class Cluster final : public p2p::Announcer, public hub::Imports {
   net::Task<registry::Page> tags(Repository repository, std::string after, std::size_t count, bool without_quorum);
   /// kUnsupported: from a node of an older release.
   net::Task<registry::Page> catalog(std::string after, std::size_t count);
-  /// What type the manifest was pushed as. kNotFound: not to this repository. kUnsupported: from a node of an older release. Within a second.
+  /// What type the manifest was pushed as. kNotFound: not to this repository. kUnsupported: from a node of an older release.
   net::Task<std::string> manifest_type(Repository repository, Digest digest);
-  /// When a node last answered anything, be it an error. MonotonicTime::min(): none has yet.
-  MonotonicTime heard() const { return MonotonicTime(heard_.load()); }
-  /// Asks for any answer of any node, errors too. kUnavailable within 3 s.
-  net::Task<void> answers();
-  /// Whether `answers` fails, or has just failed with nothing heard since.
+  /// As in NodeHealth.
+  MonotonicTime heard() const { return requests_.health().heard(); }
+  Duration silence() const { return requests_.health().silence(system_clock().monotonic()); }
+  /// Whether not even a probe gets a response.
   net::Task<bool> is_down();
-  /// The whole of a small blob from a node that holds it, checked against its digest. kTooLarge beyond.
-  net::Task<std::string> blob(std::string ns, Digest digest, std::uint64_t bytes_max);
+  net::Task<std::string> blob(std::string ns, Digest digest, std::uint64_t bytes_max) override;
   net::Task<std::string> part(std::string ns, Digest digest, std::uint64_t offset, std::uint64_t bytes, std::size_t attempt) override;
   bool knows_origins() const { return !hosts_.origins->empty(); }
   /// GET /readiness of a build-index and of a tracker; the error says which is not.
@@ -112,42 +119,19 @@ class Cluster final : public p2p::Announcer, public hub::Imports {
   /// earlier release does not listen.
   net::Task<std::string> tell(std::string presence, std::size_t key);
   /// A request of src/access/review.h or src/preheat/protocol.h. kNotFound: the node does not serve that path.
-  net::Task<std::string> post_tracker(std::string path, std::string body, Duration each, Duration all, std::size_t key);
+  /// Without a key it goes to the node of `tell`.
+  net::Task<std::string> post_tracker(std::string path, std::string body, std::optional<std::size_t> key = {}, NodeRequest::Kind kind = {});
   /// To all of them, within a second: it may have been another one before.
   net::Task<void> tell_all(std::string presence);
 
  private:
-  struct Answer {
-    int status = 0;
-    http::Headers headers;
-    std::string body;
-  };
-  struct Ask {
-    http::Method method = http::Method::kGet;
-    std::string target = {};
-    http::Headers headers = {};
-    std::string body = {};
-    std::size_t key = 0;
-    std::size_t bytes_max = 1 << 20;
-    Duration each = std::chrono::seconds(2);
-    Duration all = std::chrono::seconds(6);
-    int rounds = 1;
-    bool take_lack = false;  // a replica that lacks what was asked for is an answer, if no host has a better one
-    bool take_any = false;   // any answer will do, errors too
-  };
-  /// The first answer below 500 (and not 404 with a Warning, which says that a backend did not answer).
-  net::Task<Answer> ask(Hosts& hosts, Ask ask);
+  net::Task<void> check_ready(Hosts& hosts, std::string role);
   static p2p::AnnounceReply parse_reply(const nlohmann::json& reply);
   net::Task<void> announce_batch(PeerInfo self, std::span<const Seed> seeds, bool is_refresh);
-  net::Task<Tag> ask_tag(QualifiedTag tag, Ask question);
-  net::Task<Answer> ask_one(net::HostPort host, Ask ask, Duration limit);
+  net::Task<Tag> ask_tag(QualifiedTag tag, NodeRequest question);
 
-  http::Client& client_;
   ClusterHosts hosts_;
-  std::atomic<MonotonicTime::rep> heard_{MonotonicTime::min().count()};
-  std::atomic<MonotonicTime> slow_until_{MonotonicTime::min()};
-  std::atomic<MonotonicTime> found_down_{MonotonicTime::min()};
-  const std::size_t own_key_ = random_seed();  // spreads a fleet over the nodes
+  NodeRequests requests_;
 };
 
 }  // namespace kraken::agent

@@ -10,22 +10,18 @@
 
 namespace kraken::agent {
 
-using namespace std::chrono_literals;
-
 net::Task<std::vector<Cluster::LookedUp>> Cluster::look_up(std::string ns, std::vector<Digest> digests,
                                                            std::uint64_t content_max) {
   nlohmann::json body{{"content_max", content_max}, {"hashes", true}};
   for (const Digest& digest : digests) body["digests"].push_back(digest.str());
-  Ask question{.method = http::Method::kPost,
-               .target = fmt::format("/namespace/{}/lookup", http::path_escape(ns)),
-               .headers = {{"Content-Type", "application/json"}},
-               .body = body.dump(),
-               .key = own_key_,
-               .bytes_max = 4 << 20,
-               .each = 500ms,
-               .all = 5s,
-               .rounds = 2};
-  KR_CO_TRY(const auto answer, co_await ask(*hosts_.trackers, std::move(question)));
+  NodeRequest question{.method = http::Method::kPost,
+                       .target = fmt::format("/namespace/{}/lookup", http::path_escape(ns)),
+                       .headers = {{"Content-Type", "application/json"}},
+                       .body = body.dump(),
+                       .key = requests_.home,
+                       .bytes_max = 4 << 20,
+                       .is_optional = true};
+  KR_CO_TRY(const auto answer, co_await requests_.send(*hosts_.trackers, std::move(question)));
   if (answer.status != 200) co_return std::unexpected(http::error_from(answer.status, answer.body, "lookup"));
   auto response = nlohmann::json::parse(answer.body, nullptr, false);
   if (!response.is_object()) co_return fail(Code::kProtocol, "lookup: the response is not a JSON object");
@@ -43,8 +39,8 @@ net::Task<std::vector<Cluster::LookedUp>> Cluster::look_up(std::string ns, std::
 net::Task<std::vector<BundledBlob>> Cluster::bundle(std::string ns, std::vector<Digest> digests) {
   nlohmann::json body;
   for (const Digest& digest : digests) body["digests"].push_back(digest.str());
-  KR_CO_TRY(const std::string bundle, co_await post_tracker(fmt::format("/namespace/{}/bundle", http::path_escape(ns)),
-                                                            body.dump(), 3s, 20s, own_key_));
+  KR_CO_TRY(const std::string bundle,
+            co_await post_tracker(fmt::format("/namespace/{}/bundle", http::path_escape(ns)), body.dump()));
   co_return parse_bundle(bundle);
 }
 
@@ -52,9 +48,15 @@ net::Task<Cluster::ImageReply> Cluster::announce_image(std::string ns, Digest im
                                                        PeerInfo self, bool wants_capability) {
   nlohmann::ordered_json body{{"peer", self.json()}, {"image", image.str()}, {"capability", wants_capability}};
   for (const Digest& digest : digests) body["digests"].push_back(digest.str());
-  KR_CO_TRY(const std::string text, co_await post_tracker(fmt::format("/namespace/{}/announce", http::path_escape(ns)),
-                                                          body.dump(), 1s, 5s, image.prefix()));
-  auto response = nlohmann::json::parse(text, nullptr, false);
+  NodeRequest question{.method = http::Method::kPost,
+                       .target = fmt::format("/namespace/{}/announce", http::path_escape(ns)),
+                       .body = body.dump(),
+                       .key = image.prefix(),
+                       .bytes_max = 16 << 20,
+                       .is_optional = true};
+  KR_CO_TRY(const auto answer, co_await requests_.send(*hosts_.trackers, std::move(question)));
+  if (answer.status != 200) co_return std::unexpected(http::error_from(answer.status, answer.body, "announce"));
+  auto response = nlohmann::json::parse(answer.body, nullptr, false);
   if (!response.is_object()) co_return fail(Code::kProtocol, "announce: the response is not a JSON object");
   ImageReply reply{parse_reply(response["image"]).peers, {}};
   for (const Digest& digest : digests)
@@ -83,12 +85,12 @@ net::Task<void> Cluster::announce_batch(PeerInfo self, std::span<const Seed> see
     body["blobs"].push_back({{"digest", seed.digest.str()}, {"info_hash", seed.infohash.hex()}});
     if (!seed.repository.empty()) body["blobs"].back()["namespace"] = seed.repository;
   }
-  Ask question{.method = http::Method::kPost,
-               .target = "/seeds",
-               .headers = {{"Content-Type", "application/json"}},
-               .body = body.dump(),
-               .key = seeds.front().digest.prefix()};
-  KR_CO_TRY(const auto answer, co_await ask(*hosts_.trackers, std::move(question)));
+  NodeRequest question{.method = http::Method::kPost,
+                       .target = "/seeds",
+                       .headers = {{"Content-Type", "application/json"}},
+                       .body = body.dump(),
+                       .key = seeds.front().digest.prefix()};
+  KR_CO_TRY(const auto answer, co_await requests_.send(*hosts_.trackers, std::move(question)));
   if (answer.status == 200) co_return Result<>{};
   // Earlier releases and Uber Kraken take one blob at a time.
   for (const Seed& seed : seeds) {

@@ -11,12 +11,9 @@ using namespace std::chrono_literals;
 
 namespace {
 
-constexpr Duration kFailedFor = 5s;
-constexpr Duration kFailedMost = 1min;
 constexpr Duration kFirstLookUp = 2s;
 
 std::string text_of(const net::HostPort& host) { return fmt::format("{}:{}", host.host, host.port); }
-MonotonicTime now() { return system_clock().monotonic(); }
 
 std::vector<net::HostPort> by_rendezvous(const std::vector<net::HostPort>& hosts, std::size_t prefix) {
   std::vector<ring::Node> nodes;
@@ -28,26 +25,6 @@ std::vector<net::HostPort> by_rendezvous(const std::vector<net::HostPort>& hosts
 }
 
 }  // namespace
-
-void Failures::add(const std::string& host, MonotonicTime now) {
-  const std::scoped_lock lock(mutex_);
-  std::erase_if(hosts_, [now](const auto& one) { return one.second.until + kFailedMost < now; });
-  Failure& failure = hosts_[host];
-  if (now < failure.until) return;  // asked last, and in vain: nothing new
-  failure.pause = std::clamp<Duration>(2 * failure.pause, kFailedFor, kFailedMost);
-  failure.until = now + failure.pause;
-}
-
-void Failures::remove(const std::string& host) {
-  const std::scoped_lock lock(mutex_);
-  hosts_.erase(host);
-}
-
-bool Failures::has(const std::string& host, MonotonicTime now) const {
-  const std::scoped_lock lock(mutex_);
-  const auto found = hosts_.find(host);
-  return found != hosts_.end() && now < found->second.until;
-}
 
 net::Task<void> Hosts::look_up() {
   bool known = false;
@@ -73,25 +50,7 @@ net::Task<std::vector<net::HostPort>> Hosts::in_order(std::size_t key) {
   std::vector<net::HostPort> order = is_hashed_ ? by_rendezvous(hosts_, key) : hosts_;
   if (!is_hashed_) std::ranges::rotate(order, order.begin() + static_cast<std::ptrdiff_t>(key % order.size()));
   if (known_) known_->append_to(order, order.front().port, key);
-  // Last of all who failed in this very role: a host may have several ports of it.
-  const auto rank_of = [this, at = now()](const net::HostPort& host) {
-    return failures_->has(text_of(host), at) ? 2 : failures_->has(host.host, at) ? 1 : 0;
-  };
-  std::vector<net::HostPort> ranked;
-  for (const int rank : {0, 1, 2})
-    std::ranges::copy_if(order, std::back_inserter(ranked),
-                         [&](const net::HostPort& host) { return rank_of(host) == rank; });
-  co_return ranked;
-}
-
-void Hosts::worked(const net::HostPort& host) {
-  failures_->remove(host.host);
-  failures_->remove(text_of(host));
-}
-
-void Hosts::failed(const net::HostPort& host) {
-  failures_->add(host.host, now());
-  failures_->add(text_of(host), now());
+  co_return order;
 }
 
 }  // namespace kraken::agent

@@ -7,7 +7,6 @@ namespace {
 
 constexpr std::size_t kImagesMax = 32;
 constexpr Duration kValid = std::chrono::minutes(1);
-constexpr Duration kResponseTimeout = std::chrono::seconds(5);
 
 }  // namespace
 
@@ -45,7 +44,7 @@ std::shared_ptr<ImageAnnounces::Image> ImageAnnounces::claim(const std::string& 
 
 net::Task<p2p::AnnounceReply> ImageAnnounces::take(std::string ns, Digest layer, PeerInfo self) {
   const auto image = claim(ns, layer, self);
-  if (image) KR_CO_CHECK(co_await image->answered.wait(kResponseTimeout));
+  if (image) KR_CO_CHECK(co_await image->answered.wait(NodeRequest::kTimeout));
   if (!image || !image->reply.blobs.contains(layer)) co_return fail(Code::kNotFound, "not announced with an image");
   p2p::AnnounceReply reply = image->reply.blobs.at(layer);
   // Later entries win, and only the blob's own know who is complete.

@@ -27,6 +27,12 @@ class Neighbours final : public p2p::Announcer {
   net::Task<TorrentInfo> describe(std::string ns, Digest digest, HashQuery query) override {
     return cluster_.describe(std::move(ns), digest, query);
   }
+  net::Task<void> follow(std::string ns, Digest digest, std::uint32_t known, TakeUpdate take) override {
+    return cluster_.follow(std::move(ns), digest, known, std::move(take));
+  }
+  net::Task<std::string> blob(std::string ns, Digest digest, std::uint64_t bytes_max) override {
+    return cluster_.blob(std::move(ns), digest, bytes_max);
+  }
   net::Task<std::string> part(std::string ns, Digest digest, std::uint64_t offset, std::uint64_t bytes,
                               std::size_t attempt) override {
     return cluster_.part(std::move(ns), digest, offset, bytes, attempt);

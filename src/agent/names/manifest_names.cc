@@ -27,8 +27,7 @@ net::Task<void> ManifestNames::check(Repository repository, Digest digest) {
     const auto known = known_.find(name);
     if (known != known_.end() && known->second.confirmed + kFresh > now()) co_return Result<>{};
   }
-  if (!co_await tags_.check_cluster()) co_return Result<>{};
-  const auto type = co_await cluster_.manifest_type(repository, digest);
+  const auto type = co_await cluster_.promptly(cluster_.manifest_type(repository, digest));
   if (type) blobs_.record(repository.str(), digest, {});
   if (type) learn(name, *type, now());
   if (type || type.error().code != Code::kNotFound) co_return Result<>{};
@@ -46,7 +45,7 @@ net::Task<std::string> ManifestNames::type(Repository repository, Digest digest,
     if (const auto known = known_.find(name); known != known_.end() && !known->second.type.empty())
       co_return known->second.type;
   }
-  auto type = co_await cluster_.manifest_type(std::move(repository), digest);
+  auto type = co_await cluster_.promptly(cluster_.manifest_type(std::move(repository), digest));
   if (!type) co_return guess;
   learn(name, *type, now());
   co_return *std::move(type);

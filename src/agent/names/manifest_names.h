@@ -11,14 +11,13 @@
 
 #include "src/agent/cluster/cluster.h"
 #include "src/agent/names/named_blobs.h"
-#include "src/agent/names/tag_lookup.h"
 #include "src/core/manifest.h"
 
 namespace kraken::agent {
 
 class ManifestNames {
  public:
-  ManifestNames(Cluster& cluster, TagLookup& tags, NamedBlobs& blobs) : cluster_(cluster), tags_(tags), blobs_(blobs) {}
+  ManifestNames(Cluster& cluster, NamedBlobs& blobs) : cluster_(cluster), blobs_(blobs) {}
 
   /// kNotFound: the repository has no such manifest.
   net::Task<void> check(Repository repository, Digest digest);
@@ -39,7 +38,6 @@ class ManifestNames {
   void learn(const std::string& name, std::string type, MonotonicTime confirmed);
 
   Cluster& cluster_;
-  TagLookup& tags_;
   NamedBlobs& blobs_;
   std::mutex mutex_;
   std::map<std::string, Known> known_;  // by repository@digest; at most kMax

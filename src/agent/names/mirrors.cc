@@ -43,10 +43,13 @@ net::Task<std::optional<Repository>> Mirrors::find(std::string host, Repository 
     co_return fail(Code::kNotFound, "`ns` is not a host");
   const auto known = cached(host, repository);
   if (known && known->fresh_until > system_clock().monotonic()) co_return known->local;
-  const auto reachable = co_await tags_.check_cluster();
-  if (!reachable && known) co_return known->local;
-  auto local = co_await cluster_.mirror_of(host, repository);
-  if (!local && local.error().code == Code::kUnavailable && !reachable && !is_upstream(host)) co_return std::nullopt;
+  auto request = cluster_.mirror_of(host, repository);
+  auto local = co_await (known ? cluster_.promptly(std::move(request)) : std::move(request));
+  if (!local && local.error().code == Code::kUnavailable) {
+    if (known) co_return known->local;
+    if (tags_.allows_stale() && !is_upstream(host) && (co_await cluster_.is_down()).value_or(false))
+      co_return std::nullopt;
+  }
   if (!local && local.error().code != Code::kNotFound && known) local = known->local;
   if (local && learn(host, repository, *local)) {
     const auto saved = co_await pool_.run([this] { return save(); });

@@ -6,9 +6,6 @@ namespace kraken::agent {
 namespace {
 
 constexpr std::chrono::minutes kFresh{1};
-constexpr Duration kRetryAfterTimeout = std::chrono::seconds(10);
-constexpr Duration kPatience = std::chrono::seconds(30);
-constexpr Duration kGlance = std::chrono::seconds(1);  // where an older answer will do
 
 std::string key_of(const std::string& repository, const Digest& digest) {
   return std::string(Digest::of(fmt::format("{}@{}", repository, digest.str())).raw());
@@ -38,9 +35,8 @@ net::Task<void> NamedBlobs::confirm(std::string repository, Digest digest, Uncon
   if (last && last->outcome && now < last->given + kFresh) co_return Result<>{};
 
   const bool has_fallback = (last && last->outcome) || unconfirmed == Unconfirmed::kServe;
-  if (has_fallback && system_clock().monotonic() < retry_at_.load()) co_return last ? last->outcome : Result<>{};
-  auto info = co_await net::with_deadline(has_fallback ? kGlance : kPatience,
-                                          cluster_.describe(repository, digest, {.known = HashQuery::kNone}));
+  auto request = cluster_.describe(repository, digest, {.known = HashQuery::kNone});
+  auto info = co_await (has_fallback ? cluster_.promptly(std::move(request)) : std::move(request));
   if (!info && info.error().code == Code::kPending) {
     if (has_fallback) co_return last ? last->outcome : Result<>{};
     info = co_await cluster_.describe_when_known(repository, digest, HashQuery::kNone);
@@ -51,11 +47,9 @@ net::Task<void> NamedBlobs::confirm(std::string repository, Digest digest, Uncon
     if (!last) co_return std::unexpected(info.error());  // too short-lived to remember
   }
   const Result<> outcome = info ? Result<>{} : std::unexpected(info.error());
-  if (!outcome && (outcome.error().code == Code::kUnavailable || outcome.error().code == Code::kDeadlineExceeded)) {
-    if (outcome.error().code == Code::kDeadlineExceeded) retry_at_ = system_clock().monotonic() + kRetryAfterTimeout;
+  if (!outcome && outcome.error().code == Code::kUnavailable) {
     if (last) co_return last->outcome;
     if (has_fallback) co_return Result<>{};
-    co_return fail(Code::kUnavailable, "{}", outcome.error().detail);
   }
   if (!outcome && outcome.error().code != Code::kNotFound && outcome.error().code != Code::kDenied) co_return outcome;
   record(repository, digest, outcome);

@@ -39,8 +39,7 @@ class NamedBlobs {
   Cluster& cluster_;
   const bool is_on_;
   const Duration grace_;
-  std::atomic<MonotonicTime> retry_at_{MonotonicTime::min()};  // after a timeout
-  TtlCache<Verdict> verdicts_{kMost};                          // by the hash of both names
+  TtlCache<Verdict> verdicts_{kMost};  // by the hash of both names
 };
 
 }  // namespace kraken::agent

@@ -8,13 +8,8 @@ using namespace std::chrono_literals;
 
 namespace {
 
-constexpr Duration kGlance =
-    200ms;  // for a node that may be back: it answers in less, a connection that is refused at once
-constexpr Duration kHeardRecent = 1s;  // after an answer nobody looks whether there are any
-constexpr Duration kPatience = 900ms;
 constexpr Duration kTellEvery = 1s;
-constexpr Duration kOldNode =
-    500ms;  // for a node of a release that keeps a reader waiting for its quorum, but has its own word ready
+constexpr Duration kDenialLasts = 6min;  // a kubelet retries every five
 
 std::string seconds(const std::optional<Duration>& age) {
   return age ? fmt::format("{:.1f}", std::chrono::duration<double>(*age).count()) : "unknown";
@@ -35,38 +30,46 @@ std::string TagLookup::known_manifest(const QualifiedTag& tag, Want want) const 
 }
 
 net::Task<TagLookup::Found> TagLookup::find(QualifiedTag tag, Want want) {
-  if (without_quorum_) {
-    auto found = co_await find_now(tag, want);
-    if (found || found.error().code != Code::kUnavailable) co_return found;
+  if (!without_quorum_) co_return co_await find_strict(std::move(tag), want);
+  const bool is_remembered = memory_.find(tag).has_value();
+  auto request = cluster_.tag_without_quorum(tag, known_manifest(tag, want),
+                                             is_remembered ? NodeRequest::Kind::kQuick : NodeRequest::Kind::kHeld);
+  auto said = co_await (is_remembered ? cluster_.promptly(std::move(request)) : std::move(request));
+  if (said ? !said->stale : said.error().code != Code::kUnavailable) co_return confirmed(tag, std::move(said));
+  if (!said && is_remembered && !said.error().is_refusal() && !refreshing_.exchange(true))
+    scope_.spawn("agent.refresh_tag", refresh(tag));
+  // A node of the first release gives its replica's value only on request.
+  if (!said && !is_remembered && !said.error().is_refusal()) {
+    if (auto stale = co_await cluster_.promptly(cluster_.stale_tag(tag))) said = std::move(stale);
   }
+  auto found = best(tag, said);
+  if (found || !said) co_return found;
   co_return co_await find_strict(std::move(tag), want);
 }
 
 net::Task<TagLookup::Found> TagLookup::find_strict(QualifiedTag tag, Want want) {
-  KR_CO_TRY(auto said, co_await cluster_.tag(tag, known_manifest(tag, want)));
-  learn(tag, said.digest);
-  if (!said.digest) co_return fail(Code::kNotFound, "tag {} not found", tag.str());
-  co_return Found{*said.digest, std::nullopt, said.pushed_as, std::move(said.manifest)};
+  co_return confirmed(tag, co_await cluster_.tag(tag, known_manifest(tag, want)));
 }
 
-net::Task<TagLookup::Found> TagLookup::find_now(QualifiedTag tag, Want want) {
-  Result<Cluster::Tag> said = fail(Code::kUnavailable, "the cluster is unreachable");
-  Result<> reach;
-  if (silent_) reach = co_await check_cluster();
-  if (reach) {
-    const MonotonicTime heard = cluster_.heard();
-    said = co_await cluster_.tag_without_quorum(tag, known_manifest(tag, want));
-    if (!said && said.error().code != Code::kUnavailable) co_return std::unexpected(std::move(said).error());
-    if (!said && !memory_.find(tag)) said = co_await cluster_.stale_tag(tag, kOldNode);
-    if (!said && cluster_.heard() == heard) silent_ = true;
+Result<TagLookup::Found> TagLookup::confirmed(const QualifiedTag& tag, Result<Cluster::Tag> said) {
+  const WallTime now = system_clock().wall();
+  if (!said) {
+    if (said.error().code == Code::kDenied && !said.error().is_refusal() && memory_.find(tag))
+      denied_.add("", {tag.repository.str(), said.error().detail}, now + kDenialLasts, now);
+    return std::unexpected(std::move(said).error());
   }
-  if (!said && memory_.find(tag) && !refreshing_.exchange(true)) scope_.spawn("agent.refresh_tag", refresh(tag));
-  if (said && !said->stale) {
-    learn(tag, said->digest);
-    if (!said->digest) co_return fail(Code::kNotFound, "tag {} not found", tag.str());
-    co_return Found{*said->digest, std::nullopt, said->pushed_as, std::move(said->manifest)};
-  }
-  co_return best(tag, said);
+  if (const auto denied = denied_.find("", now); denied && denied->first == tag.repository.str())
+    denied_.add("", {}, now, now);
+  learn(tag, said->digest);
+  if (!said->digest) return fail(Code::kNotFound, "tag {} not found", tag.str());
+  return Found{*said->digest, std::nullopt, said->pushed_as, std::move(said->manifest)};
+}
+
+std::string TagLookup::problem() const {
+  const auto denied = denied_.find("", system_clock().wall());
+  return denied ? fmt::format("this agent may no longer pull {} ({}). Check its permissions", denied->first,
+                              denied->second)
+                : "";
 }
 
 /// Keeps nodes that are always slower than the fallback from pinning the tag to its remembered value.
@@ -78,7 +81,7 @@ net::Task<void> TagLookup::refresh(QualifiedTag tag) {
 }
 
 net::Task<TagLookup::Found> TagLookup::find_stale(QualifiedTag tag) {
-  const auto said = co_await cluster_.stale_tag(tag, kPatience);
+  const auto said = co_await (memory_.find(tag) ? cluster_.promptly(cluster_.stale_tag(tag)) : cluster_.stale_tag(tag));
   co_return best(tag, said);
 }
 
@@ -96,8 +99,9 @@ Result<TagLookup::Found> TagLookup::best(const QualifiedTag& tag, const Result<C
   } else if (known) {
     found = {known->digest, registry::Staleness{.age = known->age, .remembered = true}};
   } else {
-    return fail(Code::kUnavailable, "tag {}: {}, and this agent has not cached the tag", tag.str(),
-                said.error().detail);
+    Error error = said.error().as(Code::kUnavailable).within("tag " + tag.str());
+    error.detail += ", and this agent has not cached the tag";
+    return std::unexpected(std::move(error));
   }
   stale_total_.add();
   const MonotonicTime now = system_clock().monotonic();
@@ -114,41 +118,6 @@ net::Task<registry::Page> TagLookup::tags(Repository repository, std::string aft
 
 net::Task<registry::Page> TagLookup::catalog(std::string after, std::size_t count) {
   co_return co_await cluster_.catalog(std::move(after), count);
-}
-
-// ---- whether any node answers
-
-net::Task<void> TagLookup::check_cluster() {
-  if (!without_quorum_ || (!silent_ && cluster_.heard() + kHeardRecent > system_clock().monotonic()))
-    co_return Result<>{};
-  const std::uint64_t seen = looked_.version();
-  const bool first = !looking_.exchange(true);
-  if (first) scope_.spawn("agent.look", look());
-  if (first || !silent_) {
-    const auto looked = co_await looked_.wait(seen, silent_ ? kGlance : kPatience);
-    if (!looked && looked.error().code == Code::kDeadlineExceeded) silent_ = true;
-  }
-  if (silent_) co_return fail(Code::kUnavailable, "the cluster is unreachable");
-  co_return Result<>{};
-}
-
-net::Task<void> TagLookup::look() {
-  const auto answer = co_await cluster_.answers();
-  set_silent(!answer);
-  looking_ = false;
-  looked_.notify();
-  co_return Result<>{};
-}
-
-/// Only the result of a probe is logged: a lookup also times out while a node waits for a slow upstream.
-void TagLookup::set_silent(bool silent) {
-  silent_ = silent;
-  if (logged_silent_.exchange(silent) == silent) return;
-  if (silent) {
-    log::warn("agent.cluster_silent", "the cluster is unreachable; serving tags from this agent's cache");
-  } else {
-    log::info("agent.cluster_answers", "the cluster is reachable again");
-  }
 }
 
 // ---- what is remembered

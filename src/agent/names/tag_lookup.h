@@ -6,9 +6,6 @@
 // node's replica or the remembered value, whichever was confirmed later. Without either, it continues as a strict
 // lookup, so it never fails where that succeeds. A tag that the cluster says is gone is forgotten.
 //
-// Once no node answers, requests that have a fallback stop waiting: one probe at a time finds out whether a node is
-// back, and only the request that starts it waits a moment.
-//
 // Threads: any loop.
 
 #include <atomic>
@@ -17,7 +14,7 @@
 #include "src/agent/cluster/cluster.h"
 #include "src/agent/names/tag_memory.h"
 #include "src/base/metrics.h"
-#include "src/net/event.h"
+#include "src/base/ttl_cache.h"
 #include "src/net/file_pool.h"
 #include "src/net/scope.h"
 
@@ -44,9 +41,10 @@ class TagLookup {
   /// As registry::Tags.
   net::Task<registry::Page> tags(Repository repository, std::string after, std::size_t count);
   net::Task<registry::Page> catalog(std::string after, std::size_t count);
-  /// kUnavailable if no node answers promptly; never in strict mode. Only for requests that have a fallback, because a
-  /// slow node may still answer.
-  net::Task<void> check_cluster();
+  bool allows_stale() const { return without_quorum_; }
+
+  /// Empty, unless the nodes have recently denied this agent a tag that it could pull before.
+  std::string problem() const;
 
   /// Not on a loop. Nothing may be called afterwards.
   void stop();
@@ -54,10 +52,9 @@ class TagLookup {
  private:
   /// For Cluster::tag. A manifest that this agent remembers for the tag is most likely in its cache.
   std::string known_manifest(const QualifiedTag& tag, Want want) const;
-  net::Task<Found> find_now(QualifiedTag tag, Want want);
-  net::Task<void> look();
+  /// Of a linearizable read, or its failure.
+  Result<Found> confirmed(const QualifiedTag& tag, Result<Cluster::Tag> said);
   net::Task<void> refresh(QualifiedTag tag);
-  void set_silent(bool silent);
   /// The tag stood there, or nowhere, so long ago.
   void learn(const QualifiedTag& tag, const std::optional<Digest>& digest, Duration age = Duration::zero());
   net::Task<void> save();
@@ -71,13 +68,10 @@ class TagLookup {
   metrics::Counter& stale_total_ =
       metrics::counter("kr_agent_stale_tags_total",
                        "Tag lookups that the agent served without confirmation by a quorum, and so possibly stale");
-  std::atomic<bool> silent_{false};  // no node answered the last question
-  std::atomic<bool> logged_silent_{false};
-  std::atomic<bool> looking_{false};
   std::atomic<bool> refreshing_{false};
   std::atomic<bool> saving_{false};
-  std::atomic<MonotonicTime::rep> told_{0};  // when the log last named a tag that may be old
-  net::Event looked_;
+  std::atomic<MonotonicTime::rep> told_{0};                  // when the log last named a tag that may be old
+  TtlCache<std::pair<std::string, std::string>> denied_{2};  // the last such repository, and the error
   net::Scope scope_;
 };
 

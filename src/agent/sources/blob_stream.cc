@@ -30,7 +30,9 @@ net::Task<registry::Slice> BlobStream::next(std::span<char> buffer) {
                               (code == Code::kDigestMismatch && !has_begun_);
     if (!may_continue || sources == kSourcesMax) co_return slice;
     log::warn("agent.source_failed", "at={} error={}", at_, slice.error().to_string());
-    KR_CO_TRY(source_, co_await reopen_(code == Code::kDiskFull ? p2p::Medium::kMemory : p2p::Medium::kAny));
+    KR_CO_TRY(source_, co_await reopen_(code == Code::kDiskFull || (sources > 1 && code != Code::kDigestMismatch)
+                                            ? p2p::Medium::kMemory
+                                            : p2p::Medium::kAny));
     if (source_->bytes() != bytes_)
       co_return fail(Code::kUnavailable, "the blob does not have the size that its source declared");
     if (!expected_.empty()) KR_CO_CHECK(co_await source_->expect(expected_));

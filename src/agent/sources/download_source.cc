@@ -2,6 +2,7 @@
 
 #include "src/base/log.h"
 #include "src/net/deadline.h"
+#include "src/net/while_alive.h"
 
 namespace kraken::agent {
 namespace {
@@ -9,14 +10,13 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr Duration kHeadersAfter = 1s;
-constexpr Duration kCheckSourcesAfter = 15s;
 constexpr Duration kStandstillMax = 6min;  // the scheduler normally gives up earlier
 
 }  // namespace
 
 net::Task<> DownloadSource::expect(std::vector<http::Range> ranges) {
   for (const http::Range& range : ranges) ranges_.push_back({range.offset, range.length});
-  KR_CO_TRY(const auto direct, co_await download_->want(ranges_, cluster_.knows_origins()));
+  KR_CO_TRY(const auto direct, co_await download_->want(ranges_, may_use_nodes_));
   node_ranges_.emplace(*download_, direct);
   co_return Result<>{};
 }
@@ -30,7 +30,7 @@ net::Task<> DownloadSource::select(std::uint64_t first, std::uint64_t count) {
 
 net::Task<bool> DownloadSource::is_slow() {
   KR_CO_TRY(const std::string_view direct, co_await from_node());
-  while (direct.empty() && system_clock().monotonic() - opened_at_ < kCheckSourcesAfter) {
+  while (direct.empty() && system_clock().monotonic() - opened_at_ < NodeHealth::kDownAfter) {
     const auto bytes = co_await download_->readable(at_, kHeadersAfter);
     if (bytes || bytes.error().code != Code::kDeadlineExceeded) break;
     if (download_->moved_at() + kHeadersAfter >= opened_at_) co_return true;
@@ -57,9 +57,7 @@ net::Task<registry::Slice> DownloadSource::next(std::span<char> buffer) {
     co_return registry::Slice{.bytes = bytes};
   }
   const auto ask_node = [this](std::uint64_t offset, std::uint64_t bytes, std::size_t attempt) {
-    // A whole fleet may ask at one instant, so each process begins with a node of its own.
-    static const std::size_t own = random_seed();
-    return cluster_.part(ns_, download_->metainfo().digest, offset, bytes, own + attempt);
+    return download_->peek({offset, bytes}, attempt);
   };
   if (!first_bytes_) first_bytes_.emplace(at_, end_, ask_node, FirstBytes::Options{});
   KR_CO_TRY(const auto byte, co_await first_bytes_->next(*download_));
@@ -103,12 +101,14 @@ net::Task<std::uint64_t> DownloadSource::wait_for_bytes() {
 }
 
 net::Task<void> DownloadSource::check_sources() {
-  const bool is_due = system_clock().monotonic() - std::max(opened_at_, download_->moved_at()) >= kCheckSourcesAfter;
-  if (!is_due || !cluster_.knows_origins() || download_->has_peers() || std::exchange(has_checked_sources_, true))
+  const bool is_due =
+      system_clock().monotonic() - std::max(opened_at_, download_->moved_at()) >= NodeHealth::kDownAfter;
+  if (!is_due || !may_use_nodes_ || download_->has_peers() || std::exchange(has_checked_sources_, true))
     co_return Result<>{};
   const Digest& digest = download_->metainfo().digest;
-  const auto byte = co_await net::with_deadline(3s, cluster_.part(ns_, digest, 0, 1, 0));
-  if (byte) co_return Result<>{};
+  const auto is_stalled = [this, before = download_->moved_at()] { return download_->moved_at() == before; };
+  const auto byte = co_await net::while_alive(is_stalled, download_->peek({0, 1}, 0), {});
+  if (byte || !is_stalled()) co_return Result<>{};
   co_return fail(Code::kUnavailable, "no peer serves {}, and no node does: {}", digest.str(), byte.error().detail);
 }
 

@@ -1,7 +1,7 @@
 #pragma once
 // A blob that is being downloaded, for one client. Threads: one owner, on any loop.
 
-#include "src/agent/cluster/cluster.h"
+#include "src/agent/cluster/node_health.h"
 #include "src/agent/sources/first_bytes.h"
 #include "src/agent/sources/local_sources.h"
 #include "src/agent/sources/node_ranges.h"
@@ -10,10 +10,9 @@ namespace kraken::agent {
 
 class DownloadSource final : public registry::BlobSource {
  public:
-  DownloadSource(Storage& storage, Cluster& cluster, std::string ns, std::shared_ptr<p2p::Download> download)
+  DownloadSource(Storage& storage, bool may_use_nodes, std::shared_ptr<p2p::Download> download)
       : storage_(storage),
-        cluster_(cluster),
-        ns_(std::move(ns)),
+        may_use_nodes_(may_use_nodes),
         download_(std::move(download)),
         end_(download_->metainfo().length) {}
 
@@ -32,8 +31,7 @@ class DownloadSource final : public registry::BlobSource {
   net::Task<void> check_sources();
 
   Storage& storage_;
-  Cluster& cluster_;
-  const std::string ns_;
+  const bool may_use_nodes_;
   const std::shared_ptr<p2p::Download> download_;
   SteadyReader reader_{*download_, {}};
   std::optional<FirstBytes> first_bytes_;  // of what was selected; `at_` does not count them

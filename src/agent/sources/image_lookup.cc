@@ -9,7 +9,6 @@ namespace {
 
 constexpr std::size_t kImagesMax = 32;
 constexpr Duration kLookupValid = std::chrono::minutes(1);
-constexpr Duration kLookupTimeout = std::chrono::seconds(5);
 
 }  // namespace
 
@@ -67,7 +66,7 @@ net::Task<void> ImageLookup::look_up(BatchPtr batch) {
 
 /// Blobs that this does not bring are requested one by one.
 net::Task<void> ImageLookup::fetch_content(BatchPtr batch) {
-  if (const auto permit = co_await contents_.acquire(kLookupTimeout)) {
+  if (const auto permit = co_await contents_.acquire(NodeRequest::kTimeout)) {
     auto blobs = co_await cluster_.bundle(batch->ns, batch->digests);
     if (!blobs) log::debug("agent.lookup_failed", "error={}", blobs.error().to_string());
     for (auto& [metainfo, content] : std::move(blobs).value_or(std::vector<BundledBlob>())) {
@@ -94,7 +93,7 @@ net::Task<std::optional<TorrentInfo>> ImageLookup::take(std::string ns, Digest d
   const auto batch = batch_with(ns, digest);
   if (!batch || (batch->is_content && storage_.cached_bytes(digest))) co_return std::nullopt;
   start(batch);
-  const auto waited = co_await batch->answered.wait(kLookupTimeout);
+  const auto waited = co_await batch->answered.wait(NodeRequest::kTimeout);
   if (!waited && waited.error().code == Code::kCancelled) co_return std::unexpected(waited.error());
   const std::scoped_lock lock(mutex_);
   auto entry = batch->found.extract(digest);

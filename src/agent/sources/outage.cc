@@ -5,11 +5,6 @@
 namespace kraken::agent {
 namespace {
 
-using namespace std::chrono_literals;
-
-constexpr Duration kPeersAfter = 1500ms;
-constexpr Duration kSilenceMax = 14s;
-
 struct Search {
   bool has_begun = false;
   net::Latch ended{1};
@@ -24,35 +19,24 @@ net::Task<void> ask_peers(std::shared_ptr<Search> search, p2p::Scheduler& schedu
   co_return Result<>{};
 }
 
-/// The wait may be for something else, such as disk space. Working nodes must not look silent meanwhile.
-net::Task<void> probe_nodes(Cluster& cluster) {
-  for (;;) {
-    KR_CO_CHECK(co_await net::sleep_for(kSilenceMax / 4));
-    if (system_clock().monotonic() - kSilenceMax / 4 > cluster.heard()) KR_CO_CHECK(co_await cluster.is_down());
-  }
-}
-
 }  // namespace
 
 net::Task<Opened> or_from_peers(net::Task<Opened> from_nodes, Cluster& cluster, p2p::Scheduler& scheduler,
                                 std::string ns, Digest digest) {
-  const MonotonicTime began = system_clock().monotonic();
   const auto search = std::make_shared<Search>();
   net::Scope scope(co_await boost::asio::this_coro::executor);
   const auto begin_search = [&] {
     if (std::exchange(search->has_begun, true)) return;
     scope.spawn("agent.ask_peers", ask_peers(search, scheduler, ns, digest));
-    scope.spawn("agent.probe_nodes", probe_nodes(cluster));
   };
   const auto is_worth_waiting = [&] {
-    const Duration silence = system_clock().monotonic() - std::max(began, cluster.heard());
-    if (silence >= kPeersAfter) begin_search();
-    return !search->download && silence < kSilenceMax;
+    if (cluster.silence() >= NodeHealth::kPeersAfter) begin_search();
+    return !search->download;
   };
-  auto opened = co_await net::while_alive(is_worth_waiting, std::move(from_nodes), 0s);
+  auto opened = co_await net::while_alive(is_worth_waiting, std::move(from_nodes), {});
   if (!opened && opened.error().code == Code::kUnavailable) {
     begin_search();
-    (void)co_await search->ended.wait(kSilenceMax);
+    (void)co_await search->ended.wait(NodeHealth::kDownAfter);
     if (search->download) opened = search->download;
   }
   if (search->has_begun) (void)co_await scope.stop();

@@ -13,7 +13,7 @@ Result<T> run(net::Loops& loops, net::Task<T> task) {
   return net::block_on(loops.at(0).executor(), std::move(task));
 }
 
-TEST(Hosts, BeginWhereTheKeyFallsAndAskThoseThatFailedLast) {
+TEST(Hosts, BeginWhereTheKeyFalls) {
   net::Loops loops(1, "test");
   Hosts hosts({{"a", 1}, {"b", 2}, {"c", 3}});
   const auto names = [&](std::size_t key) {
@@ -22,10 +22,6 @@ TEST(Hosts, BeginWhereTheKeyFallsAndAskThoseThatFailedLast) {
     return out;
   };
   EXPECT_EQ(names(0), "abc");
-  EXPECT_EQ(names(4), "bca");
-  hosts.failed({"b", 2});
-  EXPECT_EQ(names(4), "cab");
-  hosts.worked({"b", 2});
   EXPECT_EQ(names(4), "bca");
 }
 
@@ -41,8 +37,8 @@ struct Frozen {
 };
 
 struct Client {
-  explicit Client(ClusterHosts hosts) : cluster(http, std::move(hosts)) {}
-  ~Client() { loops.stop(); }
+  explicit Client(ClusterHosts hosts) : cluster(http, std::move(hosts), loops.at(0).executor()) {}
+  ~Client() { cluster.stop(); loops.stop(); }
   net::Loops loops{1, "test"};
   net::FilePool pool{1, 16};
   http::Client http{pool};

@@ -54,6 +54,7 @@ struct FakeCluster {
     router.add(kPost, "/agents", [this](http::Exchange& exchange) {
       return exchange.reply(200, {}, asks_who_comes ? R"({"p2p":{"access":"off"}})" : "{}");
     });
+    routes.merge(router);
     server = std::make_unique<http::Server>(loops, pool, std::move(router), http::Limits{}, nullptr, "fake_cluster");
     if (!server->listen("127.0.0.1", 0)) std::abort();
   }
@@ -196,6 +197,7 @@ struct FakeCluster {
   std::atomic<int> pending{0};
   std::atomic<bool> origin_is_a_peer{true};
   std::atomic<bool> asks_who_comes{false};
+  http::Router routes;  // for further nodes
   std::unique_ptr<http::Server> server;
 };
 

@@ -61,31 +61,6 @@ TEST(HostsByName, ThoseThatAreKnownServeAtOnceWhileDnsIsSilent) {
   while (in_order(loop, hosts) != later) std::this_thread::yield();
 }
 
-TEST(HostsThatFailed, AreAskedLastInEveryRoleAndForLongerEachTime) {
-  const auto failures = std::make_shared<Failures>();
-  const auto role = [&](std::uint16_t port) { return Hosts({{"a", port}, {"b", port}, {"c", port}}, failures); };
-  Hosts trackers = role(1), origins = role(2);
-  net::Loop loop;
-  trackers.failed({"a", 1});
-  EXPECT_EQ(in_order(loop, origins), (std::vector<std::string>{"b:2", "c:2", "a:2"}));
-  origins.worked({"a", 2});
-  EXPECT_EQ(in_order(loop, origins).front(), "a:2");
-  EXPECT_EQ(in_order(loop, trackers).back(), "a:1") << "its tracker has not answered yet";
-  trackers.worked({"a", 1});
-  EXPECT_EQ(in_order(loop, trackers).front(), "a:1");
-
-  MonotonicTime now = std::chrono::hours(1);
-  for (const std::chrono::seconds pause : {5s, 10s, 20s, 40s, 60s, 60s}) {
-    failures->add("b", now);
-    failures->add("b", now + 1s);  // asked in vain once more meanwhile
-    EXPECT_TRUE(failures->has("b", now + pause - 1ms));
-    now += pause;
-    EXPECT_FALSE(failures->has("b", now));
-  }
-  failures->add("b", now + 2min);
-  EXPECT_FALSE(failures->has("b", now + 2min + 5s)) << "that was long ago";
-}
-
 TEST(TrackerChoice, IsThatOfUberKrakensAgent) {
   Hosts trackers(std::vector<net::HostPort>{{"127.82.24.3", 15003}, {"127.82.24.1", 15003}, {"127.82.24.2", 15003}});
   trackers.use_rendezvous_hashing();

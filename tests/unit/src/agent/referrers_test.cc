@@ -23,9 +23,12 @@ class ReferrersTest : public ::testing::Test {
     ClusterHosts hosts;
     for (auto* role : {&hosts.trackers, &hosts.build_indexes, &hosts.origins})
       *role = std::make_unique<Hosts>(std::vector<net::HostPort>{{"127.0.0.1", server->port()}});
-    cluster = std::make_unique<Cluster>(client, std::move(hosts));
+    cluster = std::make_unique<Cluster>(client, std::move(hosts), loops.at(0).executor());
   }
-  ~ReferrersTest() override { server->stop(0ms); }
+  ~ReferrersTest() override {
+    cluster->stop();
+    server->stop(0ms);
+  }
   Result<registry::ReferrersPage> list(Referrers& referrers, std::optional<Digest> after = {}) {
     return net::block_on(loops.next().executor(),
                          referrers.list(Repository::parse("a/b").value(), Digest::of("subject"), after));
