@@ -20,14 +20,14 @@ def push(node: Node, tag: str, sizes: Sequence[int]) -> list[str]:
     return node.push_image(REPOSITORY, tag, [random_bytes(size, f"{tag}/{index}") for index, size in enumerate(sizes)])[1]
 
 
-def pull(host: str, port: int, tag: str) -> float:
+def pull(host: str, port: int, tag: str, repository: str = REPOSITORY) -> float:
     """Verifies every blob and retries nothing. Returns the seconds that it took."""
     start = time.monotonic()
     idle: list[http.client.HTTPConnection] = []
 
     def send(method: str, path: str, consume: Callable[[bytes], None]) -> http.client.HTTPResponse:
         connection = idle.pop()
-        connection.request(method, f"/v2/{REPOSITORY}/{path}", headers={"Accept": ACCEPT})
+        connection.request(method, f"/v2/{repository}/{path}", headers={"Accept": ACCEPT})
         with connection.getresponse() as response:
             assert response.status == 200, (response.status, path)
             while data := response.read1(1 << 18):

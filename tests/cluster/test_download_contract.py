@@ -15,6 +15,7 @@ import pytest
 
 from tests.harness import Agent, Node, Production, digest_of, request, wait_for
 from tests.harness.client import SLACK, UNREACHABLE
+from tests.harness.cpu_limit import cpu_limit
 from tests.harness.disks import small_disk
 
 MB = 1 << 20
@@ -135,6 +136,14 @@ def test_agents_share_every_blob_and_the_upstream_sends_it_once(kraken):
         assert sum(agent.metric("kr_p2p_received_bytes_total", **{"from": "peer"}) for agent in site.agents) > 4 * MB
         for agent in site.agents:
             assert 0 < agent.bytes_in("**/data") <= CACHE_BYTES
+
+
+def test_nodes_that_are_short_of_cpu_break_no_response(kraken):
+    with Site(kraken) as site:
+        site.prepare()
+        with cpu_limit(site.nodes, 0.1):
+            assert site.finish(site.begin_reads()) == {}
+            assert [push.result() for push in site.pushes] == [201] * 3
 
 
 def test_the_download_limit_holds_for_every_origin(kraken):

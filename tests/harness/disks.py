@@ -39,3 +39,13 @@ def small_disk(folder: str, size: str) -> Iterator[None]:
         yield
     finally:
         subprocess.run(["umount", "-l", folder], check=True)
+
+
+@contextlib.contextmanager
+def read_only(folder: str) -> Iterator[None]:
+    """Files that are already open stay writable."""
+    require(subprocess.run(["mount", "-o", "bind,ro", folder, folder], check=False, capture_output=True).returncode == 0, "permission to mount")
+    try:
+        yield
+    finally:
+        subprocess.run(["umount", "--lazy", folder], check=True)

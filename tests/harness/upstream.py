@@ -1,5 +1,6 @@
 """An upstream registry in this process, which can be told to fail: one image under many tags, plain or with TLS."""
 
+import base64
 import http.server
 import json
 import re
@@ -68,6 +69,10 @@ class Upstream:
         self.rate: int | None = None  # bytes per second of a blob
         self.blobs: dict[str, bytes] = {}
         self.tags: dict[str, str] = {}
+        self.requests: list[str] = []  # their paths
+        self.refusals: dict[str, int] = {}  # a status for the paths that contain the key
+        self.password: str | None = None  # USER:PASSWORD that every request needs
+        self.failed_logins = 0
         self.blob_reads = 0
         self.bytes_sent = 0
         self.resumed_at: list[int] = []  # where open-ended ranges began
@@ -122,6 +127,13 @@ class Upstream:
         reference = exchange.path.rsplit("/", 1)[1]
         is_blob = "/blobs/" in exchange.path
         fault = self.fault
+        self.requests.append(exchange.path)
+        for part, status in list(self.refusals.items()):
+            if part in exchange.path:
+                return self.reply(exchange, status, b"", {"WWW-Authenticate": 'Basic realm="upstream"'}, with_body)
+        if self.password and exchange.headers["Authorization"] != "Basic " + base64.b64encode(self.password.encode()).decode():
+            self.failed_logins += "Authorization" in exchange.headers
+            fault = "login"
         if fault == "silent":
             time.sleep(20)
         if fault == "limited":
