@@ -6,6 +6,7 @@
 namespace kraken::http {
 namespace {
 
+constexpr Duration kSlowHandshake = std::chrono::milliseconds(200);
 constexpr Duration kSweepInterval = std::chrono::seconds(5);
 constexpr Duration kHandshakeTurn = std::chrono::seconds(8);  // then another begins, in case this one's path is broken
 
@@ -94,12 +95,13 @@ net::Task<void> LoopPool::await_connection(std::string key, Lease& lease,
   ++host.waiting;
   while (result && !lease.connection) {
     const MonotonicTime now = net::steady_now();
-    if (host.next_handshake <= now) {
-      host.next_handshake = now + kHandshakeTurn;
+    MonotonicTime next =
+        host.leased > host.waiting ? std::max(host.next_handshake, host.busy_until) : host.next_handshake;
+    if (next <= now) {
+      next = host.next_handshake = now + kHandshakeTurn;
       handshakes_.spawn("http.handshake", handshake(weak_from_this(), key, connect()));
     }
-    const auto woken =
-        co_await host.changed.wait(host.changed.version(), std::min(deadline, host.next_handshake) - now);
+    const auto woken = co_await host.changed.wait(host.changed.version(), std::min(deadline, next) - now);
     if (!woken && woken.error().code == Code::kCancelled) {
       result = woken;
     } else if (lease.connection = take_idle(host); lease.connection) {
@@ -124,6 +126,8 @@ net::Task<void> LoopPool::handshake(std::weak_ptr<LoopPool> weak, std::string ke
   Host& host = pool->host_of(key);
   host.next_handshake = {};
   if (connection) {
+    if (const Duration took = net::steady_now() - began; took > kSlowHandshake)
+      host.busy_until = net::steady_now() + std::min(10 * (took - kSlowHandshake), kHandshakeTurn / 2);
     (*connection)->reused = host.waiting == 0;
     pool->keep(host, *std::move(connection));
   } else {

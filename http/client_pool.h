@@ -70,6 +70,7 @@ class LoopPool : public std::enable_shared_from_this<LoopPool> {
     std::atomic<std::uint64_t>* generation = nullptr;
     std::size_t waiting = 0;
     MonotonicTime next_handshake{};
+    MonotonicTime busy_until{};  // after a slow handshake, requests rather wait for a connection that is in use
     std::shared_ptr<const Error> failure;  // of the last handshake that failed
     net::Event changed;
   };

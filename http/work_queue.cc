@@ -13,6 +13,7 @@ constexpr Duration kSliceMin = std::chrono::microseconds(500);
 constexpr int kRunningShare = 8;                            // times that of new work, which therefore never starves
 constexpr Duration kStall = std::chrono::milliseconds(70);  // a CPU quota is renewed every 100 ms
 constexpr Duration kContentionLasts = std::chrono::seconds(3);
+constexpr Duration kUsersRemembered = std::chrono::minutes(1);
 constexpr Duration kLongWait = std::chrono::milliseconds(500);
 constexpr Duration kOverloadLasts = std::chrono::seconds(6);  // as long as the timeouts that it may trigger
 
@@ -25,20 +26,18 @@ WorkQueue& WorkQueue::of(const net::Executor& loop) {
 }
 
 bool WorkQueue::is_contended(MonotonicTime now) const {
-  return now - std::min(stalls_.front(), user_changed_) < kContentionLasts;
+  return now - stalls_.front() < kContentionLasts && now - user_changed_.load() < kUsersRemembered;
 }
 
 /// A request that takes long is probably waiting for something else than the CPU.
 bool WorkQueue::is_held(const std::string& user, MonotonicTime now) const {
   const auto found = running_.find(user);
-  return found != running_.end() && now - found->second < kLongWait && is_contended(now);
+  return found != running_.end() && now - found->second < kContentionLasts && is_contended(now);
 }
 
 WorkQueue::Ticket WorkQueue::admit(const std::string& user, MonotonicTime now) {
-  if (last_user_ != user) {
-    last_user_ = user;
+  if (const std::size_t hash = std::hash<std::string>{}(user); last_user_ != hash && last_user_.exchange(hash) != 0)
     user_changed_ = now;
-  }
   if (!is_contended(now)) return nullptr;
   running_[user] = now;
   return {this, [this, user, now](void*) {

@@ -50,9 +50,9 @@ class WorkQueue final : public boost::asio::execution_context::service {
   net::Executor loop_;
   std::optional<MonotonicTime> turn_began_;  // none: the loop is idle
   MonotonicTime overloaded_until_{};
-  std::array<MonotonicTime, 3> stalls_{};  // the last long turns, oldest first
-  std::string last_user_;
-  MonotonicTime user_changed_{};
+  std::array<MonotonicTime, 3> stalls_{};             // the last long turns, oldest first
+  static inline std::atomic<std::size_t> last_user_;  // its hash; on any loop
+  static inline std::atomic<MonotonicTime> user_changed_;
   std::map<std::string, MonotonicTime> running_;  // since when; only admissions during contention
   bool has_timer_ = false;
   Lines lines_;

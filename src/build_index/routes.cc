@@ -21,6 +21,7 @@ using registry::PutOutcome;
 using registry::TagValue;
 
 constexpr const char* kRevisionHeader = "Kraken-Tag-Revision";
+constexpr Duration kHedgeDelay = std::chrono::milliseconds(1500);
 constexpr std::size_t kBodyBytesMax = 1u << 20;
 constexpr std::size_t kUnpagedMax = 100'000;  // names; stock has no bound, and no link to go on by
 
@@ -96,6 +97,11 @@ net::Task<> Handlers::get_tag(http::Exchange& exchange) {
   if (!tag) co_return co_await refuse(exchange, tag.error());
   const auto reads = reads_of(exchange.request());
   if (!reads) co_return co_await refuse(exchange, reads.error());
+  if (exchange.request().headers.has(registry::kHedgeHeader) && *reads == Reads::kWithoutQuorum) {
+    // The other node is probably asking a backend, which should not get each request twice.
+    const auto local = co_await deps_.tags->get(*tag, Reads::kReplica);
+    if (local && !local->value) KR_CO_CHECK(co_await net::sleep_for(kHedgeDelay));
+  }
   auto reading = deps_.tags->get(*tag, *reads);
   auto found = co_await std::move(reading);
   // A stale 404 proves nothing. Only a client that chose the mode knows to ask again.

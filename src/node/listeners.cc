@@ -48,9 +48,10 @@ http::Answer mixed_error(const http::RequestHead& head, const Error& error) {
 
 std::unique_ptr<http::Server> Servers::server(http::Router router, const std::string& name, http::ErrorWriter writer, http::Writers writers) {
   if (runtime_.gate) access::add_token_route(router, runtime_.gate);
-  http::Security security{.certificates = runtime_.certificates, .writers = writers, .guard = hub::adapt_guard(runtime_.gate)};
-  if (name == "tracker") security.rejected = std::bind_front(&Health::note_rejected_agent, &health_);
-  return std::make_unique<http::Server>(*runtime_.loops, *runtime_.pool, std::move(router), http_limits_, std::move(writer), name, std::move(security));
+  decltype(http::Security::rejected) rejected;
+  if (name == "tracker") rejected = std::bind_front(&Health::note_rejected_agent, &health_);
+  return std::make_unique<http::Server>(*runtime_.loops, *runtime_.pool, std::move(router), http_limits_, std::move(writer), name,
+                                        http::Security{.certificates = runtime_.certificates, .writers = writers, .guard = hub::adapt_guard(runtime_.gate), .rejected = rejected});
 }
 
 http::Router Servers::admin_router() {
@@ -149,7 +150,7 @@ void Servers::make_servers() {
   origin::add_routes(public_routes, origin, origin::Door::kShared);
   http::add_health(origin_routes, ready);
   blobs::add_internal_routes(origin_routes, *storage_.blobs);
-  pause_relay_->add_route(origin_routes);
+  add_pauses_route(origin_routes, pause_relay_->pauses());
   blobs::add_passing_on(origin_routes, *runtime_.client, membership_.ring().addresses(config_.origin.port));
   http::Router index_routes;
   build_index::add_routes(index_routes, index);

@@ -32,8 +32,9 @@ PauseRelay::PauseRelay(backend::Pauses pauses, http::Client& client, const ring:
   pauses_.set_publisher(std::bind_front(&PauseRelay::publish, this));
 }
 
-void PauseRelay::add_route(http::Router& router) const {
-  router.add(http::Method::kPut, kPausesPath, http::Need::a_node(), std::bind_front(receive_notice, pauses_));
+void add_pauses_route(http::Router& router, const backend::Pauses& pauses) {
+  router.add(http::Method::kPut, "/internal/v1/backend-pauses", http::Need::a_node(),
+             std::bind_front(receive_notice, pauses));
 }
 
 void PauseRelay::stop() {

@@ -10,12 +10,15 @@
 
 namespace kraken::node {
 
+/// Takes the other nodes' notices.
+void add_pauses_route(http::Router& router, const backend::Pauses& pauses);
+
 class PauseRelay {
  public:
-  /// The references outlive it. `addresses` are those of the router that gets its route.
+  /// The references outlive it. `addresses` are those of the router with that route.
   PauseRelay(backend::Pauses pauses, http::Client& client, const ring::CurrentRing& ring, std::string self,
              ring::Addresses addresses, net::Executor loop);
-  void add_route(http::Router& router) const;
+  const backend::Pauses& pauses() const { return pauses_; }
   /// Not on a loop.
   void stop();
 

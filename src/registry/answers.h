@@ -35,6 +35,9 @@ bool is_registry_path(std::string_view path);
 /// Docker-Distribution-Api-Version, as stock spells it.
 http::Headers base_headers();
 
+/// On a request that another node is working on too.
+inline constexpr const char* kHedgeHeader = "Kraken-Hedge";
+
 net::Task<> send(http::Exchange& exchange, http::Answer answer);
 
 /// What a reader of tags wants while no quorum answers: the header's values are those of `agent.tags` and `node.tags`.

@@ -78,7 +78,10 @@ class Process:
         return self._end(signal.SIGTERM, 30)
 
     def pause(self) -> None:
+        """Returns once all threads have stopped. On a busy machine, some run on for a while after the signal."""
         self.running.send_signal(signal.SIGSTOP)
+        with contextlib.suppress(ChildProcessError):
+            os.waitid(os.P_PID, self.running.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
 
     def resume(self) -> None:
         self.running.send_signal(signal.SIGCONT)

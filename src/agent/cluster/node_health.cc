@@ -34,8 +34,11 @@ void NodeHealth::responded(const Node& node, std::optional<Duration> latency, Mo
   const std::scoped_lock lock(mutex_);
   records_.erase({node.host, 0});
   Record& record = find_or_add({node.host, node.port}, now);
-  const Duration before = record.heard + kDownAfter > now ? record.latency : latency.value_or(Duration());
+  const Duration before = record.heard + kDownAfter > now
+                              ? record.latency
+                              : latency.value_or(heard_ + kDownAfter > now ? latency_ : Duration());
   record = {.latency = (before + latency.value_or(before)) / 2, .heard = now};
+  latency_ = record.latency;
   heard_ = now;
   silent_since_.reset();
   hedges_ += 0.1;
@@ -64,7 +67,8 @@ bool NodeHealth::is_host_down(const Node& node, MonotonicTime now) const {
 Duration NodeHealth::late_after(const Node& node, MonotonicTime now) const {
   const std::scoped_lock lock(mutex_);
   const Record record = find({node.host, node.port});
-  return record.heard + kDownAfter > now ? 3 * record.latency : Duration();
+  if (heard_ + kDownAfter <= now) return {};
+  return 3 * (record.heard + kDownAfter > now ? record.latency : latency_);
 }
 
 Duration NodeHealth::silence(MonotonicTime now) const {

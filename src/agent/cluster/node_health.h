@@ -44,7 +44,7 @@ class NodeHealth {
   State state(const Node& node, MonotonicTime now) const;
   /// Whether a port of its host is down, and none has responded since.
   bool is_host_down(const Node& node, MonotonicTime now) const;
-  /// A multiple of its recent latency; zero if that is unknown.
+  /// A multiple of its recent latency, or else of another node's. Zero if none is known.
   Duration late_after(const Node& node, MonotonicTime now) const;
   Duration silence(MonotonicTime now) const;
   /// The last response of any node, or of one. MonotonicTime::min(): there was none.
@@ -75,6 +75,7 @@ class NodeHealth {
   std::size_t attempts_ = 0;
   std::optional<MonotonicTime> silent_since_;
   MonotonicTime heard_ = MonotonicTime::min();
+  Duration latency_{};  // of the node that responded last
   double hedges_ = kHedgesMax;
   MonotonicTime hedges_counted_{};
 };

@@ -5,6 +5,7 @@
 #include "http/errors.h"
 #include "src/base/log.h"
 #include "src/net/while_alive.h"
+#include "src/registry/answers.h"
 
 namespace kraken::agent {
 
@@ -74,9 +75,8 @@ class NodeRequests::Call : public std::enable_shared_from_this<Call> {
 
   Duration hedge_delay(const Node& node) const {
     if (request_.kind == Kind::kQuick) return kTick;
-    const Duration least = (request_.kind == Kind::kHeld ? 8 : 2) * kTick;
-    const Duration usual = request_.kind == Kind::kProbe ? kTick : std::max(least, health_.late_after(node, now()));
-    return Backoff{usual, NodeHealth::kStuckAfter}.after(static_cast<std::uint32_t>(running_.size()));
+    const int ticks = request_.kind == Kind::kProbe ? 1 : request_.kind == Kind::kHeld ? 8 : 2;
+    return std::clamp(health_.late_after(node, now()), ticks * kTick, NodeHealth::kStuckAfter);
   }
 
   /// Returns when the next one may be due.
@@ -92,7 +92,7 @@ class NodeRequests::Call : public std::enable_shared_from_this<Call> {
       repeat_if_stuck(running_.front());
     } else if (const MonotonicTime due = last.began + hedge_delay(last.node); now() < due) {
       return due;
-    } else if (request_.kind == Kind::kProbe || state_of(*best_of(untried_)) < state_of(last.node) ||
+    } else if (request_.kind == Kind::kProbe || is_failover(last.node, *best_of(untried_)) ||
                health_.take_hedge(now())) {
       owner_.hedges_.add();
       start_best(untried_);
@@ -107,6 +107,11 @@ class NodeRequests::Call : public std::enable_shared_from_this<Call> {
     was_repeated_ = true;
     owner_.hedges_.add();
     start(attempt.node, health_.heard(attempt.node) <= attempt.began);
+  }
+
+  /// Leaving a bad node for a fast one adds no load to a busy cluster, so it needs no budget.
+  bool is_failover(const Node& from, const Node& to) const {
+    return state_of(to) < state_of(from) && (state_of(from) == State::kDown || health_.late_after(to, now()) < kTick);
   }
 
   State state_of(const Node& node) const { return health_.state(node, now()); }
@@ -153,6 +158,7 @@ class NodeRequests::Call : public std::enable_shared_from_this<Call> {
     sent.target = request_.target;
     sent.headers = request_.headers;
     sent.headers.add(http::kTimeoutHeader, std::to_string((deadline_ - now()) / std::chrono::milliseconds(1)));
+    if (&attempt != &running_.front() && request_.kind != Kind::kQuick) sent.headers.add(registry::kHedgeHeader, "1");
     sent.body = request_.body;
     sent.dial_timeout = kDialTimeout;
     sent.timeout = sent.handshake_timeout = NodeRequest::kTimeout;

@@ -33,7 +33,7 @@ net::Task<TagLookup::Found> TagLookup::find(QualifiedTag tag, Want want) {
   if (!without_quorum_) co_return co_await find_strict(std::move(tag), want);
   const bool is_remembered = memory_.find(tag).has_value();
   auto request = cluster_.tag_without_quorum(tag, known_manifest(tag, want),
-                                             is_remembered ? NodeRequest::Kind::kQuick : NodeRequest::Kind::kHeld);
+                                             is_remembered ? NodeRequest::Kind::kQuick : NodeRequest::Kind::kNormal);
   auto said = co_await (is_remembered ? cluster_.promptly(std::move(request)) : std::move(request));
   if (said ? !said->stale : said.error().code != Code::kUnavailable) co_return confirmed(tag, std::move(said));
   if (!said && is_remembered && !said.error().is_refusal() && !refreshing_.exchange(true))

@@ -195,7 +195,8 @@ def test_a_blob_whose_copies_are_all_damaged(site: Site) -> None:
         flip_a_byte(node, digest)
     assert holders[0].registry("GET", f"/v2/team-a/app/blobs/{digest}").status != 200
     sole_problem(site, "no_copy", digest)
-    assert sum(node.metric("kraken_blob_copies", copies="0") for node in site.nodes) == 1
+    # The shard's leader counts, and may just have changed.
+    wait_for(lambda: sum(node.metric("kraken_blob_copies", copies="0") for node in site.nodes) == 1, 60, "the blob is counted once")
     site.nodes[0].push_blob("team-a/app", content)
 
 
