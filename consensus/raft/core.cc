@@ -87,7 +87,7 @@ void Core::Impl::step(Input&& input, Time now, Output& out) {
   struct Visitor {
     Impl& c;
     void operator()(in::Receive& i) const { c.receive(std::move(i.m)); }
-    void operator()(in::Timer&) const { c.timer(); }
+    void operator()(in::Timer& i) const { c.timer(i.grace); }
     void operator()(in::Propose& i) const {
       std::vector<in::Propose> one;
       one.push_back(std::move(i));

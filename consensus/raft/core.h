@@ -41,7 +41,9 @@ struct Receive {
   Message m;
 };
 /// deadline() has come.
-struct Timer {};
+struct Timer {
+  Time grace{};  // how much longer than election_min a leader, or its quorum, may be silent
+};
 /// `ticket` is the driver's and comes back in accepted or failed; unique among what is in flight.
 struct Propose {
   Seq ticket = 0;

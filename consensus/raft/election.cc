@@ -6,17 +6,18 @@
 
 namespace kraken::raft {
 
-void Core::Impl::timer() {
+void Core::Impl::timer(Time grace) {
   if (now_ < deadline()) return;
-  if (leading()) return beat_time();
-  if (!electable() || sick_ || installing_) {
+  if (leading()) return beat_time(grace);
+  const bool waits = grace > Time{} && leader_ && now_ - leader_seen_ < opt_.election_min + grace;
+  if (!electable() || sick_ || installing_ || waits) {
     reset_election_timer();
     return;
   }
   start_pre_vote();
 }
 
-void Core::Impl::beat_time() {
+void Core::Impl::beat_time(Time grace) {
   if (transferee_ && now_ >= transfer_deadline_) {
     transferee_.reset();
     // A sick leader that found no successor makes room; the others elect one.
@@ -32,7 +33,7 @@ void Core::Impl::beat_time() {
     const auto it = peers_.find(id);
     return it == peers_.end() ? Time{0} : std::max(it->second.last_contact, leading_since_);
   });
-  if (now_ - quorum_seen >= opt_.election_min) return become_follower(hs_.term, std::nullopt);
+  if (now_ - quorum_seen >= opt_.election_min + grace) return become_follower(hs_.term, std::nullopt);
   if (!sick_) broadcast_beat();
 }
 

@@ -37,8 +37,8 @@ struct Core::Impl {
   void fingerprint(const std::function<ReplicaId(ReplicaId)>& rename, std::string& out) const;
 
   // election.cc: who leads (thesis 3.4, 6.2, 9.6).
-  void timer();
-  void beat_time();
+  void timer(Time grace);
+  void beat_time(Time grace);
   void reset_election_timer();
   void become_follower(Term term, std::optional<ReplicaId> leader);
   void start_pre_vote();

@@ -42,9 +42,12 @@ void Context::request_turn() {
   if (!std::exchange(turn_requested_, true)) scheduler.wake();
 }
 
+void Context::timer_fired() { stalls_.record(std::exchange(armed_, MonotonicTime::max()), clock.monotonic()); }
+
 void Context::begin_turn() {
   turn_requested_ = false;
   read_clock();
+  if (armed_ <= now_) timer_fired();
   std::vector<Posted> due;
   {
     const std::scoped_lock lock(mutex_);

@@ -11,6 +11,7 @@
 #include "consensus/group/node.h"
 #include "consensus/group/ports/pending.h"
 #include "consensus/group/ports/ports.h"
+#include "consensus/group/ports/stall_history.h"
 #include "src/base/rng.h"
 
 namespace kraken::group {
@@ -38,6 +39,7 @@ class Context : public Ports {
   /// The data shards and the system group.
   std::size_t groups() const { return std::size_t{options.shards} + 1; }
   MonotonicTime now() const { return now_; }
+  Duration election_grace() const { return stalls_.grace(now_); }
   void read_clock() { now_ = clock.monotonic(); }
   bool stopped() const { return stopped_; }
 
@@ -54,7 +56,7 @@ class Context : public Ports {
   void begin_turn();
   /// Arranges a turn at `next` at the latest.
   void end_turn(MonotonicTime next);
-  void timer_fired() { armed_ = MonotonicTime::max(); }
+  void timer_fired();
   void stop() { stopped_ = true; }
   void close();
 
@@ -67,6 +69,7 @@ class Context : public Ports {
 
   MonotonicTime now_;
   MonotonicTime armed_ = MonotonicTime::max();
+  StallHistory stalls_;
   std::multimap<MonotonicTime, Work> timers_;
   bool turn_requested_ = false;
   bool stopped_ = false;

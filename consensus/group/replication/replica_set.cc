@@ -174,7 +174,8 @@ Duration ReplicaSet::staleness(const Replica& replica) const {
     if (peer.voter) contacts.push_back(peer.last_contact);
   if (contacts.empty()) return Duration::zero();
   std::ranges::sort(contacts);
-  return std::clamp(now - contacts[contacts.size() / 2], Duration::zero(), context_.options.timings.election_max);
+  return std::clamp(now - contacts[contacts.size() / 2], Duration::zero(),
+                    context_.options.timings.election_max + context_.election_grace());
 }
 
 Report ReplicaSet::report() const {
@@ -235,7 +236,8 @@ Applier::Job* ReplicaSet::queue_apply(const Replica& replica) {
 
 void ReplicaSet::track_role(Replica& replica) {
   // A leader that steps down may have lacked a quorum for an election timeout.
-  if (output_.became_leader == false) replica.heard = context_.now() - context_.options.timings.election_min;
+  if (output_.became_leader == false)
+    replica.heard = context_.now() - context_.options.timings.election_min - context_.election_grace();
   if (const auto& change = output_.leader_changed) {
     replica.led = context_.now();
     counters().leader_changes.add();
@@ -268,7 +270,7 @@ void ReplicaSet::send(const raft::Message& message) {
 void ReplicaSet::step_timers() {
   const MonotonicTime now = context_.now();
   for (std::size_t shard = 0; shard < deadlines_.size(); ++shard)
-    if (deadlines_[shard] <= now) step(*slots_[shard].replica, raft::in::Timer{});
+    if (deadlines_[shard] <= now) step(*slots_[shard].replica, raft::in::Timer{context_.election_grace()});
 }
 
 void ReplicaSet::on_persisted(ShardId shard, raft::Seq seq) {

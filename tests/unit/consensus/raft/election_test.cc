@@ -151,6 +151,21 @@ TEST(Election, ALeaderThatNoQuorumAnswersStepsDown) {
   EXPECT_EQ(r.view().vote, 1_r);
 }
 
+TEST(Election, GraceDelaysSteppingDownAndPreVotes) {
+  for (const bool leads : {true, false}) {
+    Replica r({});
+    if (leads) r.become_leader();
+    if (!leads) r.receive(BeatReq{r.from(2, 1), 0_i, 1});
+    const Time heard = r.now;
+    while (r.view().leader && r.now < heard + 10s) {
+      r.now = r.core().deadline();
+      r.step(in::Timer{4s});
+    }
+    EXPECT_GE(r.now, heard + 4500ms);
+    EXPECT_LE(r.now, heard + 5500ms);
+  }
+}
+
 TEST(Election, AnswersOfAQuorumKeepALeader) {
   Replica r({});
   r.become_leader();
