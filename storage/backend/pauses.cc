@@ -11,7 +11,9 @@ namespace kraken::backend {
 
 struct Pauses::State {
   static constexpr Backoff kObject{std::chrono::seconds(2), std::chrono::seconds(8)};
-  static constexpr Backoff kRate{std::chrono::milliseconds(200), std::chrono::seconds(30)};
+  static constexpr Backoff kRate{std::chrono::milliseconds(300), std::chrono::seconds(30)};
+  /// Once a read has used its attempts, the limit outlasts the agent's hedges of that read too.
+  static constexpr Duration kLastingRate = std::chrono::seconds(2);
   static constexpr Backoff kLogin{std::chrono::seconds(5), std::chrono::minutes(1)};
   static constexpr Duration kLongest = std::chrono::hours(1);
   static constexpr Duration kTrial = std::chrono::seconds(1);  // for the first request after a pause
@@ -50,7 +52,8 @@ struct Pauses::State {
     const Duration asked = std::min<Duration>(std::chrono::seconds(error.retry_after_s), kLongest);
     // Requests that were on their way when the pause began tell nothing new.
     if (now >= pause.until || now + asked > pause.until + kTrial) {
-      const Duration length = error.retry_after_s > 0 ? asked : backoff.delay(pause.refusals + 1);
+      const Duration least = pause.refusals + 1 >= kAttemptsMax ? kLastingRate : Duration();
+      const Duration length = error.retry_after_s > 0 ? asked : std::max(least, backoff.delay(pause.refusals + 1));
       pause = {.error = error, .refusals = pause.refusals + 1, .until = now + length};
       const auto milliseconds = static_cast<std::uint32_t>(length / std::chrono::milliseconds(1));
       if (publish) publish({key, milliseconds, pause.refusals, std::to_underlying(error.code), error.detail});
@@ -105,7 +108,7 @@ net::Task<void> Pauses::admit(Keys keys, MonotonicTime deadline) const {
         pause->trial_until = now + State::kTrial;
         break;
       }
-      if (now >= deadline || pause->until > (key == &keys.rate ? deadline : now))
+      if (now >= deadline || pause->until > (key == &keys.rate && pause->refusals < kAttemptsMax ? deadline : now))
         co_return std::unexpected(pause->error_at(now));
       lock.unlock();
       const auto woken = co_await state_->changed.wait(seen, std::min(end, deadline) - now);

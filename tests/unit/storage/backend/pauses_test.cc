@@ -33,14 +33,15 @@ class PausesTest : public ::testing::Test {
 TEST_F(PausesTest, AShortRateLimitOnlyDelaysARead) {
   refusals_ = 2;
   EXPECT_TRUE(read(pauses_, "a"));
-  EXPECT_LE(clock_.elapsed(), 600ms);
+  EXPECT_LE(clock_.elapsed(), 900ms);
 }
 
 TEST_F(PausesTest, ALastingRateLimitGetsFewRequestsAndThenEnds) {
   EXPECT_EQ(read(pauses_, "a").error().refused, Refused::kPaused);
   EXPECT_EQ(requests_, 3);
+  clock_.advance(1900ms);
   for (int i = 0; i < 100; ++i) EXPECT_FALSE(read(pauses_, std::to_string(i)));
-  EXPECT_LE(requests_, 5);
+  EXPECT_EQ(requests_, 3);
   refusals_ = 0;
   EXPECT_TRUE(read(pauses_, "a", "another kind"));
   EXPECT_TRUE(read(pauses_.of_backend("another"), "a"));
