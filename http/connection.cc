@@ -166,7 +166,7 @@ Duration Connection::patience() const {
 /// kOverloaded: the wait was longer than the limit, or than the client would wait.
 net::Task<void> Connection::wait_for_turn() {
   const MonotonicTime began = net::steady_now();
-  KR_CO_TRY(ticket_, co_await queue_.wait(user()));
+  KR_CO_CHECK(co_await queue_.wait(user()));
   const Duration waited = net::steady_now() - began;
   core_.probe.queued(waited);
   const std::chrono::milliseconds timeout(leading_number(head_.headers.first(kTimeoutHeader)));
@@ -193,8 +193,7 @@ net::Task<void> Connection::find_out_language() {
     co_return Result<>{};
   }
   wire_.watchdog.disarm();
-  if (!try_enter()) KR_CO_CHECK(co_await wait_for_turn());
-  ticket_.reset();
+  if (!queue_.try_enter({})) KR_CO_CHECK(co_await wait_for_turn());
   wire_.watchdog.arm(core_.limits.header_timeout);
   auto secured = co_await wire_.stream.secure(*tls, &wire_.watchdog);
   if (!secured) {
@@ -424,7 +423,7 @@ net::Task<void> Connection::handle() {
   }
   if (match.handler != nullptr) {
     end_.was_authorized = true;
-    if (is_new_work(match.need) && !try_enter()) {
+    if (is_new_work(match.need) && !queue_.try_enter(user())) {
       if (const auto turn = co_await wait_for_turn(); !turn) co_return co_await answer_error(turn.error());
     }
     auto outcome = co_await run_handler(*match.handler);
@@ -599,7 +598,6 @@ net::Task<std::string> Connection::read_all(std::size_t bytes_max) {
 /// Writes the head into wire_.out and settles how the body is framed.
 void Connection::begin_answer(int status, const Headers& headers, Framing framing, std::uint64_t length) {
   KR_ASSERT(!answer_.started);
-  ticket_.reset();
   const bool is_1_1 = parser_->version() >= 11;
   const bool bodyless = status < 200 || status == 204 || status == 304;
   if (framing == Framing::kChunked && !is_1_1) framing = Framing::kUntilClose;

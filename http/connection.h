@@ -109,7 +109,6 @@ class Connection final : public Exchange, public boost::intrusive::list_base_hoo
   net::Task<void> find_out_language();
   Duration patience() const;
   const std::string& user() const { return head_.subject.empty() ? remote_address_ : head_.subject; }
-  bool try_enter() { return (ticket_ = queue_.try_enter(user())).has_value(); }
   net::Task<void> wait_for_turn();
   net::Task<void> read_head();
   Result<> parse_buffered(std::size_t& header_bytes);
@@ -136,7 +135,6 @@ class Connection final : public Exchange, public boost::intrusive::list_base_hoo
   Set& set_;
   Wire wire_;
   WorkQueue& queue_ = WorkQueue::of(wire_.socket.get_executor());
-  std::optional<WorkQueue::Ticket> ticket_;
   RequestHead head_;
   std::optional<MessageParser<true>> parser_;
   Body body_;

@@ -12,8 +12,6 @@ namespace {
 constexpr Duration kSliceMin = std::chrono::microseconds(500);
 constexpr int kRunningShare = 8;                            // times that of new work, which therefore never starves
 constexpr Duration kStall = std::chrono::milliseconds(70);  // a CPU quota is renewed every 100 ms
-constexpr Duration kContentionLasts = std::chrono::seconds(3);
-constexpr Duration kUsersRemembered = std::chrono::minutes(1);
 constexpr Duration kLongWait = std::chrono::milliseconds(500);
 constexpr Duration kOverloadLasts = std::chrono::seconds(6);  // as long as the timeouts that it may trigger
 
@@ -25,40 +23,15 @@ WorkQueue& WorkQueue::of(const net::Executor& loop) {
   return queue;
 }
 
-bool WorkQueue::is_contended(MonotonicTime now) const {
-  return now - stalls_.front() < kContentionLasts && now - user_changed_.load() < kUsersRemembered;
-}
-
-/// A request that takes long is probably waiting for something else than the CPU.
-bool WorkQueue::is_held(const std::string& user, MonotonicTime now) const {
-  const auto found = running_.find(user);
-  return found != running_.end() && now - found->second < kContentionLasts && is_contended(now);
-}
-
-WorkQueue::Ticket WorkQueue::admit(const std::string& user, MonotonicTime now) {
-  if (const std::size_t hash = std::hash<std::string>{}(user); last_user_ != hash && last_user_.exchange(hash) != 0)
-    user_changed_ = now;
-  if (!is_contended(now)) return nullptr;
-  running_[user] = now;
-  return {this, [this, user, now](void*) {
-            if (const auto found = running_.find(user); found != running_.end() && found->second == now)
-              running_.erase(found);
-            wake();
-          }};
-}
-
-void WorkQueue::wake() {
-  if (!turn_began_ && !order_.empty()) begin_turn();
-}
-
-std::optional<WorkQueue::Ticket> WorkQueue::try_enter(const std::string& user) {
+bool WorkQueue::try_enter(const std::string& user) {
   const MonotonicTime now = net::steady_now();
-  if (!order_.empty() || now - turn_began_.value_or(now) >= kSliceMin || is_held(user, now)) return std::nullopt;
+  const bool waits = !order_.empty() || now - turn_began_.value_or(now) >= kSliceMin || floods_.holds(user, now);
+  floods_.arrived(user, waits, now);
   if (!turn_began_) begin_turn();
-  return admit(user, now);
+  return !waits;
 }
 
-net::Task<WorkQueue::Ticket> WorkQueue::wait(std::string user) {
+net::Task<void> WorkQueue::wait(std::string user) {
   namespace asio = boost::asio;
   const MonotonicTime began = net::steady_now();
   if (!turn_began_) begin_turn();
@@ -70,7 +43,7 @@ net::Task<WorkQueue::Ticket> WorkQueue::wait(std::string user) {
   co_await asio::async_initiate<const asio::use_awaitable_t<>, void()>(enqueue, asio::use_awaitable);
   const MonotonicTime now = net::steady_now();
   if (now - began > kLongWait) overloaded_until_ = now + kOverloadLasts;
-  co_return admit(user, now);
+  co_return Result<>();
 }
 
 bool WorkQueue::is_overloaded() const { return net::steady_now() < overloaded_until_; }
@@ -84,10 +57,10 @@ void WorkQueue::begin_turn() {
 void WorkQueue::end_turn() {
   const MonotonicTime now = net::steady_now();
   const Duration length = now - turn_began_.value_or(now);
-  if (length >= kStall) stalls_ = {stalls_[1], stalls_[2], now};
+  if (length >= kStall) floods_.stalled(now);
   const MonotonicTime until = now + std::max(kSliceMin, length / kRunningShare);
   const auto find_next = [&] {
-    return std::ranges::find_if(order_, [&](auto line) { return !is_held(line->first, now); });
+    return std::ranges::find_if(order_, [&](auto line) { return !floods_.holds(line->first, now); });
   };
   auto next = find_next();
   if (next == order_.end()) {
@@ -95,7 +68,7 @@ void WorkQueue::end_turn() {
     if (order_.empty() || std::exchange(has_timer_, true)) return;
     return net::later(loop_, kStall, [this] {
       has_timer_ = false;
-      wake();
+      if (!turn_began_) begin_turn();
     });
   }
   do {
