@@ -160,8 +160,8 @@ def requests(context: Context) -> Iterator[Figure]:
 
 def refusals(context: Context) -> Iterator[Figure]:
     for hosts, target in ((1, 3), (HOSTS, 10)):
-        with Site(context.kraken, agents=hosts) as site, cpu_limit(site.start().nodes, NODE_CORES):
-            for status in (401, 503, 429):
+        for status in (401, 503, 429):
+            with Site(context.kraken, agents=hosts) as site, cpu_limit(site.start().nodes, NODE_CORES):
                 site.upstream.refusals, before = {"/": status}, len(site.upstream.requests)
                 assert offer(site.pulls(hosts, True), float("inf"), hosts)[1] == hosts
                 time.sleep(3)
