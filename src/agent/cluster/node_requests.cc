@@ -75,7 +75,8 @@ class NodeRequests::Call : public std::enable_shared_from_this<Call> {
 
   Duration hedge_delay(const Node& node) const {
     if (request_.kind == Kind::kQuick) return kTick;
-    const int ticks = request_.kind == Kind::kProbe ? 1 : request_.kind == Kind::kHeld ? 8 : 2;
+    if (request_.kind == Kind::kProbe) return kTick * std::ssize(running_);  // it must reach three hosts within kGrace
+    const int ticks = request_.kind == Kind::kHeld ? 8 : 2;
     return std::clamp(health_.late_after(node, now()), ticks * kTick, NodeHealth::kStuckAfter);
   }
 
@@ -135,7 +136,13 @@ class NodeRequests::Call : public std::enable_shared_from_this<Call> {
 
   /// An attempt that nobody waits for goes on for a while: its response tells about the node, and frees the connection.
   net::Task<void> run_attempt(std::shared_ptr<Call> /*keeps_alive*/, Attempts::iterator attempt, bool discards_idle) {
-    const auto is_useful = [&] { return !result_ || now() - attempt->began < NodeHealth::kDownAfter + kGrace; };
+    const auto is_useful = [&] {
+      // A demotion must not expire while the node still owes a response, and others respond.
+      if (result_ && health_.heard(attempt->node) <= attempt->began && health_.heard() > attempt->began + kGrace &&
+          state_of(attempt->node) < State::kSlow)
+        health_.demote(attempt->node, State::kSlow, now());
+      return !result_ || now() - attempt->began < NodeHealth::kDownAfter + kGrace;
+    };
     auto response = co_await net::while_alive(is_useful, exchange(*attempt, discards_idle), {});
     const Attempt ended = *attempt;
     running_.erase(attempt);

@@ -107,6 +107,8 @@ def test_every_identity_on_every_route(site: Site, tmp_path: Path) -> None:
         for server, port in AGENT_PORTS.items() if process.role == "agent" else [*NODE_PORTS.items(), *BALANCED_PORTS.items()]:
             connection = site.connect(identity.tls or site.no_certificate, port, process)
             for (method, pattern), need in servers[server].routes.items():
+                if connection.sock is None and name == "node of another CA":  # a failed verification is good for one request
+                    connection = site.connect(identity.tls, port, process)
                 answer = send(connection, method, target_of(pattern), identity.headers | origin)
                 count += 1
                 if answer.status in (401, 403, 429) if need in identity.permissions else answer.status != identity.denial:

@@ -191,6 +191,15 @@ TEST_P(Overload, OneWorkingNodeIsEnough) {
   expect_pull();
 }
 
+TEST_P(Overload, ANodeThatOwesAResponseIsNotAskedFirstAgain) {
+  for (const unsigned other : {GetParam() + 1, GetParam() + 2}) nodes_.at(other % 3).set(Fault::kFrozen);
+  for (int round = 0; round < 3; ++round) {
+    EXPECT_EQ(get(std::string(kTagPath) + "-missing").status, 404);
+    clock_.advance(3500ms);
+  }
+  EXPECT_LE(sum(&FaultyNode::tag_requests), 3 + 2);
+}
+
 TEST_P(Overload, WithoutNodesTheRuntimeCanFallBackWithinTwentySeconds) {
   const std::size_t pulled = GetParam() % 3;
   for (std::size_t i = 0; i < pulled; ++i) ASSERT_EQ(get(image_[i].first).status, 200);
