@@ -28,6 +28,11 @@ net::Task<std::vector<std::string>> Backend::names(std::string prefix, std::stri
   co_return std::vector<std::string>(found.begin(), found.end());
 }
 
+net::Task<std::unique_ptr<Download>> Backend::open_for(std::string /*repository*/, std::string key,
+                                                       std::uint64_t offset) {
+  return open(std::move(key), offset);
+}
+
 net::Task<std::unique_ptr<Download>> Backend::open_range(std::string key, std::uint64_t offset, std::uint64_t) {
   return open(std::move(key), offset);
 }

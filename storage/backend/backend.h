@@ -48,10 +48,7 @@ class Backend {
   /// From `offset` on.
   virtual net::Task<std::unique_ptr<Download>> open(std::string key, std::uint64_t offset) = 0;
   /// The same. If transfers have to wait, it takes the turn of this repository.
-  virtual net::Task<std::unique_ptr<Download>> open_for(std::string /*repository*/, std::string key,
-                                                        std::uint64_t offset) {
-    return open(std::move(key), offset);
-  }
+  virtual net::Task<std::unique_ptr<Download>> open_for(std::string repository, std::string key, std::uint64_t offset);
   /// The same, if only `length` bytes will be read; more may follow. Does not wait for large downloads.
   virtual net::Task<std::unique_ptr<Download>> open_range(std::string key, std::uint64_t offset, std::uint64_t length);
   /// The whole of a small object, which waits for none of the large ones. kTooLarge beyond.
