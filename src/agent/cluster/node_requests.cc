@@ -23,11 +23,11 @@ class NodeRequests::Call : public std::enable_shared_from_this<Call> {
   net::Task<NodeResponse> run() {
     while (!result_ && !is_hopeless()) {
       const std::uint64_t seen = changed_.version();
-      const MonotonicTime next = start_due_attempt();
+      const MonotonicTime next = std::min(start_due_attempt(), deadline_);
       const auto woken = co_await changed_.wait(seen, next > now() ? std::min(next - now(), kTick) : kTick);
       if (!woken && woken.error().code == Code::kCancelled && !result_) result_ = std::unexpected(woken.error());
     }
-    if (!result_ && now() >= deadline_)
+    if (!result_ && !best_ && now() >= deadline_)
       for (const Attempt& attempt : running_) health_.demote(attempt.node, State::kDown, now());
     auto result = std::exchange(result_, NodeResponse()).value_or(std::move(best_));
     if (stream_) KR_CO_CHECK(co_await read_lines(*std::move(stream_)));
@@ -117,7 +117,14 @@ class NodeRequests::Call : public std::enable_shared_from_this<Call> {
 
   State state_of(const Node& node) const { return health_.state(node, now()); }
   std::list<Node>::iterator best_of(std::list<Node>& nodes) const {
-    return std::ranges::min_element(nodes, {}, std::bind_front(&Call::state_of, this));
+    // With under a second before a fallback, the node that responded last is the safest choice.
+    const bool is_urgent = request_.kind == Kind::kProbe || (request_.kind == Kind::kQuick && !running_.empty());
+    return std::ranges::min_element(nodes, {}, [&](const Node& node) {
+      const auto is_same_host = [&](const Attempt& attempt) { return attempt.node.host == node.host; };
+      const Duration unheard =
+          is_urgent ? began_ - std::max(health_.heard(node), began_ - NodeRequest::kTimeout) : Duration();
+      return std::tuple(is_urgent && std::ranges::any_of(running_, is_same_host), state_of(node), unheard);
+    });
   }
 
   void start_best(std::list<Node>& nodes) {
@@ -214,6 +221,8 @@ class NodeRequests::Call : public std::enable_shared_from_this<Call> {
     has_failed_ |= !is_busy;
     if (is_stale_404 && request_.takes_stale_404) {
       best_ = std::move(response);
+      // A caller with a fallback must learn of the delete before it serves the tag from memory.
+      if (request_.kind == Kind::kQuick) deadline_ = began_ + 2 * kTick;
     } else if (!best_) {
       best_ = std::unexpected(std::move(error));
     }
