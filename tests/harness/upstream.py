@@ -153,12 +153,12 @@ class Upstream:
         kind = "application/octet-stream" if is_blob else OCI_MANIFEST
         self.blob_reads += 1 if is_blob and with_body else 0
         headers = {"Content-Type": kind, "Docker-Content-Digest": digest}
-        if part := re.fullmatch(r"bytes=(\d+)-(\d*)", exchange.headers.get("Range", "") if is_blob and not fault else ""):
-            first, last = int(part[1]), int(part[2] or len(content) - 1)
-            self.resumed_at += [] if part[2] else [first]
+        if ranged := re.fullmatch(r"bytes=(\d+)-(\d*)", exchange.headers.get("Range", "") if is_blob and not fault else ""):
+            first, last = int(ranged[1]), int(ranged[2] or len(content) - 1)
+            self.resumed_at += [] if ranged[2] else [first]
             headers["Content-Range"] = f"bytes {first}-{last}/{len(content)}"
             content = content[first : last + 1]
-        return self.reply(exchange, 206 if part else 200, content, headers, with_body, 1000 if fault == "slow" else self.rate, fault == "cut")
+        return self.reply(exchange, 206 if ranged else 200, content, headers, with_body, 1000 if fault == "slow" else self.rate, fault == "cut")
 
     def reply(
         self,

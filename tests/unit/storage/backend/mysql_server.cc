@@ -82,7 +82,10 @@ void MysqlServer::set_read_only(bool is_on) const {
             nullptr, 0);
 }
 
-void MysqlServer::signal(int number) const { ::kill(process_, number); }
+void MysqlServer::signal(int number) const {
+  ::kill(process_, number);
+  if (number == SIGSTOP) ::waitpid(process_, nullptr, WUNTRACED);  // its threads serve on until each has stopped
+}
 
 void MysqlServer::start() {
   const std::string folder = folder_.path();
