@@ -54,7 +54,7 @@ def test_install_grow_lose_a_volume_and_uninstall(sandbox, image):
     assert "which is still in the ring" in run("helm rollback kraken 1", code=1)
     run("helm rollback kraken 2")  # ends the pending one
     assert "formt" in run(f"{UPGRADE} node.config.log.formt=json", code=1)
-    assert "formt" not in run("kubectl get configmap kraken-node -o yaml")
+    assert "formt" not in run("kubectl get configmap kraken-node-0.5.0 -o yaml")
     run(f"{UPGRADE} runtime.registries={{quay.io}}")
     sandbox.wait("test -e /etc/containerd/certs.d/quay.io/hosts.toml")
     assert run(CONTAINERS) == containers != ""
@@ -93,6 +93,12 @@ def test_the_last_release_is_upgraded_with_its_values(sandbox, image):
     kubernetes.load(sandbox, image, "localhost/kraken")
     sandbox.run("helm install kraken deploy/helm --set image=localhost/old:1,runtime.registries={quay.io} --wait")
     sandbox.wait("test -e /etc/containerd/certs.d/quay.io/hosts.toml")
-    sandbox.run(f"{UPGRADE} image=localhost/kraken:1; kubectl rollout status statefulset/kraken")
+    sandbox.run("""kubectl patch statefulset kraken -p '{"spec": {"updateStrategy": {"rollingUpdate": {"partition": 2}}}}'""")
+    sandbox.run(f"{UPGRADE} image=localhost/kraken:1; kubectl rollout status statefulset/kraken; kubectl delete pod kraken-0")
+    sandbox.wait("kubectl wait --for condition=Ready pod/kraken-0; kubectl exec kraken-0 -- kraken version | grep 0.3.0")
+    sandbox.run("""kubectl patch statefulset kraken -p '{"spec": {"updateStrategy": {"rollingUpdate": {"partition": 0}}}}'""")
+    sandbox.run("kubectl rollout status statefulset/kraken")
     sandbox.wait("grep Upstream-Only /etc/containerd/certs.d/quay.io/hosts.toml")
     sandbox.run("helm test kraken")
+    sandbox.run(f"{UPGRADE} image=localhost/kraken:1")
+    assert "kraken-node\n" not in sandbox.run("kubectl get configmaps -o name")

@@ -46,12 +46,17 @@ Result<> check_scale_down(const ChartArguments& arguments) {
 }
 
 int check_chart(const ChartArguments& arguments) {
-  if (const auto agent = config::load_agent(service_options(kAgentFile)); !agent)
-    return report(agent.error(), "agent.config"), kExitConfig;
+  const auto warn = [](const auto& loaded) {
+    for (const auto* texts : {&loaded.doubts, &loaded.warnings})
+      for (const std::string& text : *texts) fmt::print(stderr, "kraken: warning: {}\n", text);
+  };
+  const auto agent = config::load_agent(service_options(kAgentFile));
+  if (!agent) return report(agent.error(), "agent.config"), kExitConfig;
+  warn(*agent);
   if (arguments.replicas > 0) {
     const auto node = config::load_node(service_options(kNodeFile));
     if (!node) return report(node.error(), "node.config"), kExitConfig;
-    for (const std::string& doubt : node->doubts) fmt::print(stderr, "kraken: warning: {}\n", doubt);
+    warn(*node);
   }
   const auto safe = check_scale_down(arguments);
   return safe ? int{kExitOk} : report(safe.error(), "cannot change the number of nodes");

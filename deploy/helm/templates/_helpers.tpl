@@ -237,3 +237,8 @@ tls: {dir: "/var/lib/kraken/tls/${CLUSTER_ID}"}
 {{- define "kraken.agentConfig" -}}
 {{- mergeOverwrite (include "kraken.agentDefaults" . | fromYaml) (deepCopy .Values.agent.config) | toYaml }}
 {{- end }}
+
+{{/* Each release has its own, because an older binary refuses settings that it does not know. */}}
+{{- define "kraken.configMap" -}}
+{{ (first .).Release.Name }}-{{ last . }}-{{ regexReplaceAll "[^a-z0-9.]+" (lower (first .).Chart.AppVersion) "-" }}
+{{- end }}

@@ -85,7 +85,7 @@ spec:
       volumes:
         {{- with .Values.agent.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
         - name: config
-          configMap: {name: {{ .Release.Name }}-agent}
+          configMap: {name: {{ include "kraken.configMap" (list . "agent") }} }
         - name: data
           hostPath: {path: {{ .Values.agent.hostPath }}, type: DirectoryOrCreate}
         {{- if ne .Values.runtime.name "none" }}

@@ -18,7 +18,7 @@ apiVersion: batch/v1
 kind: Job
 metadata: {{- include "kraken.hookMetadata" $hook | nindent 2 }}
     helm.sh/hook-weight: "2"
-    helm.sh/hook-output-log-policy: hook-failed
+    helm.sh/hook-output-log-policy: hook-succeeded,hook-failed
 spec:
   backoffLimit: 0
   activeDeadlineSeconds: 280

@@ -2,7 +2,7 @@
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: {{ .Release.Name }}-node
+  name: {{ include "kraken.configMap" (list . "node") }}
 data:
   node.yaml: |
     {{- include "kraken.nodeFile" . | nindent 4 }}
@@ -11,7 +11,30 @@ data:
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: {{ .Release.Name }}-agent
+  name: {{ include "kraken.configMap" (list . "agent") }}
 data:
   agent.yaml: |
     {{- include "kraken.agentConfig" . | nindent 4 }}
+{{- /* Pods of an earlier release keep their ConfigMaps unchanged. The first upgrade that finds no such pod removes them. */}}
+{{- $earlier := dict }}
+{{- range (lookup "v1" "Pod" .Release.Namespace "").items }}
+{{- $role := dig "labels" "app.kubernetes.io/component" "" .metadata }}
+{{- if and (eq (dig "labels" "app.kubernetes.io/instance" "" .metadata) $.Release.Name) (has $role (list "node" "agent")) }}
+{{- range .spec.volumes }}
+{{- $name := dig "configMap" "name" "" . }}
+{{- if and (eq .name "config") (hasPrefix (printf "%s-%s" $.Release.Name $role) $name) (ne $name (include "kraken.configMap" (list $ $role))) }}
+{{- $_ := set $earlier $name true }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- range $name, $_ := $earlier }}
+{{- with lookup "v1" "ConfigMap" $.Release.Namespace $name }}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $name }}
+data: {{ toJson .data }}
+{{- end }}
+{{- end }}

@@ -73,7 +73,7 @@ spec:
       volumes:
         {{- with .Values.node.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
         - name: config
-          configMap: {name: {{ .Release.Name }}-node}
+          configMap: {name: {{ include "kraken.configMap" (list . "node") }} }
         {{- include "kraken.certificateVolumes" . | nindent 8 }}
         {{- if $zone }}
         - {name: zone, emptyDir: {}}
