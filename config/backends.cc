@@ -17,9 +17,17 @@ constexpr std::string_view kNoop = "__noop__";
 /// Stock's settings that mean nothing yet.
 constexpr std::array<std::string_view, 1> kKeysLater{"security.enableHTTPFallback"};
 /// Stock's settings of how its client does what ours does by itself.
-constexpr std::array<std::string_view, 10> kKeysWithoutMeaning{
-    "download_part_size", "download_concurrency", "list_max_keys",        "buffer_guard", "download_backoff",
-    "list_concurrency",   "webhdfs.buffer_size",  "webhdfs.buffer_guard", "location",     "upload_url"};
+constexpr std::array<std::string_view, 11> kKeysWithoutMeaning{"aws",
+                                                               "download_part_size",
+                                                               "download_concurrency",
+                                                               "list_max_keys",
+                                                               "buffer_guard",
+                                                               "download_backoff",
+                                                               "list_concurrency",
+                                                               "webhdfs.buffer_size",
+                                                               "webhdfs.buffer_guard",
+                                                               "location",
+                                                               "upload_url"};
 constexpr std::uint32_t kCountMax = 100;
 constexpr std::uint32_t kConcurrencyMax = 256;  // of one host, the HTTP client's
 constexpr std::array<std::string_view, 3> kNamePaths{"docker_tag", "sharded_docker_blob", "identity"};
@@ -214,7 +222,7 @@ class Reader {
     bool is_on = true;
     for (const auto& [key, value] : bandwidth.map) {
       Result<> done;
-      if (key == "enable") {
+      if (key == "enable" || key == "enabled") {  // Uber Kraken's manual has both
         done = read(value, is_on);
       } else if (key == "egress_bits_per_sec") {
         done = read_bits(value, out_.bandwidth.egress_bits_per_sec);
@@ -227,7 +235,7 @@ class Reader {
       }
       if (!done) wrong(value, fmt::format("has an invalid {}: {}", key, done.error().detail));
     }
-    if (is_on && bandwidth.find("enable") != nullptr && out_.bandwidth == Backend::Bandwidth())
+    if (is_on && !bandwidth.map.empty() && out_.bandwidth == Backend::Bandwidth())
       out_.ignored.push_back(
           fmt::format("{}: bandwidth.enable has no effect without egress_bits_per_sec or ingress_bits_per_sec; Uber "
                       "Kraken's default limits do not apply",

@@ -1,7 +1,6 @@
 #pragma once
-// `backends`: services beside the cluster that keep some of its content too. An entry that was ignored by an earlier
-// release, since it had no backends, never keeps a process from starting: what cannot be used of it is said, and left
-// out.
+// `backends`: services beside the cluster that keep some of its content too. An invalid entry never keeps a process
+// from starting. It counts as a backend that is down.
 //
 // A new type needs its settings in config/backends/, a row in the table of backends.cc, and a function in
 // storage/backend/factory.cc. Threads: plain values.

@@ -2,6 +2,8 @@
 
 #include <re2/re2.h>
 
+#include <algorithm>
+
 namespace kraken::config {
 namespace {
 
@@ -29,12 +31,41 @@ void add_rule_pitfalls(const Tree& tree, std::vector<std::string>& out) {
   }
 }
 
+/// The first entry that matches a repository gets it.
+void add_unreachable_backends(const std::vector<Backend>& backends, std::vector<std::string>& out) {
+  for (auto entry = backends.begin(); entry != backends.end(); ++entry) {
+    const auto gets = [&](bool (Backend::*keeps)() const) {
+      return ((*entry).*keeps)() && std::none_of(backends.begin(), entry, [&](const Backend& earlier) {
+               return (earlier.*keeps)() && (earlier.names == ".*" || earlier.names == entry->names);
+             });
+    };
+    // A registry is also reached by its host, as a mirror.
+    if (!entry->type.starts_with("registry_") && !gets(&Backend::keeps_blobs) && !gets(&Backend::keeps_tags))
+      out.push_back(fmt::format(
+          "the backend with namespace \"{}\" gets no repository, because an earlier entry matches them all; move it up",
+          entry->names));
+  }
+}
+
 }  // namespace
 
 std::vector<std::string> find_pitfalls(const Tree& tree, const NodeConfig& config) {
   std::vector<std::string> out;
   for (const char* section : {"retention", "protect", "gc"})
     if (const Tree* rules = tree.find(section)) add_rule_pitfalls(*rules, out);
+  bool has_backends = false;
+  for (const auto* backends : {&config.backends, &config.origin.backends, &config.build_index.backends}) {
+    add_unreachable_backends(*backends, out);
+    has_backends = has_backends || !backends->empty();
+  }
+  if (config.build_index.write_through && !has_backends)
+    out.emplace_back("build_index.write_through has no effect without backends");
+  if (config.hashstate.empty() && config.cluster.members.empty() &&
+      (config.cluster.hosts.size() > 1 || !config.cluster.dns.empty()))
+    out.emplace_back(
+        "cluster.hosts and cluster.dns do not form a cluster, so this node runs alone; list the nodes in hashstate");
+  if (!config.hashstate.empty() && !config.cluster.members.empty())
+    out.emplace_back("cluster.static is ignored because hashstate is set");
   const Tree* const access = tree.find("access");
   if (access != nullptr && access->find("htpasswd") != nullptr && access->find("enabled") == nullptr &&
       !config.access.is_on())

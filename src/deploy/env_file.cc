@@ -117,7 +117,11 @@ Result<Assignments> parse_env_file(const std::string& name, std::string_view tex
     const std::string origin = fmt::format("{}:{}", name, number);
     const auto parsed = AssignmentParser(line, lookup).parse();
     if (!parsed) return std::unexpected(parsed.error().within(origin));
-    if (!parsed->first.empty()) out[parsed->first] = {parsed->second, origin};
+    const auto& [key, value] = *parsed;
+    if (key.empty()) continue;
+    const Assignment before = std::exchange(out[key], {value, origin});
+    if (!before.value.empty() && before.value != value && !line.contains("$" + key) && !line.contains("${" + key))
+      out[key].replaces = before.origin;
   }
   return out;
 }

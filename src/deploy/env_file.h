@@ -12,7 +12,8 @@ namespace kraken::tools::deploy {
 
 struct Assignment {
   std::string value;
-  std::string origin;  // "FILE:LINE"
+  std::string origin;      // "FILE:LINE"
+  std::string replaces{};  // the origin of another value, earlier in the same file
 };
 using Assignments = std::map<std::string, Assignment>;
 using Environment = std::function<std::optional<std::string>(const std::string&)>;

@@ -8,6 +8,7 @@
 #include <sstream>
 
 #include "config/host.h"
+#include "config/host_list.h"
 #include "config/registry_name.h"
 #include "config/shared_secret.h"
 #include "config/values.h"
@@ -44,7 +45,6 @@ std::string node_variable(int number) { return fmt::format("CLUSTER_NODE_{}", nu
 
 std::map<std::string, Variable> known_variables() {
   using enum ValueType;
-  constexpr Variable kSelfHealing{kUnused, "recovery is always on"};
   std::map<std::string, Variable> known{
       {"NODE_ID", {kNumber}},
       {"NODE_IP", {kHost}},
@@ -82,9 +82,9 @@ std::map<std::string, Variable> known_variables() {
       {"AGENT_PEER_PORT", {kNumber, "16001"}},
       {"AGENT_SERVER_PORT", {kNumber, "16002"}},
       {"REDIS_*", {kUnused, "Redis is not needed"}},
-      {"RECOVERY_ENABLED", kSelfHealing},
-      {"CHECK_INTERVAL", kSelfHealing},
-      {"MAX_RECOVERY_ATTEMPTS", kSelfHealing},
+      {"RECOVERY_ENABLED", {kText}},
+      {"CHECK_INTERVAL", {kText}},
+      {"MAX_RECOVERY_ATTEMPTS", {kText}},
       {"AUTO_BACKUP", {kFlag}},
       {"BACKUP_SCHEDULE", {kText, "0 */6 * * *"}},
       {"BACKUP_DIR", {kText}},
@@ -152,6 +152,8 @@ Result<Assignments> gather_assignments(const SiteSources& sources, const std::ma
         if (next.value.starts_with("~/")) next.value.replace(0, 1, sources.environment("HOME").value_or("~"));
         next.value = std::filesystem::path(path).parent_path() / next.value;
       }
+      if (!next.replaces.empty())
+        warnings.push_back(fmt::format("{} at {} overrides {}", name, next.origin, next.replaces));
       Assignment& first = all[name];
       if (first.value.empty()) first = next;
       if (!next.value.empty() && first.value != next.value)
@@ -244,6 +246,35 @@ Result<> collect_hosts(Site& site) {
   return {};
 }
 
+/// `item` is HOSTS=ZONE, with a shell pattern or a subnet.
+bool is_in_zone(const std::string& item, const std::string& host) {
+  const std::string hosts = item.substr(0, item.find('='));
+  if (!hosts.contains('/')) return ::fnmatch(hosts.c_str(), host.c_str(), FNM_CASEFOLD) == 0;
+  return config::HostList::parse({hosts}).value_or(config::HostList()).has("", host);
+}
+
+void check_zones(Site& site) {
+  const std::vector<std::string> items = site.list("ZONES");
+  std::set<std::string> hosts(site.agents.begin(), site.agents.end());
+  for (const auto& [label, host] : site.nodes) hosts.insert(host);
+  for (const std::string& item : items)
+    if (std::erase_if(hosts, std::bind_front(is_in_zone, item)) == 0)
+      site.warnings.push_back(fmt::format(
+          "ZONES: {} applies to no host; hosts are compared as they are written, and the first match wins", item));
+  if (!items.empty() && !hosts.empty())
+    site.warnings.push_back(fmt::format("ZONES: {} hosts have no zone, such as {}", hosts.size(), *hosts.begin()));
+}
+
+/// Earlier releases took any value, so an invalid one is only a warning.
+void check_recovery(Site& site) {
+  for (const auto& [name, type] : {std::pair("RECOVERY_ENABLED", ValueType::kFlag),
+                                   {"CHECK_INTERVAL", ValueType::kNumber},
+                                   {"MAX_RECOVERY_ATTEMPTS", ValueType::kNumber}}) {
+    const auto valid = site.text(name).empty() ? Result<>() : check_value(type, site.text(name));
+    if (!valid) site.warnings.push_back(fmt::format("{}: {}", name, valid.error().detail));
+  }
+}
+
 Result<> check_security(const Site& site) {
   if (site.text("CERT_PATH").empty() != site.text("KEY_PATH").empty())
     return fail(Code::kInvalidArgument, "set both CERT_PATH and KEY_PATH, or neither");
@@ -280,10 +311,8 @@ std::uint16_t Site::number(const std::string& name) const {
 std::vector<std::string> Site::list(const std::string& name) const { return split_list(text(name)); }
 
 std::string Site::zone_of(const std::string& host) const {
-  for (const std::string& item : list("ZONES")) {
-    const std::size_t equals = item.find('=');
-    if (::fnmatch(item.substr(0, equals).c_str(), host.c_str(), FNM_CASEFOLD) == 0) return item.substr(equals + 1);
-  }
+  for (const std::string& item : list("ZONES"))
+    if (is_in_zone(item, host)) return item.substr(item.find('=') + 1);
   return {};
 }
 
@@ -317,6 +346,8 @@ Result<Site> read_site(const SiteSources& sources) {
   if (!errors.empty()) return fail(Code::kInvalidArgument, "{}", fmt::join(errors, "\n"));
   if (site.text("ENABLE_AUTH").empty()) site.values["ENABLE_AUTH"] = site.text("ENABLE_TLS");
   KR_CHECK(collect_hosts(site));
+  check_zones(site);
+  check_recovery(site);
   KR_CHECK(check_security(site));
   KR_CHECK(check_backup_directory(site));
   return site;

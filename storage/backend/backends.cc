@@ -99,7 +99,7 @@ void Backends::add(const config::Backend& entry, bool blobs, bool tags, http::Cl
                    std::size_t nodes) {
   Entry made;
   made.pattern = std::make_unique<re2::RE2>(entry.names, re2::RE2::Quiet);
-  if (!made.pattern->ok()) return;  // said when the configuration was read
+
   made.keeps_blobs = blobs && entry.keeps_blobs();
   made.keeps_tags = tags && entry.keeps_tags();
   const auto sends = pace_of(entry.bandwidth.egress_bits_per_sec, nodes);
@@ -138,14 +138,20 @@ Backends Backends::make(const config::NodeConfig& config, http::Client& client, 
   Backends out;
   out.hub_link_ = std::make_shared<HubLink>();
   const std::size_t nodes = std::max<std::size_t>(config.hashstate.size(), 1);
-  const auto add = [&](const std::vector<config::Backend>& entries, bool blobs, bool tags) {
-    for (const config::Backend& entry : entries) {
-      out.add(entry, blobs, tags, client, files, nodes);
-    }
-  };
-  add(config.origin.backends, true, false);
-  add(config.build_index.backends, false, true);
-  add(config.backends, true, true);
+  // An entry without a valid namespace may be meant for any repository that no other entry has.
+  for (const bool has_namespace : {true, false}) {
+    const auto add = [&](std::vector<config::Backend> entries, bool blobs, bool tags) {
+      for (config::Backend& entry : entries) {
+        if (has_namespace != (!entry.names.empty() && re2::RE2(entry.names, re2::RE2::Quiet).ok())) continue;
+        if (!has_namespace) entry.names.clear();
+        if (entry.name.empty()) entry.name = entry.type.empty() ? "invalid" : entry.type;
+        out.add(entry, blobs, tags, client, files, nodes);
+      }
+    };
+    add(config.origin.backends, true, false);
+    add(config.build_index.backends, false, true);
+    add(config.backends, true, true);
+  }
   out.mirrored_ = std::make_unique<Mirrored>(client, files);
   out.set_mirrors(config.registry.mirrors);
   return out;

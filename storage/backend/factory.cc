@@ -280,10 +280,14 @@ Result<Registry::Options> registry_options(const config::RegistryBackend& settin
 }
 
 Result<std::unique_ptr<Backend>> make_backend(const config::Backend& entry, const Means& means) {
+  if (!entry.wrong.empty())
+    return fail(Code::kInvalidArgument, "{}; correct it and restart the node", fmt::join(entry.wrong, "; "));
   return std::visit([&](const auto& settings) { return make(settings, entry, means); }, entry.settings);
 }
 
 Traits traits_of(const config::Backend& entry) {
+  const bool is_upstream = entry.type.starts_with("registry_") || entry.type == "http" || entry.type == "huggingface";
+  if (!entry.wrong.empty()) return {Layout(Layout::Names::kDocker, ""), !is_upstream, !is_upstream};
   return std::visit([](const auto& settings) { return traits(settings); }, entry.settings);
 }
 

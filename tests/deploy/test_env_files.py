@@ -105,3 +105,10 @@ def test_a_secret_goes_only_to_the_role_that_uses_it(from_env, tmp_path):
     (tmp_path / "own.yaml").write_text("cluster: {token: '${TOKEN}'} # ${UNUSED}")
     from_env("CLUSTER_NODE_1=a\nAGENT_HOSTS=a\nNODE_CONFIG=own.yaml\nTOKEN='a $b'", UNUSED="x")
     assert [(tmp_path / f"out/{role}/a/variables").read_text() for role in ("node", "agent")] == ["TOKEN='a $b'\n", ""]
+
+
+def test_zones_can_be_subnets_and_values_without_effect_draw_warnings(from_env, tmp_path):
+    _, warnings = from_env('CLUSTER_NODE_1=b\nCLUSTER_NODE_1=a\nAGENT_HOSTS=10.0.1.7\nZONES="10.0.1.0/24=east 10.0.1.7=west"\nRECOVERY_ENABLED=maybe')
+    assert yaml.safe_load((tmp_path / "out/agent/10.0.1.7/files/agent.yaml").read_text())["agent"]["zone"] == "east"
+    for text in (".env:2 overrides .env:1", "10.0.1.7=west applies to no host", "no zone, such as a", "RECOVERY_ENABLED"):
+        assert text in warnings

@@ -12,7 +12,7 @@ from tests.harness import ROOT
 def check(kraken: str, folder: Path, role: str, text: str) -> subprocess.CompletedProcess[str]:
     file = folder / f"{role}.yaml"
     file.write_text(text)
-    return subprocess.run([kraken, "config", "check", "--config", file], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
+    return subprocess.run([kraken, "config", "check", "--kind", role, "--config", file], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
 
 
 @pytest.mark.parametrize("page", ["guides/services.md", "operations/migration.md"])
@@ -33,6 +33,8 @@ def test_the_examples_are_valid(kraken: str, tmp_path: Path, page: str) -> None:
         ("backend: {redis_tag: {redis_sentinel: {addrs: ['a.test:1']}}}", True, "master_name"),
         ("backend: {redis_tag: {redis: {addr: 'a.test:1'}, password: p}}", False, "sent in plaintext"),
         ("backend: {testfs: {addr: 'a.test:1'}}, bandwidth: {enable: true}", False, "bandwidth.enable has no effect"),
+        ("backend: {s3: {bucket: b, aws: user}}, bandwidth: {enabled: true, egress_bits_per_sec: 8}", False, "aws of the s3 backend is ignored"),
+        ("backend: {s3: {bucket: b}}}, {namespace: team, backend: {s3: {bucket: c}}", False, "gets no repository"),
     ],
 )
 def test_backend_diagnostics(kraken: str, tmp_path: Path, entry: str, is_error: bool, message: str) -> None:
@@ -50,3 +52,8 @@ def test_uber_krakens_dns_form_makes_each_address_a_tracker(kraken: str, tmp_pat
     for hosts, resolve in (("{dns: 'localhost:15003'}", "true"), ("{static: ['localhost:15003']}", "false")):
         (tmp_path / "agent.yaml").write_text(f"cluster: {{hosts: [127.0.0.1]}}\ntracker: {{hosts: {hosts}}}")
         assert f"resolve: {resolve}" in subprocess.check_output([kraken, "config", "print", "--kind", "agent", tmp_path / "agent.yaml"], text=True)
+
+
+def test_origins_in_cluster_hosts_draw_a_warning(kraken: str, tmp_path: Path) -> None:
+    result = check(kraken, tmp_path, "node", "hashring: {max_replica: 2}\ncluster: {hosts: {static: ['a.test:15002', 'b.test:15002']}}")
+    assert result.returncode == 0 and "runs alone" in result.stdout, result

@@ -77,7 +77,7 @@ TEST_F(BackendsTest, AnEntryThatCannotBeUsedStillTakesWhatIsItsOwn) {
 )");
   EXPECT_EQ(config.backends[0].wrong.size(), 1U);
   const Backends backends = make(std::move(config));
-  EXPECT_EQ(name(backends.for_blobs("library/x")), "none");
+  EXPECT_EQ(name(backends.for_blobs("library/x")), "azure");
   EXPECT_EQ(name(backends.for_blobs("x")), "~rest");
 }
 
