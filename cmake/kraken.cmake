@@ -179,7 +179,7 @@ function(kraken_library target)
   elseif(KRAKEN_QUICK AND NOT target MATCHES "_memory$")
     set_property(GLOBAL APPEND PROPERTY KRAKEN_OPTIMISED_OBJECTS $<TARGET_OBJECTS:${target}>)
   # LTO optimises everything a second time, which is worth it only for code that serves pushes and pulls.
-  elseif(KRAKEN_LTO AND target MATCHES "^kraken_(tools|config|src_(admin|backup|client|console|deploy|hub_import|inspect|offline_repair|preheat|runtime))$")
+  elseif(KRAKEN_LTO AND target MATCHES "^kraken_(tools|config|src_(admin|backup|client|console|deploy|doctor|hub_import|inspect|offline_repair|preheat|runtime))$")
     set(code cold)
   elseif(KRAKEN_LTO AND target MATCHES "^kraken_(swarm_sim|tests_.*)$")
     target_compile_options(${target} PRIVATE -O1)

@@ -2,6 +2,7 @@
 
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
+#include <sstream>
 
 #include "src/admin/problems.h"
 
@@ -34,6 +35,10 @@ Result<std::string> AdminSession::text(http::Method method, std::string target, 
 Result<admin::ClusterStatus> AdminSession::status() {
   const Duration usual = std::exchange(timeout, std::chrono::seconds(15));
   auto response = text(http::Method::kGet, "/status");
+  if (!response && response.error().detail.contains("HTTP 503") && node_hosts_.empty()) {
+    std::istringstream contacts(text(http::Method::kGet, "/ring/contacts").value_or(""));
+    for (std::string host; contacts >> host;) node_hosts_.push_back(host);
+  }
   for (const std::string& other : node_hosts_) {
     if (response) break;
     node.host = other;

@@ -27,7 +27,7 @@ class AdminSession {
     return parse<T>(response);
   }
 
-  /// Always with its problems. After a first success it turns to another node if the chosen one is down.
+  /// Always with its problems. Turns to another node if the chosen one has not joined yet, or goes down later.
   Result<admin::ClusterStatus> status();
   /// The last status as the node sent it, with any fields that only a newer release knows.
   const std::string& status_text() const { return status_text_; }

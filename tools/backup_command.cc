@@ -10,8 +10,10 @@
 
 #include "config/values.h"
 #include "http/url.h"
+#include "src/backup/messages.h"
 #include "src/base/printable.h"
 #include "tools/admin_session.h"
+#include "tools/backup_results.h"
 #include "tools/confirm.h"
 #include "tools/host_config.h"
 #include "tools/job_follower.h"
@@ -48,9 +50,9 @@ class PhaseLine {
  public:
   ~PhaseLine() { clear(); }
 
-  void show(const json& event) {
-    std::string text = fmt::format("{}: {}", printable(event.value("text", "")), event.value("done", 0UL));
-    if (const double bytes = event.value("done_bytes", 0.0); bytes > 0) text += ", " + human_bytes(bytes);
+  void show(const backup::Event& event) {
+    std::string text = fmt::format("{}: {}", printable(event.text), event.done);
+    if (event.done_bytes > 0) text += ", " + human_bytes(static_cast<double>(event.done_bytes));
     const MonotonicTime now = system_clock().monotonic();
     if (::isatty(STDERR_FILENO) != 0 && std::getenv("NO_COLOR") == nullptr) {
       fmt::print(stderr, "\r\033[K{}", text);
@@ -70,119 +72,38 @@ class PhaseLine {
   MonotonicTime printed_ = system_clock().monotonic();
 };
 
-/// Prints the events, and returns the result.
-Result<json> follow_operation(const std::string& host, const std::string& operation, const backup::Request& request,
-                              Output output) {
-  const AdminSession cluster(host);
-  json last;
+/// Prints the events and the result. Returns the problems.
+Result<std::vector<std::string>> follow_operation(const std::string& host, const std::string& operation,
+                                                  const backup::Request& request, Output output) {
+  std::string line;
   PhaseLine phase;
-  KR_CHECK(
-      follow_job(cluster, fmt::format("/backup/{}?{}", operation, query_of(request)), "schema", [&](const json& event) {
-        const std::string kind = event.value("event", "");
-        if (kind == "progress") return phase.show(event);
-        phase.clear();
-        last = event;
-        if (output == Output::kJson) {
-          fmt::print("{}\n", event.dump());
-        } else if (!event.contains("schema")) {
-          fmt::print(kind == "note" ? stderr : stdout, "{}\n", printable(event.value("text", "")));
-        }
-        flush_output();
-      }));
-  if (last.value("event", "") == "result") return last;
-  Error error{.detail = last.value("text", "")};
-  for (int code = 0; code <= std::to_underlying(Code::kPending); ++code)
-    if (info(static_cast<Code>(code)).name == last.value("code", "")) error.code = static_cast<Code>(code);
-  return std::unexpected(error);
-}
-
-/// Replaces each {key} with that field of the result, and uses the singular after a 1.
-std::string with_fields(std::string text, const json& result) {
-  for (const auto& [key, value] : result.items()) {
-    const std::size_t at = text.find("{" + key + "}");
-    if (at == std::string::npos) continue;
-    std::string shown = value.is_string() ? printable(value.get<std::string>()) : value.dump();
-    if (value.is_null()) shown = key.ends_with("_at") ? "never" : "-";
-    if (value.is_number() && key.ends_with("_bytes")) shown = human_bytes(value.get<double>());
-    if (value.is_number() && key.ends_with("_seconds")) shown = human_duration(value.get<double>());
-    text.replace(at, key.size() + 2, shown);
+  const auto print = [&](const json& fields) {
+    line = fields.dump();
+    const auto event = parse_message<backup::Event>(line).value_or(backup::Event{"note", line});
+    if (event.event == "progress") return phase.show(event);
+    phase.clear();
+    if (output == Output::kJson) {
+      fmt::print("{}\n", line);
+    } else if (!fields.contains("schema")) {
+      fmt::print(event.event == "note" ? stderr : stdout, "{}\n", printable(event.text));
+    }
+    flush_output();
+  };
+  KR_CHECK(follow_job(AdminSession(host), fmt::format("/backup/{}?{}", operation, query_of(request)), "schema", print));
+  KR_TRY(const auto outcome, parse_message<backup::Outcome>(line));
+  if (outcome.event != "result") {
+    Error error{.detail = outcome.text};
+    for (int code = 0; code <= std::to_underlying(Code::kPending); ++code)
+      if (info(static_cast<Code>(code)).name == outcome.code) error.code = static_cast<Code>(code);
+    return std::unexpected(error);
   }
-  static const re2::RE2 kOne("( 1 (?:tag|manifest|blob|backup))s");
-  re2::RE2::GlobalReplace(&text, kOne, "\\1");
-  re2::RE2::Replace(&text, " 1 repositories", " 1 repository");
-  return text;
-}
-
-std::string backups_table(const json& result) {
-  std::vector<std::vector<std::string>> rows{
-      {"ID", "STATE", "REPOS", "TAGS", "BLOBS", "NEW", "BYTES", "TOOK", "VERIFIED", "DRILL"}};
-  for (const json& backup : result.at("backups")) {
-    rows.emplace_back();
-    for (const char* cell : {"{id}", "{state}", "{repositories}", "{tags}", "{blobs}", "{new_blobs}", "{total_bytes}",
-                             "{took_seconds}", "{verified_at}", "{drilled_at}"})
-      rows.back().push_back(with_fields(cell, backup));
-  }
-  std::string text = format_table(rows);
-  for (const json& backup : result.at("backups"))
-    for (const json& backend : backup.value("depends_on", json()))
-      text += with_fields("Backup {id} depends on ", backup) + printable(backend.get<std::string>()) + ".\n";
-  return text;
-}
-
-constexpr const char* kRehearsalMessage =
-    "This is a rehearsal, because the cluster that was backed up may still run. Nothing outside this cluster changes.\n"
-    "If that cluster is gone, run: kraken backup resume --take-over\n";
-
-std::string restore_message(const json& result) {
-  const bool is_plan = result.at("dry_run");
-  std::string text = is_plan ? "Would restore" : "Restored";
-  text += " {tags} tags, {manifests} manifests and {blobs} blobs ({copied_bytes}) from {id} into cluster {cluster}.\n";
-  if (result.at("overwritten") != 0) text += "This overwrites {overwritten} tags.\n";
-  if (result.at("conflicts") != 0) text += "Skipped {conflicts} tags; --overwrite moves unprotected ones.\n";
-  if (is_plan || (result.at("full") == false && !result.value("recovery", false))) return text;
-  text += "Garbage collection, retention, write-back, replication and webhooks are paused.";
-  if (result.at("full") == false) return text + " Next, for the other repositories: kraken backup restore\n";
-  return text +
-         (result.value("rehearsal", false) ? std::string("\n") + kRehearsalMessage : " Next: kraken backup resume\n");
-}
-
-std::string repair_message(const json& result) {
-  std::string text = "Refilled {refilled_blobs} blobs, which leaves {lost_blobs} without a copy.\n";
-  if (result.at("collection") == "resumed")
-    text += "References are rebuilt. Garbage collection and retention are on again.\n";
-  if (result.at("collection") == "suspended") text += "Garbage collection and retention are still suspended.\n";
-  if (result.at("lost_blobs") != 0 && result.at("dry_run") == false)
-    text += "Try --from-agents, or push or delete the affected images. Then run `kraken repair images` again.\n";
-  return text;
-}
-
-std::string result_message(const std::string& operation, const json& result) {
-  const bool is_plan = result.at("dry_run");
-  if (operation == "ls") return backups_table(result);
-  if (operation == "restore") return restore_message(result);
-  if (operation == "repair") return repair_message(result);
-  if (operation == "create" && is_plan) return "Would copy {new_blobs} of {blobs} blobs ({new_bytes}) to {location}.\n";
-  if (operation == "create")
-    return "Backup {id} in {location}: {repositories} repositories, {tags} tags, {blobs} blobs ({total_bytes}).\n"
-           "Copied {new_blobs} blobs ({new_bytes}) in {took_seconds}.\n"
-           "Keep separately: ca.key, agents-ca, node.yaml, the htpasswd file, AUTH_SECRET and audit logs.\n";
-  if (operation == "verify")
-    return "Backup {id} is intact: found {blobs} blobs and hashed {hashed_blobs} ({hashed_bytes}).\n";
-  if (operation == "prune")
-    return std::string(is_plan ? "Would delete" : "Deleted") +
-           " {deleted_backups} backups and {deleted_blobs} blobs ({deleted_bytes}), keeping {kept_backups} backups.\n";
-  if (operation == "drill")
-    return "Backup {id} passed: restored and pulled {tags} tags and {manifests} manifests ({pulled_bytes}).\n";
-  if (operation == "scrub")
-    return is_plan ? "Would start a scrub on every node.\n"
-                   : "Every node is hashing its blobs. `kraken status -o json` shows the progress under `hashing`.\n";
-  if (operation == "cancel") return "Asked {node} to stop `{operation}`.\n";
-  if (result.at("was_paused") == false) return "Nothing is paused.\n";
-  if (result.value("rehearsal", false))
-    return std::string("Backends and remotes differ in {different} tags and lack {missing}. The pause continues.\n") +
-           kRehearsalMessage;
-  return std::string("Backends and remotes differ in {different} tags and lack {missing}, which will be sent.\n") +
-         (is_plan ? "" : "Garbage collection, retention, write-back, replication and webhooks have resumed.\n");
+  KR_TRY(const std::string text, backup_result_text(operation, line, outcome.dry_run));
+  if (output == Output::kTable) fmt::print("{}", text);
+  flush_output();
+  if (const auto resumed = parse_message<backup::ResumeResult>(line);
+      resumed && resumed->was_paused && resumed->rehearsal && !outcome.dry_run)
+    return fail(Code::kConflict, "nothing has resumed");  // 0.4.0 calls that a success
+  return outcome.problems;
 }
 
 /// Shows the plan first. Returns an exit code unless the operator agrees.
@@ -238,13 +159,10 @@ void add_restore_options(CLI::App& restore, BackupArguments& arguments) {
 
 int run_backup_operation(const std::string& host, const std::string& operation, const backup::Request& request,
                          Output output) {
-  const auto result = follow_operation(host, operation, request, output);
-  if (!result) return refused(result.error());
-  if (output == Output::kTable) fmt::print("{}", with_fields(result_message(operation, *result), *result));
-  flush_output();
-  for (const json& problem : result->at("problems"))
-    fmt::print(stderr, "kraken: {}\n", printable(problem.get<std::string>()));
-  if (result->at("problems").empty()) return kExitOk;
+  const auto problems = follow_operation(host, operation, request, output);
+  if (!problems) return refused(problems.error());
+  for (const std::string& problem : *problems) fmt::print(stderr, "kraken: {}\n", printable(problem));
+  if (problems->empty()) return kExitOk;
   return operation == "restore" ? kExitPartial : kExitDamaged;
 }
 

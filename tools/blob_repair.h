@@ -14,7 +14,7 @@ struct BlobRepairWords {
   std::string host;
   std::uint32_t patience_s = 60;
   bool dry_run = false;
-  bool offline = false;
+  bool no_hash = false;
   bool apply = false;
   std::string config;
   std::vector<std::string> data;  // LABEL=METADATA,BLOBS
@@ -22,7 +22,8 @@ struct BlobRepairWords {
 
 /// --origin, --host, --patience, --apply; the other words are shared.
 void add_blob_repair_options(CLI::App& repair, BlobRepairWords& words);
-int repair_blobs(const BlobRepairWords& words, Output output);
+int repair_online(const BlobRepairWords& words);
+int repair_offline(const BlobRepairWords& words, Output output);
 /// --backend: backend_repair_command.cc.
 int repair_backends(const std::string& host, bool dry_run, Output output);
 

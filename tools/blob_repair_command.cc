@@ -1,23 +1,17 @@
 // `kraken repair` and, as the operational guide writes it, `kraken -origin origin0 -repair`: blobs to where the ring wants them.
-// Against running nodes it starts the walk that they make anyway, follows it and prints each copy; offline it reads folders.
+// It starts the job, follows it and prints each copy.
 
 #include <unistd.h>
 
 #include <cstdio>
-#include <map>
 #include <thread>
 
 #include <CLI/CLI.hpp>
-#include <nlohmann/json.hpp>
 
-#include "config/load.h"
 #include "http/url.h"
-#include "src/node/placement.h"
 #include "tools/admin_session.h"
 #include "tools/blob_repair.h"
 #include "tools/caller.h"
-#include "tools/host_config.h"
-#include "src/offline_repair/offline_repair.h"
 
 namespace kraken::tools {
 namespace {
@@ -30,13 +24,13 @@ using Words = BlobRepairWords;
 
 /// Any node answers for the whole ring. kNotFound: no node of the ring has that label, or is that host.
 Result<> check_origin(AdminSession& cluster, const Words& words) {
+  const auto status = cluster.status();  // also leaves a node that has not joined
   if (words.origin.empty()) return {};
-  const auto status = cluster.status();
   if (!status) return std::unexpected(status.error().within(fmt::format("no node answers at {}:{} (--host)", cluster.node.host, cluster.node.port)));
   std::string labels;
   for (const admin::NodeStatus& node : status->nodes) {
     const std::string label = node.label;
-    if (label == words.origin) return {};
+    if (label == words.origin || node.ring.changes.contains(words.origin)) return {};
     labels += (labels.empty() ? "" : ", ") + label;
   }
   return fail(Code::kNotFound, "no origin {} in the ring; there are {}", words.origin, labels);
@@ -60,6 +54,9 @@ std::string progress_text(const admin::RepairProgress& at) {
 /// The guide replaces a failed node by repairing its label: a new, empty folder that waits under it is taken in. Where nobody waits,
 /// or the old one is heard, there is nothing to replace.
 void replace_if_waiting(AdminSession& cluster, const Words& words) {
+  const auto status = cluster.status();
+  const auto is_member = [&](const admin::NodeStatus& node) { return node.label == words.origin && node.ring.epoch > 0; };
+  if (status && std::ranges::any_of(status->nodes, is_member)) return;
   const auto replaced = cluster.text(http::Method::kPost, "/ring/replace?label=" + http::query_escape(words.origin));
   if (replaced) fmt::print(stderr, "kraken: {}", *replaced);
 }
@@ -68,7 +65,7 @@ void replace_if_waiting(AdminSession& cluster, const Words& words) {
 int follow(AdminSession& cluster, const Words& words, std::string cursor) {
   const bool terminal = ::isatty(STDERR_FILENO) == 1;
   std::size_t made = 0, deleted = 0, failed = 0;
-  std::string last;
+  admin::RepairProgress last;
   MonotonicTime moved = system_clock().monotonic();
   MonotonicTime told = moved;
   MonotonicTime replaced = moved;
@@ -78,7 +75,6 @@ int follow(AdminSession& cluster, const Words& words, std::string cursor) {
     if (answer) {
       const admin::RepairProgress& at = *answer;
       cursor = at.cursor;
-      const std::size_t good_before = made + deleted;
       for (const admin::RepairEvent& event : at.events) {
         const bool bad = !event.error.empty();
         if (bad && ++failed > kErrorsMax) continue;
@@ -92,8 +88,8 @@ int follow(AdminSession& cluster, const Words& words, std::string cursor) {
         replace_if_waiting(cluster, words);  // the new node may have begun to wait only now
       }
       const std::string progress = progress_text(at);
-      if (made + deleted > good_before || progress != last) moved = now;  // what fails again and again is no progress
-      last = progress;
+      if (at.has_moved_since(last)) moved = now;
+      last = at;
       if (at.satisfied && at.events.empty()) {
         if (terminal) fmt::print(stderr, "\r\033[K");
         fmt::print(stderr, "kraken: {} is where ring {} wants it: {} copies made, {} deleted\n",
@@ -111,6 +107,8 @@ int follow(AdminSession& cluster, const Words& words, std::string cursor) {
         return report(Error{Code::kUnavailable, fmt::format("nothing moved for {} s: {}. The nodes go on by themselves; run it again to follow them",
                                                             words.patience_s, at.why)});
       }
+    } else if (answer.error().code == Code::kConflict) {
+      return report(answer.error());
     } else if (now - moved > std::chrono::seconds(words.patience_s)) {
       return report(answer.error(), fmt::format("{}:{} does not answer any more", cluster.node.host, cluster.node.port));
     }
@@ -135,86 +133,25 @@ int dry_run(AdminSession& cluster, const Words& words) {
   return kExitOk;
 }
 
-int online(const Words& words) {
+}  // namespace
+
+int repair_online(const Words& words) {
   AdminSession cluster(words.host);
   if (const auto connected = cluster.connect(); !connected) return report(connected.error());
   if (const auto known = check_origin(cluster, words); !known) return report(known.error());
   if (words.dry_run) return dry_run(cluster, words);
   if (!words.origin.empty()) replace_if_waiting(cluster, words);
-  const auto begun = cluster.call<admin::RepairStart>(http::Method::kPost, "/repair");
+  const auto begun = cluster.call<admin::RepairStart>(http::Method::kPost, fmt::format("/repair?origin={}&patience={}", http::query_escape(words.origin), words.patience_s));
   if (!begun) return report(begun.error(), fmt::format("no node answers at {}:{}", cluster.node.host, cluster.node.port));
   for (const auto& [label, why] : begun->unreachable) fmt::print(stderr, "kraken: {} does not answer: {}\n", label, why);
   return follow(cluster, words, begun->cursor);
 }
 
-void print_findings(const OfflineReport& found, Output output) {
-  if (output == Output::kJson) {
-    nlohmann::ordered_json findings = nlohmann::ordered_json::array();
-    for (const OfflineFinding& one : found.findings) {
-      findings.push_back({{"content", one.digest.hex()}, {"origin", one.label}, {"what", name(one.kind)}, {"bytes", one.bytes}, {"from", one.from}});
-    }
-    nlohmann::ordered_json out{{"records", found.records}, {"files", found.files}, {"shards", found.shards},
-                               {"shards_read", found.shards_read}, {"without_copy", found.without_copy}, {"findings", findings}};
-    fmt::print("{}\n", out.dump(2));
-    return;
-  }
-  for (const OfflineFinding& one : found.findings) {
-    fmt::print("origin: {}, content: {}, {}{}\n", one.label, one.digest.hex(), name(one.kind), one.from.empty() ? "" : ", from " + one.from);
-  }
-}
-
-int offline(const Words& words, Output output) {
-  config::LoadOptions options = service_options(words.config);
-  auto loaded = config::load_node(options);
-  if (!loaded) return report(loaded.error()), kExitConfig;
-  const auto ring = node::ring_of(loaded->config);
-  if (!ring) return report(ring.error()), kExitConfig;
-  std::vector<StoppedNode> nodes;
-  for (const std::string& text : words.data) {
-    auto node = parse_stopped_node(text);
-    if (!node) return report(node.error()), kExitUsage;
-    nodes.push_back(*std::move(node));
-  }
-  if (nodes.empty()) {
-    auto label = config::own_label(loaded->config, config::host_identity());
-    if (!label) return report(label.error(), "specify the directories with --data LABEL=METADATA,BLOBS"), kExitUsage;
-    nodes.push_back({.label = *label, .metadata = loaded->config.metadata.path, .blobs = loaded->config.blobs.path});
-  }
-  auto found = look_offline(nodes, *ring, loaded->config.hashring.max_replica);
-  if (!found) return report(found.error());
-  print_findings(*found, output);
-  std::map<OfflineFinding::Kind, std::size_t> counts;
-  for (const OfflineFinding& one : found->findings) ++counts[one.kind];
-  std::string text;
-  for (const auto& [kind, count] : counts) text += fmt::format(", {} {}", count, name(kind));
-  fmt::print(stderr, "kraken: {} records of {} of {} shards, {} files{}{}\n", found->records, found->shards_read, found->shards, found->files,
-             text, found->without_copy == 0 ? "" : fmt::format("; {} blobs have no copy in these folders", found->without_copy));
-  const std::size_t lacking = counts[OfflineFinding::Kind::kMissing] + counts[OfflineFinding::Kind::kWrongSize];
-  if (!words.apply || words.dry_run) return lacking == 0 ? kExitOk : kExitDamaged;
-  std::size_t failed = 0;
-  const auto copied = copy_offline(nodes, *found, [&](const OfflineFinding& one, const Result<>& done) {
-    failed += done ? 0 : 1;
-    fmt::print("origin: {}, content: {}, repaired: {}\n", one.label, one.digest.hex(), done ? "OK" : done.error().detail);
-    flush_output();
-  });
-  if (!copied) return report(copied.error());
-  fmt::print(stderr, "kraken: {} of {} copied; the nodes enter them in the records when they start\n", lacking - failed, lacking);
-  return failed == 0 ? kExitOk : kExitDamaged;
-}
-
-}  // namespace
-
 void add_blob_repair_options(CLI::App& repair, BlobRepairWords& words) {
   repair.add_option("--origin", words.origin, "Repair only the blobs that the node with this label owns or holds");
   add_host_option(repair, words.host);
   repair.add_option("--patience", words.patience_s, "Stop waiting after this many seconds without progress")->capture_default_str();
-  repair.add_flag("--apply", words.apply, "With --offline, copy missing blobs between the given directories");
-}
-
-int repair_blobs(const BlobRepairWords& words, Output output) {
-  if (!words.offline) return online(words);
-  if (words.config.empty()) return report(Error{Code::kInvalidArgument, "--offline needs --config to read the hashstate"}, "repair"), kExitUsage;
-  return offline(words, output);
+  repair.add_flag("--apply", words.apply, "With --offline, restore missing and corrupt blobs from the given directories");
 }
 
 }  // namespace kraken::tools

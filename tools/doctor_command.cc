@@ -10,7 +10,7 @@
 #include "config/load.h"
 #include "tools/asked.h"
 #include "tools/command.h"
-#include "tools/doctor.h"
+#include "tools/doctor_remote.h"
 #include "tools/file_kind.h"
 #include "tools/host_config.h"
 
@@ -34,13 +34,14 @@ void add_doubts(const config::Loaded<C>& loaded, Findings& findings) {
 
 Result<> examine(const std::string& file, const Words& words, Findings& findings) {
   config::LoadOptions options = service_options(file);
+  DoctorRemote remote;
   if (is_agents_file(options)) {
     KR_TRY(const auto loaded, load_enrolled_agent(options));
-    doctor::examine(loaded.config, words.root, findings);
+    doctor::examine(remote, loaded.config, words.root, findings);
     add_doubts(loaded, findings);
   } else {
     KR_TRY(const auto loaded, config::load_node(options));
-    doctor::examine(loaded.config, words.host, findings);
+    doctor::examine(remote, loaded.config, words.host, findings);
     add_doubts(loaded, findings);
   }
   return {};

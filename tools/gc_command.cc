@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "http/url.h"
+#include "src/admin/upkeep_messages.h"
 #include "tools/admin_session.h"
 #include "tools/command.h"
 #include "tools/job_follower.h"
@@ -20,73 +21,67 @@ struct Words {
   bool dry_run = false;
 };
 
-Result<json> ask_patiently(AdminSession cluster, std::string path) {
+template <class T>
+Result<T> ask_patiently(AdminSession cluster, std::string path) {
   cluster.timeout = std::chrono::minutes(5);  // a million blobs may wait
-  return cluster.call(http::Method::kGet, std::move(path));
+  return cluster.call<T>(http::Method::kGet, std::move(path));
 }
 
 std::string count_of(std::uint64_t blobs, std::uint64_t bytes) {
   return fmt::format("{} {}, {}", blobs, blobs == 1 ? "blob" : "blobs", human_bytes(static_cast<double>(bytes)));
 }
 
-std::string line_of(const json& sum, std::string_view next) {
-  const auto blobs = sum.value("blobs", std::uint64_t{0});
-  if (blobs == 0) return "none";
-  return fmt::format("{}; the first {} in {}", count_of(blobs, sum.value("bytes", std::uint64_t{0})), next,
-                     human_duration(sum["next_s"].get<double>()));
+std::string line_of(const admin::GarbageSum& sum, std::string_view next) {
+  if (!sum.next_s) return "none";
+  return fmt::format("{}; the first {} in {}", count_of(sum.blobs, sum.bytes), next, human_duration(*sum.next_s));
 }
 
 int show_status(const Words& words, Output output) {
   const AdminSession cluster(words.host);
   if (const auto connected = cluster.connect(); !connected) return refused(connected.error());
-  const auto status = ask_patiently(cluster, "/gc");
+  const auto status = ask_patiently<admin::GcStatus>(cluster, "/gc");
   if (!status) return report(status.error(), "gc status");
   if (output == Output::kJson) {
-    fmt::print("{}\n", status->dump(2));
+    fmt::print("{}\n", message_text(*status, 2));
     return kExitOk;
   }
-  const std::string off = status->value("off", "");
+  const std::string off = status->off;
   fmt::print("Garbage collection: {}\n", off.empty() ? "on" : "off, " + off);
-  fmt::print("Unreferenced: {}\n", line_of((*status)["waiting"], "is marked"));
-  fmt::print("Marked for deletion: {}\n", line_of((*status)["condemned"], "is deleted"));
+  fmt::print("Unreferenced: {}\n", line_of(status->waiting, "is marked"));
+  fmt::print("Marked for deletion: {}\n", line_of(status->condemned, "is deleted"));
   fmt::print("Unreferenced blobs are marked after {} and deleted {} later, unless a push checks or references them.\n",
-             human_duration(status->value("hold_s", 0.0)), human_duration(status->value("grace_s", 0.0)));
-  const int shards = status->value("shards", 0);
-  const int done = status->value("shards_looked_through", shards);
+             human_duration(status->hold_s), human_duration(status->grace_s));
+  const auto shards = status->shards;
+  const auto done = status->shards_looked_through;
   if (off.empty() && done < shards)
     fmt::print("Blobs from before cluster version 2: {} of {} shards scanned.\n", done, shards);
   return kExitOk;
 }
 
-std::string list_of(const json& names) {
-  std::string text;
-  for (const json& name : names) text += (text.empty() ? "" : ", ") + name.get<std::string>();
-  return text;
-}
+std::string list_of(const admin::Strings& names) { return fmt::to_string(fmt::join(names, ", ")); }
 
 /// Who holds it, a line each.
-std::string needs_of(const json& blob) {
+std::string needs_of(const admin::BlobExplanation& blob) {
   std::string text;
-  for (const json& need : blob["needed_by"]) {
-    const bool is_itself = need.value("manifest", "") == blob.value("digest", "");
-    text += fmt::format("  {} {}@{}", is_itself ? "is the manifest" : "referenced by", need.value("repository", ""),
-                        need.value("manifest", ""));
-    if (!need["tags"].empty()) text += ", tagged " + list_of(need["tags"]);
-    if (!need["indexes"].empty()) text += ", listed by " + list_of(need["indexes"]);
-    if (need["tags"].empty() && need["indexes"].empty()) text += ", untagged";
+  for (const admin::BlobReference& need : blob.needed_by) {
+    const bool is_itself = need.manifest == blob.digest;
+    text += fmt::format("  {} {}@{}", is_itself ? "is the manifest" : "referenced by", need.repository, need.manifest);
+    if (!need.tags.empty()) text += ", tagged " + list_of(need.tags);
+    if (!need.indexes.empty()) text += ", listed by " + list_of(need.indexes);
+    if (need.tags.empty() && need.indexes.empty()) text += ", untagged";
     text += '\n';
   }
-  return text + (blob.value("more", false) ? "  and more\n" : "");
+  return text + (blob.more ? "  and more\n" : "");
 }
 
-std::string fate_of(const json& blob) {
-  if (!blob["needed_by"].empty()) return "The blob is kept while a manifest references it.";
-  if (blob.value("kept", false))
+std::string fate_of(const admin::BlobExplanation& blob) {
+  if (!blob.needed_by.empty()) return "The blob is kept while a manifest references it.";
+  if (blob.kept)
     return "The blob is unreferenced but kept, because it came from a backend or the origin API without a repository.";
-  if (blob["goes_in_s"].is_null())
+  if (!blob.goes_in_s)
     return "The blob is unreferenced but kept, because its shard has not been scanned yet or garbage collection is "
            "off; see `kraken gc status`.";
-  const std::string left = human_duration(blob["goes_in_s"].get<double>());
+  const std::string left = human_duration(*blob.goes_in_s);
   return fmt::format("The blob is unreferenced and will be deleted in {}, unless a push checks or references it.",
                      left);
 }
@@ -94,18 +89,17 @@ std::string fate_of(const json& blob) {
 int explain(const Words& words, Output output) {
   const AdminSession cluster(words.host);
   if (const auto connected = cluster.connect(); !connected) return refused(connected.error());
-  const auto blob = ask_patiently(cluster, "/gc/blobs/" + http::path_escape(words.digest));
+  const auto blob = ask_patiently<admin::BlobExplanation>(cluster, "/gc/blobs/" + http::path_escape(words.digest));
   if (!blob) return report(blob.error(), "gc explain");
   if (output == Output::kJson) {
-    fmt::print("{}\n", blob->dump(2));
+    fmt::print("{}\n", message_text(*blob, 2));
     return kExitOk;
   }
-  fmt::print("{}: {}, {}\n", blob->value("digest", ""), blob->value("state", ""),
-             human_bytes(blob->value("bytes", 0.0)));
-  fmt::print("  on {}\n", (*blob)["holders"].empty() ? "no node's disk" : list_of((*blob)["holders"]));
-  if (!(*blob)["backends"].empty()) fmt::print("  in backend {}\n", list_of((*blob)["backends"]));
-  if (!(*blob)["deleted_from"].empty()) fmt::print("  deleted from {}\n", list_of((*blob)["deleted_from"]));
-  const double pushed = blob->value("pushed_until_s", 0.0);
+  fmt::print("{}: {}, {}\n", blob->digest, blob->state, human_bytes(static_cast<double>(blob->bytes)));
+  fmt::print("  on {}\n", blob->holders.empty() ? "no node's disk" : list_of(blob->holders));
+  if (!blob->backends.empty()) fmt::print("  in backend {}\n", list_of(blob->backends));
+  if (!blob->deleted_from.empty()) fmt::print("  deleted from {}\n", list_of(blob->deleted_from));
+  const double pushed = blob->pushed_until_s;
   if (pushed > 0) fmt::print("  protected by a recent push for another {}\n", human_duration(pushed));
   fmt::print("{}{}\n", needs_of(*blob), fate_of(*blob));
   return kExitOk;
@@ -114,23 +108,26 @@ int explain(const Words& words, Output output) {
 int run(const Words& words, Output output) {
   const AdminSession cluster(words.host);
   if (const auto connected = cluster.connect(); !connected) return refused(connected.error());
-  json sum;
-  const auto take = [&](const json& said) {
-    if (said.contains("blobs")) {
-      sum = said;
+  admin::GcLine sum;
+  Result<> parsed;
+  const auto take = [&](const json& fields) {
+    const auto line = parse_message<admin::GcLine>(fields.dump());
+    if (!line) {
+      parsed = std::unexpected(line.error());
+    } else if (line->digest.empty()) {
+      sum = *line;
     } else if (output == Output::kJson) {
-      fmt::print("{}\n", said.dump());
+      fmt::print("{}\n", fields.dump());
     } else {
-      fmt::print("{}, {}\n", said.value("digest", ""), human_bytes(said.value("bytes", 0.0)));
+      fmt::print("{}, {}\n", line->digest, human_bytes(static_cast<double>(line->bytes)));
     }
     flush_output();
   };
   const auto ran = follow_job(cluster, fmt::format("/gc?dry_run={}", words.dry_run), "blobs", take);
-  if (!ran) return report(ran.error(), "gc run");
+  if (!ran || !parsed) return report((ran ? parsed : ran).error(), "gc run");
   if (output == Output::kJson) return kExitOk;
-  fmt::print("{} {}\n", count_of(sum.value("blobs", std::uint64_t{0}), sum.value("bytes", std::uint64_t{0})),
-             words.dry_run ? "would be deleted" : "deleted");
-  if (const auto condemned = sum.value("condemned", std::uint64_t{0}); condemned > 0)
+  fmt::print("{} {}\n", count_of(sum.blobs, sum.bytes), words.dry_run ? "would be deleted" : "deleted");
+  if (const auto condemned = sum.condemned; condemned > 0)
     fmt::print("{} more {} marked for deletion after the grace period\n", condemned,
                words.dry_run ? "would be" : "were");
   return kExitOk;

@@ -82,7 +82,7 @@ Result<int> show(const Arguments& arguments, const AdminSession& session) {
 Result<int> cancel(const Arguments& arguments, const AdminSession& session) {
   KR_CHECK(session.call(Method::kDelete, "/jobs/" + http::path_escape(arguments.id)));
   KR_TRY(const auto state, print_job(session, "job_cancel", arguments.id, std::chrono::seconds(30)));
-  if (state == jobs::State::kRunning)
+  if (state <= jobs::State::kRunning)
     return fail(Code::kUnavailable, "the job has not stopped yet; check its node with `kraken status`");
   return kExitOk;
 }

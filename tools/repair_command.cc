@@ -8,6 +8,7 @@
 #include <netdb.h>
 #include <poll.h>
 #include <sys/socket.h>
+#include <thread>
 #include <unistd.h>
 
 #include <CLI/CLI.hpp>
@@ -15,6 +16,7 @@
 #include "config/load.h"
 #include "consensus/group/recovery.h"
 #include "src/base/file.h"
+#include "src/offline_repair/blob_directory.h"
 #include "storage/kv/rocksdb/failed_exits.h"
 #include "storage/kv/rocksdb/open.h"
 #include "storage/kv/set_aside.h"
@@ -97,6 +99,16 @@ bool accepts(const std::string& host, std::uint16_t port) {
   return connected;
 }
 
+/// Once the stores are closed: RocksDB creates files whenever it is opened for writing.
+int restore_owners(const Words& words, int code) {
+  for (const std::string& name : words.data) {
+    const auto folder = kv::find_store(name);
+    const auto restored = folder && words.yes_lose_data ? offline_repair::restore_owner(*folder) : Result<>();
+    if (!restored) code = report(restored.error(), "repair");
+  }
+  return code;
+}
+
 struct Recovery {
   std::vector<std::unique_ptr<kv::Store>> stores;
   std::vector<group::Survivor> survivors;
@@ -157,7 +169,6 @@ int replace(const Words& words) {
   return kExitOk;
 }
 
-/// On every node, since any of them may lead group 0.
 int adopt(const Words& words) {
   if (!words.force) {
     fmt::print("A new hashstate is adopted automatically; `kraken status` shows what is blocking it.\n"
@@ -168,16 +179,44 @@ int adopt(const Words& words) {
   AdminSession cluster(words.blobs.host);
   const auto status = cluster.status();
   if (!status) return report(status.error(), "repair");
-  for (const admin::NodeStatus& node : status->nodes) {
-    if (!node.up) continue;
-    cluster.node.host = node.host;
-    const auto done = cluster.text(http::Method::kPost, "/ring/adopt?force=true");
-    fmt::print("{}", done ? *done : done.error().detail + "\n");
+  const MonotonicTime deadline = system_clock().monotonic() + std::chrono::seconds(words.blobs.patience_s);
+  for (auto now = status;; now = cluster.status()) {
+    if (!now) return report(now.error(), "repair");
+    const std::string pending = now->pending_ring_change();
+    const std::uint64_t epoch = now->newest_ring().epoch;
+    if (pending.empty() || epoch > status->newest_ring().epoch) {
+      fmt::print("{}; the ring has epoch {}\n", epoch > status->newest_ring().epoch ? "Adopted the new hashstate" : "No running node has a new hashstate", epoch);
+      return kExitOk;
+    }
+    if (system_clock().monotonic() > deadline) return report(Error{Code::kUnavailable, "the ring is unchanged: " + pending}, "repair");
+    for (const admin::NodeStatus& node : now->nodes) {
+      if (node.ring.waits_for.empty()) continue;  // only the leader of the system shard has a reason to wait
+      AdminSession leader = cluster;
+      leader.node.host = node.host;
+      if (const auto done = leader.text(http::Method::kPost, "/ring/adopt?force=true"); !done) return report(done.error(), "repair");
+    }
+    std::this_thread::sleep_for(std::chrono::seconds(1));
   }
-  return kExitOk;
+}
+
+/// Empty if every option has an effect on the action. One that is ignored could turn a preview into a change.
+std::string misuse(const Words& words) {
+  const std::string& what = words.what;
+  const bool is_local = words.set_aside || words.start_again;
+  const bool is_images = what == "images" || (what.empty() && (words.from_agents || !words.from_backup.empty()));
+  if ((is_local || words.backend) && (!what.empty() || is_images || (words.backend && (is_local || words.offline)))) return "pass only one action";
+  if (words.offline && !what.empty() && what != "recover") return fmt::format("`{}` needs running nodes, and does not work with --offline", what);
+  if (words.dry_run && (is_local || what == "replace" || what == "adopt")) return "this action has no --dry-run; nothing was changed";
+  if (!words.data.empty() && !words.offline && !is_local && what != "recover") return "--data needs --offline";
+  if (words.blobs.apply && what == "recover") return "`recover` is applied with --yes-lose-data, not --apply";
+  if (!words.label.empty() && what != "replace") return fmt::format("`{}` takes no label", what);
+  if (!words.blobs.origin.empty() && (words.offline || words.backend || is_local || is_images || !what.empty()))
+    return "--origin applies only to rebalancing blobs on running nodes";
+  return {};
 }
 
 int run(const Words& words, Output output) {
+  if (const std::string why = misuse(words); !why.empty()) return report(Error{Code::kInvalidArgument, why}, "repair"), kExitUsage;
   if (words.backend) return repair_backends(words.blobs.host, words.dry_run, output);
   if (words.what == "images" || (words.what.empty() && (words.from_agents || !words.from_backup.empty())))
     return run_backup_operation(words.blobs.host, "repair", {.location = words.from_backup, .dry_run = words.dry_run, .from_agents = words.from_agents, .no_hash = words.no_hash}, output);
@@ -192,14 +231,14 @@ int run(const Words& words, Output output) {
   if (words.what.empty() && (jobs == 0 || words.offline)) {
     BlobRepairWords blobs = words.blobs;
     blobs.dry_run = words.dry_run;
-    blobs.offline = words.offline;
+    blobs.no_hash = words.no_hash;
     blobs.config = words.file;
     blobs.data = words.data;
-    return repair_blobs(blobs, output);
+    return words.offline ? repair_offline(blobs, output) : repair_online(blobs);
   }
   if (words.set_aside) return set_aside(words);
   if (words.start_again) return start_again(words);
-  if (words.what == "recover" && !words.file.empty()) return recover(words);
+  if (words.what == "recover" && !words.file.empty()) return restore_owners(words, recover(words));
   fmt::print(stderr, "kraken: repair: usage: `kraken repair --offline recover --config FILE --data DIR...`; see `kraken repair --help`\n");
   return kExitUsage;
 }
@@ -212,7 +251,7 @@ void add_repair(CLI::App& app, Invocation& invocation) {
   repair->add_flag("--set-aside", words->set_aside, "Rename a stopped node's corrupt metadata directory so that the node can be restored from the others");
   repair->add_flag("--start-again", words->start_again, "Allow a node to start after three consecutive exits caused by disk errors");
   repair->add_flag("--offline", words->offline, "Operate on the directories of stopped nodes");
-  repair->add_option("what", words->what, "Action: `replace` a node that lost its disk, `adopt` a new ring now, find and refill `images` that have lost or corrupt blobs, start a `scrub` of all blob files, or (with --offline) `recover` "
+  repair->add_option("what", words->what, "Action: `replace` a node that lost its disk, `adopt` a new ring now, find and refill `images` that have lost or corrupt blobs, `scrub` all blob files, or (with --offline) `recover` "
                                           "from permanent quorum loss. Omit it to rebalance blobs");
   repair->add_option("label", words->label, "Label of the node to replace");
   repair->add_flag("--force", words->force, "With `adopt`, override the safety checks");
@@ -224,7 +263,7 @@ void add_repair(CLI::App& app, Invocation& invocation) {
   repair->add_flag("--backend", words->backend, "Write missing blobs and tags to the storage backends");
   repair->add_flag("--from-agents", words->from_agents, "With `images`, also take lost blobs from the agents' caches")->excludes("--offline", "--backend");
   repair->add_option("--from-backup", words->from_backup, "With `images`, take lost blobs from this directory on the node instead of backup.to")->excludes("--offline", "--backend");
-  repair->add_flag("--no-hash", words->no_hash, "With `images`, only look for missing files, which is much faster");
+  repair->add_flag("--no-hash", words->no_hash, "With `images` or --offline, only look for missing files, which is much faster");
   add_blob_repair_options(*repair, words->blobs);
   add_output_option(*repair, invocation);
   repair->footer(

@@ -52,7 +52,7 @@ int remove(const Words& words, Output output) {
     const auto answer = confirm(fmt::format("{} has {} tags and {} untagged manifests. Delete all?", words.name,
                                             content->value("tags", 0), content->value("untagged", 0)));
     if (!answer) return report(answer.error(), what);
-    if (!*answer) return kExitOk;
+    if (!*answer) return report(Error{Code::kConflict, "nothing was deleted"});
   }
   const auto removed = remove_all(cluster, words.name);
   if (!removed) return report(removed.error(), what);

@@ -68,14 +68,13 @@ int run(const Words& words, Output output) {
   if (asks && sum->tags + sum->manifests > 0) {
     const auto answer = confirm("Delete " + sum->str() + "?");
     if (!answer) return report(answer.error(), "retention run");
-    if (!*answer) return kExitOk;
+    if (!*answer) return report(Error{Code::kConflict, "nothing was deleted"});
     sum = ask_node(cluster, false, output, false);
     if (!sum) return report(sum.error(), "retention run");
   }
-  if (output == Output::kJson) return kExitOk;
-  fmt::print("{} {}\n", sum->str(), words.dry_run ? "would be deleted" : "deleted");
-  if (sum->more) fmt::print("More remain; run the command again.\n");
-  return kExitOk;
+  if (output != Output::kJson) fmt::print("{} {}\n", sum->str(), words.dry_run ? "would be deleted" : "deleted");
+  if (sum->more) fmt::print(stderr, "kraken: more remain; run the command again\n");
+  return sum->more && !words.dry_run ? kExitPartial : kExitOk;
 }
 
 }  // namespace

@@ -15,6 +15,8 @@ int change_rights(const std::string& host, http::Method method, const std::strin
                   std::string body) {
   const auto answer = ask_rights(host, method, path, std::move(body));
   if (!answer) return report(answer.error());
+  if (answer->contains("warning")) fmt::print(stderr, "kraken: warning: {}\n", answer->value("warning", ""));
+  // From nodes of earlier releases.
   if (const auto remains = answer->value("remains", std::vector<std::string>()); !remains.empty())
     return report(Error{Code::kConflict, fmt::format("the change is saved, but {}", fmt::join(remains, "\n"))});
   const auto behind = answer->value("behind", std::vector<std::string>());

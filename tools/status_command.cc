@@ -56,9 +56,8 @@ std::string roles_text(const admin::NodeStatus& node) {
 
 /// The ring as the node that has heard of the latest one sees it, what a further one waits for, and the shards on the way.
 void print_ring(const admin::ClusterStatus& status) {
-  std::string waits_for;
+  const std::string waits_for = status.pending_ring_change();
   for (const admin::NodeStatus& node : status.nodes) {
-    if (!node.ring.waits_for.empty()) waits_for = node.ring.waits_for;
     // Without a quorum, an empty node advises a replacement that cannot work.
     if (node.up && node.ring.standing != "member" && status.summary.without_leader.empty()) fmt::print("  {}: {}\n", node.label, node.ring.standing);
   }

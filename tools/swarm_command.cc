@@ -4,16 +4,16 @@
 
 #include <CLI/CLI.hpp>
 #include <fstream>
-#include <nlohmann/json.hpp>
 #include <thread>
 
+#include "src/agent/swarm_messages.h"
+#include "src/base/json_fields.h"
 #include "tools/asked.h"
 #include "tools/command.h"
 
 namespace kraken::tools {
 namespace {
 
-using json = nlohmann::ordered_json;
 using Rows = std::vector<std::vector<std::string>>;
 using Seconds = std::chrono::duration<double>;
 
@@ -35,49 +35,45 @@ class Screen {
  public:
   Screen(bool with_peers, bool redraws) : with_peers_(with_peers), redraws_(redraws && ::isatty(STDOUT_FILENO) != 0) {}
 
-  Result<> show(const json& look) try {
-    const double time = look.at("seconds");
+  void show(const agent::SwarmSample& look, double time) {
     Rows rows{
         {"blob", "repository", "size", "progress", "rate", "eta", "from peers", "uploaded", "peers", "waiting for"}};
     Rows neighbours{{"blob", "peer", "progress", "received", "sent"}};
     std::map<std::string, double> here;
-    for (const json& torrent : look.at("torrents")) {
+    for (const agent::SwarmTorrent& torrent : look.torrents) {
       rows.push_back(row_of(torrent, time - time_));
-      here[torrent.at("digest")] = torrent.at("bytes_here");
-      for (const json& peer : torrent.at("neighbours"))
-        neighbours.push_back(
-            {rows.back().front(), peer.value("ip", "") + (peer.value("origin", false) ? " (node)" : ""),
-             percent(peer.at("share"), 1), human_bytes(peer.at("bytes_from")), human_bytes(peer.at("bytes_to"))});
+      here[torrent.digest] = static_cast<double>(torrent.bytes_here);
+      for (const agent::SwarmPeer& peer : torrent.neighbours)
+        neighbours.push_back({rows.back().front(), peer.ip + (peer.origin ? " (node)" : ""), percent(peer.share, 1),
+                              human_bytes(static_cast<double>(peer.bytes_from)),
+                              human_bytes(static_cast<double>(peer.bytes_to))});
     }
     here_ = std::move(here);
     time_ = time;
     fmt::print("{}{}", redraws_ ? "\x1b[H\x1b[J" : "",
                rows.size() > 1 ? format_table(rows) : "This agent has no active torrents\n");
     if (with_peers_ && neighbours.size() > 1) fmt::print("\n{}", format_table(neighbours));
-    return {};
-  } catch (const json::exception&) {
-    return fail(Code::kInvalidArgument, "invalid swarm data; expected the output of `kraken swarm record`");
   }
 
  private:
-  std::vector<std::string> row_of(const json& torrent, double seconds) const {
+  std::vector<std::string> row_of(const agent::SwarmTorrent& torrent, double seconds) const {
     constexpr std::size_t kNameLength = 19;
-    const std::string digest = torrent.at("digest");
-    const double bytes = torrent.at("bytes");
-    const double here = torrent.at("bytes_here");
-    const double from_peers = torrent.at("bytes_from_peers");
+    const std::string digest = torrent.digest;
+    const auto bytes = static_cast<double>(torrent.bytes);
+    const auto here = static_cast<double>(torrent.bytes_here);
+    const auto from_peers = static_cast<double>(torrent.bytes_from_peers);
     const auto before = here_.find(digest);
     const double rate = before != here_.end() && seconds > 0 ? (here - before->second) / seconds : 0;
     return {digest.substr(0, kNameLength),
-            torrent.at("repository"),
+            torrent.repository,
             human_bytes(bytes),
             percent(here, bytes),
             rate > 0 ? human_bytes(rate) + "/s" : "",
             rate > 0 && here < bytes ? human_duration((bytes - here) / rate) : "",
-            percent(from_peers, from_peers + torrent.at("bytes_from_origins").get<double>()),
-            human_bytes(torrent.at("bytes_given")),
-            std::to_string(torrent.at("neighbours").size()),
-            torrent.at("waits_for")};
+            percent(from_peers, from_peers + static_cast<double>(torrent.bytes_from_origins)),
+            human_bytes(static_cast<double>(torrent.bytes_given)),
+            std::to_string(torrent.neighbours.size()),
+            torrent.waits_for};
   }
 
   const bool with_peers_;
@@ -95,14 +91,14 @@ int watch(const Words& words, Output output) {
   for (std::uint32_t looks = 1;; ++looks) {
     const auto text = caller.get(target->host, target->port, "/x/swarm");
     if (!text) return report(text.error(), "swarm");
-    json look = json::parse(*text, nullptr, false);
-    if (!look.is_object())
+    auto look = parse_message<agent::SwarmSample>(*text);
+    if (!look)
       return report(Error{Code::kProtocol, "the server is not a kraken agent; check the address and port in --host"});
-    look["seconds"] = Seconds(system_clock().monotonic() - began).count();
+    const double seconds = look->seconds.emplace(Seconds(system_clock().monotonic() - began).count());
     if (output == Output::kJson) {
-      fmt::print("{}\n", look.dump(-1, ' ', true));
-    } else if (const auto shown = screen.show(look); !shown) {
-      return report(shown.error(), target->host);
+      fmt::print("{}\n", message_text(*look));
+    } else {
+      screen.show(*look, seconds);
     }
     if (std::fflush(stdout) != 0) return report(Error{Code::kIo, "cannot write to standard output"}, "swarm");
     if (looks == words.count) return kExitOk;
@@ -118,11 +114,13 @@ int replay(const Words& words) {
   std::string line;
   for (std::size_t number = 1; std::getline(file, line); ++number) {
     if (line.find_first_not_of(" \r") == std::string::npos) continue;
-    const json look = json::parse(line, nullptr, false);
-    if (const auto time = look.find("seconds"); time != look.end() && time->is_number())
-      std::this_thread::sleep_until(began + Seconds(time->get<double>() / words.speed));
-    if (const auto shown = screen.show(look); !shown)
-      return report(shown.error(), fmt::format("{}, line {}", words.file, number));
+    const auto look = parse_message<agent::SwarmSample>(line);
+    const auto seconds = look ? look->seconds : std::nullopt;
+    if (!seconds)
+      return report(Error{Code::kInvalidArgument, "invalid swarm data; expected the output of `kraken swarm record`"},
+                    fmt::format("{}, line {}", words.file, number));
+    std::this_thread::sleep_until(began + Seconds(*seconds / words.speed));
+    screen.show(*look, *seconds);
     std::fflush(stdout);
   }
   return kExitOk;

@@ -2,15 +2,13 @@
 
 #include <CLI/CLI.hpp>
 #include <cstdio>
-#include <nlohmann/json.hpp>
 
+#include "src/admin/upkeep_messages.h"
 #include "tools/admin_session.h"
 #include "tools/command.h"
 
 namespace kraken::tools {
 namespace {
-
-using json = nlohmann::ordered_json;
 
 struct Words {
   std::string host;
@@ -25,39 +23,37 @@ std::map<std::string, std::string> failing_backends(const admin::ClusterStatus& 
   return why;
 }
 
-std::string subject_of(const json& task) {
-  std::string text = task.value("repository", "");
-  if (task.contains("tag")) return text + ":" + task.value("tag", "");
-  const std::string digest = task.value("digest", "");
+std::string subject_of(const admin::PendingTask& task) {
+  std::string text = task.repository;
+  if (!task.tag.empty()) return text + ":" + task.tag;
+  const std::string digest = task.digest;
   return text.empty() ? digest : text + "@" + digest;
 }
 
 int list(const Words& words, Output output) {
   AdminSession cluster(words.host);
   if (const auto connected = cluster.connect(); !connected) return refused(connected.error());
-  auto answer = cluster.call(http::Method::kGet, fmt::format("/tasks?limit={}", words.limit));
+  auto answer = cluster.call<admin::PendingTasks>(http::Method::kGet, fmt::format("/tasks?limit={}", words.limit));
   if (!answer) return report(answer.error(), "task ls");
-  json& found = *answer;
-  if (!found.contains("tasks"))
-    return report(Error{Code::kProtocol, "the server is not a kraken node; check the address and port in --host"});
+  admin::PendingTasks& found = *answer;
   const auto failing = failing_backends(cluster.status().value_or(admin::ClusterStatus()));
-  for (json& task : found["tasks"]) {
-    const auto why = failing.find(task.value("backend", ""));
-    if (!task.contains("error") && why != failing.end()) task["error"] = why->second;
+  for (admin::PendingTask& task : found.tasks) {
+    const auto why = failing.find(task.backend);
+    if (task.error.empty() && why != failing.end()) task.error = why->second;
   }
   if (output == Output::kJson) {
-    fmt::print("{}\n", found.dump(2));
+    fmt::print("{}\n", message_text(found, 2));
     return kExitOk;
   }
   std::vector<std::vector<std::string>> rows{{"age", "kind", "object", "target", "reason"}};
-  for (const json& task : found["tasks"])
-    rows.push_back({human_duration(task.value("age_s", 0.0)), task.value("kind", ""), subject_of(task),
-                    task.value("backend", task.value("target", "")), task.value("error", "")});
+  for (const admin::PendingTask& task : found.tasks)
+    rows.push_back({human_duration(task.age_s), task.kind, subject_of(task),
+                    task.backend.empty() ? task.target : task.backend, task.error});
   if (rows.size() > 1) fmt::print("{}", format_table(rows));
   std::string counts;
-  for (const auto& [kind, count] : found["kinds"].items())
-    counts += fmt::format("{}{} {}", counts.empty() ? "" : ", ", count.get<std::uint64_t>(), kind);
-  fmt::print("{}{}\n", counts.empty() ? "No pending tasks" : counts, found.value("more", false) ? ", and more" : "");
+  for (const auto& [kind, count] : found.kinds)
+    counts += fmt::format("{}{} {}", counts.empty() ? "" : ", ", count, kind);
+  fmt::print("{}{}\n", counts.empty() ? "No pending tasks" : counts, found.more ? ", and more" : "");
   return kExitOk;
 }
 

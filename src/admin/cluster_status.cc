@@ -97,8 +97,10 @@ void add_up(ClusterStatus& status, const NodeStatus& node) {
   repair.add(node.repair);
   repair.shards_led += node.repair.shards_led;
   repair.shards_satisfied += node.repair.shards_satisfied;
-  for (const std::string& digest : node.repair.lost.value_or(Strings()))
-    (repair.lost ? *repair.lost : repair.lost.emplace()).push_back(digest);
+  for (const std::string& digest : node.repair.lost.value_or(Strings())) {
+    Strings& lost = repair.lost ? *repair.lost : repair.lost.emplace();
+    if (std::ranges::find(lost, digest) == lost.end()) lost.push_back(digest);
+  }
   if (node.traffic) status.traffic->add(*node.traffic);
   for (const RemoteStatus& remote : node.remotes)
     add_up(entry_like(status.remotes, remote, &RemoteStatus::name), remote);
@@ -113,6 +115,23 @@ void add_up(ClusterStatus& status, const NodeStatus& node) {
   }
 }
 
+/// The nodes respond at different moments, so a sum may count one shard twice and miss another. It remains only while a
+/// node of an earlier release reports no sets.
+void count_repaired_shards(ClusterStatus& status) {
+  const std::uint64_t epoch = std::max(status.repair.epoch, status.newest_ring().epoch);
+  std::set<std::uint64_t> led, pending;
+  for (const NodeStatus& node : status.nodes) {
+    const RepairStatus& repair = node.repair;
+    if (repair.shards_led == 0) continue;
+    if (!repair.led || !repair.pending) return;
+    led.insert(repair.led->begin(), repair.led->end());
+    const auto& open = repair.epoch == epoch ? *repair.pending : *repair.led;
+    pending.insert(open.begin(), open.end());
+  }
+  status.repair.shards_led = led.size();
+  status.repair.shards_satisfied = led.size() - std::min(led.size(), pending.size());
+}
+
 }  // namespace
 
 ClusterStatus cluster_status(std::vector<NodeStatus> nodes, std::size_t nodes_in_ring, std::size_t max_replica,
@@ -121,6 +140,7 @@ ClusterStatus cluster_status(std::vector<NodeStatus> nodes, std::size_t nodes_in
   merge_shards(out);
   merge_agents(out);
   for (const NodeStatus& node : out.nodes) add_up(out, node);
+  count_repaired_shards(out);
   out.next = next_node(out, max_replica);
   out.words = promise(nodes_in_ring, max_replica, *out.next);
   std::map<std::string, std::string> zones;

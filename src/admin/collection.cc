@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "src/admin/ask_nodes.h"
+#include "src/admin/upkeep_messages.h"
 #include "src/metadata/aliases.h"
 #include "src/metadata/client_ask.h"
 #include "src/net/parallel.h"
@@ -11,7 +13,6 @@
 namespace kraken::admin {
 namespace {
 
-using json = nlohmann::ordered_json;
 using metadata::BlobState;
 using metadata::ShardId;
 using metadata::state::ListUnneeded;
@@ -31,47 +32,27 @@ std::string why_off(const CollectionDeps& deps) {
   return {};
 }
 
-struct Sum {
-  std::uint64_t blobs = 0;
-  std::uint64_t bytes = 0;
-  std::optional<Duration> next;
-  void add(const Sum& other) {
-    blobs += other.blobs;
-    bytes += other.bytes;
-    if (other.next) next = std::min(next.value_or(Duration::max()), *other.next);
-  }
-};
-struct Sums {
-  Sum waiting;
-  Sum condemned;
-  bool is_looked_through = false;  // for what version 1 left behind
-};
-
-json json_of(const Sum& sum) {
-  return {{"blobs", sum.blobs}, {"bytes", sum.bytes}, {"next_s", sum.next ? json(seconds(*sum.next)) : json()}};
-}
-
-net::Task<Sums> sums_of(metadata::Client* metadata, ShardId shard) {
-  Sums sums;
+net::Task<GcStatus> sums_of(metadata::Client* metadata, ShardId shard) {
+  GcStatus sums;
   KR_CO_TRY(const auto walk, co_await ask(*metadata, shard, metadata::state::GetWalk{}, metadata::Read::kLocal));
-  sums.is_looked_through = walk.row && walk.row->stage == metadata::state::WalkStage::kDone;
+  sums.shards_looked_through = walk.row && walk.row->stage == metadata::state::WalkStage::kDone ? 1 : 0;
   ListUnneeded query{.enlisted = true, .after = std::nullopt};
   for (;;) {
     KR_CO_TRY(const auto page, co_await metadata->list_unneeded(shard, query));
     for (const auto& blob : page.blobs) {
       const Duration left = std::max((blob.task ? blob.task->due : page.now) - page.now, Duration::zero());
       const bool is_condemned = blob.state == BlobState::kCondemned;
-      (is_condemned ? sums.condemned : sums.waiting).add({.blobs = 1, .bytes = blob.size, .next = left});
+      (is_condemned ? sums.condemned : sums.waiting).add({.blobs = 1, .bytes = blob.size, .next_s = seconds(left)});
     }
     if (!page.last) co_return sums;
     query.after = page.last;
   }
 }
 
-net::Task<json> status(const CollectionDeps& deps) {
-  Sums all;
-  std::uint32_t looked_through = 0;
-  std::vector<net::Task<Sums>> questions;
+net::Task<GcStatus> status(const CollectionDeps& deps) {
+  const auto& options = deps.metadata->options();
+  GcStatus all{why_off(deps), seconds(options.hold), seconds(options.grace)};
+  std::vector<net::Task<GcStatus>> questions;
   const auto& shards = deps.metadata->shards();
   for (std::uint32_t i = 0; i < shards.count() && deps.metadata->collects(); ++i)
     questions.push_back(sums_of(deps.metadata, shards.at(i)));
@@ -80,89 +61,57 @@ net::Task<json> status(const CollectionDeps& deps) {
     if (!answer) co_return std::unexpected(answer.error());
     all.waiting.add(answer->waiting);
     all.condemned.add(answer->condemned);
-    looked_through += answer->is_looked_through ? 1 : 0;
+    all.shards_looked_through += answer->shards_looked_through;
   }
-  const auto& options = deps.metadata->options();
-  co_return json{{"off", why_off(deps)},
-                 {"hold_s", seconds(options.hold)},
-                 {"grace_s", seconds(options.grace)},
-                 {"waiting", json_of(all.waiting)},
-                 {"condemned", json_of(all.condemned)},
-                 {"shards", shards.count()},
-                 {"shards_looked_through", looked_through}};
+  all.shards = shards.count();
+  co_return all;
 }
 
-/// A manifest that names the blob, and what names the manifest. No tag and no index: it can be pulled by its digest, or
-/// its push goes on.
-net::Task<json> needed_by(metadata::Client* metadata, metadata::state::RefName ref) {
+net::Task<BlobReference> needed_by(metadata::Client* metadata, metadata::state::RefName ref) {
   KR_CO_TRY(const auto names, co_await metadata->get_names(ref.repository, ref.manifest));
-  json tags = json::array();
-  for (const TagName& tag : names.tags) tags.push_back(tag.str());
-  json indexes = json::array();
-  for (const Digest& index : names.indexes) indexes.push_back(index.str());
-  co_return json{{"repository", ref.repository.str()},
-                 {"manifest", ref.manifest.str()},
-                 {"tags", std::move(tags)},
-                 {"indexes", std::move(indexes)}};
+  BlobReference out{ref.repository.str(), ref.manifest.str()};
+  for (const TagName& tag : names.tags) out.tags.push_back(tag.str());
+  for (const Digest& index : names.indexes) out.indexes.push_back(index.str());
+  co_return out;
 }
 
-/// {"digest", "state", "bytes", "holders": [label], "backends": [name], "deleted_from": [repository],
-///  "needed_by": [{"repository", "manifest", "tags", "indexes"}], "more": whether others need it too,
-///  "pushed_until_s": a push of it holds it for so long, "kept": it stays though nothing names it,
-///  "goes_in_s": at the earliest, null: it does not}
-net::Task<json> explain(const CollectionDeps& deps, DigestName name) {
+net::Task<BlobExplanation> explain(const CollectionDeps& deps, DigestName name) {
   if (!deps.metadata->collects()) co_return fail(Code::kUnsupported, "{}\n", why_off(deps));
   KR_CO_TRY(const Digest digest, co_await metadata::content_of(*deps.metadata, std::move(name)));
   KR_CO_TRY(const auto needs, co_await deps.metadata->get_needs(digest));
   if (!needs.row) co_return fail(Code::kNotFound, "blob {} not found\n", digest.str());
-  json out{{"digest", digest.str()}, {"state", metadata::state::name(needs.row->state)}, {"bytes", needs.row->size}};
-  out["holders"] = json::array();
-  for (const auto& holder : needs.row->holders) out["holders"].push_back(holder.label);
-  out["backends"] = json::array();
+  BlobExplanation out{digest.str(), std::string(metadata::state::name(needs.row->state)), needs.row->size};
+  for (const auto& holder : needs.row->holders) out.holders.push_back(holder.label);
   for (const std::string& backend : needs.row->backends)
-    out["backends"].push_back(backend.substr(backend.starts_with('~') ? 1 : 0));
-  out["deleted_from"] = json::array();
-  for (const Repository& repository : needs.gone) out["deleted_from"].push_back(repository.str());
+    out.backends.push_back(backend.substr(backend.starts_with('~') ? 1 : 0));
+  for (const Repository& repository : needs.gone) out.deleted_from.push_back(repository.str());
 
-  std::vector<net::Task<json>> questions;
+  std::vector<net::Task<BlobReference>> questions;
   for (const auto& ref : needs.refs) questions.push_back(needed_by(deps.metadata, ref));
   auto answers = co_await net::parallel(std::move(questions), kNeedsAtOnce);
-  out["needed_by"] = json::array();
   for (auto& answer : answers) {
     if (!answer) co_return std::unexpected(std::move(answer).error());
-    out["needed_by"].push_back(*std::move(answer));
+    out.needed_by.push_back(*std::move(answer));
   }
-  out["more"] = needs.refs.size() >= metadata::state::kNeedsShown;
+  out.more = needs.refs.size() >= metadata::state::kNeedsShown;
 
   Duration pushed{};
   for (const auto& mark : needs.marks) pushed = std::max(pushed, mark.row.deadline - needs.now);
-  out["pushed_until_s"] = seconds(pushed);
+  out.pushed_until_s = seconds(pushed);
   const auto collection = needs.collection.value_or(metadata::state::CollectionRow{});
-  out["kept"] = needs.refs.empty() && collection.is_kept;
-  out["goes_in_s"] = nullptr;
+  out.kept = needs.refs.empty() && collection.is_kept;
   const bool may_go = needs.refs.empty() && !collection.is_kept && collection.task && why_off(deps).empty();
   if (may_go) {
     const Duration looked_at = std::max(std::max(collection.task->due - needs.now, pushed), Duration::zero());
     const bool is_condemned = needs.row->state == BlobState::kCondemned;
-    out["goes_in_s"] = seconds(looked_at + (is_condemned ? Duration::zero() : deps.metadata->options().grace));
+    out.goes_in_s = seconds(looked_at + (is_condemned ? Duration::zero() : deps.metadata->options().grace));
   }
   co_return out;
 }
 
-net::Task<void> reply(http::Exchange& exchange, json answer) {
-  co_return co_await exchange.reply(200, {{"Content-Type", "application/json"}, {"Cache-Control", "no-store"}},
-                                    answer.dump() + "\n");
-}
-
-net::Task<void> show_status(http::Exchange& exchange, const CollectionDeps& deps) {
-  KR_CO_TRY(json answer, co_await status(deps));
-  co_return co_await reply(exchange, std::move(answer));
-}
-
 net::Task<void> show_blob(http::Exchange& exchange, const CollectionDeps& deps) {
   KR_CO_TRY(DigestName name, DigestName::parse(exchange.param(0)));
-  KR_CO_TRY(json answer, co_await explain(deps, std::move(name)));
-  co_return co_await reply(exchange, std::move(answer));
+  co_return co_await respond(exchange, explain(deps, std::move(name)));
 }
 
 net::Task<void> run_page(CollectionDeps deps, jobs::Run& run, std::vector<tasks::DueGarbage> due) {
@@ -197,7 +146,7 @@ net::Task<void> run_all(http::Exchange& exchange, const CollectionDeps& deps) {
 void add_collection_routes(http::Router& router, CollectionDeps deps) {
   const auto shared = std::make_shared<const CollectionDeps>(deps);
   router.add(http::Method::kGet, "/gc", http::Need::a_node(),
-             [shared](http::Exchange& exchange) { return show_status(exchange, *shared); });
+             [shared](http::Exchange& exchange) { return respond(exchange, status(*shared)); });
   router.add(http::Method::kPost, "/gc", http::Need::a_node(),
              [shared](http::Exchange& exchange) { return run_all(exchange, *shared); });
   router.add(http::Method::kGet, "/gc/blobs/<digest>", http::Need::a_node(),

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "src/admin/upkeep_messages.h"
 #include "src/base/json_fields.h"
 
 namespace kraken::admin {
@@ -15,6 +16,33 @@ void RepairWork::add(const RepairWork& other) {
   bytes_per_second += other.bytes_per_second;
   waits_for.insert(other.waits_for.begin(), other.waits_for.end());
   if (bytes_per_second > 0 && bytes_left > 0) eta_s = static_cast<double>(bytes_left) / bytes_per_second;
+}
+
+void GarbageSum::add(const GarbageSum& other) {
+  blobs += other.blobs;
+  bytes += other.bytes;
+  if (other.next_s && (!next_s || other.next_s < next_s)) next_s = other.next_s;
+}
+
+bool RepairProgress::has_moved_since(const RepairProgress& before) const {
+  const auto counts = [](const RepairProgress& at) {
+    return std::tie(at.epoch, at.shards.satisfied, at.copies_left, at.bytes_left, at.let_go_left, at.bytes_per_second,
+                    at.steps);
+  };
+  return counts(*this) != counts(before) ||
+         std::ranges::any_of(events, [](const auto& one) { return one.error.empty(); });
+}
+
+std::string RingStatus::pending_change() const {
+  if (!waits_for.empty() || changes.empty()) return waits_for;
+  return fmt::format("the hashstate's change to {} has not been adopted yet", fmt::join(changes, ", "));
+}
+
+std::string ClusterStatus::pending_ring_change() const {
+  std::string reason;
+  for (const NodeStatus& node : nodes)
+    if (!node.leaves && (reason.empty() || !node.ring.waits_for.empty())) reason = node.ring.pending_change();
+  return reason;
 }
 
 RingStatus ClusterStatus::newest_ring() const {
@@ -36,7 +64,7 @@ namespace kraken {
 
 KR_MESSAGES(admin::ClusterStatus, admin::NodeStatus, admin::RolloutStatus, admin::PeerSummary, admin::Events,
             admin::Checks, admin::AgentPull, admin::Pulls, admin::SwarmLook, admin::RightsState, admin::NodeRepairStart,
-            admin::RepairStart, admin::NodeRepairProgress, admin::RepairProgress, admin::RepairPlan,
-            nlohmann::ordered_json)
+            admin::RepairStart, admin::NodeRepairProgress, admin::RepairProgress, admin::RepairPlan, admin::GcStatus,
+            admin::BlobExplanation, admin::GcLine, admin::PendingTasks, nlohmann::ordered_json)
 
 }  // namespace kraken

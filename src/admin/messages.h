@@ -86,7 +86,8 @@ struct RepairStart {
   std::uint64_t epoch = 0;
   std::string cursor{};
   std::map<std::string, std::string> unreachable{};
-  void fields(this auto& s, auto each) { KR_REQUIRED(epoch, cursor, unreachable) }
+  std::string job{};
+  void fields(this auto& s, auto each) { KR_REQUIRED(epoch, cursor, unreachable) KR_SPARSE(job) }
 };
 
 struct RepairEvent {
@@ -99,7 +100,12 @@ struct NodeRepairProgress : RepairWork {
   std::uint64_t next = 0;
   std::vector<RepairEvent> events{};
   std::set<std::uint64_t> led{}, pending{};
-  void fields(this auto& s, auto each) { KR_REQUIRED(label, next, events, led, pending) s.work_fields(each); }
+  std::optional<RingStatus> ring{};
+  bool checks_files = false;
+  std::uint64_t checked_records = 0;
+  void fields(this auto& s, auto each) {
+    KR_REQUIRED(label, next, events, led, pending) KR_SPARSE(ring, checks_files, checked_records) s.work_fields(each);
+  }
 };
 
 struct RepairedShards {
@@ -112,7 +118,11 @@ struct RepairProgress : RepairWork {
   std::string why{}, cursor{};
   std::vector<RepairEvent> events{};
   RepairedShards shards{};
-  void fields(this auto& s, auto each) { KR_REQUIRED(satisfied, why, cursor, events, shards) s.work_fields(each); }
+  std::uint64_t steps = 0;  // changes while shards move or files are checked
+  bool has_moved_since(const RepairProgress& before) const;
+  void fields(this auto& s, auto each) {
+    KR_REQUIRED(satisfied, why, cursor, events, shards) KR_SPARSE(steps) s.work_fields(each);
+  }
 };
 
 struct RepairStep {

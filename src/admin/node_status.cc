@@ -41,12 +41,20 @@ std::string state_name(group::NodeState state) {
   return state == group::NodeState::kActive ? "active" : state == group::NodeState::kLeaving ? "leaving" : "dead";
 }
 
-RingStatus ring_status(const group::MembershipStatus& ring) {
+RingStatus ring_status(const group::MembershipStatus& ring, const StatusDeps& deps) {
   RingStatus out{ring.cluster,  ring.standing, ring.waits_for, ring.epoch, ring.satisfied, ring.shards,
                  ring.replicas, ring.settled,  ring.belong,    ring.here,  ring.filling,   ring.claimed};
   for (const group::RingNode& node : ring.nodes)
     out.nodes.push_back(
         {node.label, node.host, node.incarnation.hex(), state_name(node.state), node.port, node.weight, node.member});
+  if (ring.standing != "member") return out;
+  auto weights = deps.weights();
+  for (const group::RingNode& node : ring.nodes) {
+    if (!node.active()) continue;
+    const auto wanted = weights.extract(node.label);
+    if (!wanted || wanted.mapped() != node.weight) out.changes.insert(node.label);
+  }
+  for (const auto& [label, weight] : weights) out.changes.insert(label);
   return out;
 }
 
@@ -216,7 +224,7 @@ NodeStatus describe(const StatusDeps& deps, const Condition& condition) {
                  .blob_store = deps.blob_store,
                  .zone = deps.zone,
                  .roles = deps.roles,
-                 .ring = ring_status(membership),
+                 .ring = ring_status(membership, deps),
                  .resident_bytes = vitals::resident_bytes(),
                  .uploads = deps.uploads(),
                  .repair = deps.repair(),
@@ -244,6 +252,8 @@ NodeStatus describe(const StatusDeps& deps, const Condition& condition) {
 }
 
 }  // namespace
+
+RingStatus ring_status(const StatusDeps& deps) { return ring_status(deps.groups->membership(), deps); }
 
 NodeStatus node_status(const StatusDeps& deps) {
   NodeStatus out = describe(deps, deps.condition());

@@ -9,6 +9,7 @@ struct StatusDeps;
 
 /// With "shards" as this node sees them.
 NodeStatus node_status(const StatusDeps& deps);
+RingStatus ring_status(const StatusDeps& deps);
 
 /// Sets the gauges that say how this node is. Called before each scrape.
 void measure(const StatusDeps& deps);

@@ -93,6 +93,7 @@ std::string copies_wait(const ClusterStatus& status) {
   const std::uint64_t satisfied = repair.shards_satisfied;
   if (const auto lost = repair.without_copy; lost > 0) return fmt::format("{} blobs have no healthy replica", lost);
   if (const auto left = repair.copies_left; left > 0) return fmt::format("{} blob replicas remain to be copied", left);
+  if (std::string change = status.pending_ring_change(); !change.empty()) return change;
   if (all == 0 || satisfied < all) return fmt::format("repair is scanning {} of {} shards", all - satisfied, all);
   // Longer than it takes the others to see which disk of blobs it has.
   for (const NodeStatus& node : nodes)

@@ -1,6 +1,7 @@
 #include <algorithm>
 
 #include "src/admin/problems.h"
+#include "src/base/printable.h"
 
 namespace kraken::admin {
 
@@ -74,6 +75,16 @@ std::span<const ProblemKind> problem_kinds() {
        "Finish the recovery; see docs/operations/quorum-loss.md."},
   };
   return kAll;
+}
+
+std::string problem_text(const Problem& problem) {
+  const std::string& node = problem.node;
+  return printable((node.empty() ? "" : node + ": ") + problem.text);
+}
+
+std::string problem_next(const Problem& problem) {
+  const std::string& node = problem.node;
+  return printable(problem.next + (node.empty() ? "" : "  # on " + node));
 }
 
 const ProblemKind& problem_kind(std::string_view code) {

@@ -50,7 +50,8 @@ void add_shards(Problems& all, const std::vector<std::uint64_t>& without_leader)
 }
 
 void add_lost(Problems& all, const RepairStatus& repair) {
-  const auto lost = static_cast<std::ptrdiff_t>(repair.without_copy);
+  const auto lost =
+      std::max(static_cast<std::ptrdiff_t>(repair.without_copy), repair.lost ? std::ssize(*repair.lost) : 0);
   if (lost <= std::ranges::count(all, "no_copy", &Problem::code)) return;  // each has a problem of its own
   const std::string example = repair.lost && !repair.lost->empty() ? repair.lost->front() : "";
   all.push_back({"no_copy", "", kAllBlobs,

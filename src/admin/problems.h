@@ -22,6 +22,9 @@ struct ProblemKind {
 std::span<const ProblemKind> problem_kinds();
 /// A generic kind for a code that only a newer node knows.
 const ProblemKind& problem_kind(std::string_view code);
+/// For a terminal: its text, and the command to run with the place to run it.
+std::string problem_text(const Problem& problem);
+std::string problem_next(const Problem& problem);
 
 /// What it means that p2p.access is off while authentication is enabled.
 inline constexpr std::string_view kOpenPeers =

@@ -5,17 +5,23 @@
 #include <map>
 #include <set>
 
+#include "config/values.h"
+#include "http/request_info.h"
 #include "http/router.h"
 #include "http/url.h"
 #include "src/admin/ask_nodes.h"
+#include "src/admin/node_status.h"
+#include "src/admin/repair_jobs.h"
 #include "src/blobs/upkeep/hash_scrubber.h"
 #include "src/blobs/upkeep/scrubber.h"
+#include "src/jobs/routes.h"
+#include "src/net/deadline.h"
 #include "src/tasks/repair.h"
 
 namespace kraken::admin {
 namespace {
 
-using Shared = std::shared_ptr<const RepairDeps>;
+using Shared = SharedRepairDeps;
 
 constexpr std::size_t kEventsMax = 1000;   // of one node in one answer
 constexpr std::size_t kStepsMax = 10'000;
@@ -57,8 +63,8 @@ RepairWork work_of(const tasks::RepairStatus& status) {
           {status.waits_for.begin(), status.waits_for.end()}};
 }
 
-net::Task<NodeRepairStart> node_begin(Shared deps) {
-  deps->scrubber->now();
+net::Task<NodeRepairStart> node_begin(Shared deps, bool checks_files) {
+  if (checks_files) deps->scrubber->now();
   const std::uint64_t request = deps->repair->request();
   co_return NodeRepairStart{deps->cluster->self, deps->repair->status().epoch, request};
 }
@@ -69,6 +75,10 @@ net::Task<NodeRepairProgress> node_progress(Shared deps, Place from, std::string
   for (const tasks::RepairEvent& event : at.events) out.events.push_back({event.origin, event.digest.hex(), event.deleted ? "deleted" : "repaired", event.error});
   for (const metadata::ShardId shard : at.led) out.led.insert(shard.value());
   for (const metadata::ShardId shard : at.pending) out.pending.insert(shard.value());
+  const blobs::ScrubberStatus scrub = deps->scrubber->status();
+  out.ring = ring_status(*deps->cluster);
+  out.checks_files = scrub.is_requested;
+  out.checked_records = scrub.records;
   co_return out;
 }
 
@@ -82,9 +92,9 @@ net::Task<RepairPlan> node_plan(Shared deps, std::string origin) {
   co_return plan;
 }
 
-net::Task<RepairStart> cluster_begin(Shared deps) {
-  const Question question{.method = http::Method::kPost, .target = "/repair?scope=node"};
-  KR_CO_TRY(const auto answers, co_await ask_nodes(*deps->cluster, question, node_begin(deps)));
+net::Task<RepairStart> cluster_begin(Shared deps, bool checks_files) {
+  const Question question{.method = http::Method::kPost, .target = fmt::format("/repair?scope=node&files={}", checks_files)};
+  KR_CO_TRY(const auto answers, co_await ask_nodes(*deps->cluster, question, node_begin(deps, checks_files)));
   RepairStart out;
   Cursor cursor;
   for (const NodeRepairStart& node : answers.values) {
@@ -96,6 +106,20 @@ net::Task<RepairStart> cluster_begin(Shared deps) {
   co_return out;
 }
 
+/// What remains although the blobs match the current ring; empty: nothing.
+std::string unfinished_on_nodes(const std::vector<NodeRepairProgress>& nodes) {
+  for (const NodeRepairProgress& node : nodes)
+    if (node.ring && !node.ring->waits_for.empty()) return node.ring->waits_for;
+  for (const NodeRepairProgress& node : nodes) {
+    if (!node.ring) continue;
+    if (!node.ring->changes.empty()) return fmt::format("{}: {}", node.label, node.ring->pending_change());
+    if (node.ring->epoch == 0) return fmt::format("{0} is not a member; if it lost its disk, run `kraken repair replace {0}`", node.label);
+    if (!node.ring->settled || node.ring->filling == true) return "shards are still moving";
+    if (node.checks_files) return node.label + " is checking its files";
+  }
+  return {};
+}
+
 /// Why it is not done; empty: it is.
 std::string unfinished(const NodeAnswers<NodeRepairProgress>& answers, const RepairProgress& all, std::size_t led, std::size_t pending) {
   for (const NodeRepairProgress& node : answers.values)
@@ -103,7 +127,7 @@ std::string unfinished(const NodeAnswers<NodeRepairProgress>& answers, const Rep
   std::string silent;
   for (const auto& [label, error] : answers.errors) silent += (silent.empty() ? "; silent: " : ", ") + label;
   if (led < all.shards.total) return fmt::format("{} of {} shards have no leader that answers{}", all.shards.total - led, all.shards.total, silent);
-  if (pending == 0) return {};
+  if (pending == 0) return unfinished_on_nodes(answers.values);
   if (all.without_copy > 0 && all.copies_left == 0) return fmt::format("{} blobs have no good copy anywhere that answers: run `kraken repair images`", all.without_copy);
   if (!all.waits_for.empty() && all.copies_left == 0) return fmt::format("no answer from {}", fmt::join(all.waits_for, ", "));
   return fmt::format("{} shards are being walked; {} copies to make, {} to delete", pending, all.copies_left, all.let_go_left);
@@ -121,6 +145,7 @@ net::Task<RepairProgress> cluster_progress(Shared deps, Cursor cursor, std::stri
   for (NodeRepairProgress& node : answers.values) {
     cursor[node.label].event = node.next;
     all.add(node);
+    all.steps += node.checked_records + (node.ring ? node.ring->satisfied + node.ring->here.value_or(0) : 0);
     std::ranges::move(node.events, std::back_inserter(all.events));
     led.merge(node.led);
     pending.merge(node.pending);
@@ -128,6 +153,7 @@ net::Task<RepairProgress> cluster_progress(Shared deps, Cursor cursor, std::stri
   all.cursor = text_of(cursor);
   all.shards = {deps->shards, led.size() - std::min(led.size(), pending.size())};
   all.why = unfinished(answers, all, led.size(), pending.size());
+  if (all.why.empty() && answers.errors.contains(origin)) all.why = "no answer from " + origin;
   all.satisfied = all.why.empty();
   co_return all;
 }
@@ -143,8 +169,42 @@ net::Task<RepairPlan> cluster_plan(Shared deps, std::string origin) {
   co_return all;
 }
 
+/// On the runner's loop. Requests for the same blobs share a job. The cursor carries its ID, so that clients of earlier releases wait for it too.
+net::Task<RepairStart> begin_job(Shared deps, jobs::Record record, Duration patience) {
+  KR_CO_TRY(RepairStart start, co_await cluster_begin(deps, deps->runner->active(record.kind, record.subject) != nullptr));
+  auto run = deps->runner->active(record.kind, record.subject);
+  if (!run) {
+    KR_CO_TRY(run, co_await deps->runner->submit(record, std::bind_front(repair_job, deps, record.subject, patience)));
+  }
+  start.job = run->record.id;
+  start.cursor = start.job + "," + start.cursor;
+  co_return start;
+}
+
+/// On the runner's loop. Without the job, as after a restart, the nodes' own reports decide.
+net::Task<RepairProgress> job_progress(Shared deps, std::string cursor, std::string origin) {
+  const auto run = co_await deps->runner->find(cursor.substr(0, cursor.find(',')));
+  KR_CO_TRY(RepairProgress progress, co_await repair_progress(deps, cursor, std::move(origin)));
+  if (!run) co_return progress;
+  const jobs::Record& job = (*run)->record;
+  if (job.state == jobs::State::kCancelled) co_return fail(Code::kConflict, "the job was cancelled; the nodes go on repairing in the background");
+  if (job.is_active() && std::exchange(progress.satisfied, false)) progress.why = "the nodes are confirming the result";
+  progress.cursor = job.id + "," + progress.cursor;
+  progress.steps += job.done;
+  co_return progress;
+}
+
 net::Task<void> begin(http::Exchange& exchange, Shared deps) {
-  return is_for_this_node(exchange) ? respond(exchange, node_begin(deps)) : respond(exchange, cluster_begin(deps));
+  const http::RequestHead& head = exchange.request();
+  if (is_for_this_node(exchange)) return respond(exchange, node_begin(deps, head.query("files") != "false"));
+  const std::chrono::seconds patience(static_cast<std::uint32_t>(number(head.query("patience").value_or(""))));
+  const jobs::Record record{.kind = "repair", .subject = head.query("origin").value_or("").substr(0, 256), .by = http::actor_of(head)};
+  return respond(exchange, net::on(deps->runner->executor(), begin_job(deps, record, std::max(patience, kRepairPatience))));
+}
+
+net::Task<void> begin_scrub(http::Exchange& exchange, Shared deps) {
+  KR_CO_TRY(const bool dry_run, config::parse_boolean(exchange.request().query("dry_run").value_or("false")));
+  co_return co_await jobs::serve(exchange, *deps->runner, {.kind = "scrub", .dry_run = dry_run}, std::bind_front(scrub_job, deps));
 }
 
 net::Task<void> show(http::Exchange& exchange, Shared deps) {
@@ -154,13 +214,20 @@ net::Task<void> show(http::Exchange& exchange, Shared deps) {
   if (head.query("plan")) return respond(exchange, one ? node_plan(deps, origin) : cluster_plan(deps, origin));
   const Place from{number(head.query("request").value_or("")), number(head.query("after").value_or(""))};
   if (one) return respond(exchange, node_progress(deps, from, origin));
-  return respond(exchange, cluster_progress(deps, cursor_of(head.query("cursor").value_or("")), origin));
+  return respond(exchange, net::on(deps->runner->executor(), job_progress(deps, head.query("cursor").value_or(""), origin)));
 }
 
 }  // namespace
 
+net::Task<RepairStart> start_repair(Shared deps, bool checks_files) { return cluster_begin(std::move(deps), checks_files); }
+
+net::Task<RepairProgress> repair_progress(Shared deps, std::string_view cursor, std::string origin) {
+  return cluster_progress(std::move(deps), cursor_of(cursor), std::move(origin));
+}
+
 void add_repair_routes(http::Router& router, RepairDeps deps) {
   auto shared = std::make_shared<const RepairDeps>(std::move(deps));
+  router.add(http::Method::kPost, "/backup/scrub", http::Need::a_node(), [shared](http::Exchange& exchange) { return begin_scrub(exchange, shared); });
   router.add(http::Method::kPost, "/repair", http::Need::a_node(), [shared](http::Exchange& exchange) { return begin(exchange, shared); });
   router.add(http::Method::kGet, "/repair", http::Need::a_node(), [shared](http::Exchange& exchange) { return show(exchange, shared); });
 }
@@ -172,7 +239,7 @@ RepairStatus repair_status(const tasks::Repair& repair, const blobs::Scrubber& s
   const blobs::ScrubberStatus scrub = scrubber.status();
   return {work_of(status), status.shards_led, status.shards_satisfied, status.lost, status.copies_done, status.bytes_done, status.let_go_done,
           HashingStatus{after.has_value(), after ? std::optional(after->str()) : std::nullopt, hashing.position.finished_at, hashing.files, hashing.corrupt, hashing.unreadable},
-          ScrubStatus{scrub.running, scrub.rounds, scrub.files, scrub.orphans, scrub.left, scrub.entered, scrub.missing, scrub.waits}};
+          ScrubStatus{scrub.running, scrub.rounds, scrub.files, scrub.orphans, scrub.left, scrub.entered, scrub.missing, scrub.waits}, status.led, status.pending};
 }
 
 }  // namespace kraken::admin

@@ -2,7 +2,7 @@
 // /repair: blobs to where the ring wants them, now, and how far that is; for `kraken -origin origin0 -repair`. Any node answers for
 // the cluster: it asks every node, since each shard's leader repairs its own records.
 //
-//   POST /repair                                every node walks the shards that it leads, and scrubs its own store
+//   POST /repair                                starts the job (repair_jobs.h); takes origin, and patience in seconds
 //   GET  /repair?cursor=..[&origin=origin0]     what happened since, and whether it is done; origin: of records that it owns or holds
 //   GET  /repair?plan=1[&origin=origin0]        what there is to do
 //   ..&scope=node                               this node alone
@@ -14,11 +14,15 @@
 #include <string>
 #include <vector>
 
+#include "src/admin/messages.h"
 #include "src/admin/status.h"
 
 namespace kraken::blobs {
 class HashScrubber;
 class Scrubber;
+}
+namespace kraken::jobs {
+class Runner;
 }
 namespace kraken::tasks {
 class Repair;
@@ -31,7 +35,15 @@ struct RepairDeps {
   blobs::Scrubber* scrubber = nullptr;
   const StatusDeps* cluster = nullptr;
   std::uint32_t shards = 128;  // data shards of the cluster
+  jobs::Runner* runner = nullptr;
 };
+using SharedRepairDeps = std::shared_ptr<const RepairDeps>;
+
+inline constexpr std::chrono::seconds kRepairPatience{60};
+
+/// Every node scans the shards that it leads. With `checks_files` it also compares its files with their records.
+net::Task<RepairStart> start_repair(SharedRepairDeps deps, bool checks_files);
+net::Task<RepairProgress> repair_progress(SharedRepairDeps deps, std::string_view cursor, std::string origin);
 
 void add_repair_routes(http::Router& router, RepairDeps deps);
 

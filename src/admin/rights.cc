@@ -69,6 +69,27 @@ std::string asked(const http::Exchange& exchange, std::string_view key) {
   return exchange.request().query(key).value_or("");
 }
 
+/// A change that leaves the access in place is an error, so that no client takes it for a success.
+Result<> check_nothing_remains(const Strings& remains) {
+  if (remains.empty()) return {};
+  return fail(Code::kConflict, "the change is saved, but {}", fmt::join(remains, "; "));
+}
+
+/// Not an error, because the subject may be created later, or log in with a certificate or an issuer's token.
+void warn_if_unknown(const RightsDeps& deps, const Directory& directory, const std::string& subject, json& answer) {
+  const std::string name = subject.substr(subject.find(':') + 1);
+  const auto has_it = [&](const auto& member) {
+    return std::ranges::count(member.second, name) + std::ranges::count(member.second, subject) > 0;
+  };
+  if (subject.starts_with("user:") && !name.contains('/') && std::ranges::count(directory.users().names(), name) == 0 &&
+      !deps.gate->is_in_users_file(name))
+    answer["warning"] =
+        fmt::format("{} has no password; check the name, unless it logs in with a certificate", subject);
+  if (subject.starts_with("group:") && !name.contains('/') && name != "users" && name != "agents" &&
+      std::ranges::none_of(directory.groups(), has_it))
+    answer["warning"] = fmt::format("{} has no members yet; see `kraken group add`", subject);
+}
+
 // ---- certificates
 
 /// `name` is "<role>/<label>".
@@ -87,12 +108,19 @@ net::Task<void> revoke_certificate(http::Exchange& exchange, Shared deps) {
   const std::string name = asked(exchange, "name");
   const std::string role = name.substr(0, name.find('/'));
   const std::string label = name.substr(std::min(role.size() + 1, name.size()));
+  bool is_known = true;
   if (!key.empty()) {
     KR_CO_TRY(const Digest fingerprint, Digest::from_hex(key));
     KR_CO_CHECK(co_await put(deps, std::string(Directory::kRevokedKeys) + fingerprint.hex(), ""));
   } else if (!label.empty() && (role == "client" || role == "agent" || role == "node")) {
     if (role == "node" && label == deps->cluster->self)
       co_return fail(Code::kConflict, "a node cannot revoke itself; use another node with --host");
+    if (role == "node") is_known = std::ranges::count(deps->cluster->members(), label, &StatusMember::label) > 0;
+    if (role == "agent") {
+      const std::string row = access::AgentNames::row_of(label);
+      KR_CO_TRY(const auto rows, co_await list_settings(*deps->metadata, row, Read::kLinearizable));
+      is_known = !rows.empty() && rows.front().name == row;
+    }
     KR_CO_CHECK(co_await revoke_name(deps, name));
     // Frees the name, and makes enrolling again cost a token.
     if (role == "agent") KR_CO_CHECK(co_await put(deps, access::AgentNames::row_of(label), std::nullopt));
@@ -101,6 +129,8 @@ net::Task<void> revoke_certificate(http::Exchange& exchange, Shared deps) {
                    "specify a key, or a name of the form client/NAME, agent/NAME or node/LABEL");
   }
   KR_CO_TRY(json answer, co_await behind(deps, true));
+  if (!is_known)
+    answer["warning"] = fmt::format("no {} is registered as {}; check the name with `kraken status`", role, label);
   if (role == "node") std::erase(answer["behind"].get_ref<json::array_t&>(), json(label));
   co_return co_await say(exchange, answer);
 }
@@ -145,16 +175,21 @@ net::Task<void> delete_user(http::Exchange& exchange, Shared deps) {
   KR_CO_CHECK(co_await remove(deps, [&](std::string_view one) {
     return one == setting || one.ends_with(as_member) || one.contains(in_rules);
   }));
-  KR_CO_TRY(json answer, co_await behind(deps));
+  KR_CO_TRY(const json answer, co_await behind(deps));
   if (deps->gate->is_in_users_file(name))
-    answer["remains"].push_back(name + " can still log in through access.htpasswd; edit that file");
+    KR_CO_CHECK(check_nothing_remains({name + " can still log in through access.htpasswd; edit that file"}));
   co_return co_await say(exchange, answer);
 }
 
 net::Task<void> change_group(http::Exchange& exchange, Shared deps, bool enters) {
   KR_CO_TRY(std::string setting, Directory::member(asked(exchange, "name"), asked(exchange, "who")));
-  KR_CO_CHECK(co_await put(deps, std::move(setting), enters ? std::optional(std::string()) : std::nullopt));
-  KR_CO_TRY(const json answer, co_await behind(deps));
+  KR_CO_TRY(const Directory::Settings before, co_await settings_of(deps));
+  KR_CO_CHECK(co_await put(deps, setting, enters ? std::optional(std::string()) : std::nullopt));
+  KR_CO_TRY(json answer, co_await behind(deps));
+  if (enters) warn_if_unknown(*deps, Directory::of(before), asked(exchange, "who"), answer);
+  if (!enters && std::ranges::none_of(before, [&](const auto& one) { return one.first == setting; }))
+    answer["warning"] =
+        fmt::format("{} was not in group:{}; nothing changed", asked(exchange, "who"), asked(exchange, "name"));
   co_return co_await say(exchange, answer);
 }
 
@@ -219,7 +254,8 @@ net::Task<void> grant(http::Exchange& exchange, Shared deps) {
           return Result<>();
         }));
   }
-  KR_CO_TRY(const json answer, co_await behind(deps));
+  KR_CO_TRY(json answer, co_await behind(deps));
+  warn_if_unknown(*deps, Directory::of(settings), rule.to.front(), answer);
   co_return co_await say(exchange, answer);
 }
 
@@ -237,7 +273,8 @@ net::Task<void> revoke(http::Exchange& exchange, Shared deps) {
     return {};
   };
   KR_CO_CHECK(co_await change_rule(deps, name, change));
-  KR_CO_TRY(json answer, co_await behind(deps));
+  KR_CO_TRY(const json answer, co_await behind(deps));
+  Strings remains;
   // A name that matches the pattern and no narrower one.
   std::string example = rule.repositories.front();
   if (const auto stars = example.find("**"); stars != std::string::npos) example.replace(stars, 2, "*/*/*/*");
@@ -245,8 +282,9 @@ net::Task<void> revoke(http::Exchange& exchange, Shared deps) {
     const auto verb = access::verb_of(permission);
     const auto still =
         verb ? deps->gate->explain(access::escape_name(rule.to.front()), *verb, example) : access::Explanation{};
-    if (still.is_allowed) answer["remains"].push_back(fmt::format("{} is still {}", permission, still.lines.back()));
+    if (still.is_allowed) remains.push_back(fmt::format("{} is still {}", permission, still.lines.back()));
   }
+  KR_CO_CHECK(check_nothing_remains(remains));
   co_return co_await say(exchange, answer);
 }
 

@@ -9,18 +9,11 @@
 //   from others', serves again
 //                              (docs/design/consensus.md "State digests"); 409 if it is not fenced
 
-#include <string>
-
-namespace kraken::group {
-class Node;
-}
-namespace kraken::http {
-class Router;
-}
+#include "src/admin/status.h"
 
 namespace kraken::admin {
 
-/// `groups` outlives the server. `self`: this node's label.
-void add_ring_routes(http::Router& router, group::Node& groups, const std::string& self);
+/// `cluster` outlives the server.
+void add_ring_routes(http::Router& router, const StatusDeps& cluster);
 
 }  // namespace kraken::admin

@@ -110,6 +110,7 @@ struct StatusDeps {
   net::FilePool* pool = nullptr;
   std::function<bool()> is_listening;                            // on all ports
   std::function<std::map<std::string, std::string>()> settings;  // that must match on all nodes
+  std::function<std::map<std::string, double>()> weights;        // of the hashstate, by label
   Duration hashstate_grace{};                                    // how long hashstates may differ
   std::map<std::string, bool> backends;                          // by name: whether it is written
   std::function<std::string(const metadata::state::TaskRow&)> backend_of;  // empty: the task needs none

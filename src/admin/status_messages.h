@@ -57,10 +57,11 @@ struct RingStatus {
   std::optional<bool> filling{};
   std::optional<Strings> claimed{};
   std::vector<RingMember> nodes{};
-  void fields(this auto& s, auto each) {
-    KR_REQUIRED(cluster, epoch, settled, satisfied, shards, standing, replicas, nodes)
-    KR_SPARSE(belong, here, filling, waits_for, claimed)
-  }
+  std::set<std::string> changes{};  // the labels that this member's hashstate adds, removes or gives another weight
+  void fields(this auto& s, auto each){KR_REQUIRED(cluster, epoch, settled, satisfied, shards, standing, replicas,
+                                                   nodes) KR_SPARSE(belong, here, filling, waits_for, claimed, changes)}
+  /// Why the ring is not yet what this node's hashstate says; empty if it is.
+  std::string pending_change() const;
 };
 
 struct RolloutStatus {
@@ -227,9 +228,11 @@ struct RepairStatus : RepairWork {
   std::optional<std::uint64_t> copies_done{}, bytes_done{}, let_go_done{};  // these and the rest: of one node only
   std::optional<HashingStatus> hashing{};
   std::optional<ScrubStatus> scrub{};
+  std::optional<std::set<std::uint64_t>> led{}, pending{};  // shards, and those of them that are not satisfied
   void fields(this auto& s, auto each) {
     s.work_fields(each);
-    KR_REQUIRED(shards_led, shards_satisfied) KR_SPARSE(lost, copies_done, bytes_done, let_go_done, hashing, scrub)
+    KR_REQUIRED(shards_led, shards_satisfied)
+    KR_SPARSE(lost, copies_done, bytes_done, let_go_done, hashing, scrub, led, pending)
   }
 };
 
@@ -341,6 +344,8 @@ struct ClusterStatus {
   }
   /// Its epoch is 0 if no node has a ring.
   RingStatus newest_ring() const;
+  /// See RingStatus::pending_change.
+  std::string pending_ring_change() const;
   bool has_problem(std::string_view code) const;
   /// All but the system shard. `repair.shards_led` misses a shard that is between two leaders.
   std::uint64_t shards_to_repair() const;

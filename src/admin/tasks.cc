@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <charconv>
-#include <nlohmann/json.hpp>
 
 #include "http/request_info.h"
+#include "src/admin/ask_nodes.h"
+#include "src/admin/upkeep_messages.h"
+#include "src/jobs/routes.h"
 #include "src/net/deadline.h"
 #include "src/net/parallel.h"
 #include "src/tasks/backend_repair.h"
@@ -13,7 +15,6 @@ namespace kraken::admin {
 namespace {
 
 using metadata::state::Task;
-using nlohmann::json;
 
 constexpr std::uint32_t kPage = 1000;
 constexpr std::size_t kShownMax = 1000;
@@ -61,22 +62,20 @@ net::Task<OfShard> tasks_of(metadata::Client* metadata, metadata::ShardId shard,
   }
 }
 
-json json_of(const Shown& shown, const TaskDeps& deps) {
+PendingTask pending_task(const Shown& shown, const TaskDeps& deps) {
   const auto& row = shown.task.row;
-  json out{{"id", shown.task.key.id()},
-           {"shard", shown.shard.value()},
-           {"kind", metadata::state::name(row.kind)},
-           {"age_s", std::chrono::duration<double>(shown.age).count()},
-           {"failures", row.failures}};
-  if (!row.repository.str().empty()) out["repository"] = row.repository.str();
-  if (!row.tag.str().empty()) out["tag"] = row.tag.str();
   const Digest& digest = row.digest == Digest() ? row.manifest : row.digest;
-  if (digest != Digest()) out["digest"] = digest.str();
-  if (!row.target.empty()) out["target"] = row.target_name();
-  if (!row.error.empty()) out["error"] = row.error;
-  if (deps.backend_of)
-    if (std::string name = deps.backend_of(row); !name.empty()) out["backend"] = std::move(name);
-  return out;
+  return {.id = shown.task.key.id(),
+          .kind = std::string(metadata::state::name(row.kind)),
+          .shard = shown.shard.value(),
+          .failures = row.failures,
+          .age_s = std::chrono::duration<double>(shown.age).count(),
+          .repository = row.repository.str(),
+          .tag = row.tag.str(),
+          .digest = digest == Digest() ? "" : digest.str(),
+          .target = std::string(row.target_name()),
+          .error = row.error,
+          .backend = deps.backend_of ? deps.backend_of(row) : ""};
 }
 
 net::Task<void> list(http::Exchange& exchange, const TaskDeps& deps) {
@@ -92,17 +91,17 @@ net::Task<void> list(http::Exchange& exchange, const TaskDeps& deps) {
   for (std::uint32_t i = 0; i < shards.count(); ++i) questions.push_back(tasks_of(deps.metadata, shards.at(i), limit));
   auto answers = co_await net::parallel(std::move(questions), kShardsAtOnce);
   std::vector<Shown> all;
-  json out{{"tasks", json::array()}, {"kinds", json::object()}, {"more", false}};
+  PendingTasks out;
   for (auto& answer : answers) {
     if (!answer) co_return std::unexpected(std::move(answer).error());
     std::ranges::move(answer->oldest, std::back_inserter(all));
-    for (const auto& [kind, count] : answer->kinds) out["kinds"][kind] = out["kinds"].value(kind, 0ULL) + count;
-    if (answer->more) out["more"] = true;
+    for (const auto& [kind, count] : answer->kinds) out.kinds[kind] += count;
+    if (answer->more) out.more = true;
   }
-  if (all.size() > limit) out["more"] = true;
+  if (all.size() > limit) out.more = true;
   keep_oldest(all, limit);
-  for (const Shown& shown : all) out["tasks"].push_back(json_of(shown, deps));
-  co_return co_await exchange.reply(200, {{"Content-Type", "application/json"}}, out.dump() + "\n");
+  for (const Shown& shown : all) out.tasks.push_back(pending_task(shown, deps));
+  co_return co_await respond(exchange, ready(std::move(out)));
 }
 
 net::Task<void> show_repair(http::Exchange& exchange, const TaskDeps& deps) {
@@ -114,7 +113,9 @@ net::Task<void> show_repair(http::Exchange& exchange, const TaskDeps& deps) {
 net::Task<void> start_repair(http::Exchange& exchange, const TaskDeps& deps) {
   if (deps.repair == nullptr) co_return fail(Code::kNotFound, "no backend is configured\n");
   const http::RequestHead& head = exchange.request();
-  auto starting = deps.repair->start(*deps.runner, http::actor_of(head), head.query("dry_run") == "1");
+  const std::string flag = head.query("dry_run").value_or("0");
+  KR_CO_TRY(const bool dry_run, flag == "0" || flag == "1" ? flag == "1" : jobs::dry_run_of(head));
+  auto starting = deps.repair->start(*deps.runner, http::actor_of(head), dry_run);
   KR_CO_CHECK(co_await net::on(deps.runner->executor(), std::move(starting)));
   co_return co_await show_repair(exchange, deps);
 }

@@ -308,9 +308,13 @@ class Running final : public Agent {
     constexpr Backoff kRetry{1s, kPresence};
     std::uint32_t failures = 0;  // while the cluster is not there yet
     bool was_reachable = false;
+    std::string address_problem;
     bool is_cluster_ready = false;  // by the last response, which saves two requests
     for (;;) {
-      KR_CO_TRY(const Condition::Seen seen, co_await condition_.look(is_cluster_ready));
+      if (const std::string problem = own_->now().problem; std::exchange(address_problem, problem) != problem && !problem.empty())
+        log::warn("agent.not_reachable", "what=\"{}\"", problem);
+      KR_CO_TRY(Condition::Seen seen, co_await condition_.look(is_cluster_ready));
+      if (seen.lacks.empty()) seen.lacks = address_problem;
       const std::string address = options_.host.empty() ? config_.agent.host : options_.host;
       if (const std::string before = std::exchange(listed_as_, address); !before.empty() && before != address)
         KR_CO_CHECK(co_await cluster_.tell_all(presence(before, {}, true)));

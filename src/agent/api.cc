@@ -10,6 +10,8 @@
 #include "http/router.h"
 #include "src/agent/sources/local_sources.h"
 #include "src/agent/scheduler_config.h"
+#include "src/agent/swarm_messages.h"
+#include "src/base/json_fields.h"
 #include "src/base/vitals.h"
 #include "src/registry/answers.h"
 
@@ -164,23 +166,19 @@ net::Task<void> get_blacklist(Api api, http::Exchange& exchange) {
 }
 
 net::Task<void> get_swarm(Api api, http::Exchange& exchange) {
-  using json = nlohmann::ordered_json;
   std::optional<Digest> only;
   if (const auto named = exchange.request().query("digest")) {
     KR_CO_TRY(only, Digest::parse(*named));
   }
   KR_CO_TRY(const auto torrents, co_await api.scheduler->torrents(only));
-  json all = json::array();
-  for (const p2p::TorrentStatus& one : torrents) {
-    json neighbours = json::array();
-    for (const auto& [peer, share, from, to] : one.neighbours)
-      neighbours.push_back({{"peer_id", peer.peer_id.hex()}, {"ip", peer.ip}, {"origin", peer.origin}, {"share", share}, {"bytes_from", from}, {"bytes_to", to}});
-    all.push_back({{"digest", one.digest.str()}, {"repository", one.ns}, {"bytes", one.bytes}, {"bytes_here", one.bytes_here},
-                   {"bytes_from_origins", one.bytes_from_origins}, {"bytes_from_peers", one.bytes_from_peers}, {"bytes_given", one.bytes_given},
-                   {"complete", one.is_complete}, {"map", one.map}, {"waits_for", one.waits_for}, {"neighbours", std::move(neighbours)}});
-  }
   KR_CO_TRY(const auto self, co_await api.scheduler->options());
-  std::string body = json{{"peer_id", self.peer_id.hex()}, {"ip", self.host}, {"torrents", std::move(all)}}.dump(-1, ' ', false, json::error_handler_t::replace) + "\n";
+  SwarmSample sample{self.peer_id.hex(), self.host};
+  for (const p2p::TorrentStatus& one : torrents) {
+    sample.torrents.push_back({one.digest.str(), one.ns, one.bytes, one.bytes_here, one.bytes_from_origins, one.bytes_from_peers, one.bytes_given,
+                               one.is_complete, one.map, std::string(one.waits_for)});
+    for (const auto& [peer, share, from, to] : one.neighbours) sample.torrents.back().neighbours.push_back({peer.peer_id.hex(), peer.ip, peer.origin, share, from, to});
+  }
+  std::string body = message_text(sample) + "\n";
   co_return co_await exchange.reply(200, {{"Content-Type", "application/json"}}, std::move(body));
 }
 

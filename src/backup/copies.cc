@@ -1,7 +1,6 @@
 #include "src/backup/copies.h"
 
 #include "src/backup/content.h"
-#include "src/backup/operations.h"
 #include "src/blobs/upkeep/hash_scrubber.h"
 
 namespace kraken::backup {
@@ -52,19 +51,6 @@ net::Task<bool> CopyChecker::is_corrupt(Digest digest) {
         {{"digest", digest.str()}, {"node", node}, {"replaced", is_replaced}}));
   }
   co_return has_corrupt && !has_intact;
-}
-
-net::Task<Json> scrub(Job& job) {
-  std::vector<std::string> failures;
-  const auto ring = job.cluster.blobs.ring();
-  for (const auto& node : ring->members()) {
-    if (job.request.dry_run) break;
-    const auto started = co_await post_to_node(job, node.label, "/scrub", std::chrono::seconds(10));
-    if (!started) failures.push_back(fmt::format("{} ({})", node.label, started.error().detail));
-  }
-  if (!failures.empty())
-    co_return fail(Code::kUnavailable, "the scrub has started on all nodes except {}", fmt::join(failures, ", "));
-  co_return Json{{"nodes", ring->size()}};
 }
 
 }  // namespace kraken::backup

@@ -352,7 +352,7 @@ net::Task<> check_earlier_backups(Job& job, const Location& location, const Stat
 
 }  // namespace
 
-net::Task<Json> create(Job& job) {
+net::Task<CreateResult> create(Job& job) {
   KR_CO_TRY(const State before, co_await read_state(job.metadata));
   if (before.restoring && !before.restoring->complete)
     co_return fail(Code::kConflict, "the restore of {0} is unfinished; run `kraken backup restore {0}` again",
@@ -380,9 +380,7 @@ net::Task<Json> create(Job& job) {
   if (summary.is_partial())
     co_return fail(Code::kIo, "backup {} is incomplete: {}. {}Run `kraken status` and `kraken repair images`",
                    summary.id, creation.losses(), job.request.dry_run ? "" : "All other images were saved. ");
-  Json result = summary_json(summary, job.request.dry_run ? "planned" : "complete", 0);
-  result["location"] = location.name();
-  co_return result;
+  co_return CreateResult{overview_of(summary, job.request.dry_run ? "planned" : "complete", 0), location.name()};
 }
 
 }  // namespace kraken::backup

@@ -57,19 +57,19 @@ struct TestPulls {
 
 }  // namespace
 
-net::Task<Json> drill(Job& job) {
+net::Task<RestoreResult> drill(Job& job) {
   if (job.cluster.label != kDrillLabel)
     co_return fail(Code::kInvalidArgument, "a drill needs the private node that `kraken backup drill` starts");
   KR_CO_TRY(const Location location, co_await Location::open(job, Location::Access::kRead));
   KR_CO_TRY(const Set set, co_await location.select());
   KR_CO_TRY(Contents contents, co_await location.load(set));
   contents.settings.clear();  // their rules would open the private node to others
-  KR_CO_TRY(Json result, co_await restore_contents(job, location, set, contents, true));
+  KR_CO_TRY(RestoreResult result, co_await restore_contents(job, location, set, contents, true));
   job.progress = {.phase = "pulling images"};
   TestPulls pulls{.job = job};
   KR_CO_CHECK(co_await job.scan(contents.repositories, [&](Records& records) { return pulls.run(records); }));
   KR_CO_CHECK(co_await location.stamp(set.summary.id, "drilled"));
-  result["pulled_bytes"] = job.progress.bytes;
+  result.pulled_bytes = job.progress.bytes;
   co_return result;
 }
 

@@ -47,8 +47,8 @@ std::uint64_t unix_now() {
   return static_cast<std::uint64_t>(std::chrono::system_clock::to_time_t(system_clock().wall()));
 }
 
-Json time_json(std::uint64_t unix_seconds) {
-  if (unix_seconds == 0 || unix_seconds > (std::uint64_t{1} << 37)) return nullptr;
+std::optional<std::string> time_text(std::uint64_t unix_seconds) {
+  if (unix_seconds == 0 || unix_seconds > (std::uint64_t{1} << 37)) return std::nullopt;
   return fmt::format("{:%FT%TZ}", fmt::gmtime(static_cast<std::time_t>(unix_seconds)));
 }
 

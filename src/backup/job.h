@@ -28,7 +28,8 @@ net::Task<> for_each_item(std::vector<T>& items, std::size_t width, auto work) {
 
 std::uint64_t unix_now();
 /// RFC 3339, or null for 0.
-Json time_json(std::uint64_t unix_seconds);
+std::optional<std::string> time_text(std::uint64_t unix_seconds);
+inline Json time_json(std::uint64_t unix_seconds) { return encode_json(time_text(unix_seconds)); }
 
 class Job {
  public:

@@ -79,7 +79,7 @@ struct Sweep {
 
 }  // namespace
 
-net::Task<Json> prune(Job& job) {
+net::Task<PruneResult> prune(Job& job) {
   const config::Backup& settings = job.cluster.config.backup;
   KR_CO_TRY(const Location location, co_await Location::open(job, Location::Access::kChange));
   KR_CO_TRY(const auto sets, co_await location.list());
@@ -107,10 +107,10 @@ net::Task<Json> prune(Job& job) {
       return std::erase_if(state.recent, [&](const Recent& recent) { return expires(recent.summary.id); }) > 0;
     }));
   KR_CO_CHECK(co_await sweep.run());
-  co_return Json{{"kept_backups", plan.kept.size()},
-                 {"deleted_backups", plan.expired.size()},
-                 {"deleted_blobs", sweep.blobs},
-                 {"deleted_bytes", sweep.bytes}};
+  co_return PruneResult{.kept_backups = plan.kept.size(),
+                        .deleted_backups = plan.expired.size(),
+                        .deleted_blobs = sweep.blobs,
+                        .deleted_bytes = sweep.bytes};
 }
 
 }  // namespace kraken::backup

@@ -230,7 +230,7 @@ net::Task<bool> enable_collection(Job& job, Parts repositories) {
 
 }  // namespace
 
-net::Task<Json> repair(Job& job) {
+net::Task<RepairResult> repair(Job& job) {
   const auto location = co_await Location::open(job, Location::Access::kRead);
   if (!location && (!job.request.location.empty() || location.error().code == Code::kCancelled))
     co_return std::unexpected(location.error());
@@ -255,11 +255,11 @@ net::Task<Json> repair(Job& job) {
     KR_CO_TRY(const bool is_enabled, co_await enable_collection(job, repositories));
     if (is_enabled) collection = "resumed";
   }
-  co_return Json{{"refilled_blobs", refill.refilled},
-                 {"lost_blobs", refill.damage.blobs()},
-                 {"corrupt_copies", refill.copies.corrupt_copies},
-                 {"collection", collection},
-                 {"problems", problems}};
+  co_return RepairResult{.refilled_blobs = refill.refilled,
+                         .lost_blobs = refill.damage.blobs(),
+                         .corrupt_copies = refill.copies.corrupt_copies,
+                         .collection = collection,
+                         .problems = problems};
 }
 
 }  // namespace kraken::backup

@@ -42,7 +42,7 @@ class Restore {
   Restore(Job& job, const Location& location, const Set& set, Contents contents)
       : job_(job), location_(location), set_(set), contents_(std::move(contents)) {}
 
-  net::Task<Json> run(bool must_be_full) {
+  net::Task<RestoreResult> run(bool must_be_full) {
     KR_CO_CHECK(client_.require_version(3, "restoring a backup"));
     KR_CO_CHECK(co_await choose_mode(must_be_full));
     KR_CO_TRY(const auto backends, co_await report_dependencies(job_, set_.summary, contents_));
@@ -60,20 +60,20 @@ class Restore {
     CatalogWriter catalog(job_, recovery_ && request_.as.empty() ? std::optional(lost_ms_) : std::nullopt);
     KR_CO_CHECK(co_await restore_catalog(catalog));
     if (!request_.dry_run) KR_CO_CHECK(co_await end());
-    co_return Json{{"id", set_.summary.id},
-                   {"cluster", own_marker(job_.cluster).title()},
-                   {"full", recovery_ && !is_partial()},
-                   {"recovery", recovery_.has_value()},
-                   {"rehearsal", is_rehearsal_},
-                   {"depends_on", backends},
-                   {"corrupt_copies", copies_.corrupt_copies},
-                   {"tags", catalog.tags},
-                   {"manifests", catalog.manifests},
-                   {"blobs", blobs_},
-                   {"copied_bytes", bytes_},
-                   {"overwritten", catalog.overwritten},
-                   {"conflicts", catalog.conflicts},
-                   {"problems", contents_.damage}};
+    co_return RestoreResult{.id = set_.summary.id,
+                            .cluster = own_marker(job_.cluster).title(),
+                            .full = recovery_ && !is_partial(),
+                            .recovery = recovery_.has_value(),
+                            .rehearsal = is_rehearsal_,
+                            .depends_on = backends,
+                            .corrupt_copies = copies_.corrupt_copies,
+                            .tags = catalog.tags,
+                            .manifests = catalog.manifests,
+                            .blobs = blobs_,
+                            .copied_bytes = bytes_,
+                            .overwritten = catalog.overwritten,
+                            .conflicts = catalog.conflicts,
+                            .problems = contents_.damage};
   }
 
  private:
@@ -440,13 +440,13 @@ class Restore {
 
 }  // namespace
 
-net::Task<Json> restore_contents(Job& job, const Location& location, const Set& set, Contents contents,
-                                 bool must_be_full) {
+net::Task<RestoreResult> restore_contents(Job& job, const Location& location, const Set& set, Contents contents,
+                                          bool must_be_full) {
   Restore restoring(job, location, set, std::move(contents));
   co_return co_await restoring.run(must_be_full);
 }
 
-net::Task<Json> restore(Job& job) {
+net::Task<RestoreResult> restore(Job& job) {
   KR_CO_TRY(const Location location, co_await Location::open(job, Location::Access::kRead));
   KR_CO_TRY(const Set set, co_await location.select());
   KR_CO_TRY(Contents contents, co_await location.load(set));

@@ -232,7 +232,7 @@ class Reconciliation {
 
 }  // namespace
 
-net::Task<Json> resume(Job& job) {
+net::Task<ResumeResult> resume(Job& job) {
   KR_CO_TRY(const State known, co_await read_state(job.metadata));
   if (known.restoring && !known.restoring->complete && !job.request.force)
     co_return fail(
@@ -243,14 +243,18 @@ net::Task<Json> resume(Job& job) {
   const bool writes = takes_over && !job.request.dry_run;
   Reconciliation reconciliation(job, known.restoring.value_or(Restoring()), writes);
   if (known.restoring) KR_CO_CHECK(co_await reconciliation.run());
+  if (known.restoring && !takes_over && !job.request.dry_run)
+    co_return fail(Code::kConflict,
+                   "nothing has resumed: this is a rehearsal, because the cluster that was backed up may still run. If "
+                   "that cluster is gone, run `kraken backup resume --take-over` (kraken 0.4.0 or later)");
   if (writes)
     KR_CO_CHECK(co_await update_state(
         job.metadata, [](State& changed) { return std::exchange(changed.restoring, std::nullopt).has_value(); }));
   if (writes && job.request.take_over) KR_CO_CHECK(co_await take_over_location(job, known));
-  co_return Json{{"was_paused", known.restoring.has_value()},
-                 {"rehearsal", !takes_over},
-                 {"different", reconciliation.different},
-                 {"missing", reconciliation.missing}};
+  co_return ResumeResult{.was_paused = known.restoring.has_value(),
+                         .rehearsal = !takes_over,
+                         .different = reconciliation.different,
+                         .missing = reconciliation.missing};
 }
 
 }  // namespace kraken::backup

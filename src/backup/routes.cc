@@ -5,6 +5,7 @@
 #include "config/values.h"
 #include "http/router.h"
 #include "src/backup/content.h"
+#include "src/backup/messages.h"
 #include "src/backup/service.h"
 #include "src/blobs/upkeep/hash_scrubber.h"
 
@@ -37,17 +38,14 @@ net::Task<> run_operation(Service& service, const Cluster& cluster, net::FilePoo
   const std::string operation = run.record.subject;
   Job job(cluster, pool, std::move(request), &run);
   const auto result = co_await service.run(operation, job);
-  Json last{{"event", result ? "result" : "failed"},
-            {"schema", fmt::format("kraken.backup_{}/1", operation)},
-            {"asked", {{"node", cluster.label}, {"at", time_json(unix_now())}}},
-            {"dry_run", job.request.dry_run}};
-  last.update(result ? *result : Json{{"code", info(result.error().code).name}, {"text", result.error().detail}});
-  last.emplace("problems", Json::array());
-  run.set_result(last);
+  run.set_result(last_event(operation, cluster.label, job.request.dry_run, result));
   KR_CO_CHECK(result);
   for (const auto& field : result->items())
     if (field.value().is_number_unsigned()) run.record.counts[field.key()] = field.value();
   run.record.phase.clear();
+  if (const auto problems = result->value("problems", std::vector<std::string>());
+      !problems.empty() && !job.request.dry_run)
+    co_return fail(Code::kCorrupt, "{}", problems.front());
   co_return Result<>();
 }
 

@@ -1,7 +1,5 @@
 #include "src/backup/service.h"
 
-#include <thread>
-
 #include "config/cron.h"
 #include "consensus/group/node.h"
 #include "src/backup/backend_survey.h"
@@ -10,7 +8,7 @@
 #include "src/base/events.h"
 #include "src/base/log.h"
 #include "src/base/metrics.h"
-#include "src/jobs/runner.h"
+#include "src/jobs/scheduler.h"
 #include "storage/backend/backends.h"
 
 namespace kraken::backup {
@@ -18,16 +16,31 @@ namespace {
 
 using namespace std::chrono_literals;
 
+constexpr Duration kCancelTimeout = 1min;  // outlasts the lease of a dead node
 constexpr std::uint64_t kRetrySeconds = 15 * 60;
 constexpr std::uint64_t kOverdueSeconds = 3600;
 constexpr std::uint64_t kVerifySeconds = 6 * 24 * 3600;  // so that a daily schedule verifies at least weekly
 
-net::Task<Json> cancel(Job& job) {
+net::Task<CancelResult> cancel(Job& job) {
   KR_CO_TRY(const State state, co_await update_state(job.metadata, [](State& known) {
               return known.lease && !std::exchange(known.lease->cancelled, true);
             }));
   if (!state.lease) co_return fail(Code::kNotFound, "no backup operation is running");
-  co_return Json{{"operation", state.lease->operation}, {"node", state.lease->node}};
+  const Lease cancelled = *state.lease;
+  for (const MonotonicTime deadline = system_clock().monotonic() + kCancelTimeout;
+       system_clock().monotonic() < deadline;) {
+    KR_CO_CHECK(co_await net::sleep_for(250ms));
+    KR_CO_TRY(const State now, co_await read_state(job.metadata));
+    if (!now.lease || !now.lease->cancelled) co_return CancelResult{cancelled.operation, cancelled.node, true};
+  }
+  co_return fail(Code::kUnavailable, "{} has not stopped `{}` yet; see `kraken status`", cancelled.node,
+                 cancelled.operation);
+}
+
+template <auto operation>
+net::Task<Json> encoded(Job& job) {
+  KR_CO_TRY(const auto result, co_await operation(job));
+  co_return encode_json(result);
 }
 
 struct Operation {
@@ -36,8 +49,9 @@ struct Operation {
   bool needs_lease = true;
 };
 constexpr Operation kOperations[] = {
-    {"create", create}, {"ls", list, false}, {"verify", verify}, {"prune", prune},          {"restore", restore},
-    {"resume", resume}, {"drill", drill},    {"repair", repair}, {"cancel", cancel, false}, {"scrub", scrub, false}};
+    {"create", encoded<create>}, {"ls", encoded<list>, false},  {"verify", encoded<verify>},
+    {"prune", encoded<prune>},   {"restore", encoded<restore>}, {"resume", encoded<resume>},
+    {"drill", encoded<drill>},   {"repair", encoded<repair>},   {"cancel", encoded<cancel>, false}};
 
 }  // namespace
 
@@ -120,15 +134,11 @@ Service::Service(Cluster cluster, LocalState& state, net::Event& settings, net::
   publish_metrics();
 }
 
-void Service::start() {
-  scope_.spawn("backup.state", follow_state());
-  scope_.spawn("backup.schedule", keep_schedule());
-}
+void Service::start() { scope_.spawn("backup.state", follow_state()); }
 
 void Service::stop() {
   is_stopping_ = true;
   changed_.notify();
-  for (int i = 0; i < 200 && is_busy_; ++i) std::this_thread::sleep_for(10ms);
   scope_.stop_and_wait();
 }
 
@@ -140,13 +150,7 @@ net::Task<Json> Service::run(std::string operation, Job& job) {
       .service = *this, .operation = *found, .job = job, .needs_lease = found->needs_lease && !job.request.dry_run};
   if (!supervisor.needs_lease) co_return co_await supervisor.run();
 
-  // The operation of a client that was just interrupted needs a moment to end.
-  for (int attempt = 0; is_busy_.exchange(true); ++attempt) {
-    if (attempt == 40)
-      co_return fail(Code::kConflict, "{} is running another backup operation; wait, or run `kraken backup cancel`",
-                     cluster_.label);
-    KR_CO_CHECK(co_await net::sleep_for(100ms));
-  }
+  KR_CO_TRY(const auto lock, co_await cluster_.runner.lock("backup"));
   auto result = co_await supervisor.run();
   if (result) {
     log::info("backup.done", "operation={} result={}", operation, json_text(*result));
@@ -157,7 +161,6 @@ net::Task<Json> Service::run(std::string operation, Job& job) {
   if (supervisor.has_lease)
     std::ignore =
         co_await release(operation, job, result ? std::nullopt : std::optional(result.error()));  // or it expires
-  is_busy_ = false;
   co_return result;
 }
 
@@ -229,35 +232,42 @@ std::uint64_t Service::due_at(const State& state) const {
       std::chrono::system_clock::to_time_t(cron->next(WallTime(std::chrono::seconds(state.scheduled_at)))));
 }
 
-net::Task<> Service::keep_schedule() {
-  while (!is_stopping_) {
-    KR_CO_CHECK(co_await net::sleep_for(5s));
-    if (!cluster_.metadata.keeps_settings() || !cluster_.groups.status(group::kSystemShard).serving) continue;
-    if (const auto done = co_await run_if_due(); !done)
-      log::debug("backup.schedule", "error=\"{}\"", done.error().detail);
-  }
-  co_return Result<>();
+jobs::ClusterSchedule Service::schedule() {
+  const auto status = [this]() -> std::optional<jobs::ScheduleStatus> {
+    const auto cron = config::Cron::parse(cluster_.config.backup.schedule);
+    if (!cron) return std::nullopt;
+    const State state = state_.get();
+    const WallTime next = cron->next(system_clock().wall());
+    return jobs::ScheduleStatus{"backup",
+                                "create",
+                                (cron->next(next) - next) / 1ms,
+                                static_cast<std::int64_t>(state.succeeded_at) * 1000,
+                                static_cast<std::int64_t>(due_at(state)) * 1000,
+                                state.restoring ? "a restore is in progress" : ""};
+  };
+  return {"backup", "create", std::bind_front(&Service::is_due, this), std::bind_front(&Service::run_scheduled, this),
+          status};
 }
 
-net::Task<> Service::run_if_due() {
+net::Task<bool> Service::is_due() {
+  if (!cluster_.metadata.keeps_settings() || !cluster_.groups.status(group::kSystemShard).serving) co_return false;
   const State state = state_.get();
-  if (state.lease) co_return co_await drop_expired_lease(cluster_.metadata);
-  if (cluster_.config.backup.schedule.empty() || state.restoring) co_return Result<>();
+  if (state.lease) KR_CO_CHECK(co_await drop_expired_lease(cluster_.metadata));
+  if (state.lease || cluster_.config.backup.schedule.empty() || state.restoring) co_return false;
   const std::uint64_t now = unix_now();
   if (state.scheduled_at == 0 || state.scheduled_at > now + kOverdueSeconds) {  // a new schedule, or a clock was wrong
     KR_CO_CHECK(co_await update_state(cluster_.metadata,
                                       [&](State& known) { return std::exchange(known.scheduled_at, now) != now; }));
-    co_return Result<>();
+    co_return false;
   }
   const bool has_just_failed =
       state.failure && state.failure->operation == "create" && now - state.failure->at < kRetrySeconds;
-  if (now < due_at(state) || has_just_failed) co_return Result<>();
-  KR_CO_CHECK(co_await cluster_.runner.run({.kind = "backup", .subject = "create", .by = "schedule"},
-                                           std::bind_front(&Service::run_scheduled, this, state, now)));
-  co_return Result<>();
+  co_return now >= due_at(state) && !has_just_failed;
 }
 
-net::Task<> Service::run_scheduled(State state, std::uint64_t now, jobs::Run& own) {
+net::Task<> Service::run_scheduled(jobs::Run& own) {
+  const State state = state_.get();
+  const std::uint64_t now = unix_now();
   Job job(cluster_, pool_, {}, &own, true);
   const auto created = co_await run("create", job);
   if (!created && created.error().code == Code::kDiskFull) {
@@ -296,7 +306,8 @@ std::string Service::status() const {
                       {"rehearsal", restoring->is_rehearsal},
                       {"since", time_json(restoring->since)}};
   for (const Recent& one : state.recent)
-    out["recent"].push_back(summary_json(one.summary, one.damaged ? "damaged" : "complete", one.verified_at));
+    out["recent"].push_back(
+        encode_json(overview_of(one.summary, one.damaged ? "damaged" : "complete", one.verified_at)));
   return json_text(out);
 }
 

@@ -8,6 +8,7 @@
 #include "src/backup/cluster.h"
 #include "src/backup/request.h"
 #include "src/backup/state.h"
+#include "src/jobs/scheduler.h"
 #include "src/net/event.h"
 #include "src/net/file_pool.h"
 #include "src/net/scope.h"
@@ -32,7 +33,8 @@ class Service {
   Service(Cluster cluster, LocalState& state, net::Event& settings, net::Executor executor);
 
   void start();
-  /// Cancels operations, and gives them a moment to release the lease. Not on a loop.
+  jobs::ClusterSchedule schedule();
+  /// Cancels operations, which release the lease while the runner stops. Not on a loop.
   void stop();
   /// `agents` lists those that report to this node.
   void add_routes(http::Router& router, std::function<std::vector<AgentAddress>()> agents);
@@ -53,9 +55,8 @@ class Service {
   net::Task<> release(std::string operation, const Job& job, std::optional<Error> error);
   net::Task<> refresh();
   net::Task<> follow_state();
-  net::Task<> keep_schedule();
-  net::Task<> run_if_due();
-  net::Task<> run_scheduled(State state, std::uint64_t now, jobs::Run& own);
+  net::Task<bool> is_due();
+  net::Task<> run_scheduled(jobs::Run& own);
   /// In Unix seconds; 0 without a schedule.
   std::uint64_t due_at(const State& state) const;
   void publish_metrics() const;
@@ -64,7 +65,6 @@ class Service {
   LocalState& state_;
   net::Event& settings_;
   net::FilePool pool_{4, 1024, "backup"};
-  std::atomic<bool> is_busy_{false};  // with an operation that needs the lease
   std::atomic<bool> is_stopping_{false};
   net::Event changed_;  // the node is stopping, or an operation has ended
   std::mutex mutex_;

@@ -36,7 +36,7 @@ struct Verification {
 
 }  // namespace
 
-net::Task<Json> verify(Job& job) {
+net::Task<VerifyResult> verify(Job& job) {
   const std::uint64_t percent = job.request.sample.value_or(100);
   if (percent > 100) co_return fail(Code::kInvalidArgument, "the sample must be from 0% to 100%");
   KR_CO_TRY(const Location location, co_await Location::open(job, Location::Access::kRead));
@@ -71,11 +71,7 @@ net::Task<Json> verify(Job& job) {
     co_return fail(Code::kCorrupt,
                    "backup {} is damaged: {}. `kraken backup create` replaces damaged blobs that the cluster still has",
                    id, fmt::join(contents.damage, "; "));
-  co_return Json{{"id", id},
-                 {"blobs", set.summary.blobs},
-                 {"depends_on", backends},
-                 {"hashed_blobs", verification.hashed},
-                 {"hashed_bytes", job.progress.bytes}};
+  co_return VerifyResult{id, set.summary.blobs, verification.hashed, job.progress.bytes, backends};
 }
 
 }  // namespace kraken::backup

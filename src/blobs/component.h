@@ -59,7 +59,9 @@ class Component {
   std::size_t owners_count() const { return std::min(options_.max_replica, ring_.get()->size()); }
   std::size_t write_quorum() const { return owners_count() / 2 + 1; }
   /// Earlier releases know neither piece hashes nor growing blobs.
-  bool shares_growing_blobs() const { return metadata_.knows(4); }
+  bool shares_growing_blobs() const {
+    return metadata_.knows(4) || (metadata_.knows(3) && options_.all_nodes_upgraded());
+  }
 
  protected:
   /// A pointer to the component that keeps the whole service alive.

@@ -70,6 +70,7 @@ struct Options {
   std::uint32_t write_backs_max = 8;               // of this node at a time
   std::uint64_t short_of_space_bytes = 1u << 30;   // with less than this above the reserve, space is short
   std::function<bool(const std::string& label)> responds = [](const std::string&) { return true; };  // as of the last second
+  std::function<bool()> all_nodes_upgraded = [] { return false; };                                     // the same
 };
 
 struct Stat {

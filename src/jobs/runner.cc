@@ -48,6 +48,25 @@ net::Task<std::shared_ptr<Run>> Runner::submit(Record record, Job job, bool has_
   co_return run;
 }
 
+std::shared_ptr<Run> Runner::active(std::string_view kind, std::string_view subject) const {
+  for (const auto& [id, run] : runs_)
+    if (run->record.kind == kind && run->record.subject == subject && run->record.is_active() && run->check())
+      return run;
+  return nullptr;
+}
+
+net::Task<Runner::Lock> Runner::lock(std::string name) {
+  for (const MonotonicTime deadline = system_clock().monotonic() + kCancelGrace; !locks_[name].expired();) {
+    if (system_clock().monotonic() > deadline)
+      co_return fail(Code::kConflict, "{} is running another {} operation; wait, or cancel it (`kraken job ls`)", node_,
+                     name);
+    KR_CO_CHECK(co_await net::sleep_for(100ms));
+  }
+  const Lock held = std::make_shared<bool>();
+  locks_[name] = held;
+  co_return held;
+}
+
 net::Task<Record> Runner::run(Record record, Job job) {
   KR_CO_TRY(const auto run, co_await submit(std::move(record), std::move(job)));
   while (!run->is_closed_) KR_CO_CHECK(co_await run->wait());

@@ -24,6 +24,12 @@ class Runner {
   /// Starts a job. An empty `record.id` is generated, and a known one returns that run. With `has_reader`, the output
   /// waits for its first read. kOverloaded.
   net::Task<std::shared_ptr<Run>> submit(Record record, Job job, bool has_reader = false);
+  /// The run of this kind and subject that is active on this node, if there is one.
+  std::shared_ptr<Run> active(std::string_view kind, std::string_view subject) const;
+  /// Held by a job while no other on this node may hold the same.
+  using Lock = std::shared_ptr<void>;
+  /// Waits a few seconds, because a job that was just cancelled needs them to end. kConflict.
+  net::Task<Lock> lock(std::string name);
   /// Starts a job and waits for its end.
   net::Task<Record> run(Record record, Job job);
   /// A run on this node that is active or has just ended. kNotFound.
@@ -47,6 +53,7 @@ class Runner {
   metadata::Client& metadata_;
   const Clock& clock_;
   std::map<std::string, std::shared_ptr<Run>> runs_;  // by ID
+  std::map<std::string, std::weak_ptr<void>> locks_;
   bool is_stopping_ = false;
   net::Scope upkeep_;
   net::Scope scope_;

@@ -35,6 +35,7 @@ std::int64_t Scheduler::Entry::due_ms(ShardId shard, std::int64_t now_ms) const 
 
 void Scheduler::start() {
   for (std::size_t i = 0; i < entries_.size(); ++i) scope_.spawn("jobs.schedule", keep_polling(i));
+  for (const ClusterSchedule& schedule : cluster_schedules_) scope_.spawn("jobs.schedule", keep_polling(schedule));
 }
 
 void Scheduler::leadership(ShardId shard, bool leads) {
@@ -62,6 +63,16 @@ net::Task<> Scheduler::keep_polling(std::size_t index) {
     KR_CO_CHECK(co_await net::sleep_for(pause));
     const auto polled = co_await poll(index);
     if (!polled) log::debug("jobs.not_scheduled", "error=\"{}\"", polled.error().detail);
+  }
+}
+
+net::Task<> Scheduler::keep_polling(ClusterSchedule schedule) {
+  const Record request{.kind = schedule.kind, .subject = schedule.subject, .by = "schedule"};
+  for (;;) {
+    KR_CO_CHECK(co_await net::sleep_for(5s));
+    const auto is_due = co_await schedule.is_due();
+    if (!is_due) log::debug("jobs.not_scheduled", "error=\"{}\"", is_due.error().detail);
+    if (is_due.value_or(false)) std::ignore = co_await runner_.run(request, schedule.job);  // or it stays due
   }
 }
 
@@ -159,6 +170,8 @@ net::Task<std::vector<ScheduleStatus>> Scheduler::status() {
     }
     all.push_back(std::move(one));
   }
+  for (const ClusterSchedule& schedule : cluster_schedules_)
+    if (auto one = schedule.status()) all.push_back(*std::move(one));
   co_return all;
 }
 

@@ -20,6 +20,15 @@ struct Schedule {
   ShardJob job;
 };
 
+/// For a job that runs once for the whole cluster, and whose owner stores when it last ran.
+struct ClusterSchedule {
+  std::string kind;
+  std::string subject;
+  std::function<net::Task<bool>()> is_due;  // on this node
+  Job job;
+  std::function<std::optional<ScheduleStatus>()> status;  // none: it is not configured
+};
+
 class Scheduler {
  public:
   /// Each with the time since which this node leads it.
@@ -30,6 +39,7 @@ class Scheduler {
 
   /// REQUIRES: before start().
   void add(Schedule schedule) { entries_.push_back({std::move(schedule), unix_ms(clock_)}); }
+  void add_for_cluster(ClusterSchedule schedule) { cluster_schedules_.push_back(std::move(schedule)); }
   // From any thread; stop() not from a loop.
   void start();
   void stop() { scope_.stop_and_wait(); }
@@ -55,6 +65,7 @@ class Scheduler {
   };
 
   net::Task<> keep_polling(std::size_t index);
+  net::Task<> keep_polling(ClusterSchedule schedule);
   /// Reads the replicated times, and registers the schedule if it is new or has changed.
   net::Task<> sync(Entry& entry);
   std::vector<metadata::ShardId> due_shards(const Entry& entry) const;
@@ -65,6 +76,7 @@ class Scheduler {
   metadata::Client& metadata_;
   const Clock& clock_;
   std::vector<Entry> entries_;
+  std::vector<ClusterSchedule> cluster_schedules_;
   mutable std::mutex mutex_;  // guards led_
   LedShards led_;
   net::Scope scope_;  // last

@@ -128,6 +128,14 @@ Result<OwnAddresses> own_addresses(const OwnAddressOptions& options, const HostV
   } else if (!tellable.empty()) {
     out.told.text = has(tellable, last) ? last : tellable.front();
   }
+  // An address of no interface may be forwarded here, but not to loopback.
+  const std::string& told = out.told.text;
+  if (!told.empty() && !config::is_loopback(told) && !config::is_every_address(host) && !has(own, told) &&
+      (has(view.interfaces, told) || beyond_this_host(own).empty()))
+    out.problem = fmt::format(
+        "it advertises {} but listens on {}, so no peer can download from it. {}", told, fmt::join(own, ", "),
+        options.beyond_loopback ? "Set agent.host to an address that peers can reach"
+                                : "Set tls.dir, or tls.server.disabled: true on a trusted network");
   return out;
 }
 

@@ -43,6 +43,7 @@ struct ToldAddress {
 struct OwnAddresses {
   ListenAddresses::Set listen;
   ToldAddress told;
+  std::string problem{};  // why nobody can connect to `told`
   friend bool operator==(const OwnAddresses&, const OwnAddresses&) = default;
 };
 

@@ -75,6 +75,7 @@ void BackgroundJobs::add_schedules() {
     return metadata::expire_tag_history(*metadata_.client, shard);
   };
   scheduler->add({.kind = "tag-history", .job = expire});
+  scheduler->add_for_cluster(backup->schedule());
   for (const std::string& remote : replication->names())
     scheduler->add({.kind = "replicate",
                     .subject = remote,

@@ -126,6 +126,8 @@ void Health::add_content_problems(admin::Condition& out) const {
   add("content", runtime_.label + ":tasks", jobs_.executor->failures());
   add("content", "webhooks", jobs_.notifier->failures());
   add("no_copy", runtime_.label + ":evicted blobs", storage_.blobs->losses());
+  for (const auto* remotes : {&config_.remotes, &config_.build_index.remotes})
+    for (const config::Remote& remote : *remotes) add("remote", remote.name, remote.wrong);
   if (!external_.backends) return;
   for (const auto& [place, failure] : external_.backends->setup_failures()) {
     if (place->is_written) {

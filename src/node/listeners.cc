@@ -70,8 +70,8 @@ http::Router Servers::admin_router() {
     const std::string why = health_.not_serving();
     return exchange.reply(why.empty() ? 200 : 503, {{"Content-Type", "text/plain; charset=utf-8"}}, (why.empty() ? "OK" : why) + "\n");
   });
-  admin::add_ring_routes(router, *metadata_.groups, runtime_.label);
-  admin::add_repair_routes(router, {.repair = jobs_.repair.get(), .scrubber = jobs_.scrubber.get(), .cluster = &status_, .shards = metadata_.shards.count()});
+  admin::add_ring_routes(router, status_);
+  admin::add_repair_routes(router, {.repair = jobs_.repair.get(), .scrubber = jobs_.scrubber.get(), .cluster = &status_, .shards = metadata_.shards.count(), .runner = jobs_.runner.get()});
   console::add_routes(router, {.status = status_,
                                .images = {metadata_.client.get(), registry_manifests_.get(), storage_.registry_blobs.get(), registry_referrers_.get()},
                                .rates = &rates_,

@@ -48,7 +48,7 @@ Result<> Servers::open() {
                     .ring = membership_.ring(),
                     .client = *runtime_.client,
                     .admin_addresses = metadata_.ways(config_.admin.port),
-                    .executor = runtime_.jobs_loop->executor()});
+                    .runner = *jobs_.runner});
   pause_relay_ = std::make_unique<PauseRelay>(external_.backends ? external_.backends->pauses() : backend::Pauses(),
                                               *runtime_.client, membership_.ring(), runtime_.label,
                                               metadata_.ways(config_.origin.port), runtime_.loops->at(0).executor());
@@ -96,6 +96,11 @@ admin::StatusDeps Servers::status_deps() {
   status.pool = runtime_.pool.get();
   status.is_listening = [this] { return health_.is_listening(); };
   status.settings = [this] { return health_.settings(); };
+  status.weights = [this] {
+    std::map<std::string, double> weights;
+    for (const config::Member& member : membership_.hashstate()) weights[member.label] = member.weight;
+    return weights;
+  };
   status.hashstate_grace = config_.raft.adopt_after;
   if (external_.backends)
     for (const auto& place : external_.backends->places()) status.backends[place->name] |= place->is_written;

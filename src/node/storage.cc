@@ -37,6 +37,7 @@ Result<void> Storage::open() {
   options.backends = external_.backends.get();
   options.upload_ttl = config_.blobs.upload_ttl;
   options.responds = [this](const std::string& label) { return metadata_.liveness->answers(label); };
+  options.all_nodes_upgraded = [this] { return all_nodes_upgraded_.load(); };
   blobs = std::make_unique<blobs::Service>(std::move(options), membership_.ring(), *files, *metadata_.client, *peers,
                                            *runtime_.loops);
   registry_blobs = std::make_unique<proxy::ClusterBlobs>(*blobs, *runtime_.client, runtime_.label,
@@ -57,7 +58,17 @@ Result<void> Storage::open() {
   return {};
 }
 
+/// Sharing growing blobs needs new binaries, but stores nothing that would prevent a rollback.
+net::Task<> Storage::watch_upgrade() {
+  while (!metadata_.client->knows(4)) {
+    all_nodes_upgraded_ = metadata_.groups->membership().rollout.waits_for.empty();
+    KR_CO_CHECK(co_await net::sleep_for(std::chrono::milliseconds(500)));
+  }
+  co_return Result<>();
+}
+
 void Storage::start() {
+  runtime_.watching->spawn("node.upgrade", watch_upgrade());
   if (importer) importer->start();
   if (external_.backend_health) runtime_.watching->spawn("node.backends", external_.backend_health->run());
 }

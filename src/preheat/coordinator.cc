@@ -60,7 +60,8 @@ net::Task<> Coordinator::loop() {
       if (!runs.insert(ended.extract(job.id)).inserted) runs[job.id] = std::make_shared<Run>();
       steps.push_back(advance(job, runs[job.id]));
     }
-    for (const auto& [id, run] : ended) run->is_abandoned = true;
+    for (const auto& [id, run] : ended)
+      if (run->fetch) run->fetch->stop({Code::kCancelled, "the job has ended or moved to another node"});
     if (leads && (!ended.empty() || round % 600 == 0)) steps.push_back(jobs_.prune());
     const auto results = co_await net::parallel(std::move(steps), 16);
     for (const auto& result : results)
@@ -77,9 +78,11 @@ net::Task<> Coordinator::advance(Job job, std::shared_ptr<Run> run) {
     run->nodes =
         Progress{.finished = true, .error = "the request that created this job was interrupted; start it again"};
   } else if (!run->nodes && fetching_ < kImagesAtOnce) {
+    // The job's own row is its record, because it outlives this leader.
+    const jobs::Record record{.kind = "preheat", .subject = job.image, .by = job.by, .is_listed = false};
+    KR_CO_TRY(run->fetch, co_await deps_.runner.submit(record, std::bind_front(&Coordinator::fetch, this, job, run)));
     ++fetching_;
     run->nodes.emplace();
-    scope_.spawn("preheat.fetch", fetch(job, run));
   }
   if (job.summary.on_nodes) KR_CO_CHECK(co_await fleet_.collect(job.id, run->agents));
 
@@ -123,23 +126,23 @@ Summary Coordinator::summarize(const Job& job, const Run& run) {
   return summary;
 }
 
-net::Task<> Coordinator::fetch(Job job, std::shared_ptr<Run> run) {
-  Result<> result = co_await try_fetch(job, *run);
-  for (int attempt = 1; attempt < kAttempts && !result && result.error().retryable() && !run->is_abandoned; ++attempt) {
-    KR_CO_CHECK(co_await net::sleep_for(kRetryAfter));
-    result = co_await try_fetch(job, *run);
+net::Task<> Coordinator::fetch(Job job, std::shared_ptr<Run> run, jobs::Run& own) {
+  Result<> result = co_await try_fetch(job, *run, own);
+  for (int attempt = 1; attempt < kAttempts && !result && result.error().retryable() && own.check(); ++attempt) {
+    result = co_await net::sleep_for(kRetryAfter);
+    if (result) result = co_await try_fetch(job, *run, own);
   }
   --fetching_;
-  if (!result && result.error().code == Code::kCancelled) {
+  if (!result && (result.error().code == Code::kCancelled || !own.check())) {
     run->nodes.reset();
   } else {
     run->nodes->finished = true;
     if (!result) run->nodes->error = result.error().to_string();
   }
-  co_return Result<>();
+  co_return result;
 }
 
-net::Task<> Coordinator::try_fetch(const Job& job, Run& run) {
+net::Task<> Coordinator::try_fetch(const Job& job, Run& run, const jobs::Run& own) {
   KR_CO_TRY(const auto repository, Repository::parse(job.repository));
   KR_CO_TRY(const auto digest, Digest::parse(job.digest));
   const std::string platform = job.platform.empty() ? std::string(registry::kAllPlatforms) : job.platform;
@@ -150,7 +153,7 @@ net::Task<> Coordinator::try_fetch(const Job& job, Run& run) {
   while (!missing.empty()) {
     std::size_t pending = 0;
     for (auto blob = missing.begin(); blob != missing.end() && pending < kBlobsAtOnce;) {
-      if (run.is_abandoned) co_return fail(Code::kCancelled, "the job has ended or moved to another node");
+      KR_CO_CHECK(own.check());
       const auto fetched = co_await fetch_to_owners(deps_.blobs, deps_.is_up, repository, blob->first);
       if (fetched) {
         run.nodes->done_bytes += blob->second;

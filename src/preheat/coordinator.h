@@ -12,7 +12,7 @@ class Coordinator {
  public:
   /// The references and interfaces live until stop().
   Coordinator(Jobs& jobs, Fleet& fleet, const Deps& deps)
-      : jobs_(jobs), fleet_(fleet), deps_(deps), scope_(deps.executor) {}
+      : jobs_(jobs), fleet_(fleet), deps_(deps), scope_(deps.runner.executor()) {}
   void start();
   void stop() { scope_.stop_and_wait(); }
 
@@ -22,13 +22,13 @@ class Coordinator {
     const MonotonicTime began = system_clock().monotonic();
     std::optional<Progress> nodes;  // none: waits for its turn
     Sightings agents;
-    bool is_abandoned = false;
+    std::shared_ptr<jobs::Run> fetch;
   };
 
   net::Task<> loop();
   net::Task<> advance(Job job, std::shared_ptr<Run> run);
-  net::Task<> fetch(Job job, std::shared_ptr<Run> run);
-  net::Task<> try_fetch(const Job& job, Run& run);
+  net::Task<> fetch(Job job, std::shared_ptr<Run> run, jobs::Run& own);
+  net::Task<> try_fetch(const Job& job, Run& run, const jobs::Run& own);
   static Summary summarize(const Job& job, const Run& run);
 
   Jobs& jobs_;

@@ -32,7 +32,7 @@ struct Deps {
   const ring::CurrentRing& ring;
   http::Client& client;
   ring::Addresses admin_addresses;
-  net::Executor executor;
+  kraken::jobs::Runner& runner;  // stops first
 };
 
 struct Service final : kraken::jobs::ClusterJobs {

@@ -142,9 +142,23 @@ net::Task<bool> Repair::Impl::is_abandoned(Digest digest) {
   co_return blobs::awaits_collection(needs) && (!is_recent || lost_from_images.contains(digest));
 }
 
-net::Task<void> Repair::Impl::recheck_losses() {
+net::Task<bool> Repair::Impl::is_lost(Digest digest) {
   const auto ring = blobs.ring();
   const auto in_ring = [&ring](const std::string& label) { return ring->find(label) != nullptr; };
+  KR_CO_TRY(const auto found, co_await metadata.get_blob(digest, false, metadata::Read::kLocal));
+  const auto& row = found.row;
+  if (!row || !has_no_copy(*row, blobs::plan(*row, ring->owners(digest, blobs.max_replica()), in_ring, live(), evicting))) co_return false;
+  const auto abandoned = co_await is_abandoned(digest);
+  co_return !abandoned.value_or(false);
+}
+
+net::Task<void> Repair::Impl::recheck_losses() {
+  for (const Digest& digest : std::set(lost_while_leading)) {
+    const auto still = co_await is_lost(digest);
+    if (still.value_or(true)) continue;
+    lost_while_leading.erase(digest);
+    publish();
+  }
   const auto shards = led;  // leadership may change during a read
   for (const auto& [shard, state] : shards) {
     if (!state->last) continue;
@@ -153,15 +167,9 @@ net::Task<void> Repair::Impl::recheck_losses() {
     if (lost.size() == kLostKept) digests.clear();  // they may have been counted already
     digests.insert(lost.begin(), lost.end());
     for (const Digest& digest : digests) {
-      const auto found = co_await metadata.get_blob(digest, false, metadata::Read::kLocal);
-      if (!found) break;
-      const auto& row = found->row;
-      bool is_lost = row && has_no_copy(*row, blobs::plan(*row, ring->owners(digest, blobs.max_replica()), in_ring, live(), evicting));
-      if (is_lost) {
-        const auto abandoned = co_await is_abandoned(digest);
-        is_lost = !abandoned.value_or(false);
-      }
-      if (is_lost != lost.contains(digest)) want(*state, Duration::zero());
+      const auto is_lost_now = co_await is_lost(digest);
+      if (!is_lost_now) break;
+      if (*is_lost_now != lost.contains(digest)) want(*state, Duration::zero());
     }
   }
   co_return Result<>();
@@ -290,17 +298,20 @@ void Repair::Impl::publish() {
   std::set<std::string> waits_for;
   std::array<std::uint64_t, 4> by_copies{};
   for (const auto& [shard, state] : led) {
+    status.led.insert(shard.value());
+    if (!state->last || state->last->epoch != status.epoch || state->last->open > 0) status.pending.insert(shard.value());
     status.copies_left += state->copies_left;
     status.bytes_left += state->bytes_left;
     status.let_go_left += state->let_go_left;
     if (!state->last) continue;
-    if (state->last->epoch == status.epoch && state->last->open == 0) ++status.shards_satisfied;
     status.without_copy += state->last->without_copy;
     for (const Digest& digest : state->last->lost)
       if (status.lost.size() < kLostKept) status.lost.push_back(digest.str());
     for (std::size_t i = 0; i < by_copies.size(); ++i) by_copies[i] += state->last->by_copies[i];
     waits_for.insert(state->last->waits_for.begin(), state->last->waits_for.end());
   }
+  status.shards_satisfied = status.led.size() - status.pending.size();
+  for (const Digest& digest : lost_while_leading) status.lost.push_back(digest.str());
   status.waits_for.assign(waits_for.begin(), waits_for.end());
   for (const auto& [label, store] : stores) {
     if (!store) status.silent.push_back(label);
@@ -340,7 +351,9 @@ void Repair::stop() { impl_->scope.stop_and_wait(); }
 void Repair::leadership(metadata::ShardId shard, bool leads) {
   impl_->loop.post([impl = impl_, shard, leads] {
     if (!leads) {
-      impl->led.erase(shard);
+      const auto former = impl->led.extract(shard);
+      if (former && former.mapped()->last && impl->lost_while_leading.size() < kLostKept)
+        impl->lost_while_leading.merge(former.mapped()->last->lost);
       impl->publish();  // or the old and the new leader both count the shard
     } else if (const auto [at, is_new] = impl->led.try_emplace(shard); is_new) {
       at->second = std::make_shared<Impl::Led>();

@@ -13,6 +13,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -56,6 +57,7 @@ struct RepairStatus {
   std::uint64_t epoch = 0;
   std::size_t shards_led = 0;
   std::size_t shards_satisfied = 0;  // of them: the last walk, of this epoch, found nothing to do
+  std::set<std::uint64_t> led, pending;  // the same as sets; pending: not satisfied
   std::uint64_t copies_left = 0, bytes_left = 0, let_go_left = 0;
   std::uint64_t copies_done = 0, bytes_done = 0, let_go_done = 0;  // since the process began
   std::uint64_t without_copy = 0;    // records that nobody has a good copy of

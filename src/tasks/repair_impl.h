@@ -63,6 +63,7 @@ struct Repair::Impl : std::enable_shared_from_this<Impl> {
   net::Task<void> probe();
   /// Asks for a walk of each shard in which a blob was lost, or a lost one has returned.
   net::Task<void> recheck_losses();
+  net::Task<bool> is_lost(Digest digest);
   /// Of a blob without a copy: whether its images were deleted, so that its loss no longer matters.
   net::Task<bool> is_abandoned(Digest digest);
   net::Task<void> probe_one(std::string label, std::shared_ptr<net::Latch> asked);
@@ -108,6 +109,7 @@ struct Repair::Impl : std::enable_shared_from_this<Impl> {
   blobs::Evicting evicting;
   std::set<std::string> strangers;                       // labels out of the ring that records name
   std::set<Digest> lost_from_images;  // a manifest referenced them when their loss was found
+  std::set<Digest> lost_while_leading;  // still reported: the next leader knows of them only after its first scan
   std::size_t running = 0;
   MonotonicTime probe_at{};                              // when the nodes are asked again
   MonotonicTime copy_at{};                               // when the next copy may begin, by bytes_per_second

@@ -9,6 +9,8 @@
 namespace kraken::blob {
 
 inline constexpr const char* kStoreIdFile = "store_id";
+inline constexpr const char* kLockFile = "lock";
+inline constexpr const char* kRepairTemporary = ".repair";  // left by an offline repair that was killed
 
 std::filesystem::path blob_path(const std::filesystem::path& root, const Digest& digest);
 /// kNotFound if `root` has never been opened as a store. Blocks.

@@ -84,7 +84,7 @@ Result<std::unique_ptr<Store>> Store::open(Options options) {
                 "{} and {} are on different filesystems, so uploads cannot be renamed into place; put them on the same filesystem",
                 o.path.string(), o.uploads_path.string());
   }
-  KR_TRY(store->lock_, file::open(o.path / "lock", O_RDWR | O_CREAT));
+  KR_TRY(store->lock_, file::open(o.path / kLockFile, O_RDWR | O_CREAT));
   if (::flock(store->lock_.get(), LOCK_EX | LOCK_NB) != 0) {
     return fail(Code::kConflict, "the blob store {} is in use by another process; stop it, or set a different blobs.path",
                 o.path.string());
@@ -112,6 +112,7 @@ Result<> Store::load_id() {
 }
 
 Result<> Store::remove_leftovers() {
+  std::remove((options_.path / kRepairTemporary).c_str());
   std::error_code ec;
   std::size_t removed = 0;
   for (std::filesystem::directory_iterator at(options_.uploads_path, ec), end; !ec && at != end; at.increment(ec)) {

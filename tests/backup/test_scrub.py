@@ -45,8 +45,8 @@ def test_commands_find_and_replace_corrupt_files(kraken: str) -> None:
 
         corrupt(second)
         assert site.run("repair", "images", "--dry-run").returncode == 6 and not is_intact(second)
-        site.command("repair", "scrub")
-        wait_for(lambda: is_intact(second) and site.hashing()["finished_unix"], 30, "the scrub replaces the file")
+        assert "replaced 1 corrupt file" in site.command("repair", "scrub")
+        assert is_intact(second) and site.hashing()["finished_unix"]
         for command in (["repair", "images"], ["backup", "restore", "--yes"]):
             for path in paths:
                 corrupt(path)

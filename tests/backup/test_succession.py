@@ -32,7 +32,7 @@ def test_a_rehearsal_changes_nothing_until_it_takes_over(kraken: str) -> None:
         assert (app.push(make_image("test"), "test"), app.delete("v1")) == (201, 202)
         spare.backup("restore", "--yes")
         spare.backup("verify")
-        assert "--take-over" in spare.command("backup", "resume", "--yes") and "--take-over" in spare.refused(1, "create")
+        assert "--take-over" in spare.refused(1, "resume", "--yes") and "--take-over" in spare.refused(1, "create")
         wait_for(lambda: not spare.has_layer(image), 30, "the spare evicts what the bucket has")
         assert (files_in(live.location, live.backend.root), live.webhook.told()) == before and copy.tags() == ["v1"]
 
@@ -52,7 +52,7 @@ def test_the_same_addresses_do_not_outweigh_a_later_backup(kraken: str) -> None:
         site.restart(wipe=True)
         assert not site.backup("restore", "--yes")["rehearsal"]
         hidden.rename(later)
-        assert site.backup("resume", "--yes")["rehearsal"] and "restore_paused" in site.problems()
+        assert "rehearsal" in site.refused(1, "resume", "--yes") and "restore_paused" in site.problems()
 
 
 def test_nobody_keeps_permissions_that_nobody_gave(kraken: str) -> None:

@@ -282,7 +282,6 @@ def test_add_a_node(kraken):
         before = Copies(cluster, digests)
         with Clients(nodes[:3], digests) as clients:
             rolling_restart(cluster, nodes, entries_of(nodes), clients)
-            wait_for(lambda: epoch(nodes[0]) == 2, 120, "the ring with origin3 is adopted")
             lines = [line for label in ("origin0", "origin1", "origin2", "origin3") for line in repair(cluster, label)]
         assert not clients.refused, clients.refused[:3]
         after = check_placed(cluster, digests, nodes)
@@ -307,7 +306,6 @@ def test_remove_a_node(kraken):
         wait_for(lambda: Copies(cluster, digests).total() == 2 * len(digests), 60, "two copies of each")
         with Clients(nodes[:3], digests) as clients:
             rolling_restart(cluster, nodes[:3], entries_of(nodes[:3]), clients)
-            wait_for(lambda: epoch(nodes[0]) == 2, 120, "the ring without origin3 is adopted")
             for label in ("origin0", "origin1", "origin2"):
                 repair(cluster, label)
         nodes[3].stop()
@@ -363,7 +361,6 @@ def test_change_of_capacity(kraken):
         before = Copies(cluster, digests)
         with Clients(nodes, digests) as clients:
             rolling_restart(cluster, nodes, entries_of(nodes, [30000, 30000, 60000]), clients)
-            wait_for(lambda: epoch(nodes[0]) == 2, 120, "the ring with the new weight is adopted")
             for label in ("origin0", "origin1", "origin2"):
                 repair(cluster, label)
         assert not clients.refused, clients.refused[:3]
@@ -390,7 +387,6 @@ def test_replace_a_failed_node(kraken):
             rolling_restart(cluster, nodes[:2], entries, clients)
             cluster.write_config(new, hashstate(entries))
             new.start()
-            wait_for(lambda: epoch(nodes[0]) == 2, 120, "the ring with the new host is adopted")
             repair(cluster, "origin2")  # also says that the new one takes the failed one's place
             cluster.wait_ready([new], 120)
         assert not clients.refused, clients.refused[:3]

@@ -240,7 +240,7 @@ def test_a_ring_that_waits_is_forced(kraken, profile):
         assert ring(staying[0])["epoch"] == 1, "not unless the operator insists"
         began = time.monotonic()
         forced = repair(cluster, "adopt", "--force", "--host", staying[0].host)
-        assert forced.returncode == 0 and forced.stdout.count("skips the ring safety checks") == 3, forced
+        assert forced.returncode == 0 and "the ring has epoch 2" in forced.stdout, forced
         wait_for(lambda: settled(staying, 2), 180, "the ring of two is settled")
         assert {one["label"] for one in ring(staying[0])["nodes"] if one["state"] == "active"} == {"origin0", "origin1"}, ring(staying[0])
         wait_for(lambda: "safe to stop" in ring(leaving).get("standing", ""), 60, "the node that leaves says that it may be stopped")

@@ -113,7 +113,7 @@ class Run:
             spare.start()
             before, events = files_in(site.location, site.backend.root), len(site.webhook.events)
             spare.backup("restore", "--yes")
-            spare.backup("resume", "--yes")
+            spare.refused(1, "resume", "--yes")
             assert spare.client("team-a/app").push(self.new_image(), "latest") == 201
             for command in (["verify"], ["create"], ["prune", "--yes", "--keep-last", "1", "--keep-days", "0"]):
                 spare.run("backup", *command)

@@ -47,6 +47,7 @@ EDGES["src/preheat"] = ROLE + ["src/admin/ask_node.h", "src/tracker/agents.h", "
 EDGES["src/artifact"] = ["src/base", "src/core"]
 EDGES["src/hub"] = ["src/artifact", "src/registry", "http", "src/net"] + GROUND
 EDGES["src/hub/import"] = EDGES["src/hub"] + ["src/hub", "src/blobs", "src/metadata", "src/ring", "storage/backend"]
+EDGES["src/admin"] += ["src/backup/messages.h"]
 EDGES["src/agent"] += ["src/hub"]
 # The CLI and its libraries.
 EDGES["src/client"] = ["src/artifact", "storage/backend", "http", "src/net"] + GROUND
@@ -54,7 +55,8 @@ EDGES["src/deploy"] = ["src/access", "src/admin", "src/artifact", "src/client/ta
 EDGES["src/inspect"] = ["src/admin", "storage/kv", "storage/blob/layout.h", "http"] + GROUND
 EDGES["src/offline_repair"] = ["consensus/group", "src/metadata/state", "src/ring", "storage/blob", "storage/kv"] + GROUND
 EDGES["src/runtime"] = ["src/registry/mirror_request.h", "storage/backend/factory.h"] + GROUND
-EDGES["tools"] = ["src/artifact", "src/client", "src/deploy", "src/inspect", "src/offline_repair", "src/runtime", "src/access", "src/admin", "src/agent", "src/backup", "src/jobs/record.h", "src/node", "src/ring", "storage/backend", "http", "src/net"] + GROUND
+EDGES["src/doctor"] = ["src/access", "src/admin", "src/agent", "src/client/target.h", "src/node", "src/runtime", "storage/kv", "src/net"] + GROUND
+EDGES["tools"] = ["src/doctor", "src/artifact", "src/client", "src/deploy", "src/inspect", "src/offline_repair", "src/runtime", "src/access", "src/admin", "src/agent", "src/backup", "src/jobs/record.h", "src/node", "src/ring", "storage/backend", "http", "src/net"] + GROUND
 EDGES["tools"] += ["storage/kv", "consensus/group/recovery.h"]  # for a stopped node
 ANYTHING = ("src/node", "tests", "bench")
 

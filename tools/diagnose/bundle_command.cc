@@ -11,7 +11,7 @@
 #include "tools/confirm.h"
 #include "tools/diagnose/commands.h"
 #include "tools/diagnose/redactor.h"
-#include "tools/doctor.h"
+#include "tools/doctor_remote.h"
 #include "tools/file_kind.h"
 #include "tools/host_config.h"
 
@@ -96,6 +96,7 @@ class Bundle {
     std::vector<std::string> doubts;
     KR_TRY(const config::Tree tree, config::read_tree(path, options.environment, doubts));
     doctor::Findings findings;
+    DoctorRemote remote;
     const auto add_files = [&](const std::string& role, const std::string& printed, const std::string& log_file) {
       redactor_.add_secrets(tree, printed);
       add(role + "/config.yaml", printed);
@@ -104,12 +105,12 @@ class Bundle {
     };
     if (is_agents_file(options)) {
       KR_TRY(const auto loaded, load_enrolled_agent(options));
-      doctor::examine(loaded.config, "/", findings);
+      doctor::examine(remote, loaded.config, "/", findings);
       add_files("agent", config::print(loaded.config), loaded.config.log.file);
-      add("agent/metrics.txt", doctor::agent_metrics(loaded.config));
+      add("agent/metrics.txt", doctor::agent_metrics(remote, loaded.config));
     } else {
       KR_TRY(const auto loaded, config::load_node(options));
-      doctor::examine(loaded.config, "", findings);
+      doctor::examine(remote, loaded.config, "", findings);
       add_files("node", config::print(loaded.config), loaded.config.log.file);
     }
     return {};

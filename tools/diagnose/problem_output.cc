@@ -5,16 +5,6 @@
 
 namespace kraken::tools {
 
-std::string problem_text(const admin::Problem& problem) {
-  const std::string& node = problem.node;
-  return printable((node.empty() ? "" : node + ": ") + problem.text);
-}
-
-std::string problem_next(const admin::Problem& problem) {
-  const std::string& node = problem.node;
-  return printable(problem.next + (node.empty() ? "" : "  # on " + node));
-}
-
 void print_problem(const admin::Problem& problem) {
   fmt::print("Problem: {}\n  {}{}; next: {}\n", problem_text(problem), printable(problem.code),
              problem.since ? " since " + to_rfc3339(*problem.since) : "", problem_next(problem));

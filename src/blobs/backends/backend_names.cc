@@ -217,6 +217,10 @@ net::Task<std::string> BackendNames::arrive(Repository repository, std::vector<T
   for (const TagName& tag : tags) {
     const backend::Place* const place = backends_.for_tag(repository, tag);
     if (place == nullptr || !place->is_written) continue;
+    for (const auto& [unusable, reason] : backends_.setup_failures())
+      if (unusable == place || unusable == backends_.for_blobs(repository.str()))
+        co_return fail(Code::kUnavailable, "{} is stored in the cluster, but {} cannot be used; see `kraken status`",
+                       tag.str(), unusable->title());
     for (;;) {
       const auto there = co_await place->tag(repository, tag);
       if (there && *there == digest) break;

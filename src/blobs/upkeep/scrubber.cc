@@ -82,6 +82,7 @@ net::Task<void> Scrubber::Impl::run() {
     note([&](ScrubberStatus& now) {
       now.running = false;
       if (done) ++now.rounds;
+      if (done) now.is_requested = asked;
     });
     if (!done && done.error().code == Code::kCancelled) co_return done;
     wait = done ? options.interval : options.retry;
@@ -167,7 +168,7 @@ Scrubber::~Scrubber() { stop(); }
 void Scrubber::start() { impl_->scope.spawn("blobs.scrub", impl_->run()); }
 void Scrubber::stop() { impl_->scope.stop_and_wait(); }
 void Scrubber::now() {
-  impl_->asked = true;
+  impl_->note([this](ScrubberStatus& status) { status.is_requested = impl_->asked = true; });
   impl_->event.notify();
 }
 ScrubberStatus Scrubber::status() const {

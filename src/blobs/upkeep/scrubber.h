@@ -33,6 +33,7 @@ struct ScrubberOptions {
 
 struct ScrubberStatus {
   bool running = false;
+  bool is_requested = false;  // until a round that began after now() has ended
   std::uint64_t rounds = 0;   // that went through every shard
   std::uint64_t files = 0;    // compared in this round, or the last
   std::uint64_t records = 0;

@@ -1,13 +1,13 @@
 // What `kraken doctor` makes of what it sees. Nothing here is dialled.
 
-#include "tools/doctor.h"
+#include "src/doctor/doctor.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "tests/unit/temporary_folder.h"
 
-namespace kraken::tools::doctor {
+namespace kraken::doctor {
 namespace {
 
 using testing::HasSubstr;
@@ -66,4 +66,4 @@ TEST(DoctorFolder, TheNearestThatIsThereCounts) {
 }
 
 }  // namespace
-}  // namespace kraken::tools::doctor
+}  // namespace kraken::doctor

@@ -5,6 +5,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "src/admin/cluster_status.h"
+
 namespace kraken::admin {
 namespace {
 
@@ -66,6 +68,27 @@ TEST(Outlook, ADiskWaitsForTheCopiesOfTheOneBefore) {
   expect(state, true, false, "may be restarted, but not replaced yet: 7 blob replicas remain to be copied");
   state.repair.copies_left = 0;
   expect(state, true, false, "repair is scanning 8 of 128 shards");
+}
+
+TEST(Outlook, AShardThatTwoNodesReportCountsOnce) {
+  const auto satisfied = [](std::uint64_t shard_of_c, std::uint64_t epoch_of_c) {
+    std::vector<NodeStatus> nodes = State().nodes;
+    for (std::uint64_t i = 0; i < nodes.size(); ++i) {
+      nodes[i].repair = {{.epoch = i == 2 ? epoch_of_c : 3}, 1, 1};
+      nodes[i].repair.led.emplace().insert(i == 2 ? shard_of_c : i + 1);
+      nodes[i].repair.pending.emplace();
+    }
+    return cluster_status(nodes, 3, 2, WallTime()).repair.shards_satisfied;
+  };
+  EXPECT_EQ(satisfied(3, 3), 3U);
+  EXPECT_EQ(satisfied(2, 3), 2U);
+  EXPECT_EQ(satisfied(3, 2), 2U);
+}
+
+TEST(Outlook, APendingRingChangeHoldsDisks) {
+  State state;
+  state.nodes[1].ring.changes = {"c"};
+  expect(state, true, false, "change to c has not been adopted");
 }
 
 TEST(Outlook, AShardBetweenTwoLeadersIsNotKnownToBeRepaired) {

@@ -36,6 +36,18 @@ TEST(OwnAddress, AnAgentAtLocalhostServesItsNeighboursToo) {
   EXPECT_EQ("10.0.0.4", host().told.text);
 }
 
+TEST(OwnAddress, AnAdvertisedAddressWithoutAListenerIsAProblem) {
+  Host host;
+  EXPECT_THAT(host().problem, IsEmpty());
+  host.options.told = "192.0.2.1";  // forwarded to this host
+  EXPECT_THAT(host().problem, IsEmpty());
+  host.options.beyond_loopback = false;
+  for (const char* told : {"192.0.2.1", ""}) {
+    host.options.told = told;
+    EXPECT_THAT(host().problem, HasSubstr("tls.server.disabled"));
+  }
+}
+
 TEST(OwnAddress, ItsOwnAddressAndLocalhostToo) {
   Host host;
   host.options.host = "10.0.0.4";

@@ -231,6 +231,10 @@ TEST_F(RepairTest, TheLastHolderOfABlobIsMarkedAndStaysNamed) {
   EXPECT_EQ(cluster_.record(digest).row->holders[0].store, gone);
   ASSERT_TRUE(Cluster::eventually([&] { return repair_->status().without_copy == 1; }));
   EXPECT_FALSE(reported(digest, 0));
+
+  repair_->leadership(cluster_.port().shards().of(digest), false);
+  ASSERT_TRUE(Cluster::eventually([&] { return repair_->status().without_copy == 0; }));
+  EXPECT_EQ(repair_->status().lost, std::vector{digest.str()}) << "the next leader may not have scanned yet";
 }
 
 TEST_F(RepairTest, NothingLetsGoAndNothingIsReportedWhileAnOwnerIsSilent) {

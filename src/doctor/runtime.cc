@@ -5,14 +5,14 @@
 #include <algorithm>
 #include <ctime>
 
+#include "src/doctor/doctor.h"
 #include "src/runtime/changes.h"
 #include "src/runtime/selection.h"
-#include "tools/caller.h"
-#include "tools/command.h"
-#include "tools/doctor.h"
 
-namespace kraken::tools::doctor {
+namespace kraken::doctor {
 namespace {
+
+namespace runtime = tools::runtime;
 
 constexpr const char* kConfigure = "kraken runtime configure";
 
@@ -70,12 +70,12 @@ Result<> check_mirror(const runtime::HostFiles& files, const runtime::Runtime& o
 }
 
 /// Of the runtimes that `kraken runtime configure` has set up.
-Result<> check_drift(const runtime::HostFiles& files, std::uint16_t port, Findings& findings) {
+Result<> check_drift(Remote& remote, const runtime::HostFiles& files, std::uint16_t port, Findings& findings) {
   std::vector<std::string> configured;
   for (const runtime::Runtime& one : runtime::runtimes())
     if (!files.written(one.name).empty()) configured.push_back(one.name);
   if (configured.empty()) return {};
-  const auto listed = Caller(net::Servers::kNamedOrAgents).get("127.0.0.1", port, "/registries");
+  const auto listed = remote.get("127.0.0.1", port, "/registries", std::chrono::seconds(10));
   KR_TRY(const auto selection, runtime::select_registries(files, port, listed, {}, true));
   KR_TRY(const auto changes, runtime::plan_changes(files, configured, &selection.mirror));
   for (const runtime::FileChange& change : changes.files)
@@ -86,7 +86,7 @@ Result<> check_drift(const runtime::HostFiles& files, std::uint16_t port, Findin
 
 }  // namespace
 
-void check_runtimes(const std::filesystem::path& root, std::uint16_t port, Findings& findings) {
+void check_runtimes(Remote& remote, const std::filesystem::path& root, std::uint16_t port, Findings& findings) {
   const auto files = runtime::HostFiles::open(root);
   if (!files) return findings.skipped("runtime", files.error().detail);
   for (const runtime::Runtime& one : runtime::runtimes()) {
@@ -94,7 +94,7 @@ void check_runtimes(const std::filesystem::path& root, std::uint16_t port, Findi
     if (const auto checked = check_mirror(*files, one, port, findings); !checked)
       findings.skipped("runtime", checked.error().detail);
   }
-  if (const auto checked = check_drift(*files, port, findings); !checked)
+  if (const auto checked = check_drift(remote, *files, port, findings); !checked)
     findings.skipped("runtime", checked.error().detail);
 }
 
@@ -117,4 +117,4 @@ void check_bypass(const std::filesystem::path& root, const std::string& metrics,
                   "D48", "kraken runtime check"});
 }
 
-}  // namespace kraken::tools::doctor
+}  // namespace kraken::doctor

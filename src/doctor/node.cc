@@ -6,15 +6,11 @@
 #include "config/load.h"
 #include "src/access/gate.h"
 #include "src/admin/problems.h"
+#include "src/doctor/doctor.h"
 #include "src/node/placement.h"
 #include "storage/kv/rocksdb/open.h"
-#include "tools/admin_session.h"
-#include "tools/asked.h"
-#include "tools/command.h"
-#include "tools/diagnose/problem_output.h"
-#include "tools/doctor.h"
 
-namespace kraken::tools::doctor {
+namespace kraken::doctor {
 namespace {
 
 namespace fs = std::filesystem;
@@ -23,8 +19,8 @@ constexpr Duration kAsk = std::chrono::seconds(3);
 
 class Node {
  public:
-  Node(const config::NodeConfig& config, const std::string& host, Findings& findings)
-      : config_(config), host_(host), findings_(findings) {}
+  Node(Remote& remote, const config::NodeConfig& config, const std::string& host, Findings& findings)
+      : config_(config), host_(host), findings_(findings), remote_(remote) {}
 
   void examine() {
     const auto own = config::own_label(config_, config::host_identity());
@@ -50,12 +46,10 @@ class Node {
  private:
   /// The process knows better than anybody who looks from outside.
   void ask() {
-    const auto node = parse_target(
+    const auto node = client::parse_target(
         host_.empty() ? config::host_with_port(config_.node.host, config_.admin.port) : host_, config_.admin.port);
     if (!node) return findings_.bad("node", node.error().detail);
-    AdminSession cluster(config::host_with_port(node->host, node->port));
-    cluster.timeout = kAsk;
-    const auto status = cluster.node_status();
+    const auto status = remote_.node_status(*node, kAsk);
     if (!status && status.error().code != Code::kProtocol)
       return findings_.note("node", "not running or unreachable: " + status.error().detail);
     if (!status)
@@ -63,9 +57,9 @@ class Node {
                                                node->host, node->port));
     running_ = true;
     disks_ = status->disk;
-    metrics_ = caller_.get(node->host, node->port, "/metrics", kAsk).value_or("");
+    metrics_ = remote_.get(node->host, node->port, "/metrics", kAsk).value_or("");
     if (status->ready) findings_.good("node", "running and ready");
-    const auto whole = cluster.status();
+    const auto whole = remote_.status(*node, kAsk);
     if (!whole) return findings_.bad("cluster", whole.error().detail);
     if (whole->problems.empty()) findings_.good("cluster", "no node reports a problem");
     for (const admin::Problem& problem : whole->problems) add_problem(problem, status->label);
@@ -154,7 +148,7 @@ class Node {
         continue;
       }
       if (running_) continue;  // the node probes every port itself
-      const auto answer = caller_.get(member.host, config_.admin.port, "/livez", kAsk);
+      const auto answer = remote_.get(member.host, config_.admin.port, "/livez", kAsk);
       answer
           ? findings_.good("node " + member.label, member.host + " is reachable")
           : findings_.note("node " + member.label,
@@ -166,7 +160,7 @@ class Node {
   const config::NodeConfig& config_;
   const std::string& host_;
   Findings& findings_;
-  Caller caller_;
+  Remote& remote_;
   bool running_ = false;
   std::string metrics_;
   decltype(admin::NodeStatus::disk) disks_;  // as the process sees them, which may look where this user may not
@@ -174,8 +168,8 @@ class Node {
 
 }  // namespace
 
-void examine(const config::NodeConfig& config, const std::string& host, Findings& findings) {
-  Node(config, host, findings).examine();
+void examine(Remote& remote, const config::NodeConfig& config, const std::string& host, Findings& findings) {
+  Node(remote, config, host, findings).examine();
 }
 
-}  // namespace kraken::tools::doctor
+}  // namespace kraken::doctor

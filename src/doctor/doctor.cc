@@ -1,4 +1,4 @@
-#include "tools/doctor.h"
+#include "src/doctor/doctor.h"
 
 #include <linux/magic.h>
 #include <sys/resource.h>
@@ -18,9 +18,8 @@
 #include "src/net/certificates.h"
 #include "src/net/listen.h"
 #include "src/net/loop.h"
-#include "tools/command.h"
 
-namespace kraken::tools::doctor {
+namespace kraken::doctor {
 namespace {
 
 namespace fs = std::filesystem;
@@ -184,4 +183,4 @@ void check_addresses(const Bind& bind, Findings& findings) {
   if (!bind.running && !listen.empty()) check_ports(own.listen(), bind.ports, names, findings);
 }
 
-}  // namespace kraken::tools::doctor
+}  // namespace kraken::doctor

@@ -1,13 +1,13 @@
+#include "src/agent/agent.h"
+
 #include <sys/stat.h>
 
 #include <algorithm>
 
 #include "config/host.h"
-#include "src/agent/agent.h"
-#include "tools/command.h"
-#include "tools/doctor.h"
+#include "src/doctor/doctor.h"
 
-namespace kraken::tools::doctor {
+namespace kraken::doctor {
 namespace {
 
 constexpr Duration kAsk = std::chrono::seconds(3);
@@ -19,13 +19,13 @@ std::string own_host(const config::AgentConfig& config) {
 }
 
 /// True: it runs.
-bool ask(const config::AgentConfig& config, Caller& caller, Findings& findings) {
+bool ask(const config::AgentConfig& config, Remote& remote, Findings& findings) {
   const std::string host = own_host(config);
-  if (const auto there = caller.accepts({host, config.agent.server_port}, kAsk); !there) {
+  if (const auto there = remote.accepts({host, config.agent.server_port}, kAsk); !there) {
     findings.note("agent", "not running or unreachable: " + there.error().detail);
     return false;
   }
-  const auto said = caller.get(host, config.agent.server_port, "/readiness", kReadiness);
+  const auto said = remote.get(host, config.agent.server_port, "/readiness", kReadiness);
   if (!said) {
     findings.bad("agent", "running: " + said.error().detail);
   } else if (const std::size_t line = said->find('\n'); line != std::string::npos) {
@@ -36,13 +36,13 @@ bool ask(const config::AgentConfig& config, Caller& caller, Findings& findings) 
   return true;
 }
 
-void check_cluster(const config::AgentConfig& config, Caller& caller, Findings& findings) {
+void check_cluster(const config::AgentConfig& config, Remote& remote, Findings& findings) {
   std::vector<Target> nodes;
   for (const std::string& text : config.tracker.hosts)
-    if (const auto target = parse_target(text, config.node_ports.tracker)) nodes.push_back(*target);
+    if (const auto target = client::parse_target(text, config.node_ports.tracker)) nodes.push_back(*target);
   for (const auto* hosts : {&config.cluster.hosts, &config.cluster.members})
     for (const std::string& text : *hosts)
-      if (const auto target = parse_target(text, 0)) nodes.push_back({target->host, config.node_ports.tracker});
+      if (const auto target = client::parse_target(text, 0)) nodes.push_back({target->host, config.node_ports.tracker});
   if (!config.cluster.dns.empty()) nodes.push_back({config.cluster.dns, config.node_ports.tracker});
   if (nodes.empty())
     return findings.bad(
@@ -51,7 +51,7 @@ void check_cluster(const config::AgentConfig& config, Caller& caller, Findings& 
   std::size_t answering = 0;
   for (const Target& node : nodes) {
     if (answering == kHostsAsked) break;
-    const auto there = caller.accepts(node, kAsk);
+    const auto there = remote.accepts(node, kAsk);
     if (there) ++answering;
     there ? findings.good("cluster.hosts", fmt::format("{} is reachable on port {}", node.host, node.port))
           : findings.note("cluster.hosts", fmt::format("{}; start that node, or open the port", there.error().detail));
@@ -61,13 +61,12 @@ void check_cluster(const config::AgentConfig& config, Caller& caller, Findings& 
 
 }  // namespace
 
-Result<std::string> agent_metrics(const config::AgentConfig& config) {
-  return Caller(net::Servers::kNamedOrAgents).get(own_host(config), config.agent.server_port, "/metrics", kAsk);
+Result<std::string> agent_metrics(Remote& remote, const config::AgentConfig& config) {
+  return remote.get(own_host(config), config.agent.server_port, "/metrics", kAsk);
 }
 
-void examine(const config::AgentConfig& config, const std::filesystem::path& root, Findings& findings) {
-  Caller caller(net::Servers::kNamedOrAgents);
-  const bool running = ask(config, caller, findings);
+void examine(Remote& remote, const config::AgentConfig& config, const std::filesystem::path& root, Findings& findings) {
+  const bool running = ask(config, remote, findings);
   check_folder("store.path", config.cache_dir(), findings);
   const auto space = file::disk_space(visible(config.cache_dir()));
   check_room({.key = "store.path",
@@ -83,7 +82,7 @@ void examine(const config::AgentConfig& config, const std::filesystem::path& roo
     findings.bad("store.download_dir", fmt::format("{} is on a different file system than {}; put both on the same "
                                                    "one, because finished downloads are moved by rename",
                                                    config.download_dir(), config.cache_dir()));
-  const std::string metrics = running ? agent_metrics(config).value_or("") : "";
+  const std::string metrics = running ? agent_metrics(remote, config).value_or("") : "";
   check_process(metrics, findings);
   check_certificates(config.tls, "agent", findings);
   const net::OwnAddressOptions addresses = agent::address_options(config);
@@ -94,9 +93,9 @@ void examine(const config::AgentConfig& config, const std::filesystem::path& roo
                    .running = running,
                    .who = "other agents"},
                   findings);
-  check_cluster(config, caller, findings);
-  check_runtimes(root, config.agent.registry_port, findings);
+  check_cluster(config, remote, findings);
+  check_runtimes(remote, root, config.agent.registry_port, findings);
   check_bypass(root, metrics, findings);
 }
 
-}  // namespace kraken::tools::doctor
+}  // namespace kraken::doctor

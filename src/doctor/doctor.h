@@ -12,12 +12,14 @@
 #include <vector>
 
 #include "config/config.h"
+#include "src/admin/status_messages.h"
 #include "src/base/error.h"
 #include "src/base/file.h"
+#include "src/base/human.h"
+#include "src/client/target.h"
 #include "src/net/own_address.h"
-#include "tools/caller.h"
 
-namespace kraken::tools::doctor {
+namespace kraken::doctor {
 
 struct Finding {
   enum class Kind : std::uint8_t { kGood, kNote, kBad };
@@ -42,18 +44,31 @@ class Findings {
   std::vector<Finding> all_;
 };
 
+using client::Target;
+
+/// How the checks reach running processes.
+class Remote {
+ public:
+  virtual ~Remote() = default;
+  virtual Result<> accepts(const Target& target, Duration timeout) = 0;
+  virtual Result<std::string> get(const std::string& host, std::uint16_t port, const std::string& path,
+                                  Duration timeout) = 0;
+  virtual Result<admin::NodeStatus> node_status(const Target& node, Duration timeout) = 0;
+  virtual Result<admin::ClusterStatus> status(const Target& node, Duration timeout) = 0;
+};
+
 const char* kind_word(Finding::Kind kind);
 /// One line each, and a summary.
 std::string format_findings(const Findings& findings);
 
 /// `host`: where the node is asked, if not where the configuration says.
-void examine(const config::NodeConfig& config, const std::string& host, Findings& findings);
+void examine(Remote& remote, const config::NodeConfig& config, const std::string& host, Findings& findings);
 /// `root`: where the container runtimes' files are found.
-void examine(const config::AgentConfig& config, const std::filesystem::path& root, Findings& findings);
+void examine(Remote& remote, const config::AgentConfig& config, const std::filesystem::path& root, Findings& findings);
 
-Result<std::string> agent_metrics(const config::AgentConfig& config);
+Result<std::string> agent_metrics(Remote& remote, const config::AgentConfig& config);
 /// `port`: the agent's registry port.
-void check_runtimes(const std::filesystem::path& root, std::uint16_t port, Findings& findings);
+void check_runtimes(Remote& remote, const std::filesystem::path& root, std::uint16_t port, Findings& findings);
 /// Whether containerd has pulled while the agent with these metrics served nothing.
 void check_bypass(const std::filesystem::path& root, const std::string& metrics, Findings& findings);
 
@@ -94,4 +109,4 @@ struct Bind {
 /// What the ports bind, whether it can be reached from elsewhere, and whether the ports are free.
 void check_addresses(const Bind& bind, Findings& findings);
 
-}  // namespace kraken::tools::doctor
+}  // namespace kraken::doctor

@@ -1,0 +1,34 @@
+#pragma once
+// The doctor's requests, with the CLI's credentials. Threads: the main thread.
+
+#include "config/host.h"
+#include "src/doctor/doctor.h"
+#include "tools/admin_session.h"
+
+namespace kraken::tools {
+
+class DoctorRemote final : public doctor::Remote {
+ public:
+  Result<> accepts(const Target& target, Duration timeout) override { return caller_.accepts(target, timeout); }
+  Result<std::string> get(const std::string& host, std::uint16_t port, const std::string& path,
+                          Duration timeout) override {
+    return caller_.get(host, port, path, timeout);
+  }
+  Result<admin::NodeStatus> node_status(const Target& node, Duration timeout) override {
+    return session(node, timeout).node_status();
+  }
+  Result<admin::ClusterStatus> status(const Target& node, Duration timeout) override {
+    return session(node, timeout).status();
+  }
+
+ private:
+  static AdminSession session(const Target& node, Duration timeout) {
+    AdminSession cluster(config::host_with_port(node.host, node.port));
+    cluster.timeout = timeout;
+    return cluster;
+  }
+
+  Caller caller_{net::Servers::kNamedOrAgents};
+};
+
+}  // namespace kraken::tools
