@@ -123,7 +123,7 @@ def test_a_killed_node(site: Site) -> None:
     victim, log = site.nodes[2], Path(site.folder, "monitor")
     with log.open("w") as file:  # it starts with the node that is about to die
         command = [SCRIPTS / "cluster_recovery.sh", "monitor", "--host", victim.host]
-        monitor = subprocess.Popen(command, env=site.script_environment() | {"CHECK_INTERVAL": "1"}, stdout=file, start_new_session=True)
+        monitor = subprocess.Popen(command, env=site.script_environment() | {"CHECK_INTERVAL": "1", "RECOVERY_ENABLED": "false"}, stdout=file, stderr=file, start_new_session=True)
     try:
         wait_for(lambda: "Healthy" in log.read_text(), 30, "the monitor runs")
         victim.kill()
@@ -143,10 +143,30 @@ def test_a_killed_node(site: Site) -> None:
         assert healed.returncode == 1 and "systemctl unmask kraken-node" in healed.stderr and "origin2: unreachable" in healed.stdout
         victim.start()
         wait_for(lambda: "resolved down origin2" in log.read_text(), 60, "the monitor sees the node return")
-        print(log.read_text())
+        assert "Recovery attempt" not in log.read_text()
     finally:
         os.killpg(monitor.pid, signal.SIGTERM)
         monitor.wait()
+
+
+def test_the_monitor_tries_to_recover_each_outage_a_few_times(site: Site) -> None:
+    files = {"UnitFileState": "enabled", "ActiveState": "failed", "starts": "", "broken": "", ".env": 'CHECK_INTERVAL=1\r\nexport MAX_RECOVERY_ATTEMPTS="2" # few\r\n'}
+    for name, content in files.items():
+        Path(site.folder, name).write_text(content)
+    log = Path(site.folder, "monitor")
+    with log.open("w") as file:
+        monitor = subprocess.Popen([SCRIPTS / "cluster_recovery.sh", "monitor"], env=site.script_environment(), stdout=file, stderr=file, start_new_session=True)
+    try:
+        for outage in (1, 2):
+            site.nodes[2].stop()
+            wait_for(lambda outage=outage: log.read_text().count("Giving up on origin2 after") == outage, 90, "the attempts are used up")
+            assert log.read_text().count("of 2 for origin2") == 2 * outage <= len(Path(site.folder, "starts").read_text())
+            site.nodes[2].start()
+            wait_for(lambda outage=outage: log.read_text().count("Recovered") >= outage, 90, "the monitor sees the node return")
+    finally:
+        os.killpg(monitor.pid, signal.SIGTERM)
+        monitor.wait()
+        Path(site.folder, ".env").unlink()
 
 
 def test_heal_starts_a_failed_unit_and_restores_a_replica(site: Site) -> None:
