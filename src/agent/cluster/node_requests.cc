@@ -112,7 +112,17 @@ class NodeRequests::Call : public std::enable_shared_from_this<Call> {
 
   /// Leaving a bad node for a fast one adds no load to a busy cluster, so it needs no budget.
   bool is_failover(const Node& from, const Node& to) const {
-    return state_of(to) < state_of(from) && (state_of(from) == State::kDown || health_.late_after(to, now()) < kTick);
+    return state_of(to) < state_of(from) && (state_of(from) == State::kDown || is_fast(to));
+  }
+
+  /// A busy node still answers cheap requests at once, so it must also owe no late response of this kind.
+  bool is_fast(const Node& node) const {
+    const MonotonicTime recently = now() - 2 * kTick;
+    const auto first_since = [&](MonotonicTime time) {
+      return owner_.open_.lower_bound({name_of(node), request_.kind, time});
+    };
+    return health_.heard(node) > recently && health_.late_after(node, now()) < kTick &&
+           first_since(MonotonicTime::min()) == first_since(recently);
   }
 
   State state_of(const Node& node) const { return health_.state(node, now()); }
@@ -150,7 +160,9 @@ class NodeRequests::Call : public std::enable_shared_from_this<Call> {
         health_.demote(attempt->node, State::kSlow, now());
       return !result_ || now() - attempt->began < NodeHealth::kDownAfter + kGrace;
     };
+    const auto open = owner_.open_.emplace(name_of(attempt->node), request_.kind, attempt->began);
     auto response = co_await net::while_alive(is_useful, exchange(*attempt, discards_idle), {});
+    owner_.open_.erase(open);
     const Attempt ended = *attempt;
     running_.erase(attempt);
     health_.ended();

@@ -2,6 +2,8 @@
 // Sends an agent's requests to the nodes, with one policy for failover, hedging and retries (docs/design/overload.md).
 // Threads: any loop. All attempts run on one, so that they share its connections.
 
+#include <set>
+
 #include "http/client.h"
 #include "src/agent/cluster/hosts.h"
 #include "src/agent/cluster/node_health.h"
@@ -71,7 +73,8 @@ class NodeRequests {
   const std::vector<Hosts*> probed_;
   NodeHealth health_;
   Probes probes_;
-  bool was_unreachable_ = false;  // at the last probe
+  std::multiset<std::tuple<std::string, NodeRequest::Kind, MonotonicTime>> open_;  // attempts: node, kind and start
+  bool was_unreachable_ = false;                                                   // at the last probe
   metrics::Counter& attempts_ = metrics::counter("kraken_agent_node_requests_total",
                                                  "Requests that the agent sent to nodes, including retries and hedges");
   metrics::Counter& hedges_ = metrics::counter("kraken_agent_hedged_requests_total",
