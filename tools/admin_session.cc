@@ -24,6 +24,7 @@ Result<std::string> AdminSession::text(http::Method method, std::string target, 
   request.body = std::move(body);
   request.timeout = timeout;
   KR_TRY(const Reply reply, caller().call(std::move(request)));
+  last_status_ = reply.status;
   if (reply.status == 412) return fail(Code::kConflict, "{}", reply.body);
   if (reply.status == 404 && reply.body.starts_with("404 page not found"))
     return fail(Code::kUnsupported, "{} does not support this command; use --host to choose an upgraded node",
@@ -35,7 +36,7 @@ Result<std::string> AdminSession::text(http::Method method, std::string target, 
 Result<admin::ClusterStatus> AdminSession::status() {
   const Duration usual = std::exchange(timeout, std::chrono::seconds(15));
   auto response = text(http::Method::kGet, "/status");
-  if (!response && response.error().detail.contains("HTTP 503") && node_hosts_.empty()) {
+  if (!response && last_status_ == 503 && node_hosts_.empty()) {
     std::istringstream contacts(text(http::Method::kGet, "/ring/contacts").value_or(""));
     for (std::string host; contacts >> host;) node_hosts_.push_back(host);
   }

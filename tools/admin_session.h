@@ -58,6 +58,7 @@ class AdminSession {
   std::shared_ptr<Caller> caller_ = std::make_shared<Caller>();
   std::vector<std::string> node_hosts_;
   std::string status_text_;
+  mutable int last_status_ = 0;
 };
 
 /// Adds a subcommand with --host and --output. `run` returns the exit code, or an error to report.
