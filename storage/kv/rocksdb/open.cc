@@ -1,5 +1,6 @@
 #include "storage/kv/rocksdb/open.h"
 
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -23,6 +24,7 @@
 #include "storage/kv/rocksdb/internal.h"
 #include "storage/kv/rocksdb/log_space.h"
 #include "storage/kv/rocksdb/reads.h"
+#include "storage/kv/rocksdb/table_scrubber.h"
 #include "storage/kv/rocksdb/tables.h"
 #include "storage/kv/rocksdb/wal_check.h"
 
@@ -79,6 +81,10 @@ rocksdb::ColumnFamilyOptions family_options(Family family, const std::shared_ptr
     options.memtable_whole_key_filtering = true;
     options.memtable_prefix_bloom_size_ratio = 0.02;
     table.pin_l0_filter_and_index_blocks_in_cache = true;
+    // A miss reads 4 KB of a table's filter and index, instead of all of them.
+    table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
+    table.partition_filters = true;
+    options.compression_per_level = {rocksdb::kNoCompression, rocksdb::kLZ4Compression};
     // Scans pass over erased rows until a compaction drops them, and after a large delete nothing else may cause one.
     constexpr std::size_t kErasedInARow = 50'000;
     options.table_properties_collector_factories.push_back(rocksdb::NewCompactOnDeletionCollectorFactory(2 * kErasedInARow, kErasedInARow));
@@ -118,6 +124,8 @@ struct Database {
   rocksdb::ColumnFamilyHandle* unused = nullptr;  // RocksDB's own "default"
   std::unique_ptr<FailedExits> failed_exits;      // null where it is open for reading alone
 
+  std::unique_ptr<TableScrubber> scrubber;
+
   /// What a read gave, with damage taken note of.
   template <class T>
   Result<T> noted(Family family, Result<T> read) const {
@@ -127,6 +135,7 @@ struct Database {
 
   ~Database() {
     if (!db) return;
+    scrubber.reset();
     for (rocksdb::ColumnFamilyHandle* handle : handles) db->DestroyColumnFamilyHandle(handle);
     db->DestroyColumnFamilyHandle(unused);
     const rocksdb::Status status = db->Close();
@@ -296,7 +305,9 @@ rocksdb::DBOptions database_options(const RocksOptions& wanted) {
   options.avoid_unnecessary_blocking_io = !wanted.read_only;
   options.bytes_per_sync = 1 << 20;
   options.max_background_jobs = 2;
-  options.max_open_files = 512;
+  rlimit files{};
+  ::getrlimit(RLIMIT_NOFILE, &files);
+  options.max_open_files = static_cast<int>(std::clamp<rlim_t>(files.rlim_cur / 8, 512, 16'384));
   options.skip_stats_update_on_db_open = true;
   options.allow_concurrent_memtable_write = false;  // as insert_hints.h asks
   options.enable_write_thread_adaptive_yield = false;  // two writers, and cores that others need
@@ -409,7 +420,12 @@ Result<std::unique_ptr<Store>> open_rocksdb(const std::filesystem::path& folder,
       KR_CHECK(rocks::open_database(folder, options, rocks::Hints::kOff));
   }
   KR_TRY(auto opened, rocks::open_database(folder, options, options.read_only ? rocks::Hints::kOff : rocks::Hints::kOn));
-  if (options.check_tables && !options.read_only) KR_CHECK(rocks::check_tables(*opened->db, folder));
+  if (options.check_tables && !options.read_only) {
+    std::uint64_t bytes = 0;
+    opened->db->GetAggregatedIntProperty(rocksdb::DB::Properties::kLiveSstFilesSize, &bytes);
+    if (bytes <= options.checked_at_open_max) KR_CHECK(rocks::check_tables(*opened->db, folder));
+    opened->scrubber = std::make_unique<rocks::TableScrubber>(*opened->db, *opened->damage, options.scrub_pause);
+  }
   opened->failed_exits = std::move(failed_exits);
   return std::make_unique<rocks::RocksStore>(std::move(opened), folder, options.read_only);
 }

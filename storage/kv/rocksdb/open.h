@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <memory>
 
+#include "src/base/clock.h"
 #include "storage/kv/store.h"
 
 namespace kraken::kv {
@@ -16,12 +17,14 @@ struct RocksOptions {
   std::uint64_t wal_bytes_max = std::uint64_t{256} << 20;       // then quiet families are flushed
   bool read_only = false;                                       // for `kraken inspect`; nothing on disk is changed
   bool check_wal = true;
-  bool check_tables = true;  // unless read_only: reads all of them, about a second for 300 MB
+  bool check_tables = true;  // unless read_only: at open if they are small, and in the background
   bool skip_corrupt_records = false;  // of the write-ahead log; only with read_only
+  std::uint64_t checked_at_open_max = std::uint64_t{64} << 20;  // bytes of all tables
+  Duration scrub_pause = std::chrono::minutes(2);               // before each table
 };
 
 /// Opens, or creates (mode 0700), the store in `folder`. Before RocksDB touches it every log is walked strictly
-/// (wal_check.h), and then every table file is read and compared with its checksum (check_tables): damage gives kCorrupt with the file and
+/// (wal_check.h), and then a small store's tables are read and compared with their checksums (check_tables): damage gives kCorrupt with the file and
 /// what to do, and no log or table is changed. kConflict if another process has it open; kIo if the disk ended the process
 /// three times in a row (failed_exits.h). Once open, a failed write or sync of the log, of MANIFEST or of a flush ends the
 /// process with code 70: what is on disk is then unknown, and only a start finds out.

@@ -20,6 +20,7 @@ class BlockCounts final : public rocksdb::Statistics {
   void recordTick(std::uint32_t ticker, std::uint64_t count) override {
     if (ticker == rocksdb::BLOCK_CACHE_MISS || ticker == rocksdb::NO_FILE_ERRORS) {
       missing += static_cast<std::int64_t>(count);
+      if (ticker == rocksdb::BLOCK_CACHE_MISS) misses_.add(static_cast<double>(count));
     } else if (ticker == rocksdb::BLOCK_CACHE_ADD) {
       missing -= static_cast<std::int64_t>(count);
     }
@@ -30,6 +31,10 @@ class BlockCounts final : public rocksdb::Statistics {
   std::uint64_t getAndResetTickerCount(std::uint32_t) override { return 0; }
   void recordInHistogram(std::uint32_t, std::uint64_t) override {}
   bool HistEnabledForType(std::uint32_t) const override { return false; }
+
+ private:
+  metrics::Counter& misses_ =
+      metrics::counter("kraken_metadata_cache_misses_total", "Blocks that were not in the metadata block cache");
 };
 
 metrics::Counter& damaged_reads() {

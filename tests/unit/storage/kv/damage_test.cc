@@ -121,6 +121,15 @@ class Damage : public ::testing::Test {
   std::unique_ptr<Store> store_;
 };
 
+TEST_F(Damage, ALargeStoreOpensAtOnceAndFindsDamageInTheBackground) {
+  store_.reset();
+  flip(table().path, 5000);
+  store_ = open_rocksdb(folder_, {.checked_at_open_max = 0, .scrub_pause = std::chrono::milliseconds(1)}).value();
+  for (int tries = 0; tries < 3000 && !store_->damaged(); ++tries)
+    std::this_thread::sleep_for(std::chrono::milliseconds(10));
+  EXPECT_TRUE(store_->find_gap());
+}
+
 TEST_F(Damage, AScanNeverComesBackShort) {
   ASSERT_EQ(count("", "", false).value(), kRows);
   const Table& damaged = table();
