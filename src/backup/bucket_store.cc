@@ -30,6 +30,12 @@ class BucketStore final : public Store {
     }
   }
 
+  net::Task<> list_sizes(std::string prefix, EachSize each) override {
+    return backend_->list_sizes(root_ + prefix, [this, each](std::string_view key, std::uint64_t bytes) {
+      if (key.starts_with(root_)) each(key.substr(root_.size()), bytes);
+    });
+  }
+
   /// Backends upload files. Large blobs take turns, to bound the temporary space.
   net::Task<> write(std::string key, Stream content, Digest digest, std::uint64_t size) override {
     if (size == 0) co_return co_await put(key, "");

@@ -24,6 +24,7 @@ class Creation {
     KR_CO_CHECK(co_await for_each_index(job_.metadata.shards().count(), kRecordsAtOnce,
                                         [this](std::size_t i) { return advance_time(i); }));
     KR_CO_TRY(survey_, co_await survey_backends(job_, reads_backends_ && !job_.request.dry_run, gaps_));
+    KR_CO_CHECK(co_await list_stored());
     KR_CO_CHECK(co_await save_content());
     summary_.knows_backends = true;
     summary_.depends_on.assign(gaps_.depends_on.begin(), gaps_.depends_on.end());
@@ -68,6 +69,23 @@ class Creation {
   net::Task<> advance_time(std::size_t index) {
     std::ignore = co_await job_.metadata.tick(job_.metadata.shards().at(static_cast<std::uint32_t>(index)));
     co_return Result<>();
+  }
+
+  static Digest listing_entry(std::string_view key, std::uint64_t bytes) {
+    return Digest::of(fmt::format("{} {}", key, bytes));
+  }
+
+  /// A listing proves as much as a request for each blob's size.
+  net::Task<> list_stored() {
+    job_.progress = {.phase = "listing the location"};
+    KR_CO_CHECK(co_await location_.store().list_sizes(kBlobsPrefix, [this](std::string_view key, std::uint64_t bytes) {
+      listed_.insert(listing_entry(key, bytes));
+      ++job_.progress.items;
+    }));
+    co_return co_await job_.compute([this] {
+      listed_.seal();
+      return Result<>();
+    });
   }
 
   /// A snapshot's blob can be missing only if its manifest has been deleted since, so that shard is read again.
@@ -188,7 +206,9 @@ class Creation {
     const bool is_needed = needed_.contains(blob.digest);
     if (!is_needed && (!blob.kept || (blob.cached && !with_cached_))) co_return Result<>();
     if (!saved_.contains(blob.digest)) {
-      const auto size = co_await location_.store().size(blob_key(blob.digest));
+      const std::string key = blob_key(blob.digest);
+      Result<std::uint64_t> size = blob.size;
+      if (!listed_.contains(listing_entry(key, blob.size))) size = co_await location_.store().size(key);
       if (!size && size.error().code != Code::kNotFound) co_return std::unexpected(size.error());
       if (!size || *size != blob.size || corrupt_.contains(blob.digest)) {
         KR_CO_TRY(const bool is_copied, co_await copy(blob));
@@ -319,7 +339,7 @@ class Creation {
   Parts repositories_, blob_rows_;  // by shard; the survey's tags count as a last one
   std::vector<ShardCounts> shards_ = std::vector<ShardCounts>(job_.metadata.shards().count() + 1);
   PartWriter blobs_{job_.spool_directory()};
-  DigestSet needed_, saved_;
+  DigestSet needed_, saved_, listed_;
   std::size_t needed_left_ = 0;
   std::set<Digest> corrupt_;                 // in the location, according to `verify`
   std::map<Digest, BlobRecord> unreadable_;  // in the cluster, during this round

@@ -16,6 +16,10 @@ class Store {
   /// The entries directly below `prefix`, which ends in a slash, in byte order.
   virtual net::Task<std::vector<std::string>> names(std::string prefix) = 0;
 
+  using EachSize = std::function<void(std::string_view key, std::uint64_t bytes)>;
+  /// Objects below `prefix`, if that is cheaper than asking for each. Those that it omits may still exist.
+  virtual net::Task<> list_sizes(std::string /*prefix*/, EachSize /*each*/) { co_return Result<>(); }
+
   /// After a crash or an error of `content`, the key has its old value or the whole new one.
   virtual net::Task<> write(std::string key, Stream content, Digest digest, std::uint64_t size) = 0;
   /// For small values that may be torn by a crash.

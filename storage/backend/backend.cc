@@ -13,6 +13,8 @@ constexpr std::size_t kKeysMax = 200'000;  // that are looked through for names
 
 }  // namespace
 
+net::Task<void> Backend::list_sizes(std::string /*prefix*/, EachSize /*each*/) { co_return Result<>(); }
+
 net::Task<std::vector<std::string>> Backend::names(std::string prefix, std::string after, std::size_t limit) {
   const std::string folder = prefix.substr(0, prefix.rfind('/') + 1);
   KR_CO_TRY(const auto keys, co_await list(folder, kKeysMax));

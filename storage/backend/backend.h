@@ -8,6 +8,7 @@
 // Threads: any loop. What is passed by pointer or descriptor is the caller's until the call returns.
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -59,6 +60,9 @@ class Backend {
   /// `after` on. Fewer than `limit` are the last ones. `prefix` is "", or ends in '/' or ':'. Without a way of its own
   /// a type lists all that is below the prefix's folder; kTooLarge, where that is too much.
   virtual net::Task<std::vector<std::string>> names(std::string prefix, std::string after, std::size_t limit);
+  using EachSize = std::function<void(std::string_view key, std::uint64_t bytes)>;
+  /// The objects below `prefix`, as far as the service lists them with their sizes. By default none.
+  virtual net::Task<void> list_sizes(std::string prefix, EachSize each);
   /// Over whatever was there. Returns once the service has these very bytes: it compared them itself, or they were read
   /// back.
   virtual net::Task<void> write(std::string key, File file) = 0;

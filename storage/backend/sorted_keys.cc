@@ -24,6 +24,18 @@ net::Task<std::vector<std::string>> list_keys(AskPage ask, std::string prefix, s
   co_return fail(Code::kProtocol, "the listing of {} has too many pages", prefix);
 }
 
+net::Task<void> list_key_sizes(AskPage ask, std::string prefix, Backend::EachSize each) {
+  std::string next;
+  for (int pages = 0; pages < 100 * kPagesMax; ++pages) {
+    KR_CO_TRY(KeyPage page, co_await ask({.prefix = prefix, .next = next, .limit = SIZE_MAX}));
+    if (page.sizes.size() != page.keys.size()) co_return Result<>();
+    for (std::size_t i = 0; i < page.keys.size(); ++i) each(page.keys[i], page.sizes[i]);
+    if (page.next.empty()) co_return Result<>();
+    if (std::exchange(next, page.next) == page.next) break;
+  }
+  co_return fail(Code::kProtocol, "the listing of {} has too many pages", prefix);
+}
+
 /// In whole keys a name is followed by a slash: v1-a comes before v1. So what is missing of a page's names can only be
 /// some that its last name begins with.
 net::Task<std::vector<std::string>> list_names(AskPage ask, std::string prefix, std::string after, std::size_t limit) {

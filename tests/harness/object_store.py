@@ -54,6 +54,7 @@ class ObjectStore:
         self.status: int | None = None  # what every request is answered
         self.refused = 0  # requests that were
         self.cuts: dict[str, float] = {}  # part of a key: which part of its next body is read before the connection ends
+        self.requests: list[str] = []
         self.held: list[Held] = []
         self.lock = threading.Lock()
         store = self
@@ -127,6 +128,7 @@ class ObjectStore:
     def answer(self, exchange: http.server.BaseHTTPRequestHandler) -> None:
         path, _, query = exchange.path.partition("?")
         key = urllib.parse.unquote(path).removeprefix(f"/{BUCKET}").removeprefix("/")
+        self.requests.append(f"{exchange.command} {key}")
         self.stop_at(exchange, key, Step.BEGIN)
         if self.status:
             self.refused += 1
@@ -150,9 +152,11 @@ class ObjectStore:
         return self.reply(exchange, 200, *(found or ()))
 
     def listed(self, query: dict[str, list[str]]) -> bytes:
-        prefix, keys = query.get("prefix", [""])[0], sorted(self.objects)
-        lines = "".join(f"<Contents><Key>{escape(key)}</Key></Contents>" for key in keys if key.startswith(prefix))
-        return f"<ListBucketResult>{lines}<IsTruncated>false</IsTruncated></ListBucketResult>".encode()
+        prefix, after = query.get("prefix", [""])[0], query.get("continuation-token", [""])[0]
+        page = sorted((key, len(body)) for key, (body, _) in self.objects.copy().items() if key.startswith(prefix) and key > after)[:1000]
+        lines = "".join(f"<Contents><Key>{escape(key)}</Key><Size>{size}</Size></Contents>" for key, size in page)
+        more = f"<IsTruncated>true</IsTruncated><NextContinuationToken>{escape(page[-1][0])}</NextContinuationToken>" if len(page) == 1000 else ""
+        return f"<ListBucketResult>{lines}{more}</ListBucketResult>".encode()
 
     @staticmethod
     def reply(exchange: http.server.BaseHTTPRequestHandler, status: int, body: bytes = b"", headers: dict[str, str] | None = None) -> None:

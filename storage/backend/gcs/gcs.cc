@@ -125,7 +125,7 @@ net::Task<std::unique_ptr<Download>> Gcs::open(std::string key, std::uint64_t of
 net::Task<KeyPage> Gcs::page(std::string_view form, KeysAsked asked) {
   GcsService::Query query{{"prefix", std::string(form) + asked.prefix},
                           {"maxResults", std::to_string(std::min(asked.limit, kPageKeysMax))},
-                          {"fields", "items(name),prefixes,nextPageToken"}};
+                          {"fields", "items(name,size),prefixes,nextPageToken"}};
   if (asked.wants_folders) query.emplace_back("delimiter", "/");
   if (!asked.after.empty()) {
     query.emplace_back("startOffset", std::string(form) + asked.after);
@@ -152,6 +152,11 @@ net::Task<std::vector<std::string>> Gcs::list(std::string prefix, std::size_t li
   KR_CO_TRY(auto others, co_await list_keys(pages(forms.other), prefix, limit - keys.size()));
   std::ranges::move(others, std::back_inserter(keys));
   co_return keys;
+}
+
+net::Task<void> Gcs::list_sizes(std::string prefix, EachSize each) {
+  KR_CO_TRY(const Forms forms, co_await this->forms());
+  co_return co_await list_key_sizes(pages(forms.own), std::move(prefix), std::move(each));
 }
 
 net::Task<std::vector<std::string>> Gcs::names(std::string prefix, std::string after, std::size_t limit) {

@@ -43,6 +43,7 @@ class Gcs final : public Backend {
   /// What is there in both forms comes twice.
   net::Task<std::vector<std::string>> list(std::string prefix, std::size_t limit) override;
   net::Task<std::vector<std::string>> names(std::string prefix, std::string after, std::size_t limit) override;
+  net::Task<void> list_sizes(std::string prefix, EachSize each) override;
   net::Task<void> write(std::string key, File file) override;
   net::Task<void> put(std::string key, std::string value) override;
   net::Task<void> remove(std::string key) override;

@@ -78,6 +78,8 @@ Result<KeyPage> parse_page(std::string_view text) {
   if (!list.is_object()) return fail(Code::kProtocol, "the response is not an object listing");
   KeyPage page;
   for (const json& item : at(list, "items")) page.keys.push_back(text_at(item, "name"));
+  for (const json& item : at(list, "items"))
+    if (const auto size = number_at(item, "size")) page.sizes.push_back(*size);
   for (const json& folder : at(list, "prefixes"))
     if (folder.is_string()) page.folders.push_back(folder.get<std::string>());
   page.next = text_at(list, "nextPageToken");

@@ -100,6 +100,10 @@ net::Task<std::vector<std::string>> S3::names(std::string prefix, std::string af
   return list_names(pages(), std::move(prefix), std::move(after), limit);
 }
 
+net::Task<void> S3::list_sizes(std::string prefix, EachSize each) {
+  return list_key_sizes(pages(), std::move(prefix), std::move(each));
+}
+
 net::Task<void> S3::write(std::string key, File file) {
   auto sent = co_await send(key, file);
   if (sent) co_return co_await check_written(std::move(key), file, kShownWithin);

@@ -37,6 +37,7 @@ class S3 final : public Backend {
   net::Task<std::unique_ptr<Download>> open_range(std::string key, std::uint64_t offset, std::uint64_t length) override;
   net::Task<std::vector<std::string>> list(std::string prefix, std::size_t limit) override;
   net::Task<std::vector<std::string>> names(std::string prefix, std::string after, std::size_t limit) override;
+  net::Task<void> list_sizes(std::string prefix, EachSize each) override;
   net::Task<void> write(std::string key, File file) override;
   net::Task<void> put(std::string key, std::string value) override;
   net::Task<void> remove(std::string key) override;

@@ -56,6 +56,8 @@ Result<Page> parse_page(std::string_view xml) {
     return {};
   };
   KR_CHECK(read_into(page.keys, "Contents", "Key"));
+  for (const pugi::xml_node object : list.children("Contents"))
+    if (const pugi::xml_node size = object.child("Size")) page.sizes.push_back(size.text().as_ullong());
   KR_CHECK(read_into(page.folders, "CommonPrefixes", "Prefix"));
   if (std::string_view(list.child_value("IsTruncated")) != "true") return page;
   page.next = list.child_value("NextContinuationToken");
