@@ -13,6 +13,7 @@ namespace {
 
 constexpr Duration kRateWindow = std::chrono::seconds(30);
 constexpr Duration kProbeTimeout = std::chrono::seconds(3);
+constexpr std::uint64_t kRestPerScan = 100;
 constexpr std::size_t kLostKept = 16;  // digests, of a shard and in the status
 
 bool has_no_copy(const metadata::BlobRow& row, const blobs::Plan& plan) {
@@ -121,6 +122,7 @@ net::Task<void> Repair::Impl::probe_one(std::string label, std::shared_ptr<net::
 
 net::Task<void> Repair::Impl::probe() {
   const auto ring = blobs.ring();
+  found_gone.clear();
   std::set<std::string> labels = strangers;
   for (const ring::Member& member : ring->members()) labels.insert(member.label);
   std::erase_if(stores, [&](const auto& entry) { return !labels.contains(entry.first); });
@@ -213,6 +215,7 @@ net::Task<void> Repair::Impl::walk(ShardId shard, std::shared_ptr<Led> state) {
   auto* walk = &found;
   Each each = [this, to, walk](const Digest& digest, const metadata::BlobRow& row, const std::vector<std::string>& owners,
                                const blobs::Plan& plan) {
+    ++walk->records;
     if (row.readable() && (plan.good > 0 || has_no_copy(row, plan))) ++walk->by_copies[std::min<std::size_t>(plan.good, 3)];
     if (plan.satisfied()) return true;
     ++walk->open;
@@ -268,7 +271,10 @@ bool Repair::Impl::walked(ShardId shard, Led& state, Walk found, bool whole) {
     log::error("repair.no_good_copy", "shard={} blobs={} what=\"no reachable node has these blobs; run kraken repair images\"", shard.value(), found.without_copy);
   }
   state.last = std::move(found);
-  state.next_at = now() + options.interval;
+  // Events start their own scans, so the periodic ones of a large cluster can be rare.
+  const std::uint64_t scan_s = state.last->records * metadata.shards().count() / std::max<std::uint32_t>(options.records_per_second, 1);
+  const Duration rest = std::chrono::seconds(clean ? kRestPerScan * scan_s : 0);
+  state.next_at = now() + std::max(options.interval, jittered(rest));
   worked(state);
   return clean && state.last->epoch == blobs.ring()->epoch();
 }

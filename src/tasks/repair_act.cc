@@ -8,6 +8,8 @@ namespace kraken::tasks {
 namespace {
 
 constexpr int kRounds = 5;  // of one record: what one step changes may ask for the next
+constexpr std::size_t kBatchMax = 32;
+constexpr std::uint64_t kBatchBytes = 1 << 20;
 constexpr Duration kCopyMax = std::chrono::hours(2);
 
 std::vector<std::string> labels_of(const metadata::BlobRow& row, const std::vector<std::string>& owners) {
@@ -24,7 +26,8 @@ bool is_among(const std::vector<std::string>& labels, const std::string& label) 
 
 }  // namespace
 
-/// Takes from the shards in turn, so that a large one does not hold the others back.
+/// Takes from the shards in turn, so that a large one does not hold the others back. Small blobs of one shard share a
+/// slot, and with it their Raft messages and syncs.
 void Repair::Impl::dispatch() {
   for (bool any = true; any && running < options.copies_max;) {
     any = false;
@@ -32,20 +35,21 @@ void Repair::Impl::dispatch() {
       if (state->queue.empty() || state->walking) continue;
       if (running >= options.copies_max) break;
       any = true;
-      Todo todo = std::move(state->queue.front());
-      state->queue.pop_front();
+      const auto batch = std::make_shared<std::size_t>(0);
+      for (std::uint64_t bytes = 0; !state->queue.empty() && *batch < kBatchMax && bytes < kBatchBytes; state->queue.pop_front()) {
+        bytes += state->queue.front().bytes;
+        ++*batch;
+        scope.spawn("repair.act", act(state, state->queue.front(), batch));
+      }
       ++state->running;
       ++running;
-      scope.spawn("repair.act", act(state, std::move(todo)));
     }
   }
 }
 
-net::Task<void> Repair::Impl::act(std::shared_ptr<Led> state, Todo todo) {
+net::Task<void> Repair::Impl::act(std::shared_ptr<Led> state, Todo todo, std::shared_ptr<std::size_t> left_in_batch) {
   auto self = shared_from_this();
   auto done = co_await act_now(todo.digest);
-  --running;
-  --state->running;
   if (done) {
     state->copies_left -= std::min(state->copies_left, todo.copies);
     state->bytes_left -= std::min(state->bytes_left, todo.bytes);
@@ -55,6 +59,9 @@ net::Task<void> Repair::Impl::act(std::shared_ptr<Led> state, Todo todo) {
     state->failed = true;
     log::info("repair.again", "digest={} error=\"{}\"", todo.digest.str(), done.error().to_string());
   }
+  if (--*left_in_batch > 0) co_return Result<>();
+  --running;
+  --state->running;
   worked(*state);
   dispatch();
   publish();
@@ -75,10 +82,6 @@ net::Task<void> Repair::Impl::act_now(Digest digest) {
                     evicting);
     if (plan.idle()) co_return Result<>();
     std::optional<Error> failed;
-    for (const metadata::Holder& holder : plan.lost) {
-      auto forgotten = co_await forget(digest, holder, owners.size());
-      if (!forgotten) failed = std::move(forgotten).error();
-    }
     for (const std::string& label : plan.copy) {
       if (plan.good == 0) {
         failed = Error{Code::kUnavailable, fmt::format("blob {}: no reachable node has an intact replica", digest.str())};
@@ -89,6 +92,11 @@ net::Task<void> Repair::Impl::act_now(Digest digest) {
       if (!copied && copied.error().code == Code::kNotFound) co_return Result<>();  // deleted meanwhile
       note({.number = 0, .origin = label, .digest = digest, .deleted = false, .error = copied ? "" : copied.error().detail, .labels = labels, .at = {}});
       if (!copied) failed = std::move(copied).error().within(label);
+    }
+    // After the copies, or each would add a task that copies as well.
+    for (const metadata::Holder& holder : plan.lost) {
+      auto forgotten = co_await forget(digest, holder, owners.size());
+      if (!forgotten) failed = std::move(forgotten).error();
     }
     for (const metadata::Holder& holder : plan.let_go) {
       auto left = co_await let_go(holder.label, digest, ring->epoch());
@@ -145,11 +153,12 @@ net::Task<void> Repair::Impl::let_go(std::string label, Digest digest, std::uint
 }
 
 net::Task<void> Repair::Impl::forget(Digest digest, metadata::Holder holder, std::size_t owners) {
-  if (stores.contains(holder.label)) {
+  if (stores.contains(holder.label) && !found_gone.contains(holder.store)) {
     // What the last probe said may be old; an entry that drops a good holder is easier not made than mended.
     const auto at = co_await look_at(holder.label);
     if (at) heard(holder.label, at->store);  // a record may name a new store before any probe has met it
     if (at && at->store == holder.store) co_return Result<>();
+    if (at) found_gone.insert(holder.store);
   }
   auto lost = co_await metadata.lost(digest, holder.store, static_cast<std::uint32_t>(owners));
   if (lost) log::info("repair.store_lost", "digest={} store={} of={}", digest.str(), holder.store.str(), holder.label);

@@ -31,6 +31,7 @@ struct Repair::Impl : std::enable_shared_from_this<Impl> {
   struct Walk {
     std::uint64_t epoch = 0;
     std::uint64_t request = 0;                  // the last one before it began
+    std::uint64_t records = 0;
     std::uint64_t open = 0;                     // records that are not satisfied
     std::map<std::string, std::uint64_t> open_of;  // by label that owns or holds them
     std::set<std::string> waits_for;
@@ -82,7 +83,7 @@ struct Repair::Impl : std::enable_shared_from_this<Impl> {
 
   // repair_act.cc
   void dispatch();
-  net::Task<void> act(std::shared_ptr<Led> led, Todo todo);
+  net::Task<void> act(std::shared_ptr<Led> led, Todo todo, std::shared_ptr<std::size_t> left_in_batch);
   net::Task<void> act_now(Digest digest);
   net::Task<void> copy(std::string label, Digest digest, std::uint64_t bytes);
   net::Task<void> let_go(std::string label, Digest digest, std::uint64_t epoch);
@@ -108,6 +109,7 @@ struct Repair::Impl : std::enable_shared_from_this<Impl> {
   std::map<std::string, StoreId> last_stores;            // the same, kept while it does not answer
   blobs::Evicting evicting;
   std::set<std::string> strangers;                       // labels out of the ring that records name
+  std::set<StoreId> found_gone;  // since the last probe
   std::set<Digest> lost_from_images;  // a manifest referenced them when their loss was found
   std::set<Digest> lost_while_leading;  // still reported: the next leader knows of them only after its first scan
   std::size_t running = 0;
