@@ -85,4 +85,10 @@ net::Task<Sha512Names> sha512_names(Client& client, std::string text, std::strin
   co_return names;
 }
 
+Digest checksum_of(const std::vector<state::NamedTag>& tags) {
+  std::string text;
+  for (const auto& [tag, row] : tags) text += tag.str() + "@" + row.digest.str() + " ";
+  return Digest::of(text);
+}
+
 }  // namespace kraken::metadata

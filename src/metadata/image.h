@@ -33,6 +33,9 @@ net::Task<std::vector<state::NamedTag>> attached_tags(Client& client, Repository
 /// All tags that start with `prefix`, in byte order.
 net::Task<std::vector<state::NamedTag>> tags_of(Client& client, Repository repository, std::string prefix);
 
+/// Equal in two clusters that have the same names and digests.
+Digest checksum_of(const std::vector<state::NamedTag>& tags);
+
 /// By SHA-256.
 using Sha512Names = std::map<Digest, DigestName>;
 /// The names in a manifest's text, and its own if it was ever pushed by one.

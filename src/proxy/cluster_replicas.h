@@ -3,6 +3,7 @@
 // the constructor outlives it.
 
 #include "src/metadata/aliases.h"
+#include "src/metadata/image.h"
 #include "src/metadata/replicated.h"
 #include "src/registry/registry.h"
 
@@ -23,6 +24,10 @@ class ClusterReplicas final : public registry::Replicas {
     KR_CO_TRY(const auto row, co_await metadata::take_tag(metadata_, std::move(told)));
     if (!row) co_return std::nullopt;
     co_return registry::TagValue{row->digest, row->revision};
+  }
+  net::Task<Digest> tags_checksum(Repository repository, std::string after, std::uint32_t count) override {
+    KR_CO_TRY(const auto page, co_await metadata_.list_tags(std::move(repository), std::move(after), count));
+    co_return metadata::checksum_of(page.tags);
   }
   net::Task<> drop(Repository repository, Digest manifest, registry::Replicated told) override {
     const auto time_ms = told.version ? std::optional(told.version->push.time_ms) : std::nullopt;

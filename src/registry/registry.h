@@ -282,6 +282,8 @@ class Replicas {
                                                   std::string from, TagVersion version) = 0;
   /// The manifest was deleted there. It stays here while a tag names it. kConflict: an index lists it.
   virtual net::Task<> drop(Repository repository, Digest manifest, Replicated told) = 0;
+  /// Of the first `count` tags after `after`, and their digests.
+  virtual net::Task<Digest> tags_checksum(Repository repository, std::string after, std::uint32_t count) = 0;
   /// Whether a delete here supersedes that push.
   virtual net::Task<bool> was_deleted_after(Repository repository, Reference reference, PushStamp push) = 0;
   /// The tag was pushed there under this SHA-512 of the manifest.

@@ -67,6 +67,11 @@ net::Task<> send_page(http::Exchange& exchange, const nlohmann::ordered_json& bo
 net::Task<> Handlers::list_tags(http::Exchange& exchange, Repository repository) {
   const auto asked = parse_page(exchange.request());
   if (!asked) co_return co_await send(exchange, refuse(400, "PAGINATION_NUMBER_INVALID", asked.error().detail));
+  if (interfaces_.replicas != nullptr && exchange.request().query("checksum")) {
+    const auto sum = co_await interfaces_.replicas->tags_checksum(repository, asked->last, static_cast<std::uint32_t>(asked->count));
+    if (!sum) co_return co_await send(exchange, answer_of(sum.error(), kNameErrors));
+    co_return co_await send_page(exchange, {{"name", repository.str()}, {"checksum", sum->str()}}, "", {});
+  }
   auto page = co_await interfaces_.tags->list(repository, asked->last, asked->count);
   if (!page) co_return co_await send(exchange, answer_of(page.error(), kNameErrors));
   nlohmann::ordered_json body;

@@ -56,7 +56,7 @@ net::Task<ComparedPage> Comparison::look(std::string remote, Place place, bool a
   ComparedPage page;
   if (place.shard >= shards.count()) co_return page;
   const metadata::ShardId shard = shards.at(place.shard);
-  auto looking = place.is_behind_tags ? untagged(shard, place) : tags(shard, place);
+  auto looking = place.is_behind_tags ? untagged(shard, place) : tags(remote, shard, place, page);
   KR_CO_TRY(auto candidates, co_await std::move(looking));
   std::vector<net::Task<std::optional<Difference>>> compared;
   for (Candidate& candidate : candidates) {
@@ -64,7 +64,7 @@ net::Task<ComparedPage> Comparison::look(std::string remote, Place place, bool a
     if (!value.subject && !replication_.remote(remote)->matches(value.repository, value.reference())) continue;
     compared.push_back(compare(remote, std::move(candidate), adds_tasks));
   }
-  page.compared = compared.size();
+  page.compared += compared.size();
   auto results = co_await net::parallel(std::move(compared), kAtOnce);
   for (auto& result : results) {
     if (!result) co_return std::unexpected(std::move(result).error().within("remote " + remote));
@@ -74,7 +74,8 @@ net::Task<ComparedPage> Comparison::look(std::string remote, Place place, bool a
   co_return page;
 }
 
-net::Task<std::vector<Comparison::Candidate>> Comparison::tags(metadata::ShardId shard, Place& place) const {
+net::Task<std::vector<Comparison::Candidate>> Comparison::tags(std::string remote, metadata::ShardId shard,
+                                                               Place& place, ComparedPage& result) const {
   auto& metadata = content_.metadata();
   std::vector<Candidate> found;
   if (!place.is_in_repository) {
@@ -93,6 +94,13 @@ net::Task<std::vector<Comparison::Candidate>> Comparison::tags(metadata::ShardId
     Value value{.repository = repository, .tag = named.tag, .manifest = named.row.digest, .version = {}, .subject = {}};
     value.subject = metadata::subject_of(named.tag.str());
     found.push_back({.value = std::move(value), .revision = named.row.revision});
+  }
+  const auto wanted = std::ranges::count_if(found, [&](const Candidate& one) {
+    return replication_.remote(remote)->matches(repository, one.value.reference());
+  });
+  if (wanted > 1 && wanted == std::ssize(page.tags)) {  // after an error, the tags are compared one by one
+    const auto there = co_await replication_.target(remote)->tags_checksum(repository, place.tag, page.tags.size());
+    if (there && *there == metadata::checksum_of(page.tags)) result.compared = std::exchange(found, {}).size();
   }
   place.is_in_repository = page.more && !page.tags.empty();
   if (place.is_in_repository) place.tag = page.tags.back().tag.str();

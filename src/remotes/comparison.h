@@ -53,7 +53,8 @@ class Comparison {
   };
   net::Task<void> compare_shard(jobs::Run& run, metadata::ShardId shard);
   net::Task<ComparedPage> look(std::string remote, Place place, bool adds_tasks);
-  net::Task<std::vector<Candidate>> tags(metadata::ShardId shard, Place& place) const;
+  net::Task<std::vector<Candidate>> tags(std::string remote, metadata::ShardId shard, Place& place,
+                                         ComparedPage& result) const;
   net::Task<std::vector<Candidate>> untagged(metadata::ShardId shard, Place& place) const;
   net::Task<std::optional<Difference>> compare(std::string remote, Candidate candidate, bool adds_task) const;
 

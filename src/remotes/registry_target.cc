@@ -1,6 +1,7 @@
 #include "src/remotes/registry_target.h"
 
 #include <algorithm>
+#include <nlohmann/json.hpp>
 
 #include "src/base/log.h"
 #include "src/core/manifest.h"
@@ -69,6 +70,19 @@ net::Task<void> RegistryTarget::send(Value value) {
 net::Task<std::optional<Digest>> RegistryTarget::find(Repository repository, std::string reference) {
   KR_CO_CHECK(co_await meet());
   co_return co_await look_up(std::move(repository), std::move(reference));
+}
+
+net::Task<std::optional<Digest>> RegistryTarget::tags_checksum(Repository repository, std::string after,
+                                                               std::size_t count) {
+  KR_CO_CHECK(co_await meet());
+  if (remote_.cluster().empty()) co_return std::nullopt;
+  const std::string path = server_.path(repository, fmt::format("tags/list?checksum=true&n={}&last={}", count, after));
+  KR_CO_TRY(auto response, co_await server_.ask_well(request_of(http::Method::kGet, path), repository.str()));
+  KR_CO_TRY(const std::string text, co_await response.read_all(kAnswerBytesMax));
+  const auto body = nlohmann::json::parse(text, nullptr, false);
+  if (!body.contains("checksum") || !body["checksum"].is_string()) co_return std::nullopt;  // 0.4.0 sends the tags
+  KR_CO_TRY(const Digest sum, Digest::parse(body["checksum"].get<std::string>()));
+  co_return sum;
 }
 
 net::Task<std::unique_ptr<backend::Download>> RegistryTarget::open(Repository repository, DigestName name,

@@ -20,6 +20,7 @@ class RegistryTarget final : public Target {
 
   net::Task<void> send(Value value) override;
   net::Task<std::optional<Digest>> find(Repository repository, std::string reference) override;
+  net::Task<std::optional<Digest>> tags_checksum(Repository repository, std::string after, std::size_t count) override;
   net::Task<std::unique_ptr<backend::Download>> open(Repository repository, DigestName name,
                                                      std::uint64_t offset) override;
 

@@ -39,6 +39,11 @@ class Target {
   virtual net::Task<void> send(Value value) = 0;
   /// What the remote has under a tag or digest; none: nothing.
   virtual net::Task<std::optional<Digest>> find(Repository repository, std::string reference) = 0;
+  /// metadata::checksum_of its first `count` tags after `after`. None: it cannot tell.
+  virtual net::Task<std::optional<Digest>> tags_checksum(Repository /*repository*/, std::string /*after*/,
+                                                         std::size_t /*count*/) {
+    co_return std::nullopt;
+  }
   /// The bytes of a blob or a manifest, from `offset` on. kNotFound.
   virtual net::Task<std::unique_ptr<backend::Download>> open(Repository repository, DigestName name,
                                                              std::uint64_t offset) = 0;
