@@ -5,7 +5,9 @@ foreach(program IN ITEMS http_rate http_probe blob_push blob_pull blob_hash)
 endforeach()
 kraken_executable(fill_repository SOURCES fill_repository.cc
   DEPS kraken_src_metadata_state kraken_src_ring kraken_storage_blob kraken_storage_kv_memory kraken_storage_kv_rocksdb CLI11::CLI11)
-add_custom_target(bench_programs DEPENDS http_rate http_probe blob_push blob_pull blob_hash fill_repository)
+kraken_executable(fill_cache SOURCES fill_cache.cc DEPS kraken_src_metadata_state kraken_storage_kv_rocksdb CLI11::CLI11)
+kraken_optimize(fill_cache)
+add_custom_target(bench_programs DEPENDS fill_cache http_rate http_probe blob_push blob_pull blob_hash fill_repository)
 
 # etcd is spoken to through gRPC, which scripts/bench installs and nothing else needs.
 find_program(KRAKEN_GRPC_PLUGIN grpc_cpp_plugin)

@@ -143,7 +143,7 @@ struct NodeConfig {
     std::uint64_t reserve = 256 * kMiB;
     std::uint64_t ballast = 256 * kMiB;
     bool check_tables = true;
-    std::uint64_t block_cache = 32 * kMiB;
+    std::uint64_t block_cache = 0;  // 0: by the memory limit
     std::uint64_t write_buffers = 64 * kMiB;
   } metadata;
   struct Blobs {
@@ -168,6 +168,9 @@ struct NodeConfig {
     bool disabled = false;
     Duration hold = 24h;
     Duration grace = 24h;
+    Duration history = 90 * 24h;
+    Duration cache_expiry{};  // 0: the cluster's default
+    bool cache_expiry_disabled = false;
   } gc;
   std::vector<RetentionRule> retention;
   std::vector<ProtectRule> protect;
@@ -199,6 +202,7 @@ struct NodeConfig {
   } install;
   struct Enrollment {
     Duration grace = 60 * 24h;
+    Duration certificate_lifetime_max{};  // 0: unknown
   } enrollment;
   std::vector<Backend> backends;
   std::vector<Remote> remotes;

@@ -388,8 +388,8 @@ std::vector<Option<NodeConfig>> make_node_options() {
   KR_OPTION(metadata.path, path("Directory of the RocksDB database that holds the metadata and the Raft log.", "a dedicated disk with fast fsync is available; it speeds up tag writes"));
   KR_OPTION(metadata.reserve, bytes(0, kAny, "Minimum free space on the metadata disk. Below it, the node rejects proposals and transfers leadership."));
   KR_OPTION(metadata.ballast, bytes(0, kAny, "Size of a ballast file, deleted when free space drops below half of `metadata.reserve` so that in-flight writes can finish. Capped at 2% of the disk."));
-  KR_OPTION(metadata.check_tables, boolean("Verify the checksums of all RocksDB tables at startup (about one second per 300 MB). Otherwise corruption is detected on read, and the process exits.", "the metadata is many gigabytes and startup must be fast"));
-  KR_OPTION(metadata.block_cache, bytes(1 * kMiB, kAny, "Memory for RocksDB's block cache.", "the cluster has millions of tags"));
+  KR_OPTION(metadata.check_tables, boolean("Verify RocksDB's tables in the background, one every two minutes, and at startup if they total at most 64 MB. Otherwise corruption is detected on read."));
+  KR_OPTION(metadata.block_cache, bytes(0, kAny, "Memory for RocksDB's block cache. 0 is an eighth of the memory limit, from 32 MB to 1 GB.", "the node shares its host and has no memory limit"));
   KR_OPTION(metadata.write_buffers, bytes(8 * kMiB, 4 * kGiB, "Memory for RocksDB's write buffers, across all column families."));
   KR_OPTION(blobs.path, path("Directory of the blob store."));
   KR_OPTION(blobs.uploads_path, path("Directory of uploads in progress, on the same file system as `blobs.path`. If empty, `uploads` next to `blobs.path`."));
@@ -406,6 +406,9 @@ std::vector<Option<NodeConfig>> make_node_options() {
   KR_OPTION(blobs.scrub_period, time(kSecond, kAny, "Time within which a node hashes each of its blob files, and replaces the corrupt ones. It sets the pace of the reads."));
   KR_OPTION(blobs.scrub_records_per_second, number(1, 10'000'000, "Limit on metadata records that a scrub reads per second.", "scrubs increase request latency"));
   KR_OPTION(gc.disabled, boolean("Pause [garbage collection](../guides/garbage-collection.md). Unreferenced and deleted blobs stay on disk until it is enabled again.", "data must be preserved, as during an investigation"));
+  KR_OPTION(gc.cache_expiry, time(0, 3650 * 24 * kHour, "Forget a [cached image](../guides/pull-through-cache.md#expiry) that nobody has pulled for this long. 0 is 30 days, or never in a cluster created before 0.5.0."));
+  KR_OPTION(gc.cache_expiry_disabled, boolean("Keep the metadata of all cached images, also once their layers are evicted."));
+  KR_OPTION(gc.history, time(kSecond, 3650 * 24 * kHour, "How long a tag's earlier values are kept. Below 30 days it also limits how long deletes are remembered, so it must exceed a replica's longest outage."));
   KR_OPTION(gc.hold, time(kSecond, 365 * 24 * kHour, "How long a blob may be unreferenced before garbage collection marks it for deletion. Must match on all nodes.", "layers are pushed long before their manifest"));
   KR_OPTION(gc.grace, time(kSecond, 365 * 24 * kHour, "Time between marking a blob and deleting it. A push that checks or references the blob "
                                                       "cancels the deletion. Must exceed the longest push, which would otherwise have to restart.", "disks are small; keep it at one hour or more"));
@@ -427,7 +430,7 @@ std::vector<Option<NodeConfig>> make_node_options() {
   KR_OPTION(repair.copies_max, number(1, 1000, "Maximum concurrent blob copies for the shards that this node leads."));
   KR_OPTION(repair.bytes_per_second, bytes(0, kAny, "Limit on bytes per second for the repair copies that this node starts; 0 is unlimited.", "rebalancing slows down pulls"));
   KR_OPTION(repair.records_per_second, number(1, 10'000'000, "Limit on blob records that repair scans per second."));
-  KR_OPTION(repair.interval, time(kSecond, kAny, "Interval between periodic repair scans. A ring change, a lost disk or `kraken repair` starts a scan immediately."));
+  KR_OPTION(repair.interval, time(kSecond, kAny, "Interval between periodic repair scans; at least 100 times as long as a scan takes, while all is well. A ring change, a lost disk or `kraken repair` starts a scan immediately."));
   add_process(table);
   KR_OPTION(access.enabled, boolean("Require [authentication](../guides/authentication.md). Implied by `access.htpasswd`, `access.rules` and `access.issuers`. Users and permissions from `kraken user` and `kraken grant` apply in addition to those settings."));
   KR_OPTION(access.htpasswd, reloads(path("File of users and bcrypt password hashes, as written by `htpasswd -B`. Enables [authentication](../guides/authentication.md). Must match on all nodes.")));
@@ -444,6 +447,7 @@ std::vector<Option<NodeConfig>> make_node_options() {
   KR_OPTION(p2p.access, reloads(choice({"on", "off"}, "With authentication enabled, serve pieces only to peers that present a capability for the blob; see [authorization](../guides/authorization.md). With `off`, any peer can download private images. Agents apply a change within 30 seconds. Must match on all nodes.", "the swarm includes Uber Kraken agents, or older agents without capabilities")));
   KR_OPTION(install.package, reloads(text("Digest of the Debian package in the repository `kraken/dist` that `GET /install` installs, and serves without authentication. The [deployment scripts](../start/ssh.md) set it. If empty, `/install` returns 404.")));
   KR_OPTION(install.defaults, reloads(list("Defaults for the variables of the `/install` script, as `NAME=value`. They are public. The deployment scripts set them.")));
+  KR_OPTION(enrollment.certificate_lifetime_max, time(0, 36500 * 24 * kHour, "The longest lifetime of any agent certificate that you have issued. If set, a revocation of an agent's name lasts exactly this long, and at least seven days.", "you issue agent certificates by hand, or revoked many hosts before 0.5.0"));
   KR_OPTION(enrollment.grace, time(0, 365 * 24 * kHour, "How long after its certificate has expired an agent may still [renew it](../guides/agent-enrollment.md). An expired certificate is accepted for nothing else."));
   KR_OPTION(admin.port, port("Port for health checks, metrics, status and the admin API."));
   KR_OPTION(backends, {Kind::kBackends, "[Storage backends](../guides/backends.md) that receive pushed content and supply content the cluster lacks. The first entry whose `namespace` matches the repository applies. Must match on all nodes.", "images must outlive the cluster, or you need a pull-through cache"});

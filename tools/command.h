@@ -67,6 +67,7 @@ void add_task(CLI::App& app, Invocation& invocation);
 void add_job(CLI::App& app, Invocation& invocation);
 void add_swarm(CLI::App& app, Invocation& invocation);
 void add_gc(CLI::App& app, Invocation& invocation);
+void add_cache(CLI::App& app, Invocation& invocation);
 void add_retention(CLI::App& app, Invocation& invocation);
 void add_repo(CLI::App& app, Invocation& invocation);
 void add_repo_list(CLI::App& repo, Invocation& invocation);

@@ -27,6 +27,7 @@ void add_commands(CLI::App& app, Invocation& invocation) {
   add_swarm(app, invocation);
   add_gc(app, invocation);
   add_retention(app, invocation);
+  add_cache(app, invocation);
   add_repo(app, invocation);
   add_tag(app, invocation);
   add_preheat(app, invocation);

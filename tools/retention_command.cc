@@ -42,7 +42,8 @@ void show(const json& gone, Output output) {
                                  : fmt::format("{}@{}", repository, manifest);
     const std::string pulled =
         gone.contains("pulled_s") ? fmt::format(", pulled {} ago", human_duration(gone.value("pulled_s", 0.0))) : "";
-    fmt::print("{}, pushed {} ago{}\n", name, human_duration(gone.value("pushed_s", 0.0)), pulled);
+    fmt::print("{}, {} {} ago{}\n", name, gone.contains("cached") ? "cached" : "pushed",
+               human_duration(gone.value("pushed_s", 0.0)), pulled);
   }
   flush_output();
 }

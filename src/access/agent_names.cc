@@ -13,6 +13,13 @@ using nlohmann::json;
 using std::chrono::seconds;
 
 constexpr std::string_view kPrefix = "agent/";
+constexpr std::string_view kExpiries = "expiry/revoked-agent/";
+constexpr Duration kClockSkewMax = std::chrono::days(1);
+
+bool has_passed(const std::string& unix_time, WallTime now) {
+  const auto limit = std::max<std::time_t>(std::chrono::system_clock::to_time_t(now - kClockSkewMax), 0);
+  return config::parse_integer(unix_time).value_or(UINT64_MAX) < static_cast<std::uint64_t>(limit);
+}
 
 std::string text_of(const AgentNames::Holder& holder) {
   return json{{"key", holder.key},
@@ -57,17 +64,45 @@ net::Task<void> AgentNames::revoke(Holder holder) {
   co_return Result<>{};
 }
 
-net::Task<void> AgentNames::forget(WallTime now) {
-  const auto expired = static_cast<std::uint64_t>(std::chrono::system_clock::to_time_t(now));
+std::string AgentNames::expiry_row_of(const std::string& name) { return fmt::format("{}{}/", kExpiries, name); }
+
+std::string AgentNames::expiry_of(const std::string& reservation, WallTime now) {
+  const auto holder = holder_in({.name = {}, .value = reservation});
+  return holder ? std::to_string(std::chrono::system_clock::to_time_t(std::max(holder->until, now + kEnrolledLifetime)))
+                : "";
+}
+
+net::Task<void> AgentNames::forget_revoked_names(WallTime now, Duration lifetime_max) {
+  const std::string prefix = fmt::format("{}agent/", Directory::kRevokedNames);
+  KR_CO_TRY(const auto revoked, co_await rows_.list(prefix));
+  KR_CO_TRY(const auto listed, co_await rows_.list(std::string(kExpiries)));
+  std::map<std::string, SharedRows::Row> expiries;
+  for (const SharedRows::Row& row : listed) expiries[row.name] = row;
+  for (const SharedRows::Row& row : revoked) {
+    const std::string expiry = expiry_row_of(row.name.substr(prefix.size()));
+    const bool has_ended = has_passed(row.value, now - std::max(lifetime_max, kEnrolledLifetime)) &&
+                           (lifetime_max > Duration::zero() || has_passed(expiries[expiry].value, now));
+    if (has_ended) {
+      KR_CO_CHECK(co_await rows_.put(row.name, std::nullopt, row.revision));
+    } else {
+      expiries.erase(expiry);
+    }
+  }
+  for (const auto& [name, row] : expiries)
+    if (has_passed(row.value, now)) KR_CO_CHECK(co_await rows_.put(name, std::nullopt, row.revision));
+  co_return Result<>();
+}
+
+net::Task<void> AgentNames::forget(WallTime now, Duration grace, Duration lifetime_max) {
+  KR_CO_CHECK(co_await forget_revoked_names(now, lifetime_max));
   KR_CO_TRY(const auto revoked, co_await rows_.list(std::string(Directory::kRevokedKeys)));
   for (const SharedRows::Row& row : revoked)
-    if (config::parse_integer(row.value).value_or(UINT64_MAX) < expired)
-      KR_CO_CHECK(co_await rows_.put(row.name, std::nullopt, row.revision));
+    if (has_passed(row.value, now)) KR_CO_CHECK(co_await rows_.put(row.name, std::nullopt, row.revision));
 
   KR_CO_TRY(const auto rows, co_await rows_.list(std::string(kPrefix)));
   for (const SharedRows::Row& row : rows) {
     const auto holder = holder_in(row);
-    if (holder && holder->until <= now) KR_CO_CHECK(co_await rows_.put(row.name, std::nullopt, row.revision));
+    if (holder && holder->until <= now - grace) KR_CO_CHECK(co_await rows_.put(row.name, std::nullopt, row.revision));
   }
   co_return Result<>{};
 }

@@ -10,6 +10,8 @@ namespace kraken::access {
 
 class AgentNames {
  public:
+  static constexpr Duration kEnrolledLifetime = std::chrono::days(7);
+
   /// `rows` outlives it.
   explicit AgentNames(SharedRows& rows) : rows_(rows) {}
 
@@ -29,10 +31,16 @@ class AgentNames {
   net::Task<void> take(std::string name, Holder holder, std::uint64_t revision);
   /// Revokes the certificate of a holder that is being replaced.
   net::Task<void> revoke(Holder holder);
-  /// Removes the names and key revocations whose certificates have expired.
-  net::Task<void> forget(WallTime now);
+  /// The row that says when the revocation of `name` may end, and its value for the holder in `reservation`.
+  static std::string expiry_row_of(const std::string& name);
+  static std::string expiry_of(const std::string& reservation, WallTime now);
+  /// Removes revocations whose certificates have expired, and names `grace` later. Renewing an expired certificate
+  /// needs its name, which a revocation frees. `lifetime_max`: of all agent certificates; zero if unknown.
+  net::Task<void> forget(WallTime now, Duration grace, Duration lifetime_max);
 
  private:
+  net::Task<void> forget_revoked_names(WallTime now, Duration lifetime_max);
+
   SharedRows& rows_;
 };
 

@@ -20,7 +20,6 @@ namespace {
 
 using std::chrono::hours;
 
-constexpr Duration kLifetime = hours(24 * 7);
 constexpr Duration kForgetEvery = hours(1);
 constexpr Duration kTurnMax = std::chrono::seconds(20);
 constexpr std::size_t kWaitingMax = 1000;
@@ -44,6 +43,7 @@ Joining::Joining(const Options& options, std::shared_ptr<const net::Certificates
                  net::FilePool& pool, net::Executor loop)
     : folder_(options.folder),
       grace_(options.grace),
+      lifetime_max_(options.lifetime_max),
       has_revocations_(options.has_revocations),
       node_addresses_(options.node_addresses),
       shared_(secret_of(options.shared_secret)),
@@ -212,7 +212,7 @@ net::Task<Joining::Joined> Joining::in_turn(Asked asked, std::string address) {
                             {.request = asked.request,
                              .label = right.label,
                              .addresses = addresses_for(asked, address),
-                             .lifetime = kLifetime},
+                             .lifetime = AgentNames::kEnrolledLifetime},
                             system_clock().wall());
   };
   // What cannot be signed costs no use.
@@ -279,7 +279,7 @@ net::Task<void> Joining::watch() {
         Duration(static_cast<Duration::rep>(rng.unit() * static_cast<double>(kForgetEvery.count())))));
     const WallTime now = system_clock().wall();
     (void)co_await tokens_.forget(now);  // without a quorum: the next time
-    (void)co_await names_.forget(now - grace_);
+    (void)co_await names_.forget(now, grace_, lifetime_max_);
   }
 }
 

@@ -32,6 +32,7 @@ class Joining {
     /// The addresses of all nodes, which no agent's certificate may contain.
     std::function<std::vector<std::string>()> node_addresses = nullptr;
     Duration grace{};                                             // enrollment.grace
+    Duration lifetime_max{};                                      // enrollment.certificate_lifetime_max
     std::function<bool()> has_revocations = [] { return true; };  // false until the node has loaded them
   };
   /// All of them outlive it. `loop`: where agents wait for their turn.
@@ -97,6 +98,7 @@ class Joining {
 
   const std::string folder_;
   const Duration grace_;
+  const Duration lifetime_max_;
   const std::function<bool()> has_revocations_;
   const std::function<std::vector<std::string>()> node_addresses_;
   const std::unique_ptr<const SharedSecret> shared_;  // null: there is none

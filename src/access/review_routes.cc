@@ -2,7 +2,7 @@
 
 #include "src/access/review.h"
 #include "src/access/token_route.h"
-#include "src/core/digest.h"
+#include "src/access/trust_list.h"
 
 namespace kraken::access {
 namespace {
@@ -46,20 +46,49 @@ net::Task<void> answer_review(http::Exchange& exchange, Gate& gate, const net::C
   co_return co_await exchange.reply(200, {{"Content-Type", "application/json"}}, result.encode());
 }
 
-net::Task<void> answer_trust(http::Exchange& exchange, const net::Trust& trust) {
-  KR_CO_TRY(const std::string known, co_await exchange.read_all(64));
-  std::string update = TrustUpdate{trust.revocations(), trust.nodes()}.encode();
-  if (Digest::of(update).hex() == known) update.clear();
-  co_return co_await exchange.reply(200, {{"Content-Type", "application/json"}}, std::move(update));
-}
+class TrustRoutes {
+ public:
+  explicit TrustRoutes(const net::Trust& trust) : trust_(trust) {}
+
+  net::Task<void> poll(http::Exchange& exchange) {
+    constexpr std::size_t kWholeBytesMax = 8192;
+    KR_CO_TRY(const std::string known, co_await exchange.read_all(64));
+    const auto list = current();
+    std::string_view body = list->text();
+    if (body.size() > kWholeBytesMax && exchange.request().query("changes")) body = TrustList::kAskForChanges;
+    co_return co_await exchange.reply(200, {{"Content-Type", "application/json"}},
+                                      std::string(known == list->version() ? "" : body));
+  }
+
+  net::Task<void> changes(http::Exchange& exchange) {
+    KR_CO_TRY(const std::string checksums, co_await exchange.read_all(TrustList::kBuckets * TrustList::kChecksumBytes));
+    KR_CO_TRY(std::string body, current()->changes_for(checksums));
+    co_return co_await exchange.reply(200, {{"Content-Type", "application/json"}}, std::move(body));
+  }
+
+ private:
+  std::shared_ptr<const TrustList> current() {
+    const std::scoped_lock lock(mutex_);
+    if (const std::uint64_t generation = trust_.generation(); std::exchange(generation_, generation) != generation)
+      list_ = std::make_shared<const TrustList>(TrustUpdate{trust_.revocations(), trust_.nodes()});
+    return list_;
+  }
+
+  const net::Trust& trust_;
+  std::mutex mutex_;
+  std::uint64_t generation_ = 0;
+  std::shared_ptr<const TrustList> list_;
+};
 
 }  // namespace
 
 void add_review_routes(http::Router& router, Gate& gate, const net::Certificates& certificates) {
   router.add(http::Method::kPost, "/access/review", http::Need::an_agent(),
              [&gate, &certificates](http::Exchange& exchange) { return answer_review(exchange, gate, certificates); });
-  router.add(http::Method::kPost, "/access/trust", http::Need::an_agent(),
-             [&certificates](http::Exchange& exchange) { return answer_trust(exchange, certificates.trust()); });
+  const auto trust = std::make_shared<TrustRoutes>(certificates.trust());
+  router.add(http::Method::kPost, "/access/trust", http::Need::an_agent(), std::bind_front(&TrustRoutes::poll, trust));
+  router.add(http::Method::kPost, "/access/trust/changes", http::Need::an_agent(),
+             std::bind_front(&TrustRoutes::changes, trust));
 }
 
 }  // namespace kraken::access

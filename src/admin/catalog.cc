@@ -16,6 +16,7 @@
 #include "src/metadata/undelete.h"
 #include "src/tasks/repository_size.h"
 #include "src/tasks/untagged.h"
+#include "src/tasks/usage.h"
 
 namespace kraken::admin {
 namespace catalog {
@@ -99,7 +100,8 @@ net::Task<> list_repositories(http::Exchange& exchange, Client& client) {
   std::string last_visible;  // a cursor must not reveal any other name
   bool more = true;
   for (int scans = 0; more && found.size() < search.limit && scans < kScansMax; ++scans) {
-    KR_CO_TRY(const auto page, co_await client.list_repositories(search.after, kPageMax));
+    KR_CO_TRY(const auto page, co_await client.list_repositories(
+                                   search.after, scans == 0 && search.text.empty() ? search.limit : kPageMax));
     more = page.more;
     for (const Repository& repository : page.repositories) {
       search.after = repository.str();
@@ -180,9 +182,16 @@ net::Task<> list_untagged(http::Exchange& exchange, Client& client) {
 net::Task<> get_size(http::Exchange& exchange, Client& client, tasks::RepositorySizes& sizes) {
   KR_CO_CHECK(client.require_version(2, "measuring a repository"));
   KR_CO_TRY(const Repository repository, Repository::parse(exchange.param(0)));
-  KR_CO_TRY(const auto size, co_await sizes.of(repository));
-  co_return co_await respond(exchange,
-                             {{"repository", repository.str()}, {"bytes", size.bytes}, {"complete", size.is_complete}});
+  KR_CO_TRY(const auto usage, co_await tasks::usage_of(client, repository));
+  tasks::RepositorySize size{.bytes = usage ? usage->bytes : 0};
+  if (!usage || usage->imported > 0) {  // the layers of those come and go
+    KR_CO_TRY(size, co_await sizes.of(repository));
+  }
+  json body{{"repository", repository.str()}, {"bytes", size.bytes}, {"complete", size.is_complete}};
+  if (usage)
+    body.update(
+        {{"manifests", usage->manifests}, {"imported_manifests", usage->imported}, {"pushed_bytes", usage->bytes}});
+  co_return co_await respond(exchange, body);
 }
 
 net::Task<> list_tags(http::Exchange& exchange, Client& client) {

@@ -43,6 +43,11 @@ std::span<const ProblemKind> problem_kinds() {
        "Correct the certificate, cluster token or data directory that the message names."},
       {"config_differs", "ticket", "kraken config print", "A setting that must match on all nodes differs on one.",
        "Compare `kraken config print` on the nodes, correct the file, and reload or restart that node."},
+      {"inodes_low", "ticket", "df -i", "A node's file system has less than a tenth of its inodes left.",
+       "Each blob needs one or two. Delete images, lower gc.cache_expiry, or grow the file system."},
+      {"many_revocations", "ticket", "kraken cert revoke --list", "There are more than 100,000 revocations.",
+       "Agents of 0.4.0 stop learning them at about 250,000. Set enrollment.certificate_lifetime_max so that old ones "
+       "expire."},
       {"slow_disk", "ticket", "kraken top", "Syncs of a node's Raft log take more than half a second.",
        "Check the disk with `iostat -x` and `dmesg`, and move metadata.path to an SSD of its own."},
       {"clock_skew", "ticket", "timedatectl set-ntp true", "A node's clock is more than 30 seconds off.",

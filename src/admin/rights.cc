@@ -103,6 +103,18 @@ net::Task<void> revoke_name(Shared deps, std::string name) {
       std::clamp<Duration>(second + kTick - system_clock().wall(), Duration::zero(), kTick));
 }
 
+/// Lets the revocation that follows end with the agent's certificate, unless an earlier one lasts longer.
+net::Task<void> limit_revocation(Shared deps, std::string label, std::string reservation) {
+  const std::string revocation = fmt::format("{}agent/{}", Directory::kRevokedNames, label);
+  const std::string row = access::AgentNames::expiry_row_of(label);
+  const std::string until = access::AgentNames::expiry_of(reservation, system_clock().wall());
+  KR_CO_TRY(const auto earlier, co_await list_settings(*deps->metadata, revocation, Read::kLinearizable));
+  KR_CO_TRY(const auto limit, co_await list_settings(*deps->metadata, row, Read::kLinearizable));
+  const bool was_revoked = !earlier.empty() && earlier.front().name == revocation;
+  if (until.empty() || (was_revoked && (limit.empty() || limit.front().row.value > until))) co_return Result<>();
+  co_return co_await put(deps, row, until);
+}
+
 net::Task<void> revoke_certificate(http::Exchange& exchange, Shared deps) {
   const std::string key = asked(exchange, "key");
   const std::string name = asked(exchange, "name");
@@ -120,6 +132,7 @@ net::Task<void> revoke_certificate(http::Exchange& exchange, Shared deps) {
       const std::string row = access::AgentNames::row_of(label);
       KR_CO_TRY(const auto rows, co_await list_settings(*deps->metadata, row, Read::kLinearizable));
       is_known = !rows.empty() && rows.front().name == row;
+      if (is_known) KR_CO_CHECK(co_await limit_revocation(deps, label, rows.front().row.value));
     }
     KR_CO_CHECK(co_await revoke_name(deps, name));
     // Frees the name, and makes enrolling again cost a token.

@@ -75,12 +75,14 @@ net::Task<> CatalogWriter::put_manifest(const ManifestRecord& record) {
   metadata::Client& client = job_.metadata;
   KR_CO_TRY(const Duration now, co_await client.tick(client.shards().of(record.repository)));
   const state::PushId push = record.imported ? state::PushId::for_import(now) : client.new_push(now);
+  std::map<Digest, std::uint64_t> sizes;
   for (const Digest& digest : record.blobs()) {
     const auto added = co_await job_.apply(state::AddRef{digest, {record.repository, record.digest, push}});
     if (!added)
       co_return std::unexpected(added.error().within(record.repository.str() + " needs blob " + digest.str()));
+    if (added->blob) sizes[digest] = added->blob->size;
   }
-  const state::PutManifest put{
+  state::PutManifest put{
       .repository = record.repository,
       .manifest = record.digest,
       .push = push,
@@ -92,6 +94,10 @@ net::Task<> CatalogWriter::put_manifest(const ManifestRecord& record) {
       .expect = {},
       .tasks = tasks_for({record.repository, record.digest.str(), record.subject.has_value()}, {}, record.cached),
       .provenance = provenance_of(record)};
+  if (client.has_upkeep()) {
+    for (const Digest& digest : record.references) put.sizes.push_back(sizes[digest]);
+    put.sizes.push_back(sizes[record.digest]);
+  }
   auto proposing =
       record.subject || Manifest::is_index_type(record.media_type)
           ? client.propose(state::PutReferrer{put, record.described, record.artifact_type, record.annotations})

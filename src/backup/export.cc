@@ -238,6 +238,9 @@ Result<> export_rows(const ShardSnapshot& snapshot, Rows which, PartWriter& out)
   return exporter.tags(which == Rows::kRepositoriesWithCached);
 }
 
-bool is_saved_setting(std::string_view name) { return name.starts_with("access/") || name.starts_with("agent/"); }
+bool is_saved_setting(std::string_view name) {
+  return name.starts_with("access/") || name.starts_with("agent/") || name.starts_with("cache/") ||
+         name.starts_with("expiry/");
+}
 
 }  // namespace kraken::backup

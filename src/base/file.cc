@@ -118,7 +118,8 @@ Result<> make_folders(const std::filesystem::path& folder) {
 Result<DiskSpace> disk_space(const std::filesystem::path& path) {
   struct statvfs status {};
   if (::statvfs(path.c_str(), &status) != 0) return fail_errno(errno, fmt::format("statvfs {}", path.string()));
-  return DiskSpace{.total_bytes = status.f_blocks * status.f_frsize, .available_bytes = status.f_bavail * status.f_frsize};
+  return DiskSpace{.total_bytes = status.f_blocks * status.f_frsize, .available_bytes = status.f_bavail * status.f_frsize,
+                   .total_inodes = status.f_files, .available_inodes = status.f_favail};
 }
 
 Result<> check_writable(const std::filesystem::path& directory) {

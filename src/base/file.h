@@ -54,6 +54,8 @@ Result<> make_folders(const std::filesystem::path& folder);
 struct DiskSpace {
   std::uint64_t total_bytes = 0;
   std::uint64_t available_bytes = 0;
+  std::uint64_t total_inodes = 0;  // 0: the file system has no fixed number
+  std::uint64_t available_inodes = 0;
 };
 Result<DiskSpace> disk_space(const std::filesystem::path& path);
 

@@ -66,8 +66,12 @@ Ingest Component::ingest_into(std::shared_ptr<blob::Upload> upload, std::shared_
 }
 
 net::Task<std::shared_ptr<const CachedMetaInfo>> Component::metainfo(Digest digest) {
-  if (auto cached = metainfo_cache_.get(digest)) co_return cached;
-  KR_CO_TRY(auto found, co_await metadata_.get_metainfo(digest));
+  // A blob that is collected and pushed again gets today's piece length, so any other may be outdated.
+  auto cached = metainfo_cache_.get(digest);
+  if (cached && cached->metainfo.piece_length == piece_lengths().of(cached->metainfo.length)) co_return cached;
+  auto read = co_await metadata_.get_metainfo(digest);
+  if (cached && (!read || read->piece_length == cached->metainfo.piece_length)) co_return cached;
+  KR_CO_TRY(auto found, std::move(read));
   co_return metainfo_cache_.put(std::move(found));
 }
 

@@ -76,6 +76,17 @@ net::Task<> Scheduler::keep_polling(ClusterSchedule schedule) {
   }
 }
 
+net::Task<> Scheduler::forget_unused() {
+  KR_CO_TRY(const auto rows, co_await metadata::list_settings(metadata_, "jobs/schedules/", metadata::Read::kLocal));
+  for (const auto& [name, row] : rows) {
+    const bool is_used =
+        std::ranges::any_of(entries_, [&](const Entry& entry) { return name.starts_with(entry.row("")); });
+    if (!is_used && unix_ms(clock_) - leading_number(row.value) > std::chrono::days(30) / 1ms)
+      KR_CO_CHECK(co_await metadata::put_setting(metadata_, {name, std::nullopt, row.revision}));
+  }
+  co_return Result<>();
+}
+
 net::Task<> Scheduler::sync(Entry& entry) {
   if (!metadata_.knows(kClusterVersion)) co_return Result<>();
   KR_CO_TRY(const auto found,

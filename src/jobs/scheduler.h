@@ -50,6 +50,8 @@ class Scheduler {
   /// Runs the schedule with this index if it is due. start() repeats it.
   net::Task<> poll(std::size_t index);
   net::Task<std::vector<ScheduleStatus>> status();
+  /// Erases the rows of schedules that have not been configured for a month, such as those of a removed remote.
+  net::Task<> forget_unused();
 
  private:
   struct Entry {

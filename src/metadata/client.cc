@@ -174,26 +174,28 @@ net::Task<TagsPage> Client::list_tags(Repository repository, std::string after, 
   co_return TagsPage{answer.repository_known, std::move(answer.tags), answer.more};
 }
 
-// Each shard gives its first `limit` behind `after`; the first `limit` of all of them are the page.
+// Names are spread evenly, so each shard is asked for a little more than its share, and again if that was too few.
 net::Task<RepositoriesPage> Client::list_repositories(std::string after, std::uint32_t limit) {
   limit = std::min(limit, state::kPageMax);
-  std::vector<net::Task<state::RepositoriesAnswer>> questions;
-  for (std::uint32_t i = 0; i < shards_.count(); ++i) {
-    state::ListRepositories question{after, limit};
-    questions.push_back(ask(shards_.at(i), std::move(question), Read::kLinearizable));
-  }
-  auto answers = co_await net::parallel(std::move(questions), 32);
   RepositoriesPage page;
-  for (auto& answer : answers) {
-    if (!answer) co_return std::unexpected(answer.error());
-    page.more = page.more || answer->more;
-    std::ranges::move(answer->repositories, std::back_inserter(page.repositories));
-  }
-  std::ranges::sort(page.repositories);
-  if (page.repositories.size() > limit) {
-    page.repositories.resize(limit);
+  std::vector<std::pair<ShardId, std::string>> open;
+  for (std::uint32_t i = 0; i < shards_.count(); ++i) open.emplace_back(shards_.at(i), after);
+  for (std::uint32_t each = limit / shards_.count() + 2; !open.empty(); each *= 2) {
+    std::vector<net::Task<state::RepositoriesAnswer>> questions;
+    for (const auto& [shard, last] : open) questions.push_back(ask(shard, state::ListRepositories{last, each}, Read::kLinearizable));
+    auto answers = co_await net::parallel(std::move(questions), 32);
+    const auto asked = std::exchange(open, {});
+    for (std::size_t i = 0; i < answers.size(); ++i) {
+      KR_CO_TRY(auto answer, std::move(answers[i]));
+      if (answer.more) open.emplace_back(asked[i].first, answer.repositories.back().str());
+      std::ranges::move(answer.repositories, std::back_inserter(page.repositories));
+    }
+    std::ranges::sort(page.repositories);
+    if (page.repositories.size() <= limit) continue;
     page.more = true;
+    std::erase_if(open, [&](const auto& shard) { return shard.second >= page.repositories[limit].str(); });
   }
+  if (page.more) page.repositories.resize(limit);
   co_return page;
 }
 

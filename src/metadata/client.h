@@ -249,7 +249,7 @@ class Client {
   /// Some that have it: state::kMembersShown at most. None are known of a blob from before version 2.
   net::Task<std::vector<Repository>> get_members(Digest digest);
   /// See state::GetBlobUsers. Before version 3: at most state::kMembersShown, which all count as having pushed it.
-  net::Task<std::vector<state::BlobUser>> get_users(Digest digest, Repository from = {});
+  net::Task<std::vector<state::BlobUser>> get_users(Digest digest, Repository from = {}, bool first_only = false);
   /// From a replica where it is there, which is right for ever, else by a linearizable read. kNotFound.
   net::Task<MetaInfo> get_metainfo(Digest digest);
   /// A push of this blob, into the repository if it is for one, begins; nothing may be renamed into blobs/ before this returns. A retry is
@@ -277,6 +277,8 @@ class Client {
   net::Task<std::optional<BlobRow>> collect(state::Task task);
   /// The task that deletes the blob from that backend; none: no delete can take effect there.
   net::Task<std::optional<state::TaskKey>> get_purge(Digest digest, std::string backend);
+  /// Whether repositories have counts, and cached images and leftover rows expire.
+  bool has_upkeep() const { return supports(state::CountManifests::kWire); }
   /// Whether tasks collect what nothing needs: since version 2 of the cluster.
   bool collects() const { return supports(state::Collect::kWire); }
   /// How long what a deleted tag named is remembered: as long as its blobs are there in any case. Zero before version 2.

@@ -76,9 +76,9 @@ net::Task<std::vector<Repository>> Client::get_members(Digest digest) {
   co_return std::move(answer.repositories);
 }
 
-net::Task<std::vector<state::BlobUser>> Client::get_users(Digest digest, Repository from) {
+net::Task<std::vector<state::BlobUser>> Client::get_users(Digest digest, Repository from, bool first_only) {
   if (supports(state::GetBlobUsers::kWire)) {
-    state::GetBlobUsers question{digest, std::move(from)};
+    state::GetBlobUsers question{digest, std::move(from), first_only && has_upkeep()};
     KR_CO_TRY(auto answer, co_await ask(shards_.of(digest), std::move(question), Read::kLinearizable));
     co_return std::move(answer.users);
   }

@@ -22,6 +22,9 @@ constexpr std::size_t kAtOnce = 64;
 // A push that begins again because its push id got too old; twice in a row says that something else is wrong.
 constexpr int kTries = 3;
 
+/// Of the blobs that a push has referenced.
+using Sizes = std::map<Digest, std::uint64_t>;
+
 struct Tagged {
   bool has_manifest = false;
   ManifestPushed pushed;
@@ -92,7 +95,7 @@ void list_refs(std::vector<state::AddRef>& refs, const ManifestPush& push, PushI
 }
 
 // False: the repository cannot rely on the blob.
-net::Task<bool> try_add_ref(Client& client, state::AddRef command) {
+net::Task<bool> try_add_ref(Client& client, state::AddRef command, Sizes& sizes) {
   const bool is_import = command.ref.push.is_import();
   command.members_only = client.members_only() && !is_import;
   const auto outcome = co_await client.propose(command);
@@ -100,25 +103,26 @@ net::Task<bool> try_add_ref(Client& client, state::AddRef command) {
   if (outcome->refusal == Refusal::kNoRecord || outcome->refusal == Refusal::kWrongState) co_return false;
   if (!outcome->done()) co_return std::unexpected(state::error_of(*outcome, "reference to " + command.digest.str()));
   if (is_import || !outcome->blob) co_return true;
+  sizes[command.digest] = outcome->blob->size;
   if (client.options().importer == nullptr) co_return !is_lost(*outcome->blob);
   co_return is_secured(*outcome->blob, client.backing(command.ref.repository, std::nullopt).blobs);
 }
 
 // Clients skip the upload of a blob that HEAD found in a backend, so it is fetched here.
-net::Task<bool> add_ref(Client& client, state::AddRef command) {
-  KR_CO_TRY(const bool is_added, co_await try_add_ref(client, command));
+net::Task<bool> add_ref(Client& client, state::AddRef command, Sizes& sizes) {
+  KR_CO_TRY(const bool is_added, co_await try_add_ref(client, command, sizes));
   Importer* const importer = client.options().importer;
   if (is_added || importer == nullptr) co_return is_added;
   const auto fetched = co_await importer->blob(command.ref.repository, command.digest);
   if (!fetched && fetched.error().code == Code::kNotFound) co_return false;
   if (!fetched) co_return begin_again(fetched.error(), "blob " + command.digest.str());
-  co_return co_await try_add_ref(client, std::move(command));
+  co_return co_await try_add_ref(client, std::move(command), sizes);
 }
 
 // Which digests have no record, or nothing behind it.
-net::Task<std::vector<Digest>> add_refs(Client& client, std::vector<state::AddRef> refs) {
+net::Task<std::vector<Digest>> add_refs(Client& client, std::vector<state::AddRef> refs, Sizes& sizes) {
   std::vector<net::Task<bool>> additions;
-  for (const state::AddRef& ref : refs) additions.push_back(add_ref(client, ref));
+  for (const state::AddRef& ref : refs) additions.push_back(add_ref(client, ref, sizes));
   const auto added = co_await net::parallel(std::move(additions), kAtOnce);
   std::vector<Digest> missing;
   for (std::size_t i = 0; i < added.size(); ++i) {
@@ -138,20 +142,24 @@ state::PutReferrer referrer_of(state::PutManifest command, const ManifestPush& p
   return referrer;
 }
 
-net::Task<state::Outcome> put(Client& client, const ManifestPush& push, PushId id) {
+net::Task<state::Outcome> put(Client& client, const ManifestPush& push, PushId id, Sizes& sizes) {
   state::PutManifest command{push.repository, push.manifest, id,        push.media_type, push.size,
                              push.references, push.subject,  push.tags, push.expect,     tasks_of(client, push), kept_tags(client, push),
                        provenance_of(client, push)};
   command.change = client.tag_change(TagAction::kPush, push.request);
+  if (client.has_upkeep()) {
+    for (const Digest& digest : push.references) command.sizes.push_back(sizes[digest]);
+    command.sizes.push_back(sizes[push.manifest]);
+  }
   if ((push.subject || Manifest::is_index_type(push.media_type)) && client.lists_referrers()) return client.propose(referrer_of(std::move(command), push));
   return client.propose(command);
 }
 
 // The deepest first, so that nothing is there before what it names. False: the push id got too old.
-net::Task<bool> put_brought(Client& client, const std::vector<std::vector<ManifestPush>>& brought, PushId id) {
+net::Task<bool> put_brought(Client& client, const std::vector<std::vector<ManifestPush>>& brought, PushId id, Sizes& sizes) {
   for (auto level = brought.rbegin(); level != brought.rend(); ++level) {
     std::vector<net::Task<state::Outcome>> proposals;
-    for (const ManifestPush& push : *level) proposals.push_back(put(client, push, id));
+    for (const ManifestPush& push : *level) proposals.push_back(put(client, push, id, sizes));
     const auto outcomes = co_await net::parallel(std::move(proposals), kAtOnce);
     for (std::size_t i = 0; i < outcomes.size(); ++i) {
       const std::string what = "push of " + (*level)[i].manifest.str();
@@ -168,11 +176,12 @@ net::Task<> bring_back(Client& client, ManifestReader read, const ManifestPush& 
   if (index.children.empty()) co_return Result<>{};
   KR_CO_TRY(const Reached below, co_await reach(client, std::move(read), index.repository, index.children));
   std::vector<state::AddRef> refs;
+  Sizes sizes;
   for (const auto& level : below.brought)
     for (const ManifestPush& child : level) list_refs(refs, child, id);
   if (refs.empty()) co_return Result<>{};
-  KR_CO_TRY(const auto missing, co_await add_refs(client, std::move(refs)));
-  KR_CO_TRY(const bool in_time, co_await put_brought(client, below.brought, id));
+  KR_CO_TRY(const auto missing, co_await add_refs(client, std::move(refs), sizes));
+  KR_CO_TRY(const bool in_time, co_await put_brought(client, below.brought, id, sizes));
   if (!in_time || !missing.empty()) co_return fail(Code::kUnavailable, "content referenced by index {} was deleted during the push; try again", index.manifest.str());
   co_return Result<>{};
 }
@@ -301,17 +310,18 @@ net::Task<ManifestPushed> push_manifest(Client& client, ManifestPush push, Manif
 
     const PushId id = client.new_push(now);
     std::vector<state::AddRef> refs;
+    Sizes sizes;
     list_refs(refs, push, id);
     for (const auto& level : below.brought)
       for (const ManifestPush& child : level) list_refs(refs, child, id);
-    KR_CO_TRY(const auto without_record, co_await add_refs(client, std::move(refs)));
+    KR_CO_TRY(const auto without_record, co_await add_refs(client, std::move(refs), sizes));
     std::vector<DigestName> missing = names_of(without_record, push, below);
     missing.insert(missing.end(), below.missing.begin(), below.missing.end());
     if (!missing.empty()) co_return ManifestPushed{ManifestPushed::What::kMissing, each_once(missing), std::nullopt, std::move(gathered.why)};
 
-    KR_CO_TRY(const bool in_time, co_await put_brought(client, below.brought, id));
+    KR_CO_TRY(const bool in_time, co_await put_brought(client, below.brought, id, sizes));
     if (!in_time) continue;
-    KR_CO_TRY(auto outcome, co_await put(client, push, id));
+    KR_CO_TRY(auto outcome, co_await put(client, push, id, sizes));
     if (outcome.refusal == Refusal::kPushTooOld) continue;
     if (outcome.refusal == Refusal::kRevision)
       co_return ManifestPushed{ManifestPushed::What::kConflict, {}, std::move(outcome.tag)};
@@ -329,9 +339,10 @@ net::Task<> import_manifest(Client& client, ManifestPush push) {
   KR_CO_TRY(const Duration now, co_await client.tick(client.shards().of(push.repository)));
   const PushId id = PushId::for_import(now);
   std::vector<state::AddRef> refs;
+  Sizes sizes;
   list_refs(refs, push, id);
-  KR_CO_CHECK(co_await add_refs(client, refs));
-  KR_CO_TRY(const auto outcome, co_await put(client, push, id));
+  KR_CO_CHECK(co_await add_refs(client, refs, sizes));
+  KR_CO_TRY(const auto outcome, co_await put(client, push, id, sizes));
   if (outcome.done()) co_return Result<>();
   if (outcome.refusal != Refusal::kExists) co_return std::unexpected(state::error_of(outcome, "import of " + push.manifest.str()));
 

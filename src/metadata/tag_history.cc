@@ -44,9 +44,9 @@ net::Task<TagHistory> tag_history(Client& client, QualifiedTag name) {
   co_return fail(Code::kNotFound, "tag {} has no history", name.str());
 }
 
-net::Task<> expire_tag_history(Client& client, ShardId shard) {
+net::Task<> expire_tag_history(Client& client, ShardId shard, Duration keep) {
   if (!client.supports(state::ExpireHistory::kWire)) co_return Result<>();
-  state::ExpireHistory command{.from = {}, .keep = kTagHistoryKeep};
+  state::ExpireHistory command{.from = {}, .keep = keep};
   do {
     KR_CO_TRY(auto outcome, co_await client.propose_to(shard, command));
     if (!outcome.done()) co_return std::unexpected(state::error_of(outcome, "expiry of tag history"));

@@ -5,9 +5,6 @@
 
 namespace kraken::metadata {
 
-/// How long a value stays in the history after it was replaced or deleted.
-inline constexpr Duration kTagHistoryKeep = std::chrono::days(90);
-
 struct TagEvent {
   std::uint64_t revision = 0;
   std::optional<Digest> digest;  // none: the tag was deleted
@@ -29,7 +26,7 @@ net::Task<TagHistory> recorded_history(Client& client, QualifiedTag name);
 /// kNotFound: the tag neither exists nor has a history. kUnavailable before cluster version 3.
 net::Task<TagHistory> tag_history(Client& client, QualifiedTag name);
 
-/// Erases the shard's values that are older than kTagHistoryKeep.
-net::Task<> expire_tag_history(Client& client, ShardId shard);
+/// Erases the shard's values that are older than `keep`.
+net::Task<> expire_tag_history(Client& client, ShardId shard, Duration keep);
 
 }  // namespace kraken::metadata

@@ -30,6 +30,11 @@ Revocations Trust::revocations() const {
   return revocations_.value_or(Revocations{});
 }
 
+std::size_t Trust::revocation_count() const {
+  const std::scoped_lock lock(mutex_);
+  return revocations_ ? revocations_->keys.size() + revocations_->names.size() : 0;
+}
+
 std::set<std::string> Trust::nodes() const {
   const std::scoped_lock lock(mutex_);
   return nodes_;

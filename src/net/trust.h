@@ -36,6 +36,7 @@ class Trust {
   /// Increases with every change. A cached verification holds only for the generation read before it was made.
   std::uint64_t generation() const { return generation_; }
   Revocations revocations() const;
+  std::size_t revocation_count() const;
   std::set<std::string> nodes() const;
 
   bool is_revoked(std::span<const CertificateFacts> chain) const;

@@ -8,6 +8,18 @@
 namespace kraken::node {
 namespace {
 
+using namespace std::chrono_literals;
+
+/// Pull times must be finer than the shortest period that depends on them.
+tasks::PullNotes::Options pull_note_options(const config::NodeConfig::Gc& gc) {
+  tasks::PullNotes::Options options;
+  options.day = std::min(options.day, (gc.hold + gc.grace) / 2);
+  if (gc.cache_expiry > 0s) options.day = std::clamp<Duration>(gc.cache_expiry / 4, 1s, options.day);
+  options.write_interval = std::min(options.write_interval, options.day / 4);
+  options.look_interval = std::min(options.look_interval, options.write_interval);
+  return options;
+}
+
 void stop_all(const auto&... part) { ((part ? part->stop() : void()), ...); }
 
 }  // namespace
@@ -16,7 +28,15 @@ Result<> BackgroundJobs::open() {
   KR_TRY(auto rules, tasks::RetentionRules::make(config_.retention));
   runner = std::make_unique<jobs::Runner>(runtime_.label, *metadata_.client, runtime_.jobs_loop->executor());
   scheduler = std::make_unique<jobs::Scheduler>(*runner, *metadata_.client);
-  retention = std::make_unique<tasks::Retention>(std::move(rules), *metadata_.client);
+  const auto note_options = pull_note_options(config_.gc);
+  cache_expiry = std::make_unique<tasks::CacheExpiry>(
+      tasks::CacheExpiry::Options{.period = config_.gc.cache_expiry,
+                                  .is_disabled = config_.gc.cache_expiry_disabled || config_.gc.disabled,
+                                  .pulls_lag = note_options.day + 2 * note_options.write_interval,
+                                  .has_retention = std::bind_front(&tasks::RetentionRules::looks_at_tags, rules)},
+      *metadata_.client);
+  leftovers = std::make_unique<tasks::Leftovers>(*metadata_.client, external_.backends.get(), config_.gc.history);
+  retention = std::make_unique<tasks::Retention>(std::move(rules), *metadata_.client, cache_expiry.get());
   upgrade_walk = std::make_unique<tasks::UpgradeWalk>(tasks::UpgradeWalk::Options{}, *metadata_.client,
                                                       storage_.manifest_reader(), *runtime_.jobs_loop);
   executor = std::make_unique<tasks::Executor>(
@@ -54,7 +74,7 @@ Result<> BackgroundJobs::open() {
                                                  *metadata_.client, *external_.client, *runtime_.jobs_loop);
   pull_events = std::make_unique<remotes::PullEvents>(remotes::PullEvents::Options{.address = address},
                                                       *external_.endpoints, *external_.client, *runtime_.jobs_loop);
-  pull_notes = std::make_unique<tasks::PullNotes>(tasks::PullNotes::Options{}, *metadata_.client, *runtime_.jobs_loop);
+  pull_notes = std::make_unique<tasks::PullNotes>(note_options, *metadata_.client, *runtime_.jobs_loop);
   pulls = std::make_unique<Pulls>(*pull_notes, *pull_events, *metadata_.client);
   make_repair();
   make_backup();
@@ -72,14 +92,47 @@ void BackgroundJobs::add_schedules() {
                   .why_paused = why_paused,
                   .job = std::bind_front(&tasks::Retention::run_scheduled, retention.get())});
   const auto expire = [this](jobs::Run&, kv::ShardId shard) {
-    return metadata::expire_tag_history(*metadata_.client, shard);
+    return metadata::expire_tag_history(*metadata_.client, shard, config_.gc.history);
   };
-  scheduler->add({.kind = "tag-history", .job = expire});
+  const Duration history = std::clamp<Duration>(config_.gc.history, 1min, 6h);
+  scheduler->add({.kind = "tag-history", .first = history, .interval = history, .job = expire});
+  const auto why_no_cleanup = [this]() -> std::string {
+    const metadata::Client& client = *metadata_.client;
+    if (!client.has_upkeep()) return "it requires cluster version 5";
+    const bool is_paused = config_.gc.disabled || client.pauses().deletion || client.references_lost();
+    return is_paused ? "garbage collection is paused" : "";
+  };
+  const Duration cleanup = std::clamp<Duration>(config_.gc.hold + config_.gc.grace, 1min, 24h);
+  scheduler->add({.kind = "metadata-cleanup",
+                  .first = cleanup,
+                  .interval = cleanup,
+                  .why_paused = why_no_cleanup,
+                  .job = std::bind_front(&BackgroundJobs::clean_up, this)});
+  const Duration expiry = std::max<Duration>(pull_note_options(config_.gc).day, 1min);
+  scheduler->add({.kind = "cache-expiry",
+                  .first = expiry,
+                  .interval = expiry,
+                  .why_paused = why_no_cleanup,
+                  .job = std::bind_front(&tasks::CacheExpiry::expire, cache_expiry.get())});
   scheduler->add_for_cluster(backup->schedule());
   for (const std::string& remote : replication->names())
     scheduler->add({.kind = "replicate",
                     .subject = remote,
                     .job = std::bind_front(&remotes::Comparison::run_scheduled, comparison.get())});
+}
+
+net::Task<void> BackgroundJobs::set_new_cluster_defaults() {
+  while (metadata_.groups->ring()->epoch == 0) KR_CO_CHECK(co_await net::sleep_for(100ms));
+  while (metadata_.groups->ring()->epoch == 1 && metadata_.client->has_upkeep()) {
+    if (const auto stored = co_await cache_expiry->set_default()) break;
+    KR_CO_CHECK(co_await net::sleep_for(1s));
+  }
+  co_return Result<>();
+}
+
+net::Task<void> BackgroundJobs::clean_up(jobs::Run& run, kv::ShardId shard) const {
+  if (shard == metadata_.shards.at(0)) KR_CO_CHECK(co_await scheduler->forget_unused());
+  co_return co_await leftovers->remove(run, shard);
 }
 
 bool BackgroundJobs::task_failed(kv::ShardId shard, const metadata::state::TaskRow& task) {
@@ -121,8 +174,9 @@ void BackgroundJobs::make_repair() {
                             .down_to = eviction.down_to,
                             .idle = eviction.idle,
                             .interval = eviction.interval,
-                            .space = [path = config_.blobs.path] { return file::disk_space(path); }},
-      *storage_.blobs, *storage_.files, *runtime_.pool, runtime_.loops->next());
+                            .space = [path = config_.blobs.path] { return file::disk_space(path); },
+                            .pinned = [this] { return tasks::pinned_blobs(*metadata_.client); }},
+      *metadata_.client, *storage_.blobs, *storage_.files, *runtime_.pool, runtime_.loops->next());
 }
 
 void BackgroundJobs::make_backup() {
@@ -153,6 +207,8 @@ void BackgroundJobs::start() {
   start_all(runner, scheduler, pull_notes, backup, notifier, pull_events, executor, repair, scrubber, hash_scrubber,
             evictor);
   upgrade_walk->start(*scheduler);
+  if (metadata_.started_empty)
+    scope_.emplace(runtime_.jobs_loop->executor()).spawn("node.defaults", set_new_cluster_defaults());
   metadata_.set_listener(this);
 }
 
@@ -160,6 +216,7 @@ void BackgroundJobs::drain() { stop_all(backup, scheduler, runner, pull_notes); 
 
 void BackgroundJobs::stop() {
   metadata_.set_listener(nullptr);
+  if (scope_) scope_->stop_and_wait();
   stop_all(notifier, pull_events, upgrade_walk, missing_images, executor, repair, scrubber, hash_scrubber, evictor);
 }
 

@@ -13,6 +13,7 @@
 #include "src/remotes/comparison.h"
 #include "src/tasks/backend_repair.h"
 #include "src/tasks/executor.h"
+#include "src/tasks/leftovers.h"
 #include "src/tasks/purge.h"
 #include "src/tasks/repair.h"
 #include "src/tasks/retention.h"
@@ -46,6 +47,8 @@ class BackgroundJobs final : private ShardListener {
   std::unique_ptr<tasks::PullNotes> pull_notes;
   std::unique_ptr<Pulls> pulls;
   std::unique_ptr<tasks::Repair> repair;
+  std::unique_ptr<tasks::CacheExpiry> cache_expiry;
+  std::unique_ptr<tasks::Leftovers> leftovers;
   std::unique_ptr<tasks::Retention> retention;
   std::unique_ptr<tasks::UpgradeWalk> upgrade_walk;
   std::unique_ptr<blobs::Scrubber> scrubber;
@@ -59,6 +62,9 @@ class BackgroundJobs final : private ShardListener {
   bool task_failed(kv::ShardId shard, const metadata::state::TaskRow& task);
   void make_backup();
   void add_schedules();
+  net::Task<void> clean_up(jobs::Run& run, kv::ShardId shard) const;
+  /// Once per process. Not for a node that joins or replaces another.
+  net::Task<void> set_new_cluster_defaults();
   net::Task<void> write_back_blob(Digest digest, std::string backend);
   net::Task<void> report_satisfied(kv::ShardId shard, std::uint64_t epoch);
 
@@ -72,6 +78,7 @@ class BackgroundJobs final : private ShardListener {
   Metadata& metadata_;
   Storage& storage_;
   const config::NodeConfig& config_ = runtime_.config;
+  std::optional<net::Scope> scope_;
 };
 
 }  // namespace kraken::node

@@ -124,6 +124,13 @@ void Health::add_content_problems(admin::Condition& out) const {
       out.problems.push_back({code, runtime_.label, subject, text});
   };
   add("content", runtime_.label + ":tasks", jobs_.executor->failures());
+  for (const std::string& path : {config_.metadata.path, config_.blobs.path})
+    if (const auto space = file::disk_space(path); space && space->available_inodes < space->total_inodes / 10)
+      add("inodes_low", runtime_.label + ":" + path,
+          {fmt::format("the file system of {} has only {} of {} inodes left", path, space->available_inodes,
+                       space->total_inodes)});
+  if (const std::size_t count = runtime_.certificates->trust().revocation_count(); count > 100'000)
+    add("many_revocations", "revocations", {fmt::format("every agent holds {} revocations", count)});
   add("content", "webhooks", jobs_.notifier->failures());
   add("no_copy", runtime_.label + ":evicted blobs", storage_.blobs->losses());
   for (const auto* remotes : {&config_.remotes, &config_.build_index.remotes})

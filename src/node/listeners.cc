@@ -7,6 +7,7 @@
 #include "src/access/join_routes.h"
 #include "src/access/review_routes.h"
 #include "src/access/token_route.h"
+#include "src/admin/cache.h"
 #include "src/admin/catalog.h"
 #include "src/admin/collection.h"
 #include "src/admin/diagnosis.h"
@@ -83,6 +84,7 @@ http::Router Servers::admin_router() {
   admin::add_collection_routes(router, {.metadata = metadata_.client.get(), .blobs = storage_.blobs.get(), .runner = jobs_.runner.get(), .is_disabled = config_.gc.disabled});
   admin::add_repository_routes(router, *jobs_.runner, *metadata_.client, storage_.manifest_reader(), [this] { return storage_.blobs->push_load(); });
   admin::add_catalog_routes(router, *metadata_.client, storage_.manifest_reader());
+  admin::add_cache_routes(router, *metadata_.client, *jobs_.cache_expiry);
   admin::add_retention_routes(router, *jobs_.runner, *jobs_.retention);
   admin::add_rights_routes(router, {.metadata = metadata_.client.get(), .gate = runtime_.gate.get(), .cluster = &status_});
   admin::add_inspect_routes(router, {*metadata_.store, config_.metadata.path, config_.blobs.path}, *runtime_.pool);

@@ -8,6 +8,7 @@
 #include "src/admin/rights.h"
 #include "src/base/file.h"
 #include "src/base/log.h"
+#include "src/base/memory_limit.h"
 #include "src/core/repository_pattern.h"
 #include "src/node/placement.h"
 #include "src/tasks/protection.h"
@@ -38,11 +39,15 @@ Result<void> Metadata::open_store() {
   KR_CHECK(guard.make_room());
   kv::RocksOptions options;
   options.block_cache_bytes = config_.metadata.block_cache;
+  if (options.block_cache_bytes == 0)
+    options.block_cache_bytes = std::clamp(memory_limit() / 8, 32 * config::kMiB, config::kGiB);
   options.check_tables = config_.metadata.check_tables;
   options.write_buffers_bytes = config_.metadata.write_buffers;
   auto opened = kv::open_rocksdb(config_.metadata.path, options);
   if (!opened) return std::unexpected(std::move(opened).error());
   store = *std::move(opened);
+  const auto identity = group::load_identity(*store);
+  started_empty = identity && !identity->system;
   return {};
 }
 
@@ -192,13 +197,13 @@ ring::Addresses Metadata::ways(std::uint16_t service_port) const {
 
 net::Task<void> Metadata::follow_rights() {
   constexpr Duration kAgain = std::chrono::seconds(1);  // while the store does not answer
-  constexpr Duration kLook = std::chrono::seconds(30);  // even if nothing seems to have changed
+  constexpr Duration kLook = std::chrono::minutes(5);   // even if nothing seems to have changed
   for (;;) {
-    const auto seen = settings.version();
+    const auto seen = rights.version();
     const auto found = co_await admin::rights_settings(*client, metadata::Read::kLocal);
     if (!found && found.error().code == Code::kCancelled) co_return std::unexpected(found.error());
     if (found) runtime_.gate->share(access::Directory::of(*found));
-    const auto waited = co_await settings.wait(seen, found ? kLook : kAgain);
+    const auto waited = co_await rights.wait(seen, found ? kLook : kAgain);
     if (!waited && waited.error().code == Code::kCancelled) co_return waited;
   }
 }
@@ -217,7 +222,12 @@ void Metadata::copy_lost(metadata::ShardId shard, const Digest& digest) {
 
 void Metadata::restored(metadata::ShardId shard, const kv::View& view) {
   peer_feed->restored(shard, view);
-  if (shard == group::kSystemShard) settings.notify();
+  if (shard == group::kSystemShard) setting_changed(access::Directory::kPrefix);
+}
+
+void Metadata::setting_changed(std::string_view name) {
+  settings.notify();
+  if (name.starts_with(access::Directory::kPrefix)) rights.notify();
 }
 
 }  // namespace kraken::node

@@ -47,7 +47,9 @@ class Metadata final : private metadata::state::Observer {
   /// Where to send a request for a node: to that node, or to a third one while the link is cut.
   ring::Addresses ways(std::uint16_t service_port) const;
 
-  net::Event settings;  // notified when the cluster's settings change
+  net::Event settings;         // notified when the cluster's settings change
+  net::Event rights;           // the same, for users, permissions and revocations
+  bool started_empty = false;  // its store belonged to no cluster
   backup::LocalState backup_state;
   metadata::Shards shards;
   std::string incarnation;
@@ -71,7 +73,7 @@ class Metadata final : private metadata::state::Observer {
   void peers_changed(metadata::ShardId shard, std::span<const metadata::state::NamedPeer> peers, Duration now) override;
   void tasks_added(metadata::ShardId shard) override;
   void copy_lost(metadata::ShardId shard, const Digest& digest) override;
-  void settings_changed() override { settings.notify(); }
+  void setting_changed(std::string_view name) override;
   void restored(metadata::ShardId shard, const kv::View& view) override;
 
   Runtime& runtime_;

@@ -18,6 +18,7 @@ Result<> Servers::open() {
           .shared_secret = shared_secret,
           .node_addresses = [this] { return membership_.node_addresses(); },
           .grace = config_.enrollment.grace,
+          .lifetime_max = config_.enrollment.certificate_lifetime_max,
           .has_revocations = [this] { return !runtime_.gate || !runtime_.gate->shared_state().empty(); }},
       runtime_.certificates, *shared_settings_, *runtime_.pool, runtime_.loops->at(0).executor());
   registry_manifests_ = std::make_unique<proxy::ClusterManifests>(

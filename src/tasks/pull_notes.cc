@@ -84,10 +84,27 @@ net::Task<void> PullNotes::resolve_manifests() {
       manifests_.push_back(std::move(next));
       co_return std::unexpected(names.error());
     }
+    if (names->tags.empty() && metadata_.has_upkeep() && metadata_.options().importer != nullptr) {
+      auto& batch = untagged_[metadata_.shards().of(next.repository)];
+      batch.push_back(next);
+      if (batch.size() == kPulledMax) KR_CO_CHECK(co_await write_untagged());
+    }
     for (const TagName& tag : names->tags) add(next.repository, tag);
     for (const Digest& index : names->indexes) add(next.repository, index);
   }
-  co_return Result<>{};
+  co_return co_await write_untagged();
+}
+
+net::Task<void> PullNotes::write_untagged() {
+  Result<> result;
+  for (auto& [shard, manifests] : std::exchange(untagged_, {})) {
+    const auto written = co_await metadata_.propose_to(shard, metadata::state::NoteManifestsPulled{manifests});
+    if (written) continue;
+    result = std::unexpected(written.error());
+    const std::scoped_lock lock(mutex_);
+    std::ranges::move(manifests, std::back_inserter(manifests_));
+  }
+  co_return result;
 }
 
 net::Task<void> PullNotes::run() {

@@ -49,6 +49,8 @@ class PullNotes {
   net::Task<void> run();
   /// Turns the waiting manifests into waiting tags.
   net::Task<void> resolve_manifests();
+  /// A cached manifest without tags has a pull time of its own.
+  net::Task<void> write_untagged();
   bool has_unwritten() const;
   /// Those that have tags to write. The one that failed last comes last, so that it holds up no other.
   std::vector<metadata::ShardId> shards() const;
@@ -60,6 +62,7 @@ class PullNotes {
   metadata::Client& metadata_;
   metrics::Counter& written_;
   metrics::Counter& dropped_;
+  std::map<metadata::ShardId, std::vector<metadata::state::NamedManifest>> untagged_;
   mutable std::mutex mutex_;
   boost::unordered_flat_set<std::uint64_t>
       known_;  // by mutex_: tags that wait or are written, by 64 bits of their hash

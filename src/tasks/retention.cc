@@ -65,7 +65,8 @@ net::Task<void> report(jobs::Run& run, const Going& going, const NamedTag* tag) 
 
 }  // namespace
 
-Retention::Retention(RetentionRules rules, metadata::Client& metadata) : rules_(std::move(rules)), metadata_(metadata) {
+Retention::Retention(RetentionRules rules, metadata::Client& metadata, const CacheExpiry* cache)
+    : rules_(std::move(rules)), metadata_(metadata), cache_(cache) {
   removed("tag");  // served from the start
   removed("manifest");
 }
@@ -117,6 +118,7 @@ net::Task<void> Retention::execute(jobs::Run& run, ShardId shard, bool is_schedu
     KR_CO_CHECK(co_await report(run, going, going.tag ? &*going.tag : nullptr));
     for (const NamedTag& signature : going.signatures) KR_CO_CHECK(co_await report(run, going, &signature));
   }
+  if (cache_ != nullptr && !is_scheduled) KR_CO_CHECK(co_await cache_->expire(run, shard));  // it has its own schedule
   co_return Result<>{};
 }
 
@@ -146,6 +148,14 @@ net::Task<RetentionPlan> Retention::plan(ShardId shard) const {
 
 net::Task<void> Retention::plan_untagged(ShardId shard, Now now, RetentionPlan& plan) const {
   for (std::optional<metadata::state::NamedManifest> after;;) {
+    // One seek for each repository without a rule.
+    KR_CO_TRY(const auto next,
+              co_await metadata::ask(metadata_, shard, metadata::state::ListUntagged{after, 1}, Read::kLinearizable));
+    if (!next.last) co_return Result<>{};
+    if (!rules_.untagged(next.last->repository)) {
+      after = {next.last->repository, Digest::from_hex(std::string(64, 'f')).value()};
+      continue;
+    }
     KR_CO_TRY(auto page, co_await list_untagged(metadata_, shard, after));
     for (const auto& one : page.manifests) {
       const auto stays_for = rules_.untagged(one.repository);

@@ -12,6 +12,7 @@
 
 #include "src/jobs/run.h"
 #include "src/metadata/client.h"
+#include "src/tasks/cache_expiry.h"
 #include "src/tasks/retention_rules.h"
 
 namespace kraken::tasks {
@@ -41,12 +42,13 @@ class Retention {
  public:
   static constexpr std::size_t kGoingMax = 100'000;
 
-  Retention(RetentionRules rules, metadata::Client& metadata);
+  /// `cache` may be null.
+  Retention(RetentionRules rules, metadata::Client& metadata, const CacheExpiry* cache = nullptr);
 
   /// Why nothing goes; "": it does.
   std::string why_off() const;
 
-  /// Applies the rules to all shards, and emits a line for each tag and manifest.
+  /// Applies the rules and the cache's expiry to all shards, and emits a line for each tag and manifest.
   net::Task<void> run_now(jobs::Run& run) const;
   /// The same for one shard, but spares the repositories of `RetentionPlan::held`.
   net::Task<void> run_scheduled(jobs::Run& run, metadata::ShardId shard) const;
@@ -65,6 +67,7 @@ class Retention {
 
   const RetentionRules rules_;
   metadata::Client& metadata_;
+  const CacheExpiry* const cache_;
 };
 
 }  // namespace kraken::tasks

@@ -2,6 +2,7 @@
 
 #include "src/base/log.h"
 #include "src/metadata/upgrade_walk.h"
+#include "src/tasks/usage.h"
 
 namespace kraken::tasks {
 
@@ -14,8 +15,12 @@ net::Task<void> UpgradeWalk::run(const jobs::Scheduler& scheduler) {
     wait = options_.look_interval;
     if (!metadata_.collects() || metadata_.references_lost()) continue;
     for (const auto& [shard, since] : scheduler.led()) {
-      if (done_.contains(shard)) continue;
-      const auto walked = co_await walk(shard);
+      Result<> walked;
+      if (!done_.contains(shard)) walked = co_await walk(shard);
+      if (walked && metadata_.has_upkeep() && !counted_.contains(shard)) {
+        walked = co_await count_manifests(metadata_, shard);
+        if (walked) counted_.insert(shard);
+      }
       if (walked) continue;
       if (walked.error().code == Code::kCancelled) co_return walked;
       log::warn("upgrade.walk_failed", "shard={} error=\"{}\"", shard.value(), walked.error().to_string());

@@ -1,6 +1,6 @@
 #pragma once
 // When a shard is walked for what version 1 left behind (metadata/upgrade_walk.h): once, by its leader, as soon as the
-// cluster's version allows.
+// cluster's version allows. The same goes for counting the manifests of versions 1 to 4 (usage.h).
 //
 // Threads: start and stop from any. Lifetime: stop() before the references go.
 
@@ -41,6 +41,7 @@ class UpgradeWalk {
   metadata::Client& metadata_;
   const metadata::ManifestReader read_;
   std::set<metadata::ShardId> done_;
+  std::set<metadata::ShardId> counted_;
   bool all_indexed_ = false;
   net::Scope scope_;  // last
 };

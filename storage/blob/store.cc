@@ -241,6 +241,17 @@ Result<> Store::set_aside(const Digest& digest) {
   return options_.sync ? file::sync_folder(path.parent_path()) : Result<>{};
 }
 
+void Store::remove_damaged(std::uint16_t first, std::uint16_t last, WallTime before) {
+  for (unsigned outer = (first + 0xffU) >> 8; outer <= last >> 8U; ++outer) {  // each belongs to the range in which it starts
+    std::error_code ec;
+    for (std::filesystem::recursive_directory_iterator at(options_.path / fmt::format("{:02x}", outer), ec), end; !ec && at != end; at.increment(ec)) {
+      struct stat status {};
+      if (!at->path().native().ends_with(".damaged") || ::stat(at->path().c_str(), &status) != 0) continue;
+      if (std::chrono::system_clock::from_time_t(status.st_ctim.tv_sec) < before) ::unlink(at->path().c_str());
+    }
+  }
+}
+
 std::unique_ptr<MidstateLog> Store::open_midstates(const Digest& digest) const {
   auto fd = file::open(midstates_path(digest), O_RDONLY);
   return fd ? std::make_unique<MidstateLog>(*std::move(fd)) : nullptr;

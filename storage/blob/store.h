@@ -188,6 +188,8 @@ class Store {
   Result<> remove_orphan(const Digest& digest);
   /// Renames the file out of what is served.
   Result<> set_aside(const Digest& digest);
+  /// Removes the files that were set aside before that time, of the digests whose first 16 bits are in [first, last].
+  void remove_damaged(std::uint16_t first, std::uint16_t last, WallTime before);
   /// In order of digest; stops when `each` answers false.
   Result<> list(const std::function<bool(const Digest&, std::uint64_t bytes)>& each) const { return list(0, 0xffff, each); }
   /// Only those whose first 16 bits are in [first, last].

@@ -54,7 +54,7 @@ def test_results_and_schedules_survive_restarts(cluster: Production) -> None:
     assert (gc["dry_run"], gc["done"], gc["node"], gc["by"]) == (True, cluster.shards, "origin0", "admin")
     assert (removal["counts"]["manifests"], retention["counts"]["tags"], repair["counts"]["tags"]) == (4, 2, 4)
     assert job(cluster, "cancel", preheat["id"])["state"] == "SUCCESS"
-    assert [schedule["kind"] for schedule in before["schedules"]] == ["retention", "tag-history"]
+    assert [schedule["kind"] for schedule in before["schedules"]] == ["retention", "tag-history", "metadata-cleanup", "cache-expiry"]
 
     for one in cluster.nodes:
         one.kill()
@@ -78,7 +78,7 @@ def test_a_node_that_has_just_restarted_runs_what_is_due(cluster: Production, to
     node.environment = {"LD_PRELOAD": tools.nemesis_shim, "NEMESIS_CONTROL": str(clock)}
     cluster.wait_ready([node.start()])
     wait_for(lambda: all(schedule["last_ms"] for schedule in job(cluster, "ls")["schedules"]), 120, "every schedule has run", 1)
-    assert {one["kind"] for one in job(cluster, "ls")["jobs"]} == {"retention", "replicate", "tag-history"}
+    assert {one["kind"] for one in job(cluster, "ls")["jobs"]} == {"retention", "replicate", "tag-history", "metadata-cleanup", "cache-expiry"}
     assert node.registry("GET", "/v2/ci/app/tags/list").json()["tags"] == ["pr-1", "pr-2"]
 
 

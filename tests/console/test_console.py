@@ -173,7 +173,8 @@ def test_newest_tags_untagged_images_and_size(site, browser):
     untagged = sorted(image["digest"] for image in (replaced, pinned))
     assert [one["digest"] for one in paged("untagged", "limit=1", "images")] == untagged
     size = sum(STEPS.values()) + 2 + 3 + 4 + sum(one["size"] for one in (replaced, current, pinned, signature))
-    assert get(site, f"/catalog/size/{repository.name}").json() == {"repository": repository.name, "bytes": size, "complete": True}
+    counts = {"manifests": 4, "imported_manifests": 0, "pushed_bytes": size}
+    assert get(site, f"/catalog/size/{repository.name}").json() == {"repository": repository.name, "bytes": size, "complete": True} | counts
 
     browser.open("repositories")
     browser.expect(repository.name, "113", f"{size / 1024:.1f} KB", "z-newest", within="tr")

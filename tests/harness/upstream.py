@@ -109,9 +109,8 @@ class Upstream:
         self.blobs[digest] = content
         return digest
 
-    def image(self, tag: str, layers: Sequence[bytes], padding: int = 0) -> str:
+    def image(self, tag: str, layers: Sequence[bytes], padding: int = 0, config: bytes = b"{}") -> str:
         """A manifest of these layers under the tag; its digest."""
-        config = b"{}"
         describe = lambda kind, blob: {"mediaType": kind, "digest": self.put(blob), "size": len(blob)}
         manifest = {
             "schemaVersion": 2,

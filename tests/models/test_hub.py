@@ -52,6 +52,15 @@ def test_requests_to_all_nodes_wait_for_one_slow_import(site: Site) -> None:
     assert site.hub.sent["acme/slow", "slow.json"] == 1000
 
 
+def test_a_dropped_model_is_imported_again(site: Site) -> None:
+    files = model(21, 200_000)
+    commit = site.hub.publish("acme/dropped", files)
+    for agent in range(2):
+        snapshot = site.snapshot("'acme/dropped'", agent=agent)
+        assert snapshot.name == commit and read_tree(snapshot) == files
+        assert "is dropped" in site.must("cache", "drop", "hf/acme/dropped")
+
+
 def test_data_sets_revisions_and_other_spellings(site: Site) -> None:
     rows = {"data/train/0.parquet": random_bytes(100_000, 4), "README.md": b"rows"}
     site.hub.publish("datasets/rows", rows, "refs/pr/1")

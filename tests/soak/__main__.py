@@ -30,7 +30,7 @@ def soak(site, seconds):
         if number >= UPGRADE_ROUND:
             next(upgrade, None)
         next(chores)()
-        latest = samples[(time.monotonic() - began) / seconds] = usage.sample(site, load)
+        latest = samples[(time.monotonic() - began) / seconds] = usage.sample(site)
         if number % 15 == 0:
             print(f"{time.strftime('%T')} {dict(load.counts)}", {name.strip(): round(value) for name, value in latest.items() if value}, flush=True)
 

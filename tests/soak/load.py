@@ -43,7 +43,6 @@ class Load:
         self.site, self.base_layer = site, os.urandom(2_000_000)
         self.builds = collections.deque(maxlen=KEPT_TAGS)
         self.releases = []
-        self.cached_at = []  # when each upstream image was first pulled
         self.counts = collections.Counter()
         self.nodes = itertools.cycle(site.nodes)
 
@@ -83,7 +82,6 @@ class Load:
     def pull_cold(self):
         upstream, tag = self.site.upstream, f"t{self.counts['cold images']}"
         self.counts["cold images"] += 1
-        self.cached_at.append(time.monotonic())
         self.deploy(Image("upstream/app", tag, upstream.image(tag, new_layers())))
 
     def check(self):

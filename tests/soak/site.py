@@ -19,12 +19,13 @@ SETTINGS = {
     "backup": {"keep_last": 2, "keep_days": 0},
     "tracker": {"peerstore": {"local": {"ttl": "5m"}}},
 }
+UPGRADED = {"gc": {"history": "3m", "cache_expiry": "5m"}}
 # At their defaults these take hours to fill, so a run would never reach cache eviction or log compaction.
 SMALL_LIMITS = {"metadata": {"block_cache": "2MB", "write_buffers": "8MB"}, "raft": {"log_keep_bytes": "64KB"}}
 
 
 class Site(Production):
-    """Starts with the released binary, and keeps that release's configuration after the upgrade."""
+    """Starts with the released binary, and keeps that release's configuration after the upgrade, with UPGRADED."""
 
     eviction = Production.eviction | {"above": 60, "down_to": 55, "idle": "60s", "interval": "10s"}
 
@@ -43,7 +44,9 @@ class Site(Production):
 
     def upgrade(self):
         """Yields after each step, so that the load meets every mixture of versions."""
+        self.settings = merged(self.settings, UPGRADED)
         for process in self.nodes + self.agents:
+            self.write_config(process)
             assert process.stop() == 0, process.name
             process.binary = self.upgraded
             self.wait_ready([process.start()])

@@ -3,15 +3,8 @@
 import contextlib
 import os
 import statistics
-import time
 
 GROWTH_MAX = 1.15  # from the fourth sixth of the run to the last; steady growth from zero gives 1.57
-# Rows that outlast any run (docs/formats/metadata.md, "Limitations"), and so cannot level off.
-ROWS_PER_DELETED_BUILD = 10  # metainfo of six blobs; the manifest's tombstone; the tag's history, version and expiry task
-ROWS_PER_CACHED_IMAGE = 33  # 3 tag, 1 manifest, 18 blob, 5 metainfo and 6 ref rows
-# Each reference also has a task until it is verified, which takes as long as a default run.
-TASKS_PER_CACHED_IMAGE = 6
-VERIFY_AFTER_SECONDS = 3600
 
 
 def megabytes(directory):
@@ -23,12 +16,7 @@ def megabytes(directory):
     return blocks * 512 / 1e6
 
 
-def lasting_rows(load):
-    unverified = sum(time.monotonic() - at < VERIFY_AFTER_SECONDS for at in load.cached_at)
-    return ROWS_PER_DELETED_BUILD * load.counts["builds"] + ROWS_PER_CACHED_IMAGE * len(load.cached_at) + TASKS_PER_CACHED_IMAGE * unverified
-
-
-def sample(site, load):
+def sample(site):
     """The largest value among the nodes, and among the agents that are never replaced."""
     usage = {}
     for role, processes in (("node", site.nodes), ("agent", site.agents[:2])):
@@ -37,7 +25,7 @@ def sample(site, load):
         usage[f"{role} disk, MB"] = max(megabytes(process.folder) for process in processes)
     usage["backups, MB"] = megabytes(f"{site.folder}/backups")
     rows = site.rows()
-    usage["short-lived rows"] = sum(rows.values()) - rows["raft"] - lasting_rows(load)  # the log is compacted by size
+    usage["rows"] = sum(rows.values()) - rows["raft"]  # the log is compacted by size
     return usage | {f"  {family} rows": count for family, count in ({"all": sum(rows.values())} | rows).items()}
 
 

@@ -9,31 +9,50 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr std::size_t kTrustBytesMax = 16 << 20;
+constexpr std::size_t kTrustBytesMax = 256 << 20;
 constexpr Duration kTrustPollEvery = 40s;
 
 }  // namespace
 
 TrustFollower::TrustFollower(net::Trust& trust, Cluster& cluster, net::FilePool& pool, std::filesystem::path file)
     : trust_(trust), cluster_(cluster), pool_(pool), file_(std::move(file)) {
-  if (const auto text = file::read_all(file_, kTrustBytesMax))
-    (void)apply(*text);  // the first poll replaces a bad copy
+  if (auto saved = access::TrustUpdate::decode(file::read_all(file_, kTrustBytesMax).value_or("")))
+    apply(*std::move(saved));  // the first poll replaces a bad copy
 }
 
-Result<> TrustFollower::apply(const std::string& text) {
-  KR_TRY(auto update, access::TrustUpdate::decode(text));
-  trust_.set_revocations(std::move(update.revocations));
-  trust_.set_nodes(std::move(update.nodes));
-  applied_ = Digest::of(text).hex();
-  return {};
+void TrustFollower::apply(access::TrustUpdate update) {
+  trust_.set_revocations(update.revocations);
+  trust_.set_nodes(update.nodes);
+  applied_.emplace(std::move(update));
+}
+
+Result<bool> TrustFollower::take(const std::string& response, bool is_whole) {
+  access::TrustList::Merged merged;
+  if (is_whole) {
+    KR_TRY(merged.all, access::TrustUpdate::decode(response));
+  } else {
+    KR_TRY(merged, applied_->merge(response));
+  }
+  apply(std::move(merged.all));
+  if (!merged.more) KR_CHECK(file::replace(file_, applied_->text()));
+  return merged.more;
 }
 
 net::Task<void> TrustFollower::poll() {
-  KR_CO_TRY(const std::string text,
-            co_await cluster_.post_tracker("/access/trust", applied_, polls_++, NodeRequest::Kind::kHeld));
-  if (text.empty()) co_return Result<>{};
-  KR_CO_CHECK(apply(text));
-  co_return co_await pool_.run([&] { return file::replace(file_, text); });
+  const auto post = [this, node = polls_++](const char* path, std::string body) {
+    return cluster_.post_tracker(path, std::move(body), node, NodeRequest::Kind::kHeld);
+  };
+  KR_CO_TRY(std::string response, co_await post("/access/trust?changes=true", applied_ ? applied_->version() : ""));
+  const bool is_whole = response != access::TrustList::kAskForChanges;
+  bool more = !response.empty();
+  for (std::size_t round = 0; more && round < access::TrustList::kBuckets; ++round) {
+    if (!is_whole) {
+      if (!applied_) applied_.emplace();
+      KR_CO_TRY(response, co_await post("/access/trust/changes", applied_->checksums()));
+    }
+    KR_CO_TRY(more, co_await pool_.run([&] { return take(response, is_whole); }));
+  }
+  co_return Result<>();
 }
 
 net::Task<void> TrustFollower::run(const PeerAccess& peer_access) {
@@ -41,7 +60,7 @@ net::Task<void> TrustFollower::run(const PeerAccess& peer_access) {
     if (peer_access.has_rights()) {
       const auto polled = co_await poll();
       if (!polled && polled.error().code == Code::kCancelled) co_return polled;
-      if (!polled) log::debug("agent.revocations_not_read", "error=\"{}\"", polled.error().detail);
+      if (!polled) log::warn("agent.revocations_not_read", "error=\"{}\"", polled.error().detail);
     }
     KR_CO_CHECK(co_await net::sleep_for(peer_access.is_known() ? kTrustPollEvery : Duration(1s)));
   }

@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <string>
 
+#include "src/access/trust_list.h"
 #include "src/agent/access/peer_access.h"
 #include "src/agent/cluster/cluster.h"
 #include "src/base/rng.h"
@@ -22,14 +23,16 @@ class TrustFollower {
   net::Task<void> run(const PeerAccess& peer_access);
 
  private:
-  Result<> apply(const std::string& text);
+  void apply(access::TrustUpdate update);
+  /// Applies a node's response, and saves the result. Returns whether more changes follow. Blocks.
+  Result<bool> take(const std::string& response, bool is_whole);
   net::Task<void> poll();
 
   net::Trust& trust_;
   Cluster& cluster_;
   net::FilePool& pool_;
   const std::filesystem::path file_;
-  std::string applied_;                // SHA-256 of the text
+  std::optional<access::TrustList> applied_;
   std::size_t polls_ = random_seed();  // selects the node: a revoked one would not report itself
 };
 

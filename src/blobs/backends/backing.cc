@@ -9,9 +9,6 @@
 namespace kraken::blobs {
 namespace {
 
-/// Manifests and the like: they make no room, and a pull asks for them first.
-constexpr std::uint64_t kSmallBytes = 64 << 10;
-
 using metadata::state::BlobUser;
 
 std::unexpected<Error> must_stay(const Digest& digest, std::string_view reason) {
@@ -99,7 +96,7 @@ Result<> may_leave(const Digest& digest, const metadata::BlobFound& found, const
   if (!found.readable()) return fail(Code::kNotFound, "blob {} not found", digest.str());
   const metadata::BlobRow& row = *found.row;
   if (row.holder(store) == nullptr) return must_stay(digest, "this node is not a holder");
-  if (row.size <= kSmallBytes && !(what.small && row.is_cached())) return must_stay(digest, "it is too small");
+  if (row.size <= kSmallBlobBytes && !(what.small && row.is_cached())) return must_stay(digest, "it is too small");
   if (!(row.has_durable_backend() ? what.durable : what.cached)) return must_stay(digest, "no durable backend has it");
   return {};
 }

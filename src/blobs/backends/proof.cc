@@ -25,7 +25,7 @@ net::Task<bool> belongs_to(const backend::Place& bucket, metadata::Client& metad
 }  // namespace
 
 net::Task<bool> is_used_by(metadata::Client& metadata, Repository repository, Digest digest) {
-  KR_CO_TRY(const auto users, co_await metadata.get_users(digest, repository));
+  KR_CO_TRY(const auto users, co_await metadata.get_users(digest, repository, true));
   co_return !users.empty() && users.front().repository == repository;
 }
 

@@ -19,7 +19,7 @@ std::shared_ptr<const CachedMetaInfo> MetaInfoCache::put(MetaInfo metainfo, std:
   const std::size_t bytes = made->json.size() + made->metainfo.piece_sums.size() * 4 + made->hashes.size() * sizeof(PieceHash) + 512;
   const std::scoped_lock lock(mutex_);
   if (const auto found = entries_.find(digest); found != entries_.end()) {
-    if (made->hashes.empty()) return found->second.value;
+    if (made->hashes.empty() && made->metainfo.piece_length == found->second.value->metainfo.piece_length) return found->second.value;
     bytes_ -= found->second.bytes;
     order_.erase(found->second.used);
     entries_.erase(found);

@@ -1,5 +1,5 @@
 #pragma once
-// Metainfo of the blobs asked for last, parsed and as JSON: it never changes, so it is never wrong. Bounded by bytes, least
+// Metainfo of the blobs asked for last, parsed and as JSON. Bounded by bytes, least
 // recently used goes. Threads: any.
 
 #include <cstdint>

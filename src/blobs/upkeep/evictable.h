@@ -1,7 +1,12 @@
 #pragma once
 // Which blobs an eviction may take.
 
+#include <cstdint>
+
 namespace kraken::blobs {
+
+/// Manifests and the like: they make no room, and a pull asks for them first.
+inline constexpr std::uint64_t kSmallBlobBytes = 64 << 10;
 
 struct Evictable {
   bool durable = true;  // those that durable backends have

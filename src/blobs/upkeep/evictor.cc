@@ -1,56 +1,68 @@
 #include "src/blobs/upkeep/evictor.h"
 
 #include <algorithm>
-#include <queue>
 #include <vector>
 
 #include "src/base/log.h"
 #include "src/blobs/counters.h"
+#include "src/blobs/runs.h"
+#include "src/blobs/upkeep/eviction_queue.h"
 #include "src/net/scope.h"
 
 namespace kraken::blobs {
 namespace {
 
-/// Of one round. Where those that were read longest ago are not to be had back, the next ones have to do.
-constexpr std::size_t kCandidatesMax = 100'000;
+constexpr Duration kRestPerRow = std::chrono::milliseconds(1);  // between two scans that nobody waits for
 constexpr std::uint32_t kQuietPercent = 5;
 constexpr int kRecentLooks = 5;  // within so many intervals
 constexpr int kFailuresMax = 5;  // of a backend, in one round
-
-struct File {
-  WallTime read_at{};
-  Digest digest;
-  friend bool operator<(const File& a, const File& b) { return a.read_at < b.read_at; }
-};
 
 std::uint64_t share(std::uint64_t bytes, std::uint32_t percent) { return bytes / 100 * percent; }
 
 }  // namespace
 
 struct Evictor::Impl : std::enable_shared_from_this<Impl> {
-  Impl(EvictorOptions with, Service& service, blob::Store& files, net::FilePool& on, net::Loop& loop)
-      : options(std::move(with)), blobs(service), store(files), pool(on), scope(loop.executor()) {}
+  Impl(EvictorOptions with, metadata::Client& client, Service& service, blob::Store& files, net::FilePool& on,
+       net::Loop& loop)
+      : options(std::move(with)), metadata(client), blobs(service), store(files), pool(on), scope(loop.executor()) {}
 
   net::Task<void> run();
   net::Task<void> round();
   net::Task<void> reclaim(std::uint64_t bytes, blob::Reserve reserve, Evictable what);
-  /// Evicts files in order until `is_enough(bytes freed)`, which may block. Returns the bytes freed.
-  net::Task<std::uint64_t> evict(std::vector<File> files, Evictable what, std::function<bool(std::uint64_t)> is_enough);
+  struct Goal {
+    Evictable what;
+    WallTime read_before;
+    std::function<bool(std::uint64_t)> is_enough;  // of the bytes freed; may block
+    std::uint64_t freed = 0;
+    bool is_met = false;
+    std::optional<std::set<Digest>> pinned = {};
+    int failures = 0;
+  };
+  /// Uses up the queue, and then a new one if `may_scan`.
+  net::Task<void> evict(Goal& goal, bool may_scan);
+  net::Task<void> evict_queued(Goal& goal, bool with_unknown);
+  /// Fills the queue from the blobs' rows. Callers share a running scan.
+  net::Task<void> scan();
+  net::Task<void> scan_now();
+  net::Task<std::size_t> scan_shard(metadata::ShardId shard);
+  bool is_scan_due() const { return system_clock().monotonic() >= scan_after; }
   /// Nobody has read it for Options::idle if not since then; none while this process is younger than that. Counted from
   /// the start by the monotonic clock: a wall clock that jumps makes nothing old.
   std::optional<WallTime> idle_before() const;
   /// Bytes that have to go. Tells the service whether any do.
   Result<std::uint64_t> excess() const;
-  /// Those that nobody has read since `before`, oldest first; where there are many, those that were read longest ago.
-  Result<std::vector<File>> oldest(WallTime before) const;
 
   const EvictorOptions options;
+  metadata::Client& metadata;
   Service& blobs;
   blob::Store& store;
   net::FilePool& pool;
   const MonotonicTime began = system_clock().monotonic();
   const WallTime began_wall = system_clock().wall();
   std::array<MonotonicTime, 2> reclaim_after{};  // by Evictable::cached; the service runs one reclaim at a time
+  EvictionQueue queue;
+  MonotonicTime scan_after{};
+  Runs scans;
   net::Scope scope;
 };
 
@@ -73,21 +85,40 @@ Result<std::uint64_t> Evictor::Impl::excess() const {
   return used - share(space.total_bytes, down_to);
 }
 
-Result<std::vector<File>> Evictor::Impl::oldest(WallTime before) const {
-  std::priority_queue<File> found;  // the most recently read on top
-  KR_CHECK(store.list([&](const Digest& digest, std::uint64_t) {
-    const auto read_at = store.read_at(digest);
-    if (!read_at || *read_at >= before) return true;
-    found.push({.read_at = *read_at, .digest = digest});
-    if (found.size() > kCandidatesMax) found.pop();
-    return true;
-  }));
-  std::vector<File> files(found.size());
-  for (auto to = files.rbegin(); to != files.rend(); ++to) {
-    *to = found.top();
-    found.pop();
+net::Task<std::size_t> Evictor::Impl::scan_shard(metadata::ShardId shard) {
+  std::size_t rows = 0;
+  for (metadata::state::ListBlobs query;;) {
+    KR_CO_TRY(const auto page, co_await metadata.list_blobs(shard, query, metadata::Read::kLocal));
+    std::vector<std::pair<EvictionQueue::Kind, EvictionQueue::Entry>> found;
+    for (const auto& [digest, row] : page.blobs)
+      if (const auto kind = EvictionQueue::kind_of(row); kind && row.holder(store.id()) != nullptr)
+        found.push_back({*kind, {{}, digest}});
+    const auto add_times = [&] {
+      for (auto& [kind, entry] : found) entry.read_at = store.read_at(entry.digest).value_or(WallTime::max());
+      return Result<>();
+    };
+    if (!found.empty()) KR_CO_CHECK(co_await pool.run(add_times));
+    for (const auto& [kind, entry] : found) queue.add(kind, entry);
+    rows += page.blobs.size();
+    if (!page.more) co_return rows;
+    query.after = page.blobs.back().digest;
   }
-  return files;
+}
+
+net::Task<void> Evictor::Impl::scan_now() {
+  queue.begin_scan();
+  Duration rest{};
+  for (std::uint32_t i = 0; i < metadata.shards().count(); ++i) {
+    const auto rows = co_await scan_shard(metadata.shards().at(i));
+    if (!rows && rows.error().code == Code::kCancelled) co_return std::unexpected(rows.error());
+    rest += kRestPerRow * static_cast<std::int64_t>(rows.value_or(0));
+  }
+  scan_after = system_clock().monotonic() + rest;
+  co_return Result<>();
+}
+
+net::Task<void> Evictor::Impl::scan() {
+  return scans.join(scope, "eviction scan", [this](const auto&) { return scan_now(); }, std::chrono::hours(1));
 }
 
 std::optional<WallTime> Evictor::Impl::idle_before() const {
@@ -96,28 +127,38 @@ std::optional<WallTime> Evictor::Impl::idle_before() const {
   return began_wall + std::chrono::duration_cast<WallTime::duration>(age - options.idle);
 }
 
-net::Task<std::uint64_t> Evictor::Impl::evict(std::vector<File> files, Evictable what,
-                                              std::function<bool(std::uint64_t)> is_enough) {
-  std::uint64_t gone = 0;
-  std::size_t blobs_gone = 0;
-  int failures = 0;
-  for (const File& file : files) {
-    const auto evicted = co_await blobs.evict(file.digest, what);
+net::Task<void> Evictor::Impl::evict_queued(Goal& goal, bool with_unknown) {
+  while (!goal.is_met) {
+    const auto next = queue.pop(goal.what, goal.read_before, with_unknown);
+    if (!next) break;
+    if (!goal.pinned) {
+      KR_CO_TRY(goal.pinned, co_await options.pinned());
+    }
+    const auto read_at = co_await pool.run([&] { return store.read_at(next->digest); });
+    if (!read_at || *read_at != next->read_at || goal.pinned->contains(next->digest)) continue;
+    const auto evicted = co_await blobs.evict(next->digest, goal.what);
     if (evicted) {
-      gone += *evicted;
-      ++blobs_gone;
-      KR_CO_TRY(const bool is_done, co_await pool.run([is_enough, gone]() -> Result<bool> { return is_enough(gone); }));
-      if (is_done) break;
+      goal.freed += *evicted;
+      KR_CO_TRY(goal.is_met, co_await pool.run([&]() -> Result<bool> { return goal.is_enough(goal.freed); }));
       continue;
     }
     const Code code = evicted.error().code;
     if (code == Code::kCancelled) co_return std::unexpected(evicted.error());
-    const bool stays = code == Code::kConflict || code == Code::kNotFound;
-    if (!stays) log::info("blobs.not_evicted", "digest={} error=\"{}\"", file.digest.str(), evicted.error().detail);
-    if (!stays && ++failures == kFailuresMax) what.durable = false;  // cached blobs need no backend's answer
+    if (code == Code::kConflict || code == Code::kNotFound) continue;
+    log::info("blobs.not_evicted", "digest={} error=\"{}\"", next->digest.str(), evicted.error().detail);
+    if (++goal.failures == kFailuresMax) goal.what.durable = false;  // cached blobs need no backend's answer
   }
-  if (gone > 0) log::info("blobs.evicted", "blobs={} bytes={}", blobs_gone, gone);
-  co_return gone;
+  co_return Result<>();
+}
+
+net::Task<void> Evictor::Impl::evict(Goal& goal, bool may_scan) {
+  KR_CO_CHECK(co_await evict_queued(goal, false));
+  for (; !goal.is_met && (may_scan || queue.has_more(goal.what)); may_scan = false) {
+    KR_CO_CHECK(co_await scan());
+    KR_CO_CHECK(co_await evict_queued(goal, true));
+  }
+  if (goal.freed > 0) log::info("blobs.evicted", "bytes={}", goal.freed);
+  co_return Result<>();
 }
 
 net::Task<void> Evictor::Impl::reclaim(std::uint64_t bytes, blob::Reserve reserve, Evictable what) {
@@ -126,14 +167,14 @@ net::Task<void> Evictor::Impl::reclaim(std::uint64_t bytes, blob::Reserve reserv
   KR_CO_TRY(const file::DiskSpace space, co_await pool.run([this] { return options.space(); }));
   if (bytes > space.total_bytes) co_return Result<>();
   blobs.set_evicts(true);
-  KR_CO_TRY(auto files, co_await pool.run([this] { return oldest(WallTime::max()); }));
-  // A little more, so that the next upload does not scan the store again.
+  // A little more, so that the next upload does not wait as well.
   const auto fits = [this, reserve, wanted = bytes + share(space.total_bytes, 1)](std::uint64_t) {
     return store.check_space(wanted, reserve).has_value();
   };
-  KR_CO_TRY(const std::uint64_t gone, co_await evict(std::move(files), what, fits));
+  Goal goal{what, WallTime::max(), fits};
+  KR_CO_CHECK(co_await evict(goal, true));
   // Scans that free nothing take at most a tenth of the time.
-  if (gone == 0) reclaim_after.at(what.cached) = started + 10 * (system_clock().monotonic() - started);
+  if (goal.freed == 0) reclaim_after.at(what.cached) = started + 10 * (system_clock().monotonic() - started);
   co_return Result<>();
 }
 
@@ -146,14 +187,14 @@ net::Task<void> Evictor::Impl::round() {
     if (!idle) co_return Result<>();
     before = *idle;
   }
-  KR_CO_TRY(const std::vector<File> files, co_await pool.run([this, before] { return oldest(before); }));
   const auto is_enough = [excess](std::uint64_t freed) { return excess > 0 && freed >= excess; };
-  KR_CO_TRY(const std::uint64_t gone, co_await evict(files, {.cached = excess > 0}, is_enough));
-  if (gone < excess)
+  Goal goal{{.cached = excess > 0}, before, is_enough};
+  KR_CO_CHECK(co_await evict(goal, is_scan_due()));
+  if (goal.freed < excess)
     log::warn("blobs.disk_stays_full",
               "missing_bytes={} what=\"no remaining blob has a copy in a durable backend, so none can be evicted; add "
               "disk space\"",
-              excess - gone);
+              excess - goal.freed);
   co_return Result<>();
 }
 
@@ -167,11 +208,14 @@ net::Task<void> Evictor::Impl::run() {
   }
 }
 
-Evictor::Evictor(EvictorOptions options, Service& blobs, blob::Store& store, net::FilePool& pool, net::Loop& loop)
-    : impl_(std::make_shared<Impl>(std::move(options), blobs, store, pool, loop)) {}
+Evictor::Evictor(EvictorOptions options, metadata::Client& metadata, Service& blobs, blob::Store& store,
+                 net::FilePool& pool, net::Loop& loop)
+    : impl_(std::make_shared<Impl>(std::move(options), metadata, blobs, store, pool, loop)) {}
 Evictor::~Evictor() { stop(); }
 void Evictor::start() {
-  impl_->blobs.set_reclaimer(std::bind_front(&Impl::reclaim, impl_.get()));
+  impl_->blobs.set_reclaimer([impl = impl_.get()](std::uint64_t bytes, blob::Reserve reserve, Evictable what) {
+    return net::on(impl->scope.executor(), impl->reclaim(bytes, reserve, what));
+  });
   impl_->scope.spawn("blobs.evict", impl_->run());
 }
 void Evictor::stop() { impl_->scope.stop_and_wait(); }

@@ -12,10 +12,12 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <set>
 
 #include "src/base/clock.h"
 #include "src/base/file.h"
 #include "src/blobs/service.h"
+#include "src/metadata/client.h"
 #include "src/net/file_pool.h"
 #include "src/net/loop.h"
 #include "storage/blob/store.h"
@@ -28,11 +30,13 @@ struct EvictorOptions {
   Duration idle{};                                 // 0: however long nobody reads it
   Duration interval = std::chrono::minutes(1);     // from one look at the disk to the next
   std::function<Result<file::DiskSpace>()> space;  // of the store's disk
+  std::function<net::Task<std::set<Digest>>()> pinned;
 };
 
 class Evictor {
  public:
-  Evictor(EvictorOptions options, Service& blobs, blob::Store& store, net::FilePool& pool, net::Loop& loop);
+  Evictor(EvictorOptions options, metadata::Client& metadata, Service& blobs, blob::Store& store, net::FilePool& pool,
+          net::Loop& loop);
   ~Evictor();
   Evictor(const Evictor&) = delete;
   Evictor& operator=(const Evictor&) = delete;

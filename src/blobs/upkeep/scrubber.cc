@@ -131,6 +131,7 @@ net::Task<void> Scrubber::Impl::close_look(Digest digest) {
 net::Task<void> Scrubber::Impl::shard(ShardId id) {
   const auto [first, last] = metadata.shards().prefixes(id);
   KR_CO_TRY(const std::vector<File> files, co_await pool.run([this, first, last]() -> Result<std::vector<File>> {
+    store.remove_damaged(first, last, system_clock().wall() - std::chrono::days(30));
     std::vector<File> found;
     KR_CHECK(store.list(first, last, [&](const Digest& digest, std::uint64_t bytes) {
       found.push_back({digest, bytes});

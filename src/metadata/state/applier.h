@@ -70,12 +70,16 @@ class Applier {
   void on(const NotePulled& command);
   void on(const ExpireHistory& command);
   void on(const PrependHistory& command);
+  void on(const ForgetCached& command);
   // Shard 0.
   void on(const PutSetting& command);
   // Any shard.
   void on(const Tick& command);
   void on(const PeerBatch& command);
   void on(const RaiseRevisions& command);
+  void on(const CountManifests& command);
+  void on(const NoteManifestsPulled& command);
+  void on(const RemoveLeftovers& command);
   void on(const AddTask& command);
   void on(const ClaimTask& command);
   void on(const FinishTask& command);
@@ -160,6 +164,16 @@ class Applier {
   void remember_tag(const Repository& repository, const TagName& tag, const TagRow& row, Duration lasts, bool with_manifest);
   std::optional<TagRow> remove_tag(const Repository& repository, const TagName& tag, const TagRow& row, bool tombstone, const TagChange& change);
   void add_remove_refs(const Repository& repository, const Digest& manifest, const ManifestRow& row);
+
+  // Counts and expiry (apply_usage.cc, apply_expiry.cc).
+  std::optional<UpkeepRow> upkeep() const;
+  bool is_counted(const NamedManifest& name) const;
+  void count(const NamedManifest& name, const ManifestRow& row, const std::vector<std::uint64_t>& sizes);
+  void uncount(const NamedManifest& name, const ManifestRow& row);
+  /// Erases the row once it is empty.
+  template <class Row>
+  void update_count(const std::string& key, auto change);
+  void note_manifest_pulled(const NamedManifest& name);
 
   // History (apply_history.cc).
   /// Archives `old` if the digest changes. Returns the new row's move.

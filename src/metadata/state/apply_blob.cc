@@ -56,6 +56,7 @@ void Applier::erase_blob(const Digest& digest) {
   for (const std::string& key : keys_in(Family::kBlob, keys::gone(at_.shard, digest))) rows_.erase(Family::kBlob, key);
   for (const std::string& key : keys_in(Family::kBlob, keys::members(at_.shard, digest))) rows_.erase(Family::kBlob, key);
   forget_collection(digest);
+  if (upkeep()) rows_.erase(Family::kMetainfo, keys::metainfo(at_.shard, digest));
 }
 
 bool Applier::has_marks(const Digest& digest) const { return any(Family::kBlob, keys::marks(at_.shard, digest)); }

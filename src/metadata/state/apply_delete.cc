@@ -20,7 +20,7 @@ void Applier::bring_back(const Digest& digest, const Repository& repository) {
 void Applier::take_in(const Digest& digest, const Repository& repository) {
   bring_back(digest, repository);
   const std::string key = keys::member(at_.shard, digest, repository);
-  if (!read<MemberRow>(Family::kBlob, key)) rows_.put(Family::kBlob, key, encode(MemberRow{at_.now}));
+  if (!read<MemberRow>(Family::kBlob, key) || upkeep()) rows_.put(Family::kBlob, key, encode(MemberRow{at_.now}));
 }
 
 bool Applier::has_blob(const Digest& digest, const Repository& repository) const {

@@ -10,6 +10,8 @@ using kv::Family;
 void Applier::on(const PutAlias& command) {
   if (command.pushed) return name_push(*command.pushed, command.content);
   const std::string key = keys::alias(at_.shard, command.digest);
+  if (const std::string unused = keys::unused_alias(at_.shard, command.digest); has(Family::kMetainfo, unused))
+    rows_.erase(Family::kMetainfo, unused);
   if (read<AliasRow>(Family::kMetainfo, key)) return;
   rows_.put(Family::kMetainfo, key, encode(AliasRow{command.content}));
 }

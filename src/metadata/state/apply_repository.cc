@@ -78,6 +78,8 @@ TagRow Applier::write_tag(const Repository& repository, const TagName& tag, cons
                           const Digest& manifest, const TagTasks& tasks, const Provenance& provenance, const TagChange& change) {
   const bool moves = !old || old->digest != manifest;
   if (old && moves) rows_.erase(Family::kTag, keys::tag_by_manifest(at_.shard, repository, old->digest, tag));
+  // The tag takes its pull time along, although hosts may have pulled the old image a moment ago.
+  if (old && moves && old->provenance.is_cached() && upkeep()) note_manifest_pulled({repository, old->digest});
   TagRow row;
   row.digest = manifest;
   row.revision = at_.index;
@@ -250,6 +252,7 @@ void Applier::put_manifest(const PutManifest& command) {
     // A tag to any blob must not take the references of a manifest that was pushed meanwhile.
     if (command.media_type.empty() && !old->opaque()) return;
     if (old->push != command.push) add_remove_refs(command.repository, command.manifest, *old);
+    uncount({command.repository, command.manifest}, *old);
   }
   ManifestRow row;
   row.media_type = command.media_type;
@@ -261,6 +264,7 @@ void Applier::put_manifest(const PutManifest& command) {
   row.revision = at_.index;
   row.time = at_.now;
   rows_.put(Family::kManifest, key, encode(row));
+  count({command.repository, command.manifest}, row, command.sizes);
 }
 
 void Applier::on(const PutReferrer& command) {
@@ -400,6 +404,7 @@ void Applier::on(const DeleteManifest& command) {
     }
   }
   if (rules_.delete_adds_remove_tasks) add_remove_refs(command.repository, command.manifest, *row);
+  uncount({command.repository, command.manifest}, *row);
   retire_manifest(command, *row);
 }
 

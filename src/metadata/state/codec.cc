@@ -13,6 +13,7 @@ bool valid(Origin origin) { return origin <= Origin::kRestored; }
 
 bool valid(TagAction action) { return action <= TagAction::kRestore; }
 
+bool valid(Leftover kind) { return kind >= Leftover::kMetainfo && kind <= Leftover::kManifestTombstone; }
 bool valid(WalkStage stage) { return stage >= WalkStage::kIndexes && stage <= WalkStage::kDone; }
 
 bool valid(Expectation::Kind kind) { return kind <= Expectation::Kind::kDigest; }

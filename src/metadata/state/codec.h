@@ -38,6 +38,7 @@ bool valid(BlobState state);
 bool valid(TaskKind kind);
 bool valid(Origin origin);
 bool valid(TagAction action);
+bool valid(Leftover kind);
 bool valid(WalkStage stage);
 bool valid(Expectation::Kind kind);
 bool valid(Refusal refusal);
@@ -124,7 +125,7 @@ constexpr std::size_t least_bytes() {
     return 4;
   else if constexpr (std::same_as<T, std::string> || std::same_as<T, TagName> || std::same_as<T, Repository>)
     return 4;
-  else if constexpr (std::same_as<T, PulledTag>)
+  else if constexpr (std::same_as<T, PulledTag> || std::same_as<T, std::uint64_t> || std::same_as<T, RawRow>)
     return 8;
   else if constexpr (std::same_as<T, PushStamp> || std::same_as<T, TagPulled>)
     return 12;

@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "src/metadata/state/rows.h"
+#include "src/metadata/state/upkeep_commands.h"
 #include "src/metadata/state/wire.h"
 
 namespace kraken::metadata::state {
@@ -345,13 +346,15 @@ struct PutManifest {
   /// Of the manifest and its tags. An import is refused where it would replace a row or a tombstone.
   Provenance provenance = {};
   TagChange change = {};
+  /// Of each reference, then of the manifest; an import's are ignored. Empty: CountManifests counts it later.
+  std::vector<std::uint64_t> sizes = {};
   auto fields(this auto& s) {
     return std::tie(s.repository, s.manifest, s.push, s.media_type, s.size, s.references, s.subject, s.tags, s.expect,
                     s.tasks);
   }
   auto extensions(this auto& s) {
     return std::tuple(Extension{.field = s.keep, .since = 2}, Extension{.field = s.provenance, .since = 3},
-                      Extension{.field = s.change, .since = 3});
+                      Extension{.field = s.change, .since = 3}, Extension{.field = s.sizes, .since = 5});
   }
   ShardKey shard_key() const { return repository; }
   friend bool operator==(const PutManifest&, const PutManifest&) = default;
@@ -370,7 +373,7 @@ struct PutReferrer : PutManifest {
   }
   auto extensions(this auto& s) {
     return std::tuple(Extension{.field = s.keep, .since = 2}, Extension{.field = s.provenance, .since = 3},
-                      Extension{.field = s.change, .since = 3});
+                      Extension{.field = s.change, .since = 3}, Extension{.field = s.sizes, .since = 5});
   }
   ShardKey shard_key() const { return repository; }
   friend bool operator==(const PutReferrer&, const PutReferrer&) = default;
@@ -744,7 +747,8 @@ using Command = std::variant<Arrive, Commit, Renew, Expire, AddRef, RemoveRef, V
                              ClearTombstone, Tick, PeerBatch, AddTask, ClaimTask, FinishTask, PostponeTask, PutReferrer,
                              IndexReferrers, ArriveIn, Mount, DeleteIn, Collect, PutAlias, Unbacked, NoteElsewhere,
                              StampTag, TakeTag, DeleteTagTold, DeleteManifestTold, ForgetVersion, Unref, Enlist,
-                             PutSetting, NotePulled, Evict, ExpireHistory, PutTombstone, RaiseRevisions, PrependHistory>;
+                             PutSetting, NotePulled, Evict, ExpireHistory, PutTombstone, RaiseRevisions, PrependHistory,
+                             CountManifests, NoteManifestsPulled, ForgetCached, RemoveLeftovers>;
 
 /// "put_manifest"; for logs, metrics and `kraken inspect`.
 std::string_view name(const Command& command);

@@ -96,6 +96,10 @@ std::string line(const PulledRow& row) { return "time=" + seconds(row.time); }
 // Of its value no more than the size: it may be somebody's hash.
 std::string line(const SettingRow& row) { return fmt::format("bytes={} revision={}", row.value.size(), row.revision); }
 
+std::string line(const UsageRow& row) { return fmt::format("manifests={} imported={} bytes={}", row.manifests, row.imported, row.bytes); }
+std::string line(const ShareRow& row) { return fmt::format("uses={} bytes={}{}", row.uses, row.bytes, row.is_counted_manifest ? " manifest" : ""); }
+std::string line(const UpkeepRow& row) { return fmt::format("since={} uncounted_at={}", seconds(row.since), row.uncounted_at); }
+
 std::string line(const AliasRow& row) { return "content=" + row.content.str(); }
 
 std::string line(const ElsewhereRow& row) { return "names=" + row.digest.str(); }
@@ -294,6 +298,15 @@ Described describe(kv::Family family, std::string_view key, std::string_view val
     if (const auto parts = keys::parse_purge(key))
       return {fmt::format("{} {} being deleted from {}", front, parts->digest.str(), parts->backend), value_line<PurgeRow>(value)};
   }
+  if (const auto repository = family == Family::kManifest ? keys::parse_repository(key) : std::nullopt) {
+    const std::string name = fmt::format("{} {}", front, repository->str());
+    const std::string digest = "@sha256:" + to_hex(key.substr(repository->str().size() + 4));
+    if (kind == keys::kUsage) return {name + " usage", value_line<UsageRow>(value)};
+    if (kind == keys::kShare) return {name + digest + " share", value_line<ShareRow>(value)};
+    if (kind == keys::kManifestPulled) return {name + digest + " last pulled", value_line<PulledRow>(value)};
+  }
+  if (kind == keys::kUpkeep && family == Family::kManifest) return {front + " upkeep", value_line<UpkeepRow>(value)};
+  if (kind == keys::kGone && family == Family::kMetainfo) return {front + " unused alias=" + to_hex(key.substr(3)), value_line<GoneRow>(value)};
   if (kind == keys::kRevisionBase && family == Family::kTag) return {front + " revision base", value_line<RevisionBaseRow>(value)};
   if (kind == keys::kWalk && family == Family::kBlob)
     return {front + " upgrade scan of version 1 data", value_line<WalkRow>(value)};

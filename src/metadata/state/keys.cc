@@ -83,6 +83,27 @@ std::string tag(ShardId shard, const Repository& repository, const TagName& tag)
   return of_tag(shard, kRows, repository, tag);
 }
 
+Range of_kind(ShardId shard, std::uint8_t kind) { return all_behind(begin(shard, kind)); }
+
+std::string usage(ShardId shard, const Repository& repository) { return of_repository(shard, kUsage, repository).from; }
+
+std::string share(ShardId shard, const Repository& repository, const Digest& digest) {
+  return of_repository(shard, kShare, repository).from.append(digest.raw());
+}
+
+std::string manifest_pulled(ShardId shard, const Repository& repository, const Digest& manifest) {
+  return of_repository(shard, kManifestPulled, repository).from.append(manifest.raw());
+}
+
+std::string upkeep(ShardId shard) { return begin(shard, kUpkeep).take(); }
+
+std::string unused_alias(ShardId shard, const Digest& name_key) { return of_digest(shard, kGone, name_key).from; }
+
+std::optional<Repository> parse_repository(std::string_view key) {
+  key.remove_prefix(std::min<std::size_t>(key.size(), 3));
+  return repository(key);
+}
+
 Range elsewhere(ShardId shard) { return all_behind(begin(shard, kElsewhere)); }
 
 Range tags(ShardId shard) { return all_behind(begin(shard, kRows)); }

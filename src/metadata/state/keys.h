@@ -17,6 +17,10 @@
 //             [shard:2][02][repository][00][subject as text][00][referrer:32]        -> ReferrerRow
 //             [shard:2][03][repository][00][image:32][index:32]                      -> (empty): which indexes list it
 //             [shard:2][04][repository][00]                                          -> ReferrersIndexed
+//             [shard:2][05][repository][00]                                          -> UsageRow
+//             [shard:2][06][repository][00][digest:32]                               -> ShareRow
+//             [shard:2][07][repository][00][manifest:32]                             -> PulledRow of a cached manifest
+//             [shard:2][08]                                                          -> UpkeepRow
 //   blob      [shard:2][01][digest:32]                                               -> BlobRow
 //             [shard:2][02][digest:32][push:16]                                      -> MarkRow
 //             [shard:2][03][digest:32][repository][00]                               -> GoneRow
@@ -27,6 +31,7 @@
 //             [shard:2][07][digest:32][backend]                                      -> PurgeRow
 //   metainfo  [shard:2][01][digest:32]                                               -> MetainfoRow
 //             [shard:2][02][key of a DigestName:32]                                  -> AliasRow
+//             [shard:2][03][key of a DigestName:32]                                  -> GoneRow: its content is gone
 //   ref       [shard:2][01][digest:32][repository][00][manifest:32][push:16]         -> RefRow
 //   task      [shard:2][01][due:8][index:8][ordinal:4]                               -> TaskRow
 //   peer      [shard:2][01][infohash:20][peer id:20]                                 -> PeerRow
@@ -64,6 +69,10 @@ inline constexpr std::uint8_t kPulled = 0x06;
 inline constexpr std::uint8_t kSetting = 0x07;
 inline constexpr std::uint8_t kOpenTask = 0x08;
 inline constexpr std::uint8_t kTagHistory = 0x09;
+inline constexpr std::uint8_t kUsage = 0x05;
+inline constexpr std::uint8_t kShare = 0x06;
+inline constexpr std::uint8_t kManifestPulled = 0x07;
+inline constexpr std::uint8_t kUpkeep = 0x08;
 
 /// Where settings are.
 inline constexpr ShardId kSystemShard{0};
@@ -73,6 +82,8 @@ struct Range {
   std::string from;
   std::string to;
 };
+
+Range of_kind(ShardId shard, std::uint8_t kind);
 
 std::string tag(ShardId shard, const Repository& repository, const TagName& tag);
 std::string elsewhere(ShardId shard, const Repository& repository, const TagName& tag);
@@ -115,6 +126,10 @@ Range referrers(ShardId shard, const Repository& repository, const Digest& subje
 std::string listed(ShardId shard, const Repository& repository, const Digest& manifest, const Digest& index);
 Range listing(ShardId shard, const Repository& repository, const Digest& manifest);
 std::string referrers_indexed(ShardId shard, const Repository& repository);
+std::string usage(ShardId shard, const Repository& repository);
+std::string share(ShardId shard, const Repository& repository, const Digest& digest);
+std::string manifest_pulled(ShardId shard, const Repository& repository, const Digest& manifest);
+std::string upkeep(ShardId shard);
 
 std::string blob(ShardId shard, const Digest& digest);
 Range blobs(ShardId shard);
@@ -133,6 +148,7 @@ std::string revision_base(ShardId shard);
 std::string metainfo(ShardId shard, const Digest& digest);
 std::string alias(ShardId shard, const Digest& name_key);
 Range aliases(ShardId shard);
+std::string unused_alias(ShardId shard, const Digest& name_key);
 
 std::string ref(ShardId shard, const Digest& digest, const RefName& name);
 Range refs(ShardId shard, const Digest& digest);
@@ -201,6 +217,8 @@ std::optional<std::string> parse_setting(std::string_view key);
 std::optional<TagByManifestParts> parse_tag_by_manifest(std::string_view key);
 std::optional<TagParts> parse_tag_version(std::string_view key);
 std::optional<ManifestParts> parse_manifest(std::string_view key);
+/// Of any key that starts with one.
+std::optional<Repository> parse_repository(std::string_view key);
 std::optional<ReferrerParts> parse_referrer(std::string_view key);
 struct ListedParts {
   Repository repository;

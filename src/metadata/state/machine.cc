@@ -29,7 +29,7 @@ std::string Machine::apply(const ApplyContext& context, std::string_view bytes, 
     News& news = news_[context.shard];
     news.now = context.now;
     news.tasks = news.tasks || applier.tasks_due();
-    news.settings = news.settings || applier.settings_changed();
+    if (applier.settings_changed()) news.settings.push_back(std::get<PutSetting>(*command).name);
     news.peers.insert(news.peers.end(), applier.peers().begin(), applier.peers().end());
   }
   if (const auto* suspect = std::get_if<Suspect>(&*command); suspect != nullptr && observer_ != nullptr)
@@ -45,7 +45,7 @@ void Machine::applied(ShardId shard) {
   if (!news.peers.empty()) observer_->peers_changed(shard, news.peers, news.now);
   if (news.tasks) observer_->tasks_added(shard);
   for (const Digest& digest : news.lost_copies) observer_->copy_lost(shard, digest);
-  if (news.settings) observer_->settings_changed();
+  for (const std::string& name : news.settings) observer_->setting_changed(name);
 }
 
 void Machine::restored(ShardId shard, const kv::View& rows) {

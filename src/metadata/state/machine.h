@@ -35,7 +35,7 @@ class Observer {
   /// A holder has lost its copy of the blob, which may have been the last.
   virtual void copy_lost(ShardId, const Digest&) {}
   /// A setting was written or removed: shard 0's rows have it.
-  virtual void settings_changed() {}
+  virtual void setting_changed(std::string_view /*name*/) {}
   /// The whole state of the shard is what `view` holds: at start, and after a snapshot was installed.
   virtual void restored(ShardId, const kv::View&) {}
 };
@@ -67,7 +67,7 @@ class Machine {
     std::vector<NamedPeer> peers;
     std::vector<Digest> lost_copies;
     bool tasks = false;
-    bool settings = false;
+    std::vector<std::string> settings;
     Duration now{};
   };
 

@@ -92,11 +92,11 @@ Result<std::vector<Repository>> members_of(const kv::View& rows, kv::ShardId sha
 }
 
 Result<std::vector<BlobUser>> users_of(const kv::View& rows, kv::ShardId shard, const Digest& digest,
-                                       const Repository& from) {
-  KR_TRY(const auto repositories, repositories_of(rows, shard, digest, from, kBlobUsersMax));
+                                       const Repository& from, std::size_t limit) {
+  KR_TRY(const auto repositories, repositories_of(rows, shard, digest, from, limit));
   std::vector<BlobUser> users;
   for (const Repository& repository : repositories) {
-    if (users.size() == kBlobUsersMax) break;
+    if (users.size() == limit) break;
     KR_TRY(const bool has_pushed, has_pushed_ref(rows, shard, digest, repository));
     users.push_back({repository, has_pushed});
   }

@@ -21,6 +21,6 @@ Result<std::vector<Repository>> members_of(const kv::View& rows, kv::ShardId sha
 
 /// The repositories that have the blob or reference it, in byte order starting at `from`; at most kBlobUsersMax.
 Result<std::vector<BlobUser>> users_of(const kv::View& rows, kv::ShardId shard, const Digest& digest,
-                                       const Repository& from = {});
+                                       const Repository& from = {}, std::size_t limit = kBlobUsersMax);
 
 }  // namespace kraken::metadata::state

@@ -206,12 +206,6 @@ struct GetTagVersion {
   friend bool operator==(const GetTagVersion&, const GetTagVersion&) = default;
 };
 
-struct NamedManifest {
-  Repository repository;
-  Digest manifest;
-  auto fields(this auto& s) { return std::tie(s.repository, s.manifest); }
-  friend bool operator==(const NamedManifest&, const NamedManifest&) = default;
-};
 struct UntaggedManifest : NamedManifest {
   Duration time{};  // when it was pushed
   std::uint64_t size = 0;
@@ -350,7 +344,7 @@ struct UnneededAnswer : AnswerBase {
   auto fields(this auto& s) { return std::tie(s.now, s.blobs, s.last); }
   friend bool operator==(const UnneededAnswer&, const UnneededAnswer&) = default;
 };
-/// Blobs of this shard that nothing refers to: `enlisted`, those that a task will collect, from its rows alone; else those that no task looks at,
+/// Blobs of this shard that nothing refers to: `enlisted`, those that a task will collect, from the task queue; else those that no task looks at,
 /// from all records. Looks at the next `limit`.
 struct ListUnneeded {
   static constexpr Wire kWire{.type = 26, .name = "list_unneeded", .since = 2};
@@ -608,7 +602,9 @@ struct GetBlobUsers {
   using Answer = BlobUsersAnswer;
   Digest digest;
   Repository from;  // the first to consider; empty: all
+  bool first_only = false;
   auto fields(this auto& s) { return std::tie(s.digest, s.from); }
+  auto extensions(this auto& s) { return std::tuple(Extension{.field = s.first_only, .since = 5}); }
   ShardKey shard_key() const { return digest; }
   friend bool operator==(const GetBlobUsers&, const GetBlobUsers&) = default;
 };
@@ -666,6 +662,74 @@ struct GetTagHistory {
   friend bool operator==(const GetTagHistory&, const GetTagHistory&) = default;
 };
 
+struct UsageAnswer : AnswerBase {
+  static constexpr Wire kWire{.type = 40, .name = "usage", .since = 5};
+  UsageRow usage;
+  std::optional<UpkeepRow> upkeep;
+  auto fields(this auto& s) { return std::tie(s.now, s.usage, s.upkeep); }
+  friend bool operator==(const UsageAnswer&, const UsageAnswer&) = default;
+};
+/// The repository's counts, and whether those of its shard are complete.
+struct GetUsage {
+  static constexpr Wire kWire{.type = 40, .name = "get_usage", .since = 5};
+  using Answer = UsageAnswer;
+  Repository repository;
+  auto fields(this auto& s) { return std::tie(s.repository); }
+  ShardKey shard_key() const { return ShardKey::any(); }
+  friend bool operator==(const GetUsage&, const GetUsage&) = default;
+};
+
+struct ManifestUse {
+  NamedManifest name;
+  ManifestRow row;
+  Duration idle{};  // of a cached one
+  std::vector<TagName> tags;  // of a cached one
+  auto fields(this auto& s) { return std::tie(s.name, s.row, s.idle, s.tags); }
+  friend bool operator==(const ManifestUse&, const ManifestUse&) = default;
+};
+struct ManifestsAnswer : AnswerBase {
+  static constexpr Wire kWire{.type = 41, .name = "manifests", .since = 5};
+  std::vector<ManifestUse> manifests;
+  std::optional<NamedManifest> last;  // where the next page starts; none: this is the last
+  auto fields(this auto& s) { return std::tie(s.now, s.manifests, s.last); }
+  friend bool operator==(const ManifestsAnswer&, const ManifestsAnswer&) = default;
+};
+/// Selects from the shard's next kPageMax manifests.
+struct ListManifests {
+  static constexpr Wire kWire{.type = 41, .name = "list_manifests", .since = 5};
+  using Answer = ManifestsAnswer;
+  bool uncounted = false;  // otherwise those that are cached, and that no index lists
+  std::optional<NamedManifest> after = {};
+  auto fields(this auto& s) { return std::tie(s.uncounted, s.after); }
+  ShardKey shard_key() const { return ShardKey::any(); }
+  friend bool operator==(const ListManifests&, const ListManifests&) = default;
+};
+
+struct RawRow {
+  std::string key;
+  std::string value;
+  auto fields(this auto& s) { return std::tie(s.key, s.value); }
+  friend bool operator==(const RawRow&, const RawRow&) = default;
+};
+struct LeftoversAnswer : AnswerBase {
+  static constexpr Wire kWire{.type = 42, .name = "leftovers", .since = 5};
+  std::vector<RawRow> rows;  // only aliases have their value
+  std::string next;  // empty after the last page
+  auto fields(this auto& s) { return std::tie(s.now, s.rows, s.next); }
+  friend bool operator==(const LeftoversAnswer&, const LeftoversAnswer&) = default;
+};
+/// Of the shard's next kPageMax rows of that kind, those that is_leftover() accepts.
+struct ListLeftovers {
+  static constexpr Wire kWire{.type = 42, .name = "list_leftovers", .since = 5};
+  using Answer = LeftoversAnswer;
+  Leftover kind = Leftover::kMetainfo;
+  Duration keep{};
+  std::string from = {};
+  auto fields(this auto& s) { return std::tie(s.kind, s.keep, s.from); }
+  ShardKey shard_key() const { return ShardKey::any(); }
+  friend bool operator==(const ListLeftovers&, const ListLeftovers&) = default;
+};
+
 /// The query was malformed or belongs to another shard, or a row could not be read.
 struct ErrorAnswer : AnswerBase {
   static constexpr Wire kWire{.type = 255, .name = "error", .since = 1};
@@ -679,13 +743,13 @@ using Query = std::variant<GetTag, ListTags, ListRepositories, GetManifest, GetB
                            ListPeers, GetTime, ListReferrers, GetBlobIn, GetAlias, GetPushedTag, GetElsewhere,
                            ListTombstones, GetTagVersion, ListUntagged, ListUnneeded, GetNeeds, GetNames, GetWalk,
                            ListIndexes, ListDeletedTags, GetMembers, ListSettings, ListPulled, GetPurge, GetBlobUsers,
-                           ListElsewhere, ListDeletedReferrers, GetTagHistory>;
+                           ListElsewhere, ListDeletedReferrers, GetTagHistory, GetUsage, ListManifests, ListLeftovers>;
 using Answer = std::variant<TagAnswer, TagsAnswer, RepositoriesAnswer, ManifestAnswer, BlobAnswer, MetainfoAnswer,
                             BlobsAnswer, TasksAnswer, PeersAnswer, TimeAnswer, ErrorAnswer, ReferrersAnswer, AliasAnswer,
                             PushedTagAnswer, ElsewhereAnswer, TagVersionAnswer, UntaggedAnswer, UnneededAnswer, NeedsAnswer,
                             NamesAnswer, WalkAnswer, IndexesAnswer, DeletedTagsAnswer, MembersAnswer,
                             SettingsAnswer, PulledAnswer, PurgeAnswer, BlobUsersAnswer, ElsewhereTagsAnswer,
-                            DeletedReferrersAnswer, TagHistoryAnswer>;
+                            DeletedReferrersAnswer, TagHistoryAnswer, UsageAnswer, ManifestsAnswer, LeftoversAnswer>;
 
 std::string encode(const Query& query);
 Result<Query> decode_query(std::string_view bytes);

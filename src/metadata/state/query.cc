@@ -6,18 +6,14 @@
 #include "src/metadata/state/keys.h"
 #include "src/metadata/state/machine.h"
 #include "src/metadata/state/members.h"
+#include "src/metadata/state/upkeep_reads.h"
 
 namespace kraken::metadata::state {
 namespace {
 
-using kv::Family;
-
-// An answer stays well below a frame between nodes.
-constexpr std::size_t kPageBytesMax = 2u << 20;
-
-class Reading {
+class Reading : ShardRows {
  public:
-  Reading(ShardId shard, const kv::View& rows, Duration now) : shard_(shard), rows_(rows), now_(now) {}
+  using ShardRows::ShardRows;
 
   Result<Answer> on(const GetTag& query) const;
   Result<Answer> on(const ListTags& query) const;
@@ -50,34 +46,12 @@ class Reading {
   Result<Answer> on(const GetBlobUsers& query) const;
   Result<Answer> on(const ListElsewhere& query) const;
   Result<Answer> on(const ListDeletedReferrers& query) const;
+  Result<Answer> on(const GetUsage& query) const { return UpkeepReads(shard_, rows_, now_).answer(query); }
+  Result<Answer> on(const ListManifests& query) const { return UpkeepReads(shard_, rows_, now_).answer(query); }
+  Result<Answer> on(const ListLeftovers& query) const { return UpkeepReads(shard_, rows_, now_).answer(query); }
   Result<Answer> on(const GetTime&) const { return TimeAnswer{{now_}}; }
 
  private:
-  template <class Row>
-  Result<std::optional<Row>> read(Family family, const std::string& key) const {
-    KR_TRY(const auto bytes, rows_.get(family, key));
-    if (!bytes) return std::optional<Row>();
-    KR_TRY(Row row, decode<Row>(*bytes));
-    return std::optional<Row>(std::move(row));
-  }
-
-  // Calls each(key, row) until it gives false; a row or key that cannot be read ends the scan with an error.
-  template <class Row, class Each>
-  Result<> each_row(Family family, const std::string& from, const std::string& to, Each each) const {
-    Result<> outcome;
-    KR_CHECK(rows_.scan(family, from, to, false, [&](std::string_view key, std::string_view value) {
-      auto row = decode<Row>(value);
-      if (!row) {
-        outcome = std::unexpected(std::move(row).error());
-        return false;
-      }
-      Result<bool> more = each(key, *std::move(row));
-      if (!more) outcome = std::unexpected(std::move(more).error());
-      return more.value_or(false);
-    }));
-    return outcome;
-  }
-
   /// What `parse` makes of the first kNeedsShown keys.
   template <class Item, class Parse>
   Result<std::vector<Item>> first_of(Family family, const keys::Range& range, Parse parse) const {
@@ -101,26 +75,7 @@ class Reading {
   }
 
   Result<std::vector<NamedMark>> marks_of(const Digest& digest) const;
-
-  Result<bool> any(Family family, const keys::Range& range) const {
-    bool found = false;
-    KR_CHECK(rows_.scan(family, range.from, range.to, false, [&found](std::string_view, std::string_view) {
-      found = true;
-      return false;
-    }));
-    return found;
-  }
-
-  ShardId shard_;
-  const kv::View& rows_;
-  Duration now_;
 };
-
-template <class Parts>
-Result<Parts> parsed(std::optional<Parts> parts, std::string_view what) {
-  if (!parts) return fail(Code::kCorrupt, "{} key", what);
-  return *std::move(parts);
-}
 
 Result<Answer> Reading::on(const GetTag& query) const {
   TagAnswer answer{{now_}, {}};
@@ -374,7 +329,7 @@ Result<Answer> Reading::on(const GetMembers& query) const {
 
 Result<Answer> Reading::on(const GetBlobUsers& query) const {
   BlobUsersAnswer answer{{now_}, {}};
-  KR_TRY(answer.users, users_of(rows_, shard_, query.digest, query.from));
+  KR_TRY(answer.users, users_of(rows_, shard_, query.digest, query.from, query.first_only ? 1 : kBlobUsersMax));
   return answer;
 }
 
@@ -433,15 +388,14 @@ Result<Answer> Reading::on(const ListUnneeded& query) const {
   UnneededAnswer answer;
   answer.now = now_;
   const std::uint32_t limit = std::clamp(query.limit, 1u, kPageMax);
-  std::string after;
-  if (query.after) after = (query.enlisted ? keys::collection(shard_, *query.after) : keys::blob(shard_, *query.after)) + '\0';
+  const std::string after = query.after ? keys::blob(shard_, *query.after) + '\0' : "";
   KR_TRY(const std::vector<Digest> digests,
-         query.enlisted ? digests_in(keys::collections(shard_), after, limit, keys::parse_collection)
+         query.enlisted ? UpkeepReads(shard_, rows_, now_).awaiting_collection(query.after, limit)
                         : digests_in(keys::blobs(shard_), after, limit, keys::parse_blob));
   if (digests.size() == limit) answer.last = digests.back();
   for (const Digest& digest : digests) {
     KR_TRY(const auto collection, read<CollectionRow>(Family::kBlob, keys::collection(shard_, digest)));
-    if (query.enlisted ? !collection->task || collection->is_kept : collection.has_value()) continue;
+    if (query.enlisted ? !collection || !collection->task || collection->is_kept : collection.has_value()) continue;
     KR_TRY(const bool is_needed, any(Family::kRef, keys::refs(shard_, digest)));
     if (is_needed) continue;
     KR_TRY(const auto row, read<BlobRow>(Family::kBlob, keys::blob(shard_, digest)));

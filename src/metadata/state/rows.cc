@@ -143,6 +143,9 @@ std::string encode(const ReferrersIndexed& row) { return codec::encode_struct(ro
 std::string encode(const PushedAs& row) { return codec::encode_struct(row); }
 std::string encode(const TagVersionRow& row) { return codec::encode_struct(row); }
 std::string encode(const RevisionBaseRow& row) { return codec::encode_struct(row); }
+std::string encode(const UsageRow& row) { return codec::encode_struct(row); }
+std::string encode(const ShareRow& row) { return codec::encode_struct(row); }
+std::string encode(const UpkeepRow& row) { return codec::encode_struct(row); }
 std::string encode(const WalkRow& row) { return codec::encode_struct(row); }
 std::string encode(const DeletedTagRow& row) { return codec::encode_struct(row); }
 std::string encode(const TagHistoryRow& row) { return codec::encode_struct(row); }
@@ -216,6 +219,18 @@ Result<TagVersionRow> decode<TagVersionRow>(std::string_view bytes) {
 template <>
 Result<RevisionBaseRow> decode<RevisionBaseRow>(std::string_view bytes) {
   return codec::decode_struct<RevisionBaseRow>(bytes, "revision base row");
+}
+template <>
+Result<UpkeepRow> decode<UpkeepRow>(std::string_view bytes) {
+  return codec::decode_struct<UpkeepRow>(bytes, "upkeep row");
+}
+template <>
+Result<ShareRow> decode<ShareRow>(std::string_view bytes) {
+  return codec::decode_struct<ShareRow>(bytes, "share row");
+}
+template <>
+Result<UsageRow> decode<UsageRow>(std::string_view bytes) {
+  return codec::decode_struct<UsageRow>(bytes, "usage row");
 }
 template <>
 Result<WalkRow> decode<WalkRow>(std::string_view bytes) {

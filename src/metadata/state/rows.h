@@ -322,6 +322,32 @@ struct PulledRow {
   friend bool operator==(const PulledRow&, const PulledRow&) = default;
 };
 
+/// Family `manifest`, one per repository that has a counted manifest.
+struct UsageRow {
+  std::uint64_t manifests = 0;
+  std::uint64_t imported = 0;  // those of them that were cached or adopted
+  std::uint64_t bytes = 0;     // of the other manifests and their blobs, each digest once
+  auto fields(this auto& s) { return std::tie(s.manifests, s.imported, s.bytes); }
+  friend bool operator==(const UsageRow&, const UsageRow&) = default;
+};
+
+/// Family `manifest`: what one digest contributes to its repository's UsageRow.
+struct ShareRow {
+  std::uint64_t uses = 0;  // by counted manifests
+  std::uint64_t bytes = 0;
+  bool is_counted_manifest = false;
+  auto fields(this auto& s) { return std::tie(s.uses, s.bytes, s.is_counted_manifest); }
+  friend bool operator==(const ShareRow&, const ShareRow&) = default;
+};
+
+/// Family `manifest`, one per shard from cluster version 5. Older commands have their newer effects only once it exists.
+struct UpkeepRow {
+  Duration since{};
+  std::uint64_t uncounted_at = 0;  // the last revision that may have left a manifest uncounted; 0: all are counted
+  auto fields(this auto& s) { return std::tie(s.since, s.uncounted_at); }
+  friend bool operator==(const UpkeepRow&, const UpkeepRow&) = default;
+};
+
 /// Family `tag` of shard 0, of which every node has a replica: what all nodes shall know under this name. The value is the business of who
 /// wrote it.
 struct SettingRow {
@@ -334,14 +360,14 @@ inline constexpr std::size_t kSettingNameMax = 512;
 inline constexpr std::size_t kSettingBytesMax = 16 * 1024;
 
 /// Family `metainfo`, beside a blob's own: what a name other than a SHA-256 stands for. A fact about content, so it is
-/// put once and never changed, whether the content is there or not.
+/// never changed. It is removed some time after the content.
 struct AliasRow {
   Digest content;
   auto fields(this auto& s) { return std::tie(s.content); }
   friend bool operator==(const AliasRow&, const AliasRow&) = default;
 };
 
-/// Family `metainfo`. Put once and never changed, also across the blob's deletion: another piece length would give
+/// Family `metainfo`. Never changed while the blob has a row: another piece length would give
 /// another infohash and split the swarm. The digest is the key's.
 struct MetainfoRow {
   InfoHash infohash;
@@ -473,6 +499,9 @@ std::string encode(const RefRow& row);
 std::string encode(const TaskRow& row);
 std::string encode(const PeerRow& row);
 std::string encode(const RevisionBaseRow& row);
+std::string encode(const UpkeepRow& row);
+std::string encode(const ShareRow& row);
+std::string encode(const UsageRow& row);
 
 /// decode<BlobRow>(bytes); kCorrupt says which row. Of the rows above only.
 template <class Row>
@@ -525,5 +554,11 @@ template <>
 Result<PeerRow> decode(std::string_view bytes);
 template <>
 Result<RevisionBaseRow> decode(std::string_view bytes);
+template <>
+Result<UpkeepRow> decode(std::string_view bytes);
+template <>
+Result<ShareRow> decode(std::string_view bytes);
+template <>
+Result<UsageRow> decode(std::string_view bytes);
 
 }  // namespace kraken::metadata::state

@@ -78,10 +78,10 @@ KR_SAMPLE(Unbacked, s.digest, s.backend);
 KR_SAMPLE(Expectation, s.kind, s.revision, s.digest);
 KR_SAMPLE(TagTasks, s.write_back, s.replicate_to);
 KR_SAMPLE(PutManifest, s.repository, s.manifest, s.push, s.media_type, s.size, s.references, s.subject, s.tags,
-          s.expect, s.tasks, Later{s.keep}, Later{s.provenance}, Later{s.change});
+          s.expect, s.tasks, Later{s.keep}, Later{s.provenance}, Later{s.change}, Later{s.sizes});
 KR_SAMPLE(PutReferrer, s.repository, s.manifest, s.push, s.media_type, s.size, s.references, s.subject, s.tags,
           s.expect, s.tasks, s.described, s.artifact_type, s.annotations, Later{s.keep}, Later{s.provenance},
-          Later{s.change});
+          Later{s.change}, Later{s.sizes});
 KR_SAMPLE(IndexReferrers, s.repository);
 KR_SAMPLE(NamedPush, s.repository, s.tags, s.name);
 KR_SAMPLE(NoteElsewhere, s.repository, s.tag, s.names);
@@ -187,11 +187,29 @@ KR_SAMPLE(ListPeers, s.infohash, s.after_infohash, s.after_peer, s.limit);
 KR_SAMPLE(TimeAnswer, s.now);
 KR_SAMPLE(GetTime);
 KR_SAMPLE(BlobUsersAnswer, s.now, s.users);
-KR_SAMPLE(GetBlobUsers, s.digest, s.from);
+KR_SAMPLE(GetBlobUsers, s.digest, s.from, Later{s.first_only});
 KR_SAMPLE(ElsewhereTagsAnswer, s.now, s.tags);
 KR_SAMPLE(ListElsewhere, s.after);
 KR_SAMPLE(DeletedReferrersAnswer, s.now, s.manifests, s.last);
 KR_SAMPLE(ListDeletedReferrers, s.repository, s.subject, s.since, s.after);
 KR_SAMPLE(ErrorAnswer, s.now, s.code, s.detail);
+
+// Version 5
+KR_SAMPLE(UsageRow, s.manifests, s.imported, s.bytes);
+KR_SAMPLE(ShareRow, s.uses, s.bytes, s.is_counted_manifest);
+KR_SAMPLE(UpkeepRow, s.since, s.uncounted_at);
+KR_SAMPLE(SizedManifest, s.name, s.push, s.sizes);
+KR_SAMPLE(CountManifests, s.manifests, s.completes);
+KR_SAMPLE(NoteManifestsPulled, s.manifests);
+KR_SAMPLE(ForgetCached, s.repository, s.manifest, s.idle);
+KR_SAMPLE(RemoveLeftovers, s.kind, s.keep, s.keys, s.hides_first);
+KR_SAMPLE(UsageAnswer, s.now, s.usage, s.upkeep);
+KR_SAMPLE(GetUsage, s.repository);
+KR_SAMPLE(ManifestUse, s.name, s.row, s.idle, s.tags);
+KR_SAMPLE(ManifestsAnswer, s.now, s.manifests, s.last);
+KR_SAMPLE(ListManifests, s.uncounted, s.after);
+KR_SAMPLE(RawRow, s.key, s.value);
+KR_SAMPLE(LeftoversAnswer, s.now, s.rows, s.next);
+KR_SAMPLE(ListLeftovers, s.kind, s.keep, s.from);
 
 }  // namespace kraken::metadata::state::samples

@@ -135,7 +135,8 @@ TEST(MetadataFormat, Rows) {
   GoldenFile file("metadata_rows.txt");
   check_rows<BlobRow, MarkRow, GoneRow, MemberRow, CollectionRow, PurgeRow, WalkRow, DeletedTagRow, PulledRow,
              SettingRow, TagRow, ManifestRow, ReferrerRow, ReferrersIndexed, PushedAs, TagVersionRow, AliasRow,
-             ElsewhereRow, MetainfoRow, RefRow, TaskRow, PeerRow, RevisionBaseRow, TagHistoryRow>(file);
+             ElsewhereRow, MetainfoRow, RefRow, TaskRow, PeerRow, RevisionBaseRow, TagHistoryRow, UsageRow, ShareRow,
+             UpkeepRow>(file);
   EXPECT_GT(file.expect_declared("src/metadata/state/rows.h", "std::string encode(const ", "&"), 0);
 }
 
@@ -266,6 +267,11 @@ TEST(MetadataFormat, Keys) {
   KR_KEY(repository_after, shard, text);
   KR_KEY(referrers_indexed, shard, repository);
   KR_KEY(walk, shard);
+  KR_KEY(usage, shard, repository);
+  KR_KEY(share, shard, repository, digest);
+  KR_KEY(manifest_pulled, shard, repository, digest);
+  KR_KEY(upkeep, shard);
+  KR_KEY(unused_alias, shard, digest);
   KR_KEY(revision_base, shard);
   KR_KEY(peer_sweep, shard);
 #undef KR_KEY

@@ -56,6 +56,7 @@ class Sampler {
   void fill(BlobState& value) { set(value, BlobState::kCondemned); }
   void fill(Origin& value) { set(value, Origin::kAdopted); }
   void fill(TagAction& value) { set(value, TagAction::kRevert); }
+  void fill(Leftover& value) { set(value, Leftover::kMember); }
   void fill(WalkStage& value) { set(value, WalkStage::kBlobs); }
   void fill(TaskKind& value) { set(value, TaskKind::kReplicateTag); }
   void fill(Expectation::Kind& value) { set(value, Expectation::Kind::kRevision); }

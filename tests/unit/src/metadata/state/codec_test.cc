@@ -225,6 +225,14 @@ class Some {
         return RaiseRevisions{number()};
       case 48:
         return PrependHistory{repository(), tag(), list([this] { return TagHistoryRow{number(), digest(), number(), {TagAction::kPush, number(), text()}, time(), number(), {}}; })};
+      case 49:
+        return CountManifests{{{{repository(), digest()}, {}, {number()}}}, number()};
+      case 50:
+        return NoteManifestsPulled{{{repository(), digest()}}};
+      case 51:
+        return ForgetCached{repository(), digest(), time()};
+      case 52:
+        return RemoveLeftovers{Leftover::kAlias, time(), {text()}, flag()};
       default:
         return PutAlias{digest(), digest(), maybe([this] { return NamedPush{repository(), tags(), text()}; })};
     }
@@ -308,6 +316,12 @@ class Some {
         return ListDeletedReferrers{repository(), digest(), number(), maybe([this] { return digest(); })};
       case 31:
         return GetTagHistory{repository(), tag()};
+      case 32:
+        return GetUsage{repository()};
+      case 33:
+        return ListManifests{flag(), NamedManifest{repository(), digest()}};
+      case 34:
+        return ListLeftovers{Leftover::kMark, time(), text()};
       default:
         return GetPushedTag{repository(), tag()};
     }
@@ -381,6 +395,12 @@ class Some {
         return DeletedReferrersAnswer{base, digests(), maybe([this] { return digest(); })};
       case 30:
         return TagHistoryAnswer{{base, tag_row()}, {{number(), digest(), number(), {TagAction::kSet, number(), text()}, {}, number(), {}}}};
+      case 31:
+        return UsageAnswer{base, {number(), number(), number()}, UpkeepRow{time(), number()}};
+      case 32:
+        return ManifestsAnswer{base, {{{repository(), digest()}, {}, time(), tags()}}, {}};
+      case 33:
+        return LeftoversAnswer{base, {{text(), text()}}, text()};
       default:
         return PushedTagAnswer{{base, maybe([this] { return tag_row(); })}, text()};
     }

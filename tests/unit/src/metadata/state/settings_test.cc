@@ -8,7 +8,7 @@ namespace kraken::metadata::state::test {
 namespace {
 
 struct Heard final : Observer {
-  void settings_changed() override { ++times; }
+  void setting_changed(std::string_view) override { ++times; }
   int times = 0;
 };
 

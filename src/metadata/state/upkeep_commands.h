@@ -1,0 +1,79 @@
+#pragma once
+// The commands that keep counts and remove what is no longer needed (docs/formats/lifetimes.md). Threads: plain values.
+
+#include "src/metadata/state/rows.h"
+#include "src/metadata/state/wire.h"
+
+namespace kraken::metadata::state {
+
+struct NamedManifest {
+  Repository repository;
+  Digest manifest;
+  auto fields(this auto& s) { return std::tie(s.repository, s.manifest); }
+  friend bool operator==(const NamedManifest&, const NamedManifest&) = default;
+};
+
+struct SizedManifest {
+  NamedManifest name;
+  PushId push;
+  std::vector<std::uint64_t> sizes;  // as PutManifest's
+  auto fields(this auto& s) { return std::tie(s.name, s.push, s.sizes); }
+  friend bool operator==(const SizedManifest&, const SizedManifest&) = default;
+};
+
+/// Counts manifests that were stored without sizes. Creates the shard's UpkeepRow.
+struct CountManifests {
+  static constexpr Wire kWire{.type = 81, .name = "count_manifests", .since = 5};
+  std::vector<SizedManifest> manifests = {};
+  std::uint64_t completes = 0;  // UpkeepRow::uncounted_at at the start of a scan that has now ended
+  auto fields(this auto& s) { return std::tie(s.manifests, s.completes); }
+  ShardKey shard_key() const { return ShardKey::any(); }
+  friend bool operator==(const CountManifests&, const CountManifests&) = default;
+};
+
+/// Records pulls by digest. Skips manifests that are not cached.
+struct NoteManifestsPulled {
+  static constexpr Wire kWire{.type = 82, .name = "note_manifests_pulled", .since = 5};
+  std::vector<NamedManifest> manifests;
+  auto fields(this auto& s) { return std::tie(s.manifests); }
+  ShardKey shard_key() const { return ShardKey::any(); }
+  friend bool operator==(const NoteManifestsPulled&, const NoteManifestsPulled&) = default;
+};
+
+/// Removes a cached manifest with its tags, and leaves no tombstone. Refused if it was used within `idle`, or if an
+/// index lists it.
+struct ForgetCached {
+  static constexpr Wire kWire{.type = 83, .name = "forget_cached", .since = 5};
+  Repository repository;
+  Digest manifest;
+  Duration idle{};
+  auto fields(this auto& s) { return std::tie(s.repository, s.manifest, s.idle); }
+  ShardKey shard_key() const { return repository; }
+  friend bool operator==(const ForgetCached&, const ForgetCached&) = default;
+};
+
+/// Rows that can outlive what they describe. Persisted: do not renumber.
+enum class Leftover : std::uint8_t {
+  kMetainfo = 1,
+  kMark = 2,
+  kMember = 3,
+  kAlias = 4,
+  kReferrersIndexed = 5,
+  kTagVersion = 6,
+  kTagTombstone = 7,
+  kManifestTombstone = 8,
+};
+
+/// Removes those of the rows that is_leftover() still accepts.
+struct RemoveLeftovers {
+  static constexpr Wire kWire{.type = 84, .name = "remove_leftovers", .since = 5};
+  Leftover kind = Leftover::kMetainfo;
+  Duration keep{};
+  std::vector<std::string> keys = {};
+  bool hides_first = false;  // member rows: a push that has just seen the blob can still reference it
+  auto fields(this auto& s) { return std::tie(s.kind, s.keep, s.keys, s.hides_first); }
+  ShardKey shard_key() const { return ShardKey::any(); }
+  friend bool operator==(const RemoveLeftovers&, const RemoveLeftovers&) = default;
+};
+
+}  // namespace kraken::metadata::state

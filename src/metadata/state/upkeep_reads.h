@@ -1,0 +1,37 @@
+#pragma once
+// Finds what can be removed. A paced query selects the candidates, and the command checks each of them again.
+
+#include "src/metadata/state/queries.h"
+#include "src/metadata/state/shard_rows.h"
+
+namespace kraken::metadata::state {
+
+class UpkeepReads : ShardRows {
+ public:
+  using ShardRows::ShardRows;
+
+  Result<UsageAnswer> answer(const GetUsage& query) const;
+  Result<ManifestsAnswer> answer(const ListManifests& query) const;
+  Result<LeftoversAnswer> answer(const ListLeftovers& query) const;
+  /// The first digests after `after` that have a garbage collection task.
+  Result<std::vector<Digest>> awaiting_collection(const std::optional<Digest>& after, std::size_t limit) const;
+
+  /// None unless the manifest and its tags are cached, and no index lists it.
+  Result<std::optional<ManifestUse>> cached_use(const NamedManifest& name, const ManifestRow& row) const;
+
+  struct Location {
+    kv::Family family;
+    keys::Range range;
+  };
+  Location location_of(Leftover kind) const;
+  /// As far as this shard can tell. The proposer checks an alias's content and a tombstone's backend.
+  Result<bool> is_leftover(Leftover kind, Duration keep, std::string_view key, std::string_view value) const;
+
+ private:
+  /// Earlier uses were not all recorded.
+  Result<Duration> tracked_since() const;
+  Result<bool> is_unused_member(Duration keep, std::string_view key, std::string_view value) const;
+  Result<bool> lacks(kv::Family family, const std::string& key) const;
+};
+
+}  // namespace kraken::metadata::state

@@ -1,0 +1,195 @@
+#include "src/tasks/cache_expiry.h"
+
+#include <nlohmann/json.hpp>
+
+#include "config/values.h"
+#include "src/base/human.h"
+#include "src/blobs/upkeep/evictable.h"
+#include "src/metadata/client_ask.h"
+#include "src/metadata/image.h"
+#include "src/metadata/settings.h"
+#include "src/tasks/scan_pace.h"
+
+namespace kraken::tasks {
+namespace {
+
+namespace state = metadata::state;
+using metadata::Read;
+
+constexpr const char* kDefaultSetting = "installation/cache_expiry";
+
+std::vector<Digest> subjects_of(const state::ManifestUse& use) {
+  std::vector<Digest> subjects;
+  if (use.row.subject) subjects.push_back(*use.row.subject);
+  for (const TagName& tag : use.tags)
+    if (const auto subject = metadata::subject_of(tag.str())) subjects.push_back(*subject);
+  std::erase(subjects, use.name.manifest);
+  return subjects;
+}
+
+}  // namespace
+
+net::Task<> CacheExpiry::set_default() const {
+  KR_CO_CHECK(co_await metadata::put_setting(metadata_, {kDefaultSetting, std::to_string(kDefaultPeriod.count()), 0}));
+  co_return Result<>();
+}
+
+net::Task<std::optional<Duration>> CacheExpiry::period() const {
+  if (options_.is_disabled) co_return std::nullopt;
+  if (options_.period > Duration::zero()) co_return options_.period;
+  KR_CO_TRY(const auto rows, co_await metadata::list_settings(metadata_, kDefaultSetting, Read::kLocal));
+  if (rows.empty()) co_return std::nullopt;
+  KR_CO_TRY(const Duration stored, config::parse_duration(rows.front().row.value));
+  co_return stored;
+}
+
+net::Task<std::string> CacheExpiry::why_kept(Use use) const {
+  const auto& [repository, manifest] = use.name;
+  KR_CO_TRY(const auto pins, co_await list_pins(metadata_, repository.str()));
+  std::vector<ImageName> names{{repository, std::nullopt, manifest}};
+  for (const TagName& tag : use.tags) names.push_back({repository, tag});
+  for (const ImageName& name : names) {
+    if (pins.contains(name.str())) co_return name.str() + " is pinned";
+    const auto protection = metadata_.protection(repository, name.tag);
+    if (name.tag && (protection.from_delete || protection.from_overwrite)) co_return name.str() + " is protected";
+  }
+  for (const Digest& subject : subjects_of(use)) {
+    KR_CO_TRY(const auto found, co_await metadata_.get_manifest(repository, subject));
+    if (found.row) co_return fmt::format("{} is attached to {}", names.back().str(), subject.str());
+  }
+  co_return "";
+}
+
+net::Task<bool> CacheExpiry::is_evicted(Use use) const {
+  KR_CO_TRY(const auto parts, co_await metadata::parts_of(metadata_, use.name.repository, use.name.manifest));
+  bool has_lost = false;
+  std::vector<Digest> held;
+  for (const Digest& digest : parts.blobs) {
+    KR_CO_TRY(const auto blob, co_await metadata_.get_blob(digest, false, Read::kLocal));
+    has_lost |= blob.row && !blob.readable();
+    if (blob.readable() && blob.row->size > blobs::kSmallBlobBytes) held.push_back(digest);
+  }
+  if (!has_lost) co_return false;
+  const auto is_own = [&](const state::RefName& ref) {
+    return std::ranges::count(parts.manifests, ref.manifest, &metadata::ImageParts::Part::digest) > 0;
+  };
+  for (const Digest& digest : held) {
+    KR_CO_TRY(const auto needs, co_await metadata_.get_needs(digest));
+    if (std::ranges::all_of(needs.refs, is_own)) co_return false;
+  }
+  co_return true;
+}
+
+net::Task<std::optional<Duration>> CacheExpiry::due_after(Use use, std::optional<Duration> period) const {
+  if (!period || use.idle < *period + options_.pulls_lag) {
+    period = options_.has_retention(use.name.repository) ? metadata_.remembers() : period.value_or(kDefaultPeriod);
+    if (use.idle < *period + options_.pulls_lag) co_return std::nullopt;
+    KR_CO_TRY(const bool is_unusable, co_await is_evicted(use));
+    if (!is_unusable) co_return std::nullopt;
+  }
+  KR_CO_TRY(const std::string reason, co_await why_kept(use));
+  co_return reason.empty() ? std::optional(*period + options_.pulls_lag) : std::nullopt;
+}
+
+net::Task<> CacheExpiry::expire(jobs::Run& run, metadata::ShardId shard) const {
+  if (options_.is_disabled || !metadata_.has_upkeep()) co_return Result<>();
+  KR_CO_TRY(const auto limit, co_await period());
+  KR_CO_CHECK(co_await metadata_.tick(shard));  // a quiet shard's time stands still
+  ScanPace pace;
+  for (state::ListManifests query;;) {
+    KR_CO_CHECK(run.check());
+    KR_CO_TRY(auto page, co_await ask(metadata_, shard, query, Read::kLinearizable));
+    for (const Use& use : page.manifests) {
+      KR_CO_TRY(const auto idle, co_await due_after(use, limit));
+      if (!idle) continue;
+      const auto& [repository, manifest] = use.name;
+      if (!run.record.dry_run) {
+        if (metadata_.pauses().deletion)
+          co_return fail(Code::kConflict, "cache expiry is paused by a backup or restore");
+        KR_CO_TRY(const auto outcome, co_await metadata_.propose(state::ForgetCached{repository, manifest, *idle}));
+        if (!outcome.done()) continue;
+      }
+      ++run.record.counts["manifests"];
+      KR_CO_CHECK(co_await run.emit({{"repository", repository.str()},
+                                     {"manifest", manifest.str()},
+                                     {"pushed_s", in_seconds(page.now - use.row.time)},
+                                     {"pulled_s", in_seconds(use.idle)},
+                                     {"cached", true}}));
+    }
+    if (!page.last) co_return Result<>();
+    query.after = std::move(page.last);
+    KR_CO_CHECK(co_await pace.rest());
+  }
+}
+
+net::Task<std::vector<CacheExpiry::Use>> CacheExpiry::list_cached(Repository repository) const {
+  std::vector<Use> all;
+  state::ListManifests query{.after = state::NamedManifest{repository, Digest()}};
+  while (query.after && query.after->repository == repository) {
+    KR_CO_TRY(auto page, co_await ask(metadata_, metadata_.shards().of(repository), query, Read::kLinearizable));
+    for (Use& use : page.manifests)
+      if (use.name.repository == repository) all.push_back(std::move(use));
+    query.after = std::move(page.last);
+  }
+  co_return all;
+}
+
+net::Task<> CacheExpiry::clear_tombstones(ImageName name) const {
+  if (name.tag) {
+    const state::GetTag query{name.repository, *name.tag};
+    KR_CO_TRY(const auto tag,
+              co_await ask(metadata_, metadata_.shards().of(name.repository), query, Read::kLinearizable));
+    if (!tag.row || !tag.row->tombstone || !tag.row->provenance.is_cached()) co_return Result<>();
+    KR_CO_CHECK(co_await clear_tombstones({name.repository, std::nullopt, tag.row->digest}));
+    co_return co_await metadata_.clear_tombstone(name.repository, *name.tag, tag.row->revision);
+  }
+  KR_CO_TRY(const auto found, co_await metadata_.get_manifest(name.repository, name.digest));
+  if (found.tombstone && found.tombstone->provenance.is_cached())
+    KR_CO_CHECK(co_await metadata_.propose(
+        state::ClearTombstone{name.repository, std::nullopt, name.digest, found.tombstone->revision}));
+  co_return Result<>();
+}
+
+net::Task<std::uint64_t> CacheExpiry::drop(std::string name) const {
+  const std::size_t separator = name.find_first_of(":@");
+  KR_CO_TRY(const auto repository, Repository::parse(name.substr(0, separator)));
+  std::optional<Digest> root;
+  if (separator != std::string::npos) {
+    KR_CO_TRY(const auto image, ImageName::parse(name));
+    KR_CO_CHECK(co_await clear_tombstones(image));
+    KR_CO_TRY(root, co_await resolve_image(metadata_, image));
+    if (!root) co_return 0;
+  }
+  // Each round frees the platforms and signatures of what the last one removed.
+  std::set<Digest> gone, freed;
+  std::string kept;
+  for (std::size_t before = SIZE_MAX; std::exchange(before, gone.size()) != gone.size();) {
+    kept.clear();
+    KR_CO_TRY(const auto cached, co_await list_cached(repository));
+    for (const Use& use : cached) {
+      const Digest& digest = use.name.manifest;
+      const bool is_orphan =
+          (freed.contains(digest) && use.tags.empty()) ||
+          std::ranges::any_of(subjects_of(use), [&](const Digest& one) { return gone.contains(one); });
+      if (gone.contains(digest) || (root && digest != root && !is_orphan)) continue;
+      KR_CO_TRY(const std::string reason, co_await why_kept(use));
+      if (!reason.empty()) {
+        if (!is_orphan) kept = reason;
+        continue;
+      }
+      KR_CO_TRY(const auto outcome, co_await metadata_.propose(state::ForgetCached{repository, digest, {}}));
+      if (outcome.done()) gone.insert(digest);
+      freed.insert(use.row.references.begin(), use.row.references.end());
+    }
+  }
+  if (root && kept.empty() && !gone.contains(*root)) {
+    KR_CO_TRY(const auto left, co_await metadata_.get_manifest(repository, *root));
+    if (left.row)
+      kept = name + (left.row->provenance.is_cached() ? " is part of an index" : " is not cached from an upstream");
+  }
+  if (!kept.empty())
+    co_return fail(Code::kConflict, "{}, so it stays; {} other manifests were dropped", kept, gone.size());
+  co_return gone.size();
+}
+
+}  // namespace kraken::tasks

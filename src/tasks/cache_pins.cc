@@ -1,0 +1,77 @@
+#include "src/tasks/cache_pins.h"
+
+#include "src/metadata/catalog.h"
+#include "src/metadata/image.h"
+#include "src/metadata/settings.h"
+
+namespace kraken::tasks {
+namespace {
+
+constexpr std::string_view kPins = "cache/pins/";
+constexpr std::size_t kPinsMax = 1000;  // each eviction resolves them all
+
+}  // namespace
+
+Result<ImageName> ImageName::parse(std::string_view text) {
+  const std::size_t at = text.find('@');
+  if (at == std::string_view::npos) {
+    KR_TRY(const auto name, QualifiedTag::parse(text));
+    return ImageName{name.repository, name.tag};
+  }
+  KR_TRY(const auto repository, Repository::parse(text.substr(0, std::min(at, text.find(':')))));
+  KR_TRY(const auto digest, Digest::parse(text.substr(at + 1)));
+  return ImageName{repository, std::nullopt, digest};
+}
+
+net::Task<std::optional<Digest>> resolve_image(metadata::Client& metadata, ImageName name) {
+  if (!name.tag) co_return name.digest;
+  KR_CO_TRY(const auto found, co_await metadata.get_tag(name.repository, *name.tag));
+  co_return found.row ? std::optional(found.row->digest) : std::nullopt;
+}
+
+net::Task<> pin_image(metadata::Client& metadata, ImageName name) {
+  if (name.tag) KR_CO_CHECK(co_await metadata::prepare_tag_change(metadata, name.repository, *name.tag));
+  KR_CO_TRY(const auto digest, co_await resolve_image(metadata, name));
+  if (!digest) co_return fail(Code::kNotFound, "{} not found", name.str());
+  KR_CO_TRY(const auto found,
+            co_await metadata::find_manifest(metadata, name.repository, *digest, metadata::Intent::kChange));
+  if (!found.row) co_return fail(Code::kNotFound, "{} not found", name.str());
+  if (!found.row->provenance.is_cached())
+    co_return fail(Code::kInvalidArgument, "{} is not cached from an upstream, so it does not expire", name.str());
+  KR_CO_TRY(const auto pins, co_await list_pins(metadata));
+  if (pins.size() >= kPinsMax && !pins.contains(name.str()))
+    co_return fail(Code::kTooLarge, "the limit of {} pins is reached; unpin some, or push the image", kPinsMax);
+  KR_CO_CHECK(co_await metadata::put_setting(metadata, {std::string(kPins) + name.str(), "", std::nullopt}));
+  co_return Result<>();
+}
+
+net::Task<bool> unpin_image(metadata::Client& metadata, ImageName name) {
+  KR_CO_TRY(const auto pins, co_await list_pins(metadata, name.str()));
+  KR_CO_CHECK(co_await metadata::put_setting(metadata, {std::string(kPins) + name.str(), std::nullopt, std::nullopt}));
+  co_return pins.contains(name.str());
+}
+
+net::Task<std::set<std::string>> list_pins(metadata::Client& metadata, std::string prefix) {
+  std::set<std::string> names;
+  if (!metadata.has_upkeep()) co_return names;
+  KR_CO_TRY(const auto rows,
+            co_await metadata::list_settings(metadata, std::string(kPins) + prefix, metadata::Read::kLinearizable));
+  for (const auto& row : rows) names.insert(row.name.substr(kPins.size()));
+  co_return names;
+}
+
+net::Task<std::set<Digest>> pinned_blobs(metadata::Client& metadata) {
+  std::set<Digest> blobs;
+  KR_CO_TRY(const auto pins, co_await list_pins(metadata));
+  for (const std::string& pin : pins) {
+    KR_CO_TRY(const auto name, ImageName::parse(pin));
+    KR_CO_TRY(const auto digest, co_await resolve_image(metadata, name));
+    if (!digest) continue;
+    KR_CO_TRY(const auto parts, co_await metadata::parts_of(metadata, name.repository, *digest));
+    blobs.insert(parts.blobs.begin(), parts.blobs.end());
+    for (const auto& part : parts.manifests) blobs.insert(part.digest);
+  }
+  co_return blobs;
+}
+
+}  // namespace kraken::tasks

@@ -1,0 +1,30 @@
+#pragma once
+// Cached images that neither expire nor lose their layers to eviction. Threads: any loop.
+
+#include <set>
+
+#include "src/metadata/client.h"
+
+namespace kraken::tasks {
+
+/// REPOSITORY:TAG or REPOSITORY@DIGEST.
+struct ImageName {
+  Repository repository;
+  std::optional<TagName> tag = {};
+  Digest digest = {};
+
+  static Result<ImageName> parse(std::string_view text);
+  std::string str() const { return repository.str() + (tag ? ":" + tag->str() : "@" + digest.str()); }
+};
+
+/// What the name points to in the catalog, without asking an upstream.
+net::Task<std::optional<Digest>> resolve_image(metadata::Client& metadata, ImageName name);
+
+/// A pinned tag keeps whichever image it points to. Imports the manifest if necessary.
+net::Task<> pin_image(metadata::Client& metadata, ImageName name);
+/// Whether it was pinned.
+net::Task<bool> unpin_image(metadata::Client& metadata, ImageName name);
+net::Task<std::set<std::string>> list_pins(metadata::Client& metadata, std::string prefix = {});
+net::Task<std::set<Digest>> pinned_blobs(metadata::Client& metadata);
+
+}  // namespace kraken::tasks
