@@ -3,6 +3,7 @@
 from bench.context import Benchmark
 from bench.suites import (
     access,
+    aged,
     backends,
     backup,
     capped,
@@ -79,6 +80,10 @@ BENCHMARKS: dict[str, Benchmark] = {
     "overload/flood": overload.flood,
     "overload/requests": overload.requests,
     "overload/refusals": overload.refusals,
+    "aged/costs": aged.costs,
+    "aged/backup": aged.backup,
+    "aged/replace_blobs": aged.replace_blobs,
+    "aged/replace_rows": aged.replace_rows,
     "scale/agents": scale.agents,
     "scale/threads": scale.threads,
 }
