@@ -427,7 +427,7 @@ std::vector<Option<NodeConfig>> make_node_options() {
   KR_OPTION(backup.without_backends, boolean("Leave out images and layers that came with a backend and were never pulled. A restore then needs that backend.", "the backend has backups of its own"));
   KR_OPTION(backup.registry_links, boolean("Write a link file for each tag, manifest and layer, so that a Docker registry can serve the newest backup."));
   KR_OPTION(backup.timeout, time(kSecond, kHour, "Time after which an operation on a backup directory counts as hung."));
-  KR_OPTION(repair.copies_max, number(1, 1000, "Maximum concurrent blob copies for the shards that this node leads."));
+  KR_OPTION(repair.copies_max, number(1, 1000, "Maximum concurrent blob copies for the shards that this node leads. A batch of up to 32 small blobs counts as one."));
   KR_OPTION(repair.bytes_per_second, bytes(0, kAny, "Limit on bytes per second for the repair copies that this node starts; 0 is unlimited.", "rebalancing slows down pulls"));
   KR_OPTION(repair.records_per_second, number(1, 10'000'000, "Limit on blob records that repair scans per second."));
   KR_OPTION(repair.interval, time(kSecond, kAny, "Interval between periodic repair scans; at least 100 times as long as a scan takes, while all is well. A ring change, a lost disk or `kraken repair` starts a scan immediately."));
