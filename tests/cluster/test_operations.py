@@ -3,12 +3,14 @@ replaced; `kraken -origin origin0 -repair` with the lines it prints; a dead disk
 
 In every one of them clients go on: whatever was acknowledged stays readable through any node, and no request fails that its client
 tried once more at another node."""
+import contextlib
 import os
 import re
 import shutil
 import subprocess
 import threading
 import time
+from datetime import datetime
 
 import pytest
 
@@ -338,15 +340,19 @@ def test_the_next_ring_waits_for_the_blobs_of_this_one(kraken):
         print(f"  the third ring's file is on all nodes; the second lacks {left} of {len(theirs)} copies", flush=True)
         assert left > 0, "the copies were not slow enough to show anything"
         wait_for(lambda: "or their blobs" in str(nodes[0].status()) or epoch(nodes[0]) == 3, 60, "the status says what the third ring waits for")
-        wait_for(lambda: epoch(nodes[0]) == 3, 300, "the third ring is adopted")
+        written = {}
+
+        def is_adopted():
+            # Not by the logs: a node that restarts while it waits for a copy never logs it.
+            adopted = epoch(nodes[0]) == 3
+            for digest in theirs:
+                with contextlib.suppress(FileNotFoundError):
+                    written.setdefault(digest, os.path.getmtime(nodes[3].blob_file(digest)))
+            return adopted
+
+        wait_for(is_adopted, 300, "the third ring is adopted")
         third = adopted_at(nodes, 3)
-        copied = {}
-        for node in nodes:
-            for line in node.log_text().splitlines():
-                made = re.search(r"^(\S+) .* (?:repair|tasks)\.copied digest=(sha256:[0-9a-f]{64}) to=origin3", line)
-                if made:
-                    copied[made.group(2)] = min(made.group(1), copied.get(made.group(2), made.group(1)))
-        late = [digest for digest in theirs if copied.get(digest, "9") > third]
+        late = [digest for digest in theirs if digest not in written or written[digest] > datetime.fromisoformat(third).timestamp()]
         assert not late, f"{len(late)} of {len(theirs)} blobs of the second ring were not copied when the third was adopted"
         assert adopted_at(nodes, 2) < third
 
