@@ -266,7 +266,6 @@ std::string collection(ShardId shard, const Digest& digest) {
   return std::move(key).take();
 }
 
-Range collections(ShardId shard) { return all_behind(begin(shard, kCollection)); }
 
 std::string purge(ShardId shard, const Digest& digest, std::string_view backend) {
   return std::move(begin(shard, kPurge).raw(digest.raw()).raw(backend)).take();

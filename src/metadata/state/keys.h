@@ -140,7 +140,6 @@ Range gone(ShardId shard, const Digest& digest);
 std::string member(ShardId shard, const Digest& digest, const Repository& repository);
 Range members(ShardId shard, const Digest& digest);
 std::string collection(ShardId shard, const Digest& digest);
-Range collections(ShardId shard);
 std::string purge(ShardId shard, const Digest& digest, std::string_view backend);
 std::string walk(ShardId shard);
 std::string revision_base(ShardId shard);
