@@ -17,9 +17,9 @@ constexpr std::string_view kNoop = "__noop__";
 /// Stock's settings that mean nothing yet.
 constexpr std::array<std::string_view, 1> kKeysLater{"security.enableHTTPFallback"};
 /// Stock's settings of how its client does what ours does by itself.
-constexpr std::array<std::string_view, 11> kKeysWithoutMeaning{"aws",
+constexpr std::array<std::string_view, 10> kKeysWithoutMeaning{"aws",
                                                                "download_part_size",
-                                                               "download_concurrency",
+
                                                                "list_max_keys",
                                                                "buffer_guard",
                                                                "download_backoff",
@@ -136,6 +136,8 @@ class Reader {
         read_tls(value);
       } else if (key == "concurrency") {
         read_concurrency(value);
+      } else if (key == "download_concurrency") {
+        read_download_concurrency(value);
       } else if (key == "allow_redirect") {
         read_allowed(value);
       } else if (key == "bandwidth") {
@@ -199,6 +201,17 @@ class Reader {
     if (out_.type == "testfs")
       out_.ignored.push_back(
           fmt::format("{}: tls is ignored because the {} backend does not use TLS", entry_.where(), out_.type));
+  }
+
+  /// Earlier releases ignored any value. To Uber Kraken, 0 means the default.
+  void read_download_concurrency(const Tree& value) {
+    const auto count = parse_integer(value.scalar);
+    if (!count || *count > kConcurrencyMax) {
+      out_.ignored.push_back(fmt::format("{}: download_concurrency is ignored; use a number from 1 to {}",
+                                         value.where(), kConcurrencyMax));
+    } else if (*count > 0) {
+      out_.download_concurrency = static_cast<std::uint32_t>(*count);
+    }
   }
 
   void read_concurrency(const Tree& value) {
@@ -314,6 +327,10 @@ class Reader {
     for (const auto& [key, value] : tree.map) {
       const std::string path = prefix + key;
       if (value.kind == Tree::Kind::kNull) continue;  // leaves the default
+      if (path == "download_concurrency") {           // where Uber Kraken has it
+        read_download_concurrency(value);
+        continue;
+      }
       if (std::ranges::find(kKeysLater, path) != kKeysLater.end()) {
         out_.ignored.push_back(
             fmt::format("{}: {} of the {} backend is not supported and is ignored", value.where(), path, out_.type));
@@ -405,6 +422,7 @@ Tree tree_of(const std::vector<Backend>& backends) {
     if (!backend.tls.cert.empty()) entry.at_path("tls.cert") = written(backend.tls.cert);
     if (!backend.tls.key.empty()) entry.at_path("tls.key") = written(backend.tls.key);
     if (backend.concurrency != Backend().concurrency) entry.at_path("concurrency") = written(backend.concurrency);
+    if (backend.download_concurrency) entry.at_path("download_concurrency") = written(*backend.download_concurrency);
     if (!backend.allow_redirect.empty()) entry.at_path("allow_redirect") = written(backend.allow_redirect);
     if (backend.must_ready) entry.at_path("must_ready") = written(true);
     if (!backend.deletes) entry.at_path("delete") = written(std::string("never"));

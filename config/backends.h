@@ -41,6 +41,9 @@ struct Backend {
   using Tls = OutboundTls;
   Tls tls;
   std::uint32_t concurrency = 8;  // blobs, or parts of them, that go there and come from there at once, of one node
+  std::optional<std::uint32_t> download_concurrency = {};
+  /// Whoever lowers `concurrency` wants few connections.
+  std::uint32_t connections_per_download() const { return download_concurrency.value_or(concurrency < 8 ? 1 : 16); }
   // Hosts, addresses and networks to which the service may send a node, though they are private and it is not.
   std::vector<std::string> allow_redirect;
   bool must_ready = false;           // a node is not ready while it does not answer

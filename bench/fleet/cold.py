@@ -1,7 +1,9 @@
 """Images that no node holds: in Debian's docker-registry as the upstream, or evicted to `kraken testfs` as the bucket."""
 
+import contextlib
 import copy
 import json
+import socket
 from collections.abc import Sequence
 from pathlib import Path
 
@@ -14,6 +16,7 @@ from tests.harness.link import Link
 from tests.harness.netns import Place
 
 EVICTED_ABOVE = 64 << 10  # bytes
+SO_MAX_PACING_RATE = 47
 
 
 def start_registry(cluster: Cluster, place: Place) -> None:
@@ -25,11 +28,16 @@ def start_registry(cluster: Cluster, place: Place) -> None:
         cluster.cleanup.enter_context(serving(["docker-registry", "serve", str(config)], place.address, REGISTRY_PORT))
 
 
-def start_store(cluster: Cluster, place: Place, kind: str) -> None:
-    """Before the nodes are configured."""
+def start_store(cluster: Cluster, place: Place, kind: str, flow_rate: int = 0) -> None:
+    """Before the nodes are configured. `flow_rate`: bytes per second of each connection to an upstream."""
     address = f"{place.address}:{REGISTRY_PORT}"
     if kind == "upstream":
         start_registry(cluster, place)
+        if flow_rate:
+            with inside(place.name):
+                relay = cluster.cleanup.enter_context(contextlib.closing(Link(place.address, (place.address, REGISTRY_PORT))))
+            relay.listener.setsockopt(socket.SOL_SOCKET, SO_MAX_PACING_RATE, flow_rate)
+            address = relay.address
         cluster.node_yaml += f"backends: [{{namespace: '.*', backend: {{registry_blob: {{address: 'http://{address}'}}}}}}]\n"
         return
     command = [cluster.kraken, "testfs", "--port", str(REGISTRY_PORT), "--root", cluster.folder]

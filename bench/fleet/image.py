@@ -20,8 +20,8 @@ def push(node: Node, tag: str, sizes: Sequence[int]) -> list[str]:
     return node.push_image(REPOSITORY, tag, [random_bytes(size, f"{tag}/{index}") for index, size in enumerate(sizes)])[1]
 
 
-def pull(host: str, port: int, tag: str, repository: str = REPOSITORY) -> float:
-    """Verifies every blob and retries nothing. Returns the seconds that it took."""
+def pull(host: str, port: int, tag: str, repository: str = REPOSITORY, first_layers: list[float] | None = None) -> float:
+    """Verifies every blob and retries nothing. Returns the seconds that it took, and adds the first layer's to `first_layers`."""
     start = time.monotonic()
     idle: list[http.client.HTTPConnection] = []
 
@@ -39,6 +39,8 @@ def pull(host: str, port: int, tag: str, repository: str = REPOSITORY) -> float:
         checksum = hashlib.sha256()
         send("GET", f"blobs/{digest}", checksum.update)
         assert f"sha256:{checksum.hexdigest()}" == digest
+        if first_layers is not None and digest == manifest["layers"][0]["digest"]:
+            first_layers.append(time.monotonic() - start)
 
     with contextlib.ExitStack() as stack, ThreadPoolExecutor(LAYERS_AT_ONCE) as pool:
         idle += [stack.enter_context(contextlib.closing(http.client.HTTPConnection(host, port, timeout=600))) for _ in range(LAYERS_AT_ONCE)]

@@ -64,11 +64,12 @@ class Links(contextlib.ExitStack):
                 batch("ip", ["link set lo up", "link set eth0 up", address, route])
         return self
 
-    def limit(self, mbit: float, round_trip_ms: float) -> None:
+    def limit(self, mbit: float, round_trip_ms: float, node_share: float = 1) -> None:
         """The round trip is added to all traffic except that between nodes."""
-        bucket = f"root tbf rate {mbit}mbit burst {max(BURST_BYTES, int(mbit * 500))} latency {QUEUE_MS + round_trip_ms}ms"
-        batch("tc", (f"qdisc add dev {place.link} {bucket}" for place in self.places))
         for place in self.places:
+            rate = mbit * node_share if place in self.nodes else mbit
+            bucket = f"root tbf rate {rate}mbit burst {max(BURST_BYTES, int(rate * 500))} latency {QUEUE_MS + round_trip_ms}ms"
+            batch("tc", [f"qdisc add dev {place.link} {bucket}"])
             with inside(place.name):
                 batch("tc", [f"qdisc add dev eth0 {bucket}"])
         if round_trip_ms:

@@ -1,7 +1,8 @@
-"""Emulates one disk per node with cgroup write limits. Needs root."""
+"""Emulates separate disks with cgroup write limits. Needs root."""
 
 import contextlib
 import os
+import subprocess
 import tempfile
 from collections.abc import Iterator
 from pathlib import Path
@@ -35,3 +36,22 @@ def throttled_disk(bytes_per_second: int) -> Iterator[Path]:
         except OSError as error:
             raise MissingPrerequisite(f"cannot limit disk writes: {error}") from error
         yield group / "cgroup.procs"
+
+
+@contextlib.contextmanager
+def slow_file_system(directory: str, bytes_per_second: int, unwritten_bytes: int = 4_000_000) -> Iterator[None]:
+    """Mounts a new one. Writers block once the kernel holds `unwritten_bytes`. Needs cgroup v1 and Linux 6.2."""
+    with contextlib.ExitStack() as stack:
+        backing = stack.enter_context(tempfile.NamedTemporaryFile()).name
+        subprocess.run(["mkfs.ext4", "-q", "-E", "assume_storage_prezeroed=1", backing, "20G"], check=True)
+        subprocess.run(["mount", "--mkdir", "-o", "loop", backing, directory], check=True)
+        stack.callback(subprocess.run, ["umount", "--lazy", directory], check=True)
+        disk = disk_of(directory)
+        writeback, throttle = Path("/sys/class/bdi", disk), CGROUPS / "blkio/blkio.throttle.write_bps_device"
+        if not (throttle.exists() and (writeback / "max_bytes").exists()):
+            raise MissingPrerequisite("cannot limit a disk's writeback")
+        for setting, value in {throttle: f"{disk} 0", writeback / "max_ratio": "100", writeback / "strict_limit": "0"}.items():
+            stack.callback(setting.write_text, value)
+        for setting, value in {throttle: f"{disk} {bytes_per_second}", writeback / "max_bytes": str(unwritten_bytes), writeback / "strict_limit": "1"}.items():
+            setting.write_text(value, encoding="ascii")
+        yield

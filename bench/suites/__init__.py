@@ -1,5 +1,7 @@
 """Every benchmark, by the name that scripts/bench accepts."""
 
+from functools import partial
+
 from bench.context import Benchmark
 from bench.suites import (
     access,
@@ -11,6 +13,7 @@ from bench.suites import (
     consensus,
     core,
     failover,
+    fast,
     fleet,
     models,
     overload,
@@ -80,6 +83,9 @@ BENCHMARKS: dict[str, Benchmark] = {
     "overload/flood": overload.flood,
     "overload/requests": overload.requests,
     "overload/refusals": overload.refusals,
+    **{f"fast/{scenario.name}": partial(fast.limited, scenario) for scenario in fast.SCENARIOS},
+    "fast/unpack": fast.unpack,
+    "fast/costs": fast.costs,
     "aged/costs": aged.costs,
     "aged/backup": aged.backup,
     "aged/replace_blobs": aged.replace_blobs,

@@ -1,5 +1,6 @@
 """Real agents with deployed settings pull one image at once. Nodes have the same links as hosts."""
 
+import contextlib
 import json
 import random
 import time
@@ -14,6 +15,8 @@ from bench.context import Context
 from bench.figure import Figure
 from bench.fleet import cold, image
 from bench.fleet.links import Links, inside
+from bench.fleet.threads import seconds_by_thread, system_calls
+from bench.host.disks import slow_file_system
 from bench.host.memory import touched_memory
 from tests.harness import Agent, Cluster, random_bytes, request, wait_for
 from tests.harness.client import SECURE
@@ -39,6 +42,12 @@ class Scenario:
     zones: int = 0
     spread: float = 0  # lower bounds over which the hosts start; each is timed from its own start
     vanishing: int = 0  # hosts that lose their link halfway; they are not timed
+    # Of a host's link:
+    node_share: float = 1
+    flow_share: float = 0  # each connection to the store
+    disk_share: float = 0  # each cache disk
+    loops: int = 0  # of each agent; 0: the default
+    counts_calls: bool = False
 
     def __call__(self, context: Context) -> Iterator[Figure]:
         ours = measure(context, self, context.kraken, context.fleet_runs)
@@ -85,9 +94,11 @@ def start_secured(cluster: Cluster, links: Links) -> None:
         process.host, process.prefix = place.address, place.prefix
     directories = cluster.certify()
     rules = [{"repositories": ["**"], "to": [who], "may": may} for who, may in (("user:ci", ["push", "admin"]), ("group:agents", ["pull"]))]
+    agent_yaml, node_yaml = (text.replace(PLAIN_HTTP, "") for text in (cluster.agent_yaml, cluster.node_yaml))
     for process in processes:
-        cluster.agent_yaml = f"tls: {{dir: {directories[process.name]}}}\np2p: {{encryption: 'on'}}\n"
-        cluster.node_yaml = f"{cluster.agent_yaml}access: {json.dumps({'rules': rules})}\n"
+        tls = f"tls: {{dir: {directories[process.name]}}}\np2p: {{encryption: 'on'}}\n"
+        cluster.agent_yaml = agent_yaml + tls
+        cluster.node_yaml = f"{node_yaml}{tls}access: {json.dumps({'rules': rules})}\n"
         cluster.write_config(process)
     client = cluster.issue_client("ci")
     for process in processes:
@@ -103,14 +114,11 @@ def start_registries(cluster: Cluster, links: Links) -> None:
         cold.start_registry(cluster, place)
 
 
-def cpu_seconds(process: Process) -> float:
-    assert process.process
-    return sum(int(path.read_text(encoding="ascii").split()[0]) for path in Path(f"/proc/{process.process.pid}/task").glob("*/schedstat")) / 1e9
-
-
 def counters(cluster: Cluster, links: Links) -> dict[str, float]:
     requests = sum(node.metric("kr_http_requests_total") - node.metric("kr_http_requests_total", server="admin") for node in cluster.nodes if node.process)
-    return {"requests": requests, "agent_cpu": sum(cpu_seconds(agent) for agent in cluster.agents), **links.traffic()}
+    agents, nodes = seconds_by_thread(cluster.agents), seconds_by_thread(cluster.nodes)
+    loops = {name: seconds for name, seconds in agents.items() if name.startswith("loop/")}
+    return {"requests": requests, "agent_cpu": sum(agents.values()), "node_cpu": sum(nodes.values()), **loops, **links.traffic()}
 
 
 def idle_and_all_ticks() -> tuple[int, int]:
@@ -123,11 +131,14 @@ def race(cluster: Cluster, links: Links, scenario: Scenario, mbit: float, tag: s
         time.sleep(bound * scenario.spread * index / scenario.hosts)
         server = ("127.0.0.1", Agent.registry_port) if cluster.agents else (cluster.nodes[index % NODES].host, REGISTRY_PORT)
         with inside(links.hosts[index].name):
-            return image.pull(*server, tag)
+            return image.pull(*server, tag, first_layers=first_layers)
 
     size = sum(scenario.layers)
     bound = size * 8 / (mbit * 1e6 * TCP_PAYLOAD) if mbit else 1
-    with touched_memory(size * scenario.hosts), ThreadPoolExecutor(scenario.hosts) as pool:
+    first_layers: list[float] = []
+    calls: list[int] = []
+    counting = system_calls(cluster.agents, calls) if scenario.counts_calls else contextlib.nullcontext()
+    with touched_memory(size * scenario.hosts), counting, ThreadPoolExecutor(scenario.hosts) as pool:
         before = counters(cluster, links)
         ticks_before = idle_and_all_ticks()
         pulls = [pool.submit(pull, index) for index in range(scenario.hosts)]
@@ -137,8 +148,13 @@ def race(cluster: Cluster, links: Links, scenario: Scenario, mbit: float, tag: s
         idle, ticks = (now - then for now, then in zip(idle_and_all_ticks(), ticks_before, strict=True))
     time.sleep(0.5)  # the agents' final reports count too
     used = {key: value - before[key] for key, value in counters(cluster, links).items()}
+    loops = [value for key, value in used.items() if key.startswith("loop/")] or [1]
     return {
         "seconds": seconds,
+        "first_layer": max(first_layers) / seconds,
+        "busiest_loop": 100 * max(loops) / sum(loops),
+        "system_calls": sum(calls) / (size * scenario.hosts / 1e6),
+        "all_cpu": (used["agent_cpu"] + used["node_cpu"]) / (size * scenario.hosts / 1e9),
         "last": seconds / bound,
         "agent_cpu": used["agent_cpu"] / (size * scenario.hosts / 1e9),
         "copies": used["from_nodes"] / size,
@@ -155,6 +171,7 @@ def measure(context: Context, scenario: Scenario, binary: str | None, runs: int)
     with (
         Links(NODES, scenario.hosts) as links,
         Deployed(binary or context.kraken, agents=scenario.hosts if binary else 0, node_yaml=PLAIN_HTTP, agent_yaml=PLAIN_HTTP) as cluster,
+        contextlib.ExitStack() as disks,
     ):
         links.connect()
         cluster.zones = scenario.zones
@@ -163,8 +180,13 @@ def measure(context: Context, scenario: Scenario, binary: str | None, runs: int)
             links.count("across_zones", near, [place for place in links.nodes + links.hosts if place not in near])
         if scenario.cache_bytes:
             cluster.agent_yaml = f"  size: {scenario.cache_bytes}\n{cluster.agent_yaml}"
+        if scenario.loops:
+            cluster.agent_yaml += f"threads: {{loops: {scenario.loops}}}\n"
+        rate = mbit * 1e6 * TCP_PAYLOAD / 8
+        for agent in cluster.agents if scenario.disk_share else []:
+            disks.enter_context(slow_file_system(agent.folder, int(rate * scenario.disk_share)))
         if scenario.store:
-            cold.start_store(cluster, links.store, scenario.store)
+            cold.start_store(cluster, links.store, scenario.store, int(rate * scenario.flow_share))
         if binary is None:
             start_registries(cluster, links)
         elif scenario.is_secure:
@@ -179,7 +201,7 @@ def measure(context: Context, scenario: Scenario, binary: str | None, runs: int)
             digests = [digest for tag in tags for digest in image.push(cluster.nodes[0], tag, scenario.layers)]
             wait_for(lambda: not binary or all(node.has_file(digest) for node in cluster.nodes for digest in digests), 120, "every node has the image")
         if mbit:
-            links.limit(mbit, scenario.round_trip_ms)
+            links.limit(mbit, scenario.round_trip_ms, scenario.node_share)
         return [race(cluster, links, scenario, mbit, tag) for tag in tags]
 
 

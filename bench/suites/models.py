@@ -15,8 +15,9 @@ from bench.clusters import PLAIN_HTTP, settle, start_in
 from bench.context import Context
 from bench.figure import Figure
 from bench.fleet.links import Links, inside
+from bench.fleet.threads import seconds_by_thread
 from bench.host.memory import available_bytes, touched_memory
-from bench.suites.fleet import NODES, TCP_PAYLOAD, Deployed, cpu_seconds, idle_and_all_ticks
+from bench.suites.fleet import NODES, TCP_PAYLOAD, Deployed, idle_and_all_ticks
 from tests.harness import Cluster, random_bytes, require, wait_for
 from tests.harness.disks import files_of, small_disk
 from tests.harness.hub import CLIENTS, Hub, install_client, start_client
@@ -80,7 +81,7 @@ def pull_cost(cluster: Cluster, servers: Sequence[str], image: str) -> tuple[flo
 
     def used() -> tuple[float, float]:
         requests = sum(node.metric("kr_http_requests_total") - node.metric("kr_http_requests_total", server="admin") for node in cluster.nodes)
-        return requests / len(servers), sum(map(cpu_seconds, cluster.nodes))
+        return requests / len(servers), sum(seconds_by_thread(cluster.nodes).values())
 
     with tempfile.TemporaryDirectory() as out, ThreadPoolExecutor(len(servers)) as pool:
         before = used()

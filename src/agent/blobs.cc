@@ -62,7 +62,7 @@ net::Task<Opened> Blobs::open_with_nodes(std::string ns, Digest digest, std::opt
     log::debug("agent.direct_failed", "digest={} error={}", digest.str(), fetched.error().to_string());
     if (fetched.error().is_refusal() || (cluster_.heard() < began && (co_await cluster_.is_down()).value_or(true))) co_return fetched;
   }
-  co_return co_await scheduler_.download(std::move(ns), *std::move(info), medium);
+  co_return co_await scheduler_.download(ns, *std::move(info), medium, images_.place_of(ns, digest));
 }
 
 /// A manifest is small: straight from a holder, without asking for its metainfo first.

@@ -103,9 +103,11 @@ class SwarmReader {
  public:
   virtual ~SwarmReader() = default;
   virtual const MetaInfo& metainfo() const = 0;
+  /// Downloads into this file, in any order. Call it before the two below.
+  virtual net::Task<void> start(int fd) = 0;
   /// In order. 0 at the end; kDeadlineExceeded if nothing arrives within `timeout`.
   virtual net::Task<std::size_t> read(std::uint64_t offset, std::span<char> into, Duration timeout) = 0;
-  /// Disconnects at once, so that this node can become the swarm's source.
+  /// Disconnects at once, so that this node can become the swarm's source. Nothing is written afterwards.
   virtual net::Task<void> leave() = 0;
 };
 using JoinSwarm = std::function<net::Task<std::unique_ptr<SwarmReader>>(std::string name, Digest digest)>;

@@ -12,7 +12,7 @@ namespace kraken {
 #ifdef __x86_64__
 namespace {
 
-#define KR_AVX512 [[gnu::target("avx512f,avx512bw")]]
+#define KR_AVX512 [[gnu::target("avx512f,avx512bw,avx512vl")]]
 #define KR_SHA [[gnu::target("sha,ssse3")]]
 
 /// The first 32 bits behind the point of the cube roots of the first 64 primes (FIPS 180-4, 4.2.2).
@@ -26,32 +26,38 @@ constexpr std::array<std::uint32_t, 64> kConstants = {
     0x19a4c116, 0x1e376c08, 0x2748774c, 0x34b0bcb5, 0x391c0cb3, 0x4ed8aa4a, 0x5b9cca4f, 0x682e6ff3,
     0x748f82ee, 0x78a5636f, 0x84c87814, 0x8cc70208, 0x90befffa, 0xa4506ceb, 0xbef9a3f7, 0xc67178f2};
 
-/// One word of every lane.
-using Word = std::uint32_t __attribute__((vector_size(64)));
-using State = std::array<Word, 8>;
-using Block = std::array<Word, 16>;
+/// One word of every lane. More execution ports take the narrow kind.
+using WideWord = std::uint32_t __attribute__((vector_size(64)));
+using NarrowWord = std::uint32_t __attribute__((vector_size(32)));
+template <class Word>
+constexpr std::size_t kLanesIn = sizeof(Word) / sizeof(std::uint32_t);
 
-KR_AVX512 Word rotated(Word word, int bits) { return word >> bits | word << (32 - bits); }
+KR_AVX512 auto rotated(auto word, int bits) { return word >> bits | word << (32 - bits); }
 
-/// The next block of every lane. Shuffling sixteen rows like a deck of cards, four times over, transposes them.
-template <std::size_t Count>
-KR_AVX512 Block load_block(const char* bytes, std::size_t lane_bytes) {
-  Block rows;
+/// The first or the second halves of both, alternating.
+template <std::size_t Half, class Word, std::size_t... I>
+KR_AVX512 Word interleaved(Word top, Word bottom, std::index_sequence<I...>) {
+  return __builtin_shufflevector(top, bottom, (Half * sizeof...(I) / 2 + I / 2 + I % 2 * sizeof...(I))...);
+}
+
+/// The next block of every lane. Shuffling the rows like a deck of cards, again and again, transposes them.
+template <class Word, std::size_t Count>
+KR_AVX512 std::array<Word, 16> load_block(const char* bytes, std::size_t lane_bytes) {
+  constexpr std::size_t kRowsPerLane = 16 / kLanesIn<Word>;
+  std::array<Word, 16> rows;
 #pragma unroll
   for (std::size_t i = 0; i < rows.size(); ++i) {
-    std::memcpy(&rows[i], bytes + i % Count * lane_bytes, sizeof(Word));
+    std::memcpy(&rows[i], bytes + i / kRowsPerLane % Count * lane_bytes + i % kRowsPerLane * sizeof(Word),
+                sizeof(Word));
     rows[i] = (rotated(rows[i], 8) & 0xff00ff00) | (rotated(rows[i], 24) & 0x00ff00ff);  // from big-endian
   }
 #pragma unroll
-  for (int pass = 0; pass < 4; ++pass) {
-    const Block deck = rows;
+  for (std::size_t merged = 1; merged < kLanesIn<Word>; merged *= 2) {
+    const auto deck = rows;
 #pragma unroll
     for (std::size_t i = 0; i < 8; ++i) {
-      const Word top = deck[i];
-      const Word bottom = deck[i + 8];
-      rows[2 * i] = __builtin_shufflevector(top, bottom, 0, 16, 1, 17, 2, 18, 3, 19, 4, 20, 5, 21, 6, 22, 7, 23);
-      rows[2 * i + 1] =
-          __builtin_shufflevector(top, bottom, 8, 24, 9, 25, 10, 26, 11, 27, 12, 28, 13, 29, 14, 30, 15, 31);
+      rows[2 * i] = interleaved<0>(deck[i], deck[i + 8], std::make_index_sequence<kLanesIn<Word>>());
+      rows[2 * i + 1] = interleaved<1>(deck[i], deck[i + 8], std::make_index_sequence<kLanesIn<Word>>());
     }
   }
   return rows;
@@ -59,8 +65,9 @@ KR_AVX512 Block load_block(const char* bytes, std::size_t lane_bytes) {
 
 /// FIPS 180-4, 6.2.2. `schedule` holds the last sixteen words of the message schedule. Unrolled, all stays in
 /// registers.
-KR_AVX512 void hash_block(State& state, Block schedule) {
-  State working = state;
+template <class Word>
+KR_AVX512 void hash_block(std::array<Word, 8>& state, std::array<Word, 16> schedule) {
+  auto working = state;
 #pragma unroll
   for (std::size_t t = 0; t < kConstants.size(); ++t) {
     Word& w = schedule[t % 16];
@@ -80,11 +87,13 @@ KR_AVX512 void hash_block(State& state, Block schedule) {
 
 template <std::size_t Count>
 KR_AVX512 [[gnu::flatten]] void hash_lanes(Sha256Lanes& lanes, const char* bytes, std::size_t lane_bytes) {
-  State state{};
-  for (std::size_t lane = 0; lane < lanes.size(); ++lane)
+  using Word = std::conditional_t<Count == 16, WideWord, NarrowWord>;
+  std::array<Word, 8> state{};
+  for (std::size_t lane = 0; lane < Count; ++lane)
     for (std::size_t i = 0; i < state.size(); ++i) state[i][lane] = lanes[lane][i];
-  for (std::size_t at = 0; at < lane_bytes; at += 64) hash_block(state, load_block<Count>(bytes + at, lane_bytes));
-  for (std::size_t lane = 0; lane < lanes.size(); ++lane)
+  for (std::size_t at = 0; at < lane_bytes; at += 64)
+    hash_block(state, load_block<Word, Count>(bytes + at, lane_bytes));
+  for (std::size_t lane = 0; lane < Count; ++lane)
     for (std::size_t i = 0; i < state.size(); ++i) lanes[lane][i] = state[i][lane];
 }
 

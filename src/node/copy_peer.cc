@@ -2,27 +2,38 @@
 
 #include "src/blobs/reading/refresh.h"
 #include "src/net/file_pool.h"
+#include "src/p2p/window.h"
 
 namespace kraken::node {
 namespace {
 
 class DownloadReader final : public blobs::SwarmReader {
  public:
-  DownloadReader(p2p::Scheduler& scheduler, net::FilePool& pool, std::shared_ptr<p2p::Download> download)
-      : scheduler_(scheduler), pool_(pool), download_(std::move(download)) {}
+  DownloadReader(p2p::Scheduler& scheduler, net::FilePool& pool, std::string name, TorrentInfo info)
+      : scheduler_(scheduler), pool_(pool), name_(std::move(name)), info_(std::move(info)) {}
 
-  const MetaInfo& metainfo() const override { return download_->metainfo(); }
+  const MetaInfo& metainfo() const override { return info_.metainfo; }
+  net::Task<void> start(int fd) override {
+    KR_CO_TRY(auto file, p2p::window_over(info_, fd));
+    KR_CO_TRY(download_, co_await scheduler_.download_into(name_, info_, std::move(file)));
+    co_return Result<>();
+  }
   net::Task<std::size_t> read(std::uint64_t offset, std::span<char> into, Duration timeout) override {
     KR_CO_TRY(const std::uint64_t bytes, co_await download_->readable(offset, timeout));
     co_return co_await pool_.run(
         [&] { return file::read_at(download_->fd(), into.first(std::min(bytes, into.size())), offset); });
   }
-  net::Task<void> leave() override { return scheduler_.remove(metainfo().digest); }
+  net::Task<void> leave() override {
+    if (download_) KR_CO_CHECK(co_await download_->cancel());
+    co_return Result<>();
+  }
 
  private:
   p2p::Scheduler& scheduler_;
   net::FilePool& pool_;
-  const std::shared_ptr<p2p::Download> download_;
+  const std::string name_;
+  const TorrentInfo info_;
+  std::shared_ptr<p2p::Download> download_;
 };
 
 }  // namespace
@@ -36,8 +47,7 @@ net::Task<std::unique_ptr<blobs::SwarmReader>> CopyPeer::join(p2p::Scheduler& sc
   // A poll fails for a lost blob. Its copy would stall and start another fetch, which would start more copies.
   if (info && !info->growth) info = co_await describe(name, digest, {.waits = true});
   if (!info) co_return fail(Code::kUnavailable, "{}", info.error().detail);
-  KR_CO_TRY(auto download, co_await scheduler.download(std::move(name), *std::move(info)));
-  co_return std::make_unique<DownloadReader>(scheduler, pool_, std::move(download));
+  co_return std::make_unique<DownloadReader>(scheduler, pool_, std::move(name), *std::move(info));
 }
 
 net::Task<p2p::AnnounceReply> CopyPeer::announce(InfoHash, Digest digest, PeerInfo, p2p::Claim claim) {

@@ -1,6 +1,5 @@
 #include "src/node/origin_pieces.h"
 
-#include "src/p2p/window.h"
 
 namespace kraken::node {
 namespace {
@@ -78,11 +77,7 @@ net::Task<std::shared_ptr<p2p::Torrent>> OriginPieces::find(Digest digest, std::
 }
 
 net::Task<std::shared_ptr<p2p::Torrent>> OriginPieces::create(const TorrentInfo& info, p2p::Medium) {
-  const std::uint64_t bytes = std::min(info.metainfo.length, std::max<std::uint64_t>(256 << 20, 32 * info.metainfo.piece_length));
-  co_return co_await pool_.run([&]() -> Result<std::shared_ptr<p2p::Torrent>> {
-    KR_CHECK(store_.check_space(bytes + info.metainfo.length, blob::Reserve::kHalf));
-    return p2p::open_window(info, store_.temporary_directory(), bytes, nullptr);
-  });
+  co_return fail(Code::kUnsupported, "a node downloads {} only into an upload", info.metainfo.digest.str());
 }
 
 }  // namespace kraken::node

@@ -18,5 +18,5 @@ if(KRAKEN_SANITIZE)
 endif()
 
 kraken_library(kraken_src_p2p
-  SOURCES admission.cc buffers.cc capability.cc contacts.cc context.cc dialer.cc download.cc encryption.cc links.cc listener.cc node_fetcher.cc peer_search.cc piece_proof.cc planner.cc protocol.cc receive.cc scheduler.cc sessions.cc status.cc tracking.cc uploader.cc verifier.cc window.cc wire.cc
+  SOURCES admission.cc buffers.cc capability.cc contacts.cc context.cc dialer.cc disk_pace.cc download.cc encryption.cc links.cc listener.cc node_fetcher.cc peer_search.cc piece_proof.cc planner.cc protocol.cc receive.cc scheduler.cc sessions.cc status.cc tracking.cc uploader.cc verifier.cc window.cc wire.cc
   DEPS kraken_src_p2p_swarm kraken_storage_blob kraken_src_net kraken_src_core kraken_src_base kraken_p2p_wire)

@@ -13,6 +13,8 @@ namespace {
 constexpr std::size_t kCrowd = 3;  // with so many other downloaders, sharing a range is worth its pieces,
 constexpr std::uint64_t kCrowdPieceMax = 1 << 20;  // up to this length
 constexpr std::uint64_t kRangeBytesMax = 4 << 20;
+constexpr std::uint64_t kRunBytesMin = 512 << 10;
+constexpr std::uint64_t kReadAheadMax = 256 << 20;
 constexpr Duration kFirstAnnounceWait = std::chrono::milliseconds(200);
 
 /// Whether its pieces may be served before the whole blob is verified. CRC-32 does not stop a peer from forging one.
@@ -61,6 +63,20 @@ std::vector<ByteRange> better_from_nodes(const Session& session, const std::vect
   return incomplete;
 }
 
+/// Whether the ranges belong to a long run that the swarm can deliver in order. A run that keeps growing is read ahead.
+bool continues_run(Session& session, const std::vector<ByteRange>& ranges) {
+  if (ranges.size() != 1 || !session.is_hashed) return false;
+  const MetaInfo& metainfo = session.metainfo();
+  const ByteRange run = session.runs.add(ranges.front());
+  if (run.length < std::max(kRunBytesMin, metainfo.piece_length) ||
+      metainfo.piece_at(run.offset) > session.info.hashes_end())
+    return false;
+  if (run.length >= 3 * ranges.front().length)
+    session.read_ahead = {run.offset,
+                          std::min(run.length + std::min(run.length, kReadAheadMax), metainfo.length - run.offset)};
+  return true;
+}
+
 class Handle final : public Download, Part {
  public:
   Handle(Context& context, SessionPtr session)
@@ -100,6 +116,7 @@ class Handle final : public Download, Part {
     return net::on(executor_, readable_here(offset, timeout));
   }
   net::Task<void> wait_complete(Duration timeout) override { return net::on(executor_, wait_here(timeout)); }
+  net::Task<void> cancel() override { return net::on(executor_, cancel_here()); }
 
  private:
   Demand& demand() { return session_->readers[reader_]; }
@@ -121,12 +138,13 @@ class Handle final : public Download, Part {
     demand() = {.ranges = Bitfield(metainfo().piece_count())};
     planner().note_demand(session_, Interest::kRanges);
     std::vector<ByteRange> from_nodes;
-    if (may_use_nodes) {
+    if (!continues_run(*session_, ranges) && may_use_nodes) {
       // The first response of the tracker tells whether a fleet reads this blob.
       const auto waited =
           co_await until([this] { return session_->has_announced || session_->swarm.has_all(); }, kFirstAnnounceWait);
       if (!waited && waited.error().code == Code::kCancelled) co_return std::unexpected(waited.error());
-      from_nodes = better_from_nodes(*session_, ranges);
+      // Parallel requests arrive in any order.
+      if (!continues_run(*session_, ranges)) from_nodes = better_from_nodes(*session_, ranges);
     }
     for (const ByteRange& range : ranges)
       if (!std::ranges::binary_search(from_nodes, range.offset, {}, &ByteRange::offset))
@@ -154,6 +172,14 @@ class Handle final : public Download, Part {
   net::Task<void> wait_here(Duration timeout) {
     planner().note_demand(session_, Interest::kWhole);
     co_return co_await until([this] { return session_->swarm.is_verified(); }, timeout);
+  }
+
+  net::Task<void> cancel_here() {
+    sessions().fail_session(session_, {Code::kCancelled, "the download was cancelled"});
+    const auto written = std::make_shared<net::Latch>(1);
+    // A strand refuses a job only while it has no other.
+    if (!session_->writer || !session_->writer->post([written] { written->count_down(); })) co_return Result<>();
+    co_return co_await written->wait(std::chrono::minutes(1));
   }
 
   net::Executor executor_;

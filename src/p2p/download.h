@@ -17,6 +17,13 @@ struct ByteRange {
   std::uint64_t end() const { return offset + length; }
 };
 
+/// A layer's position in an image.
+struct LayerPlace {
+  Digest manifest;
+  std::size_t index = 0;
+  friend auto operator<=>(const LayerPlace&, const LayerPlace&) = default;
+};
+
 class Download {
  public:
   virtual ~Download() = default;
@@ -46,6 +53,8 @@ class Download {
   virtual net::Task<std::uint64_t> readable(std::uint64_t offset, Duration timeout) = 0;
   /// Until all of it is here and its SHA-256 matched. REQUIRES: not a window.
   virtual net::Task<void> wait_complete(Duration timeout) = 0;
+  /// Ends the download for all readers, and waits for its last write.
+  virtual net::Task<void> cancel() = 0;
 };
 
 }  // namespace kraken::p2p

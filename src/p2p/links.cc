@@ -18,6 +18,7 @@ using namespace std::chrono_literals;
 namespace {
 
 constexpr std::uint64_t kWorthALoopBytes = 512 * 1024;  // shorter pieces cost less to copy than to hand to another loop
+constexpr double kBusyLoad = 0.4;                 // of a core
 constexpr std::size_t kDeferredMax = 32;          // frames
 constexpr Duration kTellEvery = 1s;               // of peers without a right: there may be a fleet of them
 constexpr std::string_view kPartText = "reading / writing chunk of piece not supported";
@@ -29,6 +30,12 @@ net::Loop& Links::loop_for_handshake() { return options_.loops != nullptr && opt
 net::Loop& Links::loop_for(const Session& session) {
   const bool is_spread = options_.loops != nullptr && !links_.empty() && session.metainfo().piece_length >= kWorthALoopBytes;
   return is_spread ? options_.loops->at(next_loop_++ % options_.loops->size()) : loop_;
+}
+
+/// Between two messages. Moving costs two thread switches per message, so it waits until this loop is about to set the pace.
+Result<> Links::leave_busy_loop(Link& link) {
+  if (options_.loops == nullptr || link.closed || link.is_writing || link.wire->has_moved() || load_.at(now()) < kBusyLoad) return {};
+  return link.wire->move_to(options_.loops->at(next_loop_++ % options_.loops->size()));
 }
 
 // --- handshakes
@@ -206,6 +213,7 @@ net::Task<void> Links::read_loop(LinkPtr link) {
   const SessionPtr session = link->session;
   bool is_released = false;
   while (!is_released && (!link->closed || link->drain)) {
+    if (!leave_busy_loop(*link)) break;
     auto frame = co_await link->wire->read_message();
     if (!frame || (link->closed && !link->drain)) break;
     const Decoded<Message>& message = *frame;
@@ -242,13 +250,11 @@ net::Task<void> Links::write_loop(LinkPtr link) {
   Result<> sent;
   while (sent && !(link->closed && link->out.empty())) {
     const auto seen = link->wake.version();
-    if (!link->out.empty()) {
-      std::string batch;
-      for (const std::string& frame : link->out) batch += frame;
-      link->out.clear();
-      sent = co_await link->wire->write(std::move(batch));
-    } else if (link->upload) {
+    link->is_writing = !link->out.empty() || link->upload;
+    if (link->upload && !link->closed) {
       sent = co_await uploader().send_piece(link, *link->upload);
+    } else if (!link->out.empty()) {
+      sent = co_await link->wire->write(link->take_frames());
     } else {
       auto waited = co_await link->wake.wait(seen, 1h);
       if (!waited && waited.error().code == Code::kCancelled) sent = waited;

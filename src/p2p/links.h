@@ -2,6 +2,7 @@
 // The connections that carry a blob: their authorization, their messages and their end.
 // A part of the scheduler (context.h).
 
+#include "src/net/thread_load.h"
 #include "src/p2p/context.h"
 
 namespace kraken::p2p {
@@ -35,12 +36,14 @@ class Links : Part {
 
  private:
   net::Loop& loop_for(const Session& session);
+  Result<> leave_busy_loop(Link& link);
   net::Task<void> read_loop(LinkPtr link);
   net::Task<void> write_loop(LinkPtr link);
   std::optional<Violation> handle(const LinkPtr& link, const Message& message);
   void detach(const LinkPtr& link);
 
   std::map<swarm::ConnectionId, LinkPtr> links_;
+  net::ThreadLoad load_;
   std::size_t next_loop_ = 0;
   std::uint32_t next_connection_ = 1;
   MonotonicTime denial_told_{};  // when the log last named a peer without permission

@@ -32,6 +32,8 @@ void Planner::plan(const SessionPtr& session) {
     wanted = move_window(*session);
   } else if (session->is_lazy() && !is_background) {
     for (const auto& [reader, demand] : session->readers) add_demand(wanted, demand, count);
+    if (const auto& ahead = session->read_ahead)
+      wanted.set_range(session->metainfo().piece_at(ahead->offset), session->metainfo().piece_at(ahead->end() - 1) + 1);
   } else {
     wanted.set_all();
   }

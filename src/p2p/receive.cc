@@ -56,6 +56,7 @@ struct Chunk {
   std::uint32_t piece = 0;
   std::shared_ptr<Torrent> torrent;
   std::shared_ptr<Receipt> receipt;
+  std::shared_ptr<DiskPace> disk;
 };
 
 /// On the pool.
@@ -63,7 +64,7 @@ Result<> write(const Chunk& chunk) {
   Receipt& receipt = *chunk.receipt;
   const std::string_view bytes(chunk.buffer.span().data(), chunk.bytes);
   receipt.sum = crc32_combine(receipt.sum, receipt.sums.emplace_back(crc32(bytes)), bytes.size());
-  return file::write_at(chunk.torrent->fd(), bytes, chunk.file_offset);
+  return chunk.disk->watch([&] { return file::write_at(chunk.torrent->fd(), bytes, chunk.file_offset); });
 }
 
 /// On the pool, after a piece's last buffer. A good piece is marked too, which saves it a second way there and back.
@@ -77,7 +78,7 @@ Result<> verify(const Chunk& last) {
   } else {
     KR_TRY(receipt.is_good, receipt.proof->matches_file(torrent.fd()));
   }
-  return receipt.is_good ? torrent.mark(last.piece) : Result<>{};
+  return receipt.is_good ? last.disk->watch([&] { return torrent.mark(last.piece); }) : Result<>{};
 }
 
 /// False: the pool is full.
@@ -143,7 +144,7 @@ net::Task<std::optional<Violation>> Receiver::receive(LinkPtr link, PiecePayload
     KR_CO_TRY(auto buffer, co_await buffers_.acquire());
     const auto span = buffer.span().first(bytes);
     KR_CO_CHECK(co_await read_chunk(link, span));
-    const auto chunk = std::make_shared<Chunk>(Chunk{std::move(buffer), bytes, start + offset, offset + bytes == payload.length, piece, session->torrent, receipt});
+    const auto chunk = std::make_shared<Chunk>(Chunk{std::move(buffer), bytes, start + offset, offset + bytes == payload.length, piece, session->torrent, receipt, disk_});
     for (;;) {
       receipt->is_wanted = receipt->is_wanted && !session->failed && session->swarm.may_write(link->id, piece);
       if (!receipt->is_wanted || post_chunk(*session->writer, pool_, chunk)) break;
@@ -210,7 +211,7 @@ net::Task<void> Receiver::store_piece(SessionPtr session, std::uint32_t piece, s
     KR_CO_TRY(auto buffer, co_await buffers_.acquire());
     const std::size_t bytes = content.copy(buffer.span().data(), BufferPool::kBufferBytes);
     content.remove_prefix(bytes);
-    const auto chunk = std::make_shared<Chunk>(Chunk{std::move(buffer), bytes, offset, content.empty(), piece, session->torrent, receipt});
+    const auto chunk = std::make_shared<Chunk>(Chunk{std::move(buffer), bytes, offset, content.empty(), piece, session->torrent, receipt, disk_});
     while (!session->failed && !post_chunk(*session->writer, pool_, chunk)) KR_CO_CHECK(co_await net::sleep_for(2ms));
     offset += bytes;
   }

@@ -4,6 +4,7 @@
 
 #include "src/p2p/buffers.h"
 #include "src/p2p/context.h"
+#include "src/p2p/disk_pace.h"
 
 namespace kraken::p2p {
 
@@ -22,6 +23,8 @@ class Receiver : Part {
   /// Waits until the limits let so many bytes in. `session` may be null.
   net::Task<void> throttle(Session* session, std::uint64_t bytes);
   void reset_limit() { ingress_ = TokenBucket(options_.ingress_bytes_per_second); }
+  void sample_disk() { disk_->sample(now(), disk_->is_blocked()); }
+  bool is_disk_slow() const { return disk_->is_slow(now()); }
   void trim_buffers() { buffers_.trim(); }
 
  private:
@@ -30,6 +33,7 @@ class Receiver : Part {
   net::Task<void> read_chunk(LinkPtr link, std::span<char> into);
 
   BufferPool buffers_{options_.buffers_max};
+  const std::shared_ptr<DiskPace> disk_ = std::make_shared<DiskPace>();
   TokenBucket ingress_{options_.ingress_bytes_per_second};
 };
 

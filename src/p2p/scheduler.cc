@@ -131,9 +131,14 @@ net::Task<SchedulerOptions> options_here(Scheduler::Impl* impl) { co_return impl
 
 }  // namespace
 
-net::Task<std::shared_ptr<Download>> Scheduler::download(std::string ns, TorrentInfo info, Medium medium) {
+net::Task<std::shared_ptr<Download>> Scheduler::download(std::string ns, TorrentInfo info, Medium medium, std::optional<LayerPlace> place) {
   const Digest name = info.swarm();
-  return net::on(impl_->loop.executor(), download_here(impl_.get(), {std::move(ns), name, true, std::move(info), medium}));
+  return net::on(impl_->loop.executor(), download_here(impl_.get(), {std::move(ns), name, true, std::move(info), medium, nullptr, place}));
+}
+
+net::Task<std::shared_ptr<Download>> Scheduler::download_into(std::string ns, TorrentInfo info, std::shared_ptr<Torrent> file) {
+  const Digest name = info.swarm();
+  return net::on(impl_->loop.executor(), download_here(impl_.get(), {std::move(ns), name, true, std::move(info), Medium::kAny, std::move(file)}));
 }
 
 net::Task<std::shared_ptr<Download>> Scheduler::join(std::string ns, Digest digest) {

@@ -116,7 +116,9 @@ class Scheduler {
   void stop();
 
   /// Joins or starts the download of a blob, as a node has described it for this namespace.
-  net::Task<std::shared_ptr<Download>> download(std::string ns, TorrentInfo info, Medium medium = Medium::kAny);
+  net::Task<std::shared_ptr<Download>> download(std::string ns, TorrentInfo info, Medium medium = Medium::kAny, std::optional<LayerPlace> place = {});
+  /// Starts anew, with this file instead of the store's.
+  net::Task<std::shared_ptr<Download>> download_into(std::string ns, TorrentInfo info, std::shared_ptr<Torrent> file);
   /// Joins a download that runs for the same namespace. kNotFound: there is none.
   net::Task<std::shared_ptr<Download>> join(std::string ns, Digest digest);
   /// Continues with the metainfo in the store, when no node responds. kNotFound: there is none.

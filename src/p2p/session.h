@@ -19,6 +19,7 @@
 #include "src/p2p/contacts.h"
 #include "src/p2p/piece_store.h"
 #include "src/p2p/protocol.h"
+#include "src/p2p/range_runs.h"
 #include "src/p2p/swarm/swarm.h"
 #include "src/p2p/wire.h"
 
@@ -30,6 +31,12 @@ struct Link {
   Link(swarm::ConnectionId link_id, std::shared_ptr<Wire> link_wire, std::shared_ptr<Session> of)
       : id(link_id), wire(std::move(link_wire)), session(std::move(of)) {}
 
+  std::string take_frames() {
+    std::string batch;
+    for (; !out.empty(); out.pop_front()) batch += out.front();
+    return batch;
+  }
+
   swarm::ConnectionId id;
   std::shared_ptr<Wire> wire;
   std::shared_ptr<Session> session;
@@ -38,6 +45,7 @@ struct Link {
   std::optional<std::uint32_t> upload;        // the piece Giver chose to send next
   std::uint64_t upload_left = 0;              // its bytes that have not been written
   bool has_upload_begun = false;
+  bool is_writing = false;
   net::Event wake;                            // out or upload or closed changed
   std::set<std::uint32_t> landing;            // pieces that have been read, and wait for their verdict
   net::Event landed;
@@ -85,6 +93,8 @@ struct Session {
   bool began_growing = false;                  // so peers may know a final infohash that this host does not
   bool has_unproven_pieces = false;            // from agents or from the disk
   Bitfield unchecked;                          // pieces that the disk claims to have
+  std::optional<LayerPlace> place;
+  std::uint32_t queued_ahead = 0;              // requests of the earlier layers
   Interest interest = Interest::kUnknown;
   bool needs_plan = false;
   bool has_announced = false;
@@ -105,6 +115,8 @@ struct Session {
   std::uint64_t bytes_from_peers = 0;
   std::uint64_t bytes_given = 0;
   std::uint64_t range_bytes = 0;               // read from nodes, and not stored
+  RangeRuns runs;
+  std::optional<ByteRange> read_ahead;
   std::size_t failed_fetches = 0;              // of the HTTP fallback
   std::string announce_error;                  // of the last announce; "": it was answered
   TokenBucket egress;                          // of this torrent alone

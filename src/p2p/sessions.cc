@@ -25,6 +25,15 @@ constexpr Duration kGivingFor = 2s;                 // a peer that takes piece a
 constexpr Duration kWindowLingerMax = 30s;
 constexpr std::size_t kQueuedFramesMax = 10000;     // as stock; a peer that reads nothing is closed
 
+/// Whether its clients would be served sooner through a window in memory. Hosts with windows share little, so a fleet that still
+/// depends on this host's pieces keeps to its disks.
+bool may_bypass_disk(const Session& session) {
+  constexpr std::uint64_t kPieceBytesMax = 4 << 20;
+  const auto waits = [&](const auto& reader) { return !reader.second.ranges && reader.second.position && *reader.second.position + 2 >= session.prefix; };
+  return session.is_hashed && !session.is_window() && session.swarm.needed().count() > 4 && session.metainfo().piece_length <= kPieceBytesMax &&
+         !session.readers.empty() && std::ranges::all_of(session.readers, waits) && session.swarm.has_enough_seeders();
+}
+
 }  // namespace
 
 net::Task<SessionPtr> Sessions::session_for(Request request) {
@@ -39,7 +48,7 @@ net::Task<SessionPtr> Sessions::session_for(Request request) {
         fail_session(session, Error{Code::kCorrupt, fmt::format("blob {} is corrupt on disk", name.str())});
       } else if (request.info && request.info->is_hashed() && !session->is_hashed && !session->swarm.is_verified() && session->metainfo() != request.info->metainfo) {
         fail_session(session, Error{Code::kDigestMismatch, fmt::format("a node describes {} differently", name.str())});
-      } else if (request.download && !session->downloading && !session->swarm.is_verified()) {
+      } else if (request.file || (request.download && !session->downloading && !session->swarm.is_verified())) {
         fail_session(session, Error{Code::kCancelled, "reopened for a download"});
       } else {
         co_return session;
@@ -63,6 +72,7 @@ net::Task<SessionPtr> Sessions::open(Request request) {
 }
 
 net::Task<std::shared_ptr<Torrent>> Sessions::open_torrent(const Request& request) {
+  if (request.file) co_return request.file;
   if (request.medium == Medium::kAny) {
     auto found = co_await store_.find(request.name, request.ns);
     if (!request.info || (!found && found.error().code != Code::kNotFound)) co_return found;
@@ -106,6 +116,8 @@ SessionPtr Sessions::start_session(std::shared_ptr<Torrent> torrent, Request req
     scope_.spawn("p2p.source", tracking().follow_store(session));
   } else if (downloads) {
     session->writer = std::make_shared<net::Strand>(pool_);
+    // A blob with a limit of its own does not fill the link.
+    if (request.place && !session->ingress.limited() && layers_.emplace(*request.place, session).second) session->place = request.place;
     session->swarm.start(now());
     planner().plan(session);
     if (!session->is_window()) scope_.spawn("p2p.verify", is_hashed ? verifier().check_loop(session) : verifier().hash_loop(session));
@@ -139,6 +151,20 @@ void Sessions::advance_prefix(Session& session) {
   session.prefix_bytes = std::min(session.metainfo().length, session.metainfo().piece_offset(session.prefix));
 }
 
+void Sessions::pace_next_layer(Session& session) {
+  if (!session.place) return;
+  const LayerPlace place = *session.place;
+  if (session.failed || session.swarm.is_verified()) layers_.erase(*std::exchange(session.place, std::nullopt));
+  const auto next = layers_.upper_bound(place);
+  if (next == layers_.end() || next->first.manifest != place.manifest) return;
+  const SessionPtr later = next->second;
+  const std::uint32_t ahead = session.queued_ahead + session.swarm.queued();
+  if (std::exchange(later->queued_ahead, ahead) == ahead) return;
+  // A growing blob must be passed on as it comes, and a lazy client waits for all layers alike.
+  later->swarm.set_queued_ahead(now(), later->info.growth || later->is_lazy() ? 0 : ahead);
+  settle(later);
+}
+
 void Sessions::settle(const SessionPtr& session) {
   for (auto actions = session->swarm.take(); !actions.empty(); actions = session->swarm.take()) {
     for (const swarm::Action& action : actions) {
@@ -157,8 +183,9 @@ void Sessions::settle(const SessionPtr& session) {
       } else if (const auto* cancel = std::get_if<swarm::SendCancel>(&action)) {
         send(cancel->connection, CancelPiece{cancel->piece});
       } else if (const auto* have = std::get_if<swarm::SendHave>(&action)) {
-        // A peer that has the piece needs the news only to rank this host's next request.
-        const bool can_wait = !session->swarm.peer_lacks(have->connection, have->piece);
+        // A peer that has the piece needs the news only to rank this host's next request. One that waits for a piece gets it with that.
+        const bool can_wait = !session->swarm.peer_lacks(have->connection, have->piece) ||
+                              (!session->info.growth && uploader().giver().has_request(have->connection));
         if (const LinkPtr link = link_of(have->connection)) links().queue(*link, AnnouncePiece{have->piece}, can_wait);
       } else if (const auto* dropped = std::get_if<swarm::SendDropped>(&action)) {
         uploader().giver().cancelled(dropped->connection, dropped->piece);
@@ -183,6 +210,7 @@ void Sessions::settle(const SessionPtr& session) {
   for (const auto& [id, link] : session->links)
     if (link->out.size() > kQueuedFramesMax) stuck.push_back(link);
   for (const LinkPtr& link : stuck) links().close(link);
+  pace_next_layer(*session);
 }
 
 void Sessions::fail_session(const SessionPtr& session, Error error) {
@@ -192,6 +220,7 @@ void Sessions::fail_session(const SessionPtr& session, Error error) {
   std::vector<LinkPtr> all;
   for (const auto& [id, link] : session->links) all.push_back(link);
   for (const LinkPtr& link : all) links().close(link);
+  pace_next_layer(*session);
   forget(session);
   session->changed.notify();
 }
@@ -225,6 +254,10 @@ void Sessions::tick_session(const SessionPtr& session) {
                                                                 std::chrono::duration_cast<std::chrono::seconds>(options_.leecher_tti).count())});
     return;
   }
+  if (receiver().is_disk_slow() && may_bypass_disk(*session)) {
+    session->downloading = false;  // no failure: its readers continue
+    return fail_session(session, {Code::kDiskFull, "the cache disk is slower than the network"});
+  }
   std::vector<LinkPtr> silent;
   for (const auto& [id, link] : session->links)
     if (session->swarm.is_verified() && !link->upload && time - link->active_at > options_.seeder_tti) silent.push_back(link);
@@ -240,6 +273,7 @@ net::Task<void> Sessions::tick_loop() {
   while (!stopped_) {
     const auto seen = busy_.version();
     MonotonicTime next = now() + 1s;
+    receiver().sample_disk();
     // Stepping a session may forget it or make others: a copy of the list is stepped.
     std::vector<SessionPtr> all;
     for (const auto& [digest, session] : sessions_) all.push_back(session);

@@ -17,6 +17,8 @@ class Sessions : Part {
     bool download = false;  // else it is for a peer
     std::optional<TorrentInfo> info = std::nullopt;
     Medium medium = Medium::kAny;
+    std::shared_ptr<Torrent> file = nullptr;  // null: the store's
+    std::optional<LayerPlace> place = std::nullopt;
   };
   /// The session of that name if there is one, else a new one.
   net::Task<SessionPtr> session_for(Request request);
@@ -39,6 +41,8 @@ class Sessions : Part {
  private:
   net::Task<std::shared_ptr<Torrent>> open_torrent(const Request& request);
   SessionPtr start_session(std::shared_ptr<Torrent> torrent, Request request);
+  /// Tells the next layer of its image how busy the earlier ones keep the link.
+  void pace_next_layer(Session& session);
   void forget(const SessionPtr& session);
   void advance_prefix(Session& session);
   void tick_session(const SessionPtr& session);
@@ -47,6 +51,7 @@ class Sessions : Part {
   net::Task<SessionPtr> open(Request request);
 
   std::map<Digest, SessionPtr> sessions_;
+  std::map<LayerPlace, SessionPtr> layers_;  // those of `sessions_` that are incomplete and have a place
   net::SingleFlight<Digest, SessionPtr> opening_;
   net::Event busy_;  // wakes tick_loop
 };

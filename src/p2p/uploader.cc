@@ -40,10 +40,15 @@ net::Task<void> load_piece(net::FilePool& pool, Session& session, std::uint32_t 
 
 /// A connection with nothing at the device waits for its receiver, so another upload would not slow it down.
 std::uint64_t Uploader::uplink_backlog() {
+  constexpr std::uint32_t kSampleEvery = 16;  // while the link keeps up
+  if (++looks_since_backlog_ > kSampleEvery && looks_since_backlog_ % kSampleEvery != 0) return 0;
   std::uint64_t backlog = 0;
   std::erase_if(uploading_, [&](const LinkPtr& link) {
     const auto [at_device, in_socket] = link->wire->send_queue();
-    if (at_device >= kMessageBytes) backlog += at_device + in_socket;
+    if (at_device >= kMessageBytes) {
+      backlog += at_device + in_socket;
+      looks_since_backlog_ = 0;
+    }
     if (at_device >= kMessageBytes || !link->has_upload_begun) backlog += link->upload_left;
     return !link->upload && at_device + in_socket < kMessageBytes;
   });
@@ -120,6 +125,7 @@ net::Task<void> Uploader::send_payload(LinkPtr link, std::uint32_t piece) {
   const ByteRange hinted = midstate_range(session.metainfo(), piece);
   std::string head = encode(
       PiecePayload{piece, static_cast<std::uint32_t>(left), session.midstates->encode(hinted.offset, hinted.length)});
+  if (!link->closed) head.insert(0, link->take_frames());  // a Release must come last
   while (left > 0) {
     std::uint64_t step = std::min(left, kSendBytes);
     if (egress_.limited() || session.egress.limited()) {

@@ -27,6 +27,7 @@ class Uploader : Part {
   std::vector<LinkPtr> uploading_;                // until the kernel has sent their pieces
   MonotonicTime give_at_ = MonotonicTime::max();  // when give_loop runs next
   net::Event give_sooner_;
+  std::uint32_t looks_since_backlog_ = 0;
 };
 
 }  // namespace kraken::p2p

@@ -48,6 +48,12 @@ Result<std::shared_ptr<Torrent>> open_window(const TorrentInfo& info, const std:
   return window;
 }
 
+Result<std::shared_ptr<Torrent>> window_over(const TorrentInfo& info, int fd) {
+  UniqueFd own(::fcntl(fd, F_DUPFD_CLOEXEC, 0));
+  if (!own) return fail_errno(errno, "duplicating a file descriptor");
+  return std::make_shared<Window>(info, std::move(own), kPiecesMax, nullptr);
+}
+
 Result<> erase_piece(const Torrent& window, std::uint32_t piece) {
   const MetaInfo& metainfo = window.metainfo();
   if (::fallocate(window.fd(), FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,

@@ -87,8 +87,10 @@ net::Task<std::size_t> Wire::read_payload(std::span<char> into) {
 net::Task<std::size_t> Wire::read_for_a_moment(std::span<char> into) {
   const MonotonicTime until = system_clock().monotonic() + kProgressEvery;
   std::size_t filled = 0;
+  int reads = 0;
   do {
-    wake_at(std::min(into.size() - filled, kWakeBytesMax));
+    // On a fast link the bytes are there already.
+    wake_at(std::min(into.size() - filled, ++reads > 2 ? kWakeBytesMax : wake_bytes_));
     KR_CO_TRY(const auto count, co_await net::read_some(stream_, into.subspan(filled)));
     filled += count;
   } while (filled < into.size() && system_clock().monotonic() < until);

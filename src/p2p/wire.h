@@ -19,6 +19,7 @@ class Wire : public std::enable_shared_from_this<Wire> {
 
   /// REQUIRES: nothing is being read or written.
   Result<> move_to(net::Loop& loop);
+  bool has_moved() const { return other_loop_ != nullptr; }
   /// Runs a task that uses `stream()`.
   template <class T>
   net::Task<T> run(net::Task<T> task) {

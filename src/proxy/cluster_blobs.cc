@@ -131,6 +131,8 @@ net::Task<> ClusterBlobs::start_elsewhere(http::Exchange& exchange) {
   co_return co_await blobs::forward(exchange, client_, *address);
 }
 
+bool ClusterBlobs::has_failed() const { return !blobs_.disk_failure().empty(); }
+
 Result<> ClusterBlobs::check(const Repository& repository, const UploadId& id) const {
   if (!blobs_.members_only() || blobs_.is_upload_of(repository, id)) return {};
   return fail(Code::kNotFound, "upload {} not found on this node", id.str());

@@ -31,7 +31,7 @@ class ClusterBlobs final : public registry::BlobReader, public registry::BlobWri
   net::Task<UploadId> start_manifest(Repository repository) override;
   net::Task<UploadId> start_sha512(Repository repository, std::string user) override;
   net::Task<> start_elsewhere(http::Exchange& exchange) override;
-  bool has_failed() const override { return !blobs_.disk_failure().empty(); }
+  bool has_failed() const override;
   net::Task<std::uint64_t> status(Repository repository, UploadId id) override;
   net::Task<std::uint64_t> append(Repository repository, UploadId id, std::optional<std::uint64_t> offset,
                                   std::optional<std::uint64_t> length, registry::BodyReader body) override;

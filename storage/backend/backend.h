@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "src/core/digest.h"
+#include "src/net/scope.h"
 #include "src/net/task.h"
 
 namespace kraken::backend {
@@ -33,6 +34,8 @@ class Download {
   std::optional<std::uint64_t> bytes;  // that will come, where the service says so
   /// 0 only after the object's last byte.
   virtual net::Task<std::size_t> read(std::span<char> into) = 0;
+  /// Allows further connections, whose tasks run in `scope` on the reader's loop. It is stopped after the last read.
+  virtual void read_ahead(net::Scope& /*scope*/) {}
 };
 
 /// A whole blob in an open file.

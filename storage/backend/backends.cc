@@ -123,7 +123,8 @@ void Backends::add(const config::Backend& entry, bool blobs, bool tags, http::Cl
     made.hosts = std::move(traits.hosts);
     const std::string name = (entry.durable.value_or(traits.is_durable) ? "" : "~") + entry.name;
     auto watched = std::make_unique<CircuitBreaker>(*std::move(backend), means.slots,
-                                                    pace_of(entry.bandwidth.ingress_bits_per_sec, nodes), means.pauses);
+                                                    pace_of(entry.bandwidth.ingress_bits_per_sec, nodes), means.pauses,
+                                                    entry.connections_per_download());
     places_.push_back(std::make_unique<const Place>(
         name, traits.is_written, made.keeps_blobs, made.keeps_tags, entry.must_ready, std::move(traits.layout),
         std::move(watched), entry.deletes, entry.purges && traits.is_written && made.keeps_blobs,

@@ -4,6 +4,7 @@
 
 #include "src/base/backoff.h"
 #include "src/net/deadline.h"
+#include "storage/backend/parallel_download.h"
 
 namespace kraken::backend {
 namespace {
@@ -31,6 +32,7 @@ class Transfer final : public Download {
     if (pace_ != nullptr) KR_CO_CHECK(co_await pace_->take(got));
     co_return got;
   }
+  void read_ahead(net::Scope& scope) override { inner_->read_ahead(scope); }
 
  private:
   static constexpr std::size_t kStep = net::Pace::kStepBytes;
@@ -128,9 +130,19 @@ net::Task<std::unique_ptr<Download>> CircuitBreaker::open_for(std::string reposi
                                                               std::uint64_t offset) {
   KR_CO_CHECK(check_answering());
   KR_CO_TRY(Slots::Slot slot, co_await download_slot(std::move(repository), key));
-  KR_CO_TRY(auto download,
-            co_await read<std::unique_ptr<Download>>("open " + key, [=, this] { return inner_->open(key, offset); }));
-  co_return std::make_unique<Transfer>(std::move(download), std::move(slot), reads_);
+  ParallelSource source{
+      .open =
+          [=, this](std::uint64_t at) {
+            return read<std::unique_ptr<Download>>("open " + key, [=, this] { return inner_->open(key, offset + at); });
+          },
+      // A refused range only narrows this download. If the service refuses the stream too, that pauses it.
+      .open_range = [=, this](std::uint64_t at,
+                              std::uint64_t length) { return inner_->open_range(key, offset + at, length); },
+      .connections_max = download_concurrency_};
+  const MonotonicTime began = system_clock().monotonic();
+  KR_CO_TRY(auto download, co_await source.open(0));
+  source.latency = std::min(system_clock().monotonic() - began, kPatience / 4);  // a cache may have fetched it first
+  co_return std::make_unique<Transfer>(in_parallel(std::move(download), std::move(source)), std::move(slot), reads_);
 }
 
 net::Task<std::unique_ptr<Download>> CircuitBreaker::open_range(std::string key, std::uint64_t offset,

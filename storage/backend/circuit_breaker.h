@@ -20,8 +20,12 @@ class CircuitBreaker final : public Backend {
  public:
   /// `reads` may be null: as fast as it comes.
   CircuitBreaker(std::unique_ptr<Backend> inner, std::shared_ptr<Slots> slots, std::shared_ptr<net::Pace> reads,
-                 Pauses pauses = {})
-      : inner_(std::move(inner)), slots_(std::move(slots)), reads_(std::move(reads)), pauses_(std::move(pauses)) {}
+                 Pauses pauses = {}, std::uint32_t download_concurrency = 1)
+      : inner_(std::move(inner)),
+        slots_(std::move(slots)),
+        reads_(std::move(reads)),
+        pauses_(std::move(pauses)),
+        download_concurrency_(download_concurrency) {}
 
   net::Task<Object> stat(std::string key) override;
   net::Task<std::unique_ptr<Download>> open(std::string key, std::uint64_t offset) override;
@@ -55,6 +59,7 @@ class CircuitBreaker final : public Backend {
   Slots small_slots_{slots_->width()};  // for small downloads while `slots_` are all taken
   const std::shared_ptr<net::Pace> reads_;
   const Pauses pauses_;
+  const std::uint32_t download_concurrency_;
   mutable std::mutex mutex_;
   int silent_ = 0;  // requests in a row
   std::string why_;

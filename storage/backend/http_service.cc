@@ -110,6 +110,17 @@ net::Task<std::unique_ptr<Download>> body_of(http::ClientResponse response, std:
   co_return download;
 }
 
+std::string range_header(std::uint64_t offset, std::uint64_t length) {
+  return fmt::format("bytes={}-{}", offset, offset + length - 1);
+}
+
+net::Task<std::unique_ptr<Download>> range_of(http::ClientResponse response, std::uint64_t offset) {
+  const std::string_view range = response.headers.first("Content-Range");
+  if (response.status != 206 || !(range.empty() || range.starts_with(fmt::format("bytes {}-", offset))))
+    co_return fail(Code::kUnsupported, "the backend ignores ranges");
+  co_return co_await body_of(std::move(response), 0);
+}
+
 net::Task<WholeAnswer> answer_to_change(Result<http::ClientResponse> response, std::size_t bytes_max) {
   if (!response) co_return std::unexpected(of_change(std::move(response).error()));
   auto text = co_await response->read_all(bytes_max);

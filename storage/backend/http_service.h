@@ -24,6 +24,9 @@ net::Task<void> discard_body(http::ClientResponse& response);
 net::Task<http::ClientResponse> send_with_retries(http::Client& client, http::ClientRequest request);
 /// Its body, without the first `skipped` bytes.
 net::Task<std::unique_ptr<Download>> body_of(http::ClientResponse response, std::uint64_t skipped);
+/// The value of a Range header, and the body of its response. kUnsupported: that starts elsewhere.
+std::string range_header(std::uint64_t offset, std::uint64_t length);
+net::Task<std::unique_ptr<Download>> range_of(http::ClientResponse response, std::uint64_t offset);
 
 struct WholeAnswer {
   int status = 0;

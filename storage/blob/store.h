@@ -92,6 +92,8 @@ class Upload {
   Result<> append(std::string_view bytes);
   /// The halves of `append`. One thread may write while another hashes what was written, in the same order.
   Result<> write(std::string_view bytes);
+  /// While set, `write` is given bytes that the caller has already put at their place in the file.
+  void set_prefilled(bool is_prefilled) { is_prefilled_ = is_prefilled; }
   void hash(std::string_view bytes);
   std::uint64_t bytes() const { return bytes_; }
   /// Of what was hashed, and for what will be. Any thread.
@@ -148,6 +150,7 @@ class Upload {
   bool broken_ = false;
   bool placed_ = false;
   bool passes_on_ = false;
+  std::atomic<bool> is_prefilled_{false};
   bool lost_ = false;  // a sync of the file or its folder failed, so what is on the disk is not known
 };
 

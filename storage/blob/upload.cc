@@ -77,7 +77,7 @@ Result<> Upload::write(std::string_view bytes) {
   allocate_until(bytes_ + bytes.size());
   while (!bytes.empty()) {
     const std::string_view part = bytes.substr(0, kPassBytes);
-    KR_CHECK(file::write_at(fd(), part, bytes_));
+    if (!is_prefilled_) KR_CHECK(file::write_at(fd(), part, bytes_));
     if (summer_) summer_->update(part);
     bytes_ += part.size();
     bytes.remove_prefix(part.size());

@@ -102,7 +102,7 @@ def first_byte_and_all(process, digest):
 
 
 def test_a_first_pull_does_not_wait_for_the_whole_blob(kraken):
-    layer = random_bytes(20_000_000, 2)
+    layer = random_bytes(8_000_000, 2)
     cluster = Cluster(kraken, agents=3)
     host = f"{cluster.subnet.prefix}.200"
     upstream = Upstream(host, PORT)
@@ -112,7 +112,7 @@ def test_a_first_pull_does_not_wait_for_the_whole_blob(kraken):
     with cluster:
         cluster.start()
         upstream.image("v1", [layer])
-        upstream.rate = 5_000_000
+        upstream.rate = 2_000_000
         results = {}
         pull = lambda process: results.update({process: first_byte_and_all(process, digest_of(layer))})
         threads = [threading.Thread(target=pull, args=(process,)) for process in (*cluster.agents, cluster.nodes[0], cluster.nodes[2])]

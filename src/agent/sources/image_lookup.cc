@@ -27,6 +27,7 @@ void ImageLookup::begin(std::string ns, const Digest& digest, const Manifest& ma
       batch = std::make_shared<Batch>(ns, digest, content_max, is_content);
     batch->digests.push_back(blob.digest);
     batch->bytes += blob.size;
+    batch->is_unpacked |= !is_divided && blob.media_type.contains("tar");
     if (blob.size > content_max) batch->layers.push_back(blob.digest);
     image.emplace(blob.digest, batch);
   }
@@ -35,6 +36,18 @@ void ImageLookup::begin(std::string ns, const Digest& digest, const Manifest& ma
   const std::scoped_lock lock(mutex_);
   if (images_.size() == kImagesMax) images_.pop_back();
   images_.push_front(std::move(image));
+}
+
+std::optional<p2p::LayerPlace> ImageLookup::place_of(const std::string& ns, const Digest& digest) {
+  const std::scoped_lock lock(mutex_);
+  for (const Image& image : images_) {
+    const auto found = image.find(digest);
+    if (found == image.end() || found->second->ns != ns || !found->second->is_unpacked) continue;
+    const Batch& batch = *found->second;
+    return p2p::LayerPlace{batch.manifest,
+                           static_cast<std::size_t>(std::ranges::find(batch.digests, digest) - batch.digests.begin())};
+  }
+  return std::nullopt;
 }
 
 void ImageLookup::start(const BatchPtr& batch) {

@@ -14,6 +14,7 @@
 #include "src/agent/names/named_blobs.h"
 #include "src/agent/sources/small_blobs.h"
 #include "src/core/manifest.h"
+#include "src/p2p/download.h"
 
 namespace kraken::agent {
 
@@ -30,6 +31,8 @@ class ImageLookup {
   void begin(std::string ns, const Digest& digest, const Manifest& manifest, std::uint64_t content_max);
   /// Waits for a recent lookup that covers the blob. Returns its metainfo only once, so that a retry asks the nodes.
   net::Task<std::optional<TorrentInfo>> take(std::string ns, Digest digest);
+  /// In a recently requested image. The files of a model or directory have no order.
+  std::optional<p2p::LayerPlace> place_of(const std::string& ns, const Digest& digest);
 
  private:
   struct Batch {
@@ -40,6 +43,7 @@ class ImageLookup {
     std::vector<Digest> digests = {};
     std::vector<Digest> layers = {};  // those of them to announce
     std::uint64_t bytes = 0;
+    bool is_unpacked = false;
     net::Latch answered{1};
     // Guarded by mutex_.
     std::optional<MonotonicTime> started = {};

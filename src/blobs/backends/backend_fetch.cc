@@ -136,11 +136,14 @@ net::Task<void> BackendCache::store(Fetch& fetch) {
   const auto reopen = [&](std::uint64_t offset) {
     return fetch.from.place->backend->open_for(fetch.name, fetch.key, first + offset);
   };
-  Resumed object(reopen, std::move(fetch.download));
+  net::Scope ranges(co_await boost::asio::this_coro::executor);
+  Resumed object(reopen, std::move(fetch.download), &ranges);
   std::optional<std::uint64_t> rest = session.hints.bytes;
   if (rest) *rest -= std::min(*rest, first);
   BodyReader body = [&object](std::span<char> into) { return object.read(into); };
-  KR_CO_CHECK(co_await uploads_.append(session.id, first, rest, std::move(body), Resent::kRefuse));
+  const auto appended = co_await uploads_.append(session.id, first, rest, std::move(body), Resent::kRefuse);
+  (void)co_await ranges.stop();
+  KR_CO_CHECK(appended);
   KR_CO_CHECK(co_await uploads_.commit(session.id, fetch.digest));
   co_return Result<>();
 }

@@ -5,7 +5,9 @@
 namespace kraken::blobs {
 namespace {
 
-constexpr std::uint32_t kBreaksMax = 5;  // in a row and without a byte
+constexpr std::uint32_t kBreaksMax = 5;       // in a row and without a byte
+constexpr std::uint32_t kLateBreaksMax = 34;  // about two minutes, once this much would be lost:
+constexpr std::uint64_t kWorthWaitingBytes = 4 << 20;
 constexpr Backoff kAfterBreak{std::chrono::milliseconds(200), std::chrono::seconds(4)};
 
 }  // namespace
@@ -19,7 +21,8 @@ net::Task<std::size_t> Resumed::read(std::span<char> into) {
     }
     download_.reset();
     const Code code = got.error().code;
-    if (code == Code::kCancelled || code == Code::kNotFound || code == Code::kDenied || breaks == kBreaksMax)
+    if (code == Code::kCancelled || code == Code::kNotFound || code == Code::kDenied ||
+        breaks == (given_ < kWorthWaitingBytes ? kBreaksMax : kLateBreaksMax))
       co_return got;
     const Duration paused = std::chrono::seconds(got.error().retry_after_s);
     KR_CO_CHECK(co_await net::sleep_for(std::clamp(paused, kAfterBreak.delay(breaks + 1), kAfterBreak.max)));
@@ -29,6 +32,7 @@ net::Task<std::size_t> Resumed::read(std::span<char> into) {
 net::Task<std::size_t> Resumed::try_read(std::span<char> into) {
   if (!download_) {
     KR_CO_TRY(download_, co_await open_(given_));
+    allow_ranges();
   }
   co_return co_await download_->read(into);
 }

@@ -14,18 +14,24 @@ namespace kraken::blobs {
 class Resumed {
  public:
   using Open = std::function<net::Task<std::unique_ptr<backend::Download>>(std::uint64_t offset)>;
-  /// `first`: what `open` gave from 0 on; null: nothing yet.
-  explicit Resumed(Open open, std::unique_ptr<backend::Download> first = nullptr)
-      : open_(std::move(open)), download_(std::move(first)) {}
+  /// `first`: what `open` gave from 0 on; null: nothing yet. `ranges`: see Download::read_ahead.
+  explicit Resumed(Open open, std::unique_ptr<backend::Download> first = nullptr, net::Scope* ranges = nullptr)
+      : open_(std::move(open)), download_(std::move(first)), ranges_(ranges) {
+    allow_ranges();
+  }
 
   /// As backend::Download::read. An error is one that stays: several tries in a row brought no byte, or none can.
   net::Task<std::size_t> read(std::span<char> into);
 
  private:
+  void allow_ranges() {
+    if (download_ && ranges_ != nullptr) download_->read_ahead(*ranges_);
+  }
   net::Task<std::size_t> try_read(std::span<char> into);
 
   const Open open_;
   std::unique_ptr<backend::Download> download_;
+  net::Scope* const ranges_;
   std::uint64_t given_ = 0;
 };
 

@@ -12,7 +12,9 @@ constexpr std::size_t kWatchesMax = 4096;
 constexpr Duration kUnreadMax = 5s;
 constexpr int kSearchesMax = 8;  // in a row, without a new hash
 // A poll first gathers hashes for this long, so that a node answers at most 10,000 a second.
-constexpr Duration kGatherMin = 25ms;
+// Hashes are gathered for longer the more hosts wait for them.
+constexpr Duration kGatherPerFirstPoll = 2ms;
+constexpr Duration kGatherUsual = 25ms;
 constexpr Duration kGatherPerPoll = 100us;
 
 bool knows_blob(const Result<TorrentInfo>& info) { return info || info.error().code == Code::kPending; }
@@ -72,7 +74,9 @@ net::Task<TorrentInfo> Describer::describe(std::string name, Digest digest, Hash
   if (!watch) co_return fail(Code::kPending, "too many blobs are being located");
   watch->read_at = system_clock().monotonic();
   if (!query.waits) co_return co_await watch->feed.read(query);
-  const auto slept = co_await net::sleep_for(std::clamp(++polls_ * kGatherPerPoll, kGatherMin, HashFeed::kPollMax));
+  const auto polls = ++polls_;
+  const auto slept = co_await net::sleep_for(
+      std::clamp(polls * kGatherPerPoll, std::min(polls * kGatherPerFirstPoll, kGatherUsual), HashFeed::kPollMax));
   auto info = slept ? co_await watch->feed.read(query) : std::unexpected(slept.error());
   --polls_;
   // A download that has begun must not end because its source is slow to respond.

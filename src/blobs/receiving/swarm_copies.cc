@@ -41,6 +41,7 @@ net::Task<std::shared_ptr<Session>> SwarmCopies::take_over(Digest digest) {
   KR_CO_CHECK(co_await copy->ended.wait(kUnpolledMax));
   if (copy->reader) KR_CO_CHECK(co_await copy->reader->leave());
   if (!copy->result && copy->session) (void)co_await uploads_.cancel_upload(copy->session->id);
+  if (copy->result) copy->session->upload->set_prefilled(false);
   co_return copy->result ? copy->session : nullptr;
 }
 
@@ -67,6 +68,8 @@ net::Task<void> SwarmCopies::receive(std::string name, Digest digest, Copy& copy
                                                             .reserve = blob::Reserve::kHalf,
                                                             .piece_length = metainfo.piece_length,
                                                             .origin = UploadHints::Origin::kSwarm}));
+  KR_CO_CHECK(co_await copy.reader->start(copy.session->upload->fd()));
+  copy.session->upload->set_prefilled(true);
   BodyReader body = [&copy](std::span<char> into) { return read(copy, into); };
   KR_CO_CHECK(co_await uploads_.append(copy.session->id, std::nullopt, std::nullopt, std::move(body), Resent::kRefuse));
   co_return Result<>();

@@ -59,6 +59,7 @@ class Giver {
   void prefetch() const {
     for (const Waiting& one : waiting_) __builtin_prefetch(&one);
   }
+  bool has_request(ConnectionId connection) const { return std::ranges::count(waiting_, connection, &Waiting::connection) > 0; }
   std::size_t waiting() const { return waiting_.size(); }
   std::size_t under_way() const { return sending_.size(); }
 

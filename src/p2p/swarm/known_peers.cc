@@ -62,13 +62,6 @@ void KnownPeers::prefer(const std::vector<PeerInfo>& peers) {
   }
 }
 
-bool KnownPeers::dials_own_zone() const {
-  return dialing_ > 0 && std::ranges::any_of(known_, [this](const auto& entry) {
-           return entry.second.dialing && entry.second.failures == 0 && !entry.second.info.origin &&
-                  !are_apart(self_, entry.first);
-         });
-}
-
 std::vector<PeerInfo> KnownPeers::choose(MonotonicTime now, const Options& options, std::size_t count, bool lonely,
                                          Rng& rng) {
   std::vector<Known*> candidates;
@@ -84,9 +77,6 @@ std::vector<PeerInfo> KnownPeers::choose(MonotonicTime now, const Options& optio
     while ((*next)->info.origin) ++next;
     std::iter_swap(next++, one);
   }
-  // Not a node: a whole fleet starts lonely, and would queue there for the same pieces.
-  if (lonely)
-    std::ranges::partition(candidates, [](const Known* known) { return known->info.complete && !known->info.origin; });
   prefer_own_zone(candidates, options);
   if (candidates.size() > count) candidates.resize(count);
   std::vector<PeerInfo> chosen;

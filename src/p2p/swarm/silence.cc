@@ -74,10 +74,6 @@ bool Silence::is_late(MonotonicTime now, const Options& options, const Connectio
   return now - std::max(began, connection.last_piece) >= std::max(cautious_service(options) * 2, least(options) / 2);
 }
 
-bool Silence::lags(MonotonicTime now, const Options& options, const Connection& connection) const {
-  return connection.payload_since && now - *connection.payload_since >= std::max(usual_service_, least(options) / 4);
-}
-
 void Silence::payload_ended(MonotonicTime now, const Options& options, Connection& connection) {
   if (!connection.payload_since) return;
   if (connection.slow) connection.rests_until = now + (now - *connection.payload_since) * options.silence_factor;

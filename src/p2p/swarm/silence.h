@@ -32,8 +32,6 @@ class Silence {
   bool trickles(MonotonicTime now, const Options& options, const Connection& connection) const;
   /// With a piece that a reader waits for. Sooner than silence, and the giver is not blamed.
   bool is_late(MonotonicTime now, const Options& options, const Connection& connection, std::uint32_t piece) const;
-  /// The piece that is coming has taken as long as others do with their wait for a turn. The earliest sign of all.
-  bool lags(MonotonicTime now, const Options& options, const Connection& connection) const;
   /// What was coming is here, or was read and dropped: a slow giver rests in proportion to the time that it took.
   static void payload_ended(MonotonicTime now, const Options& options, Connection& connection);
 

@@ -30,6 +30,7 @@ class Stall {
   void seeder_delivered() { is_supplier_ = false; }
   void fetch_began() { is_fetching_ = true; }
   void fetch_ended(MonotonicTime now, bool succeeded);
+  Duration stalled_for(MonotonicTime now) const;
 
  private:
   struct Retry {
@@ -37,7 +38,6 @@ class Stall {
     Duration pause{};
     void postpone(MonotonicTime now, Rng& rng);
   };
-  Duration stalled_for(MonotonicTime now) const;
 
   Rng rng_;
   double rank_;  // this host's place in the spread, from 0 to 1

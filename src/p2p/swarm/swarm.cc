@@ -52,6 +52,19 @@ std::size_t Swarm::useful() const {
   return count;
 }
 
+std::uint32_t Swarm::queued() const {
+  std::uint32_t count = 0;
+  for (std::size_t at = 0; at < connections_.size(); ++at) count += connections_[at].trusted() ? connections_[at].queued() : 0;
+  return count;
+}
+
+bool Swarm::has_enough_seeders() const {
+  constexpr std::size_t kHostsPerSeeder = 3;
+  std::size_t seeders = 0;
+  for (std::size_t at = 0; at < connections_.size(); ++at) seeders += connections_[at].is_leecher() ? 0 : 1;
+  return seeders > 0 && (seeders == connections_.size() || downloaders() < kHostsPerSeeder * seeders);
+}
+
 double Swarm::share_of(ConnectionId id) const {
   const Connection* connection = connections_.find(id);
   if (connection == nullptr || have_.size() == 0) return 1;
@@ -217,6 +230,7 @@ void Swarm::peer_has(MonotonicTime now, ConnectionId id, std::uint32_t piece) {
   if (connection == nullptr) return;
   connection->heard = now;
   learn(*connection, piece);
+  if (has_stalled_ && connection->asked == 0 && needed_.test(piece)) move_to_idle(now, id, *connection, piece);
   if (has_met_origin_) spare_origin(now, id, *connection, piece);
   // Only this neighbour can be asked for more than before.
   if ((connection->queued() < limit_each_ || connection->is_source()) && choice_.is_open(piece)) ask_all(now);
@@ -411,21 +425,26 @@ void Swarm::release(ConnectionId id, std::uint32_t piece) {
   choice_.set_open(piece, needed_.test(piece));
 }
 
+void Swarm::set_queued_ahead(MonotonicTime now, std::uint32_t requests) {
+  // In a fleet, a later layer must already be spreading when its turn comes.
+  const std::uint32_t enough = choice_.is_in_fleet() ? options_.outstanding : options_.outstanding / 2;
+  if (std::exchange(yields_, requests >= enough) && !yields_) ask_all(now);
+}
+
 void Swarm::ask_all(MonotonicTime now) {
   if (verified_ || choice_.open_count() == 0 || connections_.empty()) return;
   if (has_met_origin_ && !is_background_) accept_offers(now);
+  const bool takes_one = is_background_ || yields_;
   // Where other agents are connected, origins get their share of the requests in all, not each: what an agent can give,
   // an origin need not send twice (the bar: 1.5 copies for three agents at once).
   std::uint32_t useful_ones = 0;
-  std::uint32_t sharers = 0;
   std::size_t agents = 0;
   std::size_t giving = 0;
   std::size_t at_origins = 0;
   for (std::size_t at = 0; at < connections_.size(); ++at) {
     const Connection& connection = connections_[at];
-    if (is_background_ && connection.asked > 0) return;
+    if (takes_one && connection.asked > 0 && connection.trusted()) return;
     if (connection.useful()) ++useful_ones;
-    if (connection.useful() && (!connection.is_far || connection.asked > 0)) ++sharers;
     if (connection.origin) {
       at_origins += connection.queued();
     } else if (connection.trusted()) {
@@ -433,7 +452,7 @@ void Swarm::ask_all(MonotonicTime now) {
       if (connection.useful_pieces > 0) ++giving;
     }
   }
-  sharers = std::max(sharers, 1U);
+  const std::uint32_t sharers = std::max(useful_ones, 1U);
   limit_each_ = std::clamp((options_.outstanding + sharers - 1) / sharers, 1U, options_.outstanding_each_max);
   // Also while those agents have nothing new: without it, a burst of requests to origins whenever that happens makes a
   // good part of all copies.
@@ -444,6 +463,7 @@ void Swarm::ask_all(MonotonicTime now) {
   order_.clear();
   for (std::size_t at = 0; at < connections_.size(); ++at) {
     const Connection& connection = connections_[at];
+    if (yields_ && connection.origin && giving > 0 && !choice_.is_in_fleet()) continue;  // an idle node would fill the link
     // A slow giver is better than none.
     const bool last_resort = useful_ones == 0 && connection.useful_pieces > 0 && !connection.suspect;
     if ((connection.useful() || last_resort) && connection.queued() < limit_each_) order_.push_back(at);
@@ -455,7 +475,7 @@ void Swarm::ask_all(MonotonicTime now) {
       Connection& connection = connections_[at];
       while (connection.queued() < depth && !(connection.origin && at_origins >= origins_limit)) {
         if (!ask(now, connections_.id(at), connection)) break;
-        if (is_background_) return;
+        if (takes_one) return;
         if (connection.origin && connection.queued() > 0) ++at_origins;
       }
     }

@@ -157,6 +157,9 @@ class Swarm {
 
   /// Only these pieces are requested from now on; at first all are. `is_background`: one at a time.
   void want(MonotonicTime now, Bitfield wanted, bool is_background = false);
+  /// Of the layers that the client unpacks before this one, so many requests wait at peers. Enough of them fill the link, and
+  /// this blob then gets one piece at a time.
+  void set_queued_ahead(MonotonicTime now, std::uint32_t requests);
   void set_window(std::uint32_t pieces) { choice_.set_window(pieces); }
   /// A piece has appeared on this host's disk. REQUIRES: it was never wanted.
   void add_local(MonotonicTime now, std::uint32_t piece);
@@ -192,6 +195,10 @@ class Swarm {
   bool is_verified() const { return verified_; }
   std::size_t connections() const { return connections_.size(); }
   std::size_t useful() const;
+  /// Requests that wait at responsive peers.
+  std::uint32_t queued() const;
+  /// Whether the connected seeders alone could serve all who download.
+  bool has_enough_seeders() const;
   /// Of the peer's blob, 0 to 1; 1 for an unknown connection. What Giver sorts by.
   double share_of(ConnectionId id) const;
   /// What the peer's client waits for, if it reads in order.
@@ -226,6 +233,7 @@ class Swarm {
   void request(MonotonicTime now, ConnectionId id, Connection& connection, std::uint32_t piece);
   void withdraw(ConnectionId id, Connection& connection, std::uint32_t piece);
   void spare_origin(MonotonicTime now, ConnectionId id, Connection& neighbour, std::uint32_t piece);
+  void move_to_idle(MonotonicTime now, ConnectionId id, Connection& neighbour, std::uint32_t piece);
   void hurry(MonotonicTime now, std::uint32_t piece);
   void release(ConnectionId id, std::uint32_t piece);
   void drop(MonotonicTime now, ConnectionId id, Duration pause);
@@ -261,6 +269,8 @@ class Swarm {
   std::vector<std::uint32_t> to_relay_;  // pieces that the source gave to this host alone, and nobody has requested yet
   std::optional<Offers> offers_;         // of a source
   bool is_background_ = false;
+  bool yields_ = false;                  // to earlier layers
+  bool has_stalled_ = false;
   std::optional<MonotonicTime> abstains_since_;  // from importing its neighbours' pieces; reset by every piece
   bool imports_for_others_ = false;
   AnnounceTimer announces_;

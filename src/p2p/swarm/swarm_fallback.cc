@@ -6,6 +6,7 @@ namespace kraken::p2p::swarm {
 
 void Swarm::watch_stall(MonotonicTime now) {
   if (!dials_ || needed_.count() == 0) return;
+  has_stalled_ |= stall_.stalled_for(now) >= 1s;
   if (stall_.should_dial(now, connections_.empty())) {
     if (auto node = peers_.choose_node()) {
       stall_.dialed(now);

@@ -37,13 +37,9 @@ void Swarm::hurry(MonotonicTime now, std::uint32_t piece) {
   if (holder_[piece] == kFallback) return;
   const ConnectionId holder(holder_[piece]);
   Connection* late = connections_.find(holder);
-  const auto moves = std::ranges::count(moved_, piece);
-  // A reader that has lost time to one slow giver has none left for another.
-  if (late != nullptr && !silence_.is_late(now, options_, *late, piece) &&
-      (moves == 0 || !silence_.lags(now, options_, *late)))
-    return;
+  if (late != nullptr && !silence_.is_late(now, options_, *late, piece)) return;
   const bool begun = receiver_[piece] != kNobody;
-  if (begun && moves >= kMovesMax) return;
+  if (begun && std::ranges::count(moved_, piece) >= kMovesMax) return;
   // Whoever began a piece last and has finished it is alive, and not slow.
   std::optional<std::size_t> best;
   for (std::size_t at = 0; at < connections_.size(); ++at) {
@@ -59,6 +55,20 @@ void Swarm::hurry(MonotonicTime now, std::uint32_t piece) {
   if (begun) moved_.push_back(piece);
   if (late != nullptr) withdraw(holder, *late, piece);
   request(now, connections_.id(*best), connections_[*best], piece);
+}
+
+/// After a stall, all hosts queue at the first one that reached a node, which would send every copy itself. A request
+/// that may already be answered stays.
+void Swarm::move_to_idle(MonotonicTime now, ConnectionId id, Connection& neighbour, std::uint32_t piece) {
+  if (!neighbour.is_leecher() || neighbour.is_far || !neighbour.trusted() || receiver_[piece] != kNobody) return;
+  const ConnectionId holder(holder_[piece]);
+  Connection* busy = connections_.find(holder);
+  if (busy == nullptr || busy->misses_cancels) return;
+  const auto place = std::ranges::find(busy->outstanding, piece, &Outstanding::piece) - busy->outstanding.begin();
+  if (place <= busy->in_transit) return;
+  withdraw(holder, *busy, piece);
+  request(now, id, neighbour, piece);
+  ask_all(now);
 }
 
 /// A neighbour has got this piece. A whole fleet wants the few pieces of a range at once, and its requests wait long at

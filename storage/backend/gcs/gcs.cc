@@ -104,21 +104,27 @@ net::Task<Object> Gcs::stat(std::string key) {
   co_return Object{.bytes = found->bytes, .digest = found->digest};
 }
 
-net::Task<std::unique_ptr<Download>> Gcs::open_named(std::string name, std::uint64_t offset) {
+net::Task<std::unique_ptr<Download>> Gcs::open_named(std::string name, std::uint64_t offset, std::uint64_t length) {
   GcsRequest request{.target = service_.object(name, {{"alt", "media"}}), .name = name};
   // Else an object that was stored as gzip comes unpacked, and is not its digest's.
   request.headers.set("Accept-Encoding", "gzip");
   if (offset > 0) request.headers.set("Range", fmt::format("bytes={}-", offset));
+  if (length > 0) request.headers.set("Range", range_header(offset, length));
   KR_CO_TRY(auto response, co_await service_.ask(std::move(request)));
+  if (length > 0) co_return co_await range_of(std::move(response), offset);
   const bool is_from_offset = response.status == 206;
   co_return co_await body_of(std::move(response), is_from_offset ? 0 : offset);
 }
 
 net::Task<std::unique_ptr<Download>> Gcs::open(std::string key, std::uint64_t offset) {
+  return open_range(std::move(key), offset, 0);
+}
+
+net::Task<std::unique_ptr<Download>> Gcs::open_range(std::string key, std::uint64_t offset, std::uint64_t length) {
   KR_CO_TRY(const Forms forms, co_await this->forms());
-  auto opened = co_await open_named(std::string(forms.own) + key, offset);
+  auto opened = co_await open_named(std::string(forms.own) + key, offset, length);
   if (!opened && opened.error().code == Code::kNotFound)
-    opened = co_await open_named(std::string(forms.other) + key, offset);
+    opened = co_await open_named(std::string(forms.other) + key, offset, length);
   co_return opened;
 }
 

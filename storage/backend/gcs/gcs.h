@@ -40,6 +40,7 @@ class Gcs final : public Backend {
 
   net::Task<Object> stat(std::string key) override;
   net::Task<std::unique_ptr<Download>> open(std::string key, std::uint64_t offset) override;
+  net::Task<std::unique_ptr<Download>> open_range(std::string key, std::uint64_t offset, std::uint64_t length) override;
   /// What is there in both forms comes twice.
   net::Task<std::vector<std::string>> list(std::string prefix, std::size_t limit) override;
   net::Task<std::vector<std::string>> names(std::string prefix, std::string after, std::size_t limit) override;
@@ -58,7 +59,8 @@ class Gcs final : public Backend {
 
   net::Task<Forms> forms();
   net::Task<gcs_json::Stored> stored(std::string name);
-  net::Task<std::unique_ptr<Download>> open_named(std::string name, std::uint64_t offset);
+  /// `length` 0: to the end.
+  net::Task<std::unique_ptr<Download>> open_named(std::string name, std::uint64_t offset, std::uint64_t length);
   net::Task<KeyPage> page(std::string_view form, KeysAsked asked);
   AskPage pages(std::string_view form);
   net::Task<void> replace(gcs_json::Intended object, Content content);

@@ -94,6 +94,14 @@ net::Task<Object> Hdfs::stat(std::string key) {
   co_return Object{.bytes = status.bytes, .digest = {}};
 }
 
+net::Task<std::unique_ptr<Download>> Hdfs::open_range(std::string key, std::uint64_t offset, std::uint64_t length) {
+  HdfsRequest request{.operation = "OPEN",
+                      .path = path_of(key),
+                      .query = {{"offset", std::to_string(offset)}, {"length", std::to_string(length)}}};
+  KR_CO_TRY(auto response, co_await service_.transfer(std::move(request), {}));
+  co_return co_await body_of(std::move(response), 0);
+}
+
 net::Task<std::unique_ptr<Download>> Hdfs::open(std::string key, std::uint64_t offset) {
   KR_CO_TRY(const Object object, co_await stat(key));
   if (offset > object.bytes)

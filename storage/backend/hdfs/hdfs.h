@@ -29,6 +29,7 @@ class Hdfs final : public Backend {
 
   net::Task<Object> stat(std::string key) override;
   net::Task<std::unique_ptr<Download>> open(std::string key, std::uint64_t offset) override;
+  net::Task<std::unique_ptr<Download>> open_range(std::string key, std::uint64_t offset, std::uint64_t length) override;
   net::Task<std::vector<std::string>> list(std::string prefix, std::size_t limit) override;
   net::Task<std::vector<std::string>> names(std::string prefix, std::string after, std::size_t limit) override;
   net::Task<void> write(std::string key, File file) override;

@@ -53,6 +53,13 @@ net::Task<Object> HttpFiles::stat(std::string key) {
   co_return fail(Code::kProtocol, "{} did not report the file size", options_.url.host);
 }
 
+net::Task<std::unique_ptr<Download>> HttpFiles::open_range(std::string key, std::uint64_t offset,
+                                                           std::uint64_t length) {
+  KR_CO_TRY(auto answered, co_await ask(http::Method::kGet, std::move(key), range_header(offset, length)));
+  KR_CO_TRY(auto response, co_await accepted(std::move(answered), options_.url.host));
+  co_return co_await range_of(std::move(response), offset);
+}
+
 net::Task<std::unique_ptr<Download>> HttpFiles::open(std::string key, std::uint64_t offset) {
   std::string range = offset == 0 ? "" : fmt::format("bytes={}-", offset);
   KR_CO_TRY(auto answered, co_await ask(http::Method::kGet, std::move(key), std::move(range)));

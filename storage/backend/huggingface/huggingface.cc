@@ -56,10 +56,9 @@ net::Task<std::unique_ptr<Download>> HuggingFace::open(std::string key, std::uin
 net::Task<std::unique_ptr<Download>> HuggingFace::open_range(std::string key, std::uint64_t offset,
                                                              std::uint64_t length) {
   KR_CO_TRY(const auto at, co_await locate(std::move(key)));
-  const std::string range = fmt::format("bytes={}-{}", offset, offset + length - 1);
+  const std::string range = range_header(offset, length);
   KR_CO_TRY(auto response, co_await hub_.download(at.revision, at.file.path, range));
-  if (response.status != 206) co_return fail(Code::kUnsupported, "the hub ignores ranges");
-  co_return co_await body_of(std::move(response), 0);
+  co_return co_await range_of(std::move(response), offset);
 }
 
 net::Task<std::vector<std::string>> HuggingFace::list(std::string, std::size_t) {

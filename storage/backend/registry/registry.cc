@@ -114,10 +114,9 @@ net::Task<std::unique_ptr<Download>> Registry::open(std::string key, std::uint64
 }
 
 net::Task<std::unique_ptr<Download>> Registry::open_range(std::string key, std::uint64_t offset, std::uint64_t length) {
-  const http::Headers range{{"Range", fmt::format("bytes={}-{}", offset, offset + length - 1)}};
+  const http::Headers range{{"Range", range_header(offset, length)}};
   KR_CO_TRY(auto response, co_await get(http::Method::kGet, std::move(key), range));
-  if (response.status != 206) co_return fail(Code::kUnsupported, "the backend ignores ranges");
-  co_return co_await body_of(std::move(response), 0);
+  co_return co_await range_of(std::move(response), offset);
 }
 
 net::Task<std::vector<std::string>> Registry::names(std::string prefix, std::string after, std::size_t limit) {

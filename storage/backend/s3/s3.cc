@@ -68,10 +68,9 @@ net::Task<std::unique_ptr<Download>> S3::open(std::string key, std::uint64_t off
 
 net::Task<std::unique_ptr<Download>> S3::open_range(std::string key, std::uint64_t offset, std::uint64_t length) {
   S3Request request{.key = key};
-  request.headers.set("Range", fmt::format("bytes={}-{}", offset, offset + length - 1));
+  request.headers.set("Range", range_header(offset, length));
   KR_CO_TRY(auto response, co_await service_.ask(std::move(request)));
-  if (response.status != 206) co_return fail(Code::kUnsupported, "the backend ignores ranges");
-  co_return co_await body_of(std::move(response), 0);
+  co_return co_await range_of(std::move(response), offset);
 }
 
 net::Task<KeyPage> S3::page(KeysAsked asked) {

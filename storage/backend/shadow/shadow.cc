@@ -59,6 +59,12 @@ net::Task<Object> Shadow::stat(std::string key) {
 }
 
 /// A value is read from both and compared, a blob is left to stat().
+net::Task<std::unique_ptr<Download>> Shadow::open_range(std::string key, std::uint64_t offset, std::uint64_t length) {
+  const auto here = active_.key(key);
+  if (!here) co_return no_such(key);
+  co_return co_await active_->open_range(*here, offset, length);
+}
+
 net::Task<std::unique_ptr<Download>> Shadow::open(std::string key, std::uint64_t offset) {
   const auto here = active_.key(key);
   const auto there = shadow_.key(key);

@@ -40,6 +40,7 @@ class Shadow final : public Backend {
   /// With a digest only where both prove the same bytes.
   net::Task<Object> stat(std::string key) override;
   net::Task<std::unique_ptr<Download>> open(std::string key, std::uint64_t offset) override;
+  net::Task<std::unique_ptr<Download>> open_range(std::string key, std::uint64_t offset, std::uint64_t length) override;
   net::Task<std::vector<std::string>> list(std::string prefix, std::size_t limit) override;
   net::Task<std::vector<std::string>> names(std::string prefix, std::string after, std::size_t limit) override;
   // Done once both have done it.

@@ -285,13 +285,27 @@ void Fleet::settle(std::uint32_t number) {
     queue_.at(std::max(member.swarm.next_tick(), queue_.now()), Kind::kTick, number);
   }
   give(member.host);
+  if (!is_cold() && shape_.first_share == 0) pace_next_layer(number);
+}
+
+/// As p2p::Sessions does.
+void Fleet::pace_next_layer(std::uint32_t number) {
+  const Member& member = members_[number];
+  const std::size_t end = member.host * layers_.size() + hosts_[member.host].next_layer;
+  if (number + 1 >= end) return;
+  const std::uint32_t ahead = member.queued_ahead + member.swarm.queued();
+  if (std::exchange(members_[number + 1].queued_ahead, ahead) == ahead) return;
+  p2p::swarm::Swarm& later = members_[number + 1].swarm;
+  later.set_queued_ahead(queue_.now(), ahead);
+  later.has_actions() ? settle(number + 1) : pace_next_layer(number + 1);
 }
 
 void Fleet::complete(std::uint32_t number) {
   Member& member = members_[number];
   member.swarm.verified(queue_.now());
-  if (--hosts_[member.host].missing > 0) return queue_.after(shape_.latency, Kind::kNextLayer, member.host);
   Outcome& outcome = result_.hosts[member.host - shape_.origins];
+  if (number % layers_.size() == 0) outcome.first_layer = queue_.now() - kBegin - outcome.joined;
+  if (--hosts_[member.host].missing > 0) return queue_.after(shape_.latency, Kind::kNextLayer, member.host);
   outcome.completed = queue_.now() - kBegin - outcome.joined;
   --unfinished_;
 }

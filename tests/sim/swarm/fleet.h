@@ -34,6 +34,7 @@ struct Outcome {
   MonotonicTime joined{};             // since the beginning
   std::optional<Duration> completed;  // since it joined: all layers
   Duration started{};                 // since it joined: what it asked for first
+  Duration first_layer{};             // since it joined
   Duration waited{};                  // the longest of its clients for their next piece
   Duration stood_still{};             // the longest that a layer got no byte, once it had a first piece
   Duration hashed{};                  // since it joined: the last byte, with Shape::hashed_per_second
@@ -113,6 +114,7 @@ class Fleet {
     bool ticks = false;  // a tick is on its way
     std::vector<PeerInfo> handed_out;
     std::uint32_t announces = 0;
+    std::uint32_t queued_ahead = 0;
   };
   struct Host {
     PeerId id;
@@ -181,6 +183,7 @@ class Fleet {
   void pull_next_layer(std::uint32_t host);
   void change(std::uint32_t host);
   void tick(std::uint32_t member);
+  void pace_next_layer(std::uint32_t number);
   void settle(std::uint32_t member);
   void carry_out(std::uint32_t member, const p2p::swarm::Action& action);
   void complete(std::uint32_t member);

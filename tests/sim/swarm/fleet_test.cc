@@ -35,6 +35,18 @@ TEST(SwarmSim, ASeedDecidesTheRun) {
   EXPECT_NE(times(first), times(Fleet(small(40), 8).run(60s)));
 }
 
+TEST(SwarmSim, TheFirstLayerEndsFirstAndTheLinkStaysFull) {
+  Shape shape = small(8);
+  shape.origins = 3;
+  shape.piece_bytes = 0;
+  shape.layers = {6'000'000, 1'000'000, 3'000'000, 300'000, 4'000'000, 200'000};
+  shape.bytes_per_second = static_cast<double>(shape.bytes()) / 10;
+  for (const Outcome& host : Fleet(shape, 1).run(60s).hosts) {
+    EXPECT_LT(host.first_layer, 6s);
+    EXPECT_LT(host.completed.value_or(1h), 11s);
+  }
+}
+
 TEST(SwarmSim, AGrowingLayerSpreadsAsFastAsItsOnlySourceGetsIt) {
   Shape shape = small(100);
   shape.layers = {600'000'000};  // two seconds

@@ -7,6 +7,7 @@ namespace kraken::agent {
 /// Has [0, here), and says at once that a wait for more was in vain.
 class FakeDownload final : public p2p::Download {
  public:
+  net::Task<void> cancel() override { co_return Result<>(); }
   static constexpr std::uint64_t kLength = 100'000;
 
   const MetaInfo& metainfo() const override { return metainfo_; }

@@ -13,18 +13,15 @@ PeerInfo holder(std::uint8_t number) {
   return {PeerId(raw), "10.0.0.1", number, true, true};
 }
 
-TEST(HandoutForOurs, AFleetIsSpreadOverAllHoldersAFewAgentsOverOne) {
+TEST(HandoutForOurs, AFleetIsSpreadOverAllHoldersAndAFewAgentsGetThemAll) {
   const std::vector<PeerInfo> holders{holder(1), holder(2), holder(3)};
   std::map<std::uint16_t, int> sent_to;
-  for (std::size_t before = 0; before < 360; ++before) {
+  for (std::size_t before = 0; before < 368; ++before) {
     Handout handout;
     handout.peers_known = before;
     const auto peers = peers_for_ours(handout, holders);
-    ASSERT_EQ(peers.size(), 1U);
-    if (before < 4) {
-      EXPECT_EQ(peers[0].port, 1) << "a few agents take one copy from the holders";
-    }
-    ++sent_to[peers[0].port];
+    ASSERT_EQ(peers.size(), before < 8 ? 3U : 1U);
+    if (before >= 8) ++sent_to[peers[0].port];
   }
   EXPECT_EQ(sent_to, (std::map<std::uint16_t, int>{{1, 120}, {2, 120}, {3, 120}}));
 }

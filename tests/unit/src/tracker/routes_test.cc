@@ -32,12 +32,13 @@ TEST_F(Tracker, StocksAgentsGetSeedersThenHoldersThenLeechers) {
   EXPECT_EQ(announce(digest_, peer_of(3))["interval"], 3000000000);
 }
 
-TEST_F(Tracker, OursGetOneHolderFirstAndAnotherOneEveryTwoSeconds) {
+TEST_F(Tracker, OursInALargeSwarmGetOneHolderAndAnotherEveryTwoSeconds) {
   directory_.holders_of[digest_] = {holder(1), holder(2)};
-  announce(digest_, peer_of(1));
+  for (const int other : {1, 3, 4, 5, 6, 7, 8, 9}) announce(digest_, peer_of(other));
   const http::Headers ours{{kOursHeader, "1"}};
   const auto first = announce(digest_, peer_of(2), ours);
-  EXPECT_EQ(kinds(first), (std::vector<std::string>{"holder", "leecher"}));
+  EXPECT_EQ(std::ranges::count(kinds(first), "holder"), 1);
+  EXPECT_EQ(first["peers"].size(), 9U);
   EXPECT_EQ(first["peers"][0], holder(1).json());
   EXPECT_EQ(announce(digest_, peer_of(1), ours)["peers"][0], holder(1).json());
   clock_.now += std::chrono::seconds(2);

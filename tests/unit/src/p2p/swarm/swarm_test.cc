@@ -358,10 +358,7 @@ TEST(Swarm, ThePieceThatAReaderWaitsForIsBrokenOffSoonAndTwiceAtMost) {
   ASSERT_EQ(f.swarm.payload_begins(f.now, id(1), 0), Payload::kTake);
   EXPECT_EQ(f.when_late(), Told{"2?0"});
   ASSERT_EQ(f.swarm.payload_begins(f.now, id(2), 0), Payload::kTake);
-  f.swarm.tick(f.now += 100ms);
-  EXPECT_EQ(told(f.swarm), Told{});
-  f.swarm.tick(f.now += 100ms);
-  EXPECT_EQ(told(f.swarm), Told{"3?0"}) << "the second giver gets less time";
+  EXPECT_EQ(f.when_late(), Told{"3?0"});
   ASSERT_EQ(f.swarm.payload_begins(f.now, id(3), 0), Payload::kTake);
   EXPECT_EQ(f.when_late(), Told{});
   EXPECT_TRUE(f.swarm.may_write(id(3), 0));
