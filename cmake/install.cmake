@@ -2,6 +2,8 @@
 include(GNUInstallDirs)
 
 install(TARGETS kraken RUNTIME)
+file(CREATE_LINK kraken ${CMAKE_BINARY_DIR}/tools/docker-credential-kraken SYMBOLIC)
+install(FILES ${CMAKE_BINARY_DIR}/tools/docker-credential-kraken TYPE BIN)
 
 # The binary generates these. Each installation uses its own directory, because several may run at once.
 install(CODE "

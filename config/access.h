@@ -33,8 +33,10 @@ struct Issuer {
   std::string ca = {};                  // file: the only CAs trusted when keys are fetched
   std::string token_file = {};          // bearer token sent when keys are fetched
   using Lists = std::map<std::string, std::vector<std::string>>;
-  Lists claims = {};     // each claim must match one of its patterns
-  Lists group_map = {};  // the issuer's group -> local groups; if set, other groups are ignored
+  Lists claims = {};           // each claim must match one of its patterns
+  Lists group_map = {};        // the issuer's group -> local groups; if set, other groups are ignored
+  std::string client_id = {};  // for `kraken login --sso`
+  std::string scopes = {};     // that it requests; empty: the usual ones
 
   /// Whether members of the public can get an accepted token: a well-known shared issuer, and no required claims.
   bool admits_strangers() const;

@@ -248,10 +248,13 @@ struct NodeConfig {
     bool reject_unknown_ns = false;
     std::vector<std::string> names;
     std::vector<std::string> mirrors;
+    bool passthrough = false;
   } registry;
 
   /// blobs.uploads_path, or the folder `uploads` beside blobs.path.
   std::string uploads_path() const;
+  /// Whether pull secrets pass through to any upstream.
+  bool has_passthrough() const;
 };
 
 struct AgentConfig {

@@ -16,7 +16,7 @@ struct Member {
   std::string_view name;
   std::string Issuer::* at;
 };
-constexpr std::array<Member, 10> kMembers{{{"issuer", &Issuer::issuer},
+constexpr std::array<Member, 12> kMembers{{{"issuer", &Issuer::issuer},
                                            {"audience", &Issuer::audience},
                                            {"jwks", &Issuer::jwks},
                                            {"certificates", &Issuer::certificates},
@@ -25,7 +25,9 @@ constexpr std::array<Member, 10> kMembers{{{"issuer", &Issuer::issuer},
                                            {"realm", &Issuer::realm},
                                            {"discovery", &Issuer::discovery},
                                            {"ca", &Issuer::ca},
-                                           {"token_file", &Issuer::token_file}}};
+                                           {"token_file", &Issuer::token_file},
+                                           {"client_id", &Issuer::client_id},
+                                           {"scopes", &Issuer::scopes}}};
 
 /// These sign tokens for all their customers under one `iss`, and the customer chooses the audience.
 constexpr std::array<std::string_view, 8> kSharedIssuers{"token.actions.githubusercontent.com",
@@ -65,11 +67,11 @@ Result<Issuer> issuer_of(const Tree& entry) {
       continue;
     }
     if (key != "algorithms" || value.kind != Tree::Kind::kList)
-      return fail(
-          Code::kInvalidArgument,
-          "has the unknown or malformed key \"{}\"; valid keys are issuer, audience, jwks, certificates, "
-          "algorithms (a list), user, groups, realm, discovery, ca, token_file, claims (a map) and group_map (a map)",
-          key);
+      return fail(Code::kInvalidArgument,
+                  "has the unknown or malformed key \"{}\"; valid keys are issuer, audience, jwks, certificates, "
+                  "algorithms (a list), user, groups, realm, discovery, ca, token_file, client_id, scopes, claims (a "
+                  "map) and group_map (a map)",
+                  key);
     for (const Tree& one : value.list) {
       if (std::ranges::find(kAlgorithms, one.scalar) == kAlgorithms.end())
         return fail(Code::kInvalidArgument, "has the unsupported algorithm \"{}\"; supported algorithms are {}",
@@ -77,6 +79,7 @@ Result<Issuer> issuer_of(const Tree& entry) {
       out.algorithms.push_back(one.scalar);
     }
   }
+  if (out.audience.empty()) out.audience = out.client_id;
   if (out.algorithms.empty()) out.algorithms.assign(kAlgorithms.begin(), kAlgorithms.end());
   const bool has_keys = !out.jwks.empty() || !out.certificates.empty() || !out.discovery.empty();
   if (out.issuer.empty() || out.audience.empty() || (!has_keys && !is_secure_url(out.issuer)))

@@ -310,6 +310,13 @@ Result<std::pair<std::string, std::uint16_t>> split_host_port(const std::string&
 
 }  // namespace
 
+bool NodeConfig::has_passthrough() const {
+  for (const auto* entries : {&backends, &origin.backends, &build_index.backends})
+    for (const Backend& entry : *entries)
+      if (const auto* upstream = std::get_if<RegistryBackend>(&entry.settings); upstream != nullptr && upstream->passthrough) return true;
+  return registry.passthrough;
+}
+
 std::string NodeConfig::uploads_path() const {
   if (!blobs.uploads_path.empty()) return blobs.uploads_path;
   const std::filesystem::path folder(blobs.path);
@@ -369,6 +376,8 @@ Result<> check(const NodeConfig& config) {
     if (auto valid = check_registry_name(name); !valid) return std::unexpected(valid.error().within("registry.names"));
   for (const std::string& name : config.registry.mirrors)
     if (auto valid = check_mirror_name(name); !valid) return std::unexpected(valid.error().within("registry.mirrors"));
+  if (config.has_passthrough() && !config.access.is_on())
+    return fail(Code::kInvalidArgument, "passthrough requires authentication, or anyone could read private images from the nodes; set access.enabled");
   for (const std::string& line : config.install.defaults)
     if (const auto end = line.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ_"); end == 0 || end == std::string::npos || line[end] != '=')
       return fail(Code::kInvalidArgument, "install.defaults: \"{}\" is not NAME=value", line);

@@ -30,12 +30,17 @@ bool is_notification(std::string_view path) {
 bool needs_certificate(const RequestHead& head, Writers writers) {
   if (writers == Writers::kAnybody || head.method == Method::kGet || head.method == Method::kHead) return false;
   if (writers == Writers::kCertifiedBesidesRegistry &&
-      (head.path.starts_with(kRegistry) || head.path.starts_with(kCatalog) || is_notification(head.path)))
+      (head.path.starts_with(kRegistry) || head.path.starts_with(kCatalog) || is_notification(head.path) ||
+       is_team_path(head.path)))
     return false;
   return head.remote_address != "127.0.0.1" || is_proxied(head.headers);
 }
 
 }  // namespace
+
+bool is_team_path(std::string_view path) {
+  return path.starts_with("/rights") || path == "/repository" || path == "/deleted" || path == "/preheat";
+}
 
 Result<> admit(const RequestHead& head, const Way& way, const Security& security) {
   if (security.certificates == nullptr) return {};

@@ -46,4 +46,7 @@ struct Way {
 /// client.
 Result<> admit(const RequestHead& head, const Way& way, const Security& security);
 
+/// Whether it is an administrative route that the registry ports also serve, if authentication is enabled.
+bool is_team_path(std::string_view path);
+
 }  // namespace kraken::http

@@ -18,12 +18,13 @@ struct Need {
   enum class Who : std::uint8_t {
     kUndeclared,  // of servers that have no guard; with one the process does not start
     kAnybody,
-    kLogin,    // whoever said who he is, or fetched a token that names nobody
-    kNamed,    // whoever said who he is
-    kRight,    // `verb` on the repository that the path's capture `capture` names
-    kNode,     // of this cluster, or an administrator
-    kAgent,    // an agent, or as kNode
-    kMonitor,  // as kNamed, but not with a token that is limited to repositories
+    kLogin,      // whoever said who he is, or fetched a token that names nobody
+    kNamed,      // whoever said who he is
+    kRight,      // `verb` on the repository that the path's capture `capture` names
+    kNode,       // of this cluster, or an administrator
+    kAgent,      // an agent, or as kNode
+    kMonitor,    // as kNamed, but not with a token that is limited to repositories
+    kTeamAdmin,  // has `admin` on some repositories; the handler checks on which
   };
   Who who = Who::kUndeclared;
   Verb verb = Verb::kAdmin;
@@ -35,6 +36,7 @@ struct Need {
   static constexpr Need a_name() { return {.who = Who::kNamed}; }
   static constexpr Need a_monitor() { return {.who = Who::kMonitor}; }
   static constexpr Need an_agent() { return {.who = Who::kAgent}; }
+  static constexpr Need a_team_admin() { return {.who = Who::kTeamAdmin}; }
   static constexpr Need a_node() { return {.who = Who::kNode}; }
   static constexpr Need right(Verb verb, std::size_t capture = 0) {
     return {.who = Who::kRight, .verb = verb, .capture = capture};

@@ -12,6 +12,15 @@ std::string actor_of(const RequestHead& head) {
   return bounded_field(std::string_view(head.subject).substr(head.subject.starts_with(kUser) ? kUser.size() : 0));
 }
 
+bool may(const RequestHead& head, Verb verb, std::string_view repository) {
+  return !head.permits || head.permits(verb, repository);
+}
+
+Result<> check_admin(const RequestHead& head, std::string_view repositories) {
+  if (may(head, Verb::kAdmin, repositories)) return {};
+  return fail(Code::kDenied, "{} does not have admin permission on {:.255}", head.subject, repositories);
+}
+
 RequestInfo info_of(const RequestHead& head, TagAction action) {
   return {.id = head.trace_id,
           .address = head.remote_address,

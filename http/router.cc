@@ -100,10 +100,10 @@ void Router::merge(const Router& other) {
   }
 }
 
-void Router::wrap(const std::function<Handler(Handler)>& wrapper) {
+void Router::wrap(const Wrapper& wrapper) {
   for (auto& route : routes_) {
     auto wrapped = std::make_shared<Route>(*route);
-    wrapped->handler = wrapper(route->handler);
+    wrapped->handler = wrapper(route->handler, route->need);
     route = std::move(wrapped);
   }
 }

@@ -21,6 +21,7 @@
 namespace kraken::http {
 
 using Handler = std::function<net::Task<void>(Exchange&)>;
+using Wrapper = std::function<Handler(Handler, Need)>;
 /// The captures of a raw path, or none if it is not the route's.
 using PathParser = std::function<std::optional<std::vector<std::string>>(std::string_view)>;
 
@@ -40,7 +41,7 @@ class Router {
   /// All routes of `other` too, behind the ones that are here.
   void merge(const Router& other);
   /// Replaces each handler that was added so far by what `wrapper` makes of it.
-  void wrap(const std::function<Handler(Handler)>& wrapper);
+  void wrap(const Wrapper& wrapper);
 
   struct Match {
     const Handler* handler = nullptr;   // null: see the rest

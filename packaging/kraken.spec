@@ -35,6 +35,7 @@ fi
 
 %files
 %dir /etc/kraken
+/usr/bin/docker-credential-kraken
 /usr/bin/kraken
 /usr/lib/kraken
 /usr/lib/systemd/system/*

@@ -20,6 +20,7 @@ struct Words {
   std::string repository;
   std::string verb;
   std::string host;
+  std::vector<std::string> groups;
 };
 
 /// By all that counts there: its configuration, and the cluster's own users and rights.
@@ -36,6 +37,8 @@ int print_explanation(const Result<nlohmann::ordered_json>& answer) {
 }
 
 int explain_access(Words words) {
+  for (const std::string& group : words.groups)
+    words.subject += (group.starts_with("group:") ? " " : " group:") + access::escape_name(group);
   if (!words.host.empty()) return print_explanation(ask_node(words));
   if (words.file.empty()) {
     const auto answer = ask_node(words);
@@ -69,7 +72,9 @@ void add_explain(CLI::App& app, Invocation& invocation) {
   auto words = std::make_shared<Words>();
   CLI::App* command =
       add_command(*explain, "access", "Show the rule that allows an action, or the closest rule if it is denied");
-  command->add_option("--as", words->subject, "Subject to check: user:NAME, agent:LABEL or anyone")->required();
+  command->add_option("--as", words->subject, "Subject to check: user:NAME, robot:NAME, agent:LABEL or anyone")
+      ->required();
+  command->add_option("--group", words->groups, "A group from the subject's issuer; may be repeated");
   command->add_option("--repository", words->repository, "Repository name, such as team/app")->required();
   command->add_option("--verb", words->verb, "Permission to check")
       ->required()

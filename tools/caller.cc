@@ -9,6 +9,7 @@
 #include "config/host.h"
 #include "src/net/certificates.h"
 #include "src/net/dial.h"
+#include "tools/sso.h"
 
 namespace kraken::tools {
 namespace {
@@ -50,6 +51,7 @@ Caller::Caller(net::Servers servers)
 Result<Reply> Caller::send(http::ClientRequest request, const std::function<net::Task<Reply>(http::ClientRequest)>& how) {
   request.servers = servers_;
   if (login_ && !request.tls && config::likeness(login_->host, request.host) == config::Likeness::kSame) {
+    KR_CHECK(refresh(*login_));
     if (!login_tls_) {
       KR_TRY(login_tls_, tls_for(*login_));
     }

@@ -45,6 +45,9 @@ void add_commands(CLI::App& app, Invocation& invocation) {
   add_group(app, invocation);
   add_grant(app, invocation);
   add_revoke(app, invocation);
+  add_token(app, invocation);
+  add_usage(app, invocation);
+  add_block(app, invocation);
   add_explain(app, invocation);
   add_testfs(app, invocation);
   add_manual(app, invocation);

@@ -1,5 +1,7 @@
 #include "tools/credentials.h"
 
+#include <fcntl.h>
+#include <sys/file.h>
 #include <termios.h>
 #include <unistd.h>
 
@@ -10,6 +12,7 @@
 
 #include "config/doubts.h"
 #include "src/base/file.h"
+#include "src/core/base64.h"
 #include "src/core/json_text.h"
 #include "src/net/identity.h"
 #include "tools/host_config.h"
@@ -67,18 +70,35 @@ std::string server_name_under(const std::string& ca) {
 
 }  // namespace
 
+std::pair<std::string, std::string> Login::basic() const {
+  const std::string both = from_base64(authorization.substr(authorization.find(' ') + 1)).value_or("");
+  return {both.substr(0, both.find(':')), both.substr(both.find(':') + 1)};
+}
+
+Result<UniqueFd> lock_login() {
+  KR_TRY(const auto path, login_file());
+  KR_TRY(UniqueFd directory, file::open(path.parent_path(), O_RDONLY | O_DIRECTORY));  // the file itself is replaced
+  if (::flock(directory.get(), LOCK_EX) != 0) return fail_errno(errno, path.string());
+  return directory;
+}
+
 std::optional<Login> saved_login() {
   const auto path = login_file();
   if (!path) return std::nullopt;
   const auto saved = nlohmann::json::parse(file::read_all(*path, kLoginBytesMax).value_or(""), nullptr, false);
   if (!saved.is_object()) return std::nullopt;
-  return Login{text_at(saved, "host"), text_at(saved, "authorization"), text_at(saved, "ca")};
+  return Login{text_at(saved, "host"),           text_at(saved, "authorization"), text_at(saved, "ca"),
+               text_at(saved, "token_endpoint"), text_at(saved, "client_id"),     text_at(saved, "refresh_token")};
 }
 
 Result<std::string> save_login(const Login& login) {
   KR_TRY(const auto path, login_file());
   KR_CHECK(file::make_folders(path.parent_path()));
-  const nlohmann::json saved{{"host", login.host}, {"authorization", login.authorization}, {"ca", login.ca}};
+  nlohmann::json saved{{"host", login.host}, {"authorization", login.authorization}, {"ca", login.ca}};
+  if (!login.client_id.empty())
+    saved.update({{"token_endpoint", login.token_endpoint},
+                  {"client_id", login.client_id},
+                  {"refresh_token", login.refresh_token}});
   KR_CHECK(file::replace(path, saved.dump(2) + "\n", 0600));
   return path.string();
 }

@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 
+#include "src/base/file.h"
 #include "src/net/certificates.h"
 
 namespace kraken::tools {
@@ -14,7 +15,15 @@ struct Login {
   std::string host;
   std::string authorization;  // the header's value
   std::string ca;             // a file; empty: the system's CAs
+  // After single sign-on:
+  std::string token_endpoint = {}, client_id = {}, refresh_token = {};
+
+  /// User name and password.
+  std::pair<std::string, std::string> basic() const;
 };
+
+/// Held while the saved login is read and replaced.
+Result<UniqueFd> lock_login();
 
 std::optional<Login> saved_login();
 /// Returns the path of the file, which only its owner can read.

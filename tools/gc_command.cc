@@ -8,6 +8,7 @@
 #include "src/admin/upkeep_messages.h"
 #include "tools/admin_session.h"
 #include "tools/command.h"
+#include "tools/confirm.h"
 #include "tools/job_follower.h"
 
 namespace kraken::tools {
@@ -19,6 +20,8 @@ struct Words {
   std::string host;
   std::string digest;
   bool dry_run = false;
+  std::string pattern;
+  bool yes = false;
 };
 
 template <class T>
@@ -105,7 +108,7 @@ int explain(const Words& words, Output output) {
   return kExitOk;
 }
 
-int run(const Words& words, Output output) {
+int collect(const Words& words, const std::string& target, Output output) {
   const AdminSession cluster(words.host);
   if (const auto connected = cluster.connect(); !connected) return refused(connected.error());
   admin::GcLine sum;
@@ -123,14 +126,28 @@ int run(const Words& words, Output output) {
     }
     flush_output();
   };
-  const auto ran = follow_job(cluster, fmt::format("/gc?dry_run={}", words.dry_run), "blobs", take);
-  if (!ran || !parsed) return report((ran ? parsed : ran).error(), "gc run");
+  const auto ran = follow_job(cluster, target, "blobs", take);
+  if (!ran || !parsed) return report((ran ? parsed : ran).error(), "gc");
   if (output == Output::kJson) return kExitOk;
   fmt::print("{} {}\n", count_of(sum.blobs, sum.bytes), words.dry_run ? "would be deleted" : "deleted");
   if (const auto condemned = sum.condemned; condemned > 0)
     fmt::print("{} more {} marked for deletion after the grace period\n", condemned,
                words.dry_run ? "would be" : "were");
   return kExitOk;
+}
+
+int run(const Words& words, Output output) {
+  return collect(words, fmt::format("/gc?dry_run={}", words.dry_run), output);
+}
+
+int free_space(const Words& words, Output output) {
+  const auto answer = words.yes
+                          ? true
+                          : confirm("Deleted images of " + words.pattern +
+                                    " can then not be undeleted, and its running pushes may fail. Free their space?");
+  if (!answer) return report(answer.error(), "gc free");
+  if (!*answer) return report(Error{Code::kConflict, "nothing was deleted"});
+  return collect(words, "/gc/free?repositories=" + http::query_escape(words.pattern), output);
 }
 
 using Run = int (*)(const Words&, Output);
@@ -164,6 +181,13 @@ void add_gc(CLI::App& app, Invocation& invocation) {
       "Examples:\n"
       "  kraken gc run --dry-run\n\n"
       "The `gc.hold` and `gc.grace` periods still apply.");
+
+  CLI::App* freed =
+      add_verb(*gc, invocation, words, "free", "Free the space of deleted images now, giving up undelete", free_space);
+  freed->add_option("pattern", words->pattern, "Repository or pattern; blobs that another repository has are kept")
+      ->required();
+  freed->add_flag("--yes", words->yes, "Skip the confirmation prompt");
+  freed->footer("Example:\n  kraken gc free team-b/ci");
 
   CLI::App* explained =
       add_verb(*gc, invocation, words, "explain", "Show what references a blob and when it will be deleted", explain);

@@ -15,6 +15,7 @@
 #include "config/values.h"
 #include "src/base/build_info.h"
 #include "tools/command.h"
+#include "tools/credential_helper.h"
 
 namespace {
 
@@ -159,6 +160,7 @@ int main(int argc, char** argv) {
   gather_output();
   // What is said here must not throw again.
   try {
+    if (argc > 0 && std::string_view(argv[0]).ends_with("docker-credential-kraken")) return end_output(kraken::tools::run_credential_helper(argc > 1 ? argv[1] : ""));
     return end_output(parse_and_run(argc, argv));
   } catch (const std::system_error& e) {  // of fmt::print, for one
     if (e.code() == std::errc::broken_pipe) return kraken::tools::kExitClosedPipe;

@@ -164,7 +164,7 @@ void add_preheat(CLI::App& app, Invocation& invocation) {
   const auto arguments = std::make_shared<preheat_command::Arguments>();
   const auto add = [&](const char* verb, const char* help, const char* example, auto run) {
     const auto bound = [arguments, run](const AdminSession& session) { return run(*arguments, session); };
-    return add_admin_command(*parent, invocation, verb, help, bound)
+    return add_admin_command(*parent, invocation, verb, help, bound, Asked::kCatalog)
         ->footer(fmt::format("Example:\n  kraken preheat {} {}", verb, example));
   };
 

@@ -1,19 +1,19 @@
 #include "tools/registry_access.h"
 
 #include "config/host.h"
-#include "src/core/base64.h"
-#include "tools/credentials.h"
+#include "tools/sso.h"
 
 namespace kraken::tools {
 
 Result<std::unique_ptr<client::Registry>> connect_registry(const client::Target& target, Repository repository,
                                                            net::Servers servers, Duration timeout) {
   client::Credentials credentials{.servers = servers, .certificates = cli_certificates()};
-  const auto login = std::getenv("KRAKEN_CERT") == nullptr ? saved_login() : std::nullopt;
+  auto login = std::getenv("KRAKEN_CERT") == nullptr ? saved_login() : std::nullopt;
   if (login && config::likeness(login->host, target.host) == config::Likeness::kSame) {
     KR_TRY(credentials.login_tls, tls_for(*login));
-    const std::string both = from_base64(login->authorization.substr(login->authorization.find(' ') + 1)).value_or("");
-    credentials.login = {.username = both.substr(0, both.find(':')), .password = both.substr(both.find(':') + 1)};
+    KR_CHECK(refresh(*login));
+    const auto [user, password] = login->basic();
+    credentials.login = {.username = user, .password = password};
   }
   return client::Registry::connect(target, std::move(repository), credentials, timeout);
 }

@@ -44,7 +44,7 @@ Result<json> remove_all(const AdminSession& cluster, const std::string& name) {
 int remove(const Words& words, Output output) {
   const std::string what = "repo rm " + words.name;
   if (const auto name = Repository::parse(words.name); !name) return report(name.error(), what);
-  const AdminSession cluster(words.host);
+  const AdminSession cluster(words.host, output, Asked::kCatalog);
   if (const auto connected = cluster.connect(); !connected) return refused(connected.error());
   if (!words.yes) {
     const auto content = ask_node(cluster, http::Method::kGet, words.name);
@@ -60,7 +60,8 @@ int remove(const Words& words, Output output) {
     fmt::print("{}\n", removed->dump(2));
   } else {
     fmt::print(
-        "{}: {} manifests deleted, with {} tags. Garbage collection frees the space later; see `kraken gc status`.\n",
+        "{}: {} manifests deleted, with {} tags. Garbage collection frees the space later; see `kraken gc status` and "
+        "`kraken gc free`.\n",
         words.name, removed->value("manifests", 0), removed->value("tags", 0));
   }
   const int left = removed->value("left", 0);
@@ -73,7 +74,7 @@ int remove(const Words& words, Output output) {
 }
 
 int show_deleted(const Words& words, Output output) {
-  const AdminSession cluster(words.host);
+  const AdminSession cluster(words.host, output, Asked::kCatalog);
   if (const auto connected = cluster.connect(); !connected) return refused(connected.error());
   const auto deleted = ask_node(cluster, http::Method::kGet, words.name, "/deleted");
   if (!deleted) return report(deleted.error(), "repo deleted " + words.name);
@@ -89,7 +90,7 @@ int show_deleted(const Words& words, Output output) {
 }
 
 int undelete(const Words& words, Output output) {
-  const AdminSession cluster(words.host);
+  const AdminSession cluster(words.host, output, Asked::kCatalog);
   if (const auto connected = cluster.connect(); !connected) return refused(connected.error());
   const auto back = ask_node(cluster, http::Method::kPost, words.name, "/deleted");
   if (!back) return report(back.error(), "repo undelete " + words.name);

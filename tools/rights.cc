@@ -8,7 +8,9 @@ namespace kraken::tools {
 using json = nlohmann::ordered_json;
 
 Result<json> ask_rights(const std::string& host, http::Method method, const std::string& path, std::string body) {
-  return AdminSession(host).call(method, "/rights" + path, std::move(body));
+  const bool is_for_teams = path.empty() || path.starts_with("/rules") || path.starts_with("/explain");
+  return AdminSession(host, Output::kJson, is_for_teams ? Asked::kCatalog : Asked::kAnyNode)
+      .call(method, "/rights" + path, std::move(body));
 }
 
 int change_rights(const std::string& host, http::Method method, const std::string& path, const std::string& done,

@@ -188,6 +188,10 @@ void print_table(const admin::ClusterStatus& status) {
   if (status.health) fmt::print("{}\n\n", headline(status));
   print_nodes(status.nodes);
   print_agents(status);
+  std::map<std::string, std::uint64_t> checks;
+  for (const admin::NodeStatus& node : status.nodes)
+    for (const auto& [result, count] : node.pull_secrets) checks[result] += count;
+  if (!checks.empty()) fmt::print("Requests for private images: {} approved, {} denied, {} without a pull secret\n", checks["approved"], checks["denied"], checks["missing"]);
   const auto& shards = status.summary;
   std::string leaders;
   for (const auto& leader : shards.leaders) leaders += fmt::format("{}{} {}", leaders.empty() ? "" : ", ", leader.first, leader.second);

@@ -7,6 +7,7 @@
 #include "tools/command.h"
 #include "tools/credentials.h"
 #include "tools/rights.h"
+#include "tools/team_output.h"
 
 namespace kraken::tools {
 namespace {
@@ -54,6 +55,19 @@ int list(const Words& words, Output output) {
   return kExitOk;
 }
 
+Result<int> set_disabled(const std::shared_ptr<Words>& words, bool disables, const AdminSession& cluster) {
+  if (words->name.empty() && disables) {
+    KR_TRY(const auto list, cluster.call<teams::NameList>(http::Method::kGet, "/rights/disabled"));
+    print_message(cluster, "disabled", list,
+                  list.names.empty() ? "No subject is disabled.\n" : fmt::format("{}\n", fmt::join(list.names, "\n")));
+    return kExitOk;
+  }
+  KR_TRY(const auto applied,
+         cluster.call<teams::Applied>(disables ? http::Method::kPut : http::Method::kDelete,
+                                      "/rights/disabled?subject=" + http::query_escape(words->name)));
+  return print_applied(cluster, "user", applied, words->name + (disables ? " is disabled\n" : " is enabled\n"));
+}
+
 int change_group(const Words& words, http::Method method, std::string_view verb) {
   for (const std::string& who : words.who) {
     const std::string path =
@@ -98,6 +112,15 @@ void add_user(CLI::App& app, Invocation& invocation) {
   CLI::App* listed = add_verb(*user, invocation, "list", "List the users created with `kraken user add`", words, list);
   add_host_option(*listed, words->host);
   add_output_option(*listed, invocation);
+  for (const bool disables : {true, false}) {
+    const std::string verb = disables ? "disable" : "enable";
+    const char* const help = disables ? "Reject a subject's credentials at once, or list the disabled ones"
+                                      : "Accept a disabled subject again";
+    add_admin_command(*user, invocation, verb, help, std::bind_front(set_disabled, words, disables))
+        ->footer("Example:\n  kraken user " + verb + " user:https://sso.example.com/carol")
+        ->add_option("subject", words->name, "NAME, user:ISSUER/NAME, robot:NAME or agent:LABEL")
+        ->required(!disables);
+  }
   CLI::App* hash = add_verb(*user, invocation, "hash",
                             "Print an access.htpasswd line for a password read from standard input", words, make_line);
   hash->add_option("name", words->name, "User name")->required();

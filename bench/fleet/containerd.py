@@ -13,6 +13,7 @@ from pathlib import Path
 
 from bench.fleet.image import REPOSITORY
 from tests.harness import OCI_MANIFEST, Node, digest_of, require_program, wait_for
+from tests.harness.peers import varint
 
 FILE_BYTES = 64 << 10
 
@@ -38,31 +39,46 @@ def push(registries: Sequence[Node], tag: str, sizes: Sequence[int]) -> None:
         assert registry.registry("PUT", f"/v2/{REPOSITORY}/manifests/{tag}", body=manifest.encode(), headers={"Content-Type": OCI_MANIFEST}).status == 201
 
 
+def field(number: int, value: bytes) -> bytes:
+    return varint(number << 3 | 2) + varint(len(value)) + value
+
+
 @contextlib.contextmanager
 def running(registry: str) -> Iterator[Callable[[str], None]]:
-    """With an empty store. Yields a function that pulls a tag from that address."""
+    """Yields a function that pulls a tag from that address."""
+
+    def pull_tag(tag: str) -> None:
+        assert pull(f"bench.invalid/{REPOSITORY}:{tag}", "", ""), "containerd could not pull the image"
+
+    with serving(require_program("containerd"), "bench.invalid", f"http://{registry}", f"http://{registry}") as pull:
+        yield pull_tag
+
+
+@contextlib.contextmanager
+def serving(program: str, registry: str, mirror: str, server: str) -> Iterator[Callable[[str, str, str], bool]]:
+    """With an empty store. Yields a function that pulls an image with a user's password."""
 
     def call(method: str, message: bytes) -> bool:
         options = ["-si", "--noproxy", "*", "--http2-prior-knowledge", "--unix-socket", f"{root}/socket", "-H", "content-type: application/grpc"]
         command = ["curl", *options, "--data-binary", "@-", f"http://localhost/runtime.v1.ImageService/{method}"]
         return b"grpc-status: 0" in subprocess.run(command, input=len(message).to_bytes(5) + message, capture_output=True, check=False).stdout
 
-    def pull(tag: str) -> None:
-        name = f"bench.invalid/{REPOSITORY}:{tag}".encode()
-        assert call("PullImage", bytes([10, len(name) + 2, 10, len(name)]) + name), "containerd could not pull the image"
+    def pull(image: str, user: str, password: str) -> bool:
+        secret = field(2, field(1, user.encode()) + field(2, password.encode())) if user else b""
+        return call("PullImage", field(1, field(1, image.encode())) + secret)
 
     with tempfile.TemporaryDirectory() as root:
-        Path(root, "bench.invalid").mkdir()
-        Path(root, "bench.invalid/hosts.toml").write_text(f'server = "http://{registry}"\n[host."http://{registry}"]\n', encoding="ascii")
+        Path(root, registry).mkdir()
+        Path(root, registry, "hosts.toml").write_text(f'server = "{server}"\n[host."{mirror}"]\n', encoding="ascii")
         settings = f"""version = 2
-            disabled_plugins = ["io.containerd.internal.v1.opt"]
+            disabled_plugins = ["io.containerd.internal.v1.opt", "io.containerd.nri.v1.nri"]
             [plugins."io.containerd.grpc.v1.cri"]
             registry.config_path = "{root}"
             cni.conf_dir = "{root}/cni"
             """
         Path(root, "config").write_text(settings, encoding="ascii")
         paths = [f"--{option}={root}/{name}" for option, name in {"config": "config", "root": "data", "state": "state", "address": "socket"}.items()]
-        with subprocess.Popen([require_program("containerd"), *paths], stderr=subprocess.DEVNULL) as process:
+        with subprocess.Popen([program, *paths], stderr=subprocess.DEVNULL) as process:
             try:
                 wait_for(lambda: call("ListImages", b""), 60, "containerd responds")
                 yield pull

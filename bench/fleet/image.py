@@ -20,15 +20,21 @@ def push(node: Node, tag: str, sizes: Sequence[int]) -> list[str]:
     return node.push_image(REPOSITORY, tag, [random_bytes(size, f"{tag}/{index}") for index, size in enumerate(sizes)])[1]
 
 
-def pull(host: str, port: int, tag: str, repository: str = REPOSITORY, first_layers: list[float] | None = None) -> float:
+def pull(host: str, port: int, tag: str, repository: str = REPOSITORY, first_layers: list[float] | None = None, login: Callable[[], dict[str, str]] = dict) -> float:
     """Verifies every blob and retries nothing. Returns the seconds that it took, and adds the first layer's to `first_layers`."""
     start = time.monotonic()
+    headers = {"Accept": ACCEPT}
     idle: list[http.client.HTTPConnection] = []
 
     def send(method: str, path: str, consume: Callable[[bytes], None]) -> http.client.HTTPResponse:
         connection = idle.pop()
-        connection.request(method, f"/v2/{repository}/{path}", headers={"Accept": ACCEPT})
+        connection.request(method, f"/v2/{repository}/{path}", headers=headers)
         with connection.getresponse() as response:
+            if response.status == 401 and "Authorization" not in headers and (secret := login()):
+                headers.update(secret)
+                response.read()
+                idle.append(connection)
+                return send(method, path, consume)
             assert response.status == 200, (response.status, path)
             while data := response.read1(1 << 18):
                 consume(data)

@@ -23,6 +23,7 @@ from bench.suites import (
     swarm,
     tracker,
     uploads,
+    teams,
 )
 
 BENCHMARKS: dict[str, Benchmark] = {
@@ -86,6 +87,8 @@ BENCHMARKS: dict[str, Benchmark] = {
     **{f"fast/{scenario.name}": partial(fast.limited, scenario) for scenario in fast.SCENARIOS},
     "fast/unpack": fast.unpack,
     "fast/costs": fast.costs,
+    "teams/push_cpu": teams.push_cpu,
+    "teams/pull_secrets": teams.pull_secrets,
     "aged/costs": aged.costs,
     "aged/backup": aged.backup,
     "aged/replace_blobs": aged.replace_blobs,

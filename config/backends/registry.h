@@ -23,6 +23,8 @@ struct RegistryBackend {
   Secret identity_token = {};
   std::string credential_helper = {};
   std::vector<std::string> realms = {};  // token servers in other domains that may get the credentials
+  bool passthrough = false;
+  bool is_mirror = false;  // made for registry.mirrors, and so without an account
   friend bool operator==(const RegistryBackend&, const RegistryBackend&) = default;
 };
 
@@ -37,6 +39,7 @@ void fields(Is<RegistryBackend> auto& registry, const auto& each) {
   each("security.basic.identitytoken", registry.identity_token);
   each("security.credsStore", registry.credential_helper);
   each("security.realms", registry.realms);
+  each("security.passthrough", registry.passthrough);
   each("security.tls.ca", registry.ca);
   each("security.tls.cas", registry.cas);
   each("security.tls.name", registry.tls_name);

@@ -84,6 +84,8 @@ runtime:
   # Registries that the nodes cache and the workers pull through the agent, such as [docker.io, ghcr.io, quay.io].
   # With "*", workers try the agent for all others too.
   registries: []
+  # Also serve their private images, to pods whose own pull secret the registry accepts.
+  pullSecrets: false
   # The key of a taint that new workers start with. It is removed when the worker's mirror is ready.
   startupTaint: ""
   # Restore the workers' files at uninstallation. Set it to false if you apply the output of `helm template`.

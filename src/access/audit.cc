@@ -75,11 +75,12 @@ std::shared_ptr<http::AuditEntry> Audit::entry(config::Access::Audit settings, c
       {"time", std::chrono::duration_cast<std::chrono::milliseconds>(system_clock().wall().time_since_epoch()).count()},
       {"node", node_},
       {"request", head.trace_id},
-      {"who", caller.subject},
+      {"who", caller.name()},
       {"by", caller.proof},
       {"from", clipped(source.address)},
       {"method", clipped(head.method_name)},
       {"path", clipped(head.path)}};
+  if (const auto groups = Subject::parse(caller.subject).groups; !groups.empty()) fields["groups"] = groups;
   if (!source.agent.empty()) fields["via"] = source.agent;
   if (!caller.tried.empty()) fields["tried"] = caller.tried;
   if (need.who == http::Need::Who::kRight) {

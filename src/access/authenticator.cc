@@ -1,8 +1,11 @@
 #include "src/access/authenticator.h"
 
 #include <algorithm>
+#include <nlohmann/json.hpp>
 
 #include "src/core/base64.h"
+#include "src/core/digest.h"
+#include "src/core/json_text.h"
 #include "src/net/identity.h"
 
 namespace kraken::access {
@@ -50,6 +53,7 @@ net::Task<Caller> Authenticator::by_password(std::string login, Source source) {
   const auto colon = std::min(login.find(':'), login.size());
   const std::string user = login.substr(0, colon);
   const std::string password = login.substr(std::min(colon + 1, login.size()));
+  if (auto robot = by_robot_secret(password)) co_return *std::move(robot);
   if (issuers_.is_theirs(password)) co_return co_await by_issuer(password, seconds::zero());
 
   const auto now = [] { return system_clock().monotonic(); };
@@ -80,6 +84,28 @@ net::Task<Caller> Authenticator::by_password(std::string login, Source source) {
   co_return caller;
 }
 
+std::optional<Caller> Authenticator::by_robot_secret(std::string_view secret) {
+  if (!secret.starts_with(Robots::kSecretPrefix)) return std::nullopt;
+  std::string hash = Digest::of(secret).hex();
+  auto subject = robots_.use(hash, system_clock().wall());
+  if (subject) return Caller{.subject = *std::move(subject), .proof = "password", .robot_secret = std::move(hash)};
+  // A user's password may start alike.
+  if (secret.size() != Robots::kSecretPrefix.size() + hash.size()) return std::nullopt;
+  return rejected("password", subject.error().detail);
+}
+
+bool Authenticator::is_own(const std::string& authorization, bool by_user_name) const {
+  http::RequestHead head;
+  head.headers.set("Authorization", authorization);
+  const std::string login = from_base64(credentials(head, "Basic")).value_or("");
+  const std::string secret =
+      login.empty() ? std::string(credentials(head, "Bearer")) : login.substr(login.find(':') + 1);
+  if (secret.starts_with(Robots::kSecretPrefix) ||
+      text_at(unverified_claims(secret), "iss").starts_with(net::kClusterScheme))
+    return true;
+  return by_user_name && (issuers_.is_theirs(secret) || !passwords_.mark_of(login.substr(0, login.find(':'))).empty());
+}
+
 net::Task<Caller> Authenticator::by_issuer(std::string text, seconds grace) {
   auto token = co_await issuers_.read(std::move(text), system_clock().wall(), grace);
   if (!token && token.error().code != Code::kDenied) co_return std::unexpected(std::move(token).error());
@@ -88,8 +114,11 @@ net::Task<Caller> Authenticator::by_issuer(std::string text, seconds grace) {
 }
 
 /// A node's token is only as good as the credentials that were exchanged for it.
-Caller Authenticator::by_token(Result<Token> token) const {
+Caller Authenticator::by_token(Result<Token> token) {
   if (!token) return rejected("token", std::move(token).error().detail);
+  if (token->subject.starts_with(kRobotPrefix))
+    if (const auto robot = robots_.use(token->mark, system_clock().wall()); !robot)
+      return rejected("token", robot.error().detail);
   if (token->subject.starts_with(kUserPrefix)) {
     if (token->mark != passwords_.mark_of(token->subject.substr(kUserPrefix.size())))
       return rejected("token", "the password has changed since the token was issued; log in again");
@@ -102,6 +131,7 @@ Caller Authenticator::by_token(Result<Token> token) const {
 net::Task<Caller> Authenticator::identify(const http::RequestHead& head, const http::Way& way, Source source,
                                           bool continues) {
   if (const std::string_view text = credentials(head, "Bearer"); !text.empty()) {
+    if (auto robot = by_robot_secret(text)) co_return *std::move(robot);
     const WallTime now = system_clock().wall();
     const seconds grace = continues ? kUploadGrace : seconds::zero();
     // The caches come first, because decoding a token costs a third of a request.

@@ -10,6 +10,7 @@
 #include "src/access/guesses.h"
 #include "src/access/issuers.h"
 #include "src/access/passwords.h"
+#include "src/access/robots.h"
 #include "src/access/subject.h"
 #include "src/access/tokens.h"
 
@@ -22,7 +23,9 @@ struct Caller {
   std::string failure = {};                   // why the credentials were rejected
   std::string tried = {};                     // the user name of a wrong password
   std::chrono::seconds wait{};                // until the address may try another password
+  std::string robot_secret = {};              // its hash
 
+  std::string name() const { return subject.substr(0, subject.find(' ')); }
   bool is_limited() const { return token && token->is_limited; }
 };
 
@@ -47,18 +50,27 @@ class Authenticator {
   /// The subject of a node of this cluster is "node:<label>".
   Caller by_certificate(const http::Way& way) const;
 
+  /// Whether an Authorization header holds one of this cluster's tokens or, with `by_user_name`, names one of its
+  /// users.
+  bool is_own(const std::string& authorization, bool by_user_name) const;
+
   Passwords& passwords() { return passwords_; }
+  Robots& robots() { return robots_; }
+  const Robots& robots() const { return robots_; }
   Issuers& issuers() { return issuers_; }
   const Tokens& tokens() const { return tokens_; }
 
  private:
   net::Task<Caller> by_issuer(std::string text, std::chrono::seconds grace);
-  Caller by_token(Result<Token> token) const;
+  Caller by_token(Result<Token> token);
+  /// None if it is no robot's secret. It cannot be guessed, so it needs no throttling.
+  std::optional<Caller> by_robot_secret(std::string_view secret);
 
   const std::shared_ptr<const net::Certificates> certificates_;
   const Tokens tokens_;
   Passwords passwords_;
   Issuers issuers_;
+  Robots robots_;
   Guesses guesses_;
   Guesses relayed_guesses_;  // per agent, because a compromised one could invent client addresses
 };

@@ -12,7 +12,6 @@ namespace {
 using nlohmann::json;
 
 constexpr std::size_t kNameMax = 255;
-constexpr std::size_t kGroupsMax = 64;
 
 /// `name` is a top-level claim or, with a leading slash, a JSON pointer. A missing claim is null.
 json claim_at(const json& claims, const std::string& name) try {
@@ -57,13 +56,13 @@ Result<std::string> subject_of_claims(const config::Issuer& issuer, const json& 
   const std::string user = name_in(claim_at(claims, issuer.user));
   if (user.empty()) return fail(Code::kDenied, "token claim \"{}\" is missing or is not a valid username", issuer.user);
 
-  std::string subject = subject_prefix(issuer) + escape_claim(user);
-  if (issuer.groups.empty()) return subject;
-  std::size_t count = 0;
+  Subject subject{subject_prefix(issuer) + escape_claim(user)};
+  if (issuer.groups.empty()) return subject.str();
   for (const json& group : as_list(claim_at(claims, issuer.groups)))
     for (const std::string& local : local_groups(issuer, name_in(group)))
-      if (++count <= kGroupsMax) subject += " group:" + escape_name(local);
-  return subject;
+      subject.groups.push_back("group:" + escape_name(local));
+  if (claim_at(claims, "_claim_names").contains(issuer.groups)) subject.groups.emplace_back(kGroupsOmitted);
+  return subject.str();
 }
 
 }  // namespace kraken::access

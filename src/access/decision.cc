@@ -36,13 +36,21 @@ bool is_cross_site(const RequestHead& head) {
   return !origin.empty() && !origin.ends_with("://" + host_of(head));
 }
 
+Denial lacks(const Caller& caller, const std::string& permission) {
+  Denial denial{403, caller.name() + " does not have " + permission};
+  if (caller.subject.ends_with(kGroupsOmitted))
+    denial.message +=
+        "; the issuer left the groups out of the token because they are too many (_claim_names), so have it send only "
+        "those assigned to this application";
+  return denial;
+}
+
 std::optional<Denial> decide_repository(const Rules& rules, const Caller& caller, const RequestHead& head,
                                         const Need& need) {
   const std::string_view repository = repository_in(head, need);
   if (!rules.allow(caller.subject, need.verb, repository)) {
     if (caller.subject == kAnyone) return Denial{401, "authentication required: anonymous access is not allowed"};
-    return Denial{403, fmt::format("{} does not have {} permission on {}", caller.subject, name_of(need.verb),
-                                   repository.substr(0, 255))};
+    return lacks(caller, fmt::format("{} permission on {}", name_of(need.verb), repository.substr(0, 255)));
   }
   // The console leaves a login in the browser, and POST is the one write that needs no CORS preflight.
   if (head.method == http::Method::kPost && is_cross_site(head))
@@ -84,10 +92,12 @@ std::optional<Denial> decide(const Rules& rules, const Caller& caller, const Req
       if (caller.subject.starts_with("agent:")) return std::nullopt;
       [[fallthrough]];
     case kNode:
+    case kTeamAdmin:
     case kUndeclared:
       if (is_anonymous) return Denial{401, "authentication required; log in as an administrator"};
-      if (!rules.allow_everywhere(caller.subject, Verb::kAdmin))
-        return Denial{403, caller.subject + " does not have admin permission"};
+      if (need.who == kTeamAdmin ? !rules.allow_somewhere(caller.subject, Verb::kAdmin)
+                                 : !rules.allow_everywhere(caller.subject, Verb::kAdmin))
+        return lacks(caller, "admin permission");
       if (is_cross_site(head)) return Denial{403, "cross-site requests are not allowed"};
       break;
   }

@@ -4,6 +4,7 @@
 
 #include "config/issuers.h"
 #include "src/base/log.h"
+#include "src/core/agent_policy.h"
 #include "src/core/base64.h"
 #include "src/core/names.h"
 #include "src/registry/answers.h"
@@ -32,6 +33,7 @@ bool is_read(const RequestHead& head) {
 /// Logins, announces, heartbeats and copies between nodes change nothing that is worth a line.
 bool is_audited(const RequestHead& head, const Need& need, bool by_node) {
   if (is_read(head) || need == Need::an_agent()) return false;
+  if (need == Need::right(Verb::kPull)) return head.path.ends_with("/prefetch");
   if (need == Need::a_name()) return head.path.starts_with("/preheat");
   if (need == Need::nothing()) return head.path != "/token";
   const bool is_internal =
@@ -54,15 +56,6 @@ Caller read_caller(const RequestHead& head) {
   if (const auto scopes = head.headers.get(kScopeHeader))
     caller.token.emplace().scopes = parse_scopes({*scopes}).value_or(std::vector<Scope>());
   return caller;
-}
-
-void restrict_to(RequestHead& head, std::shared_ptr<const Rules> rules, Caller caller) {
-  head.subject = caller.subject;
-  head.permits = [rules = std::move(rules), caller = std::move(caller)](Verb verb, std::string_view repository) {
-    const auto& token = caller.token;
-    const bool is_in_scope = !token || (verb == Verb::kList && token->lists_catalog) || token->covers(verb, repository);
-    return is_in_scope && rules->allow(caller.subject, verb, repository);
-  };
 }
 
 Result<Htpasswd> read_users(const config::Access& access) {
@@ -135,6 +128,7 @@ Result<Gate::Policy> Gate::make_policy(const config::Access& access) const {
   all.insert(all.end(), directory_.rules().begin(), directory_.rules().end());
   if (all.empty() && !directory_.has_only_rules()) all = rules_without_any();
   KR_TRY(Rules rules, Rules::make(std::move(all), directory_.groups(), access.issuers));
+  rules.own_rules_of = std::bind_front(&Robots::rules_of, &authenticator_.robots());
   return Policy{.config = access, .rules = std::move(rules), .shared_state = directory_.state()};
 }
 
@@ -184,7 +178,13 @@ bool Gate::is_in_users_file(const std::string& user) const {
 }
 
 Explanation Gate::explain(const std::string& subject, Verb verb, const std::string& repository) const {
-  return access::explain(policy()->rules, subject, verb, repository);
+  const auto own = authenticator_.robots().rules_of(subject);
+  const auto current = policy();
+  Caller caller{.subject = subject};
+  vet(caller, current->rules);
+  if (!caller.failure.empty()) return {.is_allowed = false, .lines = {"no: " + caller.failure}};
+  return access::explain(own && current->rules.find(subject, verb, repository) == nullptr ? *own : current->rules,
+                         subject, verb, repository);
 }
 
 std::string Gate::users_problem() const {
@@ -205,6 +205,49 @@ Realm Gate::realm(const Policy& policy) {
   return {policy.config.realm, tokens().service()};
 }
 
+bool Gate::has_issuer_groups(std::string_view subject) const {
+  return std::ranges::any_of(issuers(), [&](const config::Issuer& one) {
+    return !one.groups.empty() && subject.starts_with(subject_prefix(one));
+  });
+}
+
+bool Gate::knows(const std::string& subject) {
+  if (subject.starts_with(kRobotPrefix)) return robots().rules_of(subject) != nullptr;
+  return !authenticator_.passwords().mark_of(subject.substr(subject.find(':') + 1)).empty() ||
+         std::ranges::any_of(issuers(),
+                             [&](const config::Issuer& one) { return subject.starts_with(subject_prefix(one)); });
+}
+
+void Gate::set_disabled(const std::string& subject, bool is_disabled) {
+  const std::scoped_lock lock(mutex_);
+  disabled_.erase(subject);
+  if (is_disabled) disabled_.insert(subject);
+}
+
+void Gate::vet(Caller& caller, const Rules& rules) const {
+  constexpr std::size_t kSubjectBytesMax = 6000;  // it must fit in a token and a header
+  const Subject subject = rules.narrowed(Subject::parse(caller.subject));
+  caller.subject = subject.str();
+  if (caller.subject.size() > kSubjectBytesMax)
+    caller.failure = fmt::format("the names of the {} groups that give {} permissions exceed {} bytes",
+                                 subject.groups.size(), subject.name, kSubjectBytesMax);
+  const std::scoped_lock lock(mutex_);
+  if (disabled_.contains(subject.name)) caller.failure = subject.name + " is disabled";
+}
+
+void Gate::restrict_to(RequestHead& head, std::shared_ptr<const Rules> rules, Caller caller) const {
+  head.subject = caller.name();
+  const bool checks_secrets = head.subject.starts_with("agent:") && head.headers.has(kPassthroughHeader);
+  head.permits = [this, checks_secrets, rules = std::move(rules), caller = std::move(caller)](
+                     Verb verb, std::string_view repository) {
+    const auto& token = caller.token;
+    if (token && !(verb == Verb::kList && token->lists_catalog) && !token->covers(verb, repository)) return false;
+    if (verb == Verb::kAdmin) return rules->administers(caller.subject, repository);
+    const bool is_exempt = verb == Verb::kDelete || (verb == Verb::kPull && checks_secrets);
+    return rules->allow(caller.subject, verb, repository) && (is_exempt || !needs_pull_secret(repository));
+  };
+}
+
 net::Task<http::Guard::Verdict> Gate::judge(RequestHead& head, const http::Way& way, Need need, Source source) {
   auto current = policy();
   Caller caller = authenticator_.by_certificate(way);
@@ -220,6 +263,7 @@ net::Task<http::Guard::Verdict> Gate::judge(RequestHead& head, const http::Way& 
     if (current->shared_state.empty()) co_return not_loaded();
     KR_CO_TRY(caller, co_await authenticator_.identify(head, way, source, need.goes_on));
     current = policy();  // hashing a password takes a while
+    vet(caller, current->rules);
     if (const auto denial = decide(current->rules, caller, head, need))
       verdict.refusal = response_to(*denial, head, way, need, realm(*current));
   }
@@ -258,6 +302,7 @@ net::Task<Gate::Login> Gate::log_in(const RequestHead& head, std::string login, 
     KR_CO_TRY(caller, co_await authenticator_.by_password(std::move(login), source));
   }
   const auto current = policy();
+  vet(caller, current->rules);
   if (const auto denial = decide(current->rules, caller, head, Need::nothing())) {
     http::Answer refusal = denial->status == 401 ? registry::refuse(401, "UNAUTHORIZED", denial->message)
                                                  : response_to(*denial, head, {}, Need::nothing(), {});
@@ -280,6 +325,7 @@ net::Task<Gate::Login> Gate::log_in(const RequestHead& head, std::string login, 
       .subject = caller.subject, .mark = {}, .scopes = std::move(asked), .until = system_clock().wall() + kTokenLasts};
   if (const auto colon = caller.subject.find(':'); colon != std::string::npos)
     token.mark = authenticator_.passwords().mark_of(caller.subject.substr(colon + 1));
+  if (!caller.robot_secret.empty()) token.mark = caller.robot_secret;
   if (caller.token) {
     token.until = std::min(token.until, caller.token->until);
     token.lists_catalog = caller.token->lists_catalog;

@@ -4,6 +4,7 @@
 
 #include <memory>
 #include <mutex>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -45,6 +46,17 @@ class Gate final : public http::Guard {
   net::Task<Login> log_in(const http::RequestHead& head, std::string login, std::vector<Scope> asked,
                           std::string agent = {});
   const Tokens& tokens() const { return authenticator_.tokens(); }
+  Robots& robots() { return authenticator_.robots(); }
+  const Authenticator& authenticator() const { return authenticator_; }
+  std::vector<config::Issuer> issuers() const { return policy()->config.issuers; }
+  /// Whether the subject gets groups from its issuer.
+  bool has_issuer_groups(std::string_view subject) const;
+  /// Whether the subject has a password, a robot token or an issuer.
+  bool knows(const std::string& subject);
+  void set_disabled(const std::string& subject, bool is_disabled);
+  /// Whether a repository needs a pull secret, so that only agents which check those may read it. Set before the first
+  /// request.
+  std::function<bool(std::string_view repository)> needs_pull_secret = [](std::string_view) { return false; };
 
   /// Applies the configuration. An error changes nothing. Blocks.
   Result<> take(const config::Access& access);
@@ -78,6 +90,9 @@ class Gate final : public http::Guard {
   Result<Policy> make_policy(const config::Access& access) const;
   void publish(Policy policy);
   Realm realm(const Policy& policy);
+  /// Drops unused groups, and rejects a disabled subject.
+  void vet(Caller& caller, const Rules& rules) const;
+  void restrict_to(http::RequestHead& head, std::shared_ptr<const Rules> rules, Caller caller) const;
 
   const std::shared_ptr<const net::Certificates> certificates_;
   Authenticator authenticator_;
@@ -90,6 +105,7 @@ class Gate final : public http::Guard {
 
   mutable std::mutex mutex_;
   std::shared_ptr<const Policy> policy_;
+  std::set<std::string> disabled_;
 };
 
 }  // namespace kraken::access

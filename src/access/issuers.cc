@@ -145,7 +145,8 @@ Issuers::Desk Issuers::desk() const {
 
 net::Task<Token> Issuers::read(std::string text, WallTime now, seconds grace) {
   const auto in_time = [&](Token token) -> Result<Token> {
-    if (now > token.until + kSkew + grace) return denied("the token has expired");
+    if (now > token.until + kSkew + grace)
+      return denied("the token has expired; get a new one, for example with `kraken login --sso`");
     return token;
   };
   std::string key = key_of(text);

@@ -125,6 +125,31 @@ const config::AccessRule* Rules::find(std::string_view subject, Verb verb, std::
   return nullptr;
 }
 
+bool Rules::allow(std::string_view subject, Verb verb, std::string_view repository) const {
+  if (find(subject, verb, repository) != nullptr) return true;
+  const auto own = own_rules_of(subject);
+  return own && own->allow(subject, verb, repository);
+}
+
+bool is_delegable(std::string_view pattern) {
+  return pattern == "**" || (pattern.ends_with("/**") && pattern.find('*') == pattern.size() - 2);
+}
+
+bool Rules::administers(std::string_view subject, std::string_view pattern) const {
+  if (!pattern.contains('*')) return allow(subject, Verb::kAdmin, pattern);
+  return std::ranges::any_of(patterns(subject, Verb::kAdmin), [&](std::string_view own) {
+    return is_delegable(own) && pattern.starts_with(own.substr(0, own.size() - 2));
+  });
+}
+
+Subject Rules::narrowed(Subject subject) const {
+  std::set<std::string> seen;
+  std::erase_if(subject.groups, [&](const std::string& group) {
+    return (!by_name_.contains(group) && group != kGroupsOmitted) || !seen.insert(group).second;
+  });
+  return subject;
+}
+
 std::vector<std::string> Rules::patterns(std::string_view subject, Verb verb) const {
   std::set<std::size_t> rules;
   for (const Grantee* grantee : grantees_of(subject))
@@ -132,6 +157,7 @@ std::vector<std::string> Rules::patterns(std::string_view subject, Verb verb) co
       for (const Grant& grant : grants)
         if ((grant.verbs & bit(verb)) != 0) rules.insert(grant.rule);
   std::vector<std::string> out;
+  if (const auto own = own_rules_of(subject)) out = own->patterns(subject, verb);
   for (const std::size_t rule : rules) std::ranges::copy(rules_[rule].repositories, std::back_inserter(out));
   return out;
 }

@@ -4,6 +4,7 @@
 
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -25,6 +26,9 @@ using Groups = std::map<std::string, std::vector<std::string>, std::less<>>;
 /// What counts where there are no rules: whoever logs in may push and overwrite, agents may pull.
 std::vector<config::AccessRule> rules_without_any();
 
+/// Whether the pattern is "**" or "PREFIX/**", so that it contains exactly the patterns that start like it.
+bool is_delegable(std::string_view pattern);
+
 class Rules {
  public:
   /// None: nobody has a right.
@@ -33,9 +37,11 @@ class Rules {
 
   /// A rule that lets `subject` do that, or null. `repository` may be http::kEveryRepository.
   const config::AccessRule* find(std::string_view subject, http::Verb verb, std::string_view repository) const;
-  bool allow(std::string_view subject, http::Verb verb, std::string_view repository) const {
-    return find(subject, verb, repository) != nullptr;
-  }
+  bool allow(std::string_view subject, http::Verb verb, std::string_view repository) const;
+  /// Whether it has `admin` on every repository that the pattern or name can match.
+  bool administers(std::string_view subject, std::string_view pattern) const;
+  /// Without the groups that no rule names.
+  Subject narrowed(Subject subject) const;
   /// Whether there is a repository with which it may do that.
   bool allow_somewhere(std::string_view subject, http::Verb verb) const;
   /// Whether it may do so with all there is, named or not: "**".
@@ -47,6 +53,11 @@ class Rules {
   /// Whether the rule's `to` covers it.
   bool applies(const config::AccessRule& rule, std::string_view subject) const;
   const std::vector<config::AccessRule>& all() const { return rules_; }
+
+  /// Further rules of one subject, or null. `find` does not consult them.
+  std::function<std::shared_ptr<const Rules>(std::string_view subject)> own_rules_of = [](std::string_view) {
+    return nullptr;
+  };
 
  private:
   struct Grant {

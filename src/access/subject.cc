@@ -1,6 +1,7 @@
 #include "src/access/subject.h"
 
 #include <charconv>
+#include <ranges>
 
 namespace kraken::access {
 namespace {
@@ -15,6 +16,15 @@ bool starts_with_escape(std::string_view text) {
 }
 
 }  // namespace
+
+Subject Subject::parse(std::string_view text) {
+  Subject subject;
+  for (const auto word : std::views::split(text, ' '))
+    (subject.name.empty() ? subject.name : subject.groups.emplace_back()) = std::string_view(word);
+  return subject;
+}
+
+std::string Subject::str() const { return groups.empty() ? name : fmt::format("{} {}", name, fmt::join(groups, " ")); }
 
 std::string subject_prefix(const config::Issuer& issuer) { return fmt::format("user:{}/", issuer.issuer); }
 

@@ -12,6 +12,18 @@ namespace kraken::access {
 /// The subject of a caller without credentials.
 inline constexpr std::string_view kAnyone = "anyone";
 
+inline constexpr std::string_view kRobotPrefix = "robot:";
+/// In place of the groups, if the issuer left them out of the token.
+inline constexpr std::string_view kGroupsOmitted = "groups:omitted";
+
+struct Subject {
+  std::string name;
+  std::vector<std::string> groups = {};
+
+  static Subject parse(std::string_view text);
+  std::string str() const;
+};
+
 /// "user:<issuer>/"
 std::string subject_prefix(const config::Issuer& issuer);
 

@@ -50,6 +50,18 @@ net::Task<> answer_token(Exchange& exchange, Gate& gate) {
   co_return co_await registry::send(exchange, answer ? *std::move(answer) : registry::answer_of(answer.error(), {}));
 }
 
+net::Task<> describe_sso(Exchange& exchange, const Gate& gate) {
+  for (const config::Issuer& issuer : gate.issuers()) {
+    if (issuer.client_id.empty()) continue;
+    const nlohmann::json body{
+        {"issuer", issuer.issuer},
+        {"client_id", issuer.client_id},
+        {"scopes", issuer.scopes.empty() ? "openid profile email offline_access" : issuer.scopes}};
+    return exchange.reply(200, {{"Content-Type", "application/json"}}, body.dump() + "\n");
+  }
+  return exchange.reply(404);
+}
+
 }  // namespace
 
 net::Task<http::Answer> issue_token(Gate& gate, const http::RequestHead& head, std::string form, std::string agent) {
@@ -76,6 +88,8 @@ net::Task<http::Answer> issue_token(Gate& gate, const http::RequestHead& head, s
 }
 
 void add_token_route(http::Router& router, std::shared_ptr<Gate> gate) {
+  router.add(http::Method::kGet, "/sso", http::Need::nothing(),
+             [gate](Exchange& exchange) { return describe_sso(exchange, *gate); });
   for (const auto method : {http::Method::kGet, http::Method::kPost})
     router.add(method, "/token", http::Need::nothing(),
                [gate](Exchange& exchange) { return answer_token(exchange, *gate); });

@@ -35,6 +35,11 @@ json object_in(std::string_view part) {
 
 }  // namespace
 
+json unverified_claims(std::string_view token) {
+  token.remove_prefix(token.find('.') + 1);
+  return object_in(token.substr(0, token.find('.')));
+}
+
 std::vector<Scope> scopes_in(const json& claims) {
   std::vector<Scope> out;
   const auto access = claims.find("access");

@@ -28,6 +28,8 @@ struct Scope {
 /// Of the values of `scope`, each one or several with blanks between; what is none of ours is left out. kTooLarge
 /// beyond 32.
 Result<std::vector<Scope>> parse_scopes(const std::vector<std::string>& values);
+/// An empty object if the text is no JWT.
+nlohmann::json unverified_claims(std::string_view token);
 /// Those of a token's claim `access`, as docker's registries know it.
 std::vector<Scope> scopes_in(const nlohmann::json& claims);
 /// Whether that claim has the scope "registry:catalog".
@@ -39,7 +41,7 @@ std::string_view action_for(http::Verb verb);
 
 struct Token {
   std::string subject;  // as rules name it
-  std::string mark;     // Passwords::mark_of
+  std::string mark;     // Passwords::mark_of, or the hash of a robot's secret
   std::vector<Scope> scopes;
   WallTime until;
   bool is_limited = true;     // to its scopes

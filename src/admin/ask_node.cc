@@ -38,12 +38,14 @@ net::Task<std::string> fetch_from_node(http::Client& client, ring::Addresses add
 }
 
 net::Task<std::string> fetch_from_agent(http::Client& client, AgentSeen agent, std::string target,
-                                        std::size_t bytes_max) {
+                                        std::size_t bytes_max, std::optional<std::string> posted) {
   if (agent.port == 0) co_return fail(Code::kUnsupported, "the agent is too old to report its transfers; upgrade it");
   http::ClientRequest request;
   request.host = agent.address;
   request.port = agent.port;
   request.target = std::move(target);
+  request.method = posted ? http::Method::kPost : http::Method::kGet;
+  request.body = posted.value_or("");
   request.servers = net::Servers::kNamedOrAgents;
   KR_CO_TRY(auto response, co_await client.send(std::move(request)));
   KR_CO_TRY(std::string body, co_await response.read_all(bytes_max));

@@ -13,7 +13,8 @@ struct Question {
   std::string target{};
   std::map<std::string, std::string> suffixes{};  // of the target, by label
   Duration timeout = kNodeTimeout;
-  bool with_leaving = false;  // also the nodes that were removed from the ring
+  bool with_leaving = false;                             // also the nodes that were removed from the ring
+  std::function<bool(const std::string& label)> only{};  // unset: all
 };
 
 template <class T>
@@ -42,6 +43,7 @@ net::Task<NodeAnswers<T>> ask_nodes(const StatusDeps& cluster, Question question
   requests.push_back(std::move(own));
   for (const StatusMember& node : cluster.members()) {
     if (node.label == cluster.self || (node.leaves && !question.with_leaving)) continue;
+    if (question.only && !question.only(node.label)) continue;
     labels.push_back(node.label);
     requests.push_back(ask_node<T>(*cluster.client, cluster.addresses, node.label, question.method,
                                    question.target + question.suffixes[node.label], question.timeout));
@@ -60,7 +62,7 @@ net::Task<NodeAnswers<T>> ask_nodes(const StatusDeps& cluster, Question question
 }
 
 net::Task<std::string> fetch_from_agent(http::Client& client, AgentSeen agent, std::string target,
-                                        std::size_t bytes_max);
+                                        std::size_t bytes_max, std::optional<std::string> posted = {});
 
 inline bool is_for_this_node(const http::Exchange& exchange) { return exchange.request().query("scope") == "node"; }
 

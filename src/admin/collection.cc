@@ -114,11 +114,7 @@ net::Task<void> show_blob(http::Exchange& exchange, const CollectionDeps& deps) 
   co_return co_await respond(exchange, explain(deps, std::move(name)));
 }
 
-net::Task<void> run_page(CollectionDeps deps, jobs::Run& run, std::vector<tasks::DueGarbage> due) {
-  if (!run.record.dry_run) {
-    const auto collect = [&](metadata::state::Task task) { return deps.blobs->collect({std::move(task)}); };
-    KR_CO_TRY(due, co_await tasks::collect_now(*deps.metadata, collect, std::move(due)));
-  }
+net::Task<void> report_page(jobs::Run& run, std::vector<tasks::DueGarbage> due) {
   for (const tasks::DueGarbage& one : due) {
     ++run.record.counts[one.goes ? "blobs" : "condemned"];
     if (!one.goes) continue;
@@ -128,8 +124,43 @@ net::Task<void> run_page(CollectionDeps deps, jobs::Run& run, std::vector<tasks:
   co_return run.check();  // only now, so that all deletions are reported
 }
 
+net::Task<void> collect_one(CollectionDeps deps, std::optional<Duration> grace, metadata::state::Task task) {
+  if (deps.metadata->pauses().deletion)
+    co_return fail(Code::kUnavailable, "a backup or restore has paused garbage collection");
+  co_return co_await deps.blobs->collect({std::move(task)}, grace);
+}
+
+net::Task<void> run_page(CollectionDeps deps, jobs::Run& run, std::vector<tasks::DueGarbage> due) {
+  if (!run.record.dry_run) {
+    KR_CO_TRY(due, co_await tasks::collect_now(*deps.metadata, std::bind_front(collect_one, deps, std::nullopt),
+                                               std::move(due)));
+  }
+  co_return co_await report_page(run, std::move(due));
+}
+
 net::Task<void> run_shard(CollectionDeps deps, jobs::Run& run, ShardId shard) {
-  return tasks::each_due(*deps.metadata, shard, std::bind_front(run_page, deps, std::ref(run)));
+  if (!run.record.dry_run) KR_CO_CHECK(co_await tasks::apply_hold(*deps.metadata, shard));
+  co_return co_await tasks::each_due(*deps.metadata, shard, std::bind_front(run_page, deps, std::ref(run)));
+}
+
+net::Task<void> free_space(CollectionDeps deps, RepositoryPattern pattern, jobs::Run& run) {
+  metadata::Client& client = *deps.metadata;
+  KR_CO_CHECK(co_await run.each_shard(client.shards(),
+                                      [&](jobs::Run&, ShardId shard) { return tasks::await_released(client, shard); }));
+  co_return co_await run.each_shard(client.shards(), [&](jobs::Run&, ShardId shard) {
+    return tasks::free_now(client, shard, pattern, std::bind_front(collect_one, deps, Duration()),
+                           std::bind_front(report_page, std::ref(run)));
+  });
+}
+
+net::Task<void> start_freeing(http::Exchange& exchange, const CollectionDeps& deps) {
+  KR_CO_CHECK(deps.metadata->require_version(metadata::state::ShortenHold::kWire.since, "freeing space at once"));
+  const std::string text = exchange.request().query("repositories").value_or("");
+  KR_CO_TRY(const auto pattern, RepositoryPattern::parse(text));
+  if (const std::string off = why_off(deps); !off.empty()) co_return fail(Code::kUnsupported, "{}", off);
+  const jobs::Record record{
+      .kind = "gc-free", .subject = text, .counts = {{"blobs", 0}, {"bytes", 0}, {"condemned", 0}}};
+  co_return co_await jobs::serve(exchange, *deps.runner, record, std::bind_front(free_space, deps, pattern));
 }
 
 net::Task<void> run_all(http::Exchange& exchange, const CollectionDeps& deps) {
@@ -149,6 +180,8 @@ void add_collection_routes(http::Router& router, CollectionDeps deps) {
              [shared](http::Exchange& exchange) { return respond(exchange, status(*shared)); });
   router.add(http::Method::kPost, "/gc", http::Need::a_node(),
              [shared](http::Exchange& exchange) { return run_all(exchange, *shared); });
+  router.add(http::Method::kPost, "/gc/free", http::Need::a_node(),
+             [shared](http::Exchange& exchange) { return start_freeing(exchange, *shared); });
   router.add(http::Method::kGet, "/gc/blobs/<digest>", http::Need::a_node(),
              [shared](http::Exchange& exchange) { return show_blob(exchange, *shared); });
 }

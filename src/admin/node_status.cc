@@ -233,6 +233,7 @@ NodeStatus describe(const StatusDeps& deps, const Condition& condition) {
   out.rollout = {membership.rollout.version, membership.rollout.next, membership.rollout.waits_for};
   out.hashring = {deps.max_replica, deps.hash};
   out.links = cut_links(out, *deps.groups, membership.cuts);
+  if (deps.pull_secrets) out.pull_secrets = deps.pull_secrets();
   add_condition(out, condition);
   add_backlogs(out, deps, condition);
   for (const group::PeerStatus& peer : deps.groups->peers())

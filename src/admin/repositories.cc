@@ -19,7 +19,10 @@ net::Task<void> reply(http::Exchange& exchange, const json& answer) {
 Result<std::string> name_in(const metadata::Client& metadata, const http::Exchange& exchange) {
   if (!metadata.collects())
     return fail(Code::kUnsupported, "this operation requires cluster version 2; run `kraken rollout finish`");
-  return exchange.request().query("name").value_or("");
+  std::string name = exchange.request().query("name").value_or("");
+  KR_TRY(const Repository repository, Repository::parse(name.substr(0, name.find_first_of(":@"))));
+  KR_CHECK(http::check_admin(exchange.request(), repository.str()));
+  return name;
 }
 
 Result<Repository> named(const metadata::Client& metadata, const http::Exchange& exchange) {
@@ -98,13 +101,13 @@ net::Task<void> undelete(http::Exchange& exchange, metadata::Client& metadata, m
 
 void add_repository_routes(http::Router& router, jobs::Runner& runner, metadata::Client& metadata,
                            metadata::ManifestReader read, tasks::PushLoad push_load) {
-  router.add(http::Method::kGet, "/repository", http::Need::a_node(),
+  router.add(http::Method::kGet, "/repository", http::Need::a_team_admin(),
              [&](http::Exchange& exchange) { return show(exchange, metadata); });
-  router.add(http::Method::kDelete, "/repository", http::Need::a_node(),
+  router.add(http::Method::kDelete, "/repository", http::Need::a_team_admin(),
              [&, push_load](http::Exchange& exchange) { return remove(exchange, runner, metadata, push_load); });
-  router.add(http::Method::kGet, "/deleted", http::Need::a_node(),
+  router.add(http::Method::kGet, "/deleted", http::Need::a_team_admin(),
              [&](http::Exchange& exchange) { return show_deleted(exchange, metadata); });
-  router.add(http::Method::kPost, "/deleted", http::Need::a_node(),
+  router.add(http::Method::kPost, "/deleted", http::Need::a_team_admin(),
              [&metadata, read](http::Exchange& exchange) { return undelete(exchange, metadata, read); });
 }
 

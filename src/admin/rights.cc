@@ -4,8 +4,10 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
+#include "http/request_info.h"
 #include "src/access/agent_names.h"
 #include "src/admin/ask_nodes.h"
+#include "src/admin/fleet.h"
 #include "src/metadata/settings.h"
 
 namespace kraken::admin {
@@ -118,6 +120,11 @@ net::Task<void> limit_revocation(Shared deps, std::string label, std::string res
 net::Task<void> revoke_certificate(http::Exchange& exchange, Shared deps) {
   const std::string key = asked(exchange, "key");
   const std::string name = asked(exchange, "name");
+  std::string warning;
+  if (key.empty() && name.starts_with("agent/")) {
+    KR_CO_TRY(const Fleet fleet, co_await list_fleet(*deps->cluster));
+    KR_CO_TRY(warning, fleet.check_revocation(name.substr(name.find('/') + 1)));
+  }
   const std::string role = name.substr(0, name.find('/'));
   const std::string label = name.substr(std::min(role.size() + 1, name.size()));
   bool is_known = true;
@@ -144,6 +151,7 @@ net::Task<void> revoke_certificate(http::Exchange& exchange, Shared deps) {
   KR_CO_TRY(json answer, co_await behind(deps, true));
   if (!is_known)
     answer["warning"] = fmt::format("no {} is registered as {}; check the name with `kraken status`", role, label);
+  if (!warning.empty()) answer["warning"] = warning;
   if (role == "node") std::erase(answer["behind"].get_ref<json::array_t&>(), json(label));
   co_return co_await say(exchange, answer);
 }
@@ -200,9 +208,15 @@ net::Task<void> change_group(http::Exchange& exchange, Shared deps, bool enters)
   KR_CO_CHECK(co_await put(deps, setting, enters ? std::optional(std::string()) : std::nullopt));
   KR_CO_TRY(json answer, co_await behind(deps));
   if (enters) warn_if_unknown(*deps, Directory::of(before), asked(exchange, "who"), answer);
-  if (!enters && std::ranges::none_of(before, [&](const auto& one) { return one.first == setting; }))
+  if (!enters && std::ranges::none_of(before, [&](const auto& one) { return one.first == setting; })) {
+    if (deps->gate->has_issuer_groups(asked(exchange, "who")))
+      co_return fail(
+          Code::kConflict,
+          "nothing was removed: the groups of {} come from its issuer; change them there, or run `kraken user disable`",
+          asked(exchange, "who"));
     answer["warning"] =
         fmt::format("{} was not in group:{}; nothing changed", asked(exchange, "who"), asked(exchange, "name"));
+  }
   co_return co_await say(exchange, answer);
 }
 
@@ -248,9 +262,13 @@ void take_out(std::vector<std::string>& from, const std::vector<std::string>& wh
 
 net::Task<void> grant(http::Exchange& exchange, Shared deps) {
   const config::AccessRule rule = rule_in(exchange);
-  if (std::ranges::count(rule.may, "admin") > 0 && rule.repositories.front() != "**")
-    co_return fail(Code::kInvalidArgument, "admin has no effect on a subset of repositories; grant it on '**'");
   KR_CO_TRY(const std::string name, Directory::rule(rule));
+  KR_CO_CHECK(http::check_admin(exchange.request(), rule.repositories.front()));
+  if (std::ranges::count(rule.may, "admin") > 0 && rule.repositories.front() != "**") {
+    if (!access::is_delegable(rule.repositories.front()))
+      co_return fail(Code::kInvalidArgument, "grant admin on 'PREFIX/**' or on '**'");
+    KR_CO_CHECK(deps->metadata->require_version(5, "granting admin on a pattern"));
+  }
   KR_CO_TRY(const Directory::Settings settings, co_await settings_of(deps));
   if (!Directory::of(settings).has_only_rules()) KR_CO_CHECK(co_await keep_defaults(deps));
   const auto change = [&rule](std::vector<std::string>& may) -> Result<> {
@@ -277,6 +295,7 @@ net::Task<void> revoke(http::Exchange& exchange, Shared deps) {
   const bool is_all = rule.may.empty();
   if (is_all) rule.may = {"list"};  // any, to name it by
   KR_CO_TRY(const std::string name, Directory::rule(rule));
+  KR_CO_CHECK(http::check_admin(exchange.request(), rule.repositories.front()));
   const auto change = [&](std::vector<std::string>& may) -> Result<> {
     if (may.empty())
       return fail(Code::kNotFound, "no rule found for {} on {}; `kraken grant` lists the rules", rule.to.front(),
@@ -322,7 +341,16 @@ net::Task<void> list(http::Exchange& exchange, Shared deps) {
   if (asked(exchange, "scope") == "node")
     co_return co_await respond(exchange, ready(RightsState{deps->gate->shared_state(), true}));
   KR_CO_TRY(const Directory::Settings settings, co_await settings_of(deps));
-  co_return co_await say(exchange, list_of(Directory::of(settings)));
+  json all = list_of(Directory::of(settings));
+  const auto is_foreign = [&](const std::string& pattern) {
+    return !may(exchange.request(), http::Verb::kAdmin, pattern);
+  };
+  if (is_foreign("**")) {
+    all["users"] = all["groups"] = json::array();
+    std::erase_if(all["rules"].get_ref<json::array_t&>(),
+                  [&](const json& rule) { return is_foreign(rule["repositories"]); });
+  }
+  co_return co_await say(exchange, all);
 }
 
 net::Task<void> explain(http::Exchange& exchange, Shared deps) {
@@ -331,12 +359,21 @@ net::Task<void> explain(http::Exchange& exchange, Shared deps) {
     co_return fail(Code::kInvalidArgument,
                    "unknown permission \"{:.20}\"; use list, pull, push, overwrite, delete or admin",
                    asked(exchange, "verb"));
-  const auto found = deps->gate->explain(asked(exchange, "as"), *verb, asked(exchange, "repository"));
+  KR_CO_CHECK(http::check_admin(exchange.request(), asked(exchange, "repository")));
+  auto found = deps->gate->explain(asked(exchange, "as"), *verb, asked(exchange, "repository"));
+  // The closest rule may be another team's.
+  if (!found.is_allowed && !may(exchange.request(), http::Verb::kAdmin, "**")) found.lines.resize(1);
   co_return co_await say(exchange, {{"allowed", found.is_allowed}, {"lines", found.lines}});
 }
 
 net::Task<void> nobody_is_asked() {
   co_return fail(Code::kUnsupported, "authentication is disabled; set `access.enabled: true`");
+}
+
+http::Handler with_gate(const RightsDeps& deps, net::Task<void> (*handler)(http::Exchange&, Shared)) {
+  return [shared = std::make_shared<const RightsDeps>(deps), handler](http::Exchange& exchange) {
+    return shared->gate == nullptr ? nobody_is_asked() : handler(exchange, shared);
+  };
 }
 
 }  // namespace
@@ -348,16 +385,22 @@ net::Task<Directory::Settings> rights_settings(metadata::Client& metadata, Read 
   co_return out;
 }
 
-void add_rights_routes(http::Router& router, RightsDeps deps) {
-  const auto shared = std::make_shared<const RightsDeps>(std::move(deps));
+void add_team_rights_routes(http::Router& router, RightsDeps deps) {
   const auto add = [&](http::Method method, const char* path, auto handler) {
-    router.add(method, path, http::Need::a_node(), [shared, handler](http::Exchange& exchange) {
-      return shared->gate == nullptr ? nobody_is_asked() : handler(exchange, shared);
-    });
+    router.add(method, path, http::Need::a_team_admin(), with_gate(deps, handler));
   };
   using enum http::Method;
   add(kGet, "/rights", list);
   add(kGet, "/rights/explain", explain);
+  add(kPut, "/rights/rules", grant);
+  add(kDelete, "/rights/rules", revoke);
+}
+
+void add_rights_routes(http::Router& router, RightsDeps deps) {
+  const auto add = [&](http::Method method, const char* path, auto handler) {
+    router.add(method, path, http::Need::a_node(), with_gate(deps, handler));
+  };
+  using enum http::Method;
   add(kGet, "/rights/revocations", list_revocations);
   add(kPut, "/rights/revocations", revoke_certificate);
   add(kPut, "/rights/users", put_user);
@@ -365,8 +408,6 @@ void add_rights_routes(http::Router& router, RightsDeps deps) {
   add(kPut, "/rights/groups", [](http::Exchange& exchange, Shared all) { return change_group(exchange, all, true); });
   add(kDelete, "/rights/groups",
       [](http::Exchange& exchange, Shared all) { return change_group(exchange, all, false); });
-  add(kPut, "/rights/rules", grant);
-  add(kDelete, "/rights/rules", revoke);
 }
 
 }  // namespace kraken::admin

@@ -32,6 +32,9 @@ struct RightsDeps {
   const StatusDeps* cluster = nullptr;
 };
 
+/// Those that a team's administrator may use too.
+void add_team_rights_routes(http::Router& router, RightsDeps deps);
+/// The others.
 void add_rights_routes(http::Router& router, RightsDeps deps);
 
 /// What stands behind them: the settings that access::Directory reads.

@@ -100,6 +100,7 @@ struct StatusDeps {
   std::function<SwarmSeen()> swarm;
   std::function<std::vector<AgentSeen>()> agents;  // by name
   std::function<std::size_t()> uploads; // in progress on this node
+  std::function<std::map<std::string, std::uint64_t>()> pull_secrets;  // checks by result; may be unset
   std::function<RepairStatus()> repair;
   std::function<Traffic()> traffic;     // of this node's own clients
   std::function<std::string()> backup;  // a JSON object about the whole cluster; unset: nothing

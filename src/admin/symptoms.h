@@ -16,6 +16,7 @@ struct AgentSeen {
   Duration heard{};                             // since then
   std::uint16_t port = 0;                       // of its API; 0: not known
   std::shared_ptr<const AgentHealth> health{};  // null: its release reports none
+  std::string identity{};                       // the label in its certificate
 };
 
 Problems symptoms_of(const Traffic& traffic);

@@ -8,6 +8,8 @@
 #include "http/client.h"
 #include "http/router.h"
 #include "http/server.h"
+#include "src/agent/access/joining.h"
+#include "src/agent/access/policy.h"
 #include "src/agent/health_watch.h"
 #include "src/agent/names/aliases.h"
 #include "src/agent/api.h"
@@ -39,6 +41,7 @@
 #include "src/net/scope.h"
 #include "src/core/zone.h"
 #include "src/registry/answers.h"
+#include "src/registry/blocked.h"
 #include "src/registry/registry.h"
 
 namespace kraken::agent {
@@ -69,6 +72,7 @@ constexpr const char* kAliasesName = "_sha512";
 constexpr const char* kMirrorsName = "_mirrors";
 constexpr const char* kPeerAccessName = "_access";
 constexpr const char* kTrustName = "_trust";
+constexpr const char* kPolicyName = "_policy";
 
 Result<std::unique_ptr<Hosts>> hosts_of(const config::AgentConfig::Hosts& own, const config::Cluster& cluster, std::uint16_t port, const std::shared_ptr<KnownNodes>& known) {
   std::vector<net::HostPort> fixed;
@@ -128,7 +132,7 @@ p2p::SchedulerOptions peer_options(const config::AgentConfig& config, net::OwnAd
 
 http::Answer write_error(const http::RequestHead& head, const Error& error) {
   if (registry::is_registry_path(head.path)) return registry::error_answer(head, error);
-  return {500, {{"Content-Type", "text/plain; charset=utf-8"}}, error.detail};
+  return {error.code == Code::kDenied ? 403 : 500, {{"Content-Type", "text/plain; charset=utf-8"}}, error.detail};
 }
 
 http::ClientLimits within_cluster(std::shared_ptr<const net::Certificates> certificates) {
@@ -159,7 +163,7 @@ class Running final : public Agent {
         seeding_(cluster_, *storage_, config_.agent.direct_max),
         named_blobs_(cluster_, config_.agent.access == "repository", config_.p2p.grace),
         neighbours_(cluster_, peer_access_, outage_access_, seeding_),
-        admission_(certificates_, [this] { return peer_access_.rule(cluster_.heard(), system_clock().monotonic()); }),
+        admission_(certificates_, [this] { return peer_access_.rule(cluster_.heard(), system_clock().monotonic()); }, policy_.blocks()),
         options_(peer_options(config_, *own_, admission_, certificates_, loops, health_)),
         scheduler_(loops.at(loops.size() - 1), pool, options_, *storage_, &neighbours_),
         blobs_(*storage_, scheduler_, cluster_, neighbours_, tags_, named_blobs_, config_.agent.direct_max, loops.at(0).executor()),
@@ -173,7 +177,7 @@ class Running final : public Agent {
     KR_CHECK(scheduler_.start());
     storage_->attach(scheduler_);
     neighbours_.set_self(self(false));
-    Api api{&blobs_, &condition_, &tags_, &scheduler_, config_.scheduler.probe_timeout, {}};
+    Api api{&blobs_, &condition_, &tags_, &scheduler_, config_.scheduler.probe_timeout, {}, &policy_.blocks(), [this] { health_.report_soon(); }};
     api.preload = [this](QualifiedTag tag, std::string runtime, std::string ns) { return preload(std::move(tag), std::move(runtime), std::move(ns)); };
 
     const auto is_cached = [this](const Digest& digest) { return storage_->cached_bytes(digest).has_value(); };
@@ -182,9 +186,10 @@ class Running final : public Agent {
     const auto limits = http::limits_of(config_.http);
     http::Router registry_routes;
     add_token_route(registry_routes, *guard);
-    registry::add_routes(registry_routes, {.reader = &blobs_, .manifests = &blobs_, .tags = &blobs_, .referrers = &referrers_, .aliases = &aliases_, .mirrors = &mirrors_},
+    registry::add_routes(registry_routes, {.reader = &blobs_, .manifests = &blobs_, .tags = &blobs_, .referrers = &referrers_, .aliases = &aliases_, .mirrors = &mirrors_, .blocks = &policy_.blocks()},
                          registry::Mode::kPullOnly);
-    hub::add_routes(registry_routes, {.registry = {.reader = &blobs_, .manifests = &blobs_}, .imports = &cluster_, .check_content = std::bind_front(&ClientGuard::check_blob, guard)});
+    hub::add_routes(registry_routes, {.registry = {.reader = &blobs_, .manifests = &blobs_, .blocks = &policy_.blocks()}, .imports = &cluster_, .check_content = std::bind_front(&ClientGuard::check_blob, guard)});
+    registry_routes.wrap(registry::refusing_blocked(policy_.blocks(), aliases_));
     registry_routes.wrap(running_pulls_.counter());
     add_registries_route(registry_routes, cluster_);
     add_health(registry_routes, api);
@@ -194,6 +199,7 @@ class Running final : public Agent {
     http::Router api_routes;
     add_token_route(api_routes, *guard);
     add_routes(api_routes, api);
+    api_routes.wrap(registry::refusing_blocked(policy_.blocks(), aliases_));
     api_ = std::make_unique<http::Server>(loops_, pool_, std::move(api_routes), limits, write_error, "agent_api", security);
     api_->count_into(health_.clients());
     KR_CHECK(api_->listen(own_->listen(), config_.agent.server_port));
@@ -315,14 +321,19 @@ class Running final : public Agent {
         log::warn("agent.not_reachable", "what=\"{}\"", problem);
       KR_CO_TRY(Condition::Seen seen, co_await condition_.look(is_cluster_ready));
       if (seen.lacks.empty()) seen.lacks = address_problem;
+      if (seen.lacks.empty()) seen.lacks = identity_problem(certificates_->files().certificate, name());
       const std::string address = options_.host.empty() ? config_.agent.host : options_.host;
       if (const std::string before = std::exchange(listed_as_, address); !before.empty() && before != address)
         KR_CO_CHECK(co_await cluster_.tell_all(presence(before, {}, true)));
-      const AgentHealth health = health_.report();
+      AgentHealth health = health_.report();
+      health.policy = policy_.version();
       const auto told = co_await cluster_.tell(presence(address, seen.problem(), false, health), std::hash<std::string>{}(address));
       if (!told && told.error().code == Code::kCancelled) co_return std::unexpected(told.error());
       condition_.note_heartbeat(told ? nullptr : &told.error());
       if (told) {
+        const auto is_new = co_await pool_.run([this, &told] { return policy_.learn(*told); });
+        if (!is_new) log::warn("agent.policy_not_stored", "error=\"{}\"", is_new.error().detail);
+        if (is_new.value_or(false)) health_.report_soon();  // to confirm it
         auto learn = [this, &told] { return peer_access_.learn(*told); };
         if (const auto learned = co_await pool_.run(learn); !learned) log::warn("agent.peer_access_unknown", "error=\"{}\"", learned.error().to_string());
       }
@@ -361,6 +372,7 @@ class Running final : public Agent {
   RunningPulls running_pulls_;
   HealthWatch health_;
   PeerAccess peer_access_;
+  Policy policy_{std::filesystem::path(config_.cache_dir()) / kPolicyName, cluster_};
   TrustFollower trust_follower_;
   Seeding seeding_;
   NamedBlobs named_blobs_;

@@ -69,7 +69,9 @@ net::Task<void> get_tag(Api api, http::Exchange& exchange) {
     headers.add("Retry-After", "1");
     co_return co_await exchange.reply(503, std::move(headers), "get tag: " + found.error().detail);
   }
+  if (!found && found.error().refused == Refused::kObject) co_return std::unexpected(found.error());
   if (!found) co_return co_await reply_error(exchange, 500, "get tag: " + found.error().detail);
+  KR_CO_CHECK(api.blocks->check(found->digest));
   http::Headers headers = text_headers();
   if (found->stale) registry::add_stale_headers(headers, *found->stale);
   co_return co_await exchange.reply(200, std::move(headers), found->digest.str());
@@ -118,6 +120,7 @@ net::Task<void> post_cache(Api api, http::Exchange& exchange) {
 
 net::Task<void> get_cached(Api api, http::Exchange& exchange) {
   KR_CO_TRY(const Digest digest, Digest::parse(exchange.param(0)));
+  KR_CO_CHECK(api.blocks->check(digest));
   KR_CO_TRY(auto cached, co_await api.blobs->storage().open_cached(digest));
   if (!cached) co_return co_await exchange.reply(404);
   co_return co_await send_blob(exchange, cached_source(api.blobs->storage(), *std::move(cached)));
@@ -220,6 +223,10 @@ void add_routes(http::Router& router, Api api) {
   add(router, kGet, "/x/pulls", Need::a_node(), [api](http::Exchange& exchange) { return get_pulls(api, exchange); });
   add(router, kPost, "/x/cache", Need::a_node(), [api](http::Exchange& exchange) { return post_cache(api, exchange); });
   add(router, kGet, "/x/cache/<digest>", Need::a_node(), [api](http::Exchange& exchange) { return get_cached(api, exchange); });
+  add(router, kPost, "/x/heartbeat", Need::a_node(), [api](http::Exchange& exchange) {
+    api.report_soon();
+    return exchange.reply(200);
+  });
   add(router, kGet, "/x/swarm", Need::a_node(), [api](http::Exchange& exchange) { return get_swarm(api, exchange); });
   add(router, kGet, "/metrics", Need::a_monitor(), [api](http::Exchange& exchange) { return get_metrics(api, exchange); });
 }

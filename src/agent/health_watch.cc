@@ -66,9 +66,11 @@ AgentHealth HealthWatch::report() const {
   return health;
 }
 
-net::Task<void> HealthWatch::wait_for_next_report(AgentHealth sent, Duration interval) const {
+net::Task<void> HealthWatch::wait_for_next_report(AgentHealth sent, Duration interval) {
   for (Duration left = interval; left > Duration::zero(); left -= kTroubleInterval) {
-    KR_CO_CHECK(co_await net::sleep_for(std::min(left, kTroubleInterval)));
+    const auto woken = co_await wakes_.wait(wakes_seen_, std::min(left, kTroubleInterval));
+    if (woken) wakes_seen_ = wakes_.version();
+    if (woken || woken.error().code == Code::kCancelled) co_return woken;
     const AgentHealth now = report();
     if (now.traffic.pulls.failed + now.traffic.peers.failed > 0 || now.unreachable.size() != sent.unreachable.size())
       break;

@@ -3,6 +3,7 @@
 
 #include "http/client_outcomes.h"
 #include "src/core/agent_health.h"
+#include "src/net/event.h"
 #include "src/net/task.h"
 
 namespace kraken::agent {
@@ -17,7 +18,9 @@ class HealthWatch {
 
   AgentHealth report() const;
   /// Waits for `interval`, or less once `sent` is out of date in a way that matters.
-  net::Task<void> wait_for_next_report(AgentHealth sent, Duration interval) const;
+  net::Task<void> wait_for_next_report(AgentHealth sent, Duration interval);
+  /// Ends that wait, or the next one.
+  void report_soon() { wakes_.notify(); }
 
  private:
   struct Failure {
@@ -30,6 +33,8 @@ class HealthWatch {
   const MonotonicTime started_ = system_clock().monotonic();
   http::ClientOutcomes clients_;
   OutcomeWindow handshakes_;
+  net::Event wakes_;
+  std::uint64_t wakes_seen_ = wakes_.version();
   mutable std::mutex mutex_;  // guards the rest
   Unreachable unreachable_;
   std::optional<MonotonicTime> reached_at_;

@@ -13,8 +13,8 @@ namespace kraken::agent {
 class RunningPulls {
  public:
   /// Makes handlers count their requests for a repository. This outlives them.
-  std::function<http::Handler(http::Handler)> counter() {
-    return [this](http::Handler inner) {
+  http::Wrapper counter() {
+    return [this](http::Handler inner, http::Need) {
       return [this, handler = std::move(inner)](http::Exchange& exchange) {
         return exchange.request().params.empty() ? handler(exchange) : count(handler(exchange));
       };

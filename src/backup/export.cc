@@ -240,7 +240,7 @@ Result<> export_rows(const ShardSnapshot& snapshot, Rows which, PartWriter& out)
 
 bool is_saved_setting(std::string_view name) {
   return name.starts_with("access/") || name.starts_with("agent/") || name.starts_with("cache/") ||
-         name.starts_with("expiry/");
+         name.starts_with("expiry/") || name.starts_with("policy/");
 }
 
 }  // namespace kraken::backup

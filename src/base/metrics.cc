@@ -51,6 +51,7 @@ struct Registry {
   std::map<std::pair<std::string, Labels>, std::unique_ptr<Counter>> counters;
   std::map<std::pair<std::string, Labels>, std::unique_ptr<Gauge>> gauges;
   std::map<std::pair<std::string, Labels>, std::unique_ptr<HistogramImpl>> histograms;
+  std::map<std::string, std::map<std::string, prometheus::Gauge*>> replaceable;  // by name and label value
 };
 
 Registry& registry() {
@@ -121,6 +122,16 @@ Distribution distribution_of(const std::string& name, const Labels& labels) {
 const std::vector<double>& latency_bounds() {
   static const std::vector<double> bounds{.001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30, 60};
   return bounds;
+}
+
+void set_gauges(const std::string& name, const std::string& help, const std::string& label, const std::map<std::string, double>& values) {
+  Registry& all = registry();
+  const std::scoped_lock lock(all.mutex);
+  auto& family = prometheus::BuildGauge().Name(name).Help(help).Register(all.inner);
+  auto& series = all.replaceable[name];
+  for (const auto& [key, old] : std::exchange(series, {}))
+    if (!values.contains(key)) family.Remove(old);
+  for (const auto& [key, value] : values) (series[key] = &family.Add({{label, key}}))->Set(value);
 }
 
 std::string scrape() { return prometheus::TextSerializer().Serialize(registry().inner.Collect()); }

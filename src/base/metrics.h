@@ -40,6 +40,9 @@ Gauge& gauge(const std::string& name, const std::string& help, const Labels& lab
 Histogram& histogram(const std::string& name, const std::string& help, const std::vector<double>& bounds,
                      const Labels& labels = {});
 
+/// Replaces all series of a gauge with one label, for label values that come and go.
+void set_gauges(const std::string& name, const std::string& help, const std::string& label, const std::map<std::string, double>& values);
+
 /// Seconds, 1 ms to 60 s.
 const std::vector<double>& latency_bounds();
 

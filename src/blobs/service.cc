@@ -128,7 +128,7 @@ net::Task<void> Service::remove(Digest digest) { return impl_->collector.remove(
 net::Task<void> Service::remove_from(Repository repository, Digest digest) {
   return impl_->metadata.delete_blob_in(std::move(repository), digest);
 }
-net::Task<void> Service::collect(std::vector<metadata::state::Task> tasks) { return impl_->collector.collect(std::move(tasks)); }
+net::Task<void> Service::collect(std::vector<metadata::state::Task> tasks, std::optional<Duration> grace) { return impl_->collector.collect(std::move(tasks), grace); }
 
 Duration Service::push_load() const { return impl_->disk.push_load(); }
 net::Task<void> Service::write_back(Digest digest, std::string place) { return impl_->cache.write_back(digest, std::move(place)); }

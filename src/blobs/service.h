@@ -50,6 +50,15 @@ namespace kraken::blobs {
 /// The other owners of a smaller blob get it only when it is whole: a second round trip would cost more than the overlap saves.
 inline constexpr std::uint64_t kFollowBytesMin = 1 << 20;
 
+/// Accounts for a client's upload, from its first bytes until it is destroyed.
+class UploadMeter {
+ public:
+  virtual ~UploadMeter() = default;
+  /// The upload will have at least so many bytes. kDenied ends it.
+  virtual net::Task<> grow(std::uint64_t bytes) = 0;
+  virtual void stored(const Digest& digest) = 0;
+};
+
 struct Options {
   std::string self;                                // this node's label
   std::size_t max_replica = 3;
@@ -71,6 +80,7 @@ struct Options {
   std::uint64_t short_of_space_bytes = 1u << 30;   // with less than this above the reserve, space is short
   std::function<bool(const std::string& label)> responds = [](const std::string&) { return true; };  // as of the last second
   std::function<bool()> all_nodes_upgraded = [] { return false; };                                     // the same
+  std::function<std::shared_ptr<UploadMeter>(UploadId, Repository, std::string user)> meter = {};
 };
 
 struct Stat {
@@ -131,6 +141,7 @@ struct UploadHints {
   enum class Origin : std::uint8_t { kPush, kBackend, kSwarm };
   Origin origin = Origin::kPush;
   std::string user = {};  // whose share of the upload slots a push takes
+  bool is_metered = false;
 };
 
 /// Where there is room for what is uploaded to this node.
@@ -284,7 +295,7 @@ class Service {
   /// The repository has it no more. kConflict: a manifest of the repository needs it. kNotFound: it had none.
   net::Task<void> remove_from(Repository repository, Digest digest);
   /// Tasks of kind kCollect, kReleasedMax at most; each may be its blob's end. Holders are told. One that fails stops no other.
-  net::Task<void> collect(std::vector<metadata::state::Task> tasks);
+  net::Task<void> collect(std::vector<metadata::state::Task> tasks, std::optional<Duration> grace = {});
   /// The total time that pushes have spent storing blobs on this node, for work that yields to them. It stands still while
   /// space is short.
   Duration push_load() const;

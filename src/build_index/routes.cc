@@ -114,6 +114,7 @@ net::Task<> Handlers::get_tag(http::Exchange& exchange) {
   if (const std::string cluster = deps_.replicas == nullptr ? "" : deps_.replicas->cluster(); !cluster.empty())
     headers.add(std::string(kClusterHeader), cluster);
   if (!found->value) co_return co_await exchange.reply(404, std::move(headers), "");
+  KR_CO_CHECK(deps_.blocks->check(found->value->digest));
   // Another cluster only looks whether it has the same.
   const bool is_pull = exchange.request().method == http::Method::kGet && exchange.request().headers.first(kClusterHeader).empty();
   if (deps_.pulls != nullptr && is_pull) deps_.pulls->resolved(*tag);

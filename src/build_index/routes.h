@@ -15,6 +15,7 @@
 #include <optional>
 #include <string>
 
+#include "src/core/block_list.h"
 #include "src/registry/registry.h"
 
 namespace kraken::build_index {
@@ -63,6 +64,7 @@ struct Deps {
   registry::PullListener* pulls = nullptr;
   /// A manifest that can be enclosed, if it is at hand: a tag's answer waits for no disk and no other node. Empty: none ever is.
   std::function<std::optional<std::string>(const Digest&)> manifest_at_hand = {};
+  const BlockList* blocks = &BlockList::none();
 };
 
 void add_routes(http::Router& router, Deps deps);

@@ -21,7 +21,8 @@ struct AgentHealth {
   std::uint32_t uptime_s = 0;
   Traffic traffic{};
   std::vector<UnreachablePeer> unreachable{};  // empty while any peer is reachable
-  void fields(this auto& s, auto each) { KR_REQUIRED(uptime_s, traffic) KR_SPARSE(unreachable) }
+  std::string policy{};                        // the version of the AgentPolicy that it enforces
+  void fields(this auto& s, auto each) { KR_REQUIRED(uptime_s, traffic) KR_SPARSE(unreachable) KR_SPARSE(policy) }
 };
 
 }  // namespace kraken

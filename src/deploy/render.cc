@@ -124,6 +124,7 @@ class Renderer {
   void add_agent_settings(json& node) const {
     node["registry"]["names"] = names_;
     if (!mirrors_.empty()) node["registry"]["mirrors"] = mirrors_;
+    if (site_.flag("PULL_SECRETS")) node["registry"]["passthrough"] = true;
     if (goal_.package.empty()) return;
     json& defaults = node["install"]["defaults"];
     defaults.push_back(fmt::format("CONFIGURE_RUNTIMES={}", site_.flag("CONFIGURE_RUNTIMES")));

@@ -69,6 +69,7 @@ std::map<std::string, Variable> known_variables() {
       {"VM_ID", {kText}},
       {"CONFIGURE_RUNTIMES", {kFlag, "true"}},
       {"MIRROR_REGISTRIES", {kMirrors}},
+      {"PULL_SECRETS", {kFlag}},
       {"REGISTRY_NAMES", {kEndpoints}},
       {"CLUSTER_LB_PROXY", {kEndpoints}},
       {"CLUSTER_LB_TRACKER", {kEndpoints}},

@@ -54,7 +54,12 @@ class View {
       if (!checked && checked.error().code == Code::kNotFound) co_return Revisions::Found{ImportState::kNoRevision};
       KR_CO_CHECK(checked);
     }
-    co_return co_await revisions_.find(std::move(request));
+    KR_CO_TRY(auto found, co_await revisions_.find(request));
+    if (!found.revision) co_return found;
+    KR_CO_CHECK(deps_.registry.blocks->check(found.revision->manifest));
+    if (const artifact::File* const file = found.revision->content.find(request.path))
+      KR_CO_CHECK(deps_.registry.blocks->check(file->digest));
+    co_return found;
   }
 
   net::Task<std::unique_ptr<registry::BlobSource>> open(const http::RequestHead& head, Repository repository,

@@ -14,6 +14,7 @@
 #include <string>
 #include <vector>
 
+#include "src/core/block_list.h"
 #include "src/core/digest_name.h"
 #include "src/core/request_info.h"
 #include "src/metadata/port.h"
@@ -107,6 +108,7 @@ struct ClientOptions {
   Importer* importer = nullptr;
   /// Dates pushes and deletes. Null: rows get no provenance.
   const Clock* clock = nullptr;
+  const BlockList* blocks = &BlockList::none();
 };
 
 struct TagFound {
@@ -274,7 +276,7 @@ class Client {
   /// This manifest needs it no more. A retry is safe.
   net::Task<> unref(Digest digest, state::RefName ref);
   /// A task of kind kCollect. The record as it is then; none: it went.
-  net::Task<std::optional<BlobRow>> collect(state::Task task);
+  net::Task<std::optional<BlobRow>> collect(state::Task task, std::optional<Duration> grace = {});
   /// The task that deletes the blob from that backend; none: no delete can take effect there.
   net::Task<std::optional<state::TaskKey>> get_purge(Digest digest, std::string backend);
   /// Whether repositories have counts, and cached images and leftover rows expire.

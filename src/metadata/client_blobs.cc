@@ -225,9 +225,9 @@ net::Task<state::NamesAnswer> Client::get_names(Repository repository, Digest ma
   co_return co_await ask(shard, std::move(question), Read::kLinearizable);
 }
 
-net::Task<std::optional<BlobRow>> Client::collect(state::Task task) {
+net::Task<std::optional<BlobRow>> Client::collect(state::Task task, std::optional<Duration> grace) {
   const Digest digest = task.row.digest;
-  state::Collect command{digest, task.key, task.row.revision, options_.grace, options_.purged_backends};
+  state::Collect command{digest, task.key, task.row.revision, grace.value_or(options_.grace), options_.purged_backends};
   KR_CO_TRY(auto outcome, co_await propose(command));
   if (!outcome.done())
     co_return std::unexpected(state::error_of(outcome, fmt::format("garbage collection of {}", digest.str())));

@@ -18,6 +18,12 @@ net::Task<std::vector<state::NamedSetting>> list_settings(Client& client, std::s
   }
 }
 
+net::Task<std::optional<state::SettingRow>> get_setting(Client& client, std::string name) {
+  KR_CO_TRY(auto page, co_await ask(client, kSystemShard, state::ListSettings{name, {}}, Read::kLinearizable));
+  if (page.settings.empty() || page.settings.front().name != name) co_return std::nullopt;
+  co_return std::move(page.settings.front().row);
+}
+
 net::Task<std::optional<std::uint64_t>> put_setting(Client& client, state::PutSetting command) {
   KR_CO_TRY(const state::Outcome outcome, co_await client.propose(command));
   if (outcome.refusal == state::Refusal::kRevision) co_return std::optional<std::uint64_t>();

@@ -175,6 +175,10 @@ admin::Condition Health::condition() const {
       .open_peers = std::string(runtime_.gate && !runtime_.checks_peers ? admin::kOpenPeers : ""),
       .foreign_backends = jobs_.purge->foreign()};
   for (const auto& [name, facts] : runtime_.certificates->in_use()) out.expiries[name] = facts.until;
+  for (admin::Reason* reason : {&out.not_ready, &out.takes_no_pushes})
+    if (const std::string team = metadata_.teams->largest_team();
+        !team.empty() && reason->code == admin::disk_full_code("blobs"))
+      reason->text += ". " + team;
   add_content_problems(out);
   if (const Outcomes rejected = rejected_agents_.recent(); rejected.keeps_failing())
     out.problems.push_back({"agents_refused", runtime_.label, runtime_.label,

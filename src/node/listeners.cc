@@ -11,6 +11,7 @@
 #include "src/admin/catalog.h"
 #include "src/admin/collection.h"
 #include "src/admin/diagnosis.h"
+#include "src/admin/fleet.h"
 #include "src/admin/inspect_requests.h"
 #include "src/admin/node_status.h"
 #include "src/admin/process.h"
@@ -35,6 +36,7 @@
 #include "src/preheat/fetch.h"
 #include "src/proxy/routes.h"
 #include "src/registry/answers.h"
+#include "src/registry/blocked.h"
 #include "src/remotes/routes.h"
 #include "src/tracker/routes.h"
 
@@ -42,6 +44,7 @@ namespace kraken::node {
 namespace {
 
 http::Answer mixed_error(const http::RequestHead& head, const Error& error) {
+  if (http::is_team_path(head.path)) return admin::spoken_error(head, error);
   return registry::is_registry_path(head.path) ? registry::error_answer(head, error) : http::plain_error(head, error);
 }
 
@@ -49,10 +52,19 @@ http::Answer mixed_error(const http::RequestHead& head, const Error& error) {
 
 std::unique_ptr<http::Server> Servers::server(http::Router router, const std::string& name, http::ErrorWriter writer, http::Writers writers) {
   if (runtime_.gate) access::add_token_route(router, runtime_.gate);
+  router.wrap(registry::refusing_blocked(metadata_.blocks, *registry_aliases_));
+  router.wrap(teams::enforcing(*teams_));
   decltype(http::Security::rejected) rejected;
   if (name == "tracker") rejected = std::bind_front(&Health::note_rejected_agent, &health_);
   return std::make_unique<http::Server>(*runtime_.loops, *runtime_.pool, std::move(router), http_limits_, std::move(writer), name,
                                         http::Security{.certificates = runtime_.certificates, .writers = writers, .guard = hub::adapt_guard(runtime_.gate), .rejected = rejected});
+}
+
+void Servers::add_team_routes(http::Router& router) {
+  admin::add_repository_routes(router, *jobs_.runner, *metadata_.client, storage_.manifest_reader(), [this] { return storage_.blobs->push_load(); });
+  admin::add_team_rights_routes(router, {.metadata = metadata_.client.get(), .gate = runtime_.gate.get(), .cluster = &status_});
+  teams::add_token_routes(router, *teams_);
+  preheat::add_job_routes(router, *preheat_);
 }
 
 http::Router Servers::admin_router() {
@@ -82,13 +94,16 @@ http::Router Servers::admin_router() {
   if (jobs_.write_back) tasks.backend_of = [this](const metadata::state::TaskRow& row) { return jobs_.write_back->backend_of(row); };
   admin::add_task_routes(router, std::move(tasks));
   admin::add_collection_routes(router, {.metadata = metadata_.client.get(), .blobs = storage_.blobs.get(), .runner = jobs_.runner.get(), .is_disabled = config_.gc.disabled});
-  admin::add_repository_routes(router, *jobs_.runner, *metadata_.client, storage_.manifest_reader(), [this] { return storage_.blobs->push_load(); });
   admin::add_catalog_routes(router, *metadata_.client, storage_.manifest_reader());
   admin::add_cache_routes(router, *metadata_.client, *jobs_.cache_expiry);
   admin::add_retention_routes(router, *jobs_.runner, *jobs_.retention);
   admin::add_rights_routes(router, {.metadata = metadata_.client.get(), .gate = runtime_.gate.get(), .cluster = &status_});
   admin::add_inspect_routes(router, {*metadata_.store, config_.metadata.path, config_.blobs.path}, *runtime_.pool);
-  preheat::add_job_routes(router, *preheat_);
+  add_team_routes(router);
+  teams::add_usage_route(router, *teams_);
+  teams::add_admin_routes(router, *teams_);
+  admin::add_fleet_route(router, status_);
+  preheat::add_internal_routes(router, *preheat_);
   jobs_.backup->add_routes(router, [this] {
     std::vector<backup::AgentAddress> agents;
     for (const tracker::Agents::Agent& agent : swarm_.agents.list()) agents.push_back({agent.address, agent.port});
@@ -121,6 +136,7 @@ void Servers::make_servers() {
 
   build_index::Deps index;
   index.tags = tags_.get();
+  index.blocks = &metadata_.blocks;
   if (config_.node.tags == registry::kTagsWithoutQuorum) index.reads = build_index::Reads::kWithoutQuorum;
   index.replicas = registry_replicas_.get();
   index.pulls = jobs_.pulls.get();
@@ -131,7 +147,7 @@ void Servers::make_servers() {
 
   proxy::Deps proxy;
   proxy.registry = {storage_.registry_blobs.get(), storage_.registry_blobs.get(), registry_manifests_.get(), registry_manifests_.get(), registry_referrers_.get(),
-                    registry_aliases_.get(), registry_replicas_.get(), runtime_.gate.get(), jobs_.pulls.get(), mirrors_.get()};
+                    registry_aliases_.get(), registry_replicas_.get(), runtime_.gate.get(), jobs_.pulls.get(), mirrors_.get(), &metadata_.blocks};
   proxy.ensure = std::bind_front(preheat::begin_fetch, std::ref(*storage_.blobs));
   proxy.prefetch_bytes_min = config_.proxy.server.prefetch_min_blob_size;
   proxy.prefetch_bytes_max = config_.proxy.server.prefetch_max_blob_size;
@@ -167,11 +183,13 @@ void Servers::make_servers() {
   http::Router tracker_routes;
   tracker::add_routes(tracker_routes, tracker);
   if (runtime_.gate) access::add_review_routes(tracker_routes, *runtime_.gate, *runtime_.certificates);
+  if (runtime_.gate) teams::add_secret_review_route(tracker_routes, *teams_);
   tracker::add_agents_route(tracker_routes, swarm_.agents, [this](const http::RequestHead& head) {
     if (head.certificate) joining_->observe(*head.certificate);
     tracker::ClusterInfo info;
     info.has_preheat = preheat_->has_work();
     info.is_ready = health_.not_ready().empty();
+    if (info.is_ready || metadata_.groups->not_ready().empty()) info.policy = metadata_.teams->agent_policy();
     const auto ring = membership_.ring().get();
     for (const auto& member : ring->members()) info.nodes.push_back(membership_.ring().host_of(member.label).value_or(member.host));
     if (runtime_.gate) info.peer_access = runtime_.checks_peers ? "on" : "off";
@@ -186,6 +204,8 @@ void Servers::make_servers() {
   admin::add_catalog_routes(proxy_routes, *metadata_.client, storage_.manifest_reader());
   console::add_user_routes(proxy_routes, {.status = status_,
                                           .images = {metadata_.client.get(), registry_manifests_.get(), storage_.registry_blobs.get(), registry_referrers_.get()}});
+  teams::add_usage_route(proxy_routes, *teams_);
+  if (runtime_.gate) add_team_routes(proxy_routes);
   http::add_health(proxy_routes, ready);
   node::add_install_routes(proxy_routes, *storage_.registry_blobs, [this] { return installer(); });
   proxy_routes.merge(index_routes);

@@ -28,6 +28,9 @@ Result<> Metadata::open() {
   liveness = std::make_unique<Liveness>(*groups, runtime_.label);
   port = std::make_unique<metadata::GroupPort>(*groups);
   client = std::make_unique<metadata::Client>(*port, shards, std::move(options));
+  teams = std::make_unique<teams::Service>(teams::Service::Deps{*client, policy_rows, blocks, runtime_.gate.get(),
+                                                                external_.backends.get(), config_.has_passthrough()},
+                                           *store);
   return {};
 }
 
@@ -111,6 +114,7 @@ Result<metadata::ClientOptions> Metadata::client_options() {
   options.hold = config_.gc.hold;
   options.grace = config_.gc.grace;
   options.clock = &system_clock();
+  options.blocks = &blocks;
   options.references_lost = [this] {
     const auto identity = group::load_identity(*store);
     return !identity || identity->recovery_epoch > backup_state.get().repaired_epoch;
@@ -159,6 +163,7 @@ Result<metadata::ClientOptions> Metadata::client_options() {
 }
 
 void Metadata::start() {
+  teams->start(*runtime_.watching);
   if (runtime_.gate) runtime_.watching->spawn("node.rights", follow_rights());
 }
 
@@ -222,12 +227,15 @@ void Metadata::copy_lost(metadata::ShardId shard, const Digest& digest) {
 
 void Metadata::restored(metadata::ShardId shard, const kv::View& view) {
   peer_feed->restored(shard, view);
-  if (shard == group::kSystemShard) setting_changed(access::Directory::kPrefix);
+  if (shard != group::kSystemShard) return;
+  setting_changed(access::Directory::kPrefix);
+  setting_changed(teams::kPolicyRows);
 }
 
 void Metadata::setting_changed(std::string_view name) {
   settings.notify();
   if (name.starts_with(access::Directory::kPrefix)) rights.notify();
+  if (name.starts_with(teams::kPolicyRows)) policy_rows.changed(name);
 }
 
 }  // namespace kraken::node

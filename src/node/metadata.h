@@ -15,6 +15,7 @@
 #include "src/node/liveness.h"
 #include "src/node/membership.h"
 #include "src/remotes/missing_images.h"
+#include "src/teams/service.h"
 #include "src/tracker/batcher.h"
 #include "storage/kv/store.h"
 
@@ -51,6 +52,8 @@ class Metadata final : private metadata::state::Observer {
   net::Event rights;           // the same, for users, permissions and revocations
   bool started_empty = false;  // its store belonged to no cluster
   backup::LocalState backup_state;
+  teams::PolicyRows policy_rows;
+  BlockList blocks;
   metadata::Shards shards;
   std::string incarnation;
   std::unique_ptr<kv::Store> store;
@@ -61,6 +64,7 @@ class Metadata final : private metadata::state::Observer {
   std::unique_ptr<Liveness> liveness;
   std::unique_ptr<metadata::GroupPort> port;
   std::unique_ptr<metadata::Client> client;
+  std::unique_ptr<teams::Service> teams;
   remotes::MissingImages* missing_images = nullptr;  // set by BackgroundJobs before the first request
 
  private:

@@ -24,6 +24,7 @@ Result<> Servers::open() {
   registry_manifests_ = std::make_unique<proxy::ClusterManifests>(
       *metadata_.client, *storage_.registry_blobs, *storage_.registry_blobs,
       config_.node.tags == registry::kTagsWithoutQuorum, storage_.backend_names.get());
+  registry_manifests_->on_push = std::bind_front(&teams::Quotas::note_referenced, &metadata_.teams->quotas);
   registry_aliases_ = std::make_unique<proxy::ClusterAliases>(*metadata_.client);
   mirrors_ = std::make_unique<Mirrors>(external_.backends.get(), config_, [this] {
     std::vector<std::string> hosts;
@@ -37,23 +38,29 @@ Result<> Servers::open() {
                                                                   config_.node.tags == registry::kTagsWithoutQuorum);
   tags_ = std::make_unique<build_index::ClusterTags>(*metadata_.client, *storage_.registry_blobs,
                                                      storage_.backend_names.get());
-  preheat_ = std::make_unique<preheat::Service>(
-      preheat::Deps{.metadata = *metadata_.client,
-                    .settings_changed = metadata_.settings,
-                    .leads = [this] { return metadata_.groups->status(group::kSystemShard).serving; },
-                    .blobs = *storage_.blobs,
-                    .is_up = [this](const std::string& label) { return metadata_.liveness->up(label); },
-                    .importer = storage_.importer.get(),
-                    .images = {.manifests = registry_manifests_.get(), .aliases = registry_aliases_.get()},
-                    .agents = swarm_.agents,
-                    .ring = membership_.ring(),
-                    .client = *runtime_.client,
-                    .admin_addresses = metadata_.ways(config_.admin.port),
-                    .runner = *jobs_.runner});
+  preheat_ = std::make_unique<preheat::Service>(preheat::Deps{
+      .metadata = *metadata_.client,
+      .settings_changed = metadata_.settings,
+      .leads = [this] { return metadata_.groups->status(group::kSystemShard).serving; },
+      .blobs = *storage_.blobs,
+      .is_up = [this](const std::string& label) { return metadata_.liveness->up(label); },
+      .importer = storage_.importer.get(),
+      .images = {.manifests = registry_manifests_.get(), .aliases = registry_aliases_.get()},
+      .agents = swarm_.agents,
+      .ring = membership_.ring(),
+      .client = *runtime_.client,
+      .admin_addresses = metadata_.ways(config_.admin.port),
+      .runner = *jobs_.runner,
+      .check_public = std::bind_front(&teams::PullSecrets::check_public, &metadata_.teams->pull_secrets)});
   pause_relay_ = std::make_unique<PauseRelay>(external_.backends ? external_.backends->pauses() : backend::Pauses(),
                                               *runtime_.client, membership_.ring(), runtime_.label,
                                               metadata_.ways(config_.origin.port), runtime_.loops->at(0).executor());
   status_ = status_deps();
+  teams_ = std::make_unique<teams::Context>(*metadata_.teams, status_, *storage_.blobs, *mirrors_,
+                                            storage_.manifest_reader());
+  if (external_.backends)
+    external_.backends->secrets().borrow = std::bind_front(teams::borrow_secrets, std::cref(status_),
+                                                           std::bind_front(&Liveness::up, metadata_.liveness.get()));
   make_servers();
   proxy_server_->count_into(outcomes_);
   return {};
@@ -84,11 +91,12 @@ admin::StatusDeps Servers::status_deps() {
     std::vector<admin::AgentSeen> seen;
     for (tracker::Agents::Agent& agent : swarm_.agents.list())
       seen.push_back({std::move(agent.name), std::move(agent.address), std::move(agent.problem), agent.heard,
-                      agent.port, std::move(agent.health)});
+                      agent.port, std::move(agent.health), std::move(agent.identity)});
     return seen;
   };
   status.traffic = [this] { return outcomes_.recent(); };
   status.uploads = [this] { return storage_.blobs->sessions(); };
+  status.pull_secrets = [this] { return metadata_.teams->pull_secrets.counts(); };
   status.repair = [this] { return admin::repair_status(*jobs_.repair, *jobs_.scrubber, *jobs_.hash_scrubber); };
   status.backup = [this] { return jobs_.backup->status(); };
   status.started = runtime_.started;

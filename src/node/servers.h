@@ -21,6 +21,7 @@
 #include "src/proxy/cluster_manifests.h"
 #include "src/proxy/cluster_referrers.h"
 #include "src/proxy/cluster_replicas.h"
+#include "src/teams/routes.h"
 
 namespace kraken::node {
 
@@ -49,6 +50,8 @@ class Servers {
   void make_servers();
   admin::StatusDeps status_deps();
   http::Router admin_router();
+  /// What a team's administrator needs.
+  void add_team_routes(http::Router& router);
   Result<Installer> installer() const;
   std::unique_ptr<http::Server> server(http::Router router, const std::string& name, http::ErrorWriter writer,
                                        http::Writers writers);
@@ -78,6 +81,7 @@ class Servers {
   http::ClientOutcomes outcomes_;
   std::unique_ptr<PauseRelay> pause_relay_;
   admin::StatusDeps status_;
+  std::unique_ptr<teams::Context> teams_;
   std::unique_ptr<http::Server> admin_server_;
   std::unique_ptr<http::Server> proxy_server_;
   std::unique_ptr<http::Server> origin_server_;

@@ -35,6 +35,7 @@ Result<void> Storage::open() {
   }
   options.uploads_max = config_.blobs.uploads_max;
   options.backends = external_.backends.get();
+  options.meter = std::bind_front(&teams::Quotas::meter, &metadata_.teams->quotas);
   options.upload_ttl = config_.blobs.upload_ttl;
   options.responds = [this](const std::string& label) { return metadata_.liveness->answers(label); };
   options.all_nodes_upgraded = [this] { return all_nodes_upgraded_.load(); };

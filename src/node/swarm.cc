@@ -30,6 +30,7 @@ Swarm::Swarm(Runtime& runtime, Membership& membership, Metadata& metadata, Stora
       placement, membership.ring(), membership.ring().addresses(config.origin.peer_port), *metadata.client,
       [&metadata](const std::string& label) { return metadata.liveness->answers(label); });
   metainfo = std::make_unique<tracker::ClusterMetaInfo>(*storage.blobs);
+  metainfo->blocks = &metadata.blocks;
   batcher = std::make_unique<tracker::Batcher>(tracker::BatcherOptions{}, *metadata.peer_index, *metadata.peer_feed,
                                                *metadata.client, runtime.loops->next().executor());
 
@@ -44,13 +45,15 @@ Swarm::Swarm(Runtime& runtime, Membership& membership, Metadata& metadata, Stora
   options.loops = runtime.loops.get();
   options.encryption = {.certificates = runtime.certificates, .is_on = config.p2p.encryption == "on"};
   set_limits(options, config.origin.scheduler);
+  admission = std::make_unique<p2p::Admission>(
+      runtime.certificates, [&runtime] { return p2p::Admission::Rule{.is_on = runtime.gate && runtime.checks_peers}; },
+      metadata.blocks);
+  options.admission = admission.get();
   if (runtime.gate) {
     grants = std::make_unique<tracker::Grants>(
         *runtime.gate, *metainfo, runtime.certificates, [&runtime] { return runtime.checks_peers.load(); },
         [&storage](Digest digest) { return storage.registry_blobs->members(digest); });
-    admission = std::make_unique<p2p::Admission>(
-        runtime.certificates, [&runtime] { return p2p::Admission::Rule{.is_on = runtime.checks_peers}; });
-    options.admission = admission.get();
+
     options.sign_capability = [signer = std::make_shared<p2p::Capabilities>(runtime.certificates), id = options.peer_id,
                                host = options.host](const Digest& swarm, const std::string& address) {
       return signer->sign({"", swarm, id, {address, host}, system_clock().wall() + p2p::kCapabilityLasts}).value_or("");

@@ -77,7 +77,7 @@ net::Task<void> start(Shared context, http::Exchange& exchange, std::size_t dige
     auto replied = co_await reply_empty(exchange, 409);
     co_return replied;
   }
-  blobs::UploadHints hints{.digest = digest, .bytes = std::nullopt, .repository = std::move(pushed), .is_kept = true, .user = exchange.request().subject};
+  blobs::UploadHints hints{.digest = digest, .bytes = std::nullopt, .repository = std::move(pushed), .is_kept = true, .user = exchange.request().subject, .is_metered = true};
   if (const auto size = exchange.request().query("size")) {
     std::uint64_t bytes = 0;
     const auto [end, ec] = std::from_chars(size->data(), size->data() + size->size(), bytes);

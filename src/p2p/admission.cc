@@ -9,6 +9,7 @@ constexpr std::chrono::seconds kSkew{60};  // of the hosts' clocks
 
 Result<std::optional<std::string>> Admission::check(const Digest& digest, const PeerInfo& peer,
                                                     const std::string& shown, WallTime now) const {
+  KR_CHECK(blocks_.check(digest));
   const Rule rule = rule_();
   if (!rule.is_on) return {};
   if (shown.empty()) return fail(Code::kDenied, "the peer presented no capability");

@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 
+#include "src/core/block_list.h"
 #include "src/p2p/capability.h"
 
 namespace kraken::p2p {
@@ -19,10 +20,12 @@ class Admission {
     std::chrono::seconds grace{};  // so long behind its end a capability is still good
   };
   /// `rule` is asked each time.
-  Admission(std::shared_ptr<const net::Certificates> certificates, std::function<Rule()> rule)
-      : capabilities_(std::move(certificates)), rule_(std::move(rule)) {}
+  Admission(std::shared_ptr<const net::Certificates> certificates, std::function<Rule()> rule,
+            const BlockList& blocks = BlockList::none())
+      : capabilities_(std::move(certificates)), rule_(std::move(rule)), blocks_(blocks) {}
 
   bool is_on() const { return rule_().is_on; }
+  bool is_blocked(const Digest& digest) const { return !blocks_.check(digest); }
   /// kDenied says why the peer gets nothing of the blob. `peer.ip` is the address from which it comes.
   /// For an outage capability, returns its repository: the caller must check the other two conditions.
   Result<std::optional<std::string>> check(const Digest& digest, const PeerInfo& peer, const std::string& shown,
@@ -31,6 +34,7 @@ class Admission {
  private:
   const Capabilities capabilities_;
   const std::function<Rule()> rule_;
+  const BlockList& blocks_;
 };
 
 }  // namespace kraken::p2p

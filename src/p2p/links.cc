@@ -84,7 +84,7 @@ void Links::close_unauthorized() {
   if (options_.admission == nullptr) return;
   std::vector<LinkPtr> denied;
   for (const auto& [id, link] : links_) {
-    if (link->capability.empty()) continue;
+    if (link->capability.empty() && !options_.admission->is_blocked(link->name)) continue;
     const PeerInfo peer{link->peer.peer_id, link->wire->remote_address()};
     const auto checked = options_.admission->check(link->name, peer, link->capability, system_clock().wall());
     if (!checked && !note_denial(peer, std::unexpected(checked.error()))) denied.push_back(link);

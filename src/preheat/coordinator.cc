@@ -154,6 +154,7 @@ net::Task<> Coordinator::try_fetch(const Job& job, Run& run, const jobs::Run& ow
     std::size_t pending = 0;
     for (auto blob = missing.begin(); blob != missing.end() && pending < kBlobsAtOnce;) {
       KR_CO_CHECK(own.check());
+      KR_CO_CHECK(deps_.metadata.options().blocks->check(blob->first));
       const auto fetched = co_await fetch_to_owners(deps_.blobs, deps_.is_up, repository, blob->first);
       if (fetched) {
         run.nodes->done_bytes += blob->second;

@@ -50,8 +50,8 @@ net::Task<> respond(Exchange& exchange, std::string body) {
   return exchange.reply(200, {{"Content-Type", "application/json"}, {"Cache-Control", "no-store"}}, std::move(body));
 }
 
-bool may(const RequestHead& head, http::Verb verb, std::string_view repository) {
-  return !head.permits || head.permits(verb, repository);
+bool may_see(const RequestHead& head, std::string_view repository) {
+  return may(head, http::Verb::kPull, repository) || may(head, http::Verb::kAdmin, repository);
 }
 
 bool is_word(std::string_view text, std::string_view punctuation) {
@@ -98,7 +98,10 @@ net::Task<Digest> resolve(const Deps& deps, Repository repository, std::string s
 net::Task<Job> start_job(Service& service, const RequestHead& head, StartRequest request, std::string id) {
   KR_CO_CHECK(service.deps.metadata.require_version(kClusterVersion, "preheat"));
   KR_CO_TRY(const auto repository, Repository::parse(request.image.substr(0, request.image.find_first_of(":@"))));
-  if (!may(head, http::Verb::kPull, repository.str()))
+  const std::string reference =
+      request.image.size() > repository.str().size() ? request.image.substr(repository.str().size() + 1) : "latest";
+  if (service.deps.check_public) KR_CO_CHECK(co_await service.deps.check_public(repository, "manifests/" + reference));
+  if (!may_see(head, repository.str()))
     co_return fail(Code::kDenied, "preheat requires pull permission on {}", repository.str());
   // It can evict other images from the agents' caches.
   if (!request.agents.empty() && !may(head, http::Verb::kPush, repository.str()) &&
@@ -116,6 +119,7 @@ net::Task<Job> start_job(Service& service, const RequestHead& head, StartRequest
   Job job;
   KR_CO_TRY(const Digest digest,
             co_await resolve(service.deps, repository, request.image.substr(repository.str().size()), job.warning));
+  KR_CO_CHECK(service.deps.metadata.options().blocks->check(digest));
   KR_CO_TRY(auto selection, co_await service.fleet->select(std::move(request.agents)));
   if (head.audit) head.audit->note("image", request.image);
 
@@ -143,14 +147,14 @@ net::Task<> list_jobs(Exchange& exchange, Service& service) {
   KR_CO_TRY(const auto jobs, co_await service.jobs->read());
   json visible = json::array();
   for (const Job& job : *jobs)
-    if (may(exchange.request(), http::Verb::kPull, job.repository)) visible.push_back(describe(job));
+    if (may_see(exchange.request(), job.repository)) visible.push_back(describe(job));
   co_return co_await respond(exchange, encode({{"jobs", std::move(visible)}}));
 }
 
 net::Task<Job> find_job(Exchange& exchange, Service& service) {
   KR_CO_TRY(const auto jobs, co_await service.jobs->read());
   for (const Job& job : *jobs)
-    if (job.id == exchange.param(0) && may(exchange.request(), http::Verb::kPull, job.repository)) co_return job;
+    if (job.id == exchange.param(0) && may_see(exchange.request(), job.repository)) co_return job;
   co_return fail(Code::kNotFound, "preheat job not found; see `kraken preheat ls`");
 }
 
@@ -209,7 +213,8 @@ net::Task<> take_notification(Exchange& exchange, Service& service, std::string 
                                .tag = member_text(target, "tag")};
     const auto job = co_await start_job(service, head, request, is_word(id, "-_") ? id : "");
     if (job) continue;
-    if (job.error().code != Code::kInvalidArgument && service.deps.metadata.knows(kClusterVersion))
+    if (job.error().code != Code::kInvalidArgument && job.error().refused != Refused::kObject &&
+        service.deps.metadata.knows(kClusterVersion))
       co_return std::unexpected(job.error());
     log::warn("preheat.event_skipped", "error=\"{}\"", job.error().detail);
   }
@@ -272,6 +277,9 @@ void add_job_routes(http::Router& router, Service& service) {
              [&](Exchange& exchange) { return get_job(exchange, service); });
   router.add(http::Method::kDelete, "/preheat/<id>", http::Need::a_name(),
              [&](Exchange& exchange) { return cancel_job(exchange, service); });
+}
+
+void add_internal_routes(http::Router& router, Service& service) {
   router.add(http::Method::kGet, "/internal/v1/preheat/agents", http::Need::a_node(),
              [&](Exchange& exchange) { return respond(exchange, service.fleet->local_agents()); });
   router.add(http::Method::kGet, "/internal/v1/preheat/progress/<id>", http::Need::a_node(),

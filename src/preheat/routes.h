@@ -33,6 +33,8 @@ struct Deps {
   http::Client& client;
   ring::Addresses admin_addresses;
   kraken::jobs::Runner& runner;  // stops first
+                                 /// kDenied for an image that needs a pull secret.
+  std::function<net::Task<>(Repository, std::string object)> check_public = {};
 };
 
 struct Service final : kraken::jobs::ClusterJobs {
@@ -53,6 +55,7 @@ struct Service final : kraken::jobs::ClusterJobs {
 };
 
 void add_job_routes(http::Router& router, Service& service);
+void add_internal_routes(http::Router& router, Service& service);
 void add_work_route(http::Router& router, Service& service);
 void add_notification_routes(http::Router& router, Service& service);
 

@@ -104,6 +104,7 @@ net::Task<std::unique_ptr<registry::BlobSource>> ClusterBlobs::open(Repository r
 net::Task<UploadId> ClusterBlobs::start(Repository repository, std::string user) {
   blobs::UploadHints hints;
   hints.user = std::move(user);
+  hints.is_metered = true;
   hints.repository = std::move(repository);
   return blobs_.start_upload(std::move(hints));
 }
@@ -118,6 +119,7 @@ net::Task<UploadId> ClusterBlobs::start_manifest(Repository repository) {
 net::Task<UploadId> ClusterBlobs::start_sha512(Repository repository, std::string user) {
   blobs::UploadHints hints;
   hints.user = std::move(user);
+  hints.is_metered = true;
   hints.repository = std::move(repository);
   hints.sha512 = true;
   return blobs_.start_upload(std::move(hints));

@@ -198,6 +198,7 @@ net::Task<registry::PutOutcome> ClusterManifests::put_if(metadata::ManifestPush 
     return reader_.read(std::move(repository), digest, kManifestBytesMax);
   };
   KR_CO_TRY(auto pushed, co_await metadata::push_manifest(metadata_, push, std::move(read)));
+  if (on_push && pushed.what == metadata::ManifestPushed::What::kStored) on_push(push.repository, push.references);
   if (pushed_as && pushed.what == metadata::ManifestPushed::What::kStored) {
     auto naming = metadata::name_pushed(metadata_, std::move(push.repository), push.manifest, std::move(push.tags), *std::move(pushed_as));
     // The push stands: without its name the tag answers with the SHA-256.

@@ -18,6 +18,9 @@ class ClusterManifests final : public registry::Manifests, public registry::Tags
                    blobs::BackendNames* elsewhere = nullptr)
       : metadata_(metadata), reader_(reader), writer_(writer), without_quorum_(without_quorum), elsewhere_(elsewhere) {}
 
+  /// Gets the blobs of each pushed manifest. Set before the first request.
+  std::function<void(const Repository&, const std::vector<Digest>&)> on_push;
+
   net::Task<registry::ManifestContent> get(Repository repository, registry::Reference reference) override;
   net::Task<registry::ManifestContent> get_stale(Repository repository, TagName tag) override;
   net::Task<bool> is_absent_locally(Repository repository, registry::Reference reference) override;

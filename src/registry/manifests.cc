@@ -92,6 +92,7 @@ net::Task<> Handlers::get_manifest(http::Exchange& exchange, Repository reposito
     }
     co_return co_await send(exchange, answer_of(content.error(), kManifestErrors));
   }
+  KR_CO_CHECK(interfaces_.blocks->check(content->digest));
   // Accept is not looked at, as stock: what was pushed is what comes back, whatever a client says it understands.
   const std::string etag = "\"" + content->digest.str() + "\"";
   auto headers = base_headers();

@@ -21,6 +21,7 @@
 
 #include "http/range.h"
 #include "src/base/clock.h"
+#include "src/core/block_list.h"
 #include "src/core/digest.h"
 #include "src/core/digest_name.h"
 #include "src/core/manifest.h"
@@ -326,6 +327,7 @@ struct Interfaces {
   const http::Guard* guard = nullptr;  // null: whoever asks may do everything
   PullListener* pulls = nullptr;       // null: nobody hears of them
   Mirrors* mirrors = nullptr;          // null: `?ns=` is ignored
+  const BlockList* blocks = &BlockList::none();
 };
 
 inline constexpr std::size_t kPageMax = 1000;

@@ -1,7 +1,10 @@
 #include "src/tasks/garbage_run.h"
 
+#include <set>
+
 #include "src/metadata/client_ask.h"
 #include "src/metadata/state/mutants.h"
+#include "src/net/deadline.h"
 #include "src/net/parallel.h"
 
 namespace kraken::tasks {
@@ -23,7 +26,85 @@ net::Task<bool> collect(metadata::Client& metadata, Collector collector, DueGarb
   co_return due.goes ? !found.row : found.row && found.row->state == BlobState::kCondemned;
 }
 
+DueGarbage garbage_of(const metadata::state::UnneededBlob& blob) {
+  DueGarbage one{.task = {.key = *blob.task, .row = {}}, .bytes = blob.size, .goes = blob.condemned_at.has_value()};
+  one.task.row.kind = metadata::state::TaskKind::kCollect;
+  one.task.row.digest = blob.digest;
+  one.task.row.revision = blob.revision;
+  return one;
+}
+
+net::Task<void> shorten_hold(metadata::Client& metadata, Digest digest, Duration hold) {
+  KR_CO_CHECK(co_await metadata.propose(metadata::state::ShortenHold{digest, hold}));
+  co_return Result<>();
+}
+
+net::Task<void> end_hold_if_only_in(metadata::Client& metadata, Digest digest, const RepositoryPattern& pattern,
+                                    std::set<Digest>& ended) {
+  KR_CO_TRY(const auto users, co_await metadata.get_users(digest));
+  const auto matches = [&](const auto& user) { return pattern.matches(user.repository); };
+  if (users.empty() || users.size() == metadata::state::kBlobUsersMax || !std::ranges::all_of(users, matches))
+    co_return Result<>();
+  ended.insert(digest);
+  co_return co_await shorten_hold(metadata, digest, {});
+}
+
 }  // namespace
+
+net::Task<void> apply_hold(metadata::Client& metadata, metadata::ShardId shard) {
+  if (!metadata.supports(metadata::state::ShortenHold::kWire)) co_return Result<>();
+  const Duration hold = metadata.options().hold;
+  for (metadata::state::ListUnneeded query;;) {
+    KR_CO_TRY(const auto page, co_await metadata.list_unneeded(shard, query, Read::kLinearizable));
+    std::vector<net::Task<>> changes;
+    for (const auto& blob : page.blobs)
+      if (blob.state == BlobState::kLive && blob.task->due > page.now + hold)
+        changes.push_back(shorten_hold(metadata, blob.digest, hold));
+    for (const auto& done : co_await net::parallel(std::move(changes), kAtOnce)) KR_CO_CHECK(done);
+    if (!page.last) co_return Result<>();
+    query.after = page.last;
+  }
+}
+
+net::Task<void> await_released(metadata::Client& metadata, metadata::ShardId shard) {
+  const metadata::state::ListTasks query{
+      .runnable = false, .kind = metadata::state::TaskKind::kRemoveRefs, .after = {}, .limit = 1};
+  KR_CO_TRY(const Duration began, co_await metadata.tick(shard));
+  for (const MonotonicTime end = system_clock().monotonic() + std::chrono::minutes(10);
+       system_clock().monotonic() < end;) {
+    KR_CO_TRY(const auto page, co_await metadata.list_tasks(shard, query, Read::kLinearizable));
+    if (page.tasks.empty() || page.tasks.front().key.due > began) co_return Result<>();
+    KR_CO_CHECK(co_await net::sleep_for(std::chrono::milliseconds(500)));
+  }
+  co_return fail(Code::kUnavailable, "deleted images still hold their blobs; see `kraken task ls`");
+}
+
+net::Task<void> free_now(metadata::Client& metadata, metadata::ShardId shard, RepositoryPattern pattern,
+                         Collector collector, DuePage freed) {
+  constexpr int kPassesMax = 4;  // one condemns and one deletes, unless the shard's leader takes the task meanwhile
+  for (metadata::state::ListUnneeded query;;) {
+    KR_CO_TRY(const auto page, co_await metadata.list_unneeded(shard, query, Read::kLinearizable));
+    std::set<Digest> chosen;
+    std::vector<net::Task<>> changes;
+    for (const auto& blob : page.blobs)
+      if (blob.state != BlobState::kArriving)
+        changes.push_back(end_hold_if_only_in(metadata, blob.digest, pattern, chosen));
+    for (const auto& done : co_await net::parallel(std::move(changes), kAtOnce)) KR_CO_CHECK(done);
+    for (int pass = 0; pass < kPassesMax && !chosen.empty(); ++pass) {
+      KR_CO_TRY(const auto current, co_await metadata.list_unneeded(shard, query, Read::kLinearizable));
+      std::vector<DueGarbage> due;
+      for (const auto& blob : current.blobs)
+        if (chosen.contains(blob.digest) && (blob.condemned_at || blob.task->due <= current.now))
+          due.push_back(garbage_of(blob));
+      KR_CO_TRY(due, co_await collect_now(metadata, collector, std::move(due)));
+      std::erase_if(due, std::not_fn(&DueGarbage::goes));
+      for (const DueGarbage& one : due) chosen.erase(one.task.row.digest);
+      KR_CO_CHECK(co_await freed(std::move(due)));
+    }
+    if (!page.last) co_return Result<>();
+    query.after = page.last;
+  }
+}
 
 net::Task<void> each_due(metadata::Client& metadata, metadata::ShardId shard, DuePage page) {
   KR_CO_CHECK(co_await metadata.tick(shard));  // a quiet shard's time stands still
@@ -36,11 +117,7 @@ net::Task<void> each_due(metadata::Client& metadata, metadata::ShardId shard, Du
       const Duration due = is_condemned ? *blob.condemned_at + metadata.options().grace : blob.task->due;
       if ((due > answer.now && !mutant(metadata::state::Mutant::kRunTakesEarly)) || blob.state == BlobState::kArriving)
         continue;
-      DueGarbage one{.task = {.key = *blob.task, .row = {}}, .bytes = blob.size, .goes = is_condemned};
-      one.task.row.kind = metadata::state::TaskKind::kCollect;
-      one.task.row.digest = blob.digest;
-      one.task.row.revision = blob.revision;
-      found.push_back(std::move(one));
+      found.push_back(garbage_of(blob));
     }
     if (!found.empty()) KR_CO_CHECK(co_await page(std::move(found)));
     if (!answer.last) co_return Result<>{};

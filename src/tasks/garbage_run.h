@@ -1,10 +1,10 @@
 #pragma once
-// Garbage whose time has come, without waiting for the leaders' next look at it: `kraken gc run`. Neither hold nor
-// grace is shortened, since the entry that lets a record go looks at both again. Threads: any loop.
+// Garbage collection on request: `kraken gc run` and `kraken gc free`. Threads: any loop.
 
 #include <functional>
 #include <vector>
 
+#include "src/core/repository_pattern.h"
 #include "src/metadata/client.h"
 
 namespace kraken::tasks {
@@ -20,6 +20,14 @@ using Collector = std::function<net::Task<void>(metadata::state::Task)>;
 
 /// All of the shard, page by page.
 net::Task<void> each_due(metadata::Client& metadata, metadata::ShardId shard, DuePage page);
+/// Applies a `gc.hold` that was lowered to the shard's garbage from before.
+net::Task<void> apply_hold(metadata::Client& metadata, metadata::ShardId shard);
+/// Waits until deleted manifests have released their blobs.
+net::Task<void> await_released(metadata::Client& metadata, metadata::ShardId shard);
+/// Deletes the shard's garbage that only matching repositories had, without hold or grace. `collector` must apply no
+/// grace.
+net::Task<void> free_now(metadata::Client& metadata, metadata::ShardId shard, RepositoryPattern pattern,
+                         Collector collector, DuePage freed);
 /// What the shard's leader would do with them. Those that it did; a push or another node may have been quicker.
 net::Task<std::vector<DueGarbage>> collect_now(metadata::Client& metadata, Collector collector,
                                                std::vector<DueGarbage> due);

@@ -6,6 +6,8 @@
 #include "http/router.h"
 #include "src/base/json_fields.h"
 #include "src/base/printable.h"
+#include "src/net/certificates.h"
+#include "src/net/identity.h"
 
 namespace kraken::tracker {
 namespace {
@@ -35,7 +37,7 @@ Result<std::shared_ptr<const AgentHealth>> health_in(std::string_view json, cons
   const auto said = parse_message<HealthEnvelope>(json);
   if (!said) return fail(Code::kInvalidArgument, "invalid agent report: {}", said.error().detail);
   if (!said->health) return nullptr;
-  AgentHealth health{.uptime_s = said->health->uptime_s};
+  AgentHealth health{.uptime_s = said->health->uptime_s, .policy = printable(said->health->policy.substr(0, 64))};
   health.traffic.pulls.add(said->health->traffic.pulls, {}, name);
   health.traffic.peers.add(said->health->traffic.peers, {}, name);
   constexpr std::size_t kAddressBytes = 100;  // several must fit into a request to another node
@@ -49,8 +51,11 @@ Result<std::shared_ptr<const AgentHealth>> health_in(std::string_view json, cons
 
 net::Task<void> take(http::Exchange& exchange, Agents& agents, ClusterInfo info) {
   KR_CO_TRY(const std::string body, co_await exchange.read_all(kBodyBytes));
-  KR_CO_CHECK(agents.hear(body));
+  const auto& certificate = exchange.request().certificate;
+  const auto identity = certificate ? net::Identity::parse(certificate->chain.front().identity) : std::nullopt;
+  KR_CO_TRY(const std::string policy, agents.hear(body, identity ? identity->label : ""));
   nlohmann::json response{{"nodes", info.nodes}, {"ready", info.is_ready}, {"agents", agents.size()}};
+  if (info.policy && info.policy->version != policy) response["policy"] = json_fields::encode(*info.policy);
   if (info.has_preheat) response["preheat"] = true;
   if (!info.peer_access.empty()) response["p2p"]["access"] = info.peer_access;
   co_return co_await exchange.reply(200, {{"Content-Type", "application/json"}}, response.dump() + "\n");
@@ -58,7 +63,7 @@ net::Task<void> take(http::Exchange& exchange, Agents& agents, ClusterInfo info)
 
 }  // namespace
 
-Result<> Agents::hear(std::string_view json) {
+Result<std::string> Agents::hear(std::string_view json, std::string identity) {
   const auto said = nlohmann::json::parse(json, nullptr, false);
   if (!said.is_object()) return fail(Code::kInvalidArgument, "the agent report must be a JSON object");
   std::pair<std::string, std::string> key{text_of(said, "name"), text_of(said, "address")};
@@ -80,10 +85,12 @@ Result<> Agents::hear(std::string_view json) {
     if (agents_.size() >= kMost)
       return fail(Code::kOverloaded, "too many agents are registered on this node (limit {})", kMost);
   }
-  agents_.insert_or_assign(
-      std::move(key),
-      Told{.problem = std::move(problem), .at = now, .port = port_of(said), .health = std::move(health)});
-  return {};
+  agents_.insert_or_assign(std::move(key), Told{.problem = std::move(problem),
+                                                .at = now,
+                                                .port = port_of(said),
+                                                .health = health,
+                                                .identity = std::move(identity)});
+  return health ? health->policy : "";
 }
 
 std::vector<Agents::Agent> Agents::list() const {
@@ -97,7 +104,8 @@ std::vector<Agents::Agent> Agents::list() const {
                      .problem = told.problem,
                      .heard = now - told.at,
                      .port = told.port,
-                     .health = told.health});
+                     .health = told.health,
+                     .identity = told.identity});
   return out;
 }
 

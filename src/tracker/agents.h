@@ -22,6 +22,7 @@
 #include "src/base/clock.h"
 #include "src/base/error.h"
 #include "src/core/agent_health.h"
+#include "src/core/agent_policy.h"
 
 namespace kraken::http {
 class Router;
@@ -44,12 +45,14 @@ class Agents {
     Duration heard{};                             // since then
     std::uint16_t port = 0;                       // 0: it did not say
     std::shared_ptr<const AgentHealth> health{};  // null: it did not say
+    std::string identity{};                       // the label in its certificate
   };
 
   explicit Agents(const Clock& clock = system_clock()) : clock_(clock) {}
 
   /// kInvalidArgument for what no agent says; kOverloaded with kMost of them.
-  Result<> hear(std::string_view json);
+  /// Returns the version of the policy that the agent enforces.
+  Result<std::string> hear(std::string_view json, std::string identity = {});
   /// By name and address.
   std::vector<Agent> list() const;
   /// Includes agents that stopped without saying so.
@@ -61,6 +64,7 @@ class Agents {
     MonotonicTime at{};
     std::uint16_t port = 0;
     std::shared_ptr<const AgentHealth> health{};
+    std::string identity{};
   };
   const Clock& clock_;
   mutable std::mutex mutex_;                                    // of the map
@@ -69,10 +73,11 @@ class Agents {
 
 /// What an agent learns from the response.
 struct ClusterInfo {
-  std::vector<std::string> nodes;  // the ring's hosts
-  std::string peer_access;         // p2p.access; empty if authentication is disabled
-  bool is_ready = false;           // as /readiness would answer
-  bool has_preheat = false;        // "preheat": some agent has a job (src/preheat/protocol.h)
+  std::vector<std::string> nodes;               // the ring's hosts
+  std::string peer_access;                      // p2p.access; empty if authentication is disabled
+  bool is_ready = false;                        // as /readiness would answer
+  bool has_preheat = false;                     // "preheat": some agent has a job (src/preheat/protocol.h)
+  std::shared_ptr<const AgentPolicy> policy{};  // sent if the agent has another; null: it may be out of date
 };
 
 /// `info` is called for each request, on any loop.

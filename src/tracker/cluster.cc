@@ -95,6 +95,7 @@ net::Task<MetaInfoSource::Described> ClusterMetaInfo::describe(Namespace ns, Dig
 }
 
 net::Task<MetaInfoSource::Blob> ClusterMetaInfo::at_hand(Namespace ns, Digest digest, std::uint64_t content_max, bool with_hashes) {
+  KR_CO_CHECK(blocks->check(digest));
   KR_CO_TRY(auto repository, Repository::parse(ns.str()));
   KR_CO_TRY(const auto known, co_await blobs_.find_stale(digest, std::move(repository)));
   KR_CO_TRY(const bool is_evicted, co_await blobs_.is_only_elsewhere(digest));

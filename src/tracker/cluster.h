@@ -10,6 +10,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "src/core/block_list.h"
 #include "src/metadata/client.h"
 #include "src/ring/current.h"
 #include "src/tracker/routes.h"
@@ -61,6 +62,7 @@ class ClusterHolders final : public HolderDirectory {
 class ClusterMetaInfo final : public MetaInfoSource {
  public:
   explicit ClusterMetaInfo(blobs::Service& blobs, std::size_t bytes_max = 8u << 20);
+  const BlockList* blocks = &BlockList::none();  // set before the first request
   net::Task<std::shared_ptr<const CachedMetaInfo>> metainfo(Namespace ns, Digest digest) override;
   net::Task<Described> describe(Namespace ns, Digest digest, HashQuery query) override;
   net::Task<Blob> at_hand(Namespace ns, Digest digest, std::uint64_t content_max, bool with_hashes) override;

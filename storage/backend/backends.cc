@@ -7,6 +7,7 @@
 #include <map>
 #include <mutex>
 
+#include "config/host.h"
 #include "config/registry_name.h"
 #include "http/client.h"
 #include "src/base/log.h"
@@ -51,6 +52,7 @@ struct Backends::Mirrored {
 
   http::Client& client;
   net::FilePool& files;
+  bool passthrough = false;
   std::mutex mutex;
   std::map<std::string, Backends> by_address;  // one entry each; all that were configured since the start
   std::vector<const Entry*> current;
@@ -109,7 +111,8 @@ void Backends::add(const config::Backend& entry, bool blobs, bool tags, http::Cl
                     .writes = sends,
                     .slots = std::make_shared<Slots>(entry.concurrency),
                     .hub_link = hub_link_,
-                    .pauses = pauses_.of_backend(entry.name + " " + entry.names)};
+                    .pauses = pauses_.of_backend(entry.name + " " + entry.names),
+                    .secrets = secrets_};
   auto backend = make_backend(entry, means);
   if (!backend) {
     log::error("backend.not_used", "backend={} namespace={} error=\"{}\"", entry.name, entry.names,
@@ -125,10 +128,12 @@ void Backends::add(const config::Backend& entry, bool blobs, bool tags, http::Cl
     auto watched = std::make_unique<CircuitBreaker>(*std::move(backend), means.slots,
                                                     pace_of(entry.bandwidth.ingress_bits_per_sec, nodes), means.pauses,
                                                     entry.connections_per_download());
+    const auto* const upstream = std::get_if<config::RegistryBackend>(&entry.settings);
     places_.push_back(std::make_unique<const Place>(
         name, traits.is_written, made.keeps_blobs, made.keeps_tags, entry.must_ready, std::move(traits.layout),
         std::move(watched), entry.deletes, entry.purges && traits.is_written && made.keeps_blobs,
-        std::holds_alternative<config::ShadowBackend>(entry.settings)));
+        std::holds_alternative<config::ShadowBackend>(entry.settings),
+        upstream != nullptr && upstream->passthrough ? make_secret_check(entry, means) : nullptr));
     made.place = places_.back().get();
   }
   entries_.push_back(std::move(made));
@@ -154,6 +159,7 @@ Backends Backends::make(const config::NodeConfig& config, http::Client& client, 
     add(config.backends, true, true);
   }
   out.mirrored_ = std::make_unique<Mirrored>(client, files);
+  out.mirrored_->passthrough = config.registry.passthrough;
   out.set_mirrors(config.registry.mirrors);
   return out;
 }
@@ -172,7 +178,13 @@ void Backends::set_mirrors(const std::vector<std::string>& addresses) {
       config::Backend entry;
       entry.type = "registry_blob";
       entry.name = "registry:" + address;
-      entry.settings.emplace<config::RegistryBackend>().address = address;
+      auto& upstream = entry.settings.emplace<config::RegistryBackend>();
+      upstream.address = address;
+      upstream.is_mirror = true;
+      const auto url = http::parse_url(address);
+      upstream.passthrough =
+          mirrored_->passthrough && (!url || url->scheme != "http" || config::is_loopback(url->host));
+      one.secrets_ = secrets_;
       one.pauses_ = pauses_;
       one.add(entry, true, true, mirrored_->client, mirrored_->files, 1);
       one.entries_.front().needs_selector = true;
@@ -247,6 +259,12 @@ const Place* Backends::named(std::string_view name) const {
 
 const Place* Backends::for_tags(const Repository& repository) const {
   return for_tag(repository, TagName::parse("latest").value());
+}
+
+const Place* Backends::passthrough_of(const Repository& repository) const {
+  for (const Place* place : {for_blobs(repository.str()), for_tags(repository)})
+    if (place != nullptr && (!place->secret_check || *place->secret_check)) return place;
+  return nullptr;
 }
 
 Result<std::optional<Repository>> Backends::mirror_of(std::string_view host, const Repository& repository) const {

@@ -12,6 +12,7 @@
 #include "storage/backend/backend.h"
 #include "storage/backend/layout.h"
 #include "storage/backend/pauses.h"
+#include "storage/backend/registry/lent_secrets.h"
 
 namespace kraken::http {
 class Client;
@@ -24,6 +25,7 @@ class FilePool;
 namespace kraken::backend {
 
 class HubCatalog;
+class SecretCheck;
 struct HubLink;
 
 /// A backend as the cluster uses it.
@@ -38,6 +40,8 @@ struct Place {
   bool deletes = true;      // else what is deleted here stays there, and is hidden
   bool purges = false;      // blobs that were collected are deleted there too
   bool has_shadow = false;  // writes go to a second store as well, of which a read proves nothing
+  /// Null unless pull secrets pass through. After an error, they cannot be checked.
+  Result<std::shared_ptr<SecretCheck>> secret_check = nullptr;
   bool is_durable() const { return is_written && !name.starts_with('~'); }
   /// The digest that is stored as text under `key`.
   net::Task<Digest> link(std::string key) const;
@@ -88,6 +92,12 @@ class Backends {
   void set_mirrors(const std::vector<std::string>& addresses);
   /// `catalog` outlives every request to a hub. REQUIRES: made by `make`.
   void set_hub_catalog(HubCatalog& catalog);
+  LentSecrets& secrets() const { return *secrets_; }
+  /// The upstream that decides who may read the repository. Null: the cluster's rules alone do.
+  const Place* passthrough_of(const Repository& repository) const;
+
+  /// Hears of each tag lookup and blob fetch. Set before the first request.
+  std::function<void(const std::string& repository)> on_upstream_request = [](const std::string&) {};
 
  private:
   struct Entry;
@@ -101,6 +111,7 @@ class Backends {
   std::unique_ptr<Mirrored> mirrored_;
   std::shared_ptr<HubLink> hub_link_;
   Pauses pauses_;
+  std::shared_ptr<LentSecrets> secrets_ = std::make_shared<LentSecrets>();
   std::vector<std::unique_ptr<http::Client>> clients_;  // of entries with a limited bandwidth
   std::vector<Entry> entries_;                          // in their order
   std::vector<std::unique_ptr<const Place>> places_;

@@ -79,6 +79,8 @@ Result<std::unique_ptr<Backend>> make(const config::RegistryBackend& settings, c
 
   options.pauses = means.pauses;
   options.pauses_logins = true;
+  options.is_mirror = settings.is_mirror;
+  if (settings.passthrough) options.secrets = means.secrets;
   return std::make_unique<Registry>(means.client, means.files, std::move(options));
 }
 
@@ -265,7 +267,7 @@ Result<Registry::Options> registry_options(const config::RegistryBackend& settin
   KR_TRY(options.realms, config::HostList::parse(settings.realms));
   if (settings.timeout > Duration::zero()) options.timeout = settings.timeout;
   const bool is_plain = options.address.scheme == "http";
-  if (is_plain && !options.credentials.empty() && !net::is_loopback(options.address.host))
+  if (is_plain && (settings.passthrough || !options.credentials.empty()) && !net::is_loopback(options.address.host))
     return fail(Code::kInvalidArgument, "refusing to send the password to {} without TLS", options.address.host);
   OfType files{.certificate = settings.certificate,
                .key = settings.key,
@@ -283,6 +285,14 @@ Result<std::unique_ptr<Backend>> make_backend(const config::Backend& entry, cons
   if (!entry.wrong.empty())
     return fail(Code::kInvalidArgument, "{}; correct it and restart the node", fmt::join(entry.wrong, "; "));
   return std::visit([&](const auto& settings) { return make(settings, entry, means); }, entry.settings);
+}
+
+Result<std::shared_ptr<SecretCheck>> make_secret_check(const config::Backend& entry, const Means& means) {
+  KR_TRY(Registry::Options options, registry_options(std::get<config::RegistryBackend>(entry.settings), entry.tls));
+  KR_TRY(options.elsewhere.allowed, config::HostList::parse(entry.allow_redirect));
+  options.credentials = {};
+  options.secrets = means.secrets;
+  return std::make_shared<SecretCheck>(means.client, means.files, std::move(options));
 }
 
 Traits traits_of(const config::Backend& entry) {

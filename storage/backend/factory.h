@@ -9,6 +9,7 @@
 #include "storage/backend/layout.h"
 #include "storage/backend/pauses.h"
 #include "storage/backend/registry/registry.h"
+#include "storage/backend/registry/secret_check.h"
 #include "storage/backend/slots.h"
 
 namespace kraken::http {
@@ -44,10 +45,14 @@ struct Means {
   std::shared_ptr<Slots> slots = std::make_shared<Slots>();
   std::shared_ptr<const HubLink> hub_link = nullptr;
   Pauses pauses = {};
+  std::shared_ptr<LentSecrets> secrets = nullptr;
 };
 
 /// Null: the entry keeps nothing.
 Result<std::unique_ptr<Backend>> make_backend(const config::Backend& entry, const Means& means);
+
+/// REQUIRES: a registry with passthrough.
+Result<std::shared_ptr<SecretCheck>> make_secret_check(const config::Backend& entry, const Means& means);
 
 /// Of another registry; a password never goes there for everybody to read. `tls`: of its entry.
 Result<Registry::Options> registry_options(const config::RegistryBackend& settings,

@@ -29,6 +29,8 @@ class Layout {
   /// Its value is the manifest's digest as text.
   std::string tag(const Repository& repository, const TagName& tag) const;
 
+  /// The name of a repository at the upstream.
+  std::string upstream_name(std::string_view name) const;
   /// What all keys begin with. For an upstream: the prefix that is stripped from repositories.
   const std::string& root() const { return root_; }
   /// Its value is the id of the cluster that alone keeps things below the root. No repository can have this name.
@@ -68,7 +70,6 @@ class Layout {
 
  private:
   std::string repository_folder(const Repository& repository) const;
-  std::string upstream_name(std::string_view name) const;
 
   Names names_;
   std::string root_;  // "", or with a slash at its end; of an upstream, what is stripped

@@ -129,7 +129,7 @@ def test_from_a_search_to_the_layers(browser):
 def test_users_see_only_what_they_may_pull(site):
     with closing(open_browser(site.nodes[0].host, "bob", port=5000)) as browser:
         browser.expect_rows(["public/base", "team-b/chart"])
-        assert browser.texts("#menu a") == ["Repositories"]
+        assert browser.texts("#menu a") == ["Repositories", "Usage"]
         browser.press("1.0.0")
         browser.expect("helm pull oci://localhost:16000/team-b/chart --version 1.0.0", f"{site.nodes[0].host}:5000/team-b/chart")
         assert browser.errors() == []
@@ -321,6 +321,15 @@ def test_preheat_progress(site, browser):
     browser.open("agents")
     browser.expect(APP, "SUCCESS", "1 of 1", within=card("Recent preheats"))
     browser.audit("agents")
+
+
+def test_usage_shows_teams_and_their_quotas(site, browser):
+    assert site.run("quota", "set", "team-b/**", "5GB").returncode == 0
+    browser.open("usage")
+    browser.expect("team-b/**", "0% of 5", within=card("Teams"))
+    browser.audit("usage")
+    browser.press("team-b/**")
+    browser.expect("team-b/chart", within=card("Repositories"))
 
 
 def test_backups_and_backends(site, browser):

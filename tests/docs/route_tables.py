@@ -20,7 +20,7 @@ ENTRY_POINTS = {"src/node/listeners.cc": "make_servers", "src/agent/agent.cc": "
 ASSUMED_TRUE = {"gate_", "runtime_.gate", "interfaces.referrers != nullptr"}
 # Handlers registered only to return a specific 4xx. Their routes are not part of the API.
 REJECTING_HANDLERS = {"not_here", "only_post", "pull_only", "refuse_here", "unknown"}
-PERMISSIONS = {"nothing": "none", "a_login": "token", "a_name": "authenticated", "a_monitor": "monitor", "an_agent": "agent", "a_node": "admin"}
+PERMISSIONS = {"nothing": "none", "a_login": "token", "a_name": "authenticated", "a_monitor": "monitor", "an_agent": "agent", "a_node": "admin", "a_team_admin": "team admin"}
 
 LITERAL = r"""R"(?P<delimiter>\w*)\(.*?\)(?P=delimiter)"|"(?:\\.|[^"\\])*"|(?<!\w)'(?:\\.|[^'\\])'"""
 FUNCTION = r"^ *[\w:<>]+ (?:\w+::)*(\w+)\(([^;{}]*)\)(?: const| override)* \{"

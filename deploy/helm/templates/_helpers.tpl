@@ -45,6 +45,9 @@ app.kubernetes.io/component: {{ last . }}
 {{- end }}
 names: {{ concat $names (dig "registry" "names" list .Values.node.config) | uniq | toJson }}
 mirrors: {{ concat $mirrors (dig "registry" "mirrors" list .Values.node.config) | uniq | toJson }}
+{{- if .Values.runtime.pullSecrets }}
+passthrough: true
+{{- end }}
 {{- end }}
 
 {{- define "kraken.nodesDomain" -}}

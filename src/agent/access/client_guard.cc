@@ -3,8 +3,10 @@
 #include "config/host.h"
 #include "http/errors.h"
 #include "http/forwarded.h"
+#include "src/access/decision.h"
 #include "src/access/pattern_set.h"
 #include "src/access/token_route.h"
+#include "src/net/deadline.h"
 #include "src/registry/answers.h"
 #include "src/registry/mirror_request.h"
 
@@ -49,12 +51,16 @@ bool ClientGuard::is_local(const http::RequestHead& head) const {
 
 net::Task<http::Guard::Verdict> ClientGuard::judge(http::RequestHead& head, const http::Way& way, Need need) {
   if (!is_on() || (need == Need::nothing() && head.path != "/token")) co_return Verdict{};
+  // The first heartbeat tells a new agent what to enforce.
+  while (!deps_.peer_access.is_known() && system_clock().monotonic() < started_ + std::chrono::seconds(3))
+    KR_CO_CHECK(co_await net::sleep_for(std::chrono::milliseconds(20)));
   auto verdict = co_await admit(head, way, need);
   if (!verdict) co_return Verdict{failure_response(head, verdict.error())};
   co_return verdict;
 }
 
-net::Task<http::Guard::Verdict> ClientGuard::admit(http::RequestHead& head, const http::Way& way, Need need) {
+net::Task<http::Guard::Verdict> ClientGuard::admit(http::RequestHead& head, const http::Way& way, Need need,
+                                                   access::SecretReview secret) {
   // The handler will read the repository that ?ns= selects, so that is the one to check.
   if (registry::names_registry(head) && need.who == Need::Who::kRight && registry::is_registry_path(head.path)) {
     KR_CO_TRY(const Repository asked, Repository::parse(head.params.front()));
@@ -65,16 +71,24 @@ net::Task<http::Guard::Verdict> ClientGuard::admit(http::RequestHead& head, cons
     if (head.headers.first("Host").starts_with(registry::kDockerHubMirrorHost))
       resolved.headers.set(
           "Host", "127.0.0.1" + std::string(head.headers.first("Host").substr(registry::kDockerHubMirrorHost.size())));
-    co_return co_await admit(resolved, way, need);
+    co_return co_await admit(resolved, way, need,
+                             {.names_upstream = mirrored.has_value(), .names_other_registry = !mirrored});
   }
   const bool local = is_local(head);
   const bool has_own_key = way.is_certified && way.identity == deps_.certificates.identity();
-  if (has_own_key || (local && (!authenticates_local_ || need == Need::a_monitor())))
-    co_return co_await check_content(head, need, true);
 
   const bool is_private = way.is_secure || way.by_trusted_proxy || local || config::is_loopback(head.remote_address);
   if (!is_private && deps_.peer_access.has_rights() && (head.headers.has("Authorization") || head.path == "/token"))
     co_return fail(Code::kDenied, "credentials from other hosts require TLS; use https://");
+  const bool has_private_content = deps_.cluster.checks_pull_secrets();
+  if (has_private_content && need.who == Need::Who::kRight) {
+    KR_CO_TRY(auto verdict, co_await check_pull_secret(head, need, std::move(secret)));
+    if (verdict) co_return *std::move(verdict);
+  }
+  // Administrative routes with a parameter reach cached content without naming a repository.
+  const bool is_exempt = local && (!authenticates_local_ || need == Need::a_monitor()) &&
+                         !(has_private_content && need == Need::a_node() && !head.params.empty());
+  if (has_own_key || is_exempt) co_return co_await check_content(head, need, true);
   if (need == Need::nothing()) co_return Verdict{};
 
   auto result = co_await reviewer_.review({.head = head,
@@ -98,6 +112,20 @@ net::Task<http::Guard::Verdict> ClientGuard::admit(http::RequestHead& head, cons
   co_return co_await check_content(head, need, false);
 }
 
+net::Task<std::optional<http::Guard::Verdict>> ClientGuard::check_pull_secret(const http::RequestHead& head, Need need,
+                                                                              access::SecretReview secret) {
+  KR_CO_TRY(secret.repository, Repository::parse(access::repository_in(head, need)));
+  secret.object = access::object_read_by(head);
+  if (!secret.names_other_registry) secret.secret = head.headers.first("Authorization");
+  KR_CO_TRY(const auto verdict, co_await secrets_.review(std::move(secret), head.remote_address));
+  if (verdict.status == access::SecretVerdict::kNotNeeded) co_return std::nullopt;
+  if (verdict.status == 200) co_return co_await check_content(head, need, false);
+  if (verdict.status != 401) co_return fail(http::code_of(verdict.status), "{}", verdict.message);
+  http::Answer answer = access::error_response(head, 401, "UNAUTHORIZED", verdict.message);
+  answer.headers.add("WWW-Authenticate", verdict.challenge);
+  co_return Verdict{std::move(answer)};
+}
+
 /// A permission on one repository must not open the whole cache. For exempt clients this only ends the serving of
 /// deleted or revoked content, so it yields to an outage, and is left to the nodes for what must be downloaded anyway.
 net::Task<http::Guard::Verdict> ClientGuard::check_content(const http::RequestHead& head, Need need, bool is_exempt) {
@@ -118,6 +146,7 @@ net::Task<void> ClientGuard::check_blob(const http::RequestHead& head, Digest di
 }
 
 net::Task<void> ClientGuard::confirm(std::string repository, Digest digest, bool is_exempt) {
+  is_exempt &= !deps_.cluster.checks_pull_secrets();
   if (is_exempt && (!deps_.peer_access.has_rights() || !deps_.is_cached(digest))) co_return Result<>();
   using enum NamedBlobs::Unconfirmed;
   co_return co_await deps_.names.confirm(std::move(repository), digest, is_exempt ? kServe : kRefuse);

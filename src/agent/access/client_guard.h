@@ -9,6 +9,7 @@
 #include "http/router.h"
 #include "src/agent/access/peer_access.h"
 #include "src/agent/access/reviewer.h"
+#include "src/agent/access/secret_reviewer.h"
 #include "src/agent/names/named_blobs.h"
 #include "src/net/certificates.h"
 
@@ -37,7 +38,12 @@ class ClientGuard final : public http::Guard {
  private:
   bool is_on() const;
   bool is_local(const http::RequestHead& head) const;
-  net::Task<Verdict> admit(http::RequestHead& head, const http::Way& way, http::Need need);
+  /// `secret` says which registry the client has named.
+  net::Task<Verdict> admit(http::RequestHead& head, const http::Way& way, http::Need need,
+                           access::SecretReview secret = {});
+  /// None if the repository needs no pull secret.
+  net::Task<std::optional<Verdict>> check_pull_secret(const http::RequestHead& head, http::Need need,
+                                                      access::SecretReview secret);
   net::Task<Verdict> check_content(const http::RequestHead& head, http::Need need, bool is_exempt);
   net::Task<void> confirm(std::string repository, Digest digest, bool is_exempt);
   net::Task<void> relay_token(http::Exchange& exchange);
@@ -47,6 +53,8 @@ class ClientGuard final : public http::Guard {
   const bool authenticates_local_;  // agent.access: user
   const config::HostList trusted_networks_;
   Reviewer reviewer_;
+  SecretReviewer secrets_{deps_.cluster};
+  const MonotonicTime started_ = system_clock().monotonic();
 };
 
 /// /token, which a node answers. The guard outlives the router.

@@ -17,6 +17,7 @@
 #include "src/core/json_text.h"
 #include "src/net/deadline.h"
 #include "src/net/file_pool.h"
+#include "src/net/identity.h"
 #include "src/net/issue.h"
 #include "src/net/signature.h"
 #include "src/net/x509.h"
@@ -46,6 +47,17 @@ bool may_help(const Error& error) {
 }
 
 }  // namespace
+
+std::string identity_problem(const net::PemFile& certificate, const std::string& label) {
+  const auto chain = net::read_certificates(certificate);
+  if (!chain || chain->size() < 2 || !chain->at(1).identity.ends_with(kAgentsAuthority)) return "";
+  const auto identity = net::Identity::parse(chain->front().identity);
+  if (!identity || identity->label == label) return "";
+  return fmt::format(
+      "this host has the certificate of agent {0}. If it is a clone, enroll it with `kraken agent --join HOST --token "
+      "TOKEN`; if it was renamed, set agent.label to {0}",
+      identity->label);
+}
 
 /// What is in the folder.
 struct Joining::Held {
@@ -228,7 +240,33 @@ net::Task<void> Joining::ask_all(bool renews) {
   co_return std::unexpected(std::move(last));
 }
 
+net::Task<bool> Joining::enroll_as_itself() {
+  const auto own = co_await own_files();
+  const std::string problem = own ? identity_problem(own->certificate, options_.label) : "";
+  if (problem.empty()) co_return false;
+  // The old files stay in use until the new ones are complete.
+  Options fresh = options_;
+  fresh.folder += "/new-" + Digest::of(options_.label).hex().substr(0, 8);
+  Joining joining(fresh, pool_);
+  Result<> joined = fail(Code::kDenied, "it has neither a join token nor AUTH_SECRET");
+  if (options_.token || !options_.shared_secret.empty()) joined = co_await joining.ask_all(false);
+  const auto install = [&]() -> Result<> {
+    std::error_code ec;
+    std::filesystem::remove(path(options_.folder) / "agent.crt", ec);  // after a crash, the agent enrolls again
+    for (const char* name : {"agent.key", "ca.crt", "agent.crt"})
+      if (!ec) std::filesystem::rename(path(fresh.folder) / name, path(options_.folder) / name, ec);
+    if (ec) return fail_errno(ec.value(), options_.folder);
+    std::filesystem::remove(fresh.folder, ec);
+    return file::sync_folder(options_.folder);
+  };
+  if (joined) joined = co_await pool_.run(install);
+  if (joined) log::info("agent.joined", "label={} folder={}", options_.label, options_.folder);
+  if (!joined) log::warn("agent.foreign_certificate", "what=\"{}\" error=\"{}\"", problem, joined.error().detail);
+  co_return joined.has_value();
+}
+
 net::Task<void> Joining::join() {
+  KR_CO_CHECK(co_await enroll_as_itself());
   const MonotonicTime end = system_clock().monotonic() + kJoinMax;
   for (Duration pause = kPauseMin;; pause = Backoff{kPauseMin, kPauseMax}.next(pause)) {
     KR_CO_TRY(const Held held, co_await this->held());
@@ -282,6 +320,8 @@ net::Task<void> Joining::keep(std::function<void()> taken) {
   for (;;) {
     KR_CO_CHECK(co_await net::sleep_for(pause));
     pause = kLookEvery;
+    KR_CO_TRY(const bool is_new, co_await enroll_as_itself());
+    if (is_new) KR_CO_CHECK(co_await pool_.run(tell));
     KR_CO_TRY(const Held held, co_await this->held());
     const WallTime now = system_clock().wall();
     if (!held.is_joined) continue;

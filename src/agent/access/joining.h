@@ -47,6 +47,8 @@ class Joining {
   /// By the one way or the other, at the first node that does it.
   net::Task<void> ask_all(bool renews);
   net::Task<void> renew();
+  /// Replaces a certificate that was issued for another name, as on a cloned disk. False: there was no need or no way.
+  net::Task<bool> enroll_as_itself();
   net::Task<void> join_at(net::HostPort node);
   net::Task<void> renew_at(net::HostPort node);
   net::Task<net::PemFile> key();
@@ -58,6 +60,9 @@ class Joining {
   const Options options_;
   net::FilePool& pool_;
 };
+
+/// A message if an enrolled agent's certificate is not for `label`, and otherwise "".
+std::string identity_problem(const net::PemFile& certificate, const std::string& label);
 
 /// `named` ("host" or "host:port"; may be empty), then the nodes that the configuration has, beginning with any of
 /// them.

@@ -147,7 +147,7 @@ http::Headers json_headers() { return {{"Content-Type", "application/json"}}; }
 
 net::Task<std::string> Cluster::tell(std::string presence, std::size_t key) {
   requests_.home = key;
-  NodeRequest question{.method = http::Method::kPost, .target = kAgentsPath, .headers = json_headers(), .body = std::move(presence), .key = key, .is_optional = true};
+  NodeRequest question{.method = http::Method::kPost, .target = kAgentsPath, .headers = json_headers(), .body = std::move(presence), .key = key, .bytes_max = 16 << 20, .is_optional = true};
   KR_CO_TRY(auto answer, co_await requests_.send(*hosts_.trackers, std::move(question)));
   if (answer.status != 200) co_return std::unexpected(http::error_from(answer.status, answer.body, "reporting this agent to a node"));
   co_return std::move(answer.body);
@@ -196,6 +196,7 @@ net::Task<Cluster::Tag> Cluster::ask_tag(QualifiedTag tag, NodeRequest question)
   KR_CO_TRY(const auto answer, co_await requests_.send(*hosts_.build_indexes, std::move(question)));
   const auto stale = registry::stale_headers(answer.headers);
   if (answer.status == 404) co_return Tag{std::nullopt, stale};
+  if (answer.status == 403 && answer.headers.has(http::kRefusedHeader)) co_return std::unexpected(Error{Code::kDenied, answer.body, Refused::kObject});
   if (answer.status != 200) co_return std::unexpected(http::error_from(answer.status, answer.body, fmt::format("tag {}", tag.str())));
   const std::size_t line_end = answer.body.find('\n');
   KR_CO_TRY(auto digest, digest_in(std::string_view(answer.body).substr(0, line_end)));

@@ -123,6 +123,8 @@ class Cluster final : public p2p::Announcer, public hub::Imports {
   net::Task<std::string> post_tracker(std::string path, std::string body, std::optional<std::size_t> key = {}, NodeRequest::Kind kind = {});
   /// To all of them, within a second: it may have been another one before.
   net::Task<void> tell_all(std::string presence);
+  bool checks_pull_secrets() const { return requests_.checks_pull_secrets; }
+  void set_checks_pull_secrets(bool checks) { requests_.checks_pull_secrets = checks; }
 
  private:
   net::Task<void> check_ready(Hosts& hosts, std::string role);

@@ -4,6 +4,7 @@
 
 #include "http/errors.h"
 #include "src/base/log.h"
+#include "src/core/agent_policy.h"
 #include "src/net/while_alive.h"
 #include "src/registry/answers.h"
 
@@ -185,6 +186,7 @@ class NodeRequests::Call : public std::enable_shared_from_this<Call> {
     sent.headers = request_.headers;
     sent.headers.add(http::kTimeoutHeader, std::to_string((deadline_ - now()) / std::chrono::milliseconds(1)));
     if (&attempt != &running_.front() && request_.kind != Kind::kQuick) sent.headers.add(registry::kHedgeHeader, "1");
+    if (owner_.checks_pull_secrets) sent.headers.add(kPassthroughHeader, "1");
     sent.body = request_.body;
     sent.dial_timeout = kDialTimeout;
     sent.timeout = sent.handshake_timeout = NodeRequest::kTimeout;

@@ -82,6 +82,7 @@ net::Task<void> BackendCache::open(Fetch& fetch) {
   }
   net::Scope beside(co_await boost::asio::this_coro::executor);
   beside.spawn("blobs.learn_size", learn_size(fetch, kStatAfter));
+  if (!place.is_written) options_.backends->on_upstream_request(fetch.name);
   auto download = co_await place.backend->open_for(fetch.name, fetch.key, 0);
   (void)co_await beside.stop();
   KR_CO_TRY(fetch.download, std::move(download));

@@ -117,6 +117,7 @@ net::Task<Digest> BackendImporter::look_up(const backend::Place& place, Qualifie
 net::Task<> BackendImporter::look_up_now(const backend::Place& place, QualifiedTag name, std::string key,
                                          std::shared_ptr<Run> run) {
   const StallWatch watch(scope_, place, std::move(run));
+  if (!place.is_written) backends_.on_upstream_request(name.repository.str());
   const MonotonicTime began = system_clock().monotonic();
   auto digest = co_await net::with_deadline(place.is_written ? kLateLookup : kUpstreamLookupMax,
                                             place.tag(name.repository, name.tag));

@@ -33,6 +33,20 @@ BodyReader joined(std::string first, BodyReader rest) {
   return [left = std::make_shared<Left>(Left{std::move(first)}), rest = std::move(rest)](std::span<char> into) { return kRead(left, rest, into); };
 }
 
+BodyReader metered(std::shared_ptr<UploadMeter> meter, std::uint64_t received, BodyReader body) {
+  struct Reader {
+    std::shared_ptr<UploadMeter> meter;
+    std::uint64_t bytes;
+    BodyReader body;
+    net::Task<std::size_t> read(std::span<char> into) {
+      KR_CO_TRY(const std::size_t got, co_await body(into));
+      KR_CO_CHECK(co_await meter->grow(bytes += got));
+      co_return got;
+    }
+  };
+  return std::bind_front(&Reader::read, std::make_shared<Reader>(std::move(meter), received, std::move(body)));
+}
+
 }  // namespace
 
 std::unexpected<Error> closed_to(const Commit& ending, const UploadId& id, Code while_it_stores) {
@@ -101,6 +115,7 @@ void Uploads::forget(const std::shared_ptr<Session>& session) {
 
 void Uploads::end(const std::shared_ptr<Session>& session, const std::shared_ptr<Commit>& ending, Result<bool> outcome) {
   const bool stays = !outcome && is_retryable(outcome.error().code);
+  if (outcome && session->meter) session->meter->stored(ending->digest);
   ending->outcome = std::move(outcome);
   {
     const std::scoped_lock lock(mutex_);
@@ -272,10 +287,18 @@ net::Task<std::uint64_t> Uploads::receive(UploadId id, std::optional<std::uint64
     if (got == 0) co_return there;
     if (last && !last->digest) session->hints.sha512 = true;
     KR_CO_CHECK(co_await open_file(session));
+    if (const UploadHints& hints = session->hints; hints.is_metered && hints.repository && options_.meter)
+      session->meter = options_.meter(id, *hints.repository, hints.user);
     first.resize(got);
     body = joined(std::move(first), std::move(body));
   }
   const std::optional<std::uint64_t> then = length ? std::optional(there + *length) : std::nullopt;
+  if (session->meter) {
+    const auto admitted = co_await session->meter->grow(then.value_or(there));
+    if (!admitted) forget(session);
+    KR_CO_CHECK(admitted);
+    body = metered(session->meter, there, std::move(body));
+  }
   if (last && last->digest && !session->hints.digest) {
     const std::scoped_lock lock(mutex_);
     session->hints.digest = last->digest;
@@ -292,7 +315,7 @@ net::Task<std::uint64_t> Uploads::receive(UploadId id, std::optional<std::uint64
   auto appended = co_await ingest(std::move(to), length, std::move(body));
   if (!appended) {
     const Code code = appended.error().code;
-    if (code == Code::kDiskFull || code == Code::kIo || code == Code::kTooLarge) forget(session);  // it cannot go on
+    if (code == Code::kDiskFull || code == Code::kIo || code == Code::kTooLarge || code == Code::kDenied) forget(session);  // it cannot go on
     if (code != Code::kCancelled) lease->release();
     co_return std::unexpected(std::move(appended).error());
   }

@@ -31,6 +31,7 @@ struct Session {
   Digest swarm;                          // random; names the swarm of a push
   UploadHints hints;                     // whoever has the lease may add digest and bytes, under Uploads::mutex_
   std::shared_ptr<blob::Upload> upload;  // from the first bytes on
+  std::shared_ptr<UploadMeter> meter;    // the same, if it is metered
   std::atomic<std::uint64_t> received{0};
   net::Event grown;
   std::atomic<bool> complete{false};      // no more bytes come, and they are what the digest says

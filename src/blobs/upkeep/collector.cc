@@ -27,11 +27,12 @@ net::Task<void> Collector::remove(Digest digest) {
 }
 
 /// Who held the blob, if its record went.
-net::Task<std::vector<metadata::Holder>> Collector::collect_record(metadata::state::Task task) {
+net::Task<std::vector<metadata::Holder>> Collector::collect_record(metadata::state::Task task,
+                                                                   std::optional<Duration> grace) {
   const Digest digest = task.row.digest;
   // Whom to tell, no more.
   KR_CO_TRY(auto found, co_await metadata_.get_blob(digest, false, metadata::Read::kLocal));
-  KR_CO_TRY(const auto left, co_await metadata_.collect(std::move(task)));
+  KR_CO_TRY(const auto left, co_await metadata_.collect(std::move(task), grace));
   if (!found.readable()) co_return std::vector<metadata::Holder>();
   if (left) {
     if (left->state == metadata::BlobState::kCondemned && found.row->state == metadata::BlobState::kLive)
@@ -44,9 +45,9 @@ net::Task<std::vector<metadata::Holder>> Collector::collect_record(metadata::sta
   co_return std::move(found.row->holders);
 }
 
-net::Task<void> Collector::collect(std::vector<metadata::state::Task> tasks) {
+net::Task<void> Collector::collect(std::vector<metadata::state::Task> tasks, std::optional<Duration> grace) {
   std::vector<net::Task<std::vector<metadata::Holder>>> steps;
-  for (const metadata::state::Task& task : tasks) steps.push_back(collect_record(task));
+  for (const metadata::state::Task& task : tasks) steps.push_back(collect_record(task, grace));
   const auto held = co_await net::parallel(std::move(steps), kReleasedMax);
   Result<> outcome;
   std::map<std::string, std::vector<Digest>> by_label;

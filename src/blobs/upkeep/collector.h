@@ -12,11 +12,11 @@ class Collector : public Component {
   using Component::Component;
 
   net::Task<void> remove(Digest digest);
-  net::Task<void> collect(std::vector<metadata::state::Task> tasks);
+  net::Task<void> collect(std::vector<metadata::state::Task> tasks, std::optional<Duration> grace);
   net::Task<void> release_here(std::vector<Digest> digests);
 
  private:
-  net::Task<std::vector<metadata::Holder>> collect_record(metadata::state::Task task);
+  net::Task<std::vector<metadata::Holder>> collect_record(metadata::state::Task task, std::optional<Duration> grace);
   net::Task<void> tell_holders(std::map<std::string, std::vector<Digest>> by_label);
 };
 

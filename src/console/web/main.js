@@ -10,6 +10,7 @@ import {showOverview} from "./overview.js";
 import {showRepositories, showTags} from "./repositories.js";
 import {showStorage} from "./storage.js";
 import {showSwarms} from "./swarms.js";
+import {showUsage} from "./usage.js";
 import {icon, strong} from "./widgets.js";
 
 // `admin` only hides pages that would be empty. The node checks every request.
@@ -18,6 +19,7 @@ const PAGES = [
   {name: "repositories", show: showRepositories},
   {name: "tags", show: showTags, parent: "repositories"},
   {name: "image", show: showImage, parent: "repositories"},
+  {name: "usage", show: showUsage},
   {name: "agents", show: showAgents, admin: true},
   {name: "swarms", show: showSwarms, admin: true},
   {name: "storage", show: showStorage, admin: true},

@@ -71,6 +71,7 @@ class Applier {
   void on(const ExpireHistory& command);
   void on(const PrependHistory& command);
   void on(const ForgetCached& command);
+  void on(const ShortenHold& command);
   // Shard 0.
   void on(const PutSetting& command);
   // Any shard.
@@ -122,6 +123,7 @@ class Applier {
   /// A task, in place of the one that there may be.
   void plan_collection(const Digest& digest, Duration delay, bool is_kept = false);
   void forget_collection(const Digest& digest);
+  void shorten_marks(const Digest& digest, Duration hold);
   void plan_purge(const Digest& digest, const std::string& backend);
   /// Whether a task looks at the blob once its last reference has gone.
   bool is_watched(const Digest& digest) const;

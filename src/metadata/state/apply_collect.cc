@@ -115,16 +115,29 @@ void Applier::on(const Collect& command) {
   watch(out_.task_key);
 }
 
+void Applier::shorten_marks(const Digest& digest, Duration hold) {
+  for (const std::string& key : keys_in(Family::kBlob, keys::marks(at_.shard, digest))) {
+    const auto mark = read<MarkRow>(Family::kBlob, key);
+    if (mark && mark->deadline > at_.now + hold) rows_.put(Family::kBlob, key, encode(MarkRow{at_.now + hold}));
+  }
+}
+
+void Applier::on(const ShortenHold& command) {
+  const auto row = blob(command.digest);
+  const auto watch = collection(command.digest);
+  if (!row || !watch || !watch->task) return refuse(Refusal::kNoRecord);
+  if (row->state != BlobState::kLive || watch->is_kept) return refuse(Refusal::kWrongState);
+  if (has_refs(command.digest)) return refuse(Refusal::kReferenced);
+  shorten_marks(command.digest, command.hold);
+  if (watch->task->due > at_.now + command.hold) plan_collection(command.digest, command.hold);
+}
+
 void Applier::on(const Enlist& command) {
   if (command.digests.size() > kEnlistMax) return malformed("too many blobs");
   for (const Digest& digest : command.digests) {
     if (!blob(digest) || collection(digest) || has_refs(digest)) continue;
     // Version 1 knew no hold but a day: no push from then has more time than one of today.
-    for (const std::string& key : keys_in(Family::kBlob, keys::marks(at_.shard, digest))) {
-      const auto mark = read<MarkRow>(Family::kBlob, key);
-      if (mark && mark->deadline > at_.now + command.hold)
-        rows_.put(Family::kBlob, key, encode(MarkRow{at_.now + command.hold}));
-    }
+    shorten_marks(digest, command.hold);
     take_in(digest, Repository());  // nothing says whose it is, and some may pull it by its digest until it goes
     plan_collection(digest, command.hold);
     ++out_.removed;

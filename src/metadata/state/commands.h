@@ -748,7 +748,7 @@ using Command = std::variant<Arrive, Commit, Renew, Expire, AddRef, RemoveRef, V
                              IndexReferrers, ArriveIn, Mount, DeleteIn, Collect, PutAlias, Unbacked, NoteElsewhere,
                              StampTag, TakeTag, DeleteTagTold, DeleteManifestTold, ForgetVersion, Unref, Enlist,
                              PutSetting, NotePulled, Evict, ExpireHistory, PutTombstone, RaiseRevisions, PrependHistory,
-                             CountManifests, NoteManifestsPulled, ForgetCached, RemoveLeftovers>;
+                             CountManifests, NoteManifestsPulled, ForgetCached, RemoveLeftovers, ShortenHold>;
 
 /// "put_manifest"; for logs, metrics and `kraken inspect`.
 std::string_view name(const Command& command);

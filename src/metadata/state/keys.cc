@@ -379,6 +379,17 @@ std::optional<TagByManifestParts> parse_tag_by_manifest(std::string_view key) {
   return TagByManifestParts{*std::move(name), *manifest, *std::move(tag)};
 }
 
+Range usages(ShardId shard, std::string_view prefix) {
+  const std::string from = all_behind(begin(shard, kUsage)).from.append(prefix);
+  return {from, from + '\xff'};
+}
+
+std::optional<Repository> parse_usage(std::string_view key) {
+  Reader in = open(key, kUsage);
+  std::string_view rest = in.rest();
+  return in.ok() ? repository(rest) : std::nullopt;
+}
+
 std::optional<ManifestParts> parse_manifest(std::string_view key) {
   Reader in = open(key, kRows);
   std::string_view rest = in.rest();

@@ -127,6 +127,7 @@ std::string listed(ShardId shard, const Repository& repository, const Digest& ma
 Range listing(ShardId shard, const Repository& repository, const Digest& manifest);
 std::string referrers_indexed(ShardId shard, const Repository& repository);
 std::string usage(ShardId shard, const Repository& repository);
+Range usages(ShardId shard, std::string_view prefix);
 std::string share(ShardId shard, const Repository& repository, const Digest& digest);
 std::string manifest_pulled(ShardId shard, const Repository& repository, const Digest& manifest);
 std::string upkeep(ShardId shard);
@@ -213,6 +214,7 @@ std::optional<TagParts> parse_open_task(std::string_view key);
 std::optional<TagParts> parse_tag_history(std::string_view key);
 /// Its name.
 std::optional<std::string> parse_setting(std::string_view key);
+std::optional<Repository> parse_usage(std::string_view key);
 std::optional<TagByManifestParts> parse_tag_by_manifest(std::string_view key);
 std::optional<TagParts> parse_tag_version(std::string_view key);
 std::optional<ManifestParts> parse_manifest(std::string_view key);

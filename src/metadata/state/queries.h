@@ -679,6 +679,29 @@ struct GetUsage {
   friend bool operator==(const GetUsage&, const GetUsage&) = default;
 };
 
+struct NamedUsage {
+  Repository repository;
+  UsageRow row;
+  auto fields(this auto& s) { return std::tie(s.repository, s.row); }
+  friend bool operator==(const NamedUsage&, const NamedUsage&) = default;
+};
+struct UsagesAnswer : AnswerBase {
+  static constexpr Wire kWire{.type = 43, .name = "usages", .since = 5};
+  std::vector<NamedUsage> usages;  // in byte order; the last page has fewer than kPageMax
+  auto fields(this auto& s) { return std::tie(s.now, s.usages); }
+  friend bool operator==(const UsagesAnswer&, const UsagesAnswer&) = default;
+};
+/// The counts of the shard's repositories whose names start with `prefix`.
+struct ListUsages {
+  static constexpr Wire kWire{.type = 43, .name = "list_usages", .since = 5};
+  using Answer = UsagesAnswer;
+  std::string prefix;
+  Repository after = {};
+  auto fields(this auto& s) { return std::tie(s.prefix, s.after); }
+  ShardKey shard_key() const { return ShardKey::any(); }
+  friend bool operator==(const ListUsages&, const ListUsages&) = default;
+};
+
 struct ManifestUse {
   NamedManifest name;
   ManifestRow row;
@@ -743,13 +766,13 @@ using Query = std::variant<GetTag, ListTags, ListRepositories, GetManifest, GetB
                            ListPeers, GetTime, ListReferrers, GetBlobIn, GetAlias, GetPushedTag, GetElsewhere,
                            ListTombstones, GetTagVersion, ListUntagged, ListUnneeded, GetNeeds, GetNames, GetWalk,
                            ListIndexes, ListDeletedTags, GetMembers, ListSettings, ListPulled, GetPurge, GetBlobUsers,
-                           ListElsewhere, ListDeletedReferrers, GetTagHistory, GetUsage, ListManifests, ListLeftovers>;
+                           ListElsewhere, ListDeletedReferrers, GetTagHistory, GetUsage, ListManifests, ListLeftovers, ListUsages>;
 using Answer = std::variant<TagAnswer, TagsAnswer, RepositoriesAnswer, ManifestAnswer, BlobAnswer, MetainfoAnswer,
                             BlobsAnswer, TasksAnswer, PeersAnswer, TimeAnswer, ErrorAnswer, ReferrersAnswer, AliasAnswer,
                             PushedTagAnswer, ElsewhereAnswer, TagVersionAnswer, UntaggedAnswer, UnneededAnswer, NeedsAnswer,
                             NamesAnswer, WalkAnswer, IndexesAnswer, DeletedTagsAnswer, MembersAnswer,
                             SettingsAnswer, PulledAnswer, PurgeAnswer, BlobUsersAnswer, ElsewhereTagsAnswer,
-                            DeletedReferrersAnswer, TagHistoryAnswer, UsageAnswer, ManifestsAnswer, LeftoversAnswer>;
+                            DeletedReferrersAnswer, TagHistoryAnswer, UsageAnswer, ManifestsAnswer, LeftoversAnswer, UsagesAnswer>;
 
 std::string encode(const Query& query);
 Result<Query> decode_query(std::string_view bytes);

@@ -52,6 +52,16 @@ struct ForgetCached {
   friend bool operator==(const ForgetCached&, const ForgetCached&) = default;
 };
 
+/// An unreferenced blob waits at most `hold` from now for its collection.
+struct ShortenHold {
+  static constexpr Wire kWire{.type = 85, .name = "shorten_hold", .since = 5};
+  Digest digest;
+  Duration hold{};
+  auto fields(this auto& s) { return std::tie(s.digest, s.hold); }
+  ShardKey shard_key() const { return digest; }
+  friend bool operator==(const ShortenHold&, const ShortenHold&) = default;
+};
+
 /// Rows that can outlive what they describe. Persisted: do not renumber.
 enum class Leftover : std::uint8_t {
   kMetainfo = 1,

@@ -19,6 +19,19 @@ Result<UsageAnswer> UpkeepReads::answer(const GetUsage& query) const {
   return UsageAnswer{{now_}, usage.value_or(UsageRow()), upkeep};
 }
 
+Result<UsagesAnswer> UpkeepReads::answer(const ListUsages& query) const {
+  UsagesAnswer page{{now_}, {}};
+  const keys::Range range = keys::usages(shard_, query.prefix);
+  const auto add = [&](std::string_view key, UsageRow row) -> Result<bool> {
+    KR_TRY(auto repository, parsed(keys::parse_usage(key), "usage"));
+    page.usages.push_back({std::move(repository), row});
+    return page.usages.size() < kPageMax;
+  };
+  const std::string from = std::clamp(keys::usage(shard_, query.after) + '\0', range.from, range.to);
+  KR_CHECK(each_row<UsageRow>(Family::kManifest, from, range.to, add));
+  return page;
+}
+
 Result<ManifestsAnswer> UpkeepReads::answer(const ListManifests& query) const {
   ManifestsAnswer page{{now_}, {}, {}};
   keys::Range range = keys::manifests(shard_);

@@ -11,6 +11,7 @@ class UpkeepReads : ShardRows {
   using ShardRows::ShardRows;
 
   Result<UsageAnswer> answer(const GetUsage& query) const;
+  Result<UsagesAnswer> answer(const ListUsages& query) const;
   Result<ManifestsAnswer> answer(const ListManifests& query) const;
   Result<LeftoversAnswer> answer(const ListLeftovers& query) const;
   /// The first digests after `after` that have a garbage collection task.

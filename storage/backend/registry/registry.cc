@@ -56,11 +56,40 @@ net::Task<http::ClientResponse> Registry::get(http::Method method, std::string k
   request.target = "/v2/" + (key.empty() ? key : options.prefix + key);
   request.headers = std::move(headers);
   request.timeout = options.timeout;
-  KR_CO_TRY(auto response, co_await client_.send(std::move(request), repository));
-  if (!key.empty() && hides_repository(response))
+  if (options.secrets && !key.empty()) co_return co_await get_with_secrets(std::move(request), repository);
+  auto response = co_await client_.send(std::move(request), repository);
+  const bool is_private = !response && response.error().code == Code::kDenied && response.error().is_refusal();
+  if (!key.empty() && (response ? hides_repository(*response) : is_private && options.is_mirror))
     co_return fail(Code::kNotFound, "{} has no repository {}, or denies access to it", options.address.host,
                    repository);
-  co_return co_await accepted(std::move(response), options.address.host);
+  if (!response) co_return std::unexpected(std::move(response).error());
+  co_return co_await accepted(*std::move(response), options.address.host);
+}
+
+net::Task<http::ClientResponse> Registry::get_with_secrets(http::ClientRequest request, std::string repository) {
+  LentSecrets& lent = *client_.options().secrets;
+  const std::string name = client_.full_name(repository);
+  std::set<std::string> tried;
+  std::optional<Error> refusal;
+  for (const bool borrows : {false, true}) {
+    LentSecrets::Secrets secrets = lent.of(name);
+    if (borrows && lent.borrow) {
+      KR_CO_TRY(secrets, co_await lent.borrow(name));
+    }
+    if (borrows) secrets.emplace_back();
+    for (const std::string& secret : secrets) {
+      if (!tried.insert(secret).second) continue;
+      auto response = co_await (secret.empty() ? client_.send(request, repository) : client_.send_as(request, secret));
+      if (response) response = co_await accepted(*std::move(response), client_.options().address.host);
+      if (response && borrows) lent.lend(name, secret);
+      if (response || (response.error().code != Code::kDenied && response.error().code != Code::kOverloaded))
+        co_return response;
+      if (response.error().code == Code::kDenied) lent.drop(name, secret);
+      if (!refusal) refusal = response.error();
+    }
+  }
+  refusal->refused = Refused::kPaused;  // begins no pause: the next client brings another secret
+  co_return std::unexpected(*std::move(refusal));
 }
 
 net::Task<void> Registry::ping(std::string) {

@@ -43,6 +43,8 @@ class Registry final : public Backend {
 
   /// A 2xx response.
   net::Task<http::ClientResponse> get(http::Method method, std::string key, http::Headers headers);
+  /// The same, with each lent secret in turn, and last with its own account.
+  net::Task<http::ClientResponse> get_with_secrets(http::ClientRequest request, std::string repository);
   net::Task<Digest> tag(std::string key);
   net::Task<std::vector<std::string>> tags(std::string prefix, std::string after, std::size_t limit);
   net::Task<void> complete(TagList& list);

@@ -85,6 +85,13 @@ net::Task<http::ClientResponse> RegistryClient::exchange_once(http::ClientReques
   co_return std::move(response);
 }
 
+net::Task<http::ClientResponse> RegistryClient::send_as(http::ClientRequest request, std::string authorization) {
+  address(request);
+  if (!authorization.empty()) request.headers.set("Authorization", std::move(authorization));
+  KR_CO_TRY(auto response, co_await send_with_retries(client_, request));
+  co_return co_await follow(client_, request, std::move(response), options_.elsewhere);
+}
+
 net::Task<http::ClientResponse> RegistryClient::greet() {
   const Pauses::Keys keys{.rate = "ping"};
   KR_CO_CHECK(co_await options_.pauses.admit(keys, {}));

@@ -12,6 +12,7 @@
 #include "storage/backend/pauses.h"
 #include "storage/backend/redirect.h"
 #include "storage/backend/registry/challenge.h"
+#include "storage/backend/registry/lent_secrets.h"
 #include "storage/backend/registry/registry_credentials.h"
 
 namespace kraken::backend {
@@ -33,6 +34,8 @@ class RegistryClient {
     Elsewhere elsewhere = {};
     Pauses pauses = {};
     bool pauses_logins = false;  // costs a second login after a 401, which tells whether the credentials are at fault
+    bool is_mirror = false;      // private repositories are expected, and count as missing
+    std::shared_ptr<LentSecrets> secrets = nullptr;  // set if pull secrets pass through
   };
   /// `client` and `files` outlive it.
   RegistryClient(http::Client& client, net::FilePool& files, Options options)
@@ -43,6 +46,12 @@ class RegistryClient {
   /// URL that the registry named. A streamed body is sent once: after a 401, the next request has the new login.
   /// A 429 is kOverloaded, and pauses requests of its kind.
   net::Task<http::ClientResponse> send(http::ClientRequest request, std::string repository);
+  /// A read with a client's Authorization header, or without any. Answers no challenge, and ignores pauses.
+  net::Task<http::ClientResponse> send_as(http::ClientRequest request, std::string authorization);
+  /// As LentSecrets names it.
+  std::string full_name(const std::string& repository) const {
+    return fmt::format("{}:{}/{}{}", options_.address.host, options_.address.port, options_.prefix, repository);
+  }
   /// GET /v2/ without credentials. The body is discarded.
   net::Task<http::ClientResponse> greet();
 

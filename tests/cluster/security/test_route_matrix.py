@@ -17,7 +17,7 @@ PUBLIC = {"none"}
 NAMED = PUBLIC | {"token", "authenticated", "monitor"}
 READER = NAMED | {"list", "pull"}
 OWNER = READER | {"push", "overwrite", "delete"}
-EVERYTHING = OWNER | {"agent", "admin"}
+EVERYTHING = OWNER | {"agent", "team admin", "admin"}
 
 
 @dataclass

@@ -211,5 +211,9 @@ KR_SAMPLE(ListManifests, s.uncounted, s.after);
 KR_SAMPLE(RawRow, s.key, s.value);
 KR_SAMPLE(LeftoversAnswer, s.now, s.rows, s.next);
 KR_SAMPLE(ListLeftovers, s.kind, s.keep, s.from);
+KR_SAMPLE(ShortenHold, s.digest, s.hold);
+KR_SAMPLE(NamedUsage, s.repository, s.row);
+KR_SAMPLE(UsagesAnswer, s.now, s.usages);
+KR_SAMPLE(ListUsages, s.prefix, s.after);
 
 }  // namespace kraken::metadata::state::samples

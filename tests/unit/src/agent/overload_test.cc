@@ -27,7 +27,8 @@ class FaultyNode {
         scope_(cluster.loops.at(0).executor()) {
     http::Router router;
     router.merge(cluster.routes);
-    router.wrap([this](const http::Handler& inner) { return std::bind_front(&FaultyNode::serve, this, inner); });
+    router.wrap(
+        [this](const http::Handler& inner, http::Need) { return std::bind_front(&FaultyNode::serve, this, inner); });
     server_.emplace(cluster.loops, cluster.pool, std::move(router), http::Limits{}, nullptr, "faulty_node");
     EXPECT_TRUE(server_->listen("127.0.0.1", 0));
     scope_.spawn("gateway", accept());

@@ -233,6 +233,8 @@ class Some {
         return ForgetCached{repository(), digest(), time()};
       case 52:
         return RemoveLeftovers{Leftover::kAlias, time(), {text()}, flag()};
+      case 53:
+        return ShortenHold{digest(), time()};
       default:
         return PutAlias{digest(), digest(), maybe([this] { return NamedPush{repository(), tags(), text()}; })};
     }
@@ -322,6 +324,8 @@ class Some {
         return ListManifests{flag(), NamedManifest{repository(), digest()}};
       case 34:
         return ListLeftovers{Leftover::kMark, time(), text()};
+      case 35:
+        return ListUsages{text(), repository()};
       default:
         return GetPushedTag{repository(), tag()};
     }
@@ -401,6 +405,8 @@ class Some {
         return ManifestsAnswer{base, {{{repository(), digest()}, {}, time(), tags()}}, {}};
       case 33:
         return LeftoversAnswer{base, {{text(), text()}}, text()};
+      case 34:
+        return UsagesAnswer{base, {{repository(), {1, 2, 3}}}};
       default:
         return PushedTagAnswer{{base, maybe([this] { return tag_row(); })}, text()};
     }

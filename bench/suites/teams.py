@@ -1,0 +1,75 @@
+"""The cost of quotas, robot tokens and pull secrets."""
+
+import itertools
+import json
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+
+from bench.clients import REGISTRY_PORT
+from bench.context import Context
+from bench.figure import Figure
+from bench.fleet import image
+from bench.fleet.links import Links, inside
+from bench.sampling import interleave
+from bench.suites.fleet import NODES, Deployed, Scenario, race, start_secured
+from bench.usage import cpu_during
+from tests.harness import Node, random_bytes, request
+from tests.harness.access import basic, bearer, guarded, push
+from tests.harness.private_registry import PrivateRegistry, password_of
+from tests.harness.upstream import certificate
+
+PUSHES = 200
+
+
+def push_cpu(context: Context) -> Iterator[Figure]:
+    """A robot under one of 1,000 quotas and among 10,000 tokens, against a user in a cluster without either."""
+    serial = itertools.count()
+
+    def put(target: str) -> str:
+        answer = request("PUT", teams.nodes[0].host, 14002, target, headers=basic("root"), keep_alive=True)
+        assert answer.status == 200, answer
+        return str(answer.json().get("secret"))
+
+    def milliseconds(client: tuple[Node, dict[str, str]]) -> float:
+        def push_all() -> None:
+            for number in itertools.islice(serial, PUSHES):
+                assert push(client[0], token, "team-a/app", f"v{number}", random_bytes(10_000, number))[-1].status == 201
+
+        token = bearer(*client, "repository:team-a/app:pull,push")
+        return cpu_during([client[0]], push_all) * 1000 / PUSHES
+
+    with guarded(context.kraken, 1) as plain, guarded(context.kraken, 1) as teams, ThreadPoolExecutor(8) as pool:
+        plain.start()
+        teams.start()
+        names = ["team-a", *(f"team-{number}" for number in range(999))]
+        list(pool.map(put, (f"/quotas?repositories={name}/**&size=100GB" for name in names)))
+        secrets = list(pool.map(put, (f"/rights/tokens?name={name}.{number}&may=push&on={name}/**" for name in names for number in range(10))))
+        ours, theirs = interleave(milliseconds, [(teams.nodes[0], basic("ci", secrets[0])), (plain.nodes[0], basic("alice"))], context.runs)
+    yield Figure("teams/push_cpu", "ms", ours, theirs, peer="no quotas or tokens", target=1.1, at_most=True)
+
+
+def pull_secrets(context: Context) -> Iterator[Figure]:
+    """16 hosts pull a cold private image over TLS, each with its own token."""
+    scenario, team = Scenario("", 16, 15, image.LAYERS, {}), image.REPOSITORY.split("/")[0]
+
+    def measure(passes_through: bool) -> list[dict[str, float]]:
+        with Links(NODES, scenario.hosts) as links, Deployed(context.kraken, agents=scenario.hosts) as cluster:
+            store = links.connect().store
+            pem = certificate(cluster.folder, "upstream", store.address, days=2)
+            with inside(store.name):
+                upstream = PrivateRegistry(store.address, REGISTRY_PORT, pem, "Bearer")
+            cluster.cleanup.callback(upstream.close)
+            account = {"basic": {"username": team, "password": password_of(team)}}
+            security = {"tls": {"ca": f"{pem}.crt"}, "passthrough": passes_through, **({} if passes_through else account)}
+            backend = {"namespace": ".*", "backend": {"registry_blob": {"address": upstream.url, "security": security}}}
+            cluster.node_yaml = f"backends: {json.dumps([backend])}\n"
+            start_secured(cluster, links)
+            tags = [f"v{run}" for run in range(context.fleet_runs)]
+            for tag in tags:
+                upstream.image(tag, [random_bytes(size, f"{tag}/{size}") for size in scenario.layers])
+            links.limit(scenario.mbit, 0)
+            return [race(cluster, links, scenario, scenario.mbit, tag, lambda: upstream.login(team)) for tag in tags]
+
+    ours, theirs = measure(True), measure(False)
+    yield Figure("teams/pull_secrets", "s", [run["seconds"] for run in ours], [run["seconds"] for run in theirs], peer="a shared account", target=1.1, at_most=True)
+    yield Figure("teams/pull_secrets_from_store", "copies", [run["from_store"] for run in ours], target=1.05, at_most=True)

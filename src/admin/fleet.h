@@ -1,0 +1,35 @@
+#pragma once
+// The running agents of all nodes. Threads: any loop.
+
+#include "src/admin/status.h"
+
+namespace kraken::admin {
+
+struct FleetAgent {
+  std::string name{}, address{};
+  std::string identity{};  // the label in its certificate
+  std::string policy{};    // the version of the AgentPolicy that it enforces
+  std::uint16_t port = 0;
+  double heard_s = 0;
+  void fields(this auto& s, auto each){KR_REQUIRED(name, address, identity, policy, port, heard_s)} std::string
+      title() const {
+    return name + " (" + address + ")";
+  }
+};
+
+struct Fleet {
+  std::vector<FleetAgent> agents{};
+  std::vector<std::string> unanswered{};  // nodes, with their errors
+  void fields(this auto& s, auto each){KR_REQUIRED(agents)}
+
+  /// kConflict if the host of that name has another name's certificate. Returns a warning if several hosts share it.
+  Result<std::string> check_revocation(const std::string& name) const;
+};
+
+net::Task<Fleet> list_fleet(const StatusDeps& cluster);
+/// The response of each agent to a POST. Those that are not reached within `timeout` fail.
+net::Task<std::vector<Result<std::string>>> ask_agents(http::Client& client, std::vector<FleetAgent> agents,
+                                                       std::string target, std::string body, Duration timeout);
+void add_fleet_route(http::Router& router, const StatusDeps& cluster);
+
+}  // namespace kraken::admin

@@ -1,0 +1,30 @@
+#pragma once
+// Has a node check each request for a private upstream image, which also lends it the pull secret. Earlier verdicts
+// stand in while the nodes or the upstream are down. Threads: any loop.
+
+#include "src/access/guesses.h"
+#include "src/access/secret_review.h"
+#include "src/agent/cluster/cluster.h"
+#include "src/base/ttl_cache.h"
+
+namespace kraken::agent {
+
+class SecretReviewer {
+ public:
+  /// The cluster outlives it.
+  explicit SecretReviewer(Cluster& cluster);
+  net::Task<access::SecretVerdict> review(access::SecretReview request, std::string address);
+
+ private:
+  struct Known {
+    access::SecretVerdict verdict;
+    WallTime given;
+  };
+
+  Cluster& cluster_;
+  std::string salt_;  // keeps the keys of known_ from being password hashes
+  TtlCache<Known> known_{10'000};
+  access::Guesses guesses_;  // against known_
+};
+
+}  // namespace kraken::agent

@@ -1,0 +1,159 @@
+#include "src/teams/service.h"
+
+#include "config/values.h"
+#include "src/base/json_fields.h"
+#include "src/base/log.h"
+#include "src/metadata/settings.h"
+#include "src/net/deadline.h"
+#include "src/teams/stored.h"
+
+namespace kraken::teams {
+
+using namespace std::chrono_literals;
+
+Service::Service(Deps dependencies, const kv::View& store) : deps(dependencies) {
+  if (deps.gate != nullptr) deps.gate->needs_pull_secret = std::bind_front(&PullSecrets::is_private, &pull_secrets);
+  if (deps.backends != nullptr)
+    deps.backends->on_upstream_request = [this](const std::string& repository) {
+      activity.add({.name = repository, .upstream_requests = 1});
+    };
+  publish_blocks();
+  // A damaged store is repaired from the other nodes, and read then.
+  if (!deps.rows.load(store, std::bind_front(&Service::apply, this))) deps.rows.changed(kPolicyRows);
+}
+
+void Service::start(net::Scope& scope) {
+  scope.spawn("teams.rows", deps.rows.follow(deps.metadata, std::bind_front(&Service::apply, this)));
+  scope.spawn("teams.upkeep", keep_up());
+}
+
+void Service::apply(const PolicyRows::Changes& changes) {
+  bool has_quotas = false, has_blocks = false;
+  for (const auto& [row, value] : changes) {
+    const std::string name = row.substr(row.find('/', kPolicyRows.size()) + 1);
+    if (row.starts_with(kQuotaRows)) {
+      has_quotas = true;
+      limits_.erase(name);
+      if (const auto bytes = config::parse_integer(value.value_or(""))) limits_[name] = *bytes;
+    } else if (row.starts_with(kBlockRows)) {
+      has_blocks = true;
+      const std::scoped_lock lock(mutex_);
+      blocks_.erase(name);
+      if (const auto block = parse_message<Block>(value.value_or(""))) blocks_[name] = *block;
+    } else if (deps.gate != nullptr && row.starts_with(kDisabledRows)) {
+      deps.gate->set_disabled(name, value.has_value());
+    } else if (deps.gate != nullptr && row.starts_with(kRobotRows)) {
+      const auto robot = parse_message<access::Robot>(value.value_or(""));
+      deps.gate->robots().set(name, robot ? std::optional(*robot) : std::nullopt);
+    }
+  }
+  if (has_quotas) quotas.set(limits_);
+  if (has_blocks) publish_blocks();
+}
+
+void Service::publish_blocks() {
+  AgentPolicy policy{.passthrough = pull_secrets.is_on()};
+  const std::scoped_lock lock(mutex_);
+  for (const auto& [row, block] : blocks_) policy.blocks.emplace(block.digest, block.reason);
+  if (policy.passthrough || !policy.blocks.empty())
+    policy.version = Digest::of(message_text(policy)).hex().substr(0, 16);
+  deps.blocks.set(policy.blocks);
+  agent_policy_ = std::make_shared<const AgentPolicy>(std::move(policy));
+}
+
+std::shared_ptr<const AgentPolicy> Service::agent_policy() const {
+  const std::scoped_lock lock(mutex_);
+  return agent_policy_;
+}
+
+std::vector<Block> Service::blocks() const {
+  const std::scoped_lock lock(mutex_);
+  std::vector<Block> all;
+  for (const auto& [row, block] : blocks_) all.push_back(block);
+  return all;
+}
+
+std::string Service::largest_team() const {
+  const std::scoped_lock lock(mutex_);
+  return largest_team_;
+}
+
+net::Task<> Service::change_robot(std::string name,
+                                  std::function<Result<>(std::optional<access::Robot>&)> change) const {
+  constexpr int kAttemptsMax = 10;
+  for (int attempt = 0; attempt < kAttemptsMax; ++attempt) {
+    KR_CO_TRY(const auto row, co_await metadata::get_setting(deps.metadata, kRobotRows + name));
+    if (!row) co_return fail(Code::kNotFound, "token {} not found; see `kraken token ls`", name);
+    KR_CO_TRY(std::optional<access::Robot> robot, parse_message<access::Robot>(row->value));
+    KR_CO_CHECK(change(robot));
+    const auto value = robot ? std::optional(message_text(*robot)) : std::nullopt;
+    if (value == row->value) co_return Result<>();
+    KR_CO_TRY(const auto written,
+              co_await metadata::put_setting(deps.metadata, {kRobotRows + name, value, row->revision}));
+    if (written) co_return Result<>();
+  }
+  co_return fail(Code::kConflict, "token {} is being modified concurrently; try again", name);
+}
+
+net::Task<> Service::tidy() {
+  constexpr std::chrono::days kExpiredKept{90};  // so that its users learn why it fails
+  if (deps.backends != nullptr) deps.backends->secrets().drop_expired();
+  if (deps.gate == nullptr) co_return Result<>();
+  const WallTime limit = system_clock().wall() - kExpiredKept;
+  auto uses = deps.gate->robots().take_uses();
+  for (const std::string& name : deps.gate->robots().expired_before(limit)) uses.emplace(name, "");
+  for (const auto& [name, day] : uses) {
+    const auto changed = co_await change_robot(name, [&](std::optional<access::Robot>& robot) {
+      robot->last_used = std::max(robot->last_used, day);
+      if (robot->expires < limit) robot.reset();
+      return Result<>();
+    });
+    if (!changed && changed.error().code != Code::kNotFound) co_return changed;
+  }
+  co_return Result<>();
+}
+
+net::Task<> Service::measure() {
+  constexpr std::size_t kLargestMax = 100;
+  KR_CO_TRY(const auto repositories, co_await stored_in(deps.metadata, "**", metadata::Read::kLocal));
+  std::map<std::string, double> stored, limits, shown;
+  for (const Usage& one : repositories)
+    for (const std::string& team : quotas.teams_of(one.name)) stored[team] += static_cast<double>(one.stored_bytes);
+  std::multimap<double, std::string, std::greater<>> by_size;
+  for (const auto& [team, bytes] : stored)
+    if (team != "**") by_size.emplace(bytes, team);
+  for (const auto& [bytes, team] : by_size)
+    if (shown.size() < kLargestMax) shown[team] = bytes;
+  for (const auto& [team, limit] : quotas.limits()) {
+    limits[team] = static_cast<double>(limit);
+    shown[team] = stored[team];
+  }
+  metrics::set_gauges("kraken_team_stored_bytes",
+                      "Bytes of pushed images, for the 100 largest teams and those with a quota", "team", shown);
+  metrics::set_gauges("kraken_team_quota_bytes", "The team's quota", "team", limits);
+  const std::scoped_lock lock(mutex_);
+  largest_team_ = by_size.empty() ? ""
+                                  : fmt::format("{} stores the most, {}; see `kraken usage`", by_size.begin()->second,
+                                                human_bytes(by_size.begin()->first));
+  co_return Result<>();
+}
+
+net::Task<> Service::keep_up() {
+  constexpr int kIdleFactor = 500;  // a large cluster is measured less often
+  for (MonotonicTime measure_at{}, settle_at{};;) {
+    KR_CO_CHECK(co_await net::sleep_for(5s));
+    Result<> done = co_await tidy();
+    const MonotonicTime began = system_clock().monotonic();
+    if (done && began >= measure_at && deps.metadata.knows(kClusterVersion)) {
+      done = co_await measure();
+      measure_at = began + std::min<Duration>(kIdleFactor * (system_clock().monotonic() - began), 1min);
+    }
+    if (done && began >= settle_at) {
+      done = co_await quotas.settle_all();
+      settle_at = system_clock().monotonic() + 5min;
+    }
+    if (!done) log::debug("teams.upkeep_failed", "error=\"{}\"", done.error().detail);
+  }
+}
+
+}  // namespace kraken::teams

@@ -1,0 +1,54 @@
+#pragma once
+// A node's quotas, blocks, robot tokens and pull secrets. Threads: any.
+
+#include "src/access/gate.h"
+#include "src/core/agent_policy.h"
+#include "src/teams/policy_rows.h"
+#include "src/teams/pull_secrets.h"
+#include "src/teams/quotas.h"
+
+namespace kraken::teams {
+
+class Service {
+ public:
+  /// All outlive it.
+  struct Deps {
+    metadata::Client& metadata;
+    PolicyRows& rows;
+    BlockList& blocks;
+    access::Gate* gate;           // null without authentication
+    backend::Backends* backends;  // may be null
+    bool has_passthrough;
+  };
+  /// Applies the rows in `store`.
+  Service(Deps dependencies, const kv::View& store);
+  void start(net::Scope& scope);
+
+  std::shared_ptr<const AgentPolicy> agent_policy() const;
+  std::vector<Block> blocks() const;
+  /// A sentence about the team that stores most, as of a minute ago. Empty if there is none.
+  std::string largest_team() const;
+  /// Reads, changes and writes a robot, until no other change comes between. kNotFound.
+  net::Task<> change_robot(std::string name, std::function<Result<>(std::optional<access::Robot>&)> change) const;
+  /// Records the robots' uses, and removes what has expired. `start` repeats it.
+  net::Task<> tidy();
+
+  const Deps deps;
+  Activity activity;
+  Quotas quotas{deps.metadata, activity};
+  PullSecrets pull_secrets{deps.has_passthrough ? deps.backends : nullptr};
+
+ private:
+  void apply(const PolicyRows::Changes& changes);
+  void publish_blocks();
+  net::Task<> keep_up();
+  net::Task<> measure();
+
+  Quotas::Limits limits_;                // only `apply` uses it
+  mutable std::mutex mutex_;             // guards the rest
+  std::map<std::string, Block> blocks_;  // by row
+  std::shared_ptr<const AgentPolicy> agent_policy_;
+  std::string largest_team_;
+};
+
+}  // namespace kraken::teams

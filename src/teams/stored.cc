@@ -1,0 +1,67 @@
+#include "src/teams/stored.h"
+
+#include "src/core/repository_pattern.h"
+#include "src/metadata/client_ask.h"
+#include "src/net/parallel.h"
+
+namespace kraken::teams {
+namespace {
+
+namespace state = metadata::state;
+
+constexpr std::size_t kReadsAtOnce = 16;
+
+net::Task<> add_stored(metadata::Client& metadata, metadata::ShardId shard, std::string prefix, metadata::Read read,
+                       std::vector<Usage>& all) {
+  for (state::ListUsages query{prefix};;) {
+    KR_CO_TRY(const auto page, co_await ask(metadata, shard, query, read));
+    for (const auto& [repository, row] : page.usages)
+      all.push_back({.name = repository.str(), .stored_bytes = row.bytes, .manifests = row.manifests});
+    if (page.usages.size() < state::kPageMax) co_return Result<>();
+    query.after = page.usages.back().repository;
+  }
+}
+
+net::Task<> add_garbage(metadata::Client& metadata, metadata::ShardId shard, MonotonicTime deadline, Garbage& garbage) {
+  for (state::ListUnneeded query;;) {
+    KR_CO_TRY(const auto page, co_await metadata.list_unneeded(shard, query));
+    for (const state::UnneededBlob& blob : page.blobs) {
+      garbage.is_complete = system_clock().monotonic() < deadline;
+      if (!garbage.is_complete) co_return Result<>();
+      KR_CO_TRY(const auto members,
+                co_await ask(metadata, shard, state::GetMembers{blob.digest}, metadata::Read::kLocal));
+      for (const Repository& repository : members.repositories) garbage.bytes[repository.str()] += blob.size;
+    }
+    if (!page.last) co_return Result<>();
+    query.after = page.last;
+  }
+}
+
+net::Task<> on_each_shard(const metadata::Shards& shards, std::function<net::Task<>(metadata::ShardId)> work) {
+  std::vector<net::Task<>> tasks;
+  for (std::uint32_t i = 0; i < shards.count(); ++i) tasks.push_back(work(shards.at(i)));
+  for (const auto& done : co_await net::parallel(std::move(tasks), kReadsAtOnce)) KR_CO_CHECK(done);
+  co_return Result<>();
+}
+
+}  // namespace
+
+net::Task<std::vector<Usage>> stored_in(metadata::Client& metadata, std::string pattern, metadata::Read read) {
+  KR_CO_TRY(const auto parsed, RepositoryPattern::parse(pattern));
+  const std::string prefix = pattern.substr(0, pattern.find('*'));
+  std::vector<Usage> all;
+  KR_CO_CHECK(co_await on_each_shard(
+      metadata.shards(), [&](metadata::ShardId shard) { return add_stored(metadata, shard, prefix, read, all); }));
+  std::erase_if(all, [&](const Usage& one) { return !parsed.matches(std::string_view(one.name)); });
+  co_return all;
+}
+
+net::Task<Garbage> garbage_by_repository(metadata::Client& metadata, Duration limit) {
+  const MonotonicTime deadline = system_clock().monotonic() + limit;
+  Garbage garbage;
+  KR_CO_CHECK(co_await on_each_shard(
+      metadata.shards(), [&](metadata::ShardId shard) { return add_garbage(metadata, shard, deadline, garbage); }));
+  co_return garbage;
+}
+
+}  // namespace kraken::teams

@@ -1,0 +1,40 @@
+#pragma once
+// Approved pull secrets, with which nodes fetch private images. They exist only in memory. Threads: any loop.
+
+#include <functional>
+#include <map>
+#include <mutex>
+#include <vector>
+
+#include "src/base/clock.h"
+#include "src/net/task.h"
+
+namespace kraken::backend {
+
+/// A repository is named as "HOST:PORT/NAME", so a secret returns only to the registry that approved it. A secret is
+/// the value of an Authorization header; an empty one says that the repository is public.
+class LentSecrets {
+ public:
+  using Secrets = std::vector<std::string>;
+  static constexpr std::chrono::hours kLentFor{1};  // a large layer may have to resume
+
+  void lend(const std::string& repository, const std::string& secret);
+  /// The registry has rejected it.
+  void drop(const std::string& repository, const std::string& secret);
+  /// The most recent few, newest first.
+  Secrets of(const std::string& repository) const;
+  void drop_expired();
+
+  /// Those of the other nodes. Set before the first request.
+  std::function<net::Task<Secrets>(std::string repository)> borrow;
+
+ private:
+  struct Entry {
+    Secrets secrets;
+    MonotonicTime until;
+  };
+  mutable std::mutex mutex_;
+  std::map<std::string, Entry> entries_;
+};
+
+}  // namespace kraken::backend

@@ -1,0 +1,69 @@
+"""A production cluster, with clients that have only a password."""
+
+import json
+import shutil
+from pathlib import Path
+
+from tests.cluster.security.site import Site
+from tests.harness import OCI_MANIFEST, digest_of, image_manifest, random_bytes
+from tests.harness.access import PASSWORD
+from tests.harness.private_registry import PrivateRegistry
+
+
+class Image:
+    """One layer, which is also a model's file."""
+
+    def __init__(self, seed, size=100_000):
+        self.content = random_bytes(size, seed)
+        self.layer = digest_of(self.content)
+        manifest = json.loads(image_manifest((digest_of(b"{}"), 2), [(self.layer, size)]))
+        manifest["layers"][0] |= {"mediaType": "application/octet-stream", "annotations": {"org.opencontainers.image.title": "weights"}}
+        self.manifest = json.dumps(manifest).encode()
+        self.digest = digest_of(self.manifest)
+
+
+class TeamSite(Site):
+    def ask(self, process, method, target, login=None, body=None, **headers):
+        tls = self.no_certificate if process.role == "node" else None
+        return process.registry(method, target, body=body, headers=(login or {}) | headers, tls=tls, keep_alive=True)
+
+    def upload(self, login, repository, content, node=None):
+        begun = self.ask(node or self.node, "POST", f"/v2/{repository}/blobs/uploads/", login, b"")
+        return begun if begun.status != 202 else self.ask(self.nodes[-1], "PUT", f"{begun.headers['Location']}?digest={digest_of(content)}", login, content)
+
+    def push(self, login, repository, tag, image):
+        """Returns the last response."""
+        for content in (b"{}", image.content):
+            if (answer := self.upload(login, repository, content)).status != 201:
+                return answer
+        return self.ask(self.nodes[-1], "PUT", f"/v2/{repository}/manifests/{tag}", login | {"Content-Type": OCI_MANIFEST}, image.manifest)
+
+    def run_as(self, user, command):
+        """On port 5000, after `kraken login`."""
+        environment = {"HOME": f"{self.folder}/home-{user}", "KRAKEN_HOST": f"{self.node.host}:5000"}
+        if not Path(environment["HOME"]).exists():
+            assert self.cli("login", user, "--ca", self.ca, stdin=PASSWORD, **environment).returncode == 0
+        return self.cli(*command.split(), **environment)
+
+    def report(self, *arguments):
+        done = self.cli(*arguments, "-o", "json")
+        assert done.returncode == 0, done
+        return json.loads(done.stdout)
+
+    def restart_nodes(self, wipe=False):
+        for node in self.nodes:
+            node.kill()
+        for node in self.nodes:
+            if wipe:
+                shutil.rmtree(node.folder)
+            node.start()
+        self.wait_ready(self.nodes)
+
+    def add_private_registry(self, scheme):
+        """Before the start."""
+        registry = PrivateRegistry(f"{self.subnet.prefix}.205", 5000, scheme=scheme)
+        self.cleanup.callback(registry.close)
+        self.settings["registry"] = {"mirrors": [registry.url], "passthrough": True}
+        for node in self.nodes:
+            self.write_config(node)
+        return registry

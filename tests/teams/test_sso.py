@@ -1,0 +1,123 @@
+"""Single sign-on, the credential helper, and the groups in an issuer's token."""
+
+import contextlib
+import html
+import http.server
+import json
+import re
+import shutil
+import subprocess
+import threading
+import time
+import urllib.parse
+import urllib.request
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import pytest
+
+from bench.peers.process import serving
+from tests.cluster.security.site import Issuer
+from tests.deploy import conda
+from tests.harness import ROOT, require_program, wait_for
+from tests.harness.access import basic, bearer
+from tests.harness.mock_server import MockServer
+from tests.teams.site import Image
+
+
+def start_with(site, issuer):
+    site.configure("access", issuers=[{"client_id": "kraken", "groups": "groups", **issuer}])
+    site.start().must("grant", "group:team-a", "push", "team-a/**")
+
+
+def helper(site, home, server=None):
+    command = ["docker-credential-kraken", "get"]
+    return subprocess.run(command, executable=site.kraken, env={"HOME": str(home)}, input=server or f"https://{site.node.host}:5000", capture_output=True, text=True, check=False)
+
+
+@pytest.mark.cluster(agents=0)
+def test_the_helper_refreshes_once_and_every_group_counts(site, tmp_path):
+    host = f"{site.subnet.prefix}.206"
+    issuer, groups = Issuer(f"http://{host}:9000", str(tmp_path)), [f"list-{i}" for i in range(200)] + ["team-a"]
+
+    def tokens(age):
+        return {"id_token": issuer.sign(aud="kraken", sub="carol", groups=groups, iat=time.time() - age), "refresh_token": "once"}
+
+    grants = [{"error": "authorization_pending"}, tokens(3600), tokens(0), {"error": "invalid_grant"}]
+
+    class Provider(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            self.rfile.read(int(self.headers.get("Content-Length", 0)))
+            rest = {"device_authorization_endpoint": issuer.name, "token_endpoint": f"{issuer.name}/token", "user_code": "ABCD", "interval": 1}
+            self.send_response(200)
+            self.end_headers()
+            self.wfile.write(json.dumps(grants.pop(0) if self.path == "/token" else rest).encode())
+
+        do_POST = do_GET
+
+    server = site.cleanup.enter_context(MockServer((host, 9000), Provider))
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+    site.cleanup.callback(server.shutdown)
+    start_with(site, {"issuer": issuer.name, "jwks": str(issuer.jwks)})
+    carol = f"user:{issuer.name}/carol"
+    done = site.cli("login", "--sso", "--ca", site.ca, "--host", site.node.host, HOME=str(tmp_path))
+    assert "ABCD" in done.stderr and f"as {carol};" in done.stdout, done
+    with ThreadPoolExecutor(4) as pool:
+        (secret,) = set(pool.map(lambda _: json.loads(helper(site, tmp_path).stdout)["Secret"], range(4)))
+    assert len(grants) == 1 and "not found" in helper(site, tmp_path, "other.example").stdout
+
+    login = bearer(site.node, basic("sso", secret), "repository:team-a/app:pull,push")
+    assert site.push(login, "team-a/app", "v1", Image(1)).status == 201
+    assert site.get("/catalog/tag/team-a/app:v1", login).json()["by"] == carol.removeprefix("user:")
+    site.must("explain", "access", "--as", carol, "--group", "team-a", "--repository", "team-a/app", "--verb", "push", "--host", site.node.host)
+    assert b"_claim_names" in site.get("/v2/team-a/app/manifests/v1", basic("sso", issuer.sign(aud="kraken", _claim_names={"groups": "src1"}))).body
+    assert "nothing was removed" in site.cli("group", "remove", "team-a", carol).stderr
+    site.must("user", "disable", carol)
+    assert b"is disabled" in site.get("/v2/team-a/app/manifests/v1", login).body
+
+    saved = tmp_path / ".config/kraken/login.json"
+    saved.write_text(json.dumps(json.loads(saved.read_text()) | {"authorization": basic("sso", issuer.sign(exp=1))["Authorization"]}))
+    assert "run `kraken login --sso" in site.cli("usage", HOME=str(tmp_path)).stderr
+
+
+def sign_in(url):
+    """Submits the provider's forms as carol. Returns the last page."""
+    browser = urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPCookieProcessor())
+    response = browser.open(url)
+    while form := re.search(r'<form[^>]*action="([^"]*)"', page := response.read().decode()):
+        fields = dict(re.findall(r'<input type="hidden" name="([^"]*)" value="([^"]*)"', page)) | {"login": "carol", "password": "any"}
+        response = browser.open(urllib.parse.urljoin(response.url, html.unescape(form[1])), urllib.parse.urlencode(fields).encode())
+    return page
+
+
+@pytest.mark.long
+@pytest.mark.needs("skopeo")
+@pytest.mark.cluster(agents=0)
+def test_a_real_provider_signs_the_cli_skopeo_and_the_console_in(site, tmp_path):
+    host, tools = f"{site.subnet.prefix}.206", ROOT / "build/tools/oidc-provider"
+    subprocess.run([require_program("npm"), "install", "--silent", "--prefix", tools, "oidc-provider@9"], check=True)
+    script, callback = shutil.copy(Path(__file__).with_name("provider.mjs"), tools), f"http://{host}:4180/oauth2/callback"
+    site.cleanup.enter_context(serving(["node", script, host, callback], host, 9000))
+    start_with(site, {"issuer": f"http://{host}:9000"})
+    assert site.push(basic("alice"), "team-a/app", "v1", Image(1)).status == 201
+
+    environment = {"HOME": str(tmp_path), "PATH": str(tmp_path), "SSL_CERT_FILE": site.ca}
+    with contextlib.ExitStack() as stack:
+        command = [site.kraken, "login", "--sso", "--ca", site.ca, "--host", site.node.host]
+        login = stack.enter_context(subprocess.Popen(command, env=environment, stderr=subprocess.PIPE, text=True))
+        stack.callback(login.kill)
+        assert "Success" in sign_in(login.stderr.readline().split()[1])
+        assert login.wait(60) == 0, login.stderr.read()
+    secrets = set()
+    wait_for(lambda: secrets.add(json.loads(helper(site, tmp_path).stdout)["Secret"]) or len(secrets) == 3, 60, "two refreshes", interval=0.5)
+    (tmp_path / "docker-credential-kraken").symlink_to(site.kraken)
+    (tmp_path / "auth.json").write_text(json.dumps({"credHelpers": {f"{site.node.host}:5000": "kraken"}}))
+    command = [require_program("skopeo"), "inspect", "--raw", "--authfile", tmp_path / "auth.json", f"docker://{site.node.host}:5000/team-a/app:v1"]
+    assert subprocess.check_output(command, env=environment) == Image(1).manifest
+
+    options = f"""--provider=oidc --oidc-issuer-url=http://{host}:9000 --client-id=kraken --client-secret-file=/dev/null --code-challenge-method=S256
+        --upstream=https://{site.node.host}:5000 --pass-authorization-header --email-domain=* --skip-provider-button
+        --http-address={host}:4180 --redirect-url={callback} --cookie-secret={"x" * 32} --cookie-secure=false"""
+    with serving(["env", f"SSL_CERT_FILE={site.ca}", str(conda.install("oauth2-proxy") / "oauth2-proxy"), *options.split()], host, 4180):
+        assert json.loads(sign_in(f"http://{host}:4180/console/session"))["subject"].endswith("/carol")
+        assert "team-a/app" in sign_in(f"http://{host}:4180/catalog/repositories")

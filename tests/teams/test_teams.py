@@ -1,0 +1,131 @@
+"""What the teams guide promises, as its readers would try it."""
+
+import json
+import re
+import shutil
+from pathlib import Path
+from types import SimpleNamespace
+
+import pytest
+
+from tests.cluster.test_peers import Blob
+from tests.harness import OCI_MANIFEST, Cluster, digest_of, random_bytes, request, wait_for
+from tests.harness.access import basic, bearer
+from tests.teams.site import Image
+
+ALICE, BOB = basic("alice"), basic("bob")
+
+
+@pytest.mark.sanitized
+@pytest.mark.cluster(nodes=3, agents=0, backends=[])
+def test_a_flood_meets_its_quota_and_its_space_returns(site):
+    site.start().must("quota", "set", "team-b/**", "250KB")
+    flood = [Image(seed) for seed in range(3)]
+    assert site.push(ALICE, "team-a/app", "v1", flood[0]).status == 201
+    assert b"the blob has at least" in site.upload(BOB, "team-b/ci", random_bytes(300_000, 9)).body
+    opened = site.ask(site.node, "POST", "/v2/team-b/ci/blobs/uploads/", BOB, b"").headers["Location"]
+    assert site.ask(site.node, "PATCH", opened, BOB, b"12345").status == 202
+    for index, image in enumerate(flood):
+        assert site.push(BOB, "team-b/ci", f"v{index}", image).status == 201
+    for node in site.nodes:
+        wait_for(lambda node=node: re.search(rb"DENIED.*stores 29.*limit is 250", site.upload(BOB, "team-b/other", b"{}", node).body), 20, "the quota is reached")
+    assert site.ask(site.node, "GET", "/v2/team-b/ci/manifests/v1", BOB).status == 200
+
+    stored = 2 + sum(len(image.content) + len(image.manifest) for image in flood)
+    usage = site.report("usage")
+    assert {"name": "team-b/**", "stored_bytes": stored, "quota_bytes": 256_000, "pushes": 3, "uploads": 1, "upload_bytes": 5}.items() <= usage["teams"][0].items()
+    assert [one["name"] for one in usage["subjects"]] == ["user:bob", "user:alice"]
+    own = site.run_as("alice", "usage").stdout
+    assert "team-a/**" in own and "team-b" not in own and "bob" not in own
+    wait_for(lambda: site.node.metric("kraken_team_stored_bytes", team="team-b/**") == stored, 90, "the metric", interval=0.5)
+    assert site.report("upload", "cancel", "bob", "--host", site.nodes[1].host)["uploads"] == 1
+    assert site.ask(site.node, "GET", opened, BOB).status == 404
+
+    site.must("repo", "rm", "team-b/ci", "--yes")
+    assert [site.upload(BOB, "team-b/ci", random_bytes(200_000, seed + 10)).status for seed in range(3)] == [201, 201, 403]
+    wait_for(lambda: site.report("usage", "team-b/**")["teams"][0]["unreferenced_bytes"] > 600_000, 30, "the deleted images count as unreferenced")
+    assert site.cli("gc", "free", "team-b/**").returncode != 0, "it needs a confirmation"
+    assert "6 blobs" in site.must("gc", "free", "team-b/**", "--yes")
+    assert [any(node.has_file(image.layer) for node in site.nodes) for image in flood] == [True, False, False]
+    assert site.push(BOB, "team-b/ci", "v1", flood[1]).status == 201
+
+
+def test_a_team_administrator_stays_inside_the_team(site):
+    site.start().must("user", "disable", "replicator")
+    site.must("grant", "user:bob", "admin", "team-b/**")
+    for repository, login in (("team-a/app", ALICE), ("team-b/app", BOB)):
+        assert site.push(login, repository, "v1", Image(1)).status == 201
+    for command in ("repo rm {}/app --yes", "repo undelete {}/app:v1", "preheat start {}/app:v1", "explain access --as user:bob --repository {}/app --verb pull"):
+        assert "permission" in site.run_as("bob", command.format("team-a")).stderr
+        assert (done := site.run_as("bob", command.format("team-b"))).returncode == 0, done
+    for pattern in ("**", "team-b*/**", "team-b/** --on team-a/app"):
+        assert "permission" in site.run_as("bob", f"token create ci --may pull --on {pattern}").stderr
+    site.must("token", "create", "other", "--may", "pull", "--on", "team-a/**")
+    assert "permission" in site.run_as("bob", "token rotate other").stderr
+
+    first = site.run_as("bob", "token create ci --may push --on team-b/** --ttl 90d").stdout.strip()
+    second = site.run_as("bob", "token rotate ci --overlap 1h").stdout.strip()
+    assert "other" not in site.run_as("bob", "token ls").stdout
+    site.must("user", "disable", "bob")
+    logins = [bearer(site.node, basic("ci", secret), "repository:team-b/app:pull,push") for secret in (first, second)]
+    assert [site.push(login, "team-b/app", "v2", Image(2)).status for login in logins] == [201, 201]
+    wait_for(lambda: site.report("token", "ls")["tokens"][0]["last_used"], 30, "the use is recorded", interval=0.5)
+    site.must("token", "rotate", "ci", "--overlap", "0s")
+    assert [site.get("/v2/team-b/app/manifests/v1", login).status for login in logins] == [401, 401]
+    assert b"expired" in site.get("/token", basic("ci", second)).body
+    assert second not in json.dumps(site.audit_records()) + site.node.log_text()
+
+
+@pytest.mark.sanitized
+def test_a_blocked_index_stops_everywhere_and_is_found(kraken):
+    with Cluster(kraken, nodes=1, agents=2) as cluster:
+        node, (agent, idle) = cluster.start().nodes[0], cluster.agents
+        content = random_bytes(300_000, 1)
+        platform, (layer,) = node.push_image("app", "amd64", [content])
+        index = json.dumps({"schemaVersion": 2, "manifests": [{"mediaType": OCI_MANIFEST, "digest": platform, "size": len(node.pull_manifest("app", platform).body)}]}).encode()
+
+        def push_index():
+            return node.registry("PUT", "/v2/app/manifests/v1", body=index, headers={"Content-Type": "application/vnd.oci.image.index.v1+json"})
+
+        assert push_index().status == 201 and agent.pull_manifest("app", "v1").status == 200 and agent.pull_blob("app", layer) == content
+        peer = SimpleNamespace(metainfo=request("GET", node.host, 15003, f"/namespace/app/blobs/{layer}/metainfo").json())
+        wait_for(lambda: len(node.status()["agents"]) == 2, 40, "the agents have reported")
+        assert "2 of 2" in cluster.run("block", digest_of(index), "--reason", "backdoor").stdout
+        for answer in [push_index(), *(one.pull_manifest("app", name) for one in (node, agent, idle) for name in ("v1", "amd64", platform))]:
+            assert answer.status == 403 and b"backdoor" in answer.body, answer
+        assert "backdoor" in cluster.run("preheat", "start", "app:v1").stdout and cluster.run("unblock", platform).returncode != 0
+        assert [Blob.first_bytes(peer, one, "") for one in (node, agent)] == [content[:100]] * 2
+        assert sorted(json.loads(cluster.run("where", layer, "-o", "json").stdout)["tags"]) == ["app:amd64", "app:v1"]
+
+        assert cluster.run("block", layer, "--reason", "backdoor").returncode == 0 and Blob.first_bytes(peer, node, "") == b""
+        node.stop()
+        agent.stop()
+        agent.start()
+        wait_for(lambda: agent.api("GET", "/livez").status == 200, 30, "the agent listens")
+        assert agent.registry("GET", f"/v2/other/blobs/{layer}").status == 403 and Blob.first_bytes(peer, agent, "") == b""
+        idle.stop()
+        cluster.wait_ready([node.start(), agent])
+        wait_for(lambda: node.status()["agents"], 40, "the agent has reported")
+        assert cluster.run("unblock", layer).returncode == 0 and agent.pull_blob("app", layer) == content
+        assert cluster.run("repo", "rm", "app", "--yes").returncode == 0
+        found = json.loads(cluster.run("where", digest_of(index), "-o", "json").stdout)
+        assert found["deleted_tags"] == ["app:v1"] and agent.host in found["agents"][0]
+
+
+@pytest.mark.cluster(agents=3)
+def test_a_cloned_host_gets_its_own_identity(site):
+    template, _, clone = site.agents
+    site.wait_ready([site.node.start()])
+    site.join(template)
+    site.wait_ready([template])
+    shutil.copytree(site.tls_dir(template), site.tls_dir(clone))
+    clone.start()
+    wait_for(lambda: "has the certificate of agent agent0" in str(site.node.status()["agents"]), 60, "the status names the clone")
+    assert "nothing was revoked" in site.cli("cert", "revoke", "agent:agent2").stderr
+    clone.stop()
+    site.join(clone)
+    site.wait_ready([clone])
+    assert len({Path(site.tls_dir(one), "agent.key").read_text() for one in (template, clone)}) == 2
+    site.must("cert", "revoke", "agent:agent2")
+    assert site.push(ALICE, "team-a/app", "v1", Image(1)).status == 201
+    assert [one.pull_manifest("team-a/app", "v1").status for one in (template, clone)] == [200, 503]

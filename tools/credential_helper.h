@@ -1,0 +1,11 @@
+#pragma once
+// The binary as docker-credential-kraken: it gives Docker, Podman and others the login of `kraken login`.
+
+#include <string_view>
+
+namespace kraken::tools {
+
+/// Returns the exit code. As the protocol demands, errors go to standard output.
+int run_credential_helper(std::string_view action);
+
+}  // namespace kraken::tools
