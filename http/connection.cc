@@ -661,7 +661,19 @@ net::Task<void> Connection::reply_file(int status, Headers headers, int fd, std:
   co_return co_await finish();
 }
 
+net::Task<void> Connection::delay_start(int status, Headers headers, std::uint64_t content_length) {
+  if (answer_.is_delayed) co_return sent(co_await net::write_all(wire_.stream, net::Pieces{.first = "."}, &wire_.watchdog));
+  if (answer_.started) co_return fail(Code::kInternal, "the response has already started");
+  if (const auto audit = std::exchange(head_.audit, nullptr)) KR_CO_CHECK(co_await audit->finish(status, headers));
+  begin_answer(status, headers, Framing::kLength, content_length);
+  answer_.is_delayed = true;
+  wire_.out.replace(wire_.out.size() - 2, 2, "Kraken-Waiting: .");
+  co_return sent(co_await net::write_all(wire_.stream, net::Pieces{.first = wire_.out}, &wire_.watchdog));
+}
+
 net::Task<void> Connection::start(int status, Headers headers, std::optional<std::uint64_t> content_length) {
+  if (std::exchange(answer_.is_delayed, false))
+    co_return sent(co_await net::write_all(wire_.stream, net::Pieces{.first = "\r\n\r\n"}, &wire_.watchdog));
   if (answer_.started) co_return fail(Code::kInternal, "the response has already started");
   if (const auto audit = std::exchange(head_.audit, nullptr)) KR_CO_CHECK(co_await audit->finish(status, headers));
   begin_answer(status, headers, content_length ? Framing::kLength : Framing::kChunked, content_length.value_or(0));

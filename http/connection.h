@@ -91,6 +91,7 @@ class Connection final : public Exchange, public boost::intrusive::list_base_hoo
   net::Task<void> reply(int status, Headers headers, std::string body) override;
   net::Task<void> reply_file(int status, Headers headers, int fd, std::uint64_t offset, std::uint64_t length) override;
   net::Task<void> start(int status, Headers headers, std::optional<std::uint64_t> content_length) override;
+  net::Task<void> delay_start(int status, Headers headers, std::uint64_t content_length) override;
   net::Task<void> write(std::string_view bytes) override;
   net::Task<void> write_file(int fd, std::uint64_t offset, std::uint64_t length) override;
   net::Task<void> finish() override;
@@ -99,6 +100,7 @@ class Connection final : public Exchange, public boost::intrusive::list_base_hoo
  private:
   struct AnswerState {
     bool started = false;
+    bool is_delayed = false;
     bool finished = false;
     bool no_body = false;  // HEAD, 204, 304: what is written is dropped
     Framing framing = Framing::kNone;

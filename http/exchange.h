@@ -44,6 +44,9 @@ class Exchange {
   /// Sends the head. Without a length the body is chunked (to an HTTP/1.0 client: until the connection closes).
   /// For HEAD, what is written afterwards is dropped.
   virtual net::Task<void> start(int status, Headers headers, std::optional<std::uint64_t> content_length) = 0;
+  /// Before `start`, with the same arguments, for clients that give up on silence. Sends all of the head but its end, and
+  /// one byte of padding with each call.
+  virtual net::Task<void> delay_start(int status, Headers headers, std::uint64_t content_length) = 0;
   /// Waits until the socket has taken it (back-pressure). More than was announced is kInternal.
   virtual net::Task<void> write(std::string_view bytes) = 0;
   virtual net::Task<void> write_file(int fd, std::uint64_t offset, std::uint64_t length) = 0;

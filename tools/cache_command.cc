@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "http/url.h"
+#include "src/hub/names.h"
 #include "tools/admin_session.h"
 
 namespace kraken::tools {
@@ -31,7 +32,8 @@ struct CacheChange {
 void add_change(CLI::App& cache, Invocation& invocation, const CacheChange& change) {
   const auto name = std::make_shared<std::string>();
   const auto run = [name, change](const AdminSession& cluster) -> Result<int> {
-    KR_TRY(const json result, cluster.call(change.method, change.path + "?name=" + http::query_escape(*name)));
+    KR_TRY(const json result,
+           cluster.call(change.method, change.path + "?name=" + http::query_escape(hub::image_name_of(*name))));
     cluster.print("cache." + change.verb, result, fmt::format("{} {}\n", *name, change.outcome(result)));
     return kExitOk;
   };

@@ -10,6 +10,7 @@
 #include "http/url.h"
 #include "src/base/file.h"
 #include "src/base/printable.h"
+#include "src/hub/names.h"
 #include "tools/admin_session.h"
 #include "tools/asked.h"
 
@@ -118,7 +119,7 @@ Result<int> start(const Arguments& arguments, const AdminSession& session) {
   json jobs = json::array();
   int refused_code = kExitOk;
   for (const std::string& image : arguments.images) {
-    const json request{{"image", image},
+    const json request{{"image", hub::image_name_of(image)},
                        {"agents", agents},
                        {"include", arguments.include},
                        {"platform", arguments.platform},

@@ -75,6 +75,11 @@ void Progress::done(const artifact::File& file, bool was_there) {
   if (!terminal_) show("{} {} {}\n", name, human_bytes(bytes), was_there ? "already exists" : verb_ + "ed");
 }
 
+void Progress::note(const std::string& line) {
+  const std::scoped_lock lock(mutex_);
+  fmt::print(stderr, "{}{}\n", terminal_ ? "\r\x1b[K" : "", line);
+}
+
 void Progress::watch(const std::stop_token& stop) {
   std::condition_variable_any stopped;
   std::unique_lock lock(mutex_);

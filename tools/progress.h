@@ -33,6 +33,7 @@ class Progress final : public client::Observer {
   void begin(const Digest& blob, std::uint64_t offset) override;
   void moved(const Digest& blob, std::uint64_t bytes) override;
   void done(const artifact::File& file, bool was_there) override;
+  void note(const std::string& line) override;
   /// The last line.
   void finish();
 

@@ -73,6 +73,7 @@ constexpr const char* kMirrorsName = "_mirrors";
 constexpr const char* kPeerAccessName = "_access";
 constexpr const char* kTrustName = "_trust";
 constexpr const char* kPolicyName = "_policy";
+constexpr const char* kUnverifiedName = "_unverified";
 
 Result<std::unique_ptr<Hosts>> hosts_of(const config::AgentConfig::Hosts& own, const config::Cluster& cluster, std::uint16_t port, const std::shared_ptr<KnownNodes>& known) {
   std::vector<net::HostPort> fixed;
@@ -188,7 +189,9 @@ class Running final : public Agent {
     add_token_route(registry_routes, *guard);
     registry::add_routes(registry_routes, {.reader = &blobs_, .manifests = &blobs_, .tags = &blobs_, .referrers = &referrers_, .aliases = &aliases_, .mirrors = &mirrors_, .blocks = &policy_.blocks()},
                          registry::Mode::kPullOnly);
-    hub::add_routes(registry_routes, {.registry = {.reader = &blobs_, .manifests = &blobs_, .blocks = &policy_.blocks()}, .imports = &cluster_, .check_content = std::bind_front(&ClientGuard::check_blob, guard)});
+    hub::add_routes(registry_routes, {.registry = {.reader = &blobs_, .manifests = &blobs_, .blocks = &policy_.blocks()}, .imports = &cluster_, .pool = &pool_,
+                                      .check_content = std::bind_front(&ClientGuard::check_blob, guard), .is_cached = is_cached,
+                                      .unverified = std::make_shared<hub::UnverifiedRanges>(std::filesystem::path(config_.cache_dir()) / kUnverifiedName, pool_)});
     registry_routes.wrap(registry::refusing_blocked(policy_.blocks(), aliases_));
     registry_routes.wrap(running_pulls_.counter());
     add_registries_route(registry_routes, cluster_);

@@ -23,6 +23,7 @@ constexpr const char* kRevision = "org.opencontainers.image.revision";
 constexpr const char* kModelPath = "org.cncf.model.filepath";
 constexpr const char* kExecutable = "vnd.kraken.file.executable";
 constexpr const char* kHubId = "vnd.kraken.hub.id";
+constexpr const char* kHubPart = "vnd.kraken.hub.part";
 constexpr const char* kOrasArchive = "io.deis.oras.content.unpack";
 constexpr std::size_t kPathBytesMax = 1024;
 
@@ -37,23 +38,6 @@ std::string model_layer_type(std::string_view path) {
   if (has_suffix(path, {".md", ".pdf", ".png", ".jpg", "LICENSE", "LICENSE.txt", "NOTICE"})) kind = "doc";
   if (is_weight(path)) kind = "weight";
   return fmt::format("application/vnd.cncf.model.{}.v1.raw", kind);
-}
-
-Result<> check_path(const std::string& path) {
-  const auto invalid = [&](std::string_view why) {
-    return fail(Code::kInvalidArgument, "the path \"{}\" {}", printable(path.substr(0, 200)), why);
-  };
-  if (path.empty() || path.size() > kPathBytesMax) return invalid("must have 1 to 1024 bytes");
-  if (std::ranges::any_of(path, [](unsigned char c) { return c < ' ' || c == '\\'; }))
-    return invalid("contains a control character or a backslash");
-  for (const auto part : std::views::split(path, '/')) {
-    const std::string_view name(part);
-    if (name == ".." || path.starts_with('/')) return invalid("leaves the directory");
-    if (name.empty() || name == ".") return invalid("has an empty component");
-  }
-  const auto text = [&](json::error_handler_t handler) { return json(path).dump(-1, ' ', false, handler); };
-  if (text(json::error_handler_t::ignore) != text(json::error_handler_t::replace)) return invalid("is not UTF-8");
-  return {};
 }
 
 Result<> sort_and_check(Files& content) {
@@ -88,6 +72,23 @@ const File* Files::find(std::string_view path) const {
   return found != files.end() && found->path == path ? &*found : nullptr;
 }
 
+Result<> check_path(const std::string& path) {
+  const auto invalid = [&](std::string_view why) {
+    return fail(Code::kInvalidArgument, "the path \"{}\" {}", printable(path.substr(0, 200)), why);
+  };
+  if (path.empty() || path.size() > kPathBytesMax) return invalid("must have 1 to 1024 bytes");
+  if (std::ranges::any_of(path, [](unsigned char c) { return c < ' ' || c == '\\'; }))
+    return invalid("contains a control character or a backslash");
+  for (const auto part : std::views::split(path, '/')) {
+    const std::string_view name(part);
+    if (name == ".." || path.starts_with('/')) return invalid("leaves the directory");
+    if (name.empty() || name == ".") return invalid("has an empty component");
+  }
+  const auto text = [&](json::error_handler_t handler) { return json(path).dump(-1, ' ', false, handler); };
+  if (text(json::error_handler_t::ignore) != text(json::error_handler_t::replace)) return invalid("is not UTF-8");
+  return {};
+}
+
 Result<> check_file_count(std::size_t count) {
   if (count < kManifestReferencesMax) return {};  // the config is a reference too
   return fail(Code::kTooLarge, "too many files: an artifact holds at most {}; split or archive them",
@@ -107,6 +108,7 @@ Result<Packed> pack(Files content, std::string_view model) {
                  Digest::of(config), config.size());
   if (!content.revision.empty()) manifest["annotations"][kRevision] = content.revision;
   if (!content.hub_id.empty()) manifest["annotations"][kHubId] = content.hub_id;
+  if (!content.hub_part.empty()) manifest["annotations"][kHubPart] = content.hub_part;
   for (const File& file : content.files) {
     json layer =
         descriptor(is_model ? model_layer_type(file.path) : "application/octet-stream", file.digest, file.bytes);
@@ -134,7 +136,8 @@ Result<Files> parse(std::string_view manifest) {
   json document = json::parse(manifest, nullptr, false);
   if (!document.is_object()) return fail(Code::kInvalidArgument, "the manifest is not valid JSON");
   Files content{.revision = text_at(document["annotations"], kRevision),
-                .hub_id = text_at(document["annotations"], kHubId)};
+                .hub_id = text_at(document["annotations"], kHubId),
+                .hub_part = text_at(document["annotations"], kHubPart)};
   for (json& layer : document["layers"]) {
     if (!layer.is_object()) continue;
     const json& annotations = layer["annotations"];

@@ -14,12 +14,14 @@ struct File {
   Digest digest = {};
   std::uint64_t bytes = 0;
   bool is_executable = false;
+  std::string git_hash = {};  // instead of `digest`, for a hub's file that has not been fetched
 };
 
 struct Files {
   std::vector<File> files = {};
   std::string revision = {};  // the commit that the files are from, if any
   std::string hub_id = {};    // their repository, as the hub spells it
+  std::string hub_part = {};  // empty if they are the whole commit
 
   /// Null if there is none. REQUIRES: sorted by path, as `parse` returns them.
   const File* find(std::string_view path) const;
@@ -38,6 +40,7 @@ Result<Packed> pack(Files content, std::string_view model);
 Result<Files> parse(std::string_view manifest);
 
 Result<> check_file_count(std::size_t count);
+Result<> check_path(const std::string& path);
 
 /// By the file's name.
 bool is_weight(std::string_view path);

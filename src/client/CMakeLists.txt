@@ -1,3 +1,3 @@
 kraken_library(kraken_src_client
-  SOURCES directory.cc download.cc layout.cc registry.cc target.cc transfer.cc upload.cc
+  SOURCES archive.cc directory.cc download.cc layout.cc leftovers.cc registry.cc selection.cc target.cc transfer.cc upload.cc work_directory.cc
   DEPS kraken_src_artifact kraken_storage_backend kraken_http)

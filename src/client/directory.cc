@@ -1,53 +1,15 @@
 #include "src/client/directory.h"
 
-#include <fcntl.h>
+#include <fmt/ranges.h>
 
 #include "src/base/file.h"
+#include "src/client/leftovers.h"
 #include "src/core/manifest.h"
 
 namespace kraken::client {
 namespace {
 
 namespace fs = std::filesystem;
-
-/// What git, the hub's client and `pull` keep beside the files.
-bool is_bookkeeping(const std::string& path) {
-  return path == ".git" || path == ".cache/huggingface" || path == kPartialDirectory;
-}
-
-Result<std::vector<artifact::File>> scan(const fs::path& directory, const std::vector<std::string>& include) try {
-  const fs::path root = fs::canonical(directory);
-  std::vector<artifact::File> files;
-  for (fs::recursive_directory_iterator entry(root), end; entry != end; ++entry) {
-    const std::string path = entry->path().lexically_relative(root);
-    if (is_bookkeeping(path)) {
-      entry.disable_recursion_pending();
-      continue;
-    }
-    if ((!entry->is_symlink() && entry->is_directory()) || !artifact::is_included(path, include)) continue;
-    if (entry->is_symlink() && *fs::canonical(*entry).lexically_relative(root).begin() == "..")
-      return fail(Code::kInvalidArgument, "the link {} leaves the directory; replace it with a copy", path);
-    if (!entry->is_regular_file())
-      return fail(Code::kInvalidArgument, "{} is not a regular file; remove it, or select files with --include", path);
-    const bool is_executable = (entry->status().permissions() & fs::perms::owner_exec) != fs::perms::none;
-    files.push_back({.path = path, .bytes = entry->file_size(), .is_executable = is_executable});
-    KR_CHECK(artifact::check_file_count(files.size()));
-  }
-  if (files.empty())
-    return fail(Code::kNotFound, "{} has no files{}", directory.string(),
-                include.empty() ? "" : " that match --include");
-  return files;
-} catch (const fs::filesystem_error& error) {
-  return fail_errno(error.code().value(), "read " + (error.path1().empty() ? directory : error.path1()).string());
-}
-
-Result<> fill_digest(const fs::path& root, artifact::File& file) {
-  KR_TRY(const UniqueFd fd, file::open(root / file.path, O_RDONLY));
-  Sha256 hasher;
-  KR_TRY(file.bytes, hash_file(fd.get(), hasher));
-  file.digest = hasher.finish();
-  return {};
-}
 
 net::Task<> read_manifest(Registry& registry, std::string reference, std::string& manifest) {
   KR_CO_TRY(manifest, co_await registry.get_manifest(std::move(reference)));
@@ -56,16 +18,18 @@ net::Task<> read_manifest(Registry& registry, std::string reference, std::string
 
 }  // namespace
 
-Result<Digest> push_directory(const Transfer& transfer, const std::string& reference,
-                              const std::vector<std::string>& include) {
+Result<Digest> push_directory(const Transfer& transfer, const std::string& reference, const Selection& selection) {
   Registry& registry = transfer.registry;
   transfer.observer.step("the files to be hashed");
-  KR_TRY(auto files, scan(transfer.root, include));
+  KR_TRY(auto files, scan(transfer.root, selection));
+  for (const artifact::File& file : files)
+    if (fs::path(file.path).filename() == ".env")
+      transfer.observer.note("warning: " + file.path + " may hold secrets; leave it out with --exclude .env");
   const bool is_model = std::ranges::any_of(files, artifact::is_weight, &artifact::File::path);
   const std::string model = is_model ? fs::path(registry.repository().str()).filename() : "";
   KR_CHECK(artifact::pack({files}, model));
   KR_CHECK(for_each_file(registry, files, [&](artifact::File& file) {
-    return registry.pool().run([&transfer, &file] { return fill_digest(transfer.root, file); });
+    return registry.pool().run([&transfer, &file] { return measure(transfer.root, file); });
   }));
   KR_TRY(const auto packed, artifact::pack({files}, model));
   KR_CHECK(transfer.upload(std::move(files)));
@@ -75,18 +39,28 @@ Result<Digest> push_directory(const Transfer& transfer, const std::string& refer
   return Digest::of(packed.manifest);
 }
 
-Result<Digest> pull_directory(const Transfer& transfer, const std::string& reference,
-                              const std::vector<std::string>& include) {
+Result<Digest> pull_directory(const Transfer& transfer, const std::string& reference, const Selection& selection) {
   transfer.observer.step("the manifest");
   // A hub's revision may still be being imported.
   std::string manifest;
   const std::uint64_t no_progress = 0;
   KR_CHECK(transfer.registry.run(
       with_retries(no_progress, [&] { return read_manifest(transfer.registry, reference, manifest); })));
-  KR_TRY(auto content, artifact::parse(manifest));
-  std::erase_if(content.files, [&](const artifact::File& file) { return !artifact::is_included(file.path, include); });
-  if (content.files.empty()) return fail(Code::kNotFound, "no file of the artifact matches --include");
-  KR_CHECK(transfer.download(std::move(content.files)));
+  KR_TRY(const auto version, artifact::parse(manifest));
+  std::vector<artifact::File> wanted = version.files;
+  std::erase_if(wanted, [&](const artifact::File& file) { return !selection.has(file.path); });
+  if (wanted.empty()) return fail(Code::kNotFound, "no file of the artifact matches --include and --exclude");
+
+  KR_TRY(const UniqueFd lock, transfer.lock());
+  transfer.observer.step("the existing files to be checked");
+  KR_TRY(auto leftovers, find_leftovers(transfer, version, selection));
+  KR_CHECK(remove_leftovers(transfer, leftovers.in_the_way));
+  KR_CHECK(transfer.download(std::move(wanted)));
+  KR_TRY(leftovers, find_leftovers(transfer, version, selection));  // a file may have been edited meanwhile
+  KR_CHECK(remove_leftovers(transfer, leftovers.outdated));
+  if (leftovers.unknown_count > 0)
+    transfer.observer.note(fmt::format("warning: kept files that are not from this version ({} in all): {:?}",
+                                       leftovers.unknown_count, fmt::join(leftovers.unknown, ", ")));
   return Digest::of(manifest);
 }
 

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "src/base/file.h"
+#include "src/client/leftovers.h"
 #include "src/client/transfer.h"
 #include "storage/backend/http_service.h"
 
@@ -107,6 +108,7 @@ class FileDownload {
 
   Result<> publish() const {
     KR_CHECK(set_executable(fd_.get(), file_.is_executable));
+    mark_as_pulled(fd_.get(), transfer_.registry.repository(), file_);
     KR_CHECK(file::sync(fd_.get()));
     KR_CHECK(file::make_folders(path_.parent_path()));
     if (::rename(partial_.c_str(), path_.c_str()) != 0) return fail_errno(errno, "rename to " + path_.string());
@@ -150,12 +152,16 @@ Result<std::set<fs::path>> directories_of(const fs::path& root, const std::vecto
 
 }  // namespace
 
-Result<> Transfer::download(std::vector<artifact::File> files) const {
-  KR_TRY(const auto directories, directories_of(root, files));
+Result<UniqueFd> Transfer::lock() const {
   KR_CHECK(file::make_folders(root));
-  KR_TRY(const UniqueFd lock, file::open(root, O_RDONLY | O_DIRECTORY));
+  KR_TRY(UniqueFd lock, file::open(root, O_RDONLY | O_DIRECTORY));
   if (::flock(lock.get(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
     return fail(Code::kUnavailable, "another pull is writing to {}; wait for it to finish", root.string());
+  return lock;
+}
+
+Result<> Transfer::download(std::vector<artifact::File> files) const {
+  KR_TRY(const auto directories, directories_of(root, files));
   KR_CHECK(file::make_folders(root / kPartialDirectory));
   for (const artifact::File& file : files) observer.add_total(file.bytes);
   observer.step("data");

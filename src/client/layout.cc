@@ -67,6 +67,7 @@ Result<Descriptor> pull_image(const Transfer& blobs, const std::string& referenc
   KR_TRY(const Manifest manifest, parse_manifest(body));
   for (const Descriptor& part : manifest.references)
     if (part.is_child()) KR_CHECK(pull_image(blobs, part.digest.str(), depth + 1));
+  KR_TRY(const UniqueFd lock, blobs.lock());
   KR_CHECK(blobs.download(blobs_of(manifest)));
   const Digest digest = Digest::of(body);
   KR_CHECK(file::replace(blobs.root / digest.hex(), body));

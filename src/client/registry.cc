@@ -35,6 +35,11 @@ net::Task<> Registry::greet(Target target, std::shared_ptr<const net::TlsClient>
   co_return Result<>();
 }
 
+std::string Registry::name() const {
+  const http::Url& address = client_->options().address;
+  return fmt::format("{}:{}/{}", address.host, address.port, repository_.str());
+}
+
 http::ClientRequest Registry::request(http::Method method, const std::string& path) const {
   http::ClientRequest out;
   out.method = method;

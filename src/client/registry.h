@@ -31,6 +31,8 @@ class Registry {
   }
   net::FilePool& pool() { return pool_; }
   const Repository& repository() const { return repository_; }
+  /// HOST:PORT/REPOSITORY.
+  std::string name() const;
 
   /// `path` follows /v2/REPOSITORY/, unless it is an upload's Location.
   http::ClientRequest request(http::Method method, const std::string& path) const;

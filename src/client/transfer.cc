@@ -1,5 +1,7 @@
 #include "src/client/transfer.h"
 
+#include <fcntl.h>
+
 #include "src/base/file.h"
 #include "src/net/parallel.h"
 #include "storage/backend/http_service.h"
@@ -55,6 +57,14 @@ Result<std::uint64_t> hash_file(int fd, Sha256& hasher) {
     hasher.update({buffer.data(), bytes});
     offset += bytes;
   }
+}
+
+Result<> measure(const std::filesystem::path& root, artifact::File& file) {
+  KR_TRY(const UniqueFd fd, file::open(root / file.path, O_RDONLY | O_NONBLOCK));
+  Sha256 hasher;
+  KR_TRY(file.bytes, hash_file(fd.get(), hasher));
+  file.digest = hasher.finish();
+  return {};
 }
 
 }  // namespace kraken::client

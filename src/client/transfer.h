@@ -4,6 +4,7 @@
 #include <filesystem>
 
 #include "src/artifact/files.h"
+#include "src/base/file.h"
 #include "src/client/registry.h"
 
 namespace kraken::client {
@@ -19,6 +20,8 @@ class Observer {
   virtual void begin(const Digest& blob, std::uint64_t offset) = 0;
   virtual void moved(const Digest& blob, std::uint64_t bytes) = 0;
   virtual void done(const artifact::File& file, bool was_there) = 0;
+  /// A line that the user must see.
+  virtual void note(const std::string& line) = 0;
 };
 
 /// Below the destination, for unverified bytes. Only a download that can be resumed leaves it behind.
@@ -31,7 +34,9 @@ struct Transfer {
 
   /// Skips the blobs that the registry has.
   Result<> upload(std::vector<artifact::File> files) const;
-  /// Skips the files that are intact. A file gets its name once it is verified and synced.
+  /// Creates `root`, and keeps other pulls out of it while the result is open.
+  Result<UniqueFd> lock() const;
+  /// Skips the files that are intact. A file gets its name once it is verified and synced. REQUIRES: the lock.
   Result<> download(std::vector<artifact::File> files) const;
 };
 
@@ -42,5 +47,7 @@ Result<> for_each_file(Registry& registry, std::vector<artifact::File>& files,
 net::Task<> with_retries(const std::uint64_t& position, std::function<net::Task<>()> attempt);
 /// Adds the whole file to `hasher`, and returns its size.
 Result<std::uint64_t> hash_file(int fd, Sha256& hasher);
+/// Sets the file's size and digest.
+Result<> measure(const std::filesystem::path& root, artifact::File& file);
 
 }  // namespace kraken::client

@@ -5,23 +5,38 @@
 
 #include "src/base/file.h"
 #include "src/client/transfer.h"
+#include "src/client/work_directory.h"
 
 namespace kraken::client {
 namespace {
+
+constexpr std::uint64_t kResumedBytesMin = 4 << 20;
 
 class FileUpload {
  public:
   FileUpload(const Transfer& transfer, const artifact::File& file) : transfer_(transfer), file_(file) {}
 
   net::Task<> run() {
-    KR_CO_CHECK(co_await with_retries(stored_, [this] { return attempt(); }));
-    co_return co_await registry_.pool().run([this]() -> Result<> {
+    if (file_.bytes >= kResumedBytesMin) KR_CO_CHECK(co_await registry_.pool().run([this] { return load_session(); }));
+    const auto sent = co_await with_retries(stored_, [this] { return attempt(); });
+    co_return co_await registry_.pool().run([&]() -> Result<> {
+      if (state_ && (sent || !sent.error().retryable())) state_->remove();
+      KR_CHECK(sent);
       transfer_.observer.done(file_, !fd_);
       return {};
     });
   }
 
  private:
+  /// That of a killed push. A push works without one.
+  Result<> load_session() {
+    auto state = WorkDirectory::open(registry_.name() + "@" + file_.digest.str());
+    if (!state) return {};
+    location_ = file::read_all(state->path() / "location", 1 << 16).value_or("");
+    state_ = *std::move(state);
+    return {};
+  }
+
   net::Task<> attempt() {
     const auto head = registry_.request(http::Method::kHead, "blobs/" + file_.digest.str());
     if (co_await registry_.call(head, file_.path)) co_return Result<>();
@@ -58,6 +73,8 @@ class FileUpload {
       }
     }
     KR_CO_TRY(location_, co_await registry_.start_upload());
+    if (state_)
+      (void)co_await registry_.pool().run([this] { return file::replace(state_->path() / "location", location_); });
     stored_ = 0;
     co_return Result<>();
   }
@@ -74,6 +91,7 @@ class FileUpload {
   Registry& registry_ = transfer_.registry;
   const artifact::File& file_;
   UniqueFd fd_;
+  std::optional<WorkDirectory> state_;
   std::string location_;
   std::uint64_t stored_ = 0;  // as the registry last reported
   std::uint64_t offset_ = 0;

@@ -1,8 +1,11 @@
 #include "src/hub/downloads.h"
 
+#include "src/base/file.h"
 #include "src/base/log.h"
 #include "src/hub/responses.h"
 #include "src/net/deadline.h"
+#include "src/net/event.h"
+#include "src/net/scope.h"
 #include "src/registry/answers.h"
 
 namespace kraken::hub {
@@ -11,97 +14,175 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr std::uint64_t kBufferBytes = 256 << 10;
-constexpr Duration kHeadersWithin = 3s;
-constexpr Duration kRetryFor = 30s;
+constexpr Duration kSilenceMax = 4s;
+constexpr Duration kVerifyTimeout = 4h;  // the padding stays below the 4 KB that proxies allow for headers
+constexpr Duration kRetryFor = 45s;
 constexpr Duration kRetryPause = 500ms;
-constexpr Duration kSuspectFor = 15min;
+constexpr int kOutagesMax = 5;
 
-}  // namespace
+net::Task<> run_and_signal(net::Task<> work, Result<>& result, net::Latch& done) {
+  result = co_await net::with_deadline(kVerifyTimeout, std::move(work), "verifying the file");
+  done.count_down();
+  co_return Result<>();
+}
 
-struct Downloads::Transfer {
-  http::Exchange& exchange;
-  http::Headers headers;
-  artifact::File file;
-  Open open;
-  http::Range range{0, file.bytes};
-  int status = 200;
-  std::uint64_t sent = 0;
-  bool client_failed = false;
+class FileResponse {
+ public:
+  FileResponse(http::Exchange& exchange, http::Headers headers, FileSource source, std::optional<http::Range> range)
+      : exchange_(exchange),
+        headers_(std::move(headers)),
+        source_(std::move(source)),
+        status_(range ? 206 : 200),
+        range_(range.value_or(http::Range{0, source_.file.bytes})) {}
+
+  net::Task<> send() {
+    KR_CO_CHECK(co_await keep_client_waiting(with_retries(&FileResponse::prepare)));
+    KR_CO_CHECK(co_await exchange_.start(status_, headers_, range_.length));
+    if (excerpt_) {
+      KR_CO_CHECK(co_await exchange_.write(*excerpt_));
+    } else {
+      KR_CO_CHECK(co_await with_retries(&FileResponse::send_rest));
+    }
+    co_return co_await exchange_.finish();
+  }
+
+  bool has_client() const { return has_client_; }
+
+ private:
+  net::Task<> keep_client_waiting(net::Task<> work) {
+    Result<> result;
+    net::Latch done(1);
+    net::Scope beside(co_await boost::asio::this_coro::executor);
+    beside.spawn("hub.prepare", run_and_signal(std::move(work), result, done));
+    auto waited = co_await done.wait(kSilenceMax);
+    while (!waited && waited.error().code == Code::kDeadlineExceeded && has_client_) {
+      waited = co_await to_client(exchange_.delay_start(status_, headers_, range_.length));
+      if (waited) waited = co_await done.wait(kSilenceMax);
+    }
+    (void)co_await beside.stop();
+    co_return waited ? result : waited;
+  }
 
   net::Task<> to_client(net::Task<> write) {
     auto written = co_await std::move(write);
-    client_failed = !written;
+    has_client_ = written.has_value();
     co_return written;
   }
 
-  net::Task<> start() {
-    if (exchange.started()) co_return Result<>();
-    co_return co_await to_client(exchange.start(status, headers, range.length));
+  net::Task<> with_retries(net::Task<> (FileResponse::*attempt)()) {
+    MonotonicTime end{};
+    for (int outages = 0;;) {
+      const MonotonicTime began = system_clock().monotonic();
+      const auto result = co_await (this->*attempt)();
+      if (result || !has_client_) co_return result;
+      const Code code = result.error().code;
+      const MonotonicTime now = system_clock().monotonic();
+      if (code != Code::kPending) {
+        if ((outages == 0 || now - began > kRetryFor) && ++outages <= kOutagesMax) end = now + kRetryFor;
+        if (!result.error().retryable() || code == Code::kCancelled || now >= end) co_return result;
+      }
+      blob_.reset();
+      KR_CO_CHECK(co_await net::sleep_for(kRetryPause));
+    }
   }
+
+  net::Task<> prepare() {
+    // A range without an end resumes a download.
+    if (source_.peek && is_header_or_footer(range_, source_.file.bytes) &&
+        !exchange_.request().headers.first("Range").ends_with('-')) {
+      if (auto excerpt = co_await source_.peek(range_)) {
+        if (excerpt->is_verified) KR_CO_CHECK(co_await admit());
+        if (excerpt->is_verified || co_await record(excerpt->bytes)) {
+          excerpt_ = std::move(excerpt->bytes);
+          co_return Result<>();
+        }
+      }
+    }
+    KR_CO_TRY(blob_, co_await open_verified(range_));
+    co_return co_await admit();
+  }
+
+  net::Task<> record(std::string_view bytes) {
+    if (source_.unverified == nullptr) co_return fail(Code::kUnsupported, "unverified ranges are not recorded");
+    co_return co_await source_.unverified->add(source_.file.digest, range_.offset, bytes);
+  }
+
+  net::Task<> admit() {
+    if (source_.unverified == nullptr) co_return Result<>();
+    co_return co_await source_.unverified->admit(source_.file, range_, std::bind_front(&FileResponse::hash, this));
+  }
+
+  net::Task<std::unique_ptr<registry::BlobSource>> open_verified(http::Range range) {
+    KR_CO_TRY(auto blob, co_await source_.open());
+    if (blob->bytes() != source_.file.bytes)
+      co_return fail(Code::kCorrupt, "the file has {} bytes, but its manifest says {}", blob->bytes(),
+                     source_.file.bytes);
+    KR_CO_CHECK(co_await blob->select(range.offset, range.length));
+    KR_CO_CHECK(co_await blob->verify());
+    co_return blob;
+  }
+
+  net::Task<Digest> hash(http::Range range) {
+    if (source_.peek)
+      if (const auto excerpt = co_await source_.peek(range); excerpt && excerpt->is_verified)
+        co_return Digest::of(excerpt->bytes);
+    KR_CO_TRY(const auto blob, co_await open_verified(range));
+    std::string bytes(range.length, '\0');
+    for (std::span<char> rest(bytes); !rest.empty();) {
+      KR_CO_TRY(const registry::Slice slice, co_await blob->next(rest));
+      if (slice.bytes == 0) co_return fail(Code::kCorrupt, "the file is truncated");
+      if (slice.fd >= 0) KR_CO_CHECK(file::read_at(slice.fd, rest.first(slice.bytes), slice.offset));  // in memory
+      rest = rest.subspan(slice.bytes);
+    }
+    co_return Digest::of(bytes);
+  }
+
+  net::Task<> send_rest() {
+    if (!blob_) {
+      KR_CO_TRY(blob_, co_await open_verified({range_.offset + sent_, range_.length - sent_}));
+    }
+    const std::size_t buffer_bytes = std::min(range_.length, kBufferBytes);
+    const auto buffer = std::make_unique_for_overwrite<char[]>(buffer_bytes);
+    for (;;) {
+      KR_CO_TRY(const registry::Slice slice, co_await blob_->next({buffer.get(), buffer_bytes}));
+      if (slice.bytes == 0) co_return Result<>();
+      auto write = slice.fd >= 0 ? exchange_.write_file(slice.fd, slice.offset, slice.bytes)
+                                 : exchange_.write({buffer.get(), slice.bytes});
+      KR_CO_CHECK(co_await to_client(std::move(write)));
+      sent_ += slice.bytes;
+    }
+  }
+
+  http::Exchange& exchange_;
+  const http::Headers headers_;
+  const FileSource source_;
+  const int status_;
+  const http::Range range_;
+  std::optional<std::string> excerpt_;
+  std::unique_ptr<registry::BlobSource> blob_;
+  std::uint64_t sent_ = 0;
+  bool has_client_ = true;
 };
 
-net::Task<> Downloads::attempt(Transfer& transfer) {
-  http::Exchange& exchange = transfer.exchange;
-  auto opened = co_await net::with_deadline(exchange.started() ? kRetryFor : kHeadersWithin, transfer.open());
-  if (!opened && opened.error().code == Code::kDeadlineExceeded && !exchange.started()) {
-    KR_CO_CHECK(co_await transfer.start());
-    opened = co_await net::with_deadline(kRetryFor, transfer.open());
-  }
-  KR_CO_TRY(const auto source, std::move(opened));
-  if (source->bytes() != transfer.file.bytes)
-    co_return fail(Code::kCorrupt, "the file has {} bytes, but its manifest says {}", source->bytes(),
-                   transfer.file.bytes);
-  // Without `expect`, so that the last bytes wait for the digest even in a range.
-  KR_CO_CHECK(co_await source->select(transfer.range.offset, transfer.range.length));
-  KR_CO_CHECK(co_await transfer.start());
-  const std::size_t buffer_bytes = std::min(transfer.range.length, kBufferBytes);
-  const auto buffer = std::make_unique_for_overwrite<char[]>(buffer_bytes);
-  for (;;) {
-    KR_CO_TRY(const registry::Slice slice, co_await source->next({buffer.get(), buffer_bytes}));
-    if (slice.bytes == 0) co_return co_await exchange.finish();
-    auto write = slice.fd >= 0 ? exchange.write_file(slice.fd, slice.offset, slice.bytes)
-                               : exchange.write({buffer.get(), slice.bytes});
-    KR_CO_CHECK(co_await transfer.to_client(std::move(write)));
-    transfer.sent += slice.bytes;
-  }
-}
+}  // namespace
 
-net::Task<> Downloads::send(http::Exchange& exchange, http::Headers headers, artifact::File file, Open open) {
+net::Task<> send_file(http::Exchange& exchange, http::Headers headers, FileSource source) {
+  const artifact::File file = source.file;
   const http::Headers& asked = exchange.request().headers;
   const bool is_current = !asked.has("If-Range") || asked.first("If-Range") == headers.first("ETag");
   const auto range = http::parse_range(is_current ? asked.first("Range") : "", file.bytes);
   if (!range) co_return co_await exchange.reply(416, {{"Content-Range", http::unsatisfied(file.bytes)}}, "");
   if (file.bytes == 0) co_return co_await exchange.reply(200, std::move(headers), "");
-  Transfer transfer{exchange, std::move(headers), file, std::move(open)};
-  if (*range) {
-    transfer.range = **range;
-    transfer.status = 206;
-    transfer.headers.add("Content-Range", http::content_range(**range, file.bytes));
-  }
-  const bool is_resume = transfer.range.offset > 0 && transfer.range.offset + transfer.range.length == file.bytes;
-  if (is_resume && suspect_.find(file.digest.hex(), system_clock().wall())) {
-    const std::string why = fmt::format(
-        "cannot resume {}: its last transfer failed, so the partial file may be corrupt; download it again with "
-        "force_download",
-        file.path);
-    co_return co_await registry::send(exchange, refusal(412, "", why));
-  }
+  if (*range) headers.add("Content-Range", http::content_range(**range, file.bytes));
 
-  for (const MonotonicTime end = system_clock().monotonic() + kRetryFor;;) {
-    const auto result = co_await attempt(transfer);
-    if (result || transfer.client_failed || result.error().code == Code::kCancelled) co_return result;
-    const bool client_has_part = is_resume || transfer.sent > 0;
-    if (!client_has_part && result.error().retryable() && system_clock().monotonic() < end) {
-      KR_CO_CHECK(co_await transfer.start());
-      KR_CO_CHECK(co_await net::sleep_for(kRetryPause));
-      continue;
-    }
-    const WallTime now = system_clock().wall();
-    if (client_has_part) suspect_.add(file.digest.hex(), true, now + kSuspectFor, now);
-    log::warn("hub.download_failed", "digest={} error=\"{}\"", file.digest.str(), result.error().detail);
-    if (exchange.started()) co_return result;
-    co_return co_await registry::send(exchange, failure(result.error().within(file.path)));
-  }
+  FileResponse response(exchange, std::move(headers), std::move(source), *range);
+  const auto result = co_await response.send();
+  if (result || !response.has_client() || result.error().code == Code::kCancelled) co_return result;
+  log::warn("hub.download_failed", "digest={} error=\"{}\"", file.digest.str(), result.error().detail);
+  if (exchange.started()) co_return result;
+  const Error error = result.error().within(file.path);
+  co_return co_await registry::send(exchange,
+                                    error.code == Code::kConflict ? refusal(412, "", error.detail) : failure(error));
 }
 
 }  // namespace kraken::hub

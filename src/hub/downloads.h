@@ -1,28 +1,23 @@
 #pragma once
 // Sends files to the hub's clients. They differ from container runtimes in three ways: one 503 fails their download,
-// they wait only ten seconds for headers, and they verify nothing but the length. Threads: any loop.
+// they give up after ten seconds of silence, and they verify nothing but the length. Threads: any loop.
 
 #include "http/exchange.h"
-#include "src/artifact/files.h"
-#include "src/base/ttl_cache.h"
+#include "src/hub/imports.h"
+#include "src/hub/unverified_ranges.h"
 #include "src/registry/registry.h"
 
 namespace kraken::hub {
 
-class Downloads {
- public:
-  using Open = std::function<net::Task<std::unique_ptr<registry::BlobSource>>()>;
-
-  /// The file, or one range of it.
-  net::Task<> send(http::Exchange& exchange, http::Headers headers, artifact::File file, Open open);
-
- private:
-  struct Transfer;
-
-  net::Task<> attempt(Transfer& transfer);
-
-  /// Blobs whose source failed after a client got part of them. That part may be wrong, and a resume would complete it.
-  TtlCache<bool> suspect_{10'000};
+struct FileSource {
+  artifact::File file;
+  std::function<net::Task<std::unique_ptr<registry::BlobSource>>()> open;
+  /// Reads a header or footer alone. May be empty.
+  std::function<net::Task<Excerpt>(http::Range)> peek = {};
+  UnverifiedRanges* unverified = nullptr;  // null: every byte waits for verification
 };
+
+/// The file, or one range of it.
+net::Task<> send_file(http::Exchange& exchange, http::Headers headers, FileSource source);
 
 }  // namespace kraken::hub

@@ -39,6 +39,16 @@ Result<Repository> repository_of(std::string_view path) {
   return Repository::parse(repository);
 }
 
+std::string image_name_of(const std::string& name) {
+  const std::string path = name.substr(0, name.find_first_of(":@"));
+  const auto is_component = [](auto part) { return is_id(std::string_view(part)); };
+  const auto repository = repository_of(path);
+  if (!repository || !path.contains('/') || !std::ranges::all_of(std::views::split(path, '/'), is_component))
+    return name;
+  const std::string rest = name.substr(path.size());
+  return repository->str() + (rest.starts_with(":refs/") ? ":" + escaped(rest.substr(1)) : rest);
+}
+
 Result<std::string> id_of(std::string_view repository) {
   std::string id;
   for (const auto part : std::views::split(repository, '/'))
@@ -65,6 +75,19 @@ Result<std::string> revision_of(const TagName& tag) {
   const std::string revision = unescaped(tag.str());
   if (!is_dots(revision) && !revision.contains("..") && tag_of(revision).value_or(TagName()) == tag) return revision;
   return fail(Code::kNotFound, "{} is not the name of a revision", tag.str());
+}
+
+Result<TagName> tag_of_part(const Part& part) {
+  if (part.name.empty()) return part.revision;
+  return TagName::parse(fmt::format("{}{}.{}", kEscape, part.name, part.revision.str()));
+}
+
+Part part_of(const TagName& tag) {
+  const std::string& text = tag.str();
+  const std::size_t dot = text.find('.');
+  if (!text.starts_with(kEscape) || dot == std::string::npos || dot == kEscape.size()) return {tag};
+  const auto revision = TagName::parse(text.substr(dot + 1));
+  return revision ? Part{*revision, text.substr(kEscape.size(), dot - kEscape.size())} : Part{tag};
 }
 
 bool is_commit(std::string_view text) {

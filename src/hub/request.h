@@ -8,11 +8,11 @@
 namespace kraken::hub {
 
 struct Request {
-  enum class Kind : std::uint8_t { kInfo, kTree, kFile };
+  enum class Kind : std::uint8_t { kInfo, kTree, kPaths, kRefs, kAuthCheck, kFile, kRaw, kUnsupported };
   Kind kind = Kind::kInfo;
   std::string name;  // the repository as the client spelled it
   Repository repository;
-  std::string id;  // without the prefix; empty for kFile, whose path does not show where the prefix ends
+  std::string id;  // without the prefix; empty for a file, whose path does not show where the prefix ends
   std::string revision = "main";
   std::string path;  // of the file or directory
 };

@@ -8,7 +8,8 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr Duration kCommitTtl = 30s;
-constexpr Duration kPollTtl = 10min;
+constexpr Duration kPollTtl = 1min;
+constexpr std::size_t kCommitDigits = 40;
 constexpr Duration kImportWaitMax = 10min;
 
 std::string cache_key(const Repository& repository, const std::string& revision) {
@@ -22,7 +23,7 @@ net::Task<Revisions::Found> Revisions::find(Request request) {
     co_return Found{.revision = *std::move(known)};
   Result<Found> found = Found{ImportState::kNoRevision};
   if (const auto digest = Digest::from_hex(request.revision)) {
-    found = co_await read(request, *digest);
+    found = co_await read(request, *digest, false);
   } else if (const auto tag = tag_of(request.revision)) {
     found = co_await find_tag(request, *tag);
   }
@@ -30,54 +31,83 @@ net::Task<Revisions::Found> Revisions::find(Request request) {
   co_return found;
 }
 
-net::Task<Revisions::Found> Revisions::find_tag(Request request, TagName tag) {
-  const std::string key = cache_key(request.repository, request.revision);
-  if (polled_.find(key, system_clock().wall()))
-    if (auto found = co_await read(request, tag)) co_return found;
-
-  const auto state = co_await await_import({request.repository, tag}, request.name);
-  if (state && *state != ImportState::kReady) co_return Found{*state};
-  if (!state && (state.error().code == Code::kTooLarge || state.error().code == Code::kInvalidArgument))
-    co_return std::unexpected(state.error());
-  // Even if no node responds, an agent may remember the tag.
-  auto found = co_await read(request, tag);
-  // The first read may have ended while the nodes were waiting for a silent hub.
-  if (!found && state && found.error().retryable()) found = co_await read(request, tag);
-  if (!found && !state && state.error().code != Code::kUnsupported) co_return std::unexpected(state.error());
-  const WallTime now = system_clock().wall();
-  if (found) polled_.add(key, true, now + kPollTtl, now);
+net::Task<Revisions::Found> Revisions::find_file(Request request, const Revision& listing, const artifact::File& file) {
+  const TagName commit = tag_of(listing.commit).value();
+  KR_CO_TRY(const TagName tag, tag_of_part({commit, std::to_string(&file - listing.content->files.data())}));
+  KR_CO_TRY(const Found found, co_await find_tag(request, tag));
+  if (found.revision && found.revision->content->find(file.path) == nullptr)
+    co_return fail(Code::kCorrupt, "the tag {} does not have {}", tag.str(), file.path);
   co_return found;
 }
 
-net::Task<ImportState> Revisions::await_import(QualifiedTag name, std::string spelling) {
-  for (const MonotonicTime end = system_clock().monotonic() + kImportWaitMax; system_clock().monotonic() < end;) {
-    KR_CO_TRY(const ImportState state, co_await imports_.poll(name, spelling));
-    if (state != ImportState::kRunning) co_return state;
-  }
-  co_return fail(Code::kUnavailable, "{} is still being imported; try again later", name.str());
+void Revisions::remember(const QualifiedTag& name, std::string reference) {
+  const WallTime now = system_clock().wall();
+  polled_.add(cache_key(name.repository, name.tag.str()), {std::move(reference), now}, WallTime::max(), now);
 }
 
-net::Task<Revisions::Found> Revisions::read(Request request, registry::Reference reference) {
-  KR_CO_TRY(const auto manifest, co_await manifests_.get(request.repository, reference));
-  const auto revision = std::make_shared<Revision>();
-  revision->manifest = manifest.digest;
-  revision->commit = manifest.digest.hex();
-  KR_CO_TRY(revision->content, artifact::parse(manifest.body));
+net::Task<Revisions::Found> Revisions::find_tag(Request request, TagName tag) {
+  const auto last = polled_.find(cache_key(request.repository, tag.str()), system_clock().wall());
+  // `latest` stands for `main` only until that is pushed.
+  if (last && system_clock().wall() < last->at + kPollTtl && last->reference != "latest")
+    if (auto found = co_await read_polled(request, tag, last->reference)) co_return found;
+
+  const auto polled = co_await await_import({{request.repository, tag}, request.name, true});
+  if (polled && polled->state != ImportState::kReady) co_return Found{polled->state};
+  if (!polled && (polled.error().code == Code::kTooLarge || polled.error().code == Code::kInvalidArgument))
+    co_return std::unexpected(polled.error());
+  // Even if no node responds, an agent may remember the tag.
+  const std::string reference = polled ? polled->reference : last ? last->reference : "";
+  auto found = co_await read_polled(request, tag, reference);
+  // The first read may have ended while the nodes were waiting for a silent hub.
+  if (!found && polled && found.error().retryable()) found = co_await read_polled(request, tag, reference);
+  if (!found && !polled && polled.error().code != Code::kUnsupported) co_return std::unexpected(polled.error());
+  if (found) remember({request.repository, tag}, reference);
+  co_return found;
+}
+
+net::Task<Import> Revisions::await_import(ImportRequest request) {
+  for (const MonotonicTime end = system_clock().monotonic() + kImportWaitMax; system_clock().monotonic() < end;) {
+    KR_CO_TRY(const Import found, co_await imports_.poll(request));
+    if (found.state != ImportState::kRunning) co_return found;
+  }
+  co_return fail(Code::kUnavailable, "{} is still being imported; try again later", request.name.str());
+}
+
+net::Task<Revisions::Found> Revisions::read_polled(Request request, TagName tag, std::string reference) {
+  if (const auto digest = Digest::parse(reference)) return read(std::move(request), *digest, true);
+  return read(std::move(request), TagName::parse(reference).value_or(std::move(tag)), !reference.empty());
+}
+
+net::Task<Revisions::Found> Revisions::read(Request request, registry::Reference reference, bool may_abbreviate) {
+  const Repository& repository = request.repository;
+  KR_CO_TRY(const auto manifest, co_await registry_.manifests->get(repository, reference));
+  KR_CO_TRY(auto parsed, artifact::parse(manifest.body));
+  const std::string commit = parsed.revision;
+  const auto revision =
+      std::make_shared<Revision>(manifest.digest, commit, std::make_shared<artifact::Files>(std::move(parsed)));
+  const auto* const tag = std::get_if<TagName>(&reference);
+  const std::string part = tag == nullptr || !is_commit(commit) ? "" : part_of(*tag).name;
+  if (part == Part::kListing) {
+    const auto read_blob = [&](Digest blob) { return registry_.reader->read(repository, blob, kListingBytesMax); };
+    KR_CO_TRY(revision->content, co_await listings_.expand(*revision->content, read_blob));
+    revision->is_listing = true;
+  }
+  if (!part.empty()) co_return Found{.revision = revision};
 
   // Clients ask for the commit next, so it must lead to this manifest. In a copy of an import it may not.
-  const std::string& commit = revision->content.revision;
-  if (is_commit(commit) && std::holds_alternative<TagName>(reference)) {
-    const auto known = by_commit_.find(cache_key(request.repository, commit), system_clock().wall());
+  bool is_tagged = tag != nullptr && is_commit(commit);
+  if (is_tagged && commit != tag->str()) {
+    const auto known = by_commit_.find(cache_key(repository, commit), system_clock().wall());
     if (known && (*known)->manifest == manifest.digest) co_return Found{.revision = *known};
-    if (commit == request.revision) {
-      revision->commit = commit;
-    } else {
-      const auto tagged = co_await manifests_.get(request.repository, tag_of(commit).value());
-      if (tagged && tagged->digest == manifest.digest) revision->commit = commit;
-    }
+    const auto tagged = co_await registry_.manifests->get(repository, tag_of(commit).value());
+    is_tagged = tagged && tagged->digest == manifest.digest;
   }
+  if (!is_tagged)
+    revision->commit = manifest.digest.hex().substr(0, may_abbreviate ? kCommitDigits : std::string::npos);
+  if (!is_tagged && may_abbreviate && tag != nullptr)
+    remember({repository, tag_of(revision->commit).value()}, manifest.digest.str());
   const WallTime now = system_clock().wall();
-  by_commit_.add(cache_key(request.repository, revision->commit), revision, now + kCommitTtl, now);
+  by_commit_.add(cache_key(repository, revision->commit), revision, now + kCommitTtl, now);
   co_return Found{.revision = revision};
 }
 

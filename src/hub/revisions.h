@@ -3,6 +3,7 @@
 
 #include "src/base/ttl_cache.h"
 #include "src/hub/imports.h"
+#include "src/hub/listing.h"
 #include "src/hub/responses.h"
 #include "src/registry/registry.h"
 
@@ -15,22 +16,34 @@ class Revisions {
     std::shared_ptr<const Revision> revision = nullptr;  // if it is kReady
   };
 
-  /// Both outlive it.
-  Revisions(registry::Manifests& manifests, Imports& imports) : manifests_(manifests), imports_(imports) {}
+  /// The references outlive it.
+  Revisions(const registry::Interfaces& registry, Imports& imports, net::FilePool& pool)
+      : registry_(registry), imports_(imports), listings_(pool) {}
 
   /// Waits for a running import.
   net::Task<Found> find(Request request);
+  /// The revision that has just this file of a listing.
+  net::Task<Found> find_file(Request request, const Revision& listing, const artifact::File& file);
 
  private:
-  net::Task<Found> find_tag(Request request, TagName tag);
-  net::Task<ImportState> await_import(QualifiedTag name, std::string spelling);
-  net::Task<Found> read(Request request, registry::Reference reference);
+  struct Polled {
+    std::string reference;  // as in Import
+    WallTime at;
+  };
 
-  registry::Manifests& manifests_;
+  net::Task<Found> find_tag(Request request, TagName tag);
+  net::Task<Import> await_import(ImportRequest request);
+  net::Task<Found> read_polled(Request request, TagName tag, std::string reference);
+  /// `may_abbreviate`: the nodes can find a manifest by its first 40 digits.
+  net::Task<Found> read(Request request, registry::Reference reference, bool may_abbreviate);
+  void remember(const QualifiedTag& name, std::string reference);
+
+  const registry::Interfaces& registry_;
   Imports& imports_;
+  Listings listings_;
   // Clients make two requests for each file. These keep them from reaching a node.
   TtlCache<std::shared_ptr<const Revision>> by_commit_{32};
-  TtlCache<bool> polled_{10'000};
+  TtlCache<Polled> polled_{10'000};
 };
 
 }  // namespace kraken::hub

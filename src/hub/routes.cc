@@ -4,10 +4,23 @@
 #include "src/hub/downloads.h"
 #include "src/hub/names.h"
 #include "src/hub/revisions.h"
+#include "src/net/deadline.h"
 #include "src/registry/answers.h"
 
 namespace kraken::hub {
 namespace {
+
+constexpr std::size_t kFormBytesMax = 1 << 20;
+constexpr std::size_t kReadmeBytesMax = 1 << 20;
+constexpr std::uint64_t kRawBytesMax = 10'000'000;  // the hub requires LFS above it
+constexpr Duration kDescriptionTimeout = std::chrono::seconds(4);
+
+net::Task<> serve_unsupported(http::Exchange& exchange) {
+  return registry::send(exchange,
+                        refusal(501, "",
+                                "Kraken serves only downloads of models and data sets; for search, history, accounts, "
+                                "Spaces and uploads, unset HF_ENDPOINT"));
+}
 
 http::Answer not_available(const Request& request, ImportState state) {
   const std::string& name = request.repository.str();
@@ -20,34 +33,27 @@ http::Answer not_available(const Request& request, ImportState state) {
 
 class View {
  public:
-  explicit View(Deps deps) : deps_(std::move(deps)), revisions_(*deps_.registry.manifests, *deps_.imports) {}
+  explicit View(Deps deps) : deps_(std::move(deps)), revisions_(deps_.registry, *deps_.imports, *deps_.pool) {}
 
   net::Task<> serve(http::Exchange& exchange) {
-    const http::RequestHead& head = exchange.request();
-    const Request request = parse_request(head.path).value();
-    const auto found = co_await find(head, request);
+    const Request request = parse_request(exchange.request().path).value();
+    const auto found = co_await find(exchange.request(), request);
     if (!found) co_return co_await registry::send(exchange, failure(found.error()));
+    const bool is_auth_check = request.kind == Request::Kind::kAuthCheck;
+    if (is_auth_check && (found->revision || found->state == ImportState::kNoRevision))
+      co_return co_await exchange.reply(200, {}, "OK");
     if (!found->revision) co_return co_await registry::send(exchange, not_available(request, found->state));
-    const Revision& revision = *found->revision;
-    note_use(request, revision);
-
-    if (request.kind == Request::Kind::kInfo) co_return co_await registry::send(exchange, info_of(request, revision));
-    if (request.kind == Request::Kind::kTree) {
-      const std::string recursive = head.query("recursive").value_or("");
-      const bool is_recursive = recursive == "1" || http::equal_ignoring_case(recursive, "true");
-      co_return co_await registry::send(exchange, tree_of(request, revision, is_recursive));
-    }
-    const artifact::File* const file = revision.content.find(request.path);
-    if (file == nullptr) co_return co_await registry::send(exchange, no_entry(request, revision));
-    if (head.method == http::Method::kHead) {
-      KR_CO_CHECK(co_await exchange.start(200, file_headers(revision, *file), file->bytes));
-      co_return co_await exchange.finish();
-    }
-    co_return co_await downloads_.send(exchange, file_headers(revision, *file), *file,
-                                       [&] { return open(head, request.repository, file->digest); });
+    note_use(request, *found->revision);
+    if (is_for_file(request)) co_return co_await serve_file(exchange, request, *found->revision);
+    auto answer = co_await api_response(exchange, request, *found->revision);
+    co_return co_await registry::send(exchange, answer ? *std::move(answer) : failure(answer.error()));
   }
 
  private:
+  static bool is_for_file(const Request& request) {
+    return request.kind == Request::Kind::kFile || request.kind == Request::Kind::kRaw;
+  }
+
   net::Task<Revisions::Found> find(const http::RequestHead& head, Request request) {
     if (const auto digest = Digest::from_hex(request.revision); digest && deps_.check_content) {
       const auto checked = co_await deps_.check_content(head, *digest);
@@ -57,9 +63,62 @@ class View {
     KR_CO_TRY(auto found, co_await revisions_.find(request));
     if (!found.revision) co_return found;
     KR_CO_CHECK(deps_.registry.blocks->check(found.revision->manifest));
-    if (const artifact::File* const file = found.revision->content.find(request.path))
-      KR_CO_CHECK(deps_.registry.blocks->check(file->digest));
-    co_return found;
+    const artifact::File* const file = found.revision->content->find(request.path);
+    if (file == nullptr || !found.revision->is_listing || !is_for_file(request)) co_return found;
+    note_use(request, *found.revision);
+    co_return co_await revisions_.find_file(request, *found.revision, *file);
+  }
+
+  /// Long lists are formatted off the loop.
+  net::Task<http::Answer> api_response(http::Exchange& exchange, const Request& request, const Revision& revision) {
+    std::string input;
+    if (request.kind == Request::Kind::kPaths) {
+      KR_CO_TRY(input, co_await exchange.read_all(kFormBytesMax));
+    } else if (request.kind != Request::Kind::kTree) {
+      input = (co_await describe(request, revision)).value_or("{}");
+    }
+    const std::string recursive = exchange.request().query("recursive").value_or("");
+    co_return co_await deps_.pool->run([&]() -> Result<http::Answer> {
+      if (request.kind == Request::Kind::kPaths) return paths_of(revision, input);
+      if (request.kind == Request::Kind::kRefs) return refs_of(revision, input);
+      if (request.kind == Request::Kind::kInfo) return info_of(request, revision, input);
+      return tree_of(request, revision, recursive == "1" || http::equal_ignoring_case(recursive, "true"));
+    });
+  }
+
+  /// From the hub, or else from the model's card.
+  net::Task<std::string> describe(const Request& request, const Revision& revision) {
+    const bool is_refs = request.kind == Request::Kind::kRefs;
+    if (!revision.content->hub_id.empty()) {
+      const QualifiedTag name{request.repository, tag_of(is_refs ? "refs" : revision.commit).value()};
+      const auto described = co_await net::with_deadline(kDescriptionTimeout, deps_.imports->hub_description(name));
+      if (described.value_or("{}") != "{}") co_return described;
+    }
+    const artifact::File* const card = revision.content->find("README.md");
+    if (is_refs || revision.is_listing || card == nullptr || card->bytes > kReadmeBytesMax) co_return "{}";
+    KR_CO_CHECK(deps_.registry.blocks->check(card->digest));
+    auto read = deps_.registry.reader->read(request.repository, card->digest, kReadmeBytesMax);
+    KR_CO_TRY(const std::string text, co_await net::with_deadline(kDescriptionTimeout, std::move(read)));
+    co_return co_await deps_.pool->run([&text]() -> Result<std::string> { return describe_card(text); });
+  }
+
+  net::Task<> serve_file(http::Exchange& exchange, const Request& request, const Revision& revision) {
+    const http::RequestHead& head = exchange.request();
+    const artifact::File* const file = revision.content->find(request.path);
+    if (file == nullptr) co_return co_await registry::send(exchange, no_entry(request, revision));
+    if (const auto allowed = deps_.registry.blocks->check(file->digest); !allowed)
+      co_return co_await registry::send(exchange, failure(allowed.error()));
+    if (request.kind == Request::Kind::kRaw && (file->bytes > kRawBytesMax || artifact::is_weight(file->path)))
+      co_return co_await exchange.reply(200, file_headers(revision, *file), lfs_pointer(*file));
+    if (head.method == http::Method::kHead) {
+      KR_CO_CHECK(co_await exchange.start(200, file_headers(revision, *file), file->bytes));
+      co_return co_await exchange.finish();
+    }
+    FileSource source{*file, [&] { return open(head, request.repository, file->digest); }};
+    if (deps_.is_cached && !deps_.is_cached(file->digest))
+      source.peek = [&](http::Range range) { return deps_.imports->excerpt(request.repository, file->digest, range); };
+    if (!revision.content->hub_id.empty()) source.unverified = deps_.unverified.get();
+    co_return co_await send_file(exchange, file_headers(revision, *file), std::move(source));
   }
 
   net::Task<std::unique_ptr<registry::BlobSource>> open(const http::RequestHead& head, Repository repository,
@@ -68,17 +127,17 @@ class View {
     co_return co_await deps_.registry.reader->open(std::move(repository), digest);
   }
 
-  /// For retention rules.
+  /// For retention rules and cache expiry.
   void note_use(const Request& request, const Revision& revision) const {
     registry::PullListener* const pulls = deps_.registry.pulls;
     if (pulls == nullptr) return;
-    if (Digest::from_hex(request.revision)) return pulls->served(request.repository, revision.manifest);
-    pulls->resolved({request.repository, tag_of(request.revision).value()});
+    pulls->served(request.repository, revision.manifest);
+    if (revision.content->hub_part.empty() && request.revision != revision.commit)
+      pulls->resolved({request.repository, tag_of(request.revision).value()});
   }
 
   const Deps deps_;
   Revisions revisions_;
-  Downloads downloads_;
 };
 
 class AdaptedGuard final : public http::Guard {
@@ -125,10 +184,18 @@ void add_routes(http::Router& router, Deps deps) {
   const auto view = std::make_shared<View>(std::move(deps));
   const http::Handler serve = [view](http::Exchange& exchange) { return view->serve(exchange); };
   const auto need = http::Need::right(http::Verb::kPull);
-  router.add(http::Method::kGet, "/<prefix>/api/<type>/<model...>", need,
-             parser_for({Request::Kind::kInfo, Request::Kind::kTree}), serve);
-  for (const auto method : {http::Method::kGet, http::Method::kHead})
-    router.add(method, "/<name...>/resolve/<revision>/<file>", need, parser_for({Request::Kind::kFile}), serve);
+  using enum Request::Kind;
+  using http::Method;
+  router.add(Method::kGet, "/<prefix>/api/<type>/<model...>", need, parser_for({kInfo, kTree, kRefs, kAuthCheck}),
+             serve);
+  router.add(Method::kPost, "/<prefix>/api/<type>/<model...>/paths-info/<revision>", need, parser_for({kPaths}), serve);
+  for (const auto method : {Method::kGet, Method::kHead}) {
+    router.add(method, "/<name...>/resolve/<revision>/<file>", need, parser_for({kFile}), serve);
+    router.add(method, "/<name...>/raw/<revision>/<file>", need, parser_for({kRaw}), serve);
+  }
+  for (const auto method : {Method::kGet, Method::kHead, Method::kPost})
+    router.add(method, "/<prefix>/api/<other...>", http::Need::nothing(), parser_for({kUnsupported}),
+               serve_unsupported);
 }
 
 std::shared_ptr<http::Guard> adapt_guard(std::shared_ptr<http::Guard> guard) {

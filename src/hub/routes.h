@@ -3,6 +3,7 @@
 
 #include "http/guard.h"
 #include "src/hub/imports.h"
+#include "src/hub/unverified_ranges.h"
 #include "src/registry/registry.h"
 
 namespace kraken::hub {
@@ -11,8 +12,12 @@ namespace kraken::hub {
 struct Deps {
   registry::Interfaces registry;  // `reader` and `manifests`; `pulls` if there is one
   Imports* imports = nullptr;
+  net::FilePool* pool = nullptr;
   /// Whether the request's repository has the content. Empty if the interfaces check that themselves.
   std::function<net::Task<>(const http::RequestHead&, Digest)> check_content = {};
+  // Only agents send headers ahead of their files. A node's client may send its next request to another node.
+  std::function<bool(const Digest&)> is_cached = {};
+  std::shared_ptr<UnverifiedRanges> unverified = nullptr;
 };
 
 void add_routes(http::Router& router, Deps deps);

@@ -177,7 +177,7 @@ void Servers::make_servers() {
   registry::add_mirror_route(index_routes, proxy.registry);     // the same
   add_registries_route(index_routes, *mirrors_);                // the same
   registry::add_manifest_reads(index_routes, proxy.registry);   // for agents, where the build-index's API does not say enough
-  hub::add_imports_route(index_routes, *storage_.hub_importer);
+  hub::add_imports_routes(index_routes, *storage_.hub_importer);
   access::add_join_routes(index_routes, *joining_, runtime_.gate != nullptr);  // the proxy's port has it from here
   http::add_health(index_routes, ready);
   http::Router tracker_routes;
@@ -199,7 +199,7 @@ void Servers::make_servers() {
   http::add_health(tracker_routes, ready);
   http::Router proxy_routes;
   proxy::add_routes(proxy_routes, proxy);
-  hub::add_routes(proxy_routes, {.registry = proxy.registry, .imports = storage_.hub_importer.get()});
+  hub::add_routes(proxy_routes, {.registry = proxy.registry, .imports = storage_.hub_importer.get(), .pool = &*runtime_.pool});
   preheat::add_notification_routes(proxy_routes, *preheat_);
   admin::add_catalog_routes(proxy_routes, *metadata_.client, storage_.manifest_reader());
   console::add_user_routes(proxy_routes, {.status = status_,

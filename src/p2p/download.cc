@@ -116,6 +116,7 @@ class Handle final : public Download, Part {
     return net::on(executor_, readable_here(offset, timeout));
   }
   net::Task<void> wait_complete(Duration timeout) override { return net::on(executor_, wait_here(timeout)); }
+  net::Task<void> wait_trusted(Duration timeout) override { return net::on(executor_, wait_trusted_here(timeout)); }
   net::Task<void> cancel() override { return net::on(executor_, cancel_here()); }
 
  private:
@@ -172,6 +173,13 @@ class Handle final : public Download, Part {
   net::Task<void> wait_here(Duration timeout) {
     planner().note_demand(session_, Interest::kWhole);
     co_return co_await until([this] { return session_->swarm.is_verified(); }, timeout);
+  }
+
+  net::Task<void> wait_trusted_here(Duration timeout) {
+    if (!session_->began_growing && (session_->is_hashed || session_->trusts_only_nodes())) co_return Result<>();
+    if (!session_->is_window()) co_return co_await wait_here(timeout);
+    KR_CO_CHECK(co_await until([this] { return !session_->info.growth; }, timeout));
+    co_return fail(Code::kPending, "the download began before the blob was verified");
   }
 
   net::Task<void> cancel_here() {

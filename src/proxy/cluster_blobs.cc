@@ -39,6 +39,13 @@ class ClusterSource final : public registry::BlobSource {
     co_return source_->is_growing && bytes_ >= blobs::kFollowBytesMin;
   }
 
+  net::Task<> verify() override {
+    source_.reset();
+    const auto open_stored = [this] { return blobs_.open(digest_, first_, count_, repository_); };
+    KR_CO_TRY(source_, co_await blobs::or_refresh(blobs_, repository_.str(), digest_, blobs::kRefreshMax, open_stored));
+    co_return Result<>{};
+  }
+
   net::Task<registry::Slice> next(std::span<char> buffer) override {
     if (!source_) KR_CO_CHECK(co_await open());
     KR_CO_TRY(const auto slice, co_await source_->next(buffer));

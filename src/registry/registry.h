@@ -68,6 +68,9 @@ class BlobSource {
   /// What `next` gives from here on: [first, first + count). Without it, everything. May be called again at any time.
   /// REQUIRES: first + count <= bytes().
   virtual net::Task<> select(std::uint64_t first, std::uint64_t count) = 0;
+  /// After `select`, for clients that verify nothing: waits until `next` can only give bytes that match the digest.
+  /// kPending: open the blob again.
+  virtual net::Task<> verify() = 0;
   /// Waits until some bytes are there. An error means that the rest cannot be had: the connection is closed.
   virtual net::Task<Slice> next(std::span<char> buffer) = 0;
 };

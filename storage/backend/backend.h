@@ -45,6 +45,8 @@ struct File {
   Digest digest;
 };
 
+class HubClient;
+
 class Backend {
  public:
   virtual ~Backend() = default;
@@ -77,6 +79,8 @@ class Backend {
   virtual net::Task<void> ping(std::string absent_key);
   /// Tries the credentials, for types where a lookup cannot tell wrong ones from a missing object.
   virtual net::Task<void> check_login();
+  /// Null unless it is a Hugging Face hub.
+  virtual HubClient* hub() { return nullptr; }
 };
 
 /// Whether a server gave no answer to a request that failed after `waited`. Callers often give up before a timeout.

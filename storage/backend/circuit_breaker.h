@@ -39,6 +39,7 @@ class CircuitBreaker final : public Backend {
   net::Task<void> remove(std::string key) override;
   net::Task<void> ping(std::string absent_key) override;
   net::Task<void> check_login() override;
+  HubClient* hub() override { return inner_->hub(); }
 
  private:
   template <class T>

@@ -29,6 +29,10 @@ class Deferred final : public Backend {
   net::Task<void> remove(std::string key) override;
   net::Task<void> ping(std::string absent_key) override;
   net::Task<void> check_login() override;
+  HubClient* hub() override {
+    const auto backend = get();
+    return backend ? (*backend)->hub() : nullptr;
+  }
 
  private:
   const Setup setup_;

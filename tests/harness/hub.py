@@ -61,11 +61,13 @@ class Hub:
         self.trees: dict[str, list[dict[str, object]]] = {}
         self.aliases: dict[str, str] = {}
         self.gated: dict[str, str] = {}  # the token that an ID requires
-        self.wrong: set[str] = set()  # paths that are sent with a wrong first byte
+        self.wrong: set[str] = set()  # paths that are sent with a wrong first and last byte
         self.cut: set[str] = set()  # paths whose next download breaks halfway
         self.held: dict[str, threading.Event] = {}  # paths whose second half waits
         self.is_down = False
         self.page_size = 3
+        self.response_bytes_max = 1 << 40
+        self.requests: Counter[str] = Counter()  # by ID
         self.sent: Counter[tuple[str, str]] = Counter()  # bytes, by ID and path
         self.tokens: set[tuple[int, str]] = set()  # with the port that saw each
         self._signed: dict[str, tuple[str, str, str]] = {}
@@ -122,6 +124,7 @@ class Hub:
         if not found:
             return 404, {}, b""
         name, verb, revision, path = map(unquote, found.groups())
+        self.requests[name] += 1
         if name not in self.revisions:
             if name.lower() in self.aliases:
                 return 307, {"Location": exchange.path.replace(name, self.aliases[name.lower()], 1)}, b""
@@ -130,7 +133,7 @@ class Hub:
         if commit is None:
             return 404, {"X-Error-Code": "RevisionNotFound"}, b""
         if verb == "revision":
-            return 200, {}, json.dumps({"id": name.removeprefix("datasets/"), "sha": commit}).encode()
+            return 200, {}, json.dumps({"id": name.removeprefix("datasets/"), "sha": commit, "pipeline_tag": "fill-mask", "likes": 7}).encode()
         if verb == "tree":
             first = int(parse_qs(url.query).get("cursor", ["0"])[0])
             end = first + self.page_size
@@ -147,11 +150,14 @@ class Hub:
 
     def _send_file(self, exchange: http.server.BaseHTTPRequestHandler, name: str, commit: str, path: str) -> None:
         content, headers = self.files[commit][path], {}
+        if path in self.wrong:
+            content = bytes([content[0] ^ 1]) + content[1:-1] + bytes([content[-1] ^ 1])
         if part := re.fullmatch(r"bytes=(\d+)-(\d*)", exchange.headers.get("Range", "")):
             first, last = int(part[1]), int(part[2] or len(content) - 1)
             content, headers = content[first : last + 1], {"Content-Range": f"bytes {first}-{last}/{len(content)}"}
-        elif path in self.wrong:
-            content = bytes([content[0] ^ 1]) + content[1:]
+        if len(content) > self.response_bytes_max:
+            self._send_headers(exchange, 400, {}, b"")
+            return
         self._send_headers(exchange, 206 if part else 200, headers, content)
         half = len(content) // 2
         self.sent[name, path] += half

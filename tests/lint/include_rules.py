@@ -57,7 +57,7 @@ EDGES["src/inspect"] = ["src/admin", "storage/kv", "storage/blob/layout.h", "htt
 EDGES["src/offline_repair"] = ["consensus/group", "src/metadata/state", "src/ring", "storage/blob", "storage/kv"] + GROUND
 EDGES["src/runtime"] = ["src/registry/mirror_request.h", "storage/backend/factory.h"] + GROUND
 EDGES["src/doctor"] = ["src/access", "src/admin", "src/agent", "src/client/target.h", "src/node", "src/runtime", "storage/kv", "src/net"] + GROUND
-EDGES["tools"] = ["src/doctor", "src/artifact", "src/client", "src/deploy", "src/inspect", "src/offline_repair", "src/runtime", "src/access", "src/admin", "src/agent", "src/backup", "src/jobs/record.h", "src/teams/messages.h", "src/node", "src/ring", "storage/backend", "http", "src/net"] + GROUND
+EDGES["tools"] = ["src/doctor", "src/artifact", "src/client", "src/deploy", "src/inspect", "src/offline_repair", "src/runtime", "src/access", "src/admin", "src/agent", "src/backup", "src/hub/names.h", "src/jobs/record.h", "src/teams/messages.h", "src/node", "src/ring", "storage/backend", "http", "src/net"] + GROUND
 EDGES["tools"] += ["storage/kv", "consensus/group/recovery.h"]  # for a stopped node
 ANYTHING = ("src/node", "tests", "bench")
 

@@ -3,6 +3,7 @@
 import json
 import os
 import subprocess
+import tarfile
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from pathlib import Path
@@ -10,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from tests.deploy import conda
-from tests.harness import OCI_MANIFEST, random_bytes, wait_for
+from tests.harness import OCI_MANIFEST, Cluster, random_bytes, wait_for
 from tests.harness.access import PASSWORD
 from tests.harness.disks import small_disk
 from tests.harness.hub import CLIENTS
@@ -55,7 +56,7 @@ def test_hub_clients_and_oras_read_a_pushed_model(site: Site, tmp_path: Path) ->
     assert site.nodes[0].pull_manifest("team-a/acme/ranker", "main").json()["artifactType"] == "application/vnd.cncf.model.manifest.v1+json"
     for version in CLIENTS:
         snapshot = site.snapshot("'acme/ranker'", prefix="team-a", version=version)
-        assert snapshot.name == digest[7:] and read_tree(snapshot) == FILES
+        assert snapshot.name == digest[7:47] and read_tree(snapshot) == FILES
     oras = [conda.install("oras=1") / "oras", "pull", "--plain-http", "-o", tmp_path / "out", f"{site.agents[1].host}:16000/team-a/acme/ranker:main"]
     subprocess.run(oras, env={"HOME": str(tmp_path)}, check=True, timeout=120)
     assert read_tree(tmp_path / "out") == FILES
@@ -136,3 +137,61 @@ def test_small_files_come_in_batches(kraken: str, tmp_path: Path) -> None:
         site.must("pull", f"{site.agents[0].host}/hf/own/small", "--to", str(tmp_path / "out"))
         assert read_tree(tmp_path / "out") == files
         assert site.nodes[0].metric("kr_http_requests_total") - before < 100
+
+
+def test_a_pushed_model_has_the_hubs_names_and_its_cards_fields(site: Site, tmp_path: Path) -> None:
+    card = b"---\r\npipeline_tag: fill-mask\r\ntags: [a, b]\r\n---\r\n"
+    digest = site.must("push", write_tree(tmp_path, FILES | {"README.md": card}), "/team-a/Acme/Card").split()[-1]
+    for revision, commit in {digest[7:47]: digest[7:47], "HEAD": digest[7:47], digest[7:]: digest[7:]}.items():
+        info = site.agents[1].registry("GET", f"/team-a/api/models/Acme/Card/revision/{revision}").json()
+        assert (info["sha"], info["pipeline_tag"], info["tags"]) == (commit, "fill-mask", ["fill-mask", "a", "b"])
+    assert site.agents[1].registry("GET", f"/team-a/api/models/Acme/Card/revision/{'0' * 40}").status == 404
+
+
+def test_a_pull_removes_only_what_it_wrote(site: Site, tmp_path: Path) -> None:
+    out, new = tmp_path / "out", {"swap/inner": b"2", "same": b"same", "changed": b"2"}
+    site.must("push", write_tree(tmp_path / "1", {"old/weights": b"1", "edited": b"1", "swap": b"1", "same": b"same", "changed": b"1"}), "/team-a/versions:v1")
+    site.must("push", write_tree(tmp_path / "2", new), "/team-a/versions:main")
+    site.must("pull", f"{site.agents[0].host}/team-a/versions:v1", "--to", str(out))
+    write_tree(out, own := {"edited": b"by the user", "own": b"1"})
+    output = site.must("pull", f"{site.agents[0].host}/team-a/versions", "--to", str(out), "--include", "swap/*")
+    assert read_tree(out) == own | {"swap/inner": b"2", "same": b"same"} and not (out / "old").exists()
+    assert "(2 in all)" in output and '"edited"' in output and "changed removed" in output
+
+
+def test_a_cache_snapshot_is_pushed_without_what_is_excluded(site: Site, tmp_path: Path) -> None:
+    write_tree(tmp_path / "models--a--b", {"blobs/1": b"weights"})
+    source = write_tree(tmp_path / "models--a--b/snapshots/c", dict.fromkeys(["step/a", "step/.env", "step/.git/x", "logs/x", "catalogs/x"], b"x"))
+    os.symlink("../../blobs/1", f"{source}/model.gguf")
+    os.symlink("step", f"{source}/latest")
+    os.symlink(".", f"{source}/self")
+    assert "the link self is a loop" in refused(site, "push", source, "/team-a/snapshot")
+    site.must("push", source, "/team-a/snapshot", "--exclude", ".env", "--exclude", "logs/", "--exclude", "./self")
+    site.must("pull", f"{site.agents[0].host}/team-a/snapshot", "--to", str(tmp_path / "out"))
+    assert read_tree(tmp_path / "out") == {"model.gguf": b"weights", "step/a": b"x", "latest/a": b"x", "catalogs/x": b"x"}
+
+
+def test_a_docker_archive_becomes_an_image(site: Site, tmp_path: Path) -> None:
+    images = [{"Config": "c.json", "RepoTags": [f"saved:{tag}"], "Layers": [f"{tag}/layer.tar"]} for tag in ("v1", "v2")]
+    source = write_tree(tmp_path / "in", {"manifest.json": json.dumps(images).encode(), "c.json": b"{}", "v1/layer.tar": b"1", "v2/layer.tar": bytes(1024)})
+    with tarfile.open(tmp_path / "saved.tgz", "w:gz") as archive:
+        archive.add(source, ".")
+    site.must("push", archive.name, "/team-a/saved:v2")
+    (layer,) = site.nodes[0].pull_manifest("team-a/saved", "v2").json()["layers"]
+    assert (layer["size"], layer["mediaType"]) == (1024, "application/vnd.oci.image.layer.v1.tar")
+    assert "has 2 images" in refused(site, "push", archive.name, "/team-a/saved:v3")
+    assert "cannot unpack" in refused(site, "push", __file__, "/team-a/saved:v3")
+
+
+def test_a_killed_push_continues_inside_a_file(kraken: str, tmp_path: Path) -> None:
+    with Cluster(kraken, nodes=1, agents=0) as cluster:
+        (node,) = cluster.start().nodes
+        with closing(Link(node.host, (node.host, 15000))) as link:
+            link.cut_after = 20 * MB
+            push = [kraken, "push", write_tree(tmp_path / "in", {"large": random_bytes(24 * MB, 3)}), f"{link.address}/large"]
+            with subprocess.Popen(push, env={"HOME": str(tmp_path)}) as first:
+                wait_for(lambda: link.is_cut, 60, "the push is interrupted")
+                first.kill()
+            link.mend()
+            subprocess.run(push, env={"HOME": str(tmp_path)}, check=True, timeout=120)
+            assert link.bytes < 40 * MB and not os.listdir(tmp_path / ".cache/kraken/push")

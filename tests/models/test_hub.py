@@ -2,6 +2,7 @@
 
 import http.client
 import json
+import select
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -120,18 +121,66 @@ def test_a_hub_token_counts_as_no_credentials(site: Site) -> None:
     assert site.agents[2].registry("GET", "/hf/api/models/open/model", headers={"Authorization": f"Bearer {USERS_TOKEN}"}).status == 200
 
 
-def test_a_client_never_completes_a_file_with_wrong_bytes(site: Site) -> None:
-    content, agent, target = random_bytes(24 * MB, 9), site.agents[0], "/hf/acme/wrong/resolve/main/wrong.bin"
+def test_clients_outwait_a_slow_and_wrong_first_copy(site: Site) -> None:
+    content = random_bytes(6 * MB, 9)
     site.hub.publish("acme/wrong", {"wrong.bin": content})
     site.hub.wrong.add("wrong.bin")
     held = site.hub.held["wrong.bin"] = threading.Event()
-    client = site.client("hf.hf_hub_download('acme/wrong', 'wrong.bin')")
-    wait_for(lambda: any(path.stat().st_size for path in Path(site.folder).glob("client-*/**/*.incomplete")), 60, "the client has wrong bytes")
+    clients = [site.client("print(hf.hf_hub_download('acme/wrong', 'wrong.bin'))", version=version) for version in CLIENTS]
+    wait_for(lambda: site.hub.sent["acme/wrong", "wrong.bin"] > MB, 60, "the hub has sent wrong bytes")
+    time.sleep(12)  # longer than these clients accept silence
     site.hub.wrong.clear()
     held.set()
-    assert "cannot resume wrong.bin" in output_of(client) and client.returncode != 0
-    assert agent.registry("GET", target).body == content
-    assert agent.registry("GET", target, headers={"Range": f"bytes={MB}-"}).status == 412
+    for output in map(output_of, clients):
+        assert "timed out" not in output and Path(output.splitlines()[-1]).read_bytes() == content, output
+
+
+@pytest.mark.sanitized
+def test_a_file_costs_the_same_in_a_large_repository(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(site.hub, "page_size", 1000)
+    files = {f"data/{i}.{'parquet' if i % 2 else 'json'}": b"row %d" % i for i in range(10_500)}
+    commit = site.hub.publish("datasets/acme/web", files | {"Icon
+": b"odd"})
+    for path in ("data/7.parquet", "data/8.json"):
+        for server in (site.agents[0], site.nodes[1]):
+            answer = server.registry("GET", f"/hf/datasets/acme/web/resolve/main/{path}")
+            assert (answer.body, answer.headers["X-Repo-Commit"]) == (files[path], commit)
+    assert site.hub.requests["datasets/acme/web"] < 30
+    assert len(site.agents[0].registry("GET", "/hf/api/datasets/acme/web/tree/main/data").json()) == len(files)
+    assert site.agents[0].registry("GET", f"/hf/datasets/acme/web/resolve/{commit}/data/8.parquet").headers["X-Error-Code"] == "EntryNotFound"
+
+
+def test_a_listed_revision_downloads_as_a_snapshot_or_whole(site: Site, tmp_path: Path) -> None:
+    files = model(31) | {f"notes/{i}.txt": b"note" * i for i in range(25)}
+    site.hub.publish("Acme/Listed", files)
+    for version in CLIENTS:
+        assert read_tree(site.snapshot("'Acme/Listed'", version=version)) == files
+    site.must("pull", f"{site.agents[0].host}/hf/Acme/Listed", "--to", str(tmp_path))
+    assert read_tree(tmp_path) == files
+    assert "is dropped" in site.must("cache", "drop", "hf/Acme/Listed")
+
+
+def test_the_other_download_routes(site: Site) -> None:
+    commit, agent = site.hub.publish("acme/routes", model(32) | {"a/b.txt": b"plain"}), site.agents[0]
+    code = """
+hf.auth_check('acme/routes')
+info, paths = hf.model_info('acme/routes'), hf.get_paths_info('acme/routes', ['a', 'a/b.txt', 'c'])
+print(info.pipeline_tag, info.likes, info.tags, hf.list_repo_refs('acme/routes').branches[0].target_commit, *(one.path for one in paths))"""
+    assert output_of(site.client(code)).endswith(f"fill-mask 7 [] {commit} a a/b.txt")
+    assert agent.registry("GET", "/hf/acme/routes/raw/HEAD/a/b.txt").body == b"plain"
+    assert agent.registry("GET", "/hf/acme/routes/raw/main/model.safetensors").body.startswith(b"version https://git-lfs")
+    for path in ("api/whoami-v2", "api/models?search=x", "api/models/acme/routes/commits/main", "api/spaces/a/b", "spaces/a/b/resolve/main/app.py"):
+        assert "serves only downloads" in agent.registry("GET", f"/hf/{path}").json()["error"]
+
+
+def test_weights_outlast_a_squashed_history_and_a_limit_on_responses(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
+    files, agent = model(33, 5 * MB), site.agents[0]
+    old = site.hub.publish("acme/squashed", files)
+    assert agent.registry("GET", "/hf/api/models/acme/squashed").json()["sha"] == old
+    site.hub.revisions["acme/squashed"].clear()
+    site.hub.publish("acme/squashed", {"renamed.safetensors": files["model.safetensors"]})
+    monkeypatch.setattr(site.hub, "response_bytes_max", 2 * MB)
+    assert agent.registry("GET", f"/hf/acme/squashed/resolve/{old}/model.safetensors").body == files["model.safetensors"]
 
 
 def test_a_revision_with_a_wrong_file_or_path_is_not_imported(site: Site) -> None:
@@ -172,9 +221,10 @@ def test_cached_revisions_outlast_an_outage_and_a_restart(site: Site) -> None:
         assert answer.status == 503 and "X-Error-Code" not in answer.headers
         waiting = http.client.HTTPConnection(agent.host, 16000, timeout=120)
         waiting.request("GET", "/hf/acme/kept/resolve/main/late.bin")
-        response = waiting.getresponse()
+        assert select.select([waiting.sock], [], [], 60)[0], "the response begins during the outage"
     finally:
         site.hub.is_down = False
+    response = waiting.getresponse()
     assert (response.status, response.read()) == (200, late)
 
 

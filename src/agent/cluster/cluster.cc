@@ -295,10 +295,24 @@ net::Task<std::optional<Repository>> Cluster::mirror_of(std::string host, Reposi
   co_return Repository::parse(answer.body);
 }
 
-net::Task<hub::ImportState> Cluster::poll(QualifiedTag name, std::string spelling) {
-  NodeRequest question{.target = hub::poll_target(name, spelling), .key = std::hash<std::string>{}(name.str()), .kind = NodeRequest::Kind::kHeld};
+net::Task<hub::Import> Cluster::poll(hub::ImportRequest request) {
+  NodeRequest question{.target = hub::poll_target(request), .key = std::hash<std::string>{}(request.name.str()), .kind = NodeRequest::Kind::kHeld};
   KR_CO_TRY(const auto answer, co_await requests_.send(*hosts_.build_indexes, std::move(question)));
   co_return hub::parse_poll(answer.status, answer.body);
+}
+
+net::Task<std::string> Cluster::hub_description(QualifiedTag name) {
+  NodeRequest question{.target = hub::description_target(name), .key = std::hash<std::string>{}(name.str()), .kind = NodeRequest::Kind::kHeld, .is_optional = true};
+  KR_CO_TRY(auto answer, co_await requests_.send(*hosts_.build_indexes, std::move(question)));
+  if (answer.status != 200) co_return std::unexpected(http::error_from(answer.status, answer.body, name.str()));
+  co_return std::move(answer.body);
+}
+
+net::Task<hub::Excerpt> Cluster::excerpt(Repository repository, Digest digest, http::Range range) {
+  NodeRequest question{.target = hub::excerpt_target(repository, digest, range), .key = std::hash<std::string>{}(digest.hex()), .kind = NodeRequest::Kind::kHeld};
+  question.bytes_max += range.length;
+  KR_CO_TRY(auto answer, co_await requests_.send(*hosts_.build_indexes, std::move(question)));
+  co_return hub::parse_excerpt(answer.status, std::move(answer.body), range);
 }
 
 net::Task<std::string> Cluster::registries() {

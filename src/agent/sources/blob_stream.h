@@ -21,9 +21,13 @@ class BlobStream final : public registry::BlobSource {
   net::Task<> expect(std::vector<http::Range> ranges) override;
   net::Task<> select(std::uint64_t first, std::uint64_t count) override;
   net::Task<bool> is_slow() override { return source_->is_slow(); }
+  net::Task<> verify() override;
   net::Task<registry::Slice> next(std::span<char> buffer) override;
 
  private:
+  /// Fails with `error` if no other source can help.
+  net::Task<> replace_source(Error error, int sources);
+
   SourcePtr source_;
   const Reopen reopen_;
   const std::uint64_t bytes_;
@@ -31,6 +35,7 @@ class BlobStream final : public registry::BlobSource {
   std::uint64_t at_ = 0;
   std::uint64_t end_;
   bool has_begun_ = false;
+  bool must_verify_ = false;
 };
 
 }  // namespace kraken::agent

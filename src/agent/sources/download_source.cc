@@ -28,6 +28,20 @@ net::Task<> DownloadSource::select(std::uint64_t first, std::uint64_t count) {
   co_return Result<>{};
 }
 
+template <class Wait>
+std::invoke_result_t<Wait> DownloadSource::while_moving(Wait wait) {
+  for (const MonotonicTime began = system_clock().monotonic();;) {
+    const auto result = co_await wait();
+    if (result || result.error().code != Code::kDeadlineExceeded) co_return result;
+    if (system_clock().monotonic() - std::max(began, download_->moved_at()) > kStandstillMax) co_return result;
+    KR_CO_CHECK(co_await check_sources());
+  }
+}
+
+net::Task<> DownloadSource::verify() {
+  return while_moving([this] { return download_->wait_trusted(kHeadersAfter); });
+}
+
 net::Task<bool> DownloadSource::is_slow() {
   KR_CO_TRY(const std::string_view direct, co_await from_node());
   while (direct.empty() && system_clock().monotonic() - opened_at_ < NodeHealth::kDownAfter) {
@@ -76,7 +90,8 @@ net::Task<registry::Slice> DownloadSource::next(std::span<char> buffer) {
 }
 
 net::Task<registry::Slice> DownloadSource::from_pieces(std::span<char> buffer) {
-  KR_CO_TRY(const std::uint64_t readable, co_await wait_for_bytes());
+  KR_CO_TRY(const std::uint64_t readable,
+            co_await while_moving([this] { return reader_.readable(at_, end_, kHeadersAfter); }));
   const bool must_copy = download_->is_window() || first_bytes_->is_ahead();
   KR_CO_TRY(const auto slice,
             co_await slice_of_file(storage_, download_->fd(), download_->checks(), {at_, readable}, buffer, must_copy));
@@ -89,15 +104,6 @@ net::Task<registry::Slice> DownloadSource::from_pieces(std::span<char> buffer) {
   }
   at_ += slice.bytes;
   co_return slice;
-}
-
-net::Task<std::uint64_t> DownloadSource::wait_for_bytes() {
-  for (const MonotonicTime began = system_clock().monotonic();;) {
-    const auto readable = co_await reader_.readable(at_, end_, kHeadersAfter);
-    if (readable || readable.error().code != Code::kDeadlineExceeded) co_return readable;
-    if (system_clock().monotonic() - std::max(began, download_->moved_at()) > kStandstillMax) co_return readable;
-    KR_CO_CHECK(co_await check_sources());
-  }
 }
 
 net::Task<void> DownloadSource::check_sources() {

@@ -20,13 +20,16 @@ class DownloadSource final : public registry::BlobSource {
   net::Task<> expect(std::vector<http::Range> ranges) override;
   net::Task<> select(std::uint64_t first, std::uint64_t count) override;
   net::Task<bool> is_slow() override;
+  net::Task<> verify() override;
   net::Task<registry::Slice> next(std::span<char> buffer) override;
 
  private:
   /// The next bytes, if they come from a node. If no node delivers, all ranges come as pieces from then on.
   net::Task<std::string_view> from_node();
   net::Task<registry::Slice> from_pieces(std::span<char> buffer);
-  net::Task<std::uint64_t> wait_for_bytes();
+  /// Repeats `wait` after each timeout, while the download can be expected to go on.
+  template <class Wait>
+  std::invoke_result_t<Wait> while_moving(Wait wait);
   /// After nothing has arrived for a while: whether anybody can be expected to deliver.
   net::Task<void> check_sources();
 

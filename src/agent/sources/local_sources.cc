@@ -14,6 +14,7 @@ class LocalSource : public registry::BlobSource {
     rest_ = {first, count};
     co_return Result<>{};
   }
+  net::Task<> verify() final { co_return Result<>{}; }
   net::Task<registry::Slice> next(std::span<char> buffer) final {
     if (rest_.length == 0) co_return registry::Slice{};
     KR_CO_TRY(const auto slice, co_await read(rest_, buffer));

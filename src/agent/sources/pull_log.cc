@@ -36,6 +36,7 @@ class PullLog::Source final : public registry::BlobSource {
   std::uint64_t bytes() const override { return inner_->bytes(); }
 
   net::Task<> expect(std::vector<http::Range> ranges) override { return timed(inner_->expect(std::move(ranges))); }
+  net::Task<> verify() override { return timed(inner_->verify()); }
   net::Task<bool> is_slow() override { return timed(inner_->is_slow()); }
 
   net::Task<> select(std::uint64_t first, std::uint64_t count) override {

@@ -3,7 +3,7 @@
 import {get} from "./api.js";
 import {html, render} from "./dom.js";
 import {bytes, capitalize, shortDigest} from "./format.js";
-import {AGENT_ADDRESS, arrayOf, isAttestation, isDigest, kindOf, loadImage, platformName, pullCommand} from "./oci.js";
+import {AGENT_ADDRESS, arrayOf, hubCommand, isAttestation, isDigest, kindOf, loadImage, platformName, pullCommand} from "./oci.js";
 import {
   badge, bar, card, command, copyButton, digest, empty, facts, footnote, heading, link, strong, table, time,
 } from "./widgets.js";
@@ -38,6 +38,7 @@ function pullCard(name, reference, image, session) {
     Agent: from(AGENT_ADDRESS, reference),
     Node: from(session.registry_port ? `${location.hostname}:${session.registry_port}` : location.host, reference),
     Pinned: !isDigest(reference) && from(AGENT_ADDRESS, image.digest),
+    "Hugging Face": hubCommand(name, image) && command(hubCommand(name, image)),
   }));
 }
 

@@ -7,6 +7,8 @@ export const AGENT_ADDRESS = "localhost:16000";
 
 const ARTIFACT_KINDS = [
   [/\.helm\./, "Helm chart"],
+  [/\.cncf\.model\./, "Model"],
+  [/\.kraken\.directory\./, "Directory"],
   [/spdx|cyclonedx|sbom/, "SBOM"],
   [/in-toto|dsse|\.att\./, "Attestation"],
   [/signature|simplesigning|\.sig\.|sigstore\.bundle/, "Signature"],
@@ -60,6 +62,19 @@ export const isDigest = reference => reference.includes(":");
 
 export function pullCommand(address, name, reference, image) {
   const kind = image ? kindOf(image) : "Image";
+  if (kind === "Model" || kind === "Directory")
+    return `kraken pull ${address}/${name}${isDigest(reference) ? "@" : ":"}${reference} --to ${name.split("/").at(-1)}`;
   if (kind === "Helm chart" && !isDigest(reference)) return `helm pull oci://${address}/${name} --version ${reference}`;
   return `${kind.startsWith("Image") ? "docker" : "oras"} pull ${address}/${name}${isDigest(reference) ? "@" : ":"}${reference}`;
+}
+
+/** For Hugging Face clients. Null if they cannot name it. */
+export function hubCommand(name, image) {
+  const parts = name.split("/");
+  const {"vnd.kraken.hub.id": hubId, "org.opencontainers.image.revision": commit} = image.manifest?.annotations ?? {};
+  const isImported = /^[0-9a-f]{40}$/.test(commit) && name.endsWith(`/${hubId}`.toLowerCase());
+  const id = isImported ? hubId : parts.slice(-2).join("/");
+  if (kindOf(image) !== "Model" || parts.length < 2) return null;
+  const endpoint = [AGENT_ADDRESS, ...parts.slice(0, -id.split("/").length)].join("/");
+  return `HF_ENDPOINT=http://${endpoint} hf download ${id} --revision ${isImported ? commit : image.digest.slice(7, 47)}`;
 }

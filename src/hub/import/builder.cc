@@ -4,6 +4,7 @@
 
 #include "src/base/integrity.h"
 #include "src/base/log.h"
+#include "src/hub/names.h"
 #include "src/metadata/lost.h"
 #include "src/metadata/manifest_push.h"
 #include "src/net/parallel.h"
@@ -25,40 +26,71 @@ net::Task<std::size_t> read_from(std::string_view& rest, std::span<char> into) {
 
 }  // namespace
 
-net::Task<Digest> Builder::build(backend::HubClient& hub, Repository repository, backend::HubRevision revision) {
-  KR_CO_CHECK(metadata_.require_version(3, "importing from a hub"));
+net::Task<artifact::Files> Builder::list(backend::HubClient& hub, backend::HubRevision revision,
+                                         std::size_t count_max) {
+  KR_CO_TRY(const auto slot, co_await lists_.take());
+  KR_CO_TRY(auto listed, co_await hub.list(revision, count_max));
+  if (listed.size() > count_max)
+    co_return fail(Code::kTooLarge, "too many files: {} has more than {}", revision.id, count_max);
+  co_return co_await pool_.run([&]() -> Result<artifact::Files> {
+    artifact::Files content{.revision = revision.commit, .hub_id = revision.id};
+    Result<> last_invalid;
+    for (backend::HubFile& file : listed) {
+      if (!file.digest && !is_commit(file.git_hash))
+        return fail(Code::kProtocol, "the hub lists a file without a hash");
+      if (auto valid = artifact::check_path(file.path); !valid) {
+        last_invalid = std::move(valid);
+        continue;
+      }
+      content.files.push_back(
+          {std::move(file.path), file.digest.value_or(Digest()), file.bytes, false, file.digest ? "" : file.git_hash});
+    }
+    if (!last_invalid)
+      log::warn("hub.files_left_out", "id={} count={} error={:?}", revision.id, listed.size() - content.files.size(),
+                last_invalid.error().detail);
+    if (!content.files.empty()) return content;
+    KR_CHECK(last_invalid);
+    return fail(Code::kInvalidArgument, "{} has no files", revision.id);
+  });
+}
+
+net::Task<Digest> Builder::build(backend::HubClient& hub, QualifiedTag name, artifact::Files content) {
+  KR_CO_CHECK(metadata_.require_version(content.hub_part.empty() ? 3 : 5, "importing from a hub"));
   KR_CO_TRY(const auto slot, co_await builds_.take());
-  KR_CO_TRY(const auto listed, co_await hub.list(revision, kManifestReferencesMax));
-  if (listed.empty()) co_return fail(Code::kInvalidArgument, "{} has no files", revision.id);
-  artifact::Files content{.revision = revision.commit, .hub_id = revision.id};
-  for (const backend::HubFile& file : listed) {
-    if (!file.digest && file.bytes > kPlainFileBytesMax)
-      co_return fail(Code::kTooLarge, "{} has a file of more than 64 MiB outside LFS", revision.id);
-    content.files.push_back({file.path, file.digest.value_or(Digest()), file.bytes});
+  Job job{hub, std::move(name.repository), std::move(name.tag), {content.hub_id, content.revision}};
+  if (content.hub_part == Part::kListing) {
+    KR_CO_TRY(const std::string text, co_await pool_.run([&] { return format_listing(std::move(content.files)); }));
+    KR_CO_TRY(const Digest digest, co_await pool_.run([&]() -> Result<Digest> { return Digest::of(text); }));
+    KR_CO_CHECK(co_await store(job.repository, digest, text));
+    content.files = {{"files.txt", digest, text.size()}};
   }
-  const auto pack = [&] { return artifact::pack(content, revision.id.starts_with("datasets/") ? "" : revision.id); };
+  const bool is_model = content.hub_part.empty() && !content.hub_id.starts_with("datasets/");
+  const auto pack = [&] { return artifact::pack(content, is_model ? content.hub_id : ""); };
   KR_CO_CHECK(co_await pool_.run(pack));  // the limits, before any file is fetched
 
-  Job job{hub, std::move(repository), revision};
   std::vector<net::Task<>> fetches;
-  for (std::size_t i = 0; i < listed.size(); ++i)
-    if (!listed[i].digest) fetches.push_back(fill_digest(job, listed[i], content.files[i].digest));
+  for (artifact::File& file : content.files) {
+    if (file.git_hash.empty()) continue;
+    if (file.bytes > kPlainFileBytesMax)
+      co_return fail(Code::kTooLarge, "{} has a file of more than 64 MiB outside LFS", content.hub_id);
+    fetches.push_back(fill_digest(job, file));
+  }
   for (const auto& fetched : co_await net::parallel(std::move(fetches), backend::Slots::kUsual)) KR_CO_CHECK(fetched);
   KR_CO_TRY(auto packed, co_await pool_.run(pack));
   co_return co_await commit(job, std::move(packed));
 }
 
-net::Task<> Builder::fill_digest(Job& job, backend::HubFile file, Digest& digest) {
+net::Task<> Builder::fill_digest(Job& job, artifact::File& file) {
   KR_CO_CHECK(job.result);
-  auto fetched = co_await fetch(job, std::move(file));
+  auto fetched = co_await fetch(job, file);
   // The hub has just listed the file, so this must not look like an absent repository.
   if (!fetched && fetched.error().code == Code::kNotFound) fetched.error().code = Code::kProtocol;
   if (!fetched && job.result) job.result = std::unexpected(fetched.error());
-  digest = fetched.value_or(Digest());
+  file.digest = fetched.value_or(Digest());
   co_return job.result;
 }
 
-net::Task<Digest> Builder::fetch(Job& job, backend::HubFile file) {
+net::Task<Digest> Builder::fetch(Job& job, const artifact::File& file) {
   KR_CO_TRY(const auto slot, co_await downloads_.take());
   const std::string key = Digest::of(file.git_hash + " " + job.repository.str()).hex();
   if (const auto known = stored_.find(key, system_clock().wall())) {
@@ -104,15 +136,14 @@ net::Task<Digest> Builder::commit(Job& job, artifact::Packed packed) {
   KR_CO_CHECK(co_await metadata::import_manifest(metadata_, push));
   // A refusal is a success: a push or another import came first.
   const metadata::state::Retag tag{.repository = job.repository,
-                                   .tags = {TagName::parse(job.revision.commit).value()},
+                                   .tags = {job.tag},
                                    .manifest = digest,
                                    .expect = metadata::Expectation::absent(),
                                    .tasks = {},
                                    .provenance = *push.provenance,
                                    .change = metadata_.tag_change(TagAction::kImport)};
   KR_CO_CHECK(co_await metadata_.propose(tag));
-  log::info("hub.imported", "repository={} commit={} manifest={}", job.repository.str(), job.revision.commit,
-            digest.str());
+  log::info("hub.imported", "repository={} commit={} manifest={}", job.repository.str(), job.tag.str(), digest.str());
   co_return digest;
 }
 

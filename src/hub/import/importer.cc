@@ -1,8 +1,9 @@
 #include "src/hub/import/importer.h"
 
-#include "src/base/log.h"
+#include <charconv>
+
+#include "src/blobs/reading/refresh.h"
 #include "src/hub/names.h"
-#include "src/metadata/catalog.h"
 #include "src/metadata/lost.h"
 #include "src/net/deadline.h"
 
@@ -11,71 +12,74 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr Duration kPollWait = 1s;
-constexpr Duration kImportTimeout = 30min;
 constexpr Duration kResultTtl = 3s;  // agents try each node in turn, which must not repeat a failed import
-constexpr std::size_t kRunsMax = 1000;
 
-template <class Value>
-void remember(TtlCache<Value>& cache, std::string key, std::type_identity_t<Value> value, Duration ttl) {
-  const WallTime now = system_clock().wall();
-  cache.add(std::move(key), std::move(value), now + ttl, now);
+net::Task<std::string> read_stored(blobs::Service& blobs, Repository repository, Digest digest) {
+  KR_CO_TRY(const auto source, co_await blobs.open(digest, 0, std::nullopt, std::move(repository)));
+  if (source->length > kListingBytesMax) co_return fail(Code::kTooLarge, "the list of files is too large");
+  co_return co_await blobs::read_all(*source);
 }
 
 }  // namespace
 
-net::Task<ImportState> Importer::poll(QualifiedTag name, std::string spelling) {
-  const Repository& repository = name.repository;
-  KR_CO_TRY(const auto known, co_await net::with_deadline(2 * kPollWait, deps_.metadata.get_tag(repository, name.tag),
-                                                          "reading the tag"));
-  if (known.row) co_return ImportState::kReady;
-  if (scope_.size() >= kRunsMax) co_return fail(Code::kOverloaded, "too many imports are running");
-  if (repository_of(spelling).value_or(Repository()) == repository)
-    remember(spellings_, repository.str(), std::move(spelling), 1h);
-
-  const auto work = [this, name](const auto&) { return net::with_deadline(kImportTimeout, import_tag(name)); };
-  const auto done = co_await runs_.join(scope_, "import of " + name.str(), work, kPollWait);
-  if (done) co_return ImportState::kReady;
-  const Code code = done.error().code;
-  if (code == Code::kPending) co_return ImportState::kRunning;
-  if (code == Code::kDenied) co_return ImportState::kGated;
-  if (code == Code::kTooLarge || code == Code::kInvalidArgument) co_return std::unexpected(done.error());
-  if (code != Code::kNotFound) co_return std::unexpected(done.error().as(Code::kUnavailable));
-  KR_CO_TRY(const auto tags, co_await deps_.metadata.list_tags(repository, "", 1));
-  const bool exists = tags.repository_known || at_hub_.find(repository.str(), system_clock().wall());
-  co_return exists ? ImportState::kNoRevision : ImportState::kNoRepository;
-}
-
-net::Task<> Importer::import_tag(QualifiedTag name) {
-  const auto* const place = deps_.backends == nullptr ? nullptr : deps_.backends->for_tag(name.repository, name.tag);
-  const bool is_upstream = place != nullptr && !place->is_written;
-  if (is_upstream) {
-    const auto digest = co_await place->tag(name.repository, name.tag);
-    if (!digest && digest.error().code != Code::kNotFound)
-      log::warn("hub.import_failed", "tag={} error=\"{}\"", name.str(), digest.error().detail);
-    KR_CO_CHECK(digest);
-  }
-  KR_CO_TRY(const auto found,
-            co_await metadata::find_tag(deps_.metadata, name.repository, name.tag, metadata::Intent::kChange));
-  if (!found.row) co_return fail(Code::kNotFound, "tag {} not found", name.str());
-  co_return Result<>();
-}
-
 net::Task<Digest> Importer::resolve(backend::HubClient& hub, QualifiedTag name) {
-  KR_CO_TRY(const std::string wanted, revision_of(name.tag));
-  if (is_commit(wanted)) {
+  const Part part = part_of(name.tag);
+  const bool is_file = !part.name.empty() && part.name != Part::kListing;
+  if (is_commit(part.revision.str())) {
     KR_CO_TRY(const auto known, co_await imported(name));
     if (known) co_return *known;
+    if (is_file) co_return co_await import_commit(hub, name, {});
   }
+  if (is_file) co_return fail(Code::kNotFound, "{} is not the name of a revision", name.tag.str());
+  KR_CO_TRY(const auto revision, co_await find_revision(hub, {name.repository, part.revision}));
+  KR_CO_TRY(const TagName commit, tag_of_part({tag_of(revision.commit).value(), part.name}));
+  const auto manifest = co_await import_commit(hub, {name.repository, commit}, revision);
+  // The hub's clients must not stay on the last commit that was small enough.
+  const auto listing = tag_of_part({name.tag, Part::kListing});
+  if (!manifest && manifest.error().code == Code::kTooLarge && part.name.empty() && listing)
+    (void)co_await poll({{name.repository, *listing}, ""});
+  co_return manifest;
+}
+
+net::Task<backend::HubRevision> Importer::find_revision(backend::HubClient& hub, QualifiedTag name) {
+  KR_CO_TRY(const std::string wanted, revision_of(name.tag));
   KR_CO_TRY(const std::string id, co_await spelled_id(hub, name.repository));
-  KR_CO_TRY(const auto revision, co_await hub.find(id, wanted));
+  KR_CO_TRY(auto revision, co_await hub.find(id, wanted));
+  if (!revision && wanted == "latest") {
+    KR_CO_TRY(revision, co_await hub.find(id, "main"));
+  }
   if (!revision) {
     remember(at_hub_, name.repository.str(), true, 1min);
     co_return fail(Code::kNotFound, "{} has no revision {}", id, name.tag.str());
   }
   if (!is_commit(revision->commit) || !is_id(revision->id) || (is_commit(wanted) && wanted != revision->commit))
     co_return fail(Code::kProtocol, "the hub returned an invalid description of {}", id);
-  co_return co_await import_commit(hub, {name.repository, tag_of(revision->commit).value()}, *revision);
+  co_return *revision;
+}
+
+net::Task<FilesPtr> Importer::listing_of(backend::HubClient& hub, QualifiedTag commit) {
+  KR_CO_TRY(commit.tag, tag_of_part({commit.tag, Part::kListing}));
+  KR_CO_TRY(const Digest digest, co_await resolve(hub, commit));
+  KR_CO_TRY(const auto manifest, co_await files_of(commit.repository, digest));
+  co_return co_await listings_.expand(*manifest,
+                                      std::bind_front(read_stored, std::ref(deps_.blobs), commit.repository));
+}
+
+net::Task<artifact::Files> Importer::select_files(backend::HubClient& hub, QualifiedTag commit,
+                                                  backend::HubRevision revision) {
+  const Part part = part_of(commit.tag);
+  if (part.name.empty() || part.name == Part::kListing) {
+    KR_CO_TRY(auto all,
+              co_await builder_.list(hub, revision, part.name.empty() ? kManifestReferencesMax : kListedFilesMax));
+    all.hub_part = part.name;
+    co_return all;
+  }
+  KR_CO_TRY(const auto listing, co_await listing_of(hub, {commit.repository, part.revision}));
+  std::size_t index = 0;
+  std::from_chars(part.name.data(), part.name.data() + part.name.size(), index);
+  if (index >= listing->files.size() || std::to_string(index) != part.name)
+    co_return fail(Code::kNotFound, "tag {} not found", commit.str());
+  co_return artifact::Files{{listing->files[index]}, listing->revision, listing->hub_id, part.name};
 }
 
 net::Task<std::string> Importer::spelled_id(const backend::HubClient& hub, Repository repository) {
@@ -123,59 +127,19 @@ net::Task<ImportState> Importer::poll_node(ring::Address node, QualifiedTag name
   http::ClientRequest request;
   request.host = node.host;
   request.port = node.port;
-  request.target = poll_target(name, spelling);
+  request.target = poll_target({std::move(name), std::move(spelling)});
   request.timeout = 10 * kPollWait;
   KR_CO_TRY(auto response, co_await deps_.client.send(std::move(request)));
   KR_CO_TRY(const std::string body, co_await response.read_all(4096));
-  co_return parse_poll(response.status, body);
+  KR_CO_TRY(const Import found, parse_poll(response.status, body));
+  co_return found.state;
 }
 
 net::Task<> Importer::build(backend::HubClient& hub, QualifiedTag commit, backend::HubRevision revision) {
-  auto built = co_await net::with_deadline(kImportTimeout, builder_.build(hub, commit.repository, std::move(revision)));
+  KR_CO_TRY(auto content, co_await net::with_deadline(kImportTimeout, select_files(hub, commit, std::move(revision))));
+  auto built = co_await net::with_deadline(kImportTimeout, builder_.build(hub, commit, std::move(content)));
   remember(built_, commit.str(), std::move(built), kResultTtl);
   co_return Result<>();
-}
-
-net::Task<std::vector<Digest>> Importer::candidates(Repository repository, Digest digest) {
-  KR_CO_TRY(const auto needs, co_await deps_.metadata.get_needs(digest));
-  std::vector<Digest> manifests;
-  for (const auto& ref : needs.refs) {
-    if (ref.manifest == digest) co_return std::vector<Digest>();  // reading it would wait for this very lookup
-    if (ref.repository == repository) manifests.push_back(ref.manifest);
-  }
-  if (!manifests.empty() || needs.refs.size() < metadata::state::kNeedsShown) co_return manifests;
-  // Hundreds of models may share a tokenizer.
-  KR_CO_TRY(const auto page, co_await deps_.metadata.list_tags(repository, "", metadata::state::kPageMax));
-  for (const auto& tag : page.tags)
-    if (tag.row.digest != digest) manifests.push_back(tag.row.digest);
-  co_return manifests;
-}
-
-net::Task<Importer::Location> Importer::locate(backend::HubClient& hub, Repository repository, Digest digest) {
-  KR_CO_TRY(const auto manifests, co_await candidates(repository, digest));
-  Error last{Code::kNotFound, fmt::format("no revision of {} has blob {}", repository.str(), digest.str())};
-  for (const Digest& manifest : manifests) {
-    const auto content = co_await files_of(repository, manifest);
-    if (!content && (content.error().retryable() || content.error().code == Code::kCancelled)) last = content.error();
-    if (!content) continue;
-    const auto& [files, commit, id] = **content;
-    const auto file = std::ranges::find(files, digest, &artifact::File::digest);
-    if (file == files.end() || !is_commit(commit)) continue;
-    // A pushed manifest can have any annotations, and must not direct the cluster's token to another repository.
-    const auto genuine = co_await resolve(hub, {repository, tag_of(commit).value()});
-    if (!genuine) last = genuine.error();
-    if (genuine && *genuine == manifest) co_return Location{{id, commit}, {file->path, file->bytes}};
-  }
-  co_return std::unexpected(std::move(last));
-}
-
-net::Task<std::shared_ptr<const artifact::Files>> Importer::files_of(Repository repository, Digest manifest) {
-  if (auto known = files_.find(manifest.hex(), system_clock().wall())) co_return *std::move(known);
-  KR_CO_TRY(const std::string body, co_await deps_.read(std::move(repository), manifest));
-  KR_CO_TRY(auto parsed, co_await deps_.pool.run([&body] { return artifact::parse(body); }));
-  auto files = std::make_shared<const artifact::Files>(std::move(parsed));
-  remember(files_, manifest.hex(), files, 1h);
-  co_return files;
 }
 
 }  // namespace kraken::hub

@@ -728,6 +728,16 @@ struct ListManifests {
   friend bool operator==(const ListManifests&, const ListManifests&) = default;
 };
 
+/// The repository's first manifest from this digest on, if it is not deleted.
+struct SeekManifest {
+  static constexpr Wire kWire{.type = 44, .name = "seek_manifest", .since = 5};
+  using Answer = ManifestsAnswer;
+  NamedManifest from;
+  auto fields(this auto& s) { return std::tie(s.from); }
+  ShardKey shard_key() const { return ShardKey::any(); }
+  friend bool operator==(const SeekManifest&, const SeekManifest&) = default;
+};
+
 struct RawRow {
   std::string key;
   std::string value;
@@ -766,7 +776,8 @@ using Query = std::variant<GetTag, ListTags, ListRepositories, GetManifest, GetB
                            ListPeers, GetTime, ListReferrers, GetBlobIn, GetAlias, GetPushedTag, GetElsewhere,
                            ListTombstones, GetTagVersion, ListUntagged, ListUnneeded, GetNeeds, GetNames, GetWalk,
                            ListIndexes, ListDeletedTags, GetMembers, ListSettings, ListPulled, GetPurge, GetBlobUsers,
-                           ListElsewhere, ListDeletedReferrers, GetTagHistory, GetUsage, ListManifests, ListLeftovers, ListUsages>;
+                           ListElsewhere, ListDeletedReferrers, GetTagHistory, GetUsage, ListManifests, ListLeftovers, ListUsages,
+                           SeekManifest>;
 using Answer = std::variant<TagAnswer, TagsAnswer, RepositoriesAnswer, ManifestAnswer, BlobAnswer, MetainfoAnswer,
                             BlobsAnswer, TasksAnswer, PeersAnswer, TimeAnswer, ErrorAnswer, ReferrersAnswer, AliasAnswer,
                             PushedTagAnswer, ElsewhereAnswer, TagVersionAnswer, UntaggedAnswer, UnneededAnswer, NeedsAnswer,

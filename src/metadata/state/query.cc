@@ -48,6 +48,7 @@ class Reading : ShardRows {
   Result<Answer> on(const ListDeletedReferrers& query) const;
   Result<Answer> on(const GetUsage& query) const { return UpkeepReads(shard_, rows_, now_).answer(query); }
   Result<Answer> on(const ListManifests& query) const { return UpkeepReads(shard_, rows_, now_).answer(query); }
+  Result<Answer> on(const SeekManifest& query) const { return UpkeepReads(shard_, rows_, now_).answer(query); }
   Result<Answer> on(const ListUsages& query) const { return UpkeepReads(shard_, rows_, now_).answer(query); }
   Result<Answer> on(const ListLeftovers& query) const { return UpkeepReads(shard_, rows_, now_).answer(query); }
   Result<Answer> on(const GetTime&) const { return TimeAnswer{{now_}}; }

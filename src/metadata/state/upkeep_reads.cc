@@ -59,6 +59,19 @@ Result<ManifestsAnswer> UpkeepReads::answer(const ListManifests& query) const {
   return page;
 }
 
+Result<ManifestsAnswer> UpkeepReads::answer(const SeekManifest& query) const {
+  ManifestsAnswer found{{now_}, {}, {}};
+  const Repository& repository = query.from.repository;
+  const auto take = [&](std::string_view key, const ManifestRow& row) -> Result<bool> {
+    KR_TRY(const auto parts, parsed(keys::parse_manifest(key), "manifest"));
+    if (!row.tombstone) found.manifests.push_back({{repository, parts.manifest}, row, {}, {}});
+    return false;
+  };
+  KR_CHECK(each_row<ManifestRow>(Family::kManifest, keys::manifest(shard_, repository, query.from.manifest),
+                                 keys::manifests(shard_, repository).to, take));
+  return found;
+}
+
 Result<LeftoversAnswer> UpkeepReads::answer(const ListLeftovers& query) const {
   LeftoversAnswer page{{now_}, {}, {}};
   const auto [family, range] = location_of(query.kind);

@@ -13,6 +13,7 @@ class UpkeepReads : ShardRows {
   Result<UsageAnswer> answer(const GetUsage& query) const;
   Result<UsagesAnswer> answer(const ListUsages& query) const;
   Result<ManifestsAnswer> answer(const ListManifests& query) const;
+  Result<ManifestsAnswer> answer(const SeekManifest& query) const;
   Result<LeftoversAnswer> answer(const ListLeftovers& query) const;
   /// The first digests after `after` that have a garbage collection task.
   Result<std::vector<Digest>> awaiting_collection(const std::optional<Digest>& after, std::size_t limit) const;

@@ -11,17 +11,23 @@
 namespace kraken::backend {
 namespace {
 
-constexpr std::size_t kHubJsonBytesMax = 16 << 20;
+constexpr std::size_t kHubJsonBytesMax = 64 << 20;
 constexpr std::size_t kHubJsonDepthMax = 64;
-constexpr int kTreePagesMax = 1000;
+constexpr int kTreePagesMax = 2000;
 constexpr std::string_view kDatasets = "datasets/";
 
 std::string api_path(const std::string& id) { return (id.starts_with(kDatasets) ? "/api/" : "/api/models/") + id; }
 
-net::Task<nlohmann::json> read_hub_json(http::ClientResponse& response) {
+net::Task<nlohmann::json> read_hub_json(http::ClientResponse& response, net::FilePool& pool) {
   KR_CO_TRY(const std::string body, co_await response.read_all(kHubJsonBytesMax));
   if (json_shape(body).depth > kHubJsonDepthMax) co_return fail(Code::kProtocol, "the hub's JSON is nested too deep");
-  co_return nlohmann::json::parse(body, nullptr, false);
+  const auto is_wanted = [](int depth, nlohmann::json::parse_event_t event, const nlohmann::json& value) {
+    return depth != 1 || event != nlohmann::json::parse_event_t::key || (value != "siblings" && value != "spaces");
+  };
+  co_return co_await pool.run([&]() -> Result<nlohmann::json> {
+    return body.starts_with('[') ? nlohmann::json::parse(body, nullptr, false)
+                                 : nlohmann::json::parse(body, is_wanted, false);
+  });
 }
 
 /// Only the query is used: a mirror's links may lead past it to the hub. Empty after the last page.
@@ -108,10 +114,19 @@ net::Task<std::optional<HubRevision>> HubClient::find(std::string id, std::strin
   KR_CO_TRY(auto response, co_await get(api_path(id) + "/revision/" + http::path_escape(revision)));
   if (response.headers.first("X-Error-Code") == "RevisionNotFound") co_return std::nullopt;
   KR_CO_TRY(response, co_await accept(std::move(response), id));
-  KR_CO_TRY(const auto info, co_await read_hub_json(response));
+  KR_CO_TRY(const auto info, co_await read_hub_json(response, files_));
   if (const std::string current = text_at(info, "id"); !current.empty())
     id = std::string(id.starts_with(kDatasets) ? kDatasets : "") + current;
   co_return HubRevision{std::move(id), text_at(info, "sha")};
+}
+
+net::Task<std::string> HubClient::describe(HubRevision revision) {
+  const std::string subject = revision.commit.empty() ? "/refs?include_prs=1" : "/revision/" + revision.commit;
+  KR_CO_TRY(auto response, co_await get(api_path(revision.id) + subject));
+  KR_CO_TRY(response, co_await accept(std::move(response), revision.id));
+  KR_CO_TRY(const auto description, co_await read_hub_json(response, files_));
+  if (!description.is_object()) co_return fail(Code::kProtocol, "the hub returned an invalid description");
+  co_return description.dump();
 }
 
 net::Task<std::vector<HubFile>> HubClient::list(HubRevision revision, std::size_t count_max) {
@@ -121,7 +136,7 @@ net::Task<std::vector<HubFile>> HubClient::list(HubRevision revision, std::size_
     if (page == kTreePagesMax) co_return fail(Code::kTooLarge, "{} has too many pages of files", revision.id);
     KR_CO_TRY(auto response, co_await get(api_path(revision.id) + "/tree/" + revision.commit + query));
     KR_CO_TRY(response, co_await accept(std::move(response), revision.id));
-    KR_CO_TRY(auto entries, co_await read_hub_json(response));
+    KR_CO_TRY(auto entries, co_await read_hub_json(response, files_));
     if (!entries.is_array()) co_return fail(Code::kProtocol, "the hub returned an invalid list of files");
     for (nlohmann::json& entry : entries) {
       if (text_at(entry, "type") != "file") continue;
@@ -137,6 +152,8 @@ net::Task<http::ClientResponse> HubClient::download(HubRevision revision, std::s
   std::string target = fmt::format("/{}/resolve/{}", revision.id, revision.commit);
   for (const auto name : std::views::split(path, '/')) target += "/" + http::path_escape(std::string_view(name));
   KR_CO_TRY(auto response, co_await get(std::move(target), std::move(range)));
+  if (response.status == 400 || response.status == 413 || response.status == 416)
+    co_return fail(Code::kTooLarge, "{} returned HTTP {} for {}", options_.address.host, response.status, path);
   co_return co_await accept(std::move(response), revision.id + "/" + path);
 }
 

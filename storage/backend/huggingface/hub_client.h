@@ -40,9 +40,12 @@ class HubClient {
 
   /// With the repository's current ID. Neither field is validated. None: the repository lacks the revision.
   net::Task<std::optional<HubRevision>> find(std::string id, std::string revision);
+  /// The JSON about a commit, without its files; or about the branches and tags, if `revision` has no commit.
+  net::Task<std::string> describe(HubRevision revision);
   /// Ends early once it has more than `count_max`.
   net::Task<std::vector<HubFile>> list(HubRevision revision, std::size_t count_max);
   /// Begins at the hub every time, because the CDN's signed URLs expire. `range` is a Range header, or empty.
+  /// kTooLarge: a smaller range may be accepted.
   net::Task<http::ClientResponse> download(HubRevision revision, std::string path, std::string range = {});
   net::Task<> ping();
   net::Task<> check_token();

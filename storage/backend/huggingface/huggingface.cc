@@ -15,6 +15,50 @@ Result<std::pair<Repository, Name>> split_hub_key(std::string_view key, std::str
   return fail(Code::kNotFound, "the hub does not have {}", key);
 }
 
+constexpr int kCommitsTriedMax = 20;
+// The hub's CDN refuses to send very large files in one response.
+constexpr std::uint64_t kResponseBytesMax = std::uint64_t{4} << 30;
+constexpr std::uint64_t kResponseBytesMin = 1 << 20;
+
+/// A file as consecutive ranges, which shrink until the CDN accepts them.
+class RangeChain final : public Download {
+ public:
+  RangeChain(Backend& hub, std::string key, std::uint64_t offset, std::uint64_t end)
+      : hub_(hub), key_(std::move(key)), offset_(offset), end_(end) {
+    bytes = end - offset;
+  }
+
+  net::Task<> open_next() {
+    for (;; step_ = left_ / 4) {
+      left_ = std::min(step_, end_ - offset_);
+      auto opened = co_await hub_.open_range(key_, offset_, left_);
+      if (!opened && opened.error().code == Code::kTooLarge && left_ > kResponseBytesMin) continue;
+      KR_CO_TRY(range_, std::move(opened));
+      co_return Result<>();
+    }
+  }
+
+  net::Task<std::size_t> read(std::span<char> into) override {
+    if (offset_ == end_) co_return 0;
+    if (!range_) KR_CO_CHECK(co_await open_next());
+    KR_CO_TRY(const std::size_t count, co_await range_->read(into.first(std::min(into.size(), left_))));
+    if (count == 0) co_return fail(Code::kClosed, "the hub's response ended early");
+    offset_ += count;
+    left_ -= count;
+    if (left_ == 0) range_.reset();
+    co_return count;
+  }
+
+ private:
+  Backend& hub_;
+  const std::string key_;
+  std::uint64_t offset_;
+  const std::uint64_t end_;
+  std::uint64_t step_ = kResponseBytesMax;
+  std::uint64_t left_ = 0;
+  std::unique_ptr<Download> range_;
+};
+
 std::unexpected<Error> hub_is_read_only() { return fail(Code::kUnsupported, "a hub is read-only"); }
 
 }  // namespace
@@ -37,27 +81,40 @@ net::Task<std::string> HuggingFace::read_small(std::string key, std::size_t) {
   co_return manifest.str();
 }
 
+net::Task<http::ClientResponse> HuggingFace::download(std::string key, std::string range) {
+  for (int commits = 1;; ++commits) {
+    KR_CO_TRY(const auto at, co_await locate(key));
+    auto response = co_await hub_.download(at.revision, at.file.path, range);
+    if (response || response.error().code != Code::kNotFound) co_return response;
+    catalog().value()->avoid(at.revision);
+    if (commits == kCommitsTriedMax) co_return std::unexpected(response.error().as(Code::kUnavailable));
+  }
+}
+
 net::Task<Object> HuggingFace::stat(std::string key) {
-  KR_CO_TRY(const auto at, co_await locate(std::move(key)));
+  KR_CO_TRY(const auto at, co_await locate(key));
   // Not HEAD: a CDN's URL may be signed for GET only.
-  KR_CO_TRY(auto response, co_await hub_.download(at.revision, at.file.path, at.file.bytes > 0 ? "bytes=0-0" : ""));
+  KR_CO_TRY(auto response, co_await download(key, at.file.bytes > 0 ? "bytes=0-0" : ""));
   KR_CO_CHECK(co_await discard_body(response));
   co_return Object{.bytes = at.file.bytes, .digest = std::nullopt};
 }
 
 net::Task<std::unique_ptr<Download>> HuggingFace::open(std::string key, std::uint64_t offset) {
-  KR_CO_TRY(const auto at, co_await locate(std::move(key)));
-  const std::string range = offset > 0 ? fmt::format("bytes={}-", offset) : "";
-  KR_CO_TRY(auto response, co_await hub_.download(at.revision, at.file.path, range));
-  const std::uint64_t skipped = response.status == 206 ? 0 : offset;
-  co_return co_await body_of(std::move(response), skipped);
+  auto whole = co_await download(key, offset > 0 ? fmt::format("bytes={}-", offset) : "");
+  if (whole) {
+    const std::uint64_t skipped = whole->status == 206 ? 0 : offset;
+    co_return co_await body_of(*std::move(whole), skipped);
+  }
+  if (whole.error().code != Code::kTooLarge) co_return std::unexpected(whole.error());
+  KR_CO_TRY(const auto at, co_await locate(key));
+  auto chain = std::make_unique<RangeChain>(*this, std::move(key), std::min(offset, at.file.bytes), at.file.bytes);
+  if (offset < at.file.bytes) KR_CO_CHECK(co_await chain->open_next());
+  co_return std::move(chain);
 }
 
 net::Task<std::unique_ptr<Download>> HuggingFace::open_range(std::string key, std::uint64_t offset,
                                                              std::uint64_t length) {
-  KR_CO_TRY(const auto at, co_await locate(std::move(key)));
-  const std::string range = range_header(offset, length);
-  KR_CO_TRY(auto response, co_await hub_.download(at.revision, at.file.path, range));
+  KR_CO_TRY(auto response, co_await download(std::move(key), range_header(offset, length)));
   co_return co_await range_of(std::move(response), offset);
 }
 

@@ -20,6 +20,8 @@ class HubCatalog {
   virtual net::Task<Digest> resolve(HubClient& hub, QualifiedTag name) = 0;
   /// kNotFound unless the blob is a file of one of the repository's imported revisions.
   virtual net::Task<Location> locate(HubClient& hub, Repository repository, Digest digest) = 0;
+  /// The hub no longer has that commit, so `locate` should name another.
+  virtual void avoid(const HubRevision& revision) = 0;
 };
 
 /// Backends are set up before the catalog. The CLI's have none, and find nothing.
@@ -41,6 +43,7 @@ class HuggingFace final : public Backend {
   net::Task<std::vector<std::string>> list(std::string prefix, std::size_t limit) override;
   net::Task<> ping(std::string) override { return hub_.ping(); }
   net::Task<> check_login() override { return hub_.check_token(); }
+  HubClient* hub() override { return &hub_; }
   // kUnsupported.
   net::Task<> write(std::string key, File file) override;
   net::Task<> put(std::string key, std::string value) override;
@@ -49,6 +52,8 @@ class HuggingFace final : public Backend {
  private:
   Result<HubCatalog*> catalog() const;
   net::Task<HubCatalog::Location> locate(std::string key);
+  /// From any commit that still has the file.
+  net::Task<http::ClientResponse> download(std::string key, std::string range);
 
   HubClient hub_;
   const std::shared_ptr<const HubLink> link_;

@@ -215,5 +215,6 @@ KR_SAMPLE(ShortenHold, s.digest, s.hold);
 KR_SAMPLE(NamedUsage, s.repository, s.row);
 KR_SAMPLE(UsagesAnswer, s.now, s.usages);
 KR_SAMPLE(ListUsages, s.prefix, s.after);
+KR_SAMPLE(SeekManifest, s.from);
 
 }  // namespace kraken::metadata::state::samples

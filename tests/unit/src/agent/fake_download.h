@@ -26,6 +26,7 @@ class FakeDownload final : public p2p::Download {
     waited = timeout;
     co_return fail(error, "no piece");
   }
+  net::Task<void> wait_trusted(Duration timeout) override { return wait_complete(timeout); }
   net::Task<void> wait_complete(Duration) override { co_return fail(error, "no piece"); }
 
   std::uint64_t here = 0;

@@ -34,7 +34,7 @@ TEST(HubRequests, TheFirstKeywordDecides) {
     const Request request = parse_request(path).value();
     EXPECT_EQ(request.repository.str() + " " + request.revision + " " + request.path, expected);
   }
-  for (const char* path : {"/v2/a/resolve/manifests/v1", "/hf/api/models/a/b/refs", "/hf/a/resolve/main/%", "/api/"})
+  for (const char* path : {"/v2/a/resolve/manifests/v1", "/hf/a/resolve/main/%", "/api/"})
     EXPECT_FALSE(parse_request(path)) << path;
 }
 

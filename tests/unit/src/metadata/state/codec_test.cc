@@ -326,6 +326,8 @@ class Some {
         return ListLeftovers{Leftover::kMark, time(), text()};
       case 35:
         return ListUsages{text(), repository()};
+      case 36:
+        return SeekManifest{{repository(), digest()}};
       default:
         return GetPushedTag{repository(), tag()};
     }
