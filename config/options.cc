@@ -351,7 +351,7 @@ void add_process(Table<C>& table) {
   KR_OPTION(http.header_timeout, time(kMillisecond, kHour, "Timeout for receiving request headers."));
   KR_OPTION(http.idle_timeout, time(kMillisecond, 24 * kHour, "Time after which an idle connection is closed."));
   KR_OPTION(http.buffered_bytes, bytes(8 * kMiB, 64 * kGiB, "Total size of the request bodies, such as manifests, held in memory at one time; one user gets at most half. Further requests get 429. Blobs are streamed, and bodies up to 16 KB do not count."));
-  KR_OPTION(http.trusted_proxies, list("Addresses or CIDR networks of reverse proxies. On their requests, `X-Forwarded-For` gives the client address for login throttling, the audit log and `agent.trusted_networks`."));
+  KR_OPTION(http.trusted_proxies, list("Addresses or CIDR networks of reverse proxies. On their requests, `X-Forwarded-Proto` and `X-Forwarded-Host` give the URL for logins, and `X-Forwarded-For` gives the client address for login throttling, the audit log and `agent.trusted_networks`."));
   KR_OPTION(http.drain, time(0, kHour, "Time that in-flight requests get to finish at shutdown."));
 }
 

@@ -404,20 +404,27 @@ net::Task<void> Connection::refuse_connection() {
 
 /// kClosed: the connection is of no more use.
 net::Task<void> Connection::handle() {
-  if (const auto admitted = admit(head_, way_, core_.security); !admitted) {
+  Way way = way_;
+  if (core_.limits.trusted_proxies.has({}, remote_address_)) {
+    way.is_secure |= equal_ignoring_case(last_forwarded(head_.headers, "X-Forwarded-Proto"), "https");
+    if (auto host = last_forwarded(head_.headers, "X-Forwarded-Host"); !host.empty()) head_.headers.set("Host", std::move(host));
+  }
+  auto match = core_.router.find(head_.method, head_.path);
+  // The hub's API has one read that is a POST.
+  const bool only_reads = way.is_secure && match.need == Need::right(Verb::kPull) && head_.path.contains("/api/") && head_.path.contains("/paths-info/");
+  if (const auto admitted = admit(head_, way, core_.security); !admitted && !only_reads && !admit(head_, way_, core_.security)) {
     auto answer = core_.error_writer(head_, admitted.error());
     co_return co_await reply(status_of(admitted.error().code), std::move(answer.headers), std::move(answer.body));
   }
   auto client = forwarded_client(head_.headers, remote_address_, core_.limits.trusted_proxies);
-  way_.by_trusted_proxy = client.has_value();
+  way.by_trusted_proxy = client.has_value();
   if (client) head_.remote_address = *std::move(client);
-  auto match = core_.router.find(head_.method, head_.path);
   if (match.handler != nullptr) head_.params = std::move(match.params);
   end_.need = match.need;
   if (core_.security.guard != nullptr) {
     // Who may know nothing learns not even which paths there are.
     const Need need = match.handler != nullptr ? match.need : Need::a_login();
-    auto verdict = co_await core_.security.guard->judge(head_, way_, need);
+    auto verdict = co_await core_.security.guard->judge(head_, way, need);
     if (!verdict) co_return co_await answer_error(verdict.error());
     if (auto& refusal = verdict->refusal) co_return co_await reply(refusal->status, std::move(refusal->headers), std::move(refusal->body));
   }

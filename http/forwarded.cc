@@ -29,4 +29,9 @@ std::optional<std::string> forwarded_client(const Headers& headers, const std::s
   return client;
 }
 
+std::string last_forwarded(const Headers& headers, std::string_view name) {
+  const std::string values = headers.get(name).value_or("");
+  return values.substr(values.find_last_of(", \t") + 1);
+}
+
 }  // namespace kraken::http

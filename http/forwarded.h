@@ -17,4 +17,7 @@ bool is_proxied(const Headers& headers);
 std::optional<std::string> forwarded_client(const Headers& headers, const std::string& peer,
                                             const config::HostList& proxies);
 
+/// The last value of a header such as X-Forwarded-Proto, which is that of the nearest proxy.
+std::string last_forwarded(const Headers& headers, std::string_view name);
+
 }  // namespace kraken::http

@@ -26,7 +26,7 @@ using Words = BlobRepairWords;
 Result<> check_origin(AdminSession& cluster, const Words& words) {
   const auto status = cluster.status();  // also leaves a node that has not joined
   if (words.origin.empty()) return {};
-  if (!status) return std::unexpected(status.error().within(fmt::format("no node answers at {}:{} (--host)", cluster.node.host, cluster.node.port)));
+  if (!status) return std::unexpected(status.error().within(fmt::format("request to {}:{} (--host)", cluster.node.host, cluster.node.port)));
   std::string labels;
   for (const admin::NodeStatus& node : status->nodes) {
     const std::string label = node.label;
@@ -142,7 +142,7 @@ int repair_online(const Words& words) {
   if (words.dry_run) return dry_run(cluster, words);
   if (!words.origin.empty()) replace_if_waiting(cluster, words);
   const auto begun = cluster.call<admin::RepairStart>(http::Method::kPost, fmt::format("/repair?origin={}&patience={}", http::query_escape(words.origin), words.patience_s));
-  if (!begun) return report(begun.error(), fmt::format("no node answers at {}:{}", cluster.node.host, cluster.node.port));
+  if (!begun) return report(begun.error(), fmt::format("request to {}:{}", cluster.node.host, cluster.node.port));
   for (const auto& [label, why] : begun->unreachable) fmt::print(stderr, "kraken: {} does not answer: {}\n", label, why);
   return follow(cluster, words, begun->cursor);
 }

@@ -29,10 +29,10 @@ Exit codes:
   1    the operation failed
   2    invalid arguments
   3    invalid configuration
-  4    server unreachable or no quorum; retry later
+  4    server unreachable, no quorum, or requests keep failing; retry later
   5    not found
   6    corrupt data
-  8    some hosts were left out
+  8    partly done: some hosts or images were left out
   9    a conditional write lost against another change
   70   disk failure in a running node; the node can be restarted
   141  standard output was closed (broken pipe))";

@@ -7,6 +7,7 @@
 
 #include "config/registry_name.h"
 #include "src/runtime/changes.h"
+#include "src/runtime/restart.h"
 #include "src/runtime/selection.h"
 #include "tools/asked.h"
 #include "tools/command.h"
@@ -28,6 +29,7 @@ struct RuntimeArguments {
   std::uint16_t port = 0;
   std::string root = "/";
   bool yes = false;
+  bool restarts = false;
   bool until_stopped = false;
 };
 
@@ -93,6 +95,7 @@ class RuntimeCommand {
       auto done = configure_once();
       if (!done && done.error().code != Code::kUnavailable) return report(done.error());
       is_repeating_ = is_repeating_ || done;
+      if (done) done = restart_once();
       if (done) done = release_pods();
       if (!done) report(done.error());
       flush_output();
@@ -156,13 +159,30 @@ class RuntimeCommand {
     return {};
   }
 
-  Result<> release_pods() {
-    if (arguments_.taint.empty()) return {};
+  /// A file that was written after the runtime started, and that it reads only then.
+  std::optional<std::string> inactive_file() const {
     for (const Runtime& runtime : runtimes())
       for (const std::string& path : files_.written(runtime.name))
         if (!arguments_.socket.empty() && needs_activation(path) && files_.is_newer(path, arguments_.socket))
-          return fail(Code::kUnavailable, "keeping the taint {} until the runtime has restarted with {}",
-                      arguments_.taint, path);
+          return path;
+    return std::nullopt;
+  }
+
+  Result<> restart_once() {
+    const auto path = inactive_file();
+    if (!path) is_restarting_ = false;
+    if (!path || !arguments_.restarts || is_restarting_) return {};
+    KR_CHECK(restart_runtime(arguments_.root + arguments_.socket));
+    fmt::print("Restarting the runtime to apply {}\n", *path);
+    is_restarting_ = true;
+    return {};
+  }
+
+  Result<> release_pods() {
+    if (arguments_.taint.empty()) return {};
+    if (const auto path = inactive_file())
+      return fail(Code::kUnavailable, "keeping the taint {} until the runtime has restarted with {}", arguments_.taint,
+                  *path);
     KR_CHECK(remove_taint(service_variable("HOST_NAME").value_or(""), arguments_.taint));
     arguments_.taint.clear();
     return {};
@@ -171,6 +191,7 @@ class RuntimeCommand {
   RuntimeArguments arguments_;
   HostFiles files_;
   bool is_repeating_ = false;
+  bool is_restarting_ = false;
 };
 
 std::string registry_problem(const std::string& name) {
@@ -206,7 +227,7 @@ void add_runtime(CLI::App& app, Invocation& invocation) {
                         "change, and with 4 if the agent is not serving.");
   CLI::App* configure =
       add("configure", "Add the agent as a registry mirror, keeping the original files", &RuntimeCommand::configure,
-          "Example:\n  kraken runtime configure --registry docker.io quay.io\n\nNever restarts a runtime. Exits with 4 "
+          "Example:\n  kraken runtime configure --registry docker.io quay.io\n\nExits with 4 "
           "and changes nothing if the agent is not serving.\nExits with 1 and changes nothing if a mirror could break "
           "a pull.");
   CLI::App* remove = add(
@@ -235,6 +256,10 @@ void add_runtime(CLI::App& app, Invocation& invocation) {
       ->needs(configure->get_option("--until-stopped"));
   configure->add_option("--socket", arguments->socket,
                         "Keep the taint until this socket of the runtime is newer than the files that need a restart");
+  configure
+      ->add_flag("--restart", arguments->restarts,
+                 "If a change needs it, end the process behind --socket so that its supervisor restarts it")
+      ->needs("--socket", "--until-stopped");
 
   auto daemon_set = std::make_shared<std::string>();
   CLI::App* wait = add_command(

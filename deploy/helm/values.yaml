@@ -2,12 +2,23 @@
 image: ""
 imagePullSecrets: []
 clusterDomain: cluster.local
+# The start of every resource's name, instead of the release's. It cannot change after the installation.
+fullnameOverride: ""
+# For every resource and pod. Selectors do not use them.
+commonLabels: {}
 # For the `condition` of a parent chart. This chart ignores it.
 enabled: true
 
 # Nodes and agents take their zone from this label of their worker, unless their `config` sets one. This lets their
 # service accounts get Node objects. "" turns it off.
 zoneLabel: topology.kubernetes.io/zone
+
+# The nodes' HTTPS_PROXY, HTTP_PROXY and NO_PROXY. Services of this Kubernetes cluster are never proxied.
+# If the URL has a password, set the variables through node.envFrom instead.
+proxy:
+  httpsProxy: ""
+  httpProxy: ""
+  noProxy: ""
 
 # The nodes' account, for example for a cloud identity.
 serviceAccount:
@@ -58,6 +69,9 @@ agent:
     kubernetes.io/os: linux
   tolerations:
     - operator: Exists
+  affinity: {}
+  # By default a rolling update of 10% at a time. maxSurge cannot work, because agents use the host's ports.
+  updateStrategy: {}
   podAnnotations: {}
   podLabels: {}
   extraVolumes: []
@@ -88,11 +102,15 @@ runtime:
   pullSecrets: false
   # The key of a taint that new workers start with. It is removed when the worker's mirror is ready.
   startupTaint: ""
+  # Restart containerd, k3s or RKE2 when a change needs it. The agents' pods then share the host's process IDs.
+  restart: false
   # Restore the workers' files at uninstallation. Set it to false if you apply the output of `helm template`.
   cleanup: true
 
 service:
   type: ClusterIP
+  # For example PreferDualStack.
+  ipFamilyPolicy: ""
   port: 5000
   # 0 lets Kubernetes choose.
   nodePort: 0
@@ -106,6 +124,8 @@ ingress:
   host: ""
   className: ""
   tlsSecret: ""
+  # The controller's addresses or networks. Nodes then throttle wrong passwords by the client's address.
+  trustedProxies: []
   annotations: {}
 
 # Admits pods with a system priority class on GKE.

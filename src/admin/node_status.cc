@@ -85,16 +85,21 @@ ShardView shard_view(const group::ShardStatus& status) {
   return view;
 }
 
+bool is_reachable(const NodeStatus& node, const std::string& label) {
+  return label == node.label || std::ranges::any_of(node.peers, [&](const PeerStatus& peer) {
+           return peer.label == label && (peer.up || !peer.way.empty());
+         });
+}
+
+bool reaches_majority(const NodeStatus& node, const std::vector<std::string>& voters) {
+  return 2 * std::ranges::count_if(voters, std::bind_front(is_reachable, std::cref(node))) > std::ssize(voters);
+}
+
 /// A node without a replica learns of a leader only by sending a request, and remembers it after the quorum is lost.
 /// It therefore goes by the voters that it can reach.
 bool lacks_leader(const NodeStatus& node, const group::ShardStatus& shard) {
   if (shard.local || is_removed(node, node.label)) return shard.leader.empty();
-  const auto is_reachable = [&](const std::string& label) {
-    return std::ranges::any_of(
-        node.peers, [&](const PeerStatus& peer) { return peer.label == label && (peer.up || !peer.way.empty()); });
-  };
-  return !is_reachable(shard.leader) &&
-         2 * std::ranges::count_if(shard.voters, is_reachable) <= std::ssize(shard.voters);
+  return !is_reachable(node, shard.leader) && !reaches_majority(node, shard.voters);
 }
 
 void add_shard_views(NodeStatus& node, std::vector<group::ShardStatus> shards) {
@@ -295,6 +300,12 @@ void measure(const StatusDeps& deps) {
       .set(static_cast<double>(groups.lag_entries));
   metrics::gauge("kraken_shards_without_leader", "Shards that cannot be written because this node knows of no leader")
       .set(static_cast<double>(groups.without_leader.size()));
+  const auto is_electing = [&](const ShardView& shard) {
+    return shard.local && shard.leader.empty() && reaches_majority(node, shard.voters);
+  };
+  metrics::gauge("kraken_shards_electing",
+                 "This node's shards that have no leader although it reaches a majority of their voters")
+      .set(static_cast<double>(std::ranges::count_if(node.shards, is_electing)));
   metrics::gauge("kraken_ring_settled", "1 if all shards and blobs are placed according to the current ring")
       .set(node.ring.settled ? 1 : 0);
   const std::vector<Problem> problems = problems_of_node(node);

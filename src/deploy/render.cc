@@ -143,6 +143,7 @@ class Renderer {
     if (const auto replicas = site_.number("MAX_REPLICA"); replicas != 0) out["hashring"]["max_replica"] = replicas;
     out["protect"].push_back({{"repositories", {node::kPackageRepository}}, {"tags", ".*"}, {"from", {"delete"}}});
     out["tls"] = tls_settings("/etc/kraken/tls");
+    if (const auto proxies = site_.list("TRUSTED_PROXIES"); !proxies.empty()) out["http"]["trusted_proxies"] = proxies;
     if (!is_early_release(goal_.version)) {
       out["backup"]["to"] = site_.text("BACKUP_DIR").empty() ? "/var/backups/kraken" : site_.text("BACKUP_DIR");
       if (site_.flag("AUTO_BACKUP")) out["backup"]["schedule"] = site_.text("BACKUP_SCHEDULE");
@@ -330,11 +331,13 @@ class Renderer {
         "# Balances TCP connections, so TLS and client certificates end at the nodes.\n"
         "include /etc/nginx/modules-enabled/*.conf;\nworker_processes auto;\nworker_rlimit_nofile 8192;\n"
         "events { worker_connections 4096; }\n\nstream {\n  proxy_connect_timeout 2s;\n";
+    const bool is_ipv6 = std::ranges::any_of(hosts_, [](const std::string& host) { return host.contains(':'); });
     for (const auto& [name, port] : {std::pair("registry", "LB_PROXY_PORT"), std::pair("tracker", "LB_TRACKER_PORT")})
       text += fmt::format(
           "\n  upstream {0} {{\n    least_conn;\n    server {1} max_fails=0;\n  }}\n  server {{ listen {2}; proxy_pass "
           "{0}; }}\n",
-          name, fmt::join(endpoints(hosts_, port), " max_fails=0;\n    server "), site_.number(port));
+          name, fmt::join(endpoints(hosts_, port), " max_fails=0;\n    server "),
+          is_ipv6 ? fmt::format("[::]:{} ipv6only=off", site_.number(port)) : std::to_string(site_.number(port)));
     return text + "}\n";
   }
 

@@ -70,6 +70,7 @@ std::map<std::string, Variable> known_variables() {
       {"CONFIGURE_RUNTIMES", {kFlag, "true"}},
       {"MIRROR_REGISTRIES", {kMirrors}},
       {"PULL_SECRETS", {kFlag}},
+      {"TRUSTED_PROXIES", {kText}},
       {"REGISTRY_NAMES", {kEndpoints}},
       {"CLUSTER_LB_PROXY", {kEndpoints}},
       {"CLUSTER_LB_TRACKER", {kEndpoints}},
@@ -216,6 +217,17 @@ Result<std::set<std::string>> collect_secrets(Site& site, const Assignments& ass
         return fail(Code::kInvalidArgument, "{} must not contain a line break", name);
       if (value) secrets[name] = *value;
     }
+  }
+  // Only from a file: the operator's own proxy need not be that of the nodes.
+  for (const char* name : {"HTTPS_PROXY", "HTTP_PROXY", "NO_PROXY", "https_proxy", "http_proxy", "no_proxy"}) {
+    if (!assignments.contains(name)) continue;
+    const std::string& value = assignments.at(name).value;
+    if (value.find_first_of("\r\n") != std::string::npos)
+      return fail(Code::kInvalidArgument, "{} must not contain a line break", name);
+    if (value.contains("://") && !value.starts_with("http://"))
+      return fail(Code::kInvalidArgument, "{} must have the form http://[user:password@]host:port", name);
+    names.insert(name);
+    site.secrets["node"][name] = value;
   }
   return names;
 }

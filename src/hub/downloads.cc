@@ -77,10 +77,10 @@ class FileResponse {
       if (result || !has_client_) co_return result;
       const Code code = result.error().code;
       const MonotonicTime now = system_clock().monotonic();
-      if (code != Code::kPending) {
-        if ((outages == 0 || now - began > kRetryFor) && ++outages <= kOutagesMax) end = now + kRetryFor;
-        if (!result.error().retryable() || code == Code::kCancelled || now >= end) co_return result;
-      }
+      if ((outages == 0 || now - began > kRetryFor) && ++outages <= kOutagesMax) end = now + kRetryFor;
+      // kPending: a node is still fetching the file.
+      if (code != Code::kPending && (!result.error().retryable() || code == Code::kCancelled || now >= end))
+        co_return result;
       blob_.reset();
       KR_CO_CHECK(co_await net::sleep_for(kRetryPause));
     }

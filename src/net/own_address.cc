@@ -74,6 +74,10 @@ Result<OwnAddresses> own_addresses(const OwnAddressOptions& options, const HostV
   Texts found = beyond_this_host(view.ways);
   if (found.empty() && view.is_alone) found = beyond_this_host(view.interfaces);
 
+  // Peers learn one address, and hosts with only IPv4 are more common than those with only IPv6.
+  const auto ipv4 = std::ranges::find_if(found, [](const std::string& one) { return !one.contains(':'); });
+  if (ipv4 != found.end()) std::iter_swap(found.begin(), ipv4);
+
   OwnAddresses out;
   Texts& own = out.listen.own;
   Texts tellable;  // the best first
@@ -82,6 +86,8 @@ Result<OwnAddresses> own_addresses(const OwnAddressOptions& options, const HostV
     for (const std::string& one : found) {
       if (host == "0.0.0.0" && one.find(':') != std::string::npos) add(own, one);
     }
+    for (const std::string& one : view.interfaces)
+      if (host == "0.0.0.0" && one.contains(':') && !one.starts_with("fe80:")) add(out.listen.loopback, one);
     tellable = found.empty() && has_way ? Texts{both_loopbacks.front()} : found;
   } else if (config::is_loopback(host)) {
     own = {host == "localhost" ? both_loopbacks.front() : host};

@@ -29,6 +29,7 @@
 #include "src/blobs/endpoints.h"
 #include "src/build_index/routes.h"
 #include "src/console/routes.h"
+#include "src/core/cluster_header.h"
 #include "src/hub/routes.h"
 #include "src/net/deadline.h"
 #include "src/node/servers.h"
@@ -54,6 +55,13 @@ std::unique_ptr<http::Server> Servers::server(http::Router router, const std::st
   if (runtime_.gate) access::add_token_route(router, runtime_.gate);
   router.wrap(registry::refusing_blocked(metadata_.blocks, *registry_aliases_));
   router.wrap(teams::enforcing(*teams_));
+  router.wrap([this](http::Handler inner, http::Need) -> http::Handler {
+    return [this, inner = std::move(inner)](http::Exchange& exchange) {
+      const std::string_view expected = exchange.request().headers.first(kExpectedClusterHeader);
+      const std::string own = expected.empty() ? "" : metadata_.cluster_id();
+      return own.empty() || own == expected ? inner(exchange) : exchange.reply(421, {}, "this node belongs to another cluster\n");
+    };
+  });
   decltype(http::Security::rejected) rejected;
   if (name == "tracker") rejected = std::bind_front(&Health::note_rejected_agent, &health_);
   return std::make_unique<http::Server>(*runtime_.loops, *runtime_.pool, std::move(router), http_limits_, std::move(writer), name,
@@ -187,6 +195,7 @@ void Servers::make_servers() {
   tracker::add_agents_route(tracker_routes, swarm_.agents, [this](const http::RequestHead& head) {
     if (head.certificate) joining_->observe(*head.certificate);
     tracker::ClusterInfo info;
+    info.id = metadata_.cluster_id();
     info.has_preheat = preheat_->has_work();
     info.is_ready = health_.not_ready().empty();
     if (info.is_ready || metadata_.groups->not_ready().empty()) info.policy = metadata_.teams->agent_policy();

@@ -179,7 +179,9 @@ class Handle final : public Download, Part {
     if (!session_->began_growing && (session_->is_hashed || session_->trusts_only_nodes())) co_return Result<>();
     if (!session_->is_window()) co_return co_await wait_here(timeout);
     KR_CO_CHECK(co_await until([this] { return !session_->info.growth; }, timeout));
-    co_return fail(Code::kPending, "the download began before the blob was verified");
+    if (!session_->failed)
+      sessions().fail_session(session_, {Code::kIo, "the window began before the blob was verified"});
+    co_return std::unexpected(*session_->failed);
   }
 
   net::Task<void> cancel_here() {

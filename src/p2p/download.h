@@ -54,7 +54,7 @@ class Download {
   /// Until all of it is here and its SHA-256 matched. REQUIRES: not a window.
   virtual net::Task<void> wait_complete(Duration timeout) = 0;
   /// Until every readable byte is known to match the digest. That takes the whole blob, unless a node had verified it
-  /// when the download began. kPending: a node has now, but this window may hold older pieces.
+  /// when the download began. A window cannot hold the whole, so it ends with kIo once a node has.
   virtual net::Task<void> wait_trusted(Duration timeout) = 0;
   /// Ends the download for all readers, and waits for its last write.
   virtual net::Task<void> cancel() = 0;

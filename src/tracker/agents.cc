@@ -56,6 +56,7 @@ net::Task<void> take(http::Exchange& exchange, Agents& agents, ClusterInfo info)
   KR_CO_TRY(const std::string policy, agents.hear(body, identity ? identity->label : ""));
   nlohmann::json response{{"nodes", info.nodes}, {"ready", info.is_ready}, {"agents", agents.size()}};
   if (info.policy && info.policy->version != policy) response["policy"] = json_fields::encode(*info.policy);
+  if (!info.id.empty()) response["cluster"] = info.id;
   if (info.has_preheat) response["preheat"] = true;
   if (!info.peer_access.empty()) response["p2p"]["access"] = info.peer_access;
   co_return co_await exchange.reply(200, {{"Content-Type", "application/json"}}, response.dump() + "\n");

@@ -78,6 +78,7 @@ struct ClusterInfo {
   bool is_ready = false;                        // as /readiness would answer
   bool has_preheat = false;                     // "preheat": some agent has a job (src/preheat/protocol.h)
   std::shared_ptr<const AgentPolicy> policy{};  // sent if the agent has another; null: it may be out of date
+  std::string id = {};                          // empty until the cluster has formed
 };
 
 /// `info` is called for each request, on any loop.

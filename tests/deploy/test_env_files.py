@@ -112,3 +112,11 @@ def test_zones_can_be_subnets_and_values_without_effect_draw_warnings(from_env, 
     assert yaml.safe_load((tmp_path / "out/agent/10.0.1.7/files/agent.yaml").read_text())["agent"]["zone"] == "east"
     for text in (".env:2 overrides .env:1", "10.0.1.7=west applies to no host", "no zone, such as a", "RECOVERY_ENABLED"):
         assert text in warnings
+
+
+def test_nodes_get_the_files_proxies_and_not_the_operators(from_env, tmp_path):
+    from_env("CLUSTER_NODE_1=fd00::1\nHTTPS_PROXY=http://proxy:3128\nno_proxy=.internal\nTRUSTED_PROXIES=fd00:9::/64\n", HTTPS_PROXY="http://own", HTTP_PROXY="http://own")
+    node = tmp_path / "out/node/fd00::1"
+    assert (node / "variables").read_text() == "HTTPS_PROXY='http://proxy:3128'\nno_proxy='.internal'\n"
+    assert yaml.safe_load((node / "files/node.yaml").read_text())["http"]["trusted_proxies"] == ["fd00:9::/64"]
+    assert "listen [::]:5000" in (tmp_path / "out/nginx.conf").read_text()

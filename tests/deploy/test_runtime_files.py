@@ -2,7 +2,10 @@
 
 import http.server
 import json
+import os
+import signal
 import subprocess
+import sys
 import threading
 import tomllib
 
@@ -185,3 +188,17 @@ def test_names_that_the_last_release_mirrored_keep_their_images(host, tmp_path_f
     assert "own images keep answering" in host.run("configure --yes")
     only_upstream = {name: "Upstream-Only" in host.read(HOSTS.replace("docker.io", name)) for name in mirrored(host)}
     assert only_upstream == {"alias.test": False, "quay.io": True}
+
+
+def test_a_runtime_is_restarted_on_request(host):
+    host.write(CONFIG, "version = 2\n")
+    listen = "import socket; s = socket.socket(socket.AF_UNIX); s.bind('sock'); s.listen(); print(flush=True); input()"
+    with subprocess.Popen([sys.executable, "-c", listen], cwd=host.root, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as runtime:
+        runtime.stdout.readline()
+        os.utime(host.root / "sock", (1, 1))
+        options = f"--yes --until-stopped --restart --socket /sock --root . --port {host.server.server_port}"
+        with subprocess.Popen([host.kraken, "runtime", "configure", *options.split()], cwd=host.root) as command:
+            try:
+                assert runtime.wait(60) == -signal.SIGTERM and "config_path" in host.read(CONFIG)
+            finally:
+                command.terminate()

@@ -86,3 +86,21 @@ def test_the_chart_admits_pods_by_network_or_service_account():
 def test_a_release_of_agents_needs_no_nodes_and_no_ca():
     made = resources("node.enabled=false,agent.joinSecret=join,agent.config.cluster.hosts={node1}")
     assert ("DaemonSet", "-agent") in made and ("StatefulSet", "") not in made and "-pki" not in str(made)
+
+
+def test_the_chart_takes_a_companys_names_labels_and_proxies():
+    made = resources(
+        "fullnameOverride=images,commonLabels.cost=7,agent.affinity.nodeAffinity.x=y,agent.updateStrategy.type=OnDelete,runtime.restart=true,runtime.startupTaint=t,"
+        "proxy.httpsProxy=http://proxy:3128,proxy.noProxy={a,b},ingress.enabled=true,ingress.host=example.org,ingress.trustedProxies={10.1.0.0/16},"
+        "networkPolicy.enabled=true,serviceAccount.create=true,serviceMonitor.enabled=true,serviceMonitor.credentialsSecret=metrics"
+    )
+    for (kind, name), item in made.items():
+        assert "images" in name and "release-name-" not in str(item) and "release-name." not in str(item), (kind, name)
+        assert item["metadata"]["labels"]["cost"] == item.get("spec", {}).get("template", item)["metadata"]["labels"]["cost"] == "7", (kind, name)
+    agents = made["DaemonSet", "images-agent"]["spec"]
+    pod = agents["template"]["spec"]
+    assert agents["updateStrategy"] == {"type": "OnDelete"} and "cost" not in agents["selector"]["matchLabels"]
+    assert pod["affinity"] == made["DaemonSet", "images-cleanup"]["spec"]["template"]["spec"]["affinity"] == {"nodeAffinity": {"x": "y"}}
+    assert pod["hostPID"] and "--restart" in pod["containers"][1]["args"]
+    assert {"name": "NO_PROXY", "value": ".svc,.cluster.local,a,b"} in made["StatefulSet", "images"]["spec"]["template"]["spec"]["containers"][0]["env"]
+    assert yaml.safe_load(made["ConfigMap", "images-node-0.5.0"]["data"]["node.yaml"])["http"] == {"trusted_proxies": ["10.1.0.0/16"]}

@@ -139,8 +139,7 @@ def test_clients_outwait_a_slow_and_wrong_first_copy(site: Site) -> None:
 def test_a_file_costs_the_same_in_a_large_repository(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(site.hub, "page_size", 1000)
     files = {f"data/{i}.{'parquet' if i % 2 else 'json'}": b"row %d" % i for i in range(10_500)}
-    commit = site.hub.publish("datasets/acme/web", files | {"Icon
-": b"odd"})
+    commit = site.hub.publish("datasets/acme/web", files | {"Icon\r": b"odd"})
     for path in ("data/7.parquet", "data/8.json"):
         for server in (site.agents[0], site.nodes[1]):
             answer = server.registry("GET", f"/hf/datasets/acme/web/resolve/main/{path}")

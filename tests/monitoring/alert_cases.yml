@@ -6,6 +6,13 @@ KrakenNoLeader:
     kraken_shards_without_leader{instance="b"}: 0x4 3 0 128x10
   quiet: [5m]
   fires: 8m
+KrakenNoLeader with a node that has no replica:
+  series:
+    kraken_shards_without_leader{instance="d"}: 0x20
+    kraken_shards_electing{instance="a"}: 1x20
+    kraken_shards_electing{instance="b"}: 0x5 1x10
+  quiet: [5m]
+  fires: 8m
 KrakenAllNodesDown:
   series:
     up{instance="a"}: 0x20

@@ -25,7 +25,7 @@ def with_target_labels(series):
 def test_an_alert_fires_only_past_its_threshold(alert, tmp_path):
     case = CASES[alert]
     interval = case.get("interval", "1m")
-    firing = f'count by (kraken_cluster) (ALERTS{{alertname="{alert}", alertstate="firing"}})'
+    firing = f'count by (kraken_cluster) (ALERTS{{alertname="{alert.split()[0]}", alertstate="firing"}})'
     expected = {time: [] for time in case["quiet"]} | {case["fires"]: [{"labels": '{kraken_cluster="main"}', "value": 1}]}
     test = {
         "interval": interval,

@@ -37,6 +37,7 @@ def test_a_flood_meets_its_quota_and_its_space_returns(site):
     assert [one["name"] for one in usage["subjects"]] == ["user:bob", "user:alice"]
     own = site.run_as("alice", "usage").stdout
     assert "team-a/**" in own and "team-b" not in own and "bob" not in own
+    wait_for(lambda: b"kraken_team_stored_bytes" in request("GET", site.node.host, 14002, "/metrics").body, 90, "the first measurement", interval=0.5)
     wait_for(lambda: site.node.metric("kraken_team_stored_bytes", team="team-b/**") == stored, 90, "the metric", interval=0.5)
     assert site.report("upload", "cancel", "bob", "--host", site.nodes[1].host)["uploads"] == 1
     assert site.ask(site.node, "GET", opened, BOB).status == 404

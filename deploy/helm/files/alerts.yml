@@ -4,7 +4,7 @@ groups:
     rules:
       # A single isolated node knows no leader either, while the others keep working.
       - alert: KrakenNoLeader
-        expr: min by (kraken_cluster) (kraken_shards_without_leader) > 0
+        expr: min by (kraken_cluster) (kraken_shards_without_leader) > 0 or count by (kraken_cluster) (kraken_shards_electing > 0) > 1
         for: 1m
         labels: {severity: page, code: no_leader}
         annotations:

@@ -1,3 +1,16 @@
+{{- define "kraken.name" -}}
+{{ .Values.fullnameOverride | default .Release.Name }}
+{{- end }}
+
+{{/* Takes the root, and then labels that override commonLabels and each other. */}}
+{{- define "kraken.labels" -}}
+{{- $labels := dict }}
+{{- range prepend (rest .) (first .).Values.commonLabels }}
+{{- range $key, $value := . }}{{ $_ := set $labels $key (toString $value) }}{{ end }}
+{{- end }}
+{{- toJson $labels }}
+{{- end }}
+
 {{- define "kraken.selector" -}}
 app.kubernetes.io/name: kraken
 app.kubernetes.io/instance: {{ (first .).Release.Name }}
@@ -5,7 +18,7 @@ app.kubernetes.io/component: {{ last . }}
 {{- end }}
 
 {{- define "kraken.registryHost" -}}
-{{ .Release.Name }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{ include "kraken.name" $ }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end }}
 
 {{/* With --reuse-values, values that a later chart added are missing, so templates repeat their defaults. */}}
@@ -24,7 +37,7 @@ app.kubernetes.io/component: {{ last . }}
 
 {{- define "kraken.serviceAccount" -}}
 {{- $account := .Values.serviceAccount | default dict }}
-{{- $account.name | default (ternary .Release.Name "default" (not (empty $account.create))) }}
+{{- $account.name | default (ternary (include "kraken.name" $) "default" (not (empty $account.create))) }}
 {{- end }}
 
 {{/* The names of this cluster's images, and the registries that it mirrors. */}}
@@ -32,7 +45,7 @@ app.kubernetes.io/component: {{ last . }}
 {{- $service := .Values.service }}
 {{- $names := list }}
 {{- $mirrors := list }}
-{{- range concat (list (include "kraken.registryHost" .) (printf "%s.%s.svc" .Release.Name .Release.Namespace)) $service.hosts }}
+{{- range concat (list (include "kraken.registryHost" .) (printf "%s.%s.svc" (include "kraken.name" $) .Release.Namespace)) $service.hosts }}
 {{- $host := ternary (printf "[%s]" .) . (contains ":" .) }}
 {{- range compact (list 5000 $service.port $service.nodePort) }}
 {{- $names = append $names (printf "%s:%d" $host (int .)) }}
@@ -51,7 +64,7 @@ passthrough: true
 {{- end }}
 
 {{- define "kraken.nodesDomain" -}}
-{{ .Release.Name }}-nodes.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{ include "kraken.name" $ }}-nodes.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end }}
 
 {{- define "kraken.container" -}}
@@ -87,6 +100,9 @@ securityContext:
 {{ include "kraken.pod" . }}
 automountServiceAccountToken: false
 nodeSelector: {{ toJson .Values.agent.nodeSelector }}
+{{- with .Values.agent.affinity }}
+affinity: {{ toJson . }}
+{{- end }}
 {{- $tolerations := .Values.agent.tolerations | default list }}
 {{- with .Values.runtime.startupTaint }}{{ $tolerations = append $tolerations (dict "key" . "operator" "Exists") }}{{ end }}
 tolerations: {{ toJson $tolerations }}
@@ -118,7 +134,7 @@ volumeMounts:
 {{- end }}
 
 {{- define "kraken.joinSecretName" -}}
-{{- if include "kraken.hasNodes" . }}{{ .Release.Name }}-pki
+{{- if include "kraken.hasNodes" . }}{{ include "kraken.name" $ }}-pki
 {{- else }}{{ required "without nodes, set agent.joinSecret" .Values.agent.joinSecret }}{{ end }}
 {{- end }}
 
@@ -135,7 +151,7 @@ volumeMounts:
   emptyDir: {medium: Memory}
 - name: pki
   secret:
-    secretName: {{ .Release.Name }}-pki
+    secretName: {{ include "kraken.name" $ }}-pki
     defaultMode: 0440
     items:
       - {key: ca.crt, path: ca.crt}
@@ -162,7 +178,7 @@ args:
   - --label=$(POD)
   - --host=$(POD).{{ include "kraken.nodesDomain" . }}
   - --host={{ include "kraken.registryHost" . }}
-  - --host={{ .Release.Name }}.{{ .Release.Namespace }}.svc
+  - --host={{ include "kraken.name" $ }}.{{ .Release.Namespace }}.svc
   - --host=localhost
   {{- if (.Values.ingress).enabled }}
   - --host={{ .Values.ingress.host }}
@@ -177,6 +193,9 @@ node: {host: 0.0.0.0, label: "${POD}"}
 raft: {replace: {{ .Values.node.replaceLostVolume }}}
 hashring: {max_replica: 2}
 tls: {dir: /tls}
+{{- with (.Values.ingress).trustedProxies }}
+http: {trusted_proxies: {{ toJson . }}}
+{{- end }}
 access:
   htpasswd: /tls/users
   rules:
@@ -215,7 +234,7 @@ access:
 {{- mergeOverwrite (include "kraken.nodeConfig" . | fromYaml) (dict "registry" (include "kraken.registries" . | fromYaml)) | toYaml }}
 hashstate:
   {{- range until (int $members) }}
-  {{ $.Release.Name }}-{{ . }}.{{ include "kraken.nodesDomain" $ }}: {label: {{ $.Release.Name }}-{{ . }}}
+  {{ include "kraken.name" $ }}-{{ . }}.{{ include "kraken.nodesDomain" $ }}: {label: {{ include "kraken.name" $ }}-{{ . }}}
   {{- end }}
 {{- end }}
 
@@ -243,5 +262,5 @@ tls: {dir: "/var/lib/kraken/tls/${CLUSTER_ID}"}
 
 {{/* Each release has its own, because an older binary refuses settings that it does not know. */}}
 {{- define "kraken.configMap" -}}
-{{ (first .).Release.Name }}-{{ last . }}-{{ regexReplaceAll "[^a-z0-9.]+" (lower (first .).Chart.AppVersion) "-" }}
+{{ include "kraken.name" (first .) }}-{{ last . }}-{{ regexReplaceAll "[^a-z0-9.]+" (lower (first .).Chart.AppVersion) "-" }}
 {{- end }}

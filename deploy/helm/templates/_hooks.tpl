@@ -1,5 +1,6 @@
 {{- define "kraken.hookMetadata" -}}
 name: {{ .name }}
+labels: {{ include "kraken.labels" (list .root) }}
 annotations:
   helm.sh/hook: {{ .hook }}
   helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
@@ -35,6 +36,8 @@ metadata: {{- include "kraken.hookMetadata" . | nindent 2 }}
     helm.sh/hook-output-log-policy: hook-succeeded,hook-failed
 spec:
   template:
+    metadata:
+      labels: {{ include "kraken.labels" (list .root) }}
     spec:
       {{- include "kraken.unprivilegedPod" .root | nindent 6 }}
       serviceAccountName: {{ .name }}

@@ -1,34 +1,42 @@
 {{- $selector := include "kraken.selector" (list . "agent") | fromYaml | toJson -}}
 {{- $port := dig "agent" "server_port" 16002 .Values.agent.config -}}
 {{- $taint := .Values.runtime.startupTaint -}}
+{{- $restart := .Values.runtime.restart -}}
+{{- if and $restart (has .Values.runtime.name (list "crio" "none")) }}{{ fail "runtime.restart requires containerd, k3s or rke2" }}{{ end -}}
 {{- $socket := get (dict "containerd" "/run/containerd/containerd.sock" "crio" "/run/crio/crio.sock") .Values.runtime.name | default "/run/k3s/containerd/containerd.sock" -}}
 {{- $zone := and .Values.zoneLabel (not (dig "agent" "zone" "" .Values.agent.config)) -}}
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:
-  name: {{ .Release.Name }}-agent
-  labels: {{ $selector }}
+  name: {{ include "kraken.name" $ }}-agent
+  labels: {{ include "kraken.labels" (list $ (fromJson $selector)) }}
 spec:
   selector:
     matchLabels: {{ $selector }}
-  updateStrategy:
-    rollingUpdate: {maxUnavailable: 10%}
+  updateStrategy: {{ .Values.agent.updateStrategy | default (dict "rollingUpdate" (dict "maxUnavailable" "10%")) | toJson }}
   template:
     metadata:
-      labels: {{ merge (fromJson $selector) (.Values.agent.podLabels | default dict) | toJson }}
+      labels: {{ include "kraken.labels" (list $ .Values.agent.podLabels (fromJson $selector)) }}
       annotations:
         kubectl.kubernetes.io/default-container: agent
         checksum/config: {{ include "kraken.agentConfig" . | sha256sum }}
+        {{- if $restart }}
+        # The default profile forbids signals to the host's processes.
+        container.apparmor.security.beta.kubernetes.io/runtime: unconfined
+        {{- end }}
         {{- with .Values.agent.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
       {{- include "kraken.workerPod" . | nindent 6 }}
       priorityClassName: {{ .Values.agent.priorityClassName | quote }}
       terminationGracePeriodSeconds: {{ .Values.agent.terminationGracePeriodSeconds | default 90 }}
       {{- if or $taint $zone }}
-      serviceAccountName: {{ .Release.Name }}-agent
+      serviceAccountName: {{ include "kraken.name" $ }}-agent
       {{- end }}
       hostNetwork: true # the runtime pulls from localhost
       dnsPolicy: ClusterFirstWithHostNet
+      {{- if $restart }}
+      hostPID: true
+      {{- end }}
       {{- if $zone }}
       initContainers:
         {{- include "kraken.zoneContainer" . | nindent 8 }}
@@ -61,8 +69,10 @@ spec:
         # Not an init container: a mirror whose agent does not serve could block the pull of this very image.
         - name: runtime
           {{- include "kraken.runtimeContainer" . | nindent 10 }}
-            {{- if $taint }}
+            {{- if or $taint $restart }}
             - {name: socket, mountPath: {{ dir $socket }}, readOnly: true}
+            {{- end }}
+            {{- if $taint }}
             - {name: account, mountPath: /var/run/secrets/kubernetes.io/serviceaccount}
             {{- end }}
           args:
@@ -75,9 +85,14 @@ spec:
             {{- if and .Values.runtime.registries (not (include "kraken.hasNodes" .)) }}
             {{- fail "without nodes, runtime.registries has no effect; set registry.mirrors in the cluster" }}
             {{- end }}
+            {{- if or $taint $restart }}
+            - --socket={{ $socket }}
+            {{- end }}
+            {{- if $restart }}
+            - --restart
+            {{- end }}
             {{- with $taint }}
             - --remove-taint={{ . }}
-            - --socket={{ $socket }}
           env:
             - {name: HOST_NAME, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
             {{- end }}
@@ -91,7 +106,7 @@ spec:
         {{- if ne .Values.runtime.name "none" }}
         {{- include "kraken.runtimeVolumes" . | nindent 8 }}
         {{- end }}
-        {{- if $taint }}
+        {{- if or $taint $restart }}
         - name: socket
           hostPath: {path: {{ dir $socket }}, type: Directory}
         {{- end }}
@@ -102,5 +117,6 @@ spec:
 apiVersion: v1
 kind: ServiceAccount
 metadata:
-  name: {{ .Release.Name }}-agent
+  name: {{ include "kraken.name" $ }}-agent
+  labels: {{ include "kraken.labels" (list $) }}
 {{- end }}

@@ -1,6 +1,6 @@
 {{- /* Refuses an upgrade or rollback with an invalid configuration, or one that would stop a node that holds data. */ -}}
-{{- $name := printf "%s-check" .Release.Name -}}
-{{- $rule := printf "{apiGroups: [apps], resources: [statefulsets], resourceNames: [%s], verbs: [get]}" .Release.Name -}}
+{{- $name := printf "%s-check" (include "kraken.name" $) -}}
+{{- $rule := printf "{apiGroups: [apps], resources: [statefulsets], resourceNames: [%s], verbs: [get]}" (include "kraken.name" $) -}}
 {{- $hook := dict "root" . "name" $name "hook" "pre-upgrade,pre-rollback" "rules" $rule -}}
 {{- $hasNodes := include "kraken.hasNodes" . -}}
 {{ include "kraken.hookAccount" $hook }}
@@ -25,7 +25,7 @@ spec:
   ttlSecondsAfterFinished: 3600
   template:
     metadata:
-      labels: {{- include "kraken.selector" (list . "check") | nindent 8 }}
+      labels: {{ include "kraken.labels" (list $ (include "kraken.selector" (list . "check") | fromYaml)) }}
     spec:
       {{- include "kraken.unprivilegedPod" . | nindent 6 }}
       serviceAccountName: {{ $name }}
@@ -44,12 +44,12 @@ spec:
           args:
             - rollout
             - check
-            - {{ .Release.Name }}
+            - {{ include "kraken.name" $ }}
             - --replicas={{ if $hasNodes }}{{ .Values.node.replicas }}{{ else }}0{{ end }}
-            - --host={{ .Release.Name }}-0.{{ include "kraken.nodesDomain" . }}
+            - --host={{ include "kraken.name" $ }}-0.{{ include "kraken.nodesDomain" . }}
           envFrom: {{ toJson .Values.node.envFrom }}
           env:
-            - {name: POD, value: {{ .Release.Name }}-0}
+            - {name: POD, value: {{ include "kraken.name" $ }}-0}
             - {name: HOST_IP, valueFrom: {fieldRef: {fieldPath: status.hostIP}}}
             - {name: HOST_NAME, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
             - {name: CLUSTER_ID, value: check}

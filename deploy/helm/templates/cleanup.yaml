@@ -1,7 +1,7 @@
 {{- /* After an uninstallation, a DaemonSet restores the runtime's files on every worker, and a Job waits for it. */ -}}
 {{- if and (ne .Values.runtime.name "none") (dig "cleanup" true .Values.runtime) }}
 {{- $selector := include "kraken.selector" (list . "cleanup") | fromYaml | toJson -}}
-{{- $name := printf "%s-cleanup" .Release.Name -}}
+{{- $name := printf "%s-cleanup" (include "kraken.name" $) -}}
 {{- $rule := printf "{apiGroups: [apps], resources: [daemonsets], resourceNames: [%s], verbs: [get]}, {apiGroups: [''], resources: [pods], verbs: [list]}" $name -}}
 {{- $hook := dict "root" . "name" $name "hook" "post-delete" "rules" $rule "args" (list "runtime" "wait" $name) -}}
 apiVersion: apps/v1
@@ -12,7 +12,7 @@ spec:
     matchLabels: {{ $selector }}
   template:
     metadata:
-      labels: {{ $selector }}
+      labels: {{ include "kraken.labels" (list $ (fromJson $selector)) }}
     spec:
       {{- include "kraken.workerPod" . | nindent 6 }}
       initContainers: # so that a ready pod has finished

@@ -3,6 +3,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ include "kraken.configMap" (list . "node") }}
+  labels: {{ include "kraken.labels" (list $) }}
 data:
   node.yaml: |
     {{- include "kraken.nodeFile" . | nindent 4 }}
@@ -12,6 +13,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ include "kraken.configMap" (list . "agent") }}
+  labels: {{ include "kraken.labels" (list $) }}
 data:
   agent.yaml: |
     {{- include "kraken.agentConfig" . | nindent 4 }}
@@ -22,7 +24,7 @@ data:
 {{- if and (eq (dig "labels" "app.kubernetes.io/instance" "" .metadata) $.Release.Name) (has $role (list "node" "agent")) }}
 {{- range .spec.volumes }}
 {{- $name := dig "configMap" "name" "" . }}
-{{- if and (eq .name "config") (hasPrefix (printf "%s-%s" $.Release.Name $role) $name) (ne $name (include "kraken.configMap" (list $ $role))) }}
+{{- if and (eq .name "config") (hasPrefix (printf "%s-%s" (include "kraken.name" $) $role) $name) (ne $name (include "kraken.configMap" (list $ $role))) }}
 {{- $_ := set $earlier $name true }}
 {{- end }}
 {{- end }}
@@ -35,6 +37,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ $name }}
+  labels: {{ include "kraken.labels" (list $) }}
 data: {{ toJson .data }}
 {{- end }}
 {{- end }}

@@ -4,7 +4,8 @@
 apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ include "kraken.name" $ }}
+  labels: {{ include "kraken.labels" (list $) }}
   annotations: {{ mergeOverwrite $nginx (.Values.ingress.annotations | default dict) | toJson }}
 spec:
   {{- with .Values.ingress.className }}
@@ -17,6 +18,6 @@ spec:
       http:
         paths:
           {{- range list "/v2" "/token" }}
-          - {path: {{ . }}, pathType: Prefix, backend: {service: {name: {{ $.Release.Name }}, port: {name: registry}}}}
+          - {path: {{ . }}, pathType: Prefix, backend: {service: {name: {{ include "kraken.name" $ }}, port: {name: registry}}}}
           {{- end }}
 {{- end }}

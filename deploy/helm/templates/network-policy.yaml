@@ -3,7 +3,8 @@
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ include "kraken.name" $ }}
+  labels: {{ include "kraken.labels" (list $) }}
 spec:
   podSelector:
     matchLabels: {{ $selector }}

@@ -1,19 +1,24 @@
 {{- if include "kraken.hasNodes" . }}
 {{- $selector := include "kraken.selector" (list . "node") | fromYaml | toJson -}}
+{{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
+{{- if and (eq (toJson .spec.selector.matchLabels) $selector) (ne .metadata.name (include "kraken.name" $)) }}
+{{- fail (printf "the nodes' volumes and certificates belong to the name %s; fullnameOverride cannot change" .metadata.name) }}
+{{- end }}
+{{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ .Release.Name }}
-  labels: {{ $selector }}
+  name: {{ include "kraken.name" $ }}
+  labels: {{ include "kraken.labels" (list $ (fromJson $selector)) }}
 spec:
-  serviceName: {{ .Release.Name }}-nodes
+  serviceName: {{ include "kraken.name" $ }}-nodes
   replicas: {{ .Values.node.replicas }}
   podManagementPolicy: Parallel # no node is ready until all have started
   selector:
     matchLabels: {{ $selector }}
   template:
     metadata:
-      labels: {{ merge (fromJson $selector) (.Values.node.podLabels | default dict) | toJson }}
+      labels: {{ include "kraken.labels" (list $ .Values.node.podLabels (fromJson $selector)) }}
       annotations:
         kubectl.kubernetes.io/default-container: node
         checksum/config: {{ include "kraken.nodeConfig" . | sha256sum }}
@@ -50,6 +55,11 @@ spec:
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             {{- include "kraken.joinSecret" . | nindent 12 }}
+            {{- with .Values.proxy }}{{ if or .httpsProxy .httpProxy }}
+            - {name: HTTPS_PROXY, value: {{ .httpsProxy | default "" | quote }}}
+            - {name: HTTP_PROXY, value: {{ .httpProxy | default "" | quote }}}
+            - {name: NO_PROXY, value: {{ list ".svc" (print "." $.Values.clusterDomain) (join "," .noProxy) | compact | join "," | quote }}}
+            {{- end }}{{ end }}
           envFrom: {{ toJson .Values.node.envFrom }}
           ports:
             - {name: registry, containerPort: 5000}
@@ -95,13 +105,15 @@ apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: {{ include "kraken.serviceAccount" . }}
+  labels: {{ include "kraken.labels" (list $) }}
   annotations: {{ .Values.serviceAccount.annotations | default dict | toJson }}
 {{- end }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ include "kraken.name" $ }}
+  labels: {{ include "kraken.labels" (list $) }}
 spec:
   maxUnavailable: 1
   selector:

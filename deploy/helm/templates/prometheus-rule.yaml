@@ -2,8 +2,8 @@
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
-  name: {{ .Release.Name }}
-  labels: {{ toJson .Values.serviceMonitor.labels }}
+  name: {{ include "kraken.name" $ }}
+  labels: {{ include "kraken.labels" (list $ .Values.serviceMonitor.labels) }}
 spec:
   {{- .Files.Get "files/alerts.yml" | nindent 2 }}
 {{- end }}

@@ -7,7 +7,8 @@
 apiVersion: v1
 kind: ResourceQuota
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ include "kraken.name" $ }}
+  labels: {{ include "kraken.labels" (list $) }}
 spec:
   hard: {pods: 1M}
   scopeSelector:

@@ -3,8 +3,8 @@
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
-  name: {{ .Release.Name }}
-  labels: {{ toJson .Values.serviceMonitor.labels }}
+  name: {{ include "kraken.name" $ }}
+  labels: {{ include "kraken.labels" (list $ .Values.serviceMonitor.labels) }}
 spec:
   selector:
     matchLabels: {{- include "kraken.selector" (list . "node") | nindent 6 }}
@@ -14,7 +14,7 @@ spec:
       tlsConfig:
         serverName: kraken
         ca:
-          secret: {name: {{ .Release.Name }}-pki, key: ca.crt}
+          secret: {name: {{ include "kraken.name" $ }}-pki, key: ca.crt}
       basicAuth:
         username: {name: {{ $secret }}, key: username}
         password: {name: {{ $secret }}, key: password}
@@ -26,8 +26,8 @@ spec:
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
-  name: {{ .Release.Name }}-agent
-  labels: {{ toJson .Values.serviceMonitor.labels }}
+  name: {{ include "kraken.name" $ }}-agent
+  labels: {{ include "kraken.labels" (list $ .Values.serviceMonitor.labels) }}
 spec:
   selector:
     matchLabels: {{- include "kraken.selector" (list . "agent") | nindent 6 }}

@@ -3,10 +3,14 @@
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ include "kraken.name" $ }}
+  labels: {{ include "kraken.labels" (list $) }}
   annotations: {{ toJson .Values.service.annotations }}
 spec:
   type: {{ .Values.service.type }}
+  {{- with .Values.service.ipFamilyPolicy }}
+  ipFamilyPolicy: {{ . }}
+  {{- end }}
   selector: {{ $selector }}
   ports:
     - name: registry
@@ -19,8 +23,8 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .Release.Name }}-nodes
-  labels: {{ $selector }}
+  name: {{ include "kraken.name" $ }}-nodes
+  labels: {{ include "kraken.labels" (list $ (fromJson $selector)) }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true # nodes must find each other to become ready

@@ -29,7 +29,9 @@ struct ClusterHosts {
 class Cluster final : public p2p::Announcer, public hub::Imports {
  public:
   Cluster(http::Client& client, ClusterHosts hosts, net::Executor loop)
-      : hosts_(std::move(hosts)), requests_(client, {hosts_.trackers.get(), hosts_.build_indexes.get()}, std::move(loop)) {}
+      : hosts_(std::move(hosts)), requests_(client, {hosts_.trackers.get(), hosts_.build_indexes.get()}, std::move(loop)) {
+    requests_.known = hosts_.known;
+  }
   void stop() { requests_.stop(); }
 
   /// For a caller that has a fallback: kUnavailable within a second, and at once while the nodes stay silent.

@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "src/base/file.h"
+#include "src/core/json_text.h"
 
 namespace kraken::agent {
 namespace {
@@ -25,20 +26,41 @@ KnownNodes::KnownNodes(const config::AgentConfig& config)
     : file_(std::filesystem::path(config.cache_dir()) / "_nodes"),
       configured_(config.cluster.hosts.empty() ? config.cluster.members : config.cluster.hosts) {
   const auto stored = nlohmann::json::parse(file::read_all(file_, kListBytesMax).value_or(""), nullptr, false);
-  if (strings_at(stored, "configured") == configured_) nodes_ = stored_ = strings_at(stored, "nodes");
+  if (strings_at(stored, "configured") != configured_) return;
+  nodes_ = stored_ = strings_at(stored, "nodes");
+  cluster_ = stored_cluster_ = text_at(stored, "cluster");
+}
+
+std::string KnownNodes::cluster() const {
+  const std::scoped_lock lock(mutex_);
+  return cluster_;
+}
+
+void KnownNodes::forget_cluster() {
+  const std::scoped_lock lock(mutex_);
+  cluster_.clear();
 }
 
 Result<> KnownNodes::learn(std::string_view response) {
-  auto nodes = strings_at(nlohmann::json::parse(response, nullptr, false), "nodes");
+  const auto parsed = nlohmann::json::parse(response, nullptr, false);
+  auto nodes = strings_at(parsed, "nodes");
   if (nodes.empty() || configured_.empty()) return {};
+  // A ring with only a minority of the configured hosts may be that of another cluster.
+  const auto in_ring =
+      std::ranges::count_if(configured_, [&](const auto& host) { return std::ranges::count(nodes, host) > 0; });
+  std::string id;
   {
     const std::scoped_lock lock(mutex_);
     nodes_ = nodes;
+    if (cluster_.empty() && (in_ring == 0 || 2 * in_ring > std::ssize(configured_)))
+      cluster_ = text_at(parsed, "cluster");
+    id = cluster_;
   }
-  if (nodes == stored_) return {};
-  const nlohmann::json content{{"configured", configured_}, {"nodes", nodes}};
+  if (nodes == stored_ && id == stored_cluster_) return {};
+  const nlohmann::json content{{"configured", configured_}, {"nodes", nodes}, {"cluster", id}};
   KR_CHECK(file::replace(file_, content.dump(-1, ' ', true, nlohmann::json::error_handler_t::replace)));
   stored_ = std::move(nodes);
+  stored_cluster_ = std::move(id);
   return {};
 }
 

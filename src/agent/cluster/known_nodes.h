@@ -26,12 +26,19 @@ class KnownNodes {
   /// Appends the nodes that `hosts` lacks, starting with the one that `key` selects.
   void append_to(std::vector<net::HostPort>& hosts, std::uint16_t port, std::size_t key) const;
 
+  /// The ID of the cluster that reported the list. Empty if it is not known.
+  std::string cluster() const;
+  /// For a cluster that was installed again on the same hosts. The next heartbeat brings its ID.
+  void forget_cluster();
+
  private:
   const std::filesystem::path file_;
   const std::vector<std::string> configured_;
   std::vector<std::string> stored_;
-  mutable std::mutex mutex_;  // guards nodes_
+  std::string stored_cluster_;
+  mutable std::mutex mutex_;  // guards the rest
   std::vector<std::string> nodes_;
+  std::string cluster_;
 };
 
 }  // namespace kraken::agent

@@ -3,8 +3,10 @@
 #include <list>
 
 #include "http/errors.h"
+#include "src/agent/cluster/known_nodes.h"
 #include "src/base/log.h"
 #include "src/core/agent_policy.h"
+#include "src/core/cluster_header.h"
 #include "src/net/while_alive.h"
 #include "src/registry/answers.h"
 
@@ -34,6 +36,10 @@ class NodeRequests::Call : public std::enable_shared_from_this<Call> {
     if (stream_) KR_CO_CHECK(co_await read_lines(*std::move(stream_)));
     co_return result;
   }
+
+  const NodeRequest& request() const { return request_; }
+  /// Ports that another cluster serves, if none of this cluster's has responded.
+  std::size_t taken_over() const { return was_answered_ ? 0 : taken_over_; }
 
  private:
   using Kind = NodeRequest::Kind;
@@ -187,6 +193,8 @@ class NodeRequests::Call : public std::enable_shared_from_this<Call> {
     sent.headers.add(http::kTimeoutHeader, std::to_string((deadline_ - now()) / std::chrono::milliseconds(1)));
     if (&attempt != &running_.front() && request_.kind != Kind::kQuick) sent.headers.add(registry::kHedgeHeader, "1");
     if (owner_.checks_pull_secrets) sent.headers.add(kPassthroughHeader, "1");
+    if (auto id = owner_.known ? owner_.known->cluster() : ""; !id.empty())
+      sent.headers.add(kExpectedClusterHeader, std::move(id));
     sent.body = request_.body;
     sent.dial_timeout = kDialTimeout;
     sent.timeout = sent.handshake_timeout = NodeRequest::kTimeout;
@@ -195,6 +203,10 @@ class NodeRequests::Call : public std::enable_shared_from_this<Call> {
                                              health_.late_after(attempt.node, now()));
     sent.discards_idle = discards_idle;
     KR_CO_TRY(auto response, co_await owner_.client_.send(std::move(sent)));
+    if (response.status == 421) {
+      ++taken_over_;
+      co_return fail(Code::kUnavailable, "it belongs to another cluster");
+    }
     const bool is_typical = request_.kind != Kind::kHeld && request_.kind != Kind::kProbe && response.status < 500;
     health_.responded(attempt.node, is_typical ? std::optional(now() - attempt.began) : std::nullopt, now());
     attempt.is_receiving = true;
@@ -282,6 +294,7 @@ class NodeRequests::Call : public std::enable_shared_from_this<Call> {
   Attempts running_;       // oldest first
   std::size_t failures_left_;
   std::uint32_t retries_ = 0;
+  std::size_t taken_over_ = 0;
   MonotonicTime retry_at_{};
   bool needs_attempt_ = false;  // in place of one that has failed
   bool was_repeated_ = false;
@@ -304,7 +317,12 @@ net::Task<NodeResponse> NodeRequests::run(std::vector<Hosts*> roles, NodeRequest
     KR_CO_TRY(const auto order, co_await hosts->in_order(request.key));
     nodes.insert(nodes.end(), order.begin(), order.end());
   }
-  const auto call = std::make_shared<Call>(*this, std::move(request), nodes);
+  auto call = std::make_shared<Call>(*this, std::move(request), nodes);
+  auto response = co_await call->run();
+  if (response || !known || 2 * call->taken_over() <= nodes.size()) co_return response;
+  log::warn("agent.cluster_replaced", "most nodes belong to another cluster, which this agent now uses");
+  known->forget_cluster();
+  call = std::make_shared<Call>(*this, call->request(), nodes);
   co_return co_await call->run();
 }
 

@@ -57,6 +57,8 @@ class NodeRequests {
 
   /// The key of the node that gets this agent's heartbeats, and so has a connection ready.
   std::atomic<std::size_t> home{random_seed()};
+  /// Unless null, only nodes of its cluster are used. Set before the first request.
+  std::shared_ptr<KnownNodes> known;
   /// Told to the nodes, which otherwise refuse private upstream images.
   std::atomic<bool> checks_pull_secrets = false;
 

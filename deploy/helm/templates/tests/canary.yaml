@@ -2,7 +2,8 @@
 apiVersion: v1
 kind: Pod
 metadata:
-  name: {{ .Release.Name }}-canary
+  name: {{ include "kraken.name" $ }}-canary
+  labels: {{ include "kraken.labels" (list $) }}
   annotations:
     helm.sh/hook: test
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded

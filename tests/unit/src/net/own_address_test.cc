@@ -113,9 +113,9 @@ TEST(OwnAddress, WhatIsNotKnownYetIsNotTold) {
 TEST(OwnAddress, EveryAddressIsNoneToTell) {
   Host host;
   host.options.host = "0.0.0.0";
-  EXPECT_EQ((OwnAddresses{{{"0.0.0.0"}, {}}, {"10.0.0.4", false}}), host());
+  EXPECT_EQ((OwnAddresses{{{"0.0.0.0"}, {"::1"}}, {"10.0.0.4", false}}), host());
   host.view.ways = {"fd00::4"};  // a host with only IPv6
-  EXPECT_EQ((OwnAddresses{{{"0.0.0.0", "fd00::4"}, {}}, {"fd00::4", false}}), host());
+  EXPECT_EQ((OwnAddresses{{{"0.0.0.0", "fd00::4"}, {"::1"}}, {"fd00::4", false}}), host());
   host.options.host = "::";
   EXPECT_EQ((OwnAddresses{{{"::"}, {}}, {"fd00::4", false}}), host());
 }
