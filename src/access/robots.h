@@ -23,14 +23,13 @@ struct Robot {
   WallTime expires{};
   std::string last_used{};             // a day in UTC
   std::vector<RobotSecret> secrets{};  // the current one, then the one that it replaced
-  void fields(this auto& s,
-              auto each){KR_REQUIRED(name, creator, may, on, ttl_s, expires, last_used) KR_SPARSE(secrets)}
 
-  config::AccessRule rule() const {
-    return {on, {std::string(kRobotPrefix) + name}, may};
-  }
+  config::AccessRule rule() const { return {on, {std::string(kRobotPrefix) + name}, may}; }
   /// Restarts the lifetime and returns a new secret. The previous one stays valid for `overlap` at most.
   std::string rotate(WallTime now, Duration overlap);
+  void fields(this auto& s, auto each) {
+    KR_REQUIRED(name, creator, may, on, ttl_s, expires, last_used) KR_SPARSE(secrets)
+  }
 };
 
 class Robots {

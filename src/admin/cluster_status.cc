@@ -56,6 +56,19 @@ void merge_shards(ClusterStatus& status) {
   }
 }
 
+/// A clone that has kept its original's name cannot notice that itself.
+void mark_clones(std::vector<AgentStatus>& agents) {
+  std::map<std::string, std::vector<AgentStatus*>> by_name;
+  for (AgentStatus& agent : agents)
+    if (agent.identity == agent.name && !agent.is_overdue()) by_name[agent.name].push_back(&agent);
+  for (const auto& [name, hosts] : by_name)
+    for (AgentStatus* const host : hosts)
+      if (hosts.size() > 1 && host->problem.empty())
+        host->problem =
+            fmt::format("{} hosts share this identity; give each clone its own host name or agent.label, and enroll it",
+                        hosts.size());
+}
+
 /// By name, each once: an agent that turned to another node is still known to the one before for a while.
 void merge_agents(ClusterStatus& status) {
   std::map<std::pair<std::string, std::string>, AgentStatus> agents;
@@ -68,6 +81,7 @@ void merge_agents(ClusterStatus& status) {
   }
   for (auto& [name, agent] : agents)
     if (status.agents.size() < kAgentsListed) status.agents.push_back(std::move(agent));
+  mark_clones(status.agents);
 }
 
 /// The element of the sorted list that has the same key as `like`. It is inserted if there is none.

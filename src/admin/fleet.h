@@ -11,19 +11,17 @@ struct FleetAgent {
   std::string policy{};    // the version of the AgentPolicy that it enforces
   std::uint16_t port = 0;
   double heard_s = 0;
-  void fields(this auto& s, auto each){KR_REQUIRED(name, address, identity, policy, port, heard_s)} std::string
-      title() const {
-    return name + " (" + address + ")";
-  }
+  std::string title() const { return name + " (" + address + ")"; }
+  void fields(this auto& s, auto each) { KR_REQUIRED(name, address, identity, policy, port, heard_s) }
 };
 
 struct Fleet {
   std::vector<FleetAgent> agents{};
   std::vector<std::string> unanswered{};  // nodes, with their errors
-  void fields(this auto& s, auto each){KR_REQUIRED(agents)}
 
   /// kConflict if the host of that name has another name's certificate. Returns a warning if several hosts share it.
   Result<std::string> check_revocation(const std::string& name) const;
+  void fields(this auto& s, auto each) { KR_REQUIRED(agents) }
 };
 
 net::Task<Fleet> list_fleet(const StatusDeps& cluster);

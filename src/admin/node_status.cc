@@ -247,8 +247,8 @@ NodeStatus describe(const StatusDeps& deps, const Condition& condition) {
   add_shard_views(out, deps.groups->status());
   out.agents.emplace();
   for (const AgentSeen& agent : std::span(agents).first(std::min(agents.size(), kAgentsListed)))
-    out.agents->push_back(
-        {agent.name, agent.address, agent.problem, "", in_seconds(agent.heard), agent.health != nullptr});
+    out.agents->push_back({agent.name, agent.address, agent.problem, "", in_seconds(agent.heard),
+                           agent.health != nullptr, agent.identity});
   out.failure_tolerance = failure_tolerance(out, deps);
   Problems problems = current_problems(out, deps, condition);
   out.traffic = assess_traffic(deps.self, deps.traffic(), agents, problems);

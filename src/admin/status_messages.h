@@ -58,10 +58,12 @@ struct RingStatus {
   std::optional<Strings> claimed{};
   std::vector<RingMember> nodes{};
   std::set<std::string> changes{};  // the labels that this member's hashstate adds, removes or gives another weight
-  void fields(this auto& s, auto each){KR_REQUIRED(cluster, epoch, settled, satisfied, shards, standing, replicas,
-                                                   nodes) KR_SPARSE(belong, here, filling, waits_for, claimed, changes)}
   /// Why the ring is not yet what this node's hashstate says; empty if it is.
   std::string pending_change() const;
+  void fields(this auto& s, auto each) {
+    KR_REQUIRED(cluster, epoch, settled, satisfied, shards, standing, replicas, nodes)
+    KR_SPARSE(belong, here, filling, waits_for, claimed, changes)
+  }
 };
 
 struct RolloutStatus {
@@ -148,7 +150,10 @@ struct AgentStatus {
   std::string name{}, address{}, problem{}, node{};
   double heard_s = 0;
   bool reports_traffic = false;
-  void fields(this auto& s, auto each) { KR_REQUIRED(name, address, heard_s) KR_SPARSE(problem, node, reports_traffic) }
+  std::string identity{};  // the label in its certificate
+  void fields(this auto& s, auto each) {
+    KR_REQUIRED(name, address, heard_s) KR_SPARSE(problem, node, reports_traffic, identity)
+  }
   bool is_overdue() const { return heard_s > 45; }  // agents report every 30 s
 };
 inline constexpr std::size_t kAgentsListed = 1000;  // the others are counted

@@ -65,6 +65,18 @@ TEST(StatusMessages, MissingTrafficIsUnknownNotHealthy) {
   EXPECT_EQ(state(), "unknown");
 }
 
+TEST(ClusterStatus, NamesRunningHostsThatShareAnIdentity) {
+  NodeStatus first{.label = "origin0"}, second{.label = "origin1"};
+  first.agents.emplace().push_back({.name = "vm", .address = "192.0.2.1", .identity = "vm"});
+  const auto problem_beside = [&](const std::string& address, double heard_s) {
+    second.agents.emplace().push_back({.name = "vm", .address = address, .heard_s = heard_s, .identity = "vm"});
+    return cluster_status({first, second}, 2, 2, {}).agents.front().problem;
+  };
+  EXPECT_TRUE(problem_beside("192.0.2.2", 1).starts_with("2 hosts share this identity"));
+  EXPECT_EQ(problem_beside("192.0.2.1", 1), "") << "it has changed nodes";
+  EXPECT_EQ(problem_beside("192.0.2.2", 60), "") << "it has changed its address";
+}
+
 TEST(StatusMessages, ALeaderThatOnlyOutsidersRememberDoesNotCount) {
   NodeStatus replica = recorded_node(), outsider = replica;
   replica.shards.at(1).leader.clear();
