@@ -148,7 +148,9 @@ def test_the_port_for_clients_serves_tags_but_no_administration(site):
 
     assert [send(user, "PUT", f"/catalog/tag/{APP}:moved?to=v2.2.0").status for user in ("bob", "alice")] == [403, 200]
     assert site.run("tag", "rm", f"{APP}:moved", "--host", f"{site.nodes[0].host}:5000").returncode == 0
-    assert {send("admin", "GET", target).status for target in ("/status", "/jobs", "/rights", "/console/agents")} == {404}
+    assert {send("admin", "GET", target).status for target in ("/status", "/jobs", "/rights/revocations", "/console/agents")} == {404}
+    assert [send(user, "GET", "/rights").status for user in ("bob", "admin")] == [403, 200], "team administrators use this port"
+    assert send("admin", "PUT", "/rights/users?name=carol").status == 404
     assert send("admin", "GET", "/console/session").json()["admin"] is False
     assert send("alice", "POST", f"/v2/{APP}/blobs/uploads/", Origin="https://other.example").status == 403
 

@@ -34,6 +34,7 @@ class MemorySource final : public BlobSource {
     given_ += count;
     co_return Slice{-1, 0, count};
   }
+  net::Task<> verify() override { co_return Result<>{}; }
 
  private:
   const std::string content_;
