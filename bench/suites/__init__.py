@@ -21,9 +21,9 @@ from bench.suites import (
     released,
     scale,
     swarm,
+    teams,
     tracker,
     uploads,
-    teams,
 )
 
 BENCHMARKS: dict[str, Benchmark] = {

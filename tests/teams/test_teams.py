@@ -9,7 +9,7 @@ from types import SimpleNamespace
 import pytest
 
 from tests.cluster.test_peers import Blob
-from tests.harness import OCI_MANIFEST, Cluster, digest_of, random_bytes, request, wait_for
+from tests.harness import OCI_MANIFEST, Cluster, answers, digest_of, random_bytes, request, wait_for
 from tests.harness.access import basic, bearer
 from tests.teams.site import Image
 
@@ -102,7 +102,7 @@ def test_a_blocked_index_stops_everywhere_and_is_found(kraken):
         node.stop()
         agent.stop()
         agent.start()
-        wait_for(lambda: agent.api("GET", "/livez").status == 200, 30, "the agent listens")
+        wait_for(lambda: answers(agent.host, 16002, "/livez") and answers(agent.host, 16000, "/v2/"), 30, "the agent listens")
         assert agent.registry("GET", f"/v2/other/blobs/{layer}").status == 403 and Blob.first_bytes(peer, agent, "") == b""
         idle.stop()
         cluster.wait_ready([node.start(), agent])

@@ -36,7 +36,7 @@ def undeclared_routes(sources: dict[str, str]) -> list[tuple[str, str, str]]:
 def target_of(pattern: str) -> str:
     """Only the repository is valid, so a handler that is reached has nothing to act on."""
     values = {"name...": "team-a/app", "ns": "team-a%2Fapp", "repository": "team-a%2Fapp", "tag": "team-a%2Fapp:-", "tag...": "team-a/app:-"}
-    values |= {"prefix": "team-a", "type": "models", "model...": "app"}
+    values |= {"prefix": "team-a", "type": "models", "model...": "app", "other...": "whoami-v2", "namespace": values["ns"]}
     return re.sub(r"<(.+?)>", lambda capture: values.get(capture[1], "-"), pattern) + "?dry_run=true&runtime=none"
 
 
