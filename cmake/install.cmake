@@ -8,8 +8,8 @@ install(FILES ${CMAKE_BINARY_DIR}/tools/docker-credential-kraken TYPE BIN)
 # The binary generates these. Each installation uses its own directory, because several may run at once.
 install(CODE "
   execute_process(COMMAND mktemp -d OUTPUT_VARIABLE generated OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
-  execute_process(COMMAND $<TARGET_FILE:kraken> manual OUTPUT_FILE \${generated}/kraken.1 COMMAND_ERROR_IS_FATAL ANY)
-  execute_process(COMMAND $<TARGET_FILE:kraken> completion OUTPUT_FILE \${generated}/kraken COMMAND_ERROR_IS_FATAL ANY)
+  execute_process(COMMAND ${CMAKE_CROSSCOMPILING_EMULATOR} $<TARGET_FILE:kraken> manual OUTPUT_FILE \${generated}/kraken.1 COMMAND_ERROR_IS_FATAL ANY)
+  execute_process(COMMAND ${CMAKE_CROSSCOMPILING_EMULATOR} $<TARGET_FILE:kraken> completion OUTPUT_FILE \${generated}/kraken COMMAND_ERROR_IS_FATAL ANY)
   file(INSTALL \${generated}/kraken.1 DESTINATION \${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_MANDIR}/man1)
   file(INSTALL \${generated}/kraken DESTINATION \${CMAKE_INSTALL_PREFIX}/share/bash-completion/completions)
   file(REMOVE_RECURSE \${generated})")

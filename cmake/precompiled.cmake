@@ -13,7 +13,7 @@ function(kraken_hash_header header result)
   get_property(hash GLOBAL PROPERTY KRAKEN_HASH_${header})
   if(NOT hash)
     execute_process(
-      COMMAND ${CMAKE_CXX_COMPILER} -std=c++23 -I. -DBOOST_ASIO_SEPARATE_COMPILATION ${KRAKEN_PRECOMPILE_FLAGS}
+      COMMAND ${CMAKE_CXX_COMPILER} ${KRAKEN_CROSS_FLAGS} -std=c++23 -I. -DBOOST_ASIO_SEPARATE_COMPILATION ${KRAKEN_PRECOMPILE_FLAGS}
         -E -frewrite-includes -x c++-header ${header}
       WORKING_DIRECTORY ${CMAKE_SOURCE_DIR} OUTPUT_VARIABLE text COMMAND_ERROR_IS_FATAL ANY)
     string(REGEX MATCHALL "\n# 1 \"[.]/[^\"]+" own "${text}")

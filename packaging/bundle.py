@@ -1,15 +1,16 @@
 #!/usr/bin/env python3
 """Makes an installed tree relocatable: the libraries that bin/kraken needs go to lib/kraken, and are looked for there.
 
-usage: bundle.py PREFIX       PREFIX/bin/kraken exists; patchelf(1) is installed
+usage: bundle.py [--sysroot ARM64_ROOT] PREFIX       PREFIX/bin/kraken exists; patchelf(1) is installed
 
 The result runs on glibc 2.34 or later. glibc and libgcc stay the host's: they belong to the kernel and the name service there. bundle.py --host-libraries PREFIX prints the files that are left out.
 """
+import argparse
+import glob
 import os
 import re
 import shutil
 import subprocess
-import sys
 
 GLIBC = re.compile(r"^(ld-linux.*|lib(c|m|dl|rt|pthread|resolv|gcc_s))\.so\.\d+$")
 GLIBC_MINOR_MAX = 34
@@ -17,9 +18,10 @@ COMPAT = "libkraken-compat.so"
 COMPAT_SYMBOLS = {"arc4random", "arc4random_buf"}
 
 
-def libraries(binary: str) -> dict[str, str]:
-    """Name and path of every library that the loader takes for it here."""
-    said = subprocess.run(["ldd", binary], check=True, stdout=subprocess.PIPE, text=True).stdout
+def libraries(binary: str, sysroot: str) -> dict[str, str]:
+    """Name and path of every library that the loader takes for it, here or in the sysroot."""
+    trace = ["qemu-aarch64", "-L", sysroot, "-E", "LD_TRACE_LOADED_OBJECTS=1"] if sysroot else ["ldd"]
+    said = subprocess.run([*trace, binary], check=True, stdout=subprocess.PIPE, text=True).stdout
     missing = re.findall(r"(\S+) => not found", said)
     if missing:
         raise SystemExit(f"bundle.py: {binary} needs {', '.join(missing)}, which this host lacks")
@@ -55,43 +57,49 @@ def relocate(path: str, search_path: str) -> None:
     subprocess.run(["patchelf", "--set-rpath", search_path, path], check=True)
 
 
-def add_copyright(prefix: str, paths: list[str]) -> None:
-    found = subprocess.check_output(["dpkg-query", "--search", *("*" + os.path.realpath(path).removeprefix("/usr") for path in paths)], text=True)
+def add_copyright(prefix: str, paths: list[str], sysroot: str) -> None:
+    bundled = {os.path.basename(os.path.realpath(sysroot + path)) for path in paths}
     folder = os.path.join(prefix, "share", "doc", "kraken", "libraries")
     os.makedirs(folder, exist_ok=True)
-    for owner in re.findall(r"^([^\s:]+):", found, re.MULTILINE):
-        shutil.copyfile(f"/usr/share/doc/{owner}/copyright", os.path.join(folder, owner))
+    for listing in glob.glob(f"{sysroot}/var/lib/dpkg/info/*.list"):
+        owner = os.path.basename(listing).removesuffix(".list").partition(":")[0]
+        with open(listing, encoding="utf-8", errors="replace") as file:
+            if bundled.intersection(re.findall(r"^(?:/usr)?/lib/\w+-linux-gnu/(.+)", file.read(), re.MULTILINE)):
+                shutil.copyfile(f"{sysroot}/usr/share/doc/{owner}/copyright", os.path.join(folder, owner))
 
 
-def bundle(prefix: str) -> None:
+def bundle(prefix: str, sysroot: str) -> None:
     binary = os.path.join(prefix, "bin", "kraken")
     folder = os.path.join(prefix, "lib", "kraken")
-    needed = libraries(binary)
+    needed = libraries(binary, sysroot)
     os.makedirs(folder, exist_ok=True)
     for name, path in sorted(needed.items()):
         if GLIBC.match(name):
             continue
         copy = os.path.join(folder, name)
-        shutil.copyfile(path, copy)  # follows the link: one file under the name that is asked for
+        shutil.copyfile(sysroot + path, copy)  # follows the link: one file under the name that is asked for
         os.chmod(copy, 0o644)
         relocate(copy, "$ORIGIN")
     relocate(binary, "$ORIGIN/../lib/kraken")
     source, compat = os.path.join(os.path.dirname(__file__), "glibc_compat.c"), os.path.join(folder, COMPAT)
-    subprocess.run(["clang-19", "-shared", "-fPIC", "-O2", "-s", "-Wl,-z,relro,-z,now", "-o", compat, source], check=True)
+    target = ["--target=aarch64-linux-gnu", f"--sysroot={sysroot}"] if sysroot else []
+    subprocess.run(["clang-19", *target, "-shared", "-fPIC", "-O2", "-s", "-Wl,-z,relro,-z,now", "-o", compat, source], check=True)
     os.chmod(compat, 0o644)
-    add_copyright(prefix, [path for name, path in needed.items() if not GLIBC.match(name)])
+    add_copyright(prefix, [path for name, path in needed.items() if not GLIBC.match(name)], sysroot)
 
 
 def main() -> None:
-    words = sys.argv[1:]
-    if len(words) == 2 and words[0] == "--host-libraries":
-        for name, path in sorted(libraries(os.path.join(words[1], "bin", "kraken")).items()):
+    parser = argparse.ArgumentParser(usage=argparse.SUPPRESS, description=__doc__)
+    parser.add_argument("--host-libraries", action="store_true")
+    parser.add_argument("--sysroot", default="")
+    parser.add_argument("prefix")
+    options = parser.parse_args()
+    if options.host_libraries:
+        for name, path in sorted(libraries(os.path.join(options.prefix, "bin", "kraken"), options.sysroot).items()):
             if GLIBC.match(name):
                 print(path)
-    elif len(words) == 1 and not words[0].startswith("-"):
-        bundle(words[0])
     else:
-        raise SystemExit(__doc__)
+        bundle(options.prefix, options.sysroot)
 
 
 if __name__ == "__main__":

@@ -3,6 +3,7 @@
 
 usage: image.py --root FOLDER --to LAYOUT --tag TAG --version VERSION --seconds SECONDS
 
+With one --root per architecture, the tag names an index of their images.
 The same files give the same digest: names are sorted, owners are fixed, and every file is of the time SECONDS.
 """
 import argparse
@@ -11,13 +12,12 @@ import hashlib
 import io
 import json
 import os
-import platform
 import tarfile
 import time
 
 USER = 10001  # kraken, in the image's /etc/passwd
 OWNED = "var/lib/kraken"  # what the user may write
-ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}
+ARCHITECTURES = {62: "amd64", 183: "arm64"}  # by e_machine in the ELF header
 
 
 class Layout:
@@ -56,15 +56,19 @@ def layer_of(root: str, seconds: int) -> bytes:
     return buffer.getvalue()
 
 
-def write_image(root: str, layout: Layout, tag: str, version: str, seconds: int) -> str:
-    """The manifest's digest."""
+def platform_of(root: str) -> dict[str, str]:
+    with open(os.path.join(root, "usr/bin/kraken"), "rb") as binary:
+        return {"architecture": ARCHITECTURES[int.from_bytes(binary.read(20)[18:], "little")], "os": "linux"}
+
+
+def add_image(root: str, layout: Layout, version: str, seconds: int) -> dict[str, object]:
+    """The manifest's descriptor."""
     tar = layer_of(root, seconds)
     layer = layout.add("application/vnd.oci.image.layer.v1.tar+gzip", gzip.compress(tar, 6, mtime=0))
     created = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(seconds))
     config = layout.add("application/vnd.oci.image.config.v1+json", json.dumps({
         "created": created,
-        "architecture": ARCHITECTURES.get(platform.machine(), platform.machine()),
-        "os": "linux",
+        **platform_of(root),
         "config": {
             "User": f"{USER}:{USER}",
             "Env": ["PATH=/usr/bin"],
@@ -79,8 +83,16 @@ def write_image(root: str, layout: Layout, tag: str, version: str, seconds: int)
         "history": [{"created": created, "created_by": "scripts/package image"}],
     }, sort_keys=True).encode())
     manifest_type = "application/vnd.oci.image.manifest.v1+json"
-    manifest = layout.add(manifest_type, json.dumps(
+    return layout.add(manifest_type, json.dumps(
         {"schemaVersion": 2, "mediaType": manifest_type, "config": config, "layers": [layer]}, sort_keys=True).encode())
+
+
+def write_image(roots: list[str], layout: Layout, tag: str, version: str, seconds: int) -> str:
+    """The digest that the tag names."""
+    images = [add_image(root, layout, version, seconds) | {"platform": platform_of(root)} for root in roots]
+    index_type = "application/vnd.oci.image.index.v1+json"
+    index = json.dumps({"schemaVersion": 2, "mediaType": index_type, "manifests": images}, sort_keys=True).encode()
+    manifest = images[0] if len(images) == 1 else layout.add(index_type, index)
     layout.write("oci-layout", {"imageLayoutVersion": "1.0.0"})
     layout.write("index.json", {"schemaVersion": 2, "manifests": [manifest | {"annotations": {"org.opencontainers.image.ref.name": tag}}]})
     return str(manifest["digest"])
@@ -88,7 +100,8 @@ def write_image(root: str, layout: Layout, tag: str, version: str, seconds: int)
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    for name in ("--root", "--to", "--tag", "--version"):
+    parser.add_argument("--root", required=True, action="append")
+    for name in ("--to", "--tag", "--version"):
         parser.add_argument(name, required=True)
     parser.add_argument("--seconds", type=int, required=True)
     words = parser.parse_args()

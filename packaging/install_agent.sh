@@ -3,6 +3,7 @@
 # Makes this host a Kraken agent: curl -fsSL http://NODE:5000/install | bash [-s -- --dry-run | --uninstall | --no-runtime]
 # Reads KRAKEN_TOKEN or AUTH_SECRET, VM_IP, VM_ID, CACHE_{SIZE,RESERVE}, AGENT_{REGISTRY,PEER,SERVER}_PORT and MIRROR_REGISTRIES.
 # The cluster supplies their defaults. MIRROR_REGISTRIES adds to the cluster's list.
+# KRAKEN_PACKAGE names a .deb file to use instead of the cluster's, for a host of another architecture.
 # The body is one group, which Bash parses whole before it runs any of it.
 # shellcheck shell=bash disable=SC2154 # the node fills in the cluster's settings
 {
@@ -48,19 +49,26 @@
       die "the join token does not match this cluster's CA"
   }
 
-  unpack_package() {
+  package_member() {
     local offset=8 name size
     # A .deb is an ar archive, whose members have a header of 60 bytes.
-    while read -r name _ _ _ _ size _ < <(tail -c +$((offset + 1)) "$work/kraken.deb" | head -c 60) && [[ $name != data.tar* ]]; do
+    while read -r name _ _ _ _ size _ < <(tail -c +$((offset + 1)) "$work/kraken.deb" | head -c 60) && [[ $name != "$1".tar* ]]; do
       offset=$((offset + 60 + size + size % 2))
     done
-    dd if="$work/kraken.deb" bs=1M iflag=skip_bytes,count_bytes skip=$((offset + 60)) count="$size" status=none | tar -xzp --no-overwrite-dir -C "$work"
+    dd if="$work/kraken.deb" bs=1M iflag=skip_bytes,count_bytes skip=$((offset + 60)) count="$size" status=none
+  }
+
+  check_architecture() {
+    local control host
+    host=$(uname -m | sed 's/x86_64/amd64/; s/aarch64/arm64/')
+    control=$(package_member control | tar -xzO ./control) || die "the package is not a .deb file from scripts/package"
+    grep -qx "Architecture: $host" <<<"$control" || die "the package is not for $host; set KRAKEN_PACKAGE to the path of kraken_VERSION_$host.deb"
   }
 
   remove_package() { if [ -e /usr/lib/kraken/version ]; then as_root /usr/share/kraken/setup purge; else apt_get purge kraken; fi; }
 
-  install_package() {
-    local registry from options=(install --reinstall --allow-downgrades --no-install-recommends "$work/kraken.deb")
+  download_package() {
+    local registry from
     echo "$ca" >"$work/ca.crt"
     for registry in "${registries[@]}" ''; do
       [ -n "$registry" ] || die "no node served the package with SHA-256 $sha256" 4
@@ -69,10 +77,16 @@
       curl -fsS --noproxy '*' --connect-timeout 5 --speed-time 30 -o "$work/kraken.deb" "${from[@]}" &&
         sha256sum --check --status <<<"$sha256  $work/kraken.deb" && break
     done
+  }
+
+  install_package() {
+    local options=(install --reinstall --allow-downgrades --no-install-recommends "$work/kraken.deb")
+    if [ -n "${KRAKEN_PACKAGE:-}" ]; then cp "$KRAKEN_PACKAGE" "$work/kraken.deb"; else download_package; fi
+    check_architecture
     if command -v apt-get >/dev/null; then
       apt_get "${options[@]}" 2>/dev/null || { apt_get update && apt_get "${options[@]}"; }
     else
-      unpack_package && as_root sh "$work/usr/share/kraken/setup" install
+      package_member data | tar -xzp --no-overwrite-dir -C "$work" && as_root sh "$work/usr/share/kraken/setup" install
     fi || die "the package was not installed"
     as_root rm -f /etc/kraken/.agent.started
     as_root tee /etc/kraken/.package <<<"$sha256" >/dev/null
@@ -125,6 +139,7 @@
 
   check_host
   check_token
+  [ -z "${KRAKEN_PACKAGE:-}" ] || sha256=$(sha256sum <"$KRAKEN_PACKAGE" | cut -c -64) || die "cannot read KRAKEN_PACKAGE"
   work=$(mktemp -d)
   trap 'rm -rf "$work"' EXIT
   cat >"$work/agent.yaml" <<END

@@ -15,22 +15,24 @@ namespace kraken::file {
 namespace {
 
 constexpr std::uint64_t kStepBytes = 4 << 20;
-constexpr std::size_t kPageBytes = 4096;
+constexpr std::size_t kPageBytesMin = 4096;
+
+std::size_t page_bytes() { return static_cast<std::size_t>(::getpagesize()); }
 
 /// mincore on a mapping that is never touched. REQUIRES: begin is a page's, bytes <= kStepBytes.
 bool resident(int fd, std::uint64_t begin, std::size_t bytes) {
-  std::array<unsigned char, kStepBytes / kPageBytes> pages;
+  std::array<unsigned char, kStepBytes / kPageBytesMin> pages;
   void* map = ::mmap(nullptr, bytes, PROT_READ, MAP_SHARED, fd, static_cast<off_t>(begin));
   if (map == MAP_FAILED) return false;
   const bool known = ::mincore(map, bytes, pages.data()) == 0;
   ::munmap(map, bytes);
-  const auto count = static_cast<std::ptrdiff_t>((bytes + kPageBytes - 1) / kPageBytes);
+  const auto count = static_cast<std::ptrdiff_t>((bytes + page_bytes() - 1) / page_bytes());
   return known && std::all_of(pages.begin(), pages.begin() + count, [](unsigned char page) { return (page & 1) != 0; });
 }
 
 bool all_resident(int fd, std::uint64_t offset, std::uint64_t length) {
   const std::uint64_t end = offset + length;
-  for (std::uint64_t at = offset - offset % kPageBytes; at < end; at += kStepBytes)
+  for (std::uint64_t at = offset - offset % page_bytes(); at < end; at += kStepBytes)
     if (!resident(fd, at, static_cast<std::size_t>(std::min(end - at, kStepBytes)))) return false;
   return true;
 }
@@ -62,7 +64,7 @@ bool has_pages(int fd, std::uint64_t offset, std::uint64_t length) {
   } found{};
   if (length == 0) return true;
   if (::syscall(kCachestat, fd, &range, &found, 0) != 0) return all_resident(fd, offset, length);
-  return found.cached == (offset + length - 1) / kPageBytes - offset / kPageBytes + 1;
+  return found.cached == (offset + length - 1) / page_bytes() - offset / page_bytes() + 1;
 }
 
 }  // namespace kraken::file
