@@ -62,6 +62,13 @@ void KnownPeers::prefer(const std::vector<PeerInfo>& peers) {
   }
 }
 
+bool KnownPeers::dials_own_zone() const {
+  return dialing_ > 0 && std::ranges::any_of(known_, [this](const auto& entry) {
+           return entry.second.dialing && entry.second.failures == 0 && !entry.second.info.origin &&
+                  !are_apart(self_, entry.first);
+         });
+}
+
 std::vector<PeerInfo> KnownPeers::choose(MonotonicTime now, const Options& options, std::size_t count, bool lonely,
                                          Rng& rng) {
   std::vector<Known*> candidates;

@@ -41,6 +41,8 @@ class KnownPeers {
   /// The node that failed longest ago, whatever its pause; none while one is connected or being dialled.
   std::optional<PeerInfo> choose_node();
   bool knows_node() const;
+  /// Whether an agent that is not in another zone is being dialled.
+  bool dials_own_zone() const;
   /// REQUIRES: none is connected.
   void forget_nodes();
   /// Agents that were last reported as incomplete.

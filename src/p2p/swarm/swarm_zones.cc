@@ -26,14 +26,16 @@ std::array<std::uint16_t, 64> claims_of(const PeerId& id) {
 std::uint64_t Swarm::own_imports() const {
   const auto own = claims_of(self_);
   std::uint64_t classes = ~std::uint64_t{0};
+  bool has_neighbour = false;
   for (std::size_t at = 0; at < connections_.size(); ++at) {
     const Connection& other = connections_[at];
     if (other.is_far || other.origin || !other.trusted()) continue;
+    has_neighbour = true;
     const auto theirs = claims_of(other.peer_id);
     for (std::size_t i = 0; i < own.size(); ++i)
       if (theirs[i] > own[i]) classes &= ~(std::uint64_t{1} << i);
   }
-  return classes;
+  return !has_neighbour && peers_.dials_own_zone() ? 0 : classes;
 }
 
 Bitfield Swarm::importable(MonotonicTime now, const Connection& far) {
