@@ -9,7 +9,6 @@ namespace {
 
 constexpr std::size_t kSwarmEstablished = 100;  // complete agents from which on ours need no holder
 constexpr std::size_t kPeersFew = 4;
-constexpr std::size_t kSmallSwarm = 8;
 constexpr std::size_t kHolderServes = 4;  // agents that are sent to a holder before the next one's turn
 constexpr Duration kRepeatedAfter = std::chrono::milliseconds(150);
 constexpr Duration kHolderTurn = std::chrono::seconds(2);
@@ -21,7 +20,7 @@ void choose_holders(std::vector<PeerInfo>& holders, const Handout& handout) {
   if (handout.complete_known >= kSwarmEstablished && handout.peers_known >= kPeersFew &&
       handout.asker_age < kRepeatedAfter) {
     holders.clear();
-  } else if (holders.size() > 1 && handout.peers_known >= kSmallSwarm) {
+  } else if (holders.size() > 1 && handout.peers_known >= kPeersFew) {
     const auto turn = static_cast<std::size_t>(std::max<std::int64_t>(handout.asker_age / kHolderTurn, 0)) +
                       handout.peers_known / kHolderServes;
     std::swap(holders[0], holders[turn % holders.size()]);

@@ -16,12 +16,12 @@ PeerInfo holder(std::uint8_t number) {
 TEST(HandoutForOurs, AFleetIsSpreadOverAllHoldersAndAFewAgentsGetThemAll) {
   const std::vector<PeerInfo> holders{holder(1), holder(2), holder(3)};
   std::map<std::uint16_t, int> sent_to;
-  for (std::size_t before = 0; before < 368; ++before) {
+  for (std::size_t before = 0; before < 364; ++before) {
     Handout handout;
     handout.peers_known = before;
     const auto peers = peers_for_ours(handout, holders);
-    ASSERT_EQ(peers.size(), before < 8 ? 3U : 1U);
-    if (before >= 8) ++sent_to[peers[0].port];
+    ASSERT_EQ(peers.size(), before < 4 ? 3U : 1U);
+    if (before >= 4) ++sent_to[peers[0].port];
   }
   EXPECT_EQ(sent_to, (std::map<std::uint16_t, int>{{1, 120}, {2, 120}, {3, 120}}));
 }
