@@ -170,6 +170,6 @@ def test_every_kind_of_row_and_setting_is_classified() -> None:
     classified = {name for row in tables.splitlines() if row.startswith("|") for name in re.findall(r"`([^`]+)`", row.split("|")[1])}
     keys = set(re.findall(r"^std::string (\w+)\(", (ROOT / "src/metadata/state/keys.h").read_text(), re.MULTILINE))
     sources = [path.with_suffix(".h").read_text() + path.read_text() for path in (ROOT / "src").rglob("*.cc") if path.with_suffix(".h").exists()]
-    users = [text for text in sources if re.search(r"put_setting\(|PutSetting|SharedRows|class Directory|struct Directory", text)]
-    prefixes = {prefix for text in users for prefix in re.findall(r'constexpr [^=;]+ = "([a-z_]+/)', text)} - {"application/", "text/"}
+    users = [text for text in sources if re.search(r"put_setting\(|PutSetting|SharedRows|PolicyRows|class Directory|struct Directory", text)]
+    prefixes = {prefix for text in users for prefix in re.findall(r'(?:constexpr|inline const) [^=;]+ = "([a-z_]+/)', text)} - {"application/", "text/"}
     assert {key for key in keys if not key.endswith("_after")} - {"setting"} | prefixes == classified

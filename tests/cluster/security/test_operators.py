@@ -55,7 +55,7 @@ def test_commands_report_only_what_is_true(site: Site) -> None:
     for command, reason in (
         ("revoke user:bob push shared/**", "push is still allowed"),
         ("user add alice", "access.htpasswd"),
-        ("grant user:bob admin shared/**", "no effect"),
+        ("grant user:bob admin shared/*", "grant admin on 'PREFIX/**'"),
         (f"cert revoke {site.ca}", "root CA"),
     ):
         done = site.cli(*command.split(), stdin="secret\n")
