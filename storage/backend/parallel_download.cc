@@ -61,8 +61,9 @@ class RangeWindow : public std::enable_shared_from_this<RangeWindow> {
       // The stream does not wait for a range: the service may serve one connection at a time.
       if (stream_ && !std::exchange(range.has_ended, true)) plan_.failed();
       if (range.has_ended) {
+        const bool is_whole = used == range.length;
         ranges_.pop_front();
-        if (used == range.length) add_ranges();
+        if (is_whole) add_ranges();
       } else {
         KR_CO_CHECK(co_await range.changed.wait(range.changed.version(), std::chrono::hours(1)));
       }
