@@ -11,8 +11,7 @@ using Of = HashRequest::Of;
 constexpr std::size_t kWatchesMax = 4096;
 constexpr Duration kUnreadMax = 5s;
 constexpr int kSearchesMax = 8;  // in a row, without a new hash
-// A poll first gathers hashes for this long, so that a node answers at most 10,000 a second.
-// Hashes are gathered for longer the more hosts wait for them.
+// A poll first gathers hashes, for longer the more hosts wait, so that a node answers at most 10,000 a second.
 constexpr Duration kGatherPerFirstPoll = 2ms;
 constexpr Duration kGatherUsual = 25ms;
 constexpr Duration kGatherPerPoll = 100us;
