@@ -76,7 +76,7 @@ class Upstream:
         self.blob_reads = 0
         self.bytes_sent = 0
         self.resumed_at: list[int] = []  # where open-ended ranges began
-        self.second_halves = threading.Event()  # while it is clear, responses without a range stop in the middle
+        self.second_halves = threading.Event()  # while it is clear, responses of over 1000 bytes stop in the middle of the blob
         self.second_halves.set()
         upstream = self
 
@@ -152,12 +152,13 @@ class Upstream:
         kind = "application/octet-stream" if is_blob else OCI_MANIFEST
         self.blob_reads += 1 if is_blob and with_body else 0
         headers = {"Content-Type": kind, "Docker-Content-Digest": digest}
+        first, middle = 0, len(content) / 2
         if ranged := re.fullmatch(r"bytes=(\d+)-(\d*)", exchange.headers.get("Range", "") if is_blob and not fault else ""):
             first, last = int(ranged[1]), int(ranged[2] or len(content) - 1)
             self.resumed_at += [] if ranged[2] else [first]
             headers["Content-Range"] = f"bytes {first}-{last}/{len(content)}"
             content = content[first : last + 1]
-        return self.reply(exchange, 206 if ranged else 200, content, headers, with_body, 1000 if fault == "slow" else self.rate, fault == "cut")
+        return self.reply(exchange, 206 if ranged else 200, content, headers, with_body, 1000 if fault == "slow" else self.rate, fault == "cut", middle - first)
 
     def reply(
         self,
@@ -168,6 +169,7 @@ class Upstream:
         with_body: bool,
         rate: int | None = None,
         is_cut: bool = False,
+        second_half_at: float = float("inf"),
     ) -> None:
         exchange.send_response(status)
         for name, value in headers.items():
@@ -180,7 +182,7 @@ class Upstream:
         step = max(1, rate // 20) if rate else 1 << 20
         try:
             for at in range(0, end, step):
-                if status == 200 and at >= end / 2:
+                if at >= second_half_at and end > 1000:
                     self.second_halves.wait()
                 exchange.wfile.write(body[at : min(at + step, end)])
                 self.bytes_sent += min(step, end - at)
