@@ -16,7 +16,8 @@ def output(*command):
 
 def test_arm64_and_amd64_hosts_exchange_images(kraken, build, tmp_path):
     output(ROOT / "scripts/package", "--arm64", "--build", build, "--to", tmp_path)
-    (deb,), (rpm,), (image,) = (tmp_path.glob(pattern) for pattern in ("arm64/kraken_*.deb", "arm64/*.rpm", "*.oci"))
+    (deb,), (rpm,) = tmp_path.glob("arm64/kraken_*.deb"), tmp_path.glob("arm64/*.rpm")
+    (image,) = set(tmp_path.glob("*.oci")) - set(tmp_path.glob("*-amd64.oci"))
     assert output("dpkg-deb", "--field", deb, "Architecture") == "arm64"
     assert output("rpm", "--query", "--queryformat", "%{ARCH}", "--package", rpm) == "aarch64"
     for platform in ("amd64", "arm64"):
@@ -26,8 +27,9 @@ def test_arm64_and_amd64_hosts_exchange_images(kraken, build, tmp_path):
     assert output(tmp_path / "amd64-root/usr/bin/kraken", "version") == output(kraken, "version")
     output("dpkg-deb", "--extract", deb, tmp_path / "deb")
 
-    # Two nodes, so that every commit needs the emulated one.
-    with Production(kraken, nodes=2, agents=2) as cluster:
+    # Two nodes, so that every commit needs the emulated one. Without a limit, a native node is done before an emulated peer has connected.
+    limit = "scheduler: {conn: {bandwidth: {enable: true, ingress_bits_per_sec: 40000000, egress_bits_per_sec: 1000000000}}}\n"
+    with Production(kraken, nodes=2, agents=2, agent_yaml=limit) as cluster:
         for process, installation in ((cluster.nodes[1], "deb"), (cluster.agents[1], "arm64-root")):
             process.prefix = ["qemu-aarch64", "-cpu", "neoverse-n1", "-L", f"{tmp_path}/arm64-root"]
             process.binary = f"{tmp_path}/{installation}/usr/bin/kraken"
