@@ -140,17 +140,17 @@ net::Task<> Service::measure() {
 
 net::Task<> Service::keep_up() {
   constexpr int kIdleFactor = 500;  // a large cluster is measured less often
-  for (MonotonicTime measure_at{}, settle_at{};;) {
+  for (MonotonicTime measure_at{};;) {
     KR_CO_CHECK(co_await net::sleep_for(5s));
     Result<> done = co_await tidy();
     const MonotonicTime began = system_clock().monotonic();
     if (done && began >= measure_at && deps.metadata.knows(kClusterVersion)) {
+      // Soon, because the manifest may have gone to another node, and a deleted image's blobs look like a failed push.
+      const Result<> settled = co_await quotas.settle_all();
       done = co_await measure();
-      measure_at = began + std::min<Duration>(kIdleFactor * (system_clock().monotonic() - began), 1min);
-    }
-    if (done && began >= settle_at) {
-      done = co_await quotas.settle_all();
-      settle_at = system_clock().monotonic() + 5min;
+      if (done) done = settled;
+      const MonotonicTime ended = system_clock().monotonic();
+      measure_at = ended + std::min<Duration>(kIdleFactor * (ended - began), 1min);
     }
     if (!done) log::debug("teams.upkeep_failed", "error=\"{}\"", done.error().detail);
   }
