@@ -12,6 +12,8 @@ namespace {
 constexpr std::size_t kKnownMax = 512;
 /// Where pauses are turned off, a peer still is not dialled twice in a moment.
 constexpr Duration kRetry = 100ms;
+/// By then a fleet has filled this host's connections, and a small layer is complete.
+constexpr Duration kFurtherHoldersAfter = 50ms;
 
 }  // namespace
 
@@ -34,6 +36,7 @@ Turn KnownPeers::turn(const Options& options) const {
 
 bool KnownPeers::learn(MonotonicTime now, const std::vector<PeerInfo>& peers) {
   bool news = false;
+  bool has_holder = false;
   if (known_.size() + peers.size() > kKnownMax)
     std::erase_if(known_, [&](const auto& entry) {
       return !entry.second.dialing && !entry.second.connected && entry.second.not_before <= now;
@@ -48,6 +51,8 @@ bool KnownPeers::learn(MonotonicTime now, const std::vector<PeerInfo>& peers) {
     const bool is_complete = peer.complete || (known.connected && known.info.complete);
     known.info = peer;
     known.info.complete = is_complete;
+    if (peer.origin && peer.complete && std::exchange(has_holder, true) && added)
+      known.first_dial = now + kFurtherHoldersAfter;
     news |= added;
   }
   return news;
@@ -73,7 +78,7 @@ std::vector<PeerInfo> KnownPeers::choose(MonotonicTime now, const Options& optio
                                          Rng& rng) {
   std::vector<Known*> candidates;
   for (auto& [id, known] : known_) {
-    if (known.dialing || known.connected || banned(id)) continue;
+    if (known.dialing || known.connected || now < known.first_dial || banned(id)) continue;
     if (known.not_before <= now || (lonely && known.paused_at + options.lonely_pause <= now))
       candidates.push_back(&known);
   }

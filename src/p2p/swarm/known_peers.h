@@ -36,7 +36,7 @@ class KnownPeers {
   /// Adds agents that are dialled before others.
   void prefer(const std::vector<PeerInfo>& peers);
   /// Up to `count` that may be dialled now, by chance; they count as being dialled from now on. `lonely`: nobody useful
-  /// is connected, so those that failed are tried again sooner, and complete agents first.
+  /// is connected, so those that failed are tried again sooner.
   std::vector<PeerInfo> choose(MonotonicTime now, const Options& options, std::size_t count, bool lonely, Rng& rng);
   /// The node that failed longest ago, whatever its pause; none while one is connected or being dialled.
   std::optional<PeerInfo> choose_node();
@@ -74,6 +74,7 @@ class KnownPeers {
     std::uint32_t failures = 0;
     MonotonicTime paused_at{};
     MonotonicTime not_before{};
+    MonotonicTime first_dial{};
   };
   void prefer_own_zone(std::vector<Known*>& candidates, const Options& options) const;
   PeerInfo begin_dial(Known& known);
