@@ -152,6 +152,7 @@ void BackgroundJobs::make_repair() {
   options.bytes_per_second = config_.repair.bytes_per_second;
   options.records_per_second = config_.repair.records_per_second;
   options.interval = config_.repair.interval;
+  options.evicts_idle_blobs = !config_.blobs.eviction.disabled && config_.blobs.eviction.idle > Duration::zero();
   repair = std::make_unique<tasks::Repair>(
       options, *metadata_.client, *storage_.blobs, runtime_.loops->next(),
       [this](kv::ShardId shard, std::uint64_t epoch) { return report_satisfied(shard, epoch); });

@@ -112,9 +112,9 @@ net::Task<void> Repair::Impl::probe_one(std::string label, std::shared_ptr<net::
   const auto seen = co_await look_at(label);
   heard(label, seen ? std::optional(seen->store) : std::nullopt);
   if (seen && seen->evicts) {
-    evicting.insert(label);
+    evicting.full.insert(label);
   } else {
-    evicting.erase(label);
+    evicting.full.erase(label);
   }
   asked->count_down();
   co_return Result<>();

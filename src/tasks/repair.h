@@ -40,6 +40,7 @@ struct RepairOptions {
   std::uint32_t queue_max = 8192;                     // records of one shard that wait for work; the rest at the next walk
   std::uint32_t events_max = 20'000;
   Duration events_kept = std::chrono::hours(1);
+  bool evicts_idle_blobs = false;
 };
 
 /// One copy made, or let go of.

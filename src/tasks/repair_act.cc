@@ -106,6 +106,9 @@ net::Task<void> Repair::Impl::act_now(Digest digest) {
       if (!left) failed = std::move(left).error().within(holder.label);
     }
     if (failed) co_return std::unexpected(*std::move(failed));
+    // Only a holder that is no owner can need another step. The next walk confirms the result.
+    const auto is_owner = [&](const metadata::Holder& holder) { return std::ranges::find(owners, holder.label) != owners.end(); };
+    if (std::ranges::all_of(row.holders, is_owner)) co_return Result<>();
   }
   co_return fail(Code::kUnavailable, "blob {}: its record kept changing", digest.str());
 }

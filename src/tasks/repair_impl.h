@@ -107,7 +107,7 @@ struct Repair::Impl : std::enable_shared_from_this<Impl> {
   std::map<ShardId, std::shared_ptr<Led>> led;
   std::map<std::string, std::optional<StoreId>> stores;  // label -> what it last answered with; none: it does not answer
   std::map<std::string, StoreId> last_stores;            // the same, kept while it does not answer
-  blobs::Evicting evicting;
+  blobs::Evicting evicting{.full = {}, .idle_blobs = options.evicts_idle_blobs};
   std::set<std::string> strangers;                       // labels out of the ring that records name
   std::set<StoreId> found_gone;  // since the last probe
   std::set<Digest> lost_from_images;  // a manifest referenced them when their loss was found

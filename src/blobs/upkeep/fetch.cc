@@ -35,7 +35,8 @@ net::Task<void> Replicas::ensure_local_now(Digest digest) {
     KR_CO_TRY(auto found, co_await metadata_.get_blob(digest));
     if (!found.readable()) co_return fail(Code::kNotFound, "blob {} not found", digest.str());
     std::shared_ptr<blob::Upload> fetched;
-    auto local = co_await check_local(digest);
+    Result<> local = fail(Code::kNotFound, "");
+    if (store_.has(digest)) local = co_await check_local(digest);
     if (!local && local.error().code != Code::kNotFound && local.error().code != Code::kCorrupt) co_return local;
     if (!local) {
       auto downloaded = co_await download(digest, *found.row);

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "src/blobs/upkeep/evictable.h"
+
 namespace kraken::blobs {
 namespace {
 
@@ -16,6 +18,14 @@ void add(std::vector<std::string>& labels, const std::string& label) {
 const std::string* label_of(const LiveStores& live, const StoreId& store) {
   const auto found = std::ranges::find_if(live, [&](const auto& entry) { return entry.second == store; });
   return found == live.end() ? nullptr : &found->first;
+}
+
+/// Nothing but idle eviction explains a missing copy: no holder is damaged, replaced or surplus.
+bool may_have_been_idle(const BlobRow& row, const std::vector<std::string>& owners, const LiveStores& live) {
+  return row.has_durable_backend() && row.size > kSmallBlobBytes && std::ranges::all_of(row.holders, [&](const Holder& holder) {
+           const std::string* const at = label_of(live, holder.store);
+           return !holder.suspect && at != nullptr && std::ranges::find(owners, *at) != owners.end();
+         });
 }
 
 }  // namespace
@@ -37,7 +47,7 @@ Plan plan(const BlobRow& row, const std::vector<std::string>& owners,
     const Holder* const holder = row.holder(now->second);
     if (holder != nullptr && !holder->suspect) {
       ++owners_good;
-    } else if (!(row.has_durable_backend() || row.is_cached()) || !evicting.contains(owner)) {
+    } else if (!(row.has_durable_backend() || row.is_cached()) || !evicting.full.contains(owner)) {
       plan.copy.push_back(owner);
     }
   }
@@ -73,6 +83,7 @@ Plan plan(const BlobRow& row, const std::vector<std::string>& owners,
   }
   // Evicted everywhere: whoever wants it next gets it from the backend.
   if (plan.good == 0 && row.has_durable_backend()) plan.copy.clear();
+  if (evicting.idle_blobs && may_have_been_idle(row, owners, live)) plan.copy.clear();
   return plan;
 }
 

@@ -34,8 +34,11 @@ struct Plan {
   bool satisfied() const { return idle() && waits_for.empty(); }
 };
 
-/// Labels whose disks are so full that blobs leave them which a durable backend has.
-using Evicting = std::set<std::string, std::less<>>;
+/// Repair does not bring back what eviction removes.
+struct Evicting {
+  std::set<std::string, std::less<>> full;  // labels whose disks are above the threshold
+  bool idle_blobs = false;                  // every node evicts what it has not read for a while
+};
 
 /// `owners`: the digest's, best first. `in_ring`: whether a label is in the adopted ring.
 Plan plan(const metadata::state::BlobRow& row, const std::vector<std::string>& owners,

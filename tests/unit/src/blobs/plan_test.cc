@@ -72,12 +72,32 @@ TEST(Plan, ANodeWhoseDiskIsFullGetsNoCopyOfWhatADurableBackendHas) {
   row.holders = {{.store = store(1), .label = "a"}};
   const LiveStores live{{"a", store(1)}, {"b", store(2)}, {"c", store(3)}};
   const auto in_ring = [](const std::string&) { return true; };
-  EXPECT_EQ(plan(row, kAbc, in_ring, live, {"b"}).copy, (std::vector<std::string>{"b", "c"})) << "no backend has it";
+  EXPECT_EQ(plan(row, kAbc, in_ring, live, {.full = {"b"}}).copy, (std::vector<std::string>{"b", "c"})) << "no backend has it";
   row.backends = {"~redis"};
-  EXPECT_EQ(plan(row, kAbc, in_ring, live, {"b"}).copy, (std::vector<std::string>{"b", "c"})) << "one may lose it";
+  EXPECT_EQ(plan(row, kAbc, in_ring, live, {.full = {"b"}}).copy, (std::vector<std::string>{"b", "c"})) << "one may lose it";
   row.backends = {"s3"};
-  EXPECT_EQ(plan(row, kAbc, in_ring, live, {"b"}).copy, std::vector<std::string>{"c"});
-  EXPECT_TRUE(plan(row, kAbc, in_ring, live, {"b", "c"}).satisfied());
+  EXPECT_EQ(plan(row, kAbc, in_ring, live, {.full = {"b"}}).copy, std::vector<std::string>{"c"});
+  EXPECT_TRUE(plan(row, kAbc, in_ring, live, {.full = {"b", "c"}}).satisfied());
+}
+
+TEST(Plan, ACopyThatWasEvictedAsIdleIsNotBroughtBack) {
+  BlobRow row;
+  row.state = BlobState::kLive;
+  row.size = 1 << 20;
+  row.backends = {"s3"};
+  row.holders = {{.store = store(1), .label = "a"}, {.store = store(2), .label = "b"}};
+  const auto copies = [&](const std::function<void(BlobRow&)>& change) {
+    BlobRow changed = row;
+    change(changed);
+    const LiveStores live{{"a", store(1)}, {"b", store(2)}, {"c", store(3)}, {"d", store(4)}};
+    return plan(changed, kAbc, [](const std::string&) { return true; }, live, {.full = {}, .idle_blobs = true}).copy.size();
+  };
+  EXPECT_EQ(copies([](BlobRow&) {}), 0U);
+  EXPECT_EQ(copies([](BlobRow& blob) { blob.size = 100; }), 1U) << "small blobs are not evicted";
+  EXPECT_EQ(copies([](BlobRow& blob) { blob.backends.clear(); }), 1U);
+  EXPECT_EQ(copies([](BlobRow& blob) { blob.holders[1].suspect = true; }), 2U);
+  EXPECT_EQ(copies([](BlobRow& blob) { blob.holders[1].store = store(9); }), 2U) << "b was replaced";
+  EXPECT_EQ(copies([](BlobRow& blob) { blob.holders[1] = {.store = store(4), .label = "d"}; }), 2U) << "the ring changed";
 }
 
 TEST(Plan, Table) {
