@@ -14,6 +14,7 @@ namespace {
 
 constexpr std::size_t kInboxBytes = 4096;
 constexpr std::size_t kWakeBytesMax = 32 * 1024;
+constexpr std::size_t kTlsRecordBytes = 16 * 1024;
 constexpr Duration kProgressEvery = std::chrono::milliseconds(20);
 // A peer that reads more slowly than this is disconnected.
 constexpr std::uint64_t kWriteBytesMin = 1 << 20;
@@ -45,9 +46,9 @@ void Wire::close() {
   other_loop_->post(std::move(close_socket));
 }
 
-/// Saves a wake-up for every packet. Not with TLS, which may have buffered some of those bytes already.
+/// Saves a wake-up for every packet.
 void Wire::wake_at(std::size_t bytes) {
-  if (stream_.has_tls() || std::exchange(wake_bytes_, bytes) == bytes) return;
+  if (std::exchange(wake_bytes_, bytes) == bytes) return;
   boost::system::error_code ignored;  // the read reports it
   stream_.socket().set_option(net::Socket::receive_low_watermark(static_cast<int>(bytes)), ignored);
 }
@@ -89,8 +90,11 @@ net::Task<std::size_t> Wire::read_for_a_moment(std::span<char> into) {
   std::size_t filled = 0;
   int reads = 0;
   do {
+    const std::size_t missing = into.size() - filled;
+    // TLS may have buffered most of a record, and returns nothing until it has all of it.
+    const std::size_t expected = stream_.has_tls() ? missing - std::min(missing - 1, kTlsRecordBytes) : missing;
     // On a fast link the bytes are there already.
-    wake_at(std::min(into.size() - filled, ++reads > 2 ? kWakeBytesMax : wake_bytes_));
+    wake_at(std::min(expected, ++reads > 2 || stream_.has_tls() ? kWakeBytesMax : wake_bytes_));
     KR_CO_TRY(const auto count, co_await net::read_some(stream_, into.subspan(filled)));
     filled += count;
   } while (filled < into.size() && system_clock().monotonic() < until);
