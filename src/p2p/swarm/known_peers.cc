@@ -12,7 +12,8 @@ namespace {
 constexpr std::size_t kKnownMax = 512;
 /// Where pauses are turned off, a peer still is not dialled twice in a moment.
 constexpr Duration kRetry = 100ms;
-/// By then a fleet has filled this host's connections, and a small layer is complete.
+/// A swarm's first agents cannot know whether a fleet follows, so they begin with one holder.
+constexpr std::ptrdiff_t kFirstAgents = 4;
 constexpr Duration kFurtherHoldersAfter = 50ms;
 
 }  // namespace
@@ -36,6 +37,7 @@ Turn KnownPeers::turn(const Options& options) const {
 
 bool KnownPeers::learn(MonotonicTime now, const std::vector<PeerInfo>& peers) {
   bool news = false;
+  const bool is_among_first = std::ranges::count(peers, false, &PeerInfo::origin) < kFirstAgents;
   bool has_holder = false;
   if (known_.size() + peers.size() > kKnownMax)
     std::erase_if(known_, [&](const auto& entry) {
@@ -51,7 +53,7 @@ bool KnownPeers::learn(MonotonicTime now, const std::vector<PeerInfo>& peers) {
     const bool is_complete = peer.complete || (known.connected && known.info.complete);
     known.info = peer;
     known.info.complete = is_complete;
-    if (peer.origin && peer.complete && std::exchange(has_holder, true) && added)
+    if (is_among_first && peer.origin && peer.complete && std::exchange(has_holder, true) && added)
       known.first_dial = now + kFurtherHoldersAfter;
     news |= added;
   }

@@ -10,6 +10,7 @@ namespace kraken::p2p::swarm {
 namespace {
 
 constexpr Duration kTick = 100ms;
+constexpr Duration kYieldingPace = 500ms;  // between the requests of a later layer; its client must not time out
 /// A second connection dialled by the same side replaces one that has been silent for so long.
 constexpr Duration kStale = 10s;
 
@@ -434,6 +435,7 @@ void Swarm::set_queued_ahead(MonotonicTime now, std::uint32_t requests) {
 void Swarm::ask_all(MonotonicTime now) {
   if (verified_ || choice_.open_count() == 0 || connections_.empty()) return;
   if (has_met_origin_ && !is_background_) accept_offers(now);
+  if (yields_ && !choice_.is_in_fleet() && now < requested_at_ + kYieldingPace) return;
   const bool takes_one = is_background_ || yields_;
   // Where other agents are connected, origins get their share of the requests in all, not each: what an agent can give,
   // an origin need not send twice (the bar: 1.5 copies for three agents at once).
@@ -497,6 +499,7 @@ void Swarm::request(MonotonicTime now, ConnectionId id, Connection& connection, 
   choice_.set_open(piece, false);
   if (connection.asked == 0) connection.paid = now;
   connection.add_request(now, piece);
+  requested_at_ = now;
   actions_.emplace_back(SendRequest{id, piece});
 }
 

@@ -273,6 +273,7 @@ class Swarm {
   bool has_stalled_ = false;
   std::optional<MonotonicTime> abstains_since_;  // from importing its neighbours' pieces; reset by every piece
   bool imports_for_others_ = false;
+  MonotonicTime requested_at_{};
   AnnounceTimer announces_;
   bool started_ = false;
   MonotonicTime next_tick_{};

@@ -112,6 +112,34 @@ TEST(Swarm, AsksOneRequestOfEachOfManyAndMoreOfFew) {
   }
 }
 
+TEST(Swarm, FurtherHoldersAreDialledOnlyIfNoFleetHasArrived) {
+  for (const std::uint8_t arrivals : {std::uint8_t{0}, std::uint8_t{8}}) {
+    Fixture f("....");
+    f.swarm.handout(f.now, {info(1, true, true), info(2, true, true), info(3, true, true)}, 3s);
+    EXPECT_EQ(told(f.swarm), Told{"dial 1"});
+    for (std::uint8_t i = 10; i < 10 + arrivals; ++i) f.connect(i, "....", false, false);
+    f.swarm.tick(f.now + 100ms);
+    EXPECT_EQ(count_of(told(f.swarm), "dial"), arrivals == 0 ? 2U : 0U);
+  }
+}
+
+TEST(Swarm, ALaterLayerTricklesWhileEarlierOnesFillTheLink) {
+  Fixture f(std::string(64, '.'));
+  f.swarm.handout(f.now, {}, 3s);
+  f.swarm.set_queued_ahead(f.now, 4);
+  f.connect(1, std::string(64, '#'));
+  for (int round = 0; round < 3; ++round) {
+    const auto asked = asked_of(told(f.swarm), 1);
+    ASSERT_EQ(asked.size(), 1U);
+    f.deliver(1, *asked.begin());
+    f.swarm.tick(f.now += 400ms);
+    EXPECT_EQ(count_of(told(f.swarm), "?"), 0U);
+    f.swarm.tick(f.now += 100ms);
+  }
+  f.swarm.set_queued_ahead(f.now, 3);
+  EXPECT_GE(asked_of(told(f.swarm), 1).size(), 5U);
+}
+
 /// Connection 1 is to an origin, 2 to an agent that has nothing, and `others` more are known to fetch. What the origin was asked for.
 std::set<std::uint32_t> join_swarm(Fixture& f, std::uint8_t others) {
   std::vector<PeerInfo> peers;
