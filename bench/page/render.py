@@ -42,6 +42,8 @@ def figure_cells(label: str, row: Row) -> list[str]:
     result = number(row["value"], row["bar"]) + UNITS.get(row["unit"], f" {row['unit']}".replace(" x ", "× "))
     if number(row["min"]) != number(row["max"]):
         result += f" ({number(row['min'])}–{number(row['max'])})"
+    if row["peer"] == "released" and not is_miss(row):  # a regression check, which matters to a user only if it fails
+        return [label, result, "", "", name]
     ratio = "" if row["ratio"] is None else f"{number(row['ratio'], row['bar'])}× {row['peer']}"
     return [label, result, ratio, target_of(row) + (", **miss**" if is_miss(row) else ""), name]
 

@@ -12,7 +12,7 @@ from pathlib import Path
 from bench.clients import REGISTRY_PORT
 from bench.clusters import PLAIN_HTTP, start_in
 from bench.context import Context
-from bench.figure import Figure
+from bench.figure import Figure, versus_release
 from bench.fleet import cold, image
 from bench.fleet.links import Links, inside
 from bench.fleet.threads import seconds_by_thread, system_calls
@@ -62,6 +62,8 @@ class Scenario:
 
 
 SCENARIOS = (
+    Scenario("16_tls", 16, 15, image.LAYERS, {"last": 1.15, "copies": 3.5}, is_secure=True),
+    Scenario("cold_tls", 16, 15, image.LAYERS, {"last": 1.3, "copies": 4}, is_secure=True, store="upstream"),
     Scenario("16", 16, 30, image.LAYERS, {"last": 1.15, "copies": 3.5, "ingress": 1.05, "requests": 20}),
     Scenario("64", 64, 7, image.LAYERS, {"last": 1.15, "copies": 4, "ingress": 1.05}),
     *(Scenario(f"cold_{store}", 16, 30, image.LAYERS, {"last": 1.3, "copies": 4, "between_nodes": 2.5, "from_store": 1.05}, store=store) for store in ("upstream", "bucket")),
@@ -217,7 +219,7 @@ def cpu(context: Context) -> Iterator[Figure]:
     for name, is_secure in (("plain", False), ("encrypted", True)):
         scenario = Scenario("", 4, 0, image.LAYERS, {}, is_secure=is_secure)
         ours, theirs = ([run["agent_cpu"] for run in measure(context, scenario, binary, context.runs)] for binary in context.binaries())
-        yield Figure(f"fleet/agent_cpu_{name}", "s/GB", ours, theirs, peer="released", target=0.7, at_most=True)
+        yield versus_release(f"fleet/agent_cpu_{name}", "s/GB", (ours, theirs), at_most=True)
 
 
 def lazy(context: Context) -> Iterator[Figure]:

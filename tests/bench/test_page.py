@@ -2,7 +2,7 @@
 
 import pytest
 
-from bench.figure import Figure
+from bench.figure import Figure, versus_release
 from bench.page.render import BEGIN, END, replace_results
 from bench.page.subjects import FLEETS
 from bench.report import json_row
@@ -35,6 +35,14 @@ def test_every_miss_is_marked_and_none_is_rounded_away():
     assert "| 1.1 (≤ 1.15) | 3 | **92, miss** (≤ 80) | `fleet/64` |" in page
     assert "| `fleet/64_unlisted` | 2.003× |  | ≤ 2, **miss** |" in page
     assert "| `push` | **not measured** |" in page
+
+
+def test_the_last_release_is_mentioned_only_for_a_regression():
+    def page(seconds):
+        return replace_results(PAGE, rows("fleet/cpu", versus_release("fleet/agent_cpu_plain", "s/GB", ([seconds], [2]), at_most=True)))
+
+    assert "| 2 s/GB |  |  |" in page(2)
+    assert "| 3 s/GB | 1.5× released | ≤ 1.11×, **miss** |" in page(3)
 
 
 @pytest.mark.parametrize(
