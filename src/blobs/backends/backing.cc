@@ -109,8 +109,10 @@ net::Task<Left> leave_to_backend(const backend::Backends& backends, metadata::Cl
   const metadata::BlobRow& row = *found.row;
   const bool is_atomic = metadata.supports(state::Evict::kWire);
   KR_CO_TRY(const auto users, co_await metadata.get_users(digest));
-  if (users.size() >= (is_atomic ? state::kBlobUsersMax : state::kMembersShown))
+  if (users.size() >= (is_atomic ? state::kBlobUsersMax : state::kMembersShown)) {
+    log::warn("blobs.not_evicted", "digest={} error=\"{} or more repositories use it\"", digest.str(), users.size());
     co_return must_stay(digest, "too many repositories use it");
+  }
 
   KR_CO_TRY(auto required, required_backends(backends, digest, row, users));
   for (const std::string& name : required) {
