@@ -62,6 +62,8 @@ def test_pulls_use_the_swarm_and_fall_back(sandbox, deb):
         sandbox.run(beside_agent(pull(runtime, "swarm")))
         assert received() - count > 2 << 20
     sandbox.run(beside_agent("kraken pull localhost/library/docker:swarm --load podman; podman image exists library/docker:swarm"))
+    sandbox.run(f"docker save -o saved.tar docker:swarm; docker rmi docker:swarm; KRAKEN_CERT=state/pki/admin kraken push saved.tar {node}/library/docker:saved")
+    sandbox.run(beside_agent(pull("docker", "saved")))
 
     for tag, fault in (("unknown", "is-active"), ("frozen", "kill --signal STOP"), ("stopped", "stop")):
         push(tag, "hub", f"{HUB}:443")
