@@ -20,7 +20,7 @@ const std::string* label_of(const LiveStores& live, const StoreId& store) {
   return found == live.end() ? nullptr : &found->first;
 }
 
-/// Nothing but idle eviction explains a missing copy: no holder is damaged, replaced or surplus.
+/// Idle eviction can explain a missing copy: no holder is damaged, replaced or surplus.
 bool may_have_been_idle(const BlobRow& row, const std::vector<std::string>& owners, const LiveStores& live) {
   return row.has_durable_backend() && row.size > kSmallBlobBytes && std::ranges::all_of(row.holders, [&](const Holder& holder) {
            const std::string* const at = label_of(live, holder.store);
