@@ -22,10 +22,14 @@ namespace kraken::p2p {
 using namespace std::chrono_literals;
 
 struct Receipt {
-  Receipt(const Session& session, std::uint32_t piece) {
+  Receipt(const Session& session, std::uint32_t piece) : abandoned(session.abandoned.get_token()) {
     if (session.is_hashed && piece < session.info.hashes_end()) proof.emplace(session.info, piece, session.midstates);
   }
 
+  /// What a failed session has queued must not keep a slow disk, and the pool, from its successor.
+  bool should_continue() const { return written && !abandoned.stop_requested(); }
+
+  const std::stop_token abandoned;
   std::optional<PieceProof> proof;  // none: the CRC-32 decides
   // The writer's while anything is pending.
   std::vector<std::uint32_t> sums;  // of the buffers, in order
@@ -67,7 +71,7 @@ Result<> write(const Chunk& chunk) {
   return chunk.disk->watch([&] { return file::write_at(chunk.torrent->fd(), bytes, chunk.file_offset); });
 }
 
-/// On the pool, after a piece's last buffer. A good piece is marked too, which saves it a second way there and back.
+/// On the pool, after a piece's last buffer.
 Result<> verify(const Chunk& last) {
   Receipt& receipt = *last.receipt;
   Torrent& torrent = *last.torrent;
@@ -78,23 +82,32 @@ Result<> verify(const Chunk& last) {
   } else {
     KR_TRY(receipt.is_good, receipt.proof->matches_file(torrent.fd()));
   }
-  return receipt.is_good ? last.disk->watch([&] { return torrent.mark(last.piece); }) : Result<>{};
+  return {};
+}
+
+/// On the writer, so that a blocked disk holds only one thread per blob.
+void finish(Chunk& chunk) {
+  Receipt& receipt = *chunk.receipt;
+  chunk.buffer = {};
+  if (receipt.is_good && receipt.should_continue()) receipt.written = chunk.disk->watch([&] { return chunk.torrent->mark(chunk.piece); });
+  if (const std::uint32_t left = --receipt.pending; left == 0 || (left == kJobsFew && receipt.is_held_up)) receipt.landed.notify();
 }
 
 /// False: the pool is full.
-bool post_chunk(net::Strand& writer, net::FilePool& pool, const std::shared_ptr<Chunk>& chunk) {
+bool post_chunk(const std::shared_ptr<net::Strand>& writer, net::FilePool& pool, const std::shared_ptr<Chunk>& chunk) {
   ++chunk->receipt->pending;
-  const auto end = [chunk] {
+  const bool is_taken = writer->post([chunk, writer, &pool] {
     Receipt& receipt = *chunk->receipt;
-    if (receipt.written && chunk->is_last) receipt.written = verify(*chunk);
-    chunk->buffer = {};
-    if (const std::uint32_t left = --receipt.pending; left == 0 || (left == kJobsFew && receipt.is_held_up)) receipt.landed.notify();
-  };
-  const bool is_taken = writer.post([chunk, end, &pool] {
-    Receipt& receipt = *chunk->receipt;
-    if (receipt.written) receipt.written = write(*chunk);
-    const bool is_long = chunk->is_last && receipt.proof && receipt.is_behind && chunk->torrent->metainfo().piece_length >= kWorthAThreadBytes;
-    if (!is_long || !pool.post(end)) end();
+    if (receipt.should_continue()) receipt.written = write(*chunk);
+    if (!chunk->is_last || !receipt.should_continue()) return finish(*chunk);
+    const auto verify_elsewhere = [chunk, writer] {
+      chunk->receipt->written = verify(*chunk);
+      if (!writer->post([chunk] { finish(*chunk); })) finish(*chunk);
+    };
+    const bool is_long = receipt.proof && receipt.is_behind && chunk->torrent->metainfo().piece_length >= kWorthAThreadBytes;
+    if (is_long && pool.post(verify_elsewhere)) return;
+    receipt.written = verify(*chunk);
+    finish(*chunk);
   });
   if (!is_taken) --chunk->receipt->pending;
   return is_taken;
@@ -147,7 +160,7 @@ net::Task<std::optional<Violation>> Receiver::receive(LinkPtr link, PiecePayload
     const auto chunk = std::make_shared<Chunk>(Chunk{std::move(buffer), bytes, start + offset, offset + bytes == payload.length, piece, session->torrent, receipt, disk_});
     for (;;) {
       receipt->is_wanted = receipt->is_wanted && !session->failed && session->swarm.may_write(link->id, piece);
-      if (!receipt->is_wanted || post_chunk(*session->writer, pool_, chunk)) break;
+      if (!receipt->is_wanted || post_chunk(session->writer, pool_, chunk)) break;
       KR_CO_CHECK(co_await net::sleep_for(2ms));
     }
     offset += bytes;
@@ -180,7 +193,7 @@ void Receiver::judge(const LinkPtr& link, const PiecePayload& payload, const Rec
   const SessionPtr session = link->session;
   const std::uint32_t piece = payload.piece;
   if (!receipt.written) return sessions().fail_session(session, receipt.written.error().within("writing a piece"));
-  if (!receipt.is_wanted || !session->swarm.may_write(link->id, piece)) {
+  if (!receipt.is_wanted || session->failed || !session->swarm.may_write(link->id, piece)) {
     session->swarm.payload_dropped(now(), link->id, piece);
     ++totals_.discarded_pieces;
     counters_.discarded.add();
@@ -212,7 +225,7 @@ net::Task<void> Receiver::store_piece(SessionPtr session, std::uint32_t piece, s
     const std::size_t bytes = content.copy(buffer.span().data(), BufferPool::kBufferBytes);
     content.remove_prefix(bytes);
     const auto chunk = std::make_shared<Chunk>(Chunk{std::move(buffer), bytes, offset, content.empty(), piece, session->torrent, receipt, disk_});
-    while (!session->failed && !post_chunk(*session->writer, pool_, chunk)) KR_CO_CHECK(co_await net::sleep_for(2ms));
+    while (!session->failed && !post_chunk(session->writer, pool_, chunk)) KR_CO_CHECK(co_await net::sleep_for(2ms));
     offset += bytes;
   }
   KR_CO_CHECK(co_await until_landed(receipt, 0));

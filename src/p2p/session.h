@@ -10,6 +10,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <stop_token>
 #include <string>
 
 #include "src/base/token_bucket.h"
@@ -104,6 +105,7 @@ struct Session {
   std::map<swarm::ConnectionId, std::shared_ptr<Link>> links;
   net::Event changed;                          // a piece came, the whole was verified, or it failed
   std::optional<Error> failed;
+  std::stop_source abandoned;                  // once it has failed; for other threads
   bool downloading = false;
   std::map<std::uint32_t, Demand> readers;     // handles that are alive, oldest first
   std::uint32_t next_reader = 0;

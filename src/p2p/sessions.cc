@@ -217,6 +217,7 @@ void Sessions::fail_session(const SessionPtr& session, Error error) {
   if (session->downloading && !session->swarm.is_verified()) counters_.downloads_failed.add();
   if (error.code == Code::kNotFound && !session->torrent->is_source()) error.code = Code::kIo;  // a file is missing, not the blob
   if (!session->failed) session->failed = std::move(error);
+  session->abandoned.request_stop();
   std::vector<LinkPtr> all;
   for (const auto& [id, link] : session->links) all.push_back(link);
   for (const LinkPtr& link : all) links().close(link);
