@@ -125,6 +125,13 @@ std::size_t KnownPeers::downloaders() const {
   return static_cast<std::size_t>(std::ranges::count_if(known_, downloads));
 }
 
+std::size_t KnownPeers::reachable_downloaders() const {
+  return static_cast<std::size_t>(std::ranges::count_if(known_, [](const auto& entry) {
+    const Known& known = entry.second;
+    return !known.info.origin && !known.info.complete && known.failures == 0;
+  }));
+}
+
 PeerInfo KnownPeers::begin_dial(Known& known) {
   known.dialing = true;
   known.dialed_leecher = !known.info.complete && !known.info.origin;

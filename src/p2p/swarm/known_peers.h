@@ -47,6 +47,8 @@ class KnownPeers {
   void forget_nodes();
   /// Agents that were last reported as incomplete.
   std::size_t downloaders() const;
+  /// Without those whose last connection failed: trackers still list hosts that have left.
+  std::size_t reachable_downloaders() const;
   std::size_t dialing() const { return dialing_; }
   /// Of these, agents that were not complete when the tracker named them.
   std::size_t dialing_leechers() const { return dialing_leechers_; }

@@ -63,7 +63,7 @@ bool Swarm::has_enough_seeders() const {
   constexpr std::size_t kHostsPerSeeder = 3;
   std::size_t seeders = 0;
   for (std::size_t at = 0; at < connections_.size(); ++at) seeders += connections_[at].is_leecher() ? 0 : 1;
-  return seeders > 0 && (seeders == connections_.size() || downloaders() < kHostsPerSeeder * seeders);
+  return seeders > 0 && (seeders == connections_.size() || peers_.downloaders() < kHostsPerSeeder * seeders);
 }
 
 double Swarm::share_of(ConnectionId id) const {

@@ -189,8 +189,8 @@ class Swarm {
   const Bitfield& needed() const { return needed_; }
   /// Whether a responsive neighbour has it.
   bool is_available(std::uint32_t piece) const { return other_has(ConnectionId(kNobody), piece); }
-  /// Other agents that are known to download the blob.
-  std::size_t downloaders() const { return peers_.downloaders(); }
+  /// Other agents that are known to download the blob, and not to be unreachable.
+  std::size_t downloaders() const { return peers_.reachable_downloaders(); }
   bool has_all() const { return have_.all(); }
   bool is_verified() const { return verified_; }
   std::size_t connections() const { return connections_.size(); }

@@ -719,6 +719,15 @@ TEST(Swarm, ARefusedPeerIsDialledAgainAfterASecondAFailedOneAfterThirty) {
   EXPECT_EQ(count_of(told(f.swarm), "dial 2"), 1U);
 }
 
+TEST(Swarm, HostsThatHaveLeftAreNotCountedAsDownloaders) {
+  Fixture f("....");
+  f.swarm.handout(f.now, {info(1), info(2), info(3)}, 1s);
+  EXPECT_EQ(f.swarm.downloaders(), 3U);
+  f.swarm.dial_failed(f.now, peer_id(1), DialFailure::kFailed);
+  f.swarm.handout(f.now, {info(1), info(2), info(3)}, 1s);
+  EXPECT_EQ(f.swarm.downloaders(), 2U);
+}
+
 TEST(Swarm, WithNobodyUsefulAFailedPeerIsTriedAgainSooner) {
   Fixture f("....");
   f.swarm.handout(f.now, {info(1)}, 1s);
