@@ -31,7 +31,8 @@ SCENARIOS = (
 
 def limited(scenario: Scenario, context: Context) -> Iterator[Figure]:
     for is_secure, suffix in SUFFIXES.items():
-        runs = measure(context, replace(scenario, is_secure=is_secure), context.kraken, context.fleet_runs)
+        # Every run has new agents, which know neither their peers nor their disks.
+        runs = [measure(context, replace(scenario, is_secure=is_secure), context.kraken, 1)[0] for _ in range(context.fleet_runs)]
         for key, target in scenario.targets.items():
             yield Figure(f"fast/{scenario.name}_{key}{suffix}", UNITS[key], [run[key] for run in runs], target=None if is_secure else target, at_most=True)
 
