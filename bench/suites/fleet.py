@@ -16,11 +16,11 @@ from bench.figure import Figure, versus_release
 from bench.fleet import cold, image
 from bench.fleet.links import Links, inside
 from bench.fleet.threads import seconds_by_thread, system_calls
-from bench.host.disks import slow_file_system
 from bench.host.memory import touched_memory
 from tests.harness import Agent, Cluster, random_bytes, request, wait_for
 from tests.harness.client import SECURE
 from tests.harness.processes import Process
+from tests.harness.slow_disks import slow_file_system
 
 NODES = 3
 TCP_PAYLOAD = 1448 / 1514

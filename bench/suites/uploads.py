@@ -9,11 +9,11 @@ from typing import Any
 from bench.clients import BLOB_BYTES, Result
 from bench.context import Context
 from bench.figure import Figure, versus_release
-from bench.host.disks import throttled_disk
 from bench.host.memory import touched_memory
 from bench.sampling import column, interleave, means
 from bench.usage import busy_cores, cpu_seconds, disk_writes, pid_of
 from tests.harness import Cluster, wait_for
+from tests.harness.slow_disks import throttled_disk
 
 LAYER_BYTES = 5 * 10**9
 DISK_RATE = 125_000_000  # bytes per second of a basic cloud volume

@@ -80,7 +80,7 @@ class Blobs final : public registry::BlobReader, public registry::Manifests, pub
   NamedBlobs& named_;
   std::uint64_t direct_max_;
   metrics::Counter& passed_total_ =
-      metrics::counter("kr_agent_passed_through_total", "Blobs that the agent streamed to a client without caching them, for lack of disk space");
+      metrics::counter("kr_agent_passed_through_total", "Blobs that the agent streamed to a client without caching them, because the disk was full or slow");
   PullLog pulls_;
   SmallBlobs small_{storage_, scheduler_, scope_};
   ImageLookup images_{storage_, cluster_, neighbours_, small_, named_, scope_};

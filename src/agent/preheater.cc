@@ -111,7 +111,7 @@ net::Task<> Preheater::download(Job& job) {
   for (const auto& [digest, bytes] : parts) job.progress.total_bytes += bytes;
 
   for (const auto& [digest, bytes] : parts) {
-    if (!blobs_.storage().cached_bytes(digest)) KR_CO_CHECK(co_await yield_to_pulls());
+    if (!blobs_.storage().cached_bytes(digest)) KR_CO_CHECK(co_await yield_to_pulls(job, digest));
     if (job.is_withdrawn) co_return fail(Code::kCancelled, "the job has ended");
     job.downloading = digest;
     const auto cached = co_await blobs_.cache(repository.str(), digest);
@@ -126,10 +126,13 @@ net::Task<> Preheater::download(Job& job) {
   co_return Result<>();
 }
 
-net::Task<> Preheater::yield_to_pulls() {
-  for (Duration waited{}; waited < kYieldMax; waited += 1s) {
+net::Task<> Preheater::yield_to_pulls(const Job& job, Digest digest) {
+  for (Duration waited{}; !job.is_withdrawn; waited += 1s) {
     KR_CO_TRY(const auto torrents, co_await scheduler_.torrents());
-    if (std::ranges::none_of(torrents, &p2p::TorrentStatus::is_pulled)) break;
+    const auto goes_first = [&](const p2p::TorrentStatus& torrent) {
+      return (torrent.is_pulled && waited < kYieldMax) || (torrent.is_window && torrent.digest == digest);
+    };
+    if (std::ranges::none_of(torrents, goes_first)) break;
     KR_CO_CHECK(co_await net::sleep_for(1s));
   }
   co_return Result<>();

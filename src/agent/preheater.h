@@ -31,7 +31,8 @@ class Preheater {
   net::Task<Duration> poll();
   net::Task<> download_loop();
   net::Task<> download(Job& job);
-  net::Task<> yield_to_pulls();
+  /// Waits a while for all pulls, and as long as the job lasts for one of this blob that bypasses the cache.
+  net::Task<> yield_to_pulls(const Job& job, Digest digest);
 
   Cluster& cluster_;
   Blobs& blobs_;

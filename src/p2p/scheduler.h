@@ -89,6 +89,7 @@ struct TorrentStatus {
   std::uint64_t bytes_given = 0;
   bool is_complete = false;
   bool is_pulled = false;  // incomplete, and a client reads it
+  bool is_window = false;  // so it will not be cached
   std::string map;        // swarm/piece_map.h
   std::string waits_for;  // in words; "": nothing but the next piece
   std::vector<Neighbour> neighbours;

@@ -30,6 +30,7 @@ TorrentStatus status_of(const Session& session) {
                        .bytes_given = session.bytes_given,
                        .is_complete = session.swarm.is_verified(),
                        .is_pulled = !session.swarm.is_verified() && !session.readers.empty(),
+                       .is_window = session.is_window(),
                        .map = swarm::piece_map(have),
                        .waits_for = what_it_waits_for(session),
                        .neighbours = {}};
