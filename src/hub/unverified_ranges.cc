@@ -26,7 +26,10 @@ net::Task<> UnverifiedRanges::add(Digest file, std::uint64_t offset, std::string
   co_return co_await pool_.run([&] {
     const Sent sent{offset, offset + bytes.size(), Digest::of(bytes)};
     return update(file, [&](Record& record) -> Result<> {
-      if (std::ranges::count(record.ranges, sent) == 0) record.ranges.push_back(sent);
+      const auto is_same = [&](const Sent& earlier) { return earlier.offset == offset && earlier.hash == sent.hash; };
+      const auto same = std::ranges::find_if(record.ranges, is_same);
+      for (Sent& earlier : record.ranges) earlier.is_replaced |= earlier.is_within({offset, bytes.size()});
+      (same == record.ranges.end() ? record.ranges.emplace_back() : *same) = sent;
       if (has_gap_ || record.is_closed || record.ranges.size() > kRangesPerFileMax)
         return fail(Code::kConflict, "the file has to be verified first");
       return {};

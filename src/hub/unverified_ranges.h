@@ -40,7 +40,7 @@ class UnverifiedRanges {
     std::uint64_t offset = 0;
     std::uint64_t end = 0;
     Digest hash = {};
-    bool is_replaced = false;  // by verified bytes, for one client
+    bool is_replaced = false;  // by a later response, for one client
     bool is_within(http::Range range) const { return range.offset <= offset && end <= range.offset + range.length; }
     bool operator==(const Sent&) const = default;
   };

@@ -85,6 +85,25 @@ def test_wrong_bytes_outages_and_restarts(kraken: str, seed: int) -> None:
             assert Reader(agent.host, path, ranges).finish().file == files[path], path
 
 
+def test_a_wrong_header_that_is_requested_again_is_forgiven_once(kraken: str) -> None:
+    files = {"healed.bin": random_bytes(SIZE, 1), "wrong-twice.bin": random_bytes(SIZE, 2)}
+    with Site(kraken, nodes=1, agents=1) as site:
+        site.hub.publish("acme/patterns", files)
+        site.hub.wrong = set(files)
+        site.start()
+
+        def read(path: str, first: int, end: int) -> Reader:
+            return Reader(site.agents[0].host, path, [(first, end)]).finish()
+
+        for path in ("healed.bin", "wrong-twice.bin", "wrong-twice.bin"):
+            assert read(path, 0, 8).file[:8] != files[path][:8]
+        site.hub.wrong = set()
+        site.nodes[0].kill()  # it remembers ranges
+        site.wait_ready([site.nodes[0].start()])
+        assert read("healed.bin", 0, 8).file[:8] == files["healed.bin"][:8]
+        assert [read(path, 8, SIZE).is_refused for path in ("healed.bin", "healed.bin", "wrong-twice.bin")] == [False, True, True]
+
+
 def test_headers_fetch_no_file_and_a_file_may_exceed_the_cache(kraken: str) -> None:
     content, target = random_bytes(48 << 20, 1), "/hf/acme/large/resolve/main/large.bin"
     with Site(kraken, nodes=1, agents=1) as site:
