@@ -102,14 +102,17 @@ class FileResponse {
     co_return co_await admit();
   }
 
+  UnverifiedRanges::Client client() const { return UnverifiedRanges::client_of(exchange_.request()); }
+
   net::Task<> record(std::string_view bytes) {
     if (source_.unverified == nullptr) co_return fail(Code::kUnsupported, "unverified ranges are not recorded");
-    co_return co_await source_.unverified->add(source_.file.digest, range_.offset, bytes);
+    co_return co_await source_.unverified->add(client(), source_.file.digest, range_.offset, bytes);
   }
 
   net::Task<> admit() {
     if (source_.unverified == nullptr) co_return Result<>();
-    co_return co_await source_.unverified->admit(source_.file, range_, std::bind_front(&FileResponse::hash, this));
+    co_return co_await source_.unverified->admit(client(), source_.file, range_,
+                                                 std::bind_front(&FileResponse::hash, this));
   }
 
   net::Task<std::unique_ptr<registry::BlobSource>> open_verified(http::Range range) {

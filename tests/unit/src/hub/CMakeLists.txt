@@ -1,3 +1,3 @@
 kraken_unit_test(unit_src_hub
-  SOURCES mapping_test.cc
+  SOURCES mapping_test.cc unverified_ranges_test.cc
   DEPS kraken_src_hub)
