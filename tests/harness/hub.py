@@ -65,6 +65,7 @@ class Hub:
         self.cut: set[str] = set()  # paths whose next download breaks halfway
         self.held: dict[str, threading.Event] = {}  # paths whose second half waits
         self.is_down = False
+        self.urls_expire = True  # after one use
         self.page_size = 3
         self.response_bytes_max = 1 << 40
         self.requests: Counter[str] = Counter()  # by ID
@@ -113,7 +114,7 @@ class Hub:
         if self.is_down:
             exchange.close_connection = True
         elif exchange.path in self._signed:
-            self._send_file(exchange, *self._signed.pop(exchange.path))
+            self._send_file(exchange, *(self._signed.pop(exchange.path) if self.urls_expire else self._signed[exchange.path]))
         elif response := self._route(exchange, token):
             self._send_headers(exchange, *response)
             exchange.wfile.write(b"" if exchange.command == "HEAD" else response[2])
@@ -160,16 +161,21 @@ class Hub:
             return
         self._send_headers(exchange, 206 if part else 200, headers, content)
         half = len(content) // 2
-        self.sent[name, path] += half
-        exchange.wfile.write(content[:half])
+        self._send_counted(exchange, (name, path), content[:half])
         if not part and path in self.cut:
             self.cut.remove(path)
             exchange.close_connection = True
             return
         if not part and path in self.held:
             self.held[path].wait(120)
-        self.sent[name, path] += len(content) - half
-        exchange.wfile.write(content[half:])
+        self._send_counted(exchange, (name, path), content[half:])
+
+    def _send_counted(self, exchange: http.server.BaseHTTPRequestHandler, file: tuple[str, str], content: bytes) -> None:
+        """In parts, because a node may close the connection early and continue with ranges."""
+        for at in range(0, len(content), 1 << 16):
+            part = content[at : at + (1 << 16)]
+            self.sent[file] += len(part)
+            exchange.wfile.write(part)
 
     @staticmethod
     def _send_headers(exchange: http.server.BaseHTTPRequestHandler, status: int, headers: dict[str, str], body: bytes) -> None:

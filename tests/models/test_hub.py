@@ -182,6 +182,15 @@ def test_weights_outlast_a_squashed_history_and_a_limit_on_responses(site: Site,
     assert agent.registry("GET", f"/hf/acme/squashed/resolve/{old}/model.safetensors").body == files["model.safetensors"]
 
 
+def test_the_ranges_of_a_file_spare_the_hubs_rate_limit(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
+    files = model(34, 16 * MB)
+    site.hub.publish("acme/ranged", files)
+    monkeypatch.setattr(site.hub, "response_bytes_max", MB)
+    monkeypatch.setattr(site.hub, "urls_expire", False)
+    assert site.agents[0].registry("GET", "/hf/acme/ranged/resolve/main/model.safetensors").body == files["model.safetensors"]
+    assert site.hub.requests["acme/ranged"] < 16
+
+
 def test_a_revision_with_a_wrong_file_or_path_is_not_imported(site: Site) -> None:
     site.hub.publish("acme/tampered", {"tampered.json": b"{}"})
     site.hub.wrong.add("tampered.json")

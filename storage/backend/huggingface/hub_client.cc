@@ -14,9 +14,16 @@ namespace {
 constexpr std::size_t kHubJsonBytesMax = 64 << 20;
 constexpr std::size_t kHubJsonDepthMax = 64;
 constexpr int kTreePagesMax = 2000;
+constexpr std::chrono::minutes kRedirectTtl{10};
 constexpr std::string_view kDatasets = "datasets/";
 
 std::string api_path(const std::string& id) { return (id.starts_with(kDatasets) ? "/api/" : "/api/models/") + id; }
+
+std::string file_target(const HubRevision& revision, std::string_view path) {
+  std::string target = fmt::format("/{}/resolve/{}", revision.id, revision.commit);
+  for (const auto name : std::views::split(path, '/')) target += "/" + http::path_escape(std::string_view(name));
+  return target;
+}
 
 net::Task<nlohmann::json> read_hub_json(http::ClientResponse& response, net::FilePool& pool) {
   KR_CO_TRY(const std::string body, co_await response.read_all(kHubJsonBytesMax));
@@ -84,7 +91,12 @@ net::Task<http::ClientResponse> HubClient::get(std::string target, std::string r
 
 net::Task<http::ClientResponse> HubClient::send(http::ClientRequest request) {
   KR_CO_TRY(auto response, co_await send_with_retries(client_, request));
+  const std::string target = request.target;
+  const bool is_redirected = is_redirect(response);
   KR_CO_TRY(response, co_await follow(client_, request, std::move(response), options_.elsewhere));
+  if (const WallTime now = system_clock().wall();
+      is_redirected && response.status / 100 == 2 && !request.headers.has("Authorization"))
+    redirects_->add(target, request, now + kRedirectTtl, now);
   if (response.status == 429) co_return co_await accept(std::move(response), "");
   if (response.status != 401 || !request.headers.has("Authorization") || response.headers.has("X-Error-Code"))
     co_return std::move(response);
@@ -149,12 +161,20 @@ net::Task<std::vector<HubFile>> HubClient::list(HubRevision revision, std::size_
 }
 
 net::Task<http::ClientResponse> HubClient::download(HubRevision revision, std::string path, std::string range) {
-  std::string target = fmt::format("/{}/resolve/{}", revision.id, revision.commit);
-  for (const auto name : std::views::split(path, '/')) target += "/" + http::path_escape(std::string_view(name));
-  KR_CO_TRY(auto response, co_await get(std::move(target), std::move(range)));
+  KR_CO_TRY(auto response, co_await get(file_target(revision, path), std::move(range)));
   if (response.status == 400 || response.status == 413 || response.status == 416)
     co_return fail(Code::kTooLarge, "{} returned HTTP {} for {}", options_.address.host, response.status, path);
   co_return co_await accept(std::move(response), revision.id + "/" + path);
+}
+
+net::Task<std::optional<http::ClientResponse>> HubClient::download_again(HubRevision revision, std::string path,
+                                                                         std::string range) {
+  auto request = redirects_->find(request_for(file_target(revision, path)).target, system_clock().wall());
+  if (!request) co_return std::nullopt;
+  request->headers.set("Range", std::move(range));
+  auto response = co_await client_.send(*std::move(request));
+  if (!response || response->status != 206) co_return std::nullopt;
+  co_return std::optional(*std::move(response));
 }
 
 net::Task<> HubClient::ping() {

@@ -2,6 +2,7 @@
 // Requests to a Hugging Face hub. The token goes only to the hub's own address. Errors are those of backend.h; kDenied
 // is a gated repository or a rejected token. Threads: any loop.
 
+#include "src/base/ttl_cache.h"
 #include "src/net/file_pool.h"
 #include "storage/backend/backend.h"
 #include "storage/backend/pauses.h"
@@ -47,6 +48,10 @@ class HubClient {
   /// Begins at the hub every time, because the CDN's signed URLs expire. `range` is a Range header, or empty.
   /// kTooLarge: a smaller range may be accepted.
   net::Task<http::ClientResponse> download(HubRevision revision, std::string path, std::string range = {});
+  /// From where a recent download of the file was redirected to, which spares the hub's rate limit. None if there was
+  /// none, or its URL no longer works.
+  net::Task<std::optional<http::ClientResponse>> download_again(HubRevision revision, std::string path,
+                                                                std::string range);
   net::Task<> ping();
   net::Task<> check_token();
 
@@ -61,6 +66,8 @@ class HubClient {
   http::Client& client_;
   net::FilePool& files_;
   const Options options_;
+  using Redirects = TtlCache<http::ClientRequest>;  // by the target at the hub
+  const std::shared_ptr<Redirects> redirects_ = std::make_shared<Redirects>(256);
 };
 
 }  // namespace kraken::backend

@@ -114,6 +114,9 @@ net::Task<std::unique_ptr<Download>> HuggingFace::open(std::string key, std::uin
 
 net::Task<std::unique_ptr<Download>> HuggingFace::open_range(std::string key, std::uint64_t offset,
                                                              std::uint64_t length) {
+  KR_CO_TRY(const auto at, co_await locate(key));
+  KR_CO_TRY(auto direct, co_await hub_.download_again(at.revision, at.file.path, range_header(offset, length)));
+  if (direct) co_return co_await range_of(*std::move(direct), offset);
   KR_CO_TRY(auto response, co_await download(std::move(key), range_header(offset, length)));
   co_return co_await range_of(std::move(response), offset);
 }
