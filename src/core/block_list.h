@@ -13,10 +13,11 @@ class BlockList {
  public:
   using Reasons = std::map<std::string, std::string>;  // by digest
 
-  void set(Reasons reasons) {
+  /// With an error, every check fails with it.
+  void set(Result<Reasons> reasons) {
     const std::scoped_lock lock(mutex_);
     reasons_ = std::move(reasons);
-    is_empty_ = reasons_.empty();
+    is_empty_ = reasons_ && reasons_->empty();
   }
 
   bool empty() const { return is_empty_; }
@@ -25,8 +26,9 @@ class BlockList {
   Result<> check(const Digest& digest) const {
     if (is_empty_) return {};
     const std::scoped_lock lock(mutex_);
-    const auto found = reasons_.find(digest.str());
-    if (found == reasons_.end()) return {};
+    if (!reasons_) return std::unexpected(reasons_.error());
+    const auto found = reasons_->find(digest.str());
+    if (found == reasons_->end()) return {};
     return std::unexpected(Error{Code::kDenied, found->first + " is blocked: " + found->second, Refused::kObject});
   }
 
@@ -38,7 +40,7 @@ class BlockList {
 
  private:
   mutable std::mutex mutex_;
-  Reasons reasons_;
+  Result<Reasons> reasons_;
   std::atomic<bool> is_empty_ = true;
 };
 

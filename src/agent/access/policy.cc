@@ -2,23 +2,35 @@
 
 #include "src/base/file.h"
 #include "src/base/json_fields.h"
+#include "src/base/log.h"
 
 namespace kraken::agent {
 namespace {
 
+constexpr const char* kUnreadable = "unreadable";  // as a version
+
 struct PolicyEnvelope {
   std::optional<AgentPolicy> policy;
-  void fields(this auto& s, auto each) { KR_SPARSE(policy) }
+  bool ready = false;
+  void fields(this auto& s, auto each) { KR_SPARSE(policy, ready) }
 };
 
 }  // namespace
 
 Policy::Policy(std::filesystem::path file, Cluster& cluster) : file_(std::move(file)), cluster_(cluster) {
   constexpr std::size_t kPolicyBytesMax = 16 << 20;
-  const auto saved =
-      parse_message<AgentPolicy>(file::read_all(file_, kPolicyBytesMax).value_or("")).value_or(AgentPolicy());
-  apply(saved);
-  version_ = saved.version;
+  std::error_code error;
+  if (!std::filesystem::exists(file_, error)) return;
+  if (const auto saved = parse_message<AgentPolicy>(file::read_all(file_, kPolicyBytesMax).value_or(""))) {
+    apply(*saved);
+    version_ = saved->version;
+    return;
+  }
+  log::warn("agent.policy_unreadable", "file={} what=\"no content is served until a node responds\"", file_.string());
+  blocks_.set(fail(Code::kUnavailable, "the agent's {} file is damaged, and no node has replaced it yet",
+                   file_.filename().string()));
+  cluster_.set_checks_pull_secrets(true);
+  version_ = kUnreadable;
 }
 
 void Policy::apply(const AgentPolicy& policy) {
@@ -27,7 +39,9 @@ void Policy::apply(const AgentPolicy& policy) {
 }
 
 Result<bool> Policy::learn(std::string_view response) {
-  KR_TRY(const auto said, parse_message<PolicyEnvelope>(response));
+  KR_TRY(auto said, parse_message<PolicyEnvelope>(response));
+  // Nodes before 0.5.0 have no policy.
+  if (version_ == kUnreadable && said.ready && !said.policy) said.policy.emplace();
   if (!said.policy) return false;
   apply(*said.policy);
   version_ = "unsaved";  // so that the nodes send it again, and do not count this agent
