@@ -59,7 +59,7 @@ net::Task<void> remove(http::Exchange& exchange, jobs::Runner& runner, metadata:
   KR_CO_TRY(const Repository repository, named(metadata, exchange));
   const RequestInfo request = http::info_of(exchange.request());
   if (exchange.request().query("job"))
-    co_return co_await jobs::serve(exchange, runner, {.kind = "repo-rm", .subject = repository.str()},
+    co_return co_await jobs::serve(exchange, runner, {.kind = jobs::kRepositoryRemoval, .subject = repository.str()},
                                    std::bind_front(run_removal, std::ref(metadata), push_load, repository, request));
   KR_CO_TRY(const auto removal, co_await tasks::remove_repository(metadata, push_load, repository, request));
   co_return co_await reply(exchange, json_of(removal));

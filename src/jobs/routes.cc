@@ -28,9 +28,18 @@ net::Task<> stream(Exchange& exchange, Runner& runner, Run& run, std::uint64_t f
   }
 }
 
-net::Task<> get_output(Exchange& exchange, Runner& runner) {
+Result<> check_access(const Exchange& exchange, Deps deps, const Record& record) {
+  const auto administers = std::bind_front(http::may, std::cref(exchange.request()), http::Verb::kAdmin);
+  if (record.kind == kRepositoryRemoval ? administers(record.subject) : deps.is_admin_port && administers("**"))
+    return {};
+  return fail(Code::kDenied, "this job requires admin permission on the cluster, and the admin port");
+}
+
+net::Task<> get_output(Exchange& exchange, Deps deps) {
+  Runner& runner = deps.runner;
   KR_CO_TRY(const std::uint64_t from, config::parse_integer(exchange.request().query("from").value_or("0")));
   KR_CO_TRY(const auto run, co_await net::on(runner.executor(), runner.find(exchange.param(0))));
+  KR_CO_CHECK(check_access(exchange, deps, run->record));
   co_return co_await stream(exchange, runner, *run, from, true);
 }
 
@@ -50,20 +59,21 @@ net::Task<> list_jobs(Exchange& exchange, Deps deps) {
   co_return co_await respond(exchange, encode(listing));
 }
 
-net::Task<Record> find_record(Deps deps, std::string id) {
+net::Task<Record> find_record(const Exchange& exchange, Deps deps) {
   KR_CO_TRY(const auto records, co_await all_records(deps));
-  const auto found = std::ranges::find(records, id, &Record::id);
+  const auto found = std::ranges::find(records, exchange.param(0), &Record::id);
   if (found == records.end()) co_return fail(Code::kNotFound, "job not found; see `kraken job ls`");
+  KR_CO_CHECK(check_access(exchange, deps, *found));
   co_return *found;
 }
 
 net::Task<> get_job(Exchange& exchange, Deps deps) {
-  KR_CO_TRY(const Record record, co_await find_record(deps, exchange.param(0)));
+  KR_CO_TRY(const Record record, co_await find_record(exchange, deps));
   co_return co_await respond(exchange, encode(record));
 }
 
 net::Task<> cancel_job(Exchange& exchange, Deps deps) {
-  KR_CO_TRY(const Record record, co_await find_record(deps, exchange.param(0)));
+  KR_CO_TRY(const Record record, co_await find_record(exchange, deps));
   if (record.node.empty()) {
     KR_CO_CHECK(co_await deps.cluster_jobs.cancel(record.id));
   } else if (record.is_active() || record.state == State::kFail) {  // a silent node may still be running it
@@ -80,8 +90,11 @@ net::Task<> serve(Exchange& exchange, Runner& runner, Record record, Job job) {
     co_return fail(Code::kInvalidArgument, "job must be 16 lowercase hexadecimal digits");
   record.id = id.value_or("");
   record.by = http::actor_of(exchange.request());
+  const std::pair asked(record.kind, record.subject);
   KR_CO_TRY(const auto run,
             co_await net::on(runner.executor(), runner.submit(std::move(record), std::move(job), true)));
+  if (asked != std::pair(run->record.kind, run->record.subject))
+    co_return fail(Code::kConflict, "another job has this ID");
   const auto streamed = co_await stream(exchange, runner, *run, 0, id.has_value());
   if (!streamed && !id) std::ignore = co_await net::on(runner.executor(), runner.cancel(run->record.id));
   co_return streamed;
@@ -97,12 +110,16 @@ Result<bool> dry_run_of(const http::RequestHead& head, const char* fallback) {
 void add_routes(http::Router& router, Deps deps) {
   router.add(http::Method::kGet, "/jobs", http::Need::a_node(),
              [deps](Exchange& exchange) { return list_jobs(exchange, deps); });
-  router.add(http::Method::kGet, "/jobs/<id>", http::Need::a_node(),
+  add_single_job_routes(router, deps);
+}
+
+void add_single_job_routes(http::Router& router, Deps deps) {
+  router.add(http::Method::kGet, "/jobs/<id>", http::Need::a_team_admin(),
              [deps](Exchange& exchange) { return get_job(exchange, deps); });
-  router.add(http::Method::kDelete, "/jobs/<id>", http::Need::a_node(),
+  router.add(http::Method::kDelete, "/jobs/<id>", http::Need::a_team_admin(),
              [deps](Exchange& exchange) { return cancel_job(exchange, deps); });
-  router.add(http::Method::kGet, "/jobs/<id>/output", http::Need::a_node(),
-             [deps](Exchange& exchange) { return get_output(exchange, deps.runner); });
+  router.add(http::Method::kGet, "/jobs/<id>/output", http::Need::a_team_admin(),
+             [deps](Exchange& exchange) { return get_output(exchange, deps); });
 }
 
 }  // namespace kraken::jobs

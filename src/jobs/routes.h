@@ -14,13 +14,19 @@ class ClusterJobs {
   virtual net::Task<> cancel(std::string id) = 0;
 };
 
+/// The kind of job that its repository's administrators may follow and cancel.
+inline constexpr const char* kRepositoryRemoval = "repo-rm";
+
 struct Deps {
   Runner& runner;
   Scheduler& scheduler;
   ClusterJobs& cluster_jobs;
+  bool is_admin_port = true;  // otherwise only the jobs of team administrators are served
 };
 
 void add_routes(http::Router& router, Deps deps);
+/// Without the list of jobs.
+void add_single_job_routes(http::Router& router, Deps deps);
 
 /// Starts `job` and responds with its output. With ?job=ID it outlives the connection.
 net::Task<> serve(http::Exchange& exchange, Runner& runner, Record record, Job job);

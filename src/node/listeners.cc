@@ -214,7 +214,10 @@ void Servers::make_servers() {
   console::add_user_routes(proxy_routes, {.status = status_,
                                           .images = {metadata_.client.get(), registry_manifests_.get(), storage_.registry_blobs.get(), registry_referrers_.get()}});
   teams::add_usage_route(proxy_routes, *teams_);
-  if (runtime_.gate) add_team_routes(proxy_routes);
+  if (runtime_.gate) {
+    add_team_routes(proxy_routes);
+    jobs::add_single_job_routes(proxy_routes, {.runner = *jobs_.runner, .scheduler = *jobs_.scheduler, .cluster_jobs = *preheat_, .is_admin_port = false});
+  }
   http::add_health(proxy_routes, ready);
   node::add_install_routes(proxy_routes, *storage_.registry_blobs, [this] { return installer(); });
   proxy_routes.merge(index_routes);

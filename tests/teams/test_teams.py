@@ -59,6 +59,15 @@ def test_a_team_administrator_stays_inside_the_team(site):
     for command in ("repo rm {}/app --yes", "repo undelete {}/app:v1", "preheat start {}/app:v1", "explain access --as user:bob --repository {}/app --verb pull"):
         assert "permission" in site.run_as("bob", command.format("team-a")).stderr
         assert (done := site.run_as("bob", command.format("team-b"))).returncode == 0, done
+    assert "no file of the image matches" in site.run_as("bob", "preheat start team-b/app:v1 --include *.json").stdout
+    site.must("repo", "rm", "team-a/app", "--yes")
+    site.must("gc", "run", "--dry-run")
+    jobs = {job["subject"]: job["id"] for job in site.report("job", "ls")["jobs"] if job["kind"] in ("repo-rm", "gc")}
+    for subject, status in {"team-b/app": 200, "team-a/app": 403, "": 403}.items():
+        for command in ("show", "cancel"):
+            assert ((done := site.run_as("bob", f"job {command} {jobs[subject]}")).returncode == 0) == (status == 200), done
+        assert site.get(f"/jobs/{jobs[subject]}/output", BOB).status == status
+    assert site.ask(site.node, "DELETE", f"/repository?name=team-b/app&job={jobs['team-a/app']}", BOB).status == 409
     for pattern in ("**", "team-b*/**", "team-b/** --on team-a/app"):
         assert "permission" in site.run_as("bob", f"token create ci --may pull --on {pattern}").stderr
     site.must("token", "create", "other", "--may", "pull", "--on", "team-a/**")
@@ -100,10 +109,14 @@ def test_a_blocked_index_stops_everywhere_and_is_found(kraken):
 
         assert cluster.run("block", layer, "--reason", "backdoor").returncode == 0 and Blob.first_bytes(peer, node, "") == b""
         node.stop()
-        agent.stop()
-        agent.start()
-        wait_for(lambda: answers(agent.host, 16002, "/livez") and answers(agent.host, 16000, "/v2/"), 30, "the agent listens")
-        assert agent.registry("GET", f"/v2/other/blobs/{layer}").status == 403 and Blob.first_bytes(peer, agent, "") == b""
+        (policy,) = Path(agent.folder).rglob("_policy")
+        for stored, status, reason in ((policy.read_text(), 403, b"backdoor"), ("{", 503, b"node")):
+            agent.stop()
+            policy.write_text(stored)
+            agent.start()
+            wait_for(lambda: answers(agent.host, 16002, "/livez") and answers(agent.host, 16000, "/v2/"), 30, "the agent listens")
+            answer = agent.registry("GET", f"/v2/other/blobs/{layer}")
+            assert answer.status == status and reason in answer.body and Blob.first_bytes(peer, agent, "") == b"", answer
         idle.stop()
         cluster.wait_ready([node.start(), agent])
         wait_for(lambda: node.status()["agents"], 40, "the agent has reported")
