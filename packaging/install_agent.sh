@@ -52,7 +52,7 @@
   package_member() {
     local offset=8 name size
     # A .deb is an ar archive, whose members have a header of 60 bytes.
-    while read -r name _ _ _ _ size _ < <(tail -c +$((offset + 1)) "$work/kraken.deb" | head -c 60) && [[ $name != "$1".tar* ]]; do
+    while read -r name _ _ _ _ size _ < <(dd if="$work/kraken.deb" bs=1 skip="$offset" count=60 status=none) && [[ $name != "$1".tar* ]]; do
       offset=$((offset + 60 + size + size % 2))
     done
     dd if="$work/kraken.deb" bs=1M iflag=skip_bytes,count_bytes skip=$((offset + 60)) count="$size" status=none

@@ -47,7 +47,7 @@ def test_both_installers_work_without_apt(sandbox, deb):
     fetch, token = f"curl -fsSL http://{node}:5000/install", node.run("sudo kraken cert token --agents").strip()
     on_arm64 = "uname() { echo aarch64; }; export -f uname"
     agent.run(f"{on_arm64}; ({fetch} | KRAKEN_TOKEN={token} bash 2>&1 || true) | grep 'not for arm64; set KRAKEN_PACKAGE'; test ! -e /usr/bin/kraken")
-    agent.run(f"{fetch}/package -o own.deb; {fetch} | KRAKEN_TOKEN={token} KRAKEN_PACKAGE=own.deb bash; grep 3GB /etc/kraken/agent.yaml")
+    agent.run(f"curl -fsSk https://{node}:5000/install/package -o own.deb; {fetch} | KRAKEN_TOKEN={token} KRAKEN_PACKAGE=own.deb bash; grep 3GB /etc/kraken/agent.yaml")
     sandbox.wait(f"./test/e2e_test.sh | grep '^ok.*pull from {agent}:16000'")
     agent.run(f"{fetch} | bash -s -- --uninstall; test ! -e /usr/bin/kraken -a ! -e /usr/lib/kraken")
 

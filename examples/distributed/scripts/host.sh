@@ -59,7 +59,7 @@ unpack_package() {
   [ "$(checksum kraken.deb)" = "$package" ] || die "the package was corrupted in transit"
   local offset=8 name size
   # A .deb is an ar archive, whose members have a header of 60 bytes.
-  while read -r name _ _ _ _ size _ < <(tail -c +$((offset + 1)) kraken.deb | head -c 60) && [[ $name != data.tar* ]]; do
+  while read -r name _ _ _ _ size _ < <(dd if=kraken.deb bs=1 skip="$offset" count=60 status=none) && [[ $name != data.tar* ]]; do
     offset=$((offset + 60 + size + size % 2))
   done
   dd if=kraken.deb of="$name" bs=1M iflag=skip_bytes,count_bytes skip=$((offset + 60)) count="$size" status=none && tar -xf "$name" -C $stage 2>/dev/null
