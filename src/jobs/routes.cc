@@ -90,11 +90,8 @@ net::Task<> serve(Exchange& exchange, Runner& runner, Record record, Job job) {
     co_return fail(Code::kInvalidArgument, "job must be 16 lowercase hexadecimal digits");
   record.id = id.value_or("");
   record.by = http::actor_of(exchange.request());
-  const std::pair asked(record.kind, record.subject);
   KR_CO_TRY(const auto run,
             co_await net::on(runner.executor(), runner.submit(std::move(record), std::move(job), true)));
-  if (asked != std::pair(run->record.kind, run->record.subject))
-    co_return fail(Code::kConflict, "another job has this ID");
   const auto streamed = co_await stream(exchange, runner, *run, 0, id.has_value());
   if (!streamed && !id) std::ignore = co_await net::on(runner.executor(), runner.cancel(run->record.id));
   co_return streamed;
