@@ -265,14 +265,15 @@ TEST(Scheduler, AnOriginChecksAPieceBeforeItGivesItAndSaysWhenItIsDamaged) {
   Peer damaged(nullptr);
   Peer sound(nullptr);
   Peer agent(&tracker);
-  const Blob blob(128 * 64 * 1024, 64 * 1024);  // so many pieces that both are asked
-  offer(tracker, sound, blob);
+  const Blob blob(128 * 64 * 1024, 64 * 1024);
   offer(tracker, damaged, blob);
   auto torrent = damaged.store.put(blob.metainfo, random_blob(blob.content.size(), 5), true);
   auto handle = agent.download(blob.metainfo.digest);
   ASSERT_TRUE(handle);
+  ASSERT_TRUE(eventually([&] { return torrent->damage > 0; }));
+  offer(tracker, sound, blob);  // Only now, or it could send every piece before the other origin is dialled.
   ASSERT_TRUE(agent.wait(*handle));
-  EXPECT_GT(torrent->damage, 0);
+  EXPECT_EQ(agent.store.read(blob.metainfo.digest), blob.content);
   EXPECT_EQ(agent.stats().bad_pieces, 0U);
 }
 
