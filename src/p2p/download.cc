@@ -176,12 +176,14 @@ class Handle final : public Download, Part {
   }
 
   net::Task<void> wait_trusted_here(Duration timeout) {
-    if (!session_->began_growing && (session_->is_hashed || session_->trusts_only_nodes())) co_return Result<>();
-    if (!session_->is_window()) co_return co_await wait_here(timeout);
-    KR_CO_CHECK(co_await until([this] { return !session_->info.growth; }, timeout));
-    if (!session_->failed)
-      sessions().fail_session(session_, {Code::kIo, "the window began before the blob was verified"});
-    co_return std::unexpected(*session_->failed);
+    if (session_->trusts_only_nodes()) co_return Result<>();
+    if (!session_->is_hashed) co_return co_await wait_here(timeout);
+    if (session_->info.growth && !session_->is_window()) {
+      session_->swarm.reader_at(now(), reader_, 0);  // so that the front is here when it may be served
+      planner().note_demand(session_, Interest::kWhole);
+    }
+    // The hashes form a chain, so the last one proves the pieces that arrived before it.
+    co_return co_await until([this] { return !session_->info.growth || session_->swarm.is_verified(); }, timeout);
   }
 
   net::Task<void> cancel_here() {

@@ -53,8 +53,8 @@ class Download {
   virtual net::Task<std::uint64_t> readable(std::uint64_t offset, Duration timeout) = 0;
   /// Until all of it is here and its SHA-256 matched. REQUIRES: not a window.
   virtual net::Task<void> wait_complete(Duration timeout) = 0;
-  /// Until every readable byte is known to match the digest. That takes the whole blob, unless a node had verified it
-  /// when the download began. A window cannot hold the whole, so it ends with kIo once a node has.
+  /// Until every readable byte is known to match the digest. That is once a node has verified the blob, or
+  /// without piece hashes, once this host has.
   virtual net::Task<void> wait_trusted(Duration timeout) = 0;
   /// Ends the download for all readers, and waits for its last write.
   virtual net::Task<void> cancel() = 0;

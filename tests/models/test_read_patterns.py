@@ -2,6 +2,7 @@
 
 import http.client
 import random
+import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, suppress
 
@@ -116,3 +117,20 @@ def test_headers_fetch_no_file_and_a_file_may_exceed_the_cache(kraken: str) -> N
             assert agent.registry("GET", target, headers={"Range": f"bytes={wanted}"}).body == part
         assert site.hub.sent["acme/large", "large.bin"] == 100_000 + 65536
         assert agent.registry("GET", target, headers={"Range": "bytes=100000-"}).body == content[100_000:]
+
+
+@pytest.mark.sanitized
+def test_a_slow_host_streams_once_a_node_has_verified_the_file(kraken: str) -> None:
+    content = random_bytes(32 << 20, 1)
+    slow = "scheduler: {conn: {bandwidth: {enable: true, ingress_bits_per_sec: 2Mbit, egress_bits_per_sec: 1Gbit}}}\n"
+    with Site(kraken, nodes=1, agents=1, agent_yaml=slow) as site:
+        (agent,) = site.agents
+        site.hub.publish("acme/slow", {"slow.bin": content})
+        held = site.hub.held["slow.bin"] = threading.Event()
+        site.start()
+        with closing(http.client.HTTPConnection(agent.host, 16000, timeout=10 * SLACK)) as connection:
+            connection.request("GET", "/hf/acme/slow/resolve/main/slow.bin")
+            wait_for(lambda: agent.metric("kr_p2p_received_bytes_total") > 0, 60, "the agent has a piece of the growing file")
+            held.set()
+            assert connection.getresponse().read(512 * KB) == content[: 512 * KB]
+            assert agent.metric("kr_p2p_received_bytes_total") < len(content)

@@ -39,7 +39,11 @@ std::invoke_result_t<Wait> DownloadSource::while_moving(Wait wait) {
 }
 
 net::Task<> DownloadSource::verify() {
-  return while_moving([this] { return download_->wait_trusted(kHeadersAfter); });
+  KR_CO_CHECK(co_await while_moving([this] { return download_->wait_trusted(kHeadersAfter); }));
+  // The first piece is awaited here, because nothing verifies the bytes that a node would send in its place.
+  first_bytes_.emplace(at_, end_, nullptr, FirstBytes::Options{.bytes_max = 0});
+  KR_CO_CHECK(co_await while_moving([this] { return download_->readable(at_, kHeadersAfter); }));
+  co_return Result<>{};
 }
 
 net::Task<bool> DownloadSource::is_slow() {
