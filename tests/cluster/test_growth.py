@@ -42,16 +42,21 @@ def test_cached_images_expire_unless_pinned_or_pulled(kraken):
         node, agent = site.start().nodes[0], site.agents[0]
         node.push_image("team-a/app", "v1", [b"pushed"])
         digests = {tag: site.upstream.image(tag, [random_bytes(100_000, tag)]) for tag in ("used", "pinned", "old")}
-        for reference in (digests["used"], "pinned", "old"):
-            pull(agent, "upstream/app", reference)
         run(site, "cache", "pin", "upstream/app:pinned")
         assert "Pinned: upstream/app:pinned" in run(site, "cache", "status")
+        for reference in (digests["used"], "pinned", "old"):
+            pull(agent, "upstream/app", reference)
 
-        def expired():
-            pull(node, "upstream/app", digests["used"])
-            return re.findall(r"@(sha256:\w+), cached", run(site, "retention", "run", "--yes"))
+        def has_expired():
+            """The scheduled run may come first, and leave nothing for this one to report."""
+            with ThreadPoolExecutor() as pool:
+                report = pool.submit(run, site, "retention", "run", "--yes")
+                wait_for(lambda: pull(node, "upstream/app", digests["used"]) or report.done(), 60, "retention ends", 0.5)
+            assert set(re.findall(r"@(sha256:\w+), cached", report.result())) <= {digests["old"]}
+            return admin(site, "/catalog/size/upstream/app")["manifests"] == 2
 
-        assert wait_for(expired, 60, "an image expires", 1) == [digests["old"]]
+        wait_for(has_expired, 60, "an image expires", 1)
+        assert "was not cached" in run(site, "cache", "drop", f"upstream/app@{digests['old']}")
         pull(agent, "upstream/app", "old")
         for name, reason in {"upstream/app:pinned": "is pinned", "team-a/app:v1": "not cached"}.items():
             refused = site.run("cache", "drop", name)

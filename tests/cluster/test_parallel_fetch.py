@@ -23,7 +23,8 @@ def test_ranges_outlast_an_outage_and_are_shared(kraken):
             pool.submit(whole.pull_blob, "upstream/app", digest),
             pool.submit(b"".join, (in_parts.registry("GET", path, headers={"Range": f"bytes={at}-{at + MB - 1}"}).body for at in range(0, len(layer), MB))),
         ]
-        wait_for(lambda: upstream.blob_reads > 20, 60, "the node reads ranges")
+        # A busy machine responds late, which makes the ranges longer and fewer.
+        wait_for(lambda: upstream.blob_reads > 4 and upstream.bytes_sent > 6 * MB, 60, "the node reads ranges")
         upstream.refusals[digest], asked = 503, len(upstream.requests)
         wait_for(lambda: len(upstream.requests) > asked + 3, 60, "ranges fail")
         upstream.rate = None
