@@ -11,6 +11,8 @@ namespace {
 
 constexpr Duration kTick = 100ms;
 constexpr Duration kYieldingPace = 500ms;  // between the requests of a later layer; its client must not time out
+/// From this round trip on, slow start and Linux's default buffers keep one connection below about 1 Gbit/s.
+constexpr Duration kDistant = 25ms;
 /// A second connection dialled by the same side replaces one that has been silent for so long.
 constexpr Duration kStale = 10s;
 
@@ -55,7 +57,10 @@ std::size_t Swarm::useful() const {
 
 std::uint32_t Swarm::queued() const {
   std::uint32_t count = 0;
-  for (std::size_t at = 0; at < connections_.size(); ++at) count += connections_[at].trusted() ? connections_[at].queued() : 0;
+  for (std::size_t at = 0; at < connections_.size(); ++at) {
+    const Connection& connection = connections_[at];
+    if (connection.trusted() && connection.round_trip < kDistant) count += connection.queued();
+  }
   return count;
 }
 

@@ -195,7 +195,7 @@ class Swarm {
   bool is_verified() const { return verified_; }
   std::size_t connections() const { return connections_.size(); }
   std::size_t useful() const;
-  /// Requests that wait at responsive peers.
+  /// Requests that wait at responsive, nearby peers. At distant ones they also wait while the link is idle.
   std::uint32_t queued() const;
   /// Whether the connected seeders alone could serve all who download.
   bool has_enough_seeders() const;

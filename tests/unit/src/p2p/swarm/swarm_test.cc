@@ -140,6 +140,17 @@ TEST(Swarm, ALaterLayerTricklesWhileEarlierOnesFillTheLink) {
   EXPECT_GE(asked_of(told(f.swarm), 1).size(), 5U);
 }
 
+TEST(Swarm, RequestsToDistantPeersDoNotDelayLaterLayers) {
+  for (const auto round_trip : {2ms, 200ms}) {
+    Fixture f(std::string(64, '.'));
+    f.swarm.handout(f.now, {}, 3s);
+    ASSERT_TRUE(f.swarm.connected(f.now, id(1), info(1, true), true, pieces(std::string(64, '#')), {.round_trip = round_trip}));
+    const std::size_t asked = asked_of(told(f.swarm), 1).size();
+    ASSERT_GE(asked, 4U);
+    EXPECT_EQ(f.swarm.queued(), round_trip == 2ms ? asked : 0);
+  }
+}
+
 /// Connection 1 is to an origin, 2 to an agent that has nothing, and `others` more are known to fetch. What the origin was asked for.
 std::set<std::uint32_t> join_swarm(Fixture& f, std::uint8_t others) {
   std::vector<PeerInfo> peers;
