@@ -8,6 +8,7 @@
 #include "src/blobs/endpoints.h"
 #include "src/blobs/forward.h"
 #include "src/blobs/receiving/spans.h"
+#include "src/blobs/receiving/uploads.h"
 
 namespace kraken::blobs {
 namespace {
@@ -238,6 +239,7 @@ net::Task<TorrentInfo> HttpPeers::describe(std::string label, HashRequest reques
   Ask what{.target = fmt::format("{}/hashes?namespace={}&of={}&known={}&wait={:d}&stream={:d}", blob_target(request.digest), http::query_escape(request.name),
                                  static_cast<int>(request.of), request.query.known, request.query.waits, goes_on != nullptr),
            .is_new = true};
+  if (request.of == HashRequest::Of::kPush) what.timeout = kPusherSilenceMax;
   KR_CO_TRY(auto response, co_await ask(std::move(label), std::move(what)));
   for (Result<TorrentInfo> info = fail(Code::kProtocol, "the description of the blob is empty");;) {
     KR_CO_TRY(const std::string line, co_await response.read_line(TorrentInfo::kJsonBytesMax));

@@ -93,6 +93,12 @@ net::Task<TorrentInfo> Describer::describe_stored(Known known) {
 
 net::Task<void> Describer::run_watch(std::string key, std::shared_ptr<Watch> watch, Search search) {
   auto followed = co_await follow(*watch, search);
+  if (!followed && followed.error().code == Code::kNotFound && search.has_timed_out) {
+    // By now the readers poll seconds apart. They would miss the result, and start the search again.
+    watch->is_incomplete = true;
+    watch->feed.end(followed.error());
+    std::ignore = co_await net::sleep_for(kUnreadMax);
+  }
   {
     const std::scoped_lock lock(mutex_);
     watches_.erase(key);
@@ -191,10 +197,12 @@ net::Task<TorrentInfo> Describer::ask_all(Search& search, Of of, std::vector<std
   search.request.of = of;
   const auto skipped = std::erase_if(
       labels, [&](const std::string& label) { return label == search.failed || !options_.responds(label); });
-  const Duration timeout = of == Of::kPush ? 5s : 1s;  // another node can repeat a fetch, but not a push
+  const Duration timeout = of == Of::kPush ? kPusherSilenceMax : 1s;  // another node can repeat a fetch, but not a push
   std::vector<net::Task<TorrentInfo>> requests;
   for (const std::string& label : labels) requests.push_back(net::with_deadline(timeout, ask(label, search.request)));
+  const MonotonicTime began = system_clock().monotonic();
   auto responses = co_await net::parallel(std::move(requests), kAtOnce);
+  search.has_timed_out = system_clock().monotonic() - began >= timeout;
   search.is_incomplete =
       skipped > 0 || std::ranges::any_of(responses, [](const auto& one) {
         return !one && (one.error().code == Code::kDeadlineExceeded || one.error().code == Code::kUnavailable);

@@ -29,6 +29,7 @@ class Describer : public Component {
     std::string source = {};     // empty: none yet
     std::string failed = {};     // the previous one, if it was unreachable
     bool is_incomplete = false;  // a node that might be the source did not respond
+    bool has_timed_out = false;  // waiting for such a node
   };
 
   /// nullopt: the repository does not have it.

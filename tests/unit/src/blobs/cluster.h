@@ -24,6 +24,7 @@
 #include "src/blobs/http_peers.h"
 #include "src/blobs/service.h"
 #include "src/metadata/client.h"
+#include "src/net/deadline.h"
 #include "src/net/file_pool.h"
 #include "src/net/loop.h"
 #include "tests/unit/src/metadata/fake_port.h"
@@ -42,6 +43,7 @@ class Wire final : public Peers {
     return down.contains(label);
   }
   std::atomic<int> refuse_next{0};  // so many calls find nobody listening
+  std::atomic<Duration> describe_delay{};
 
 #define KR_WIRE_CALL(...)                                                                  \
   {                                                                                        \
@@ -71,7 +73,10 @@ class Wire final : public Peers {
   net::Task<Coming> open_coming(std::string label, std::string name, Digest digest, std::uint64_t offset,
                                 std::optional<std::uint64_t> length) override
       KR_WIRE_CALL(open_coming(label, name, digest, offset, length))
-  net::Task<TorrentInfo> describe(std::string label, HashRequest request, GoesOn goes_on) override KR_WIRE_CALL(describe(label, request, goes_on))
+  net::Task<TorrentInfo> describe(std::string label, HashRequest request, GoesOn goes_on) override {
+    KR_CO_CHECK(co_await net::sleep_for(describe_delay.load()));
+    KR_WIRE_CALL(describe(label, request, goes_on))
+  }
   net::Task<void> copy(std::string label, std::string name, Digest digest, std::string transfer) override
       KR_WIRE_CALL(copy(label, name, digest, transfer))
   net::Task<void> release(std::string label, std::vector<Digest> digests) override KR_WIRE_CALL(release(label, digests))
