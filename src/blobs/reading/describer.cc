@@ -1,6 +1,7 @@
 #include "src/blobs/reading/describer.h"
 
-#include "src/net/parallel.h"
+#include "src/net/event.h"
+#include "src/net/scope.h"
 
 namespace kraken::blobs {
 namespace {
@@ -10,13 +11,41 @@ using Of = HashRequest::Of;
 
 constexpr std::size_t kWatchesMax = 4096;
 constexpr Duration kUnreadMax = 5s;
-constexpr int kSearchesMax = 8;  // in a row, without a new hash
+constexpr Duration kOtherSourcesWait = 1s;  // so that all nodes usually choose the same source
+constexpr int kSearchesMax = 8;             // in a row, without a new hash
 // A poll first gathers hashes, for longer the more hosts wait, so that a node answers at most 10,000 a second.
 constexpr Duration kGatherPerFirstPoll = 2ms;
 constexpr Duration kGatherUsual = 25ms;
 constexpr Duration kGatherPerPoll = 100us;
 
 bool knows_blob(const Result<TorrentInfo>& info) { return info || info.error().code == Code::kPending; }
+
+struct Responses {
+  std::vector<Result<TorrentInfo>> in_order;
+  std::size_t missing = 0;
+  net::Event settled = {};  // one knows the blob, or none is missing
+
+  net::Task<> receive(std::size_t index, net::Task<TorrentInfo> request) {
+    in_order[index] = co_await std::move(request);
+    if (--missing == 0 || knows_blob(in_order[index])) settled.notify();
+    co_return Result<>();
+  }
+};
+
+/// Cancels the requests that still run after `timeout`, or soon after one has found the blob.
+net::Task<std::vector<Result<TorrentInfo>>> until_found(std::vector<net::Task<TorrentInfo>> requests,
+                                                        Duration timeout) {
+  Responses responses{.in_order = {requests.size(), fail(Code::kCancelled, "not started")}, .missing = requests.size()};
+  if (requests.empty()) co_return responses.in_order;
+  const auto seen = responses.settled.version();
+  net::Scope scope(co_await boost::asio::this_coro::executor);
+  for (std::size_t i = 0; i < requests.size(); ++i)
+    scope.spawn("blobs.search", responses.receive(i, std::move(requests[i])));
+  const auto waited = co_await responses.settled.wait(seen, timeout);
+  std::ignore = co_await scope.stop(waited ? kOtherSourcesWait : Duration::zero());
+  if (!waited && waited.error().code == Code::kCancelled) co_return std::unexpected(waited.error());
+  co_return std::move(responses.in_order);
+}
 
 bool has_no_replica(const metadata::BlobRow& row) {
   return std::ranges::all_of(row.holders, &metadata::Holder::suspect);
@@ -153,7 +182,7 @@ net::Task<TorrentInfo> Describer::find_source(Search& search) {
   if (is_held) co_return co_await cached(digest);  // agents may still have it
   if (info.error().code != Code::kNotFound) co_return info;
   info = co_await ask_all(search, Of::kPush, ring_.get()->order(digest.shard_id()));
-  if (knows_blob(info) || row) co_return info;
+  if (knows_blob(info) || row || info.error().code == Code::kCancelled) co_return info;
   KR_CO_TRY(const auto pushed, co_await record(search.request.name, digest, false));
   if (pushed) co_return fail(Code::kConflict, "blob {} has just been stored", digest.str());
   co_return info;
@@ -182,6 +211,7 @@ net::Task<TorrentInfo> Describer::ask_fetchers(Search& search) {
   std::vector<std::string> others = owners(search.request.digest);
   std::erase(others, labels.front());
   auto info = co_await ask_all(search, Of::kRunningFetch, std::move(others));
+  if (!info && info.error().code == Code::kCancelled) co_return info;
   for (auto label = labels.begin(); !knows_blob(info) && label != labels.end(); ++label) {
     search.request.of = Of::kFetch;
     info = co_await ask(*label, search.request);
@@ -193,18 +223,17 @@ net::Task<TorrentInfo> Describer::ask_fetchers(Search& search) {
 }
 
 net::Task<TorrentInfo> Describer::ask_all(Search& search, Of of, std::vector<std::string> labels) {
-  constexpr std::size_t kAtOnce = 32;
   search.request.of = of;
   const auto skipped = std::erase_if(
       labels, [&](const std::string& label) { return label == search.failed || !options_.responds(label); });
   const Duration timeout = of == Of::kPush ? kPusherSilenceMax : 1s;  // another node can repeat a fetch, but not a push
   std::vector<net::Task<TorrentInfo>> requests;
-  for (const std::string& label : labels) requests.push_back(net::with_deadline(timeout, ask(label, search.request)));
+  for (const std::string& label : labels) requests.push_back(ask(label, search.request));
   const MonotonicTime began = system_clock().monotonic();
-  auto responses = co_await net::parallel(std::move(requests), kAtOnce);
+  KR_CO_TRY(auto responses, co_await until_found(std::move(requests), timeout));
   search.has_timed_out = system_clock().monotonic() - began >= timeout;
   search.is_incomplete =
-      skipped > 0 || std::ranges::any_of(responses, [](const auto& one) {
+      skipped > 0 || search.has_timed_out || std::ranges::any_of(responses, [](const auto& one) {
         return !one && (one.error().code == Code::kDeadlineExceeded || one.error().code == Code::kUnavailable);
       });
   const auto found = std::ranges::find_if(responses, knows_blob);

@@ -43,7 +43,7 @@ class Wire final : public Peers {
     return down.contains(label);
   }
   std::atomic<int> refuse_next{0};  // so many calls find nobody listening
-  std::atomic<Duration> describe_delay{};
+  std::map<std::string, Duration> describe_delays;  // by label; set before the first request
 
 #define KR_WIRE_CALL(...)                                                                  \
   {                                                                                        \
@@ -74,7 +74,7 @@ class Wire final : public Peers {
                                 std::optional<std::uint64_t> length) override
       KR_WIRE_CALL(open_coming(label, name, digest, offset, length))
   net::Task<TorrentInfo> describe(std::string label, HashRequest request, GoesOn goes_on) override {
-    KR_CO_CHECK(co_await net::sleep_for(describe_delay.load()));
+    if (describe_delays.contains(label)) KR_CO_CHECK(co_await net::sleep_for(describe_delays.at(label)));
     KR_WIRE_CALL(describe(label, request, goes_on))
   }
   net::Task<void> copy(std::string label, std::string name, Digest digest, std::string transfer) override

@@ -4,41 +4,60 @@
 namespace kraken::blobs::test {
 namespace {
 
-TEST(Describer, FindsAPushAtANodeThatIsSlowToRespond) {
+using namespace std::chrono_literals;
+
+/// node0 searches for a blob, and node1 may be receiving it.
+struct PushSearch : testing::Test {
+  template <class T>
+  Result<T> run(net::Task<T> task) {
+    return clock.run(cluster.loops().at(0).executor(), std::move(task));
+  }
+
+  void push_half() {
+    Service& receiver = cluster.service(1);
+    const auto upload = run(
+        receiver.start_upload({.digest = digest, .bytes = content.size(), .repository = *Repository::parse("app")}));
+    ASSERT_TRUE(upload);
+    ASSERT_TRUE(run(receiver.append(*upload, 0, 500, Cluster::body(content.substr(0, 500)))));
+  }
+
+  void delay(const std::string& label, Duration by) { cluster.node(0).wire->describe_delays[label] = by; }
+
+  Result<TorrentInfo> poll() { return run(cluster.service(0).describe("app", digest, {})); }
+
+  void expect_found_within(Duration limit) {
+    auto info = poll();
+    while (!info && info.error().code == Code::kPending && clock.elapsed() < limit) info = poll();
+    ASSERT_TRUE(info) << info.error().to_string();
+    EXPECT_EQ(info->metainfo.length, content.size());
+  }
+
   net::ManualClock clock;
-  Cluster cluster(2);
-  const auto run = [&](auto task) { return clock.run(cluster.loops().at(0).executor(), std::move(task)); };
+  Cluster cluster{3};
   const std::string content = pattern(1000);
   const Digest digest = Digest::of(content);
-  Service& receiver = cluster.service(1);
-  const auto upload =
-      run(receiver.start_upload({.digest = digest, .bytes = content.size(), .repository = *Repository::parse("app")}));
-  ASSERT_TRUE(upload);
-  ASSERT_TRUE(run(receiver.append(*upload, 0, 500, Cluster::body(content.substr(0, 500)))));
+};
 
-  cluster.node(0).wire->describe_delay = std::chrono::seconds(20);
-  Result<TorrentInfo> info = fail(Code::kPending, "not asked yet");
-  while (!info && info.error().code == Code::kPending && clock.elapsed() < std::chrono::minutes(1))
-    info = run(cluster.service(0).describe("app", digest, {}));
-  ASSERT_TRUE(info) << info.error().to_string();
-  EXPECT_EQ(info->metainfo.length, content.size());
+TEST_F(PushSearch, WaitsForASlowReceiver) {
+  delay("node1", 20s);
+  push_half();
+  expect_found_within(1min);
 }
 
-TEST(Describer, AReaderThatPollsRarelyLearnsThatTheSearchTimedOut) {
-  net::ManualClock clock;
-  Cluster cluster(2);
-  cluster.node(0).wire->describe_delay = std::chrono::hours(1);
-  const auto poll = [&] {
-    return clock.run(cluster.loops().at(0).executor(), cluster.service(0).describe("app", Digest::of("unknown"), {}))
-        .error()
-        .code;
-  };
-  EXPECT_EQ(poll(), Code::kPending);
-  clock.advance(std::chrono::seconds(33));
-  EXPECT_EQ(poll(), Code::kNotFound);
-  clock.advance(std::chrono::seconds(5));
-  EXPECT_EQ(poll(), Code::kPending);
-  clock.advance(std::chrono::minutes(1));  // the service stops only after that new search
+TEST_F(PushSearch, DoesNotWaitForAnotherSlowNode) {
+  delay("node2", 1h);
+  push_half();
+  expect_found_within(2s);
+}
+
+TEST_F(PushSearch, AReaderThatPollsRarelyLearnsOfTheTimeout) {
+  delay("node1", 1h);
+  EXPECT_EQ(poll().error().code, Code::kPending);
+  clock.advance(33s);
+  EXPECT_EQ(poll().error().code, Code::kNotFound);
+  clock.advance(5s);
+  EXPECT_EQ(poll().error().code, Code::kPending);
+  // The cluster now stops while time stands still, which hangs unless that new search is cancelled.
 }
 
 }  // namespace
