@@ -206,7 +206,8 @@ void add_backup(CLI::App& app, Invocation& invocation) {
                       "remotes, webhooks and backups");
   verify->add_flag("--record", request.record, "Record the result although the location belongs to another cluster");
   create->add_flag("--take-over", request.take_over,
-                   "Take over a location, and its backups, from a cluster that no longer exists");
+                   "Use the location as it is: take it over from a cluster that no longer exists, or accept that "
+                   "earlier backups are missing");
   for (CLI::App* command : {ls, verify, prune, restore, drill})
     command->add_option("--from", request.location, "Use this directory on the node instead of backup.to");
   for (CLI::App* command : {verify, restore, drill})

@@ -92,8 +92,8 @@ int follow(AdminSession& cluster, const Words& words, std::string cursor) {
       last = at;
       if (at.satisfied && at.events.empty()) {
         if (terminal) fmt::print(stderr, "\r\033[K");
-        fmt::print(stderr, "kraken: {} is where ring {} wants it: {} copies made, {} deleted\n",
-                   words.origin.empty() ? "every blob" : "every blob of " + words.origin, at.epoch, made, deleted);
+        fmt::print(stderr, "kraken: all blobs{} are balanced for ring {}: {} copies made, {} deleted\n",
+                   words.origin.empty() ? "" : " of " + words.origin, at.epoch, made, deleted);
         return kExitOk;
       }
       if (terminal) {
