@@ -151,6 +151,12 @@ set(KRAKEN_PGO use CACHE STRING "Release builds: use the recorded profile, or re
 set(KRAKEN_PROFILE ${CMAKE_SOURCE_DIR}/cmake/kraken.profdata)
 if(CMAKE_BUILD_TYPE STREQUAL "Release" AND NOT KRAKEN_SANITIZE AND NOT KRAKEN_QUICK)
   set(KRAKEN_LTO ON)
+  # An older archiver cannot read this compiler's bitcode. CMake may have cached one for the quickstart, which does not install LLVM's tools.
+  string(REGEX MATCH "^[0-9]+" llvm_version ${CMAKE_CXX_COMPILER_VERSION})
+  find_program(KRAKEN_LLVM_AR llvm-ar-${llvm_version} REQUIRED)
+  find_program(KRAKEN_LLVM_RANLIB llvm-ranlib-${llvm_version} REQUIRED)
+  set(CMAKE_AR ${KRAKEN_LLVM_AR})
+  set(CMAKE_RANLIB ${KRAKEN_LLVM_RANLIB})
   target_link_options(kraken_options INTERFACE -flto=thin -Wl,--thinlto-cache-dir=${CMAKE_BINARY_DIR}/generated/thinlto,--thinlto-jobs=all)
   # The profile (scripts/pgo) names private functions by their file, without its directory: see unity.py.
   set(KRAKEN_RELEASE_OPTIONS -flto=thin "SHELL:-mllvm -static-func-full-module-prefix=false")
