@@ -5,6 +5,7 @@ import sys
 
 from tests.packaging.empty_root import Packages, debian_root
 
+IPV6_ADDRESS = "fd88::1"  # the sandbox's
 # What the packages' maintainer scripts and an administrator would have done.
 PREPARE = """
 cp /etc/pam.d/common-* base/etc/pam.d/
@@ -15,7 +16,7 @@ chroot base sh -ec 'pwconv; ln -s mawk /usr/bin/awk; useradd -r sshd; for user i
 for user in deploy guest; do install -D -m 644 id.pub base/home/$user/.ssh/authorized_keys; done
 echo 'deploy ALL=(ALL) NOPASSWD: ALL' >base/etc/sudoers.d/deploy
 systemctl --quiet --root "$PWD/base" enable ssh systemd-networkd
-echo "10.88.0.* $(cat base/etc/ssh/ssh_host_ed25519_key.pub)" >/etc/ssh/ssh_known_hosts
+echo "10.88.0.*,fd88::* $(cat base/etc/ssh/ssh_host_ed25519_key.pub)" >/etc/ssh/ssh_known_hosts
 printf '%s\\n' 'User deploy' "IdentityFile $PWD/id" 'BatchMode yes' 'UpdateHostKeys no' 'KexAlgorithms curve25519-sha256' >/etc/ssh/ssh_config
 """
 BOOT = """
@@ -23,7 +24,7 @@ mkdir -p shared $name/{upper,work,root}
 mount -t overlay -o lowerdir=base,upperdir=$name/upper,workdir=$name/work,volatile overlay $name/root
 printf '%032x\\n' $number >$name/root/etc/machine-id
 printf '127.0.0.1 localhost\\n127.0.1.1 %s\\n' $name >$name/root/etc/hosts
-printf '[Match]\\nName=host0\\n[Network]\\nAddress=10.88.0.%s/24\\nLinkLocalAddressing=no\\n' $number >$name/root/etc/systemd/network/10-lan.network
+printf '[Match]\\nName=host0\\n[Network]\\nAddress=%s\\nLinkLocalAddressing=no\\n' $address >$name/root/etc/systemd/network/10-lan.network
 for hierarchy in /sys/fs/cgroup/{.,systemd,unified}; do
   if [ -e $hierarchy/cgroup.procs ]; then mkdir $hierarchy/$name && echo $$ >$hierarchy/$name/cgroup.procs; fi
 done
@@ -34,11 +35,11 @@ exec systemd-nspawn --directory $name/root --machine $name --register=no --keep-
 class Host(str):
     """Its address."""
 
-    def __new__(cls, sandbox, number, name=None):
-        host = super().__new__(cls, f"10.88.0.{number}")
+    def __new__(cls, sandbox, number, name=None, ipv6=False):
+        host = super().__new__(cls, f"fd88::{number}" if ipv6 else f"10.88.0.{number}")
         host.sandbox, host.number, host.name = sandbox, number, name or f"host{number}"
         host.init = f"$(pgrep --parent $(cat {host.name}.pid))"
-        sandbox.start(host.name, f"name={host.name} number={number}; source boot.sh")
+        sandbox.start(host.name, f"name={host.name} number={number} address={host}/{64 if ipv6 else 24}; source boot.sh")
         return host
 
     def run(self, script, **options):
@@ -57,12 +58,15 @@ class Host(str):
         self.sandbox.run("ip neighbour flush dev lan")
 
 
-def boot(sandbox, deb, count):
+def boot(sandbox, deb, count, ipv6=False):
+    """With `ipv6`, the hosts have no IPv4 address besides loopback."""
+    if ipv6:
+        sandbox.run(f"ip address add {IPV6_ADDRESS}/64 dev lan nodad")
     sandbox.run(f"unshare --mount {sys.executable} -B -m tests.deploy.hosts $PWD/base {deb}")
     sandbox.run(PREPARE)
     sandbox.write("boot.sh", BOOT)
     sandbox.environment["PACKAGE_DIR"] = deb.parent
-    hosts = [Host(sandbox, 11 + i) for i in range(count)]
+    hosts = [Host(sandbox, 11 + i, ipv6=ipv6) for i in range(count)]
     for host in hosts:
         sandbox.wait(f"ssh {host} systemctl is-active multi-user.target")
     return hosts

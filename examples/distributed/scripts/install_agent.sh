@@ -20,6 +20,7 @@ done
 node=${arguments[0]:-${CLUSTER_LB_PROXY:-}}
 [ -n "$node" ] || usage 2 >&2
 node=${node#*://}
+[[ $node != *:*:* || $node = \[* ]] || node="[$node]" # an IPv6 address
 [[ $node =~ :[0-9]+$ ]] || node+=:5000
 export VM_IP=${arguments[1]:-${VM_IP:-}} VM_ID=${arguments[2]:-${VM_ID:-}}
 
