@@ -1,3 +1,5 @@
+#include <future>
+
 #include "src/net/manual_clock.h"
 #include "tests/unit/src/blobs/cluster.h"
 
@@ -28,6 +30,7 @@ struct PushSearch : testing::Test {
   void expect_found_within(Duration limit) {
     auto info = poll();
     while (!info && info.error().code == Code::kPending && clock.elapsed() < limit) info = poll();
+    clock.advance(1min);  // ends the requests for further hashes, which a stopping server would wait for
     ASSERT_TRUE(info) << info.error().to_string();
     EXPECT_EQ(info->metainfo.length, content.size());
   }
@@ -57,7 +60,15 @@ TEST_F(PushSearch, AReaderThatPollsRarelyLearnsOfTheTimeout) {
   EXPECT_EQ(poll().error().code, Code::kNotFound);
   clock.advance(5s);
   EXPECT_EQ(poll().error().code, Code::kPending);
-  // The cluster now stops while time stands still, which hangs unless that new search is cancelled.
+  clock.advance(1min);
+}
+
+TEST_F(PushSearch, DoesNotDelayAStop) {
+  delay("node1", 1h);
+  EXPECT_EQ(poll().error().code, Code::kPending);
+  auto stopped = std::async(std::launch::async, [this] { cluster.service(0).stop(); });
+  EXPECT_EQ(stopped.wait_for(1min), std::future_status::ready);  // in real time, while the manual clock stands still
+  clock.advance(1min);
 }
 
 }  // namespace
