@@ -5,7 +5,6 @@ import sys
 
 from tests.packaging.empty_root import Packages, debian_root
 
-IPV6_ADDRESS = "fd88::1"  # the sandbox's
 # What the packages' maintainer scripts and an administrator would have done.
 PREPARE = """
 cp /etc/pam.d/common-* base/etc/pam.d/
@@ -61,7 +60,7 @@ class Host(str):
 def boot(sandbox, deb, count, ipv6=False):
     """With `ipv6`, the hosts have no IPv4 address besides loopback."""
     if ipv6:
-        sandbox.run(f"ip address add {IPV6_ADDRESS}/64 dev lan nodad")
+        sandbox.add_ipv6()
     sandbox.run(f"unshare --mount {sys.executable} -B -m tests.deploy.hosts $PWD/base {deb}")
     sandbox.run(PREPARE)
     sandbox.write("boot.sh", BOOT)

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from tests.harness import ROOT, SLACK, require, wait_for
 
-ADDRESS = "10.88.0.1"
+ADDRESS, IPV6_ADDRESS = "10.88.0.1", "fd88::1"
 NAMESPACES = ["--net", "--mount", "--pid", "--uts", "--ipc", "--cgroup"]
 # Process 1. It exits when the test's process closes its input, and the kernel then ends all others.
 INIT = f"""
@@ -125,6 +125,9 @@ class Sandbox(contextlib.ExitStack):
     def start(self, name, script):
         """Starts a process group in the background. Writes NAME.pid and NAME.log."""
         self.run(f"setsid bash -ec {shlex.quote(script)} </dev/null &>{name}.log & echo $! >{name}.pid")
+
+    def add_ipv6(self):
+        self.run(f"ip address add {IPV6_ADDRESS}/64 dev lan nodad")
 
     def write(self, path, text):
         target = Path(f"/proc/{self.init}/root{self.directory / path}")

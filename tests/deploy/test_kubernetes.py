@@ -4,46 +4,59 @@ import pytest
 
 from tests.deploy import kubernetes
 from tests.deploy.images import hello_image
+from tests.deploy.kubernetes import IPV4, IPV6
 from tests.harness import ROOT
 from tests.harness.released import released_binary
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(2400), pytest.mark.needs("containerd", "runc", "iptables", "busybox", "skopeo")]
 CHART = ROOT / "deploy/helm"
 REGISTRY = "kraken.default.svc.cluster.local:5000"
+INSTALL = f"helm install kraken {CHART} --set image=localhost/kraken:1,agent.cacheReserve=64MB --wait"
 UPGRADE = f"helm upgrade kraken {CHART} --reuse-values --set"
 CONTAINERS = "kubectl get pod kraken-{0,1,2} -o jsonpath='{.items[*].status.containerStatuses[*].containerID}'"
 
 
-def test_install_grow_lose_a_volume_and_uninstall(sandbox, image):
-    run = sandbox.run
-    kubernetes.start(sandbox)
+def start_kubernetes(sandbox, image, families=(IPV4,)):
+    kubernetes.start(sandbox, families)
     sandbox.callback(lambda: print(sandbox.attempt("kubectl get pods; tail -n 8 /var/log/pods/*/*/*").stdout))
     kubernetes.load(sandbox, image, "localhost/kraken")
 
-    def push(name):
-        run(f"skopeo copy --quiet --dest-cert-dir trust --dest-creds admin:$(cat password) oci:{hello_image(sandbox.directory / name)} docker://{REGISTRY}/{name}:v1")
 
-    def start_pod(name, registry=REGISTRY):  # the worker has no CA and no password, so only the agent can serve it
-        run(f"kubectl run {name} --restart Never --image {registry}/{name}:v1; kubectl wait --timeout 120s --for jsonpath={{.status.phase}}=Succeeded pod/{name}")
-        assert run(f"kubectl logs {name}; kubectl delete pod {name}").startswith("hello\n")
+def restart_containerd(sandbox):
+    sandbox.wait("kubectl logs daemonset/kraken-agent -c runtime | grep 'restart containerd'")
+    sandbox.run("kill $(cat containerd.pid); tail --pid $(cat containerd.pid) -f /dev/null")
+    sandbox.start("containerd", "exec containerd")
+
+
+def push(sandbox, *names):
+    sandbox.run(r"""mkdir trust; kubectl get secret kraken-pki -o jsonpath='{.data.ca\.crt}' | base64 -d >trust/ca.crt
+        kubectl get secret kraken-pki -o jsonpath='{.data.admin\.password}' | base64 -d >password""")
+    sandbox.wait(f"curl -fs http://{REGISTRY}/health; kubectl exec daemonset/kraken-agent -- kraken health --local")
+    for name in names:
+        source = hello_image(sandbox.directory / name)
+        sandbox.run(f"skopeo copy --quiet --dest-cert-dir trust --dest-creds admin:$(cat password) oci:{source} docker://{REGISTRY}/{name}:v1")
+
+
+def start_pod(sandbox, name, registry=REGISTRY):
+    """The worker has no CA and no password, so only the agent can serve the image."""
+    sandbox.run(f"kubectl run {name} --restart Never --image {registry}/{name}:v1; kubectl wait --timeout 120s --for jsonpath={{.status.phase}}=Succeeded pod/{name}")
+    assert sandbox.run(f"kubectl logs {name}; kubectl delete pod {name}").startswith("hello\n")
+
+
+def test_install_grow_lose_a_volume_and_uninstall(sandbox, image):
+    run = sandbox.run
+    start_kubernetes(sandbox, image)
 
     def wait_until_redundant(count):
         sandbox.wait(f"sleep 3; kubectl exec kraken-0 -- kraken status | grep '^{count} nodes.*may be down or lose its disk'", 400)
 
     run("kubectl label node sandbox topology.kubernetes.io/zone=east")
-    install = f"helm install kraken {CHART} --set image=localhost/kraken:1,agent.cacheReserve=64MB --wait"
-    run(f"{install} --set service.hosts={{registry.test}},runtime.startupTaint=kraken.io/starting")
+    run(f"{INSTALL} --set service.hosts={{registry.test}},runtime.startupTaint=kraken.io/starting")
     run("kubectl taint node sandbox kraken.io/starting:NoSchedule")
     sandbox.wait("kubectl logs daemonset/kraken-agent -c runtime | grep 'keeping the taint'")
-    sandbox.wait("kubectl logs daemonset/kraken-agent -c runtime | grep 'restart containerd'")
-    run("kill $(cat containerd.pid); tail --pid $(cat containerd.pid) -f /dev/null")
-    sandbox.start("containerd", "exec containerd")
-    run(r"""mkdir trust; kubectl get secret kraken-pki -o jsonpath='{.data.ca\.crt}' | base64 -d >trust/ca.crt
-        kubectl get secret kraken-pki -o jsonpath='{.data.admin\.password}' | base64 -d >password""")
-    sandbox.wait(f"curl -fs http://{REGISTRY}/health; kubectl exec daemonset/kraken-agent -- kraken health --local")
-    for name in ("first", "second", "third"):
-        push(name)
-    start_pod("first", "registry.test:5000")  # scheduled only once the taint is gone
+    restart_containerd(sandbox)
+    push(sandbox, "first", "second", "third")
+    start_pod(sandbox, "first", "registry.test:5000")  # scheduled only once the taint is gone
     run("helm test kraken")
     assert "Losing zone east" in sandbox.attempt("kubectl exec kraken-0 -- kraken status").stdout
     assert f"peer_id={b'zone'.hex()}" in run("kubectl logs daemonset/kraken-agent")
@@ -62,7 +75,7 @@ def test_install_grow_lose_a_volume_and_uninstall(sandbox, image):
     run("kubectl delete pvc data-kraken-1 --wait=false; kubectl delete pod kraken-1")
     sandbox.wait("kubectl wait --for condition=Ready pod/kraken-1; kubectl logs kraken-1 | grep raft.joined", 400)
     wait_until_redundant(4)
-    start_pod("second")
+    start_pod(sandbox, "second")
 
     run(f"helm upgrade kraken {CHART} --reuse-values --set node.config.log.format=json,networkPolicy.enabled=true; kubectl rollout status statefulset/kraken")
     assert run("kubectl logs kraken-0 --tail 1").startswith("{")
@@ -78,19 +91,29 @@ def test_install_grow_lose_a_volume_and_uninstall(sandbox, image):
     assert run("ls /etc/containerd; cat /etc/containerd/config.toml") == "config.toml\n" + kubernetes.CONTAINERD
     sandbox.wait('test -z "$(kubectl get pods,daemonsets,jobs,roles -o name)"')
 
-    run(install)
+    run(INSTALL)
     sandbox.wait(f"test -e /etc/containerd/certs.d/{REGISTRY}/hosts.toml")
-    start_pod("third")
+    start_pod(sandbox, "third")
+
+
+@pytest.mark.parametrize("families", [(IPV6,), (IPV6, IPV4)], ids=["ipv6", "dual-stack"])
+def test_the_chart_works_with_ipv6(sandbox, image, families):
+    start_kubernetes(sandbox, image, families)
+    sandbox.run(f"{INSTALL} --set service.ipFamilyPolicy=PreferDualStack")
+    restart_containerd(sandbox)
+    push(sandbox, "first")
+    start_pod(sandbox, "first")
+    sandbox.run("helm test kraken")
+    sandbox.wait("kubectl exec kraken-0 -- kraken status")
+    sandbox.run(f"{UPGRADE} runtime.registries={{quay.io}}; helm uninstall kraken --wait")
 
 
 def test_the_last_release_is_upgraded_with_its_values(sandbox, image):
-    kubernetes.start(sandbox)
-    sandbox.callback(lambda: print(sandbox.attempt("kubectl get pods; tail -n 8 /var/log/pods/*/*/*").stdout))
+    start_kubernetes(sandbox, image)
     sandbox.run(f"""mkdir root; tar -C root -xf $(ls -Sd {image}/blobs/sha256/* | sed -n 1p)
         mv {released_binary(str(sandbox.directory), "aaa4420")} root/usr/bin/kraken; patchelf --set-rpath /usr/lib/kraken root/usr/bin/kraken
         python3 {ROOT}/packaging/image.py --root root --to old --tag 1 --version 0.3.0 --seconds 0; git -C {ROOT} archive aaa4420 deploy/helm | tar -x""")
     kubernetes.load(sandbox, "old", "localhost/old")
-    kubernetes.load(sandbox, image, "localhost/kraken")
     sandbox.run("helm install kraken deploy/helm --set image=localhost/old:1,runtime.registries={quay.io} --wait")
     sandbox.wait("test -e /etc/containerd/certs.d/quay.io/hosts.toml")
     sandbox.run("""kubectl patch statefulset kraken -p '{"spec": {"updateStrategy": {"rollingUpdate": {"partition": 2}}}}'""")

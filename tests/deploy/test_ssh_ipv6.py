@@ -2,7 +2,8 @@
 
 import pytest
 
-from tests.deploy.hosts import IPV6_ADDRESS, boot, write_env
+from tests.deploy.hosts import boot, write_env
+from tests.deploy.sandbox import IPV6_ADDRESS
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(1200), pytest.mark.needs("systemd-nspawn", "sshd", "sudo", "nginx")]
 DEPLOY = "./scripts/production_deploy.sh"

@@ -22,7 +22,7 @@ spec:
       args:
         - canary
         - --push={{ include "kraken.registry" . }}
-        - --pull=$(HOST_IP):{{ dig "agent" "registry_port" 16000 .Values.agent.config }}
+        - --pull=[$(HOST_IP)]:{{ dig "agent" "registry_port" 16000 .Values.agent.config }} # IPv6 needs the brackets, and IPv4 allows them
       env:
         - {name: KRAKEN_CERT, value: /tls}
         - {name: HOST_IP, valueFrom: {fieldRef: {fieldPath: status.hostIP}}}
