@@ -1,7 +1,9 @@
 """The rules of docs/design/content-model.md that need a configuration or a fault which the model test lacks."""
 
 import shutil
+import signal
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
@@ -29,6 +31,17 @@ def publish(upstream: Upstream, image: Image, tag: str) -> Image:
 
 def problems(site: Site) -> str:
     return site.run("status").stdout
+
+
+def test_a_protected_push_outlasts_a_pause_of_the_bucket_that_fails_a_pull(site: Site) -> None:
+    image, client = make_image("release"), site.client("prod/app")
+    site.start().push_durably("prod/app", image, "latest")
+    with ThreadPoolExecutor() as pool:
+        site.backend.process.send_signal(signal.SIGSTOP)
+        push = pool.submit(client.put, image, "v1")
+        statuses = [client.resolve(tag) for tag in ("absent", "also-absent")]
+        site.backend.process.send_signal(signal.SIGCONT)
+    assert (statuses, push.result()) == ([503, 503], 201)
 
 
 def test_no_backend_gives_a_repository_the_blobs_of_another(site: Site) -> None:

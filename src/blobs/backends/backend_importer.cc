@@ -63,7 +63,7 @@ net::Task<TagFound> BackendImporter::tag(Repository repository, TagName tag, Tag
     if (*recent == current) co_return known;
     if (!metadata_.records_origins()) co_return uncommitted(*place, *recent);
   }
-  KR_CO_TRY(const auto digest, co_await resolve(*place, name, current));
+  KR_CO_TRY(const auto digest, co_await resolve(*place, name, current, intent));
   if (digest == current && metadata_.records_origins()) co_return known;
 
   const auto expect = known.row ? metadata::Expectation::at(known.row->revision) : metadata::Expectation::absent();
@@ -100,14 +100,22 @@ net::Task<> BackendImporter::refresh(QualifiedTag name) {
 }
 
 net::Task<Digest> BackendImporter::look_up(const backend::Place& place, QualifiedTag name,
-                                           std::optional<Digest> current) {
+                                           std::optional<Digest> current, Intent intent) {
   // A lookup that began before the tag was last imported must not move it back.
   const std::string key = current ? name.str() + "@" + current->str() : name.str();
   if (const auto last = lookups_.find(key, system_clock().wall()); last && last->is_late) co_return last->digest;
   Runs::Work work = [this, &place, name, key](std::shared_ptr<Run> run) {
     return look_up_now(place, name, key, std::move(run));
   };
-  const auto ended = co_await runs_.join(scope_, "lookup of " + key, std::move(work), kLookupTimeout);
+  Result<> ended;
+  if (intent == Intent::kChange && place.is_written) {
+    // A client that pulls tries its next mirror, but one that pushes only fails. So this waits for up to kLateLookup.
+    const auto run = runs_.start(scope_, "lookup of " + key, std::move(work));
+    KR_CO_CHECK(co_await run->wait());
+    ended = run->result;
+  } else {
+    ended = co_await runs_.join(scope_, "lookup of " + key, std::move(work), kLookupTimeout);
+  }
   if (!ended && ended.error().code != Code::kPending) co_return std::unexpected(ended.error());
   const auto last = lookups_.find(key, system_clock().wall());
   if (!ended || !last) co_return fail(Code::kDeadlineExceeded, "the lookup of {} timed out", name.str());
@@ -131,9 +139,9 @@ net::Task<> BackendImporter::look_up_now(const backend::Place& place, QualifiedT
 }
 
 net::Task<std::optional<Digest>> BackendImporter::resolve(const backend::Place& place, QualifiedTag name,
-                                                          std::optional<Digest> current) {
+                                                          std::optional<Digest> current, Intent intent) {
   const WallTime now = system_clock().wall();
-  const auto answer = co_await look_up(place, name, current);
+  const auto answer = co_await look_up(place, name, current, intent);
   if (!answer && answer.error().code == Code::kCancelled) co_return std::unexpected(answer.error());
   const bool is_absent = !answer && answer.error().code == Code::kNotFound;
   const auto protection = metadata_.protection(name.repository, name.tag);

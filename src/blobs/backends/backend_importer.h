@@ -56,11 +56,12 @@ class BackendImporter final : public metadata::Importer {
     bool is_late = false;  // its first caller had given up, so it also answers later ones
   };
   /// The backend's value. Concurrent callers share one request, which continues after they time out.
-  net::Task<Digest> look_up(const backend::Place& place, QualifiedTag name, std::optional<Digest> current);
+  net::Task<Digest> look_up(const backend::Place& place, QualifiedTag name, std::optional<Digest> current,
+                            metadata::Intent intent);
   net::Task<> look_up_now(const backend::Place& place, QualifiedTag name, std::string key, std::shared_ptr<Run> run);
   /// What the tag should be now. `current` is what the catalog has.
   net::Task<std::optional<Digest>> resolve(const backend::Place& place, QualifiedTag name,
-                                           std::optional<Digest> current);
+                                           std::optional<Digest> current, metadata::Intent intent);
   net::Task<> commit_tag(QualifiedTag name, std::optional<Digest> digest, metadata::Expectation expect);
   /// kNotFound unless the backend has the manifest for this repository.
   net::Task<> check_manifest(const backend::Place& place, Repository repository, Digest digest, bool is_listed);
