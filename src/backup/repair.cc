@@ -5,6 +5,7 @@
 #include "src/backup/operations.h"
 #include "src/backup/state.h"
 #include "storage/backend/backends.h"
+#include "storage/kv/store.h"
 
 namespace kraken::backup {
 namespace {

@@ -6,6 +6,7 @@
 #include "src/net/deadline.h"
 #include "src/p2p/node_fetcher.h"
 #include "src/p2p/planner.h"
+#include "src/p2p/sessions.h"
 
 namespace kraken::p2p {
 namespace {
