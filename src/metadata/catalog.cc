@@ -44,12 +44,14 @@ net::Task<> prepare_manifest_delete(Client& client, Repository repository, Diges
   if (client.options().importer == nullptr) co_return Result<>();
   KR_CO_TRY(const auto found, co_await find_manifest(client, repository, digest, Intent::kChange));
   if (!found.row) co_return Result<>();
-  const auto imported = co_await import_tags(client, repository);
-  if (imported) co_return imported;
   const bool may_be_protected = found.row->push.is_import() && client.protection(repository, std::nullopt).from_delete;
-  if (may_be_protected)
-    co_return fail(Code::kUnavailable, "cannot check for protected tags: {}", imported.error().detail);
-  co_return Result<>();
+  constexpr int kWaitsMax = 5;  // for one running import; together about as long as a protected push waits
+  for (int waits = 1;; ++waits) {
+    const auto imported = co_await import_tags(client, repository);
+    if (imported || !may_be_protected) co_return Result<>();
+    if (imported.error().code != Code::kPending || waits == kWaitsMax)
+      co_return fail(Code::kUnavailable, "cannot check for protected tags: {}", imported.error().detail);
+  }
 }
 
 net::Task<> import_tags(Client& client, Repository repository) {

@@ -2,7 +2,7 @@
 
 import shutil
 import signal
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -33,15 +33,30 @@ def problems(site: Site) -> str:
     return site.run("status").stdout
 
 
+def during_a_pause(site: Site, request: Callable[[], int]) -> int:
+    """The status of a request that starts while the bucket is paused for long enough to fail two pulls."""
+    with ThreadPoolExecutor() as pool:
+        site.backend.process.send_signal(signal.SIGSTOP)
+        running = pool.submit(request)
+        statuses = [site.client("prod/app").resolve(tag) for tag in ("absent", "also-absent")]
+        site.backend.process.send_signal(signal.SIGCONT)
+    assert statuses == [503, 503]
+    return running.result()
+
+
 def test_a_protected_push_outlasts_a_pause_of_the_bucket_that_fails_a_pull(site: Site) -> None:
     image, client = make_image("release"), site.client("prod/app")
     site.start().push_durably("prod/app", image, "latest")
-    with ThreadPoolExecutor() as pool:
-        site.backend.process.send_signal(signal.SIGSTOP)
-        push = pool.submit(client.put, image, "v1")
-        statuses = [client.resolve(tag) for tag in ("absent", "also-absent")]
-        site.backend.process.send_signal(signal.SIGCONT)
-    assert (statuses, push.result()) == ([503, 503], 201)
+    assert during_a_pause(site, lambda: client.put(image, "v1")) == 201
+
+
+@pytest.mark.parametrize(("tag", "status"), [("latest", 202), ("v1", 403)])
+def test_a_delete_waits_for_a_paused_bucket_to_list_its_protected_tags(site: Site, tag: str, status: int) -> None:
+    image, client = make_image("release"), site.client("prod/app")
+    site.start().push_durably("prod/app", image, tag)
+    site.restart(wipe=True)
+    assert client.resolve(image.name) == image.name
+    assert during_a_pause(site, lambda: client.delete(image.name)) == status
 
 
 def test_no_backend_gives_a_repository_the_blobs_of_another(site: Site) -> None:
