@@ -64,7 +64,7 @@ void print_ring(const admin::ClusterStatus& status) {
   const admin::RingStatus ring = status.newest_ring();
   if (ring.epoch == 0) return;
   const auto active = std::ranges::count_if(ring.nodes, &admin::RingMember::is_active);
-  fmt::print("Ring:   epoch {}, {} nodes, {}\n", ring.epoch, active,
+  fmt::print("Ring:   epoch {}, {} {}, {}\n", ring.epoch, active, active == 1 ? "node" : "nodes",
              ring.settled ? "settled" : fmt::format("{} of {} shards rebalanced", ring.satisfied, ring.shards));
   if (!waits_for.empty()) fmt::print("  ring change pending: {}\n", waits_for);
   std::size_t moving = 0;
