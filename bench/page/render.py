@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from bench.page.subjects import FLEET_INTRODUCTION, FLEETS, SUBJECTS
+from bench.page.subjects import FLEET_INTRODUCTION, FLEETS, OTHER_LABELS, SUBJECTS
 from bench.report import is_miss
 from bench.suites import BENCHMARKS
 
@@ -23,6 +23,8 @@ def number(value: float, target: float | None = None) -> str:
 
 
 def target_of(row: Row) -> str:
+    if row["bar"] == 0 and row["at_most"]:
+        return "0"
     return "" if row["bar"] is None else f"{'≤' if row['at_most'] else '≥'} {number(row['bar'])}{'×' if row['peer'] else ''}"
 
 
@@ -78,7 +80,7 @@ def paragraphs(rows: Sequence[Row]) -> Iterator[str]:
         yield from ("## Fleet pulls", FLEET_INTRODUCTION, *fleets)
     for title, labels in SUBJECTS.items():
         yield from figure_table(title, labels, unused)
-    yield from figure_table("Other misses", {figure: f"`{figure}`" for figure, row in unused.items() if is_miss(row)}, unused)
+    yield from figure_table("Other misses", {figure: OTHER_LABELS.get(figure, f"`{figure}`") for figure, row in unused.items() if is_miss(row)}, unused)
     ran = {row["benchmark"] for row in rows}
     if omitted := [f"`{name}`" for name in BENCHMARKS if name not in ran]:
         yield f"The run did not include {', '.join(omitted)}."

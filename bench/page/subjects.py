@@ -99,3 +99,15 @@ SUBJECTS = {
         "scale/node_memory": "Node peak with 15,000 emulated agents",
     },
 }
+
+# By figure; shown only for a miss. A miss without a label appears under its name.
+OTHER_LABELS = {
+    "collection/memory_under_pushes": "Growth of node memory during mass deletion and pushes",
+    "collection/slowdown": "Time of a mass deletion during pushes, against an idle cluster",
+    "tag_puts_500_clients": "Tag writes, 500 clients; etcd with a connection per client",
+    "tag_puts_500_moving": "Tag writes that change the digest, 500 clients; etcd with a connection per client",
+    "leader_paused_every_shard": "Leader paused, until every shard accepts writes",
+    "released_tag_puts_64_clients": "Tag writes, 64 clients",
+    "cold pulls offered at 3 x capacity": "Cold pulls completed, at three times the nodes' capacity",
+    "fast/first_layer_first_layer": "Completion of a first layer that is 41% of the image, in plaintext",
+}

@@ -37,6 +37,13 @@ def test_every_miss_is_marked_and_none_is_rounded_away():
     assert "| `push` | **not measured** |" in page
 
 
+def test_labels_and_targets_need_no_knowledge_of_the_benchmarks():
+    failures = Figure("scale/failures", "requests", [0], target=0, at_most=True)
+    page = replace_results(PAGE, rows("any", failures, Figure("leader_paused_every_shard", "s", [2], target=1, at_most=True)))
+    assert "| 0 requests |  | 0 |" in page
+    assert "| Leader paused, until every shard accepts writes | 2 s |" in page
+
+
 def test_the_last_release_is_mentioned_only_for_a_regression():
     def page(seconds):
         return replace_results(PAGE, rows("fleet/cpu", versus_release("fleet/agent_cpu_plain", "s/GB", ([seconds], [2]), at_most=True)))
