@@ -108,17 +108,18 @@ def test_the_chart_works_with_ipv6(sandbox, image, families):
     sandbox.run(f"{UPGRADE} runtime.registries={{quay.io}}; helm uninstall kraken --wait")
 
 
-def test_the_last_release_is_upgraded_with_its_values(sandbox, image):
+@pytest.mark.parametrize(("commit", "version"), [("aaa4420", "0.3.0"), ("a5d0580", "0.4.0")])
+def test_a_release_is_upgraded_with_its_values(sandbox, image, commit, version):
     start_kubernetes(sandbox, image)
     sandbox.run(f"""mkdir root; tar -C root -xf $(ls -Sd {image}/blobs/sha256/* | sed -n 1p)
-        mv {released_binary(str(sandbox.directory), "aaa4420")} root/usr/bin/kraken; patchelf --set-rpath /usr/lib/kraken root/usr/bin/kraken
-        python3 {ROOT}/packaging/image.py --root root --to old --tag 1 --version 0.3.0 --seconds 0; git -C {ROOT} archive aaa4420 deploy/helm | tar -x""")
+        mv {released_binary(str(sandbox.directory), commit)} root/usr/bin/kraken; patchelf --set-rpath /usr/lib/kraken root/usr/bin/kraken
+        python3 {ROOT}/packaging/image.py --root root --to old --tag 1 --version {version} --seconds 0; git -C {ROOT} archive {commit} deploy/helm | tar -x""")
     kubernetes.load(sandbox, "old", "localhost/old")
     sandbox.run("helm install kraken deploy/helm --set image=localhost/old:1,runtime.registries={quay.io} --wait")
     sandbox.wait("test -e /etc/containerd/certs.d/quay.io/hosts.toml")
     sandbox.run("""kubectl patch statefulset kraken -p '{"spec": {"updateStrategy": {"rollingUpdate": {"partition": 2}}}}'""")
     sandbox.run(f"{UPGRADE} image=localhost/kraken:1; kubectl rollout status statefulset/kraken; kubectl delete pod kraken-0")
-    sandbox.wait("kubectl wait --for condition=Ready pod/kraken-0; kubectl exec kraken-0 -- kraken version | grep 0.3.0")
+    sandbox.wait(f"kubectl wait --for condition=Ready pod/kraken-0; kubectl exec kraken-0 -- kraken version | grep {version}")
     sandbox.run("""kubectl patch statefulset kraken -p '{"spec": {"updateStrategy": {"rollingUpdate": {"partition": 0}}}}'""")
     sandbox.run("kubectl rollout status statefulset/kraken")
     sandbox.wait("grep Upstream-Only /etc/containerd/certs.d/quay.io/hosts.toml")
