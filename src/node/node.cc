@@ -57,7 +57,7 @@ class Node::Impl {
     metadata->start();
     storage->start();
     jobs->start();
-    prefer_raft_threads();
+    prefer_raft_loop();
     health->set_listening();
     events::record("started", runtime->label, fmt::format("version {} ({})", build_version(), build_commit()));
     log::info("node.listening", "label={} host={} words=\"Once all are ready: {}\"", runtime->label,

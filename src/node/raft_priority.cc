@@ -10,7 +10,7 @@
 
 namespace kraken::node {
 
-void prefer_raft_threads() {
+void prefer_raft_loop() {
   constexpr int kNiceSteps = 10;  // about ten times the share of CPU time
   const int usual = ::getpriority(PRIO_PROCESS, 0);
   std::vector<id_t> others;
@@ -19,7 +19,7 @@ void prefer_raft_threads() {
   for (std::filesystem::directory_iterator at("/proc/self/task", ec), end; !ec && at != end; at.increment(ec)) {
     const auto thread = static_cast<id_t>(std::stoul(at->path().filename().string()));
     const std::string name = file::read_all(at->path() / "comm", 64).value_or("");
-    if (name == "raft\n" || name == "raft/log\n") {
+    if (name == "raft\n") {
       is_raised = ::setpriority(PRIO_PROCESS, thread, usual - kNiceSteps) == 0;
     } else {
       others.push_back(thread);

@@ -1,10 +1,11 @@
 #pragma once
-// Keeps load from causing elections: a node that is short of CPU time runs its Raft threads first.
+// Keeps load from causing elections: a node that is short of CPU time runs the Raft loop, with its heartbeats, first.
+// The log's thread is not preferred, because it would then sync smaller batches.
 
 namespace kraken::node {
 
-/// Raises their priority. In a container, which may not do that, it lowers the other threads' instead.
+/// Raises the loop's priority. In a container, which may not do that, it lowers the other threads' instead.
 /// REQUIRES: the Raft threads have started.
-void prefer_raft_threads();
+void prefer_raft_loop();
 
 }  // namespace kraken::node
