@@ -13,6 +13,7 @@ from tests.content.sites import Site
 from tests.harness import digest_of, random_bytes, wait_for
 from tests.harness.disks import small_disk
 from tests.harness.released import released_binary
+from tests.harness.tools import Tools
 from tests.harness.upstream import Upstream
 
 
@@ -102,9 +103,12 @@ def test_eviction_spares_shared_layers_and_a_lost_one_is_uploaded_again(site: Si
     wait_for(lambda: "has lost" not in problems(site), 30, "the problem is resolved")
 
 
-def test_the_cache_is_evicted_before_a_push_is_refused(site: Site) -> None:
-    megabyte = 1 << 20
+@pytest.mark.parametrize("write_ms", [0, 50], ids=["fast-disk", "slow-disk"])
+def test_the_cache_is_evicted_before_a_push_is_refused(site: Site, tools: Tools, write_ms: int) -> None:
+    megabyte, faults, fired = 1 << 20, Path(site.folder, "faults"), Path(site.folder, "fired")
+    faults.write_text(f"write-slow */uploads/* {write_ms}\n")
     for node in site.nodes:
+        node.environment.update(LD_PRELOAD=tools.disk_faults, FAULT_CONTROL=str(faults), FAULT_LOG=str(fired))
         disk = f"{node.folder}.disk"
         site.cleanup.enter_context(small_disk(disk, "112m"))  # of which 64 MB are reserved
         config = Path(node.config)
@@ -116,7 +120,7 @@ def test_the_cache_is_evicted_before_a_push_is_refused(site: Site) -> None:
     assert site.start().client("upstream/app").can_pull(cached)
     wait_for(lambda: any(f"blobs.refreshed digest={list(cached.blobs)[1]}" in node.log_text() for node in site.nodes), 30, "the layer is cached")
     assert site.client("team-a/app").push(make_image("pushed", layer=b"x" * 25 * megabyte), "v1") == 201
-    assert not site.has_layer(cached)
+    assert fired.exists() and not site.has_layer(cached)
     wait_for(lambda: site.client("upstream/app").can_pull(cached), 60, "the layer is fetched again")
 
 

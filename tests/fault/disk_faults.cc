@@ -5,6 +5,7 @@
 // matches '/'); counts begin when the file is read.
 //   sync-fail PATTERN N once|always   the Nth fsync or fdatasync from now fails with EIO, alone or with all after it
 //   sync-slow PATTERN MILLISECONDS    each sync takes so much longer
+//   write-slow PATTERN MILLISECONDS   each write takes so much longer
 //   write-full PATTERN BYTES          after so many more bytes writes fail with ENOSPC; the one on the border is short
 //   write-short PATTERN N             every Nth write takes only half of what it was given, as write(2) may
 //   write-fail PATTERN N              the Nth write fails with EIO
@@ -20,6 +21,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <chrono>
 #include <climits>
 #include <cstdint>
 #include <cstdlib>
@@ -27,6 +29,7 @@
 #include <mutex>
 #include <sstream>
 #include <string>
+#include <thread>
 #include <vector>
 
 namespace {
@@ -132,10 +135,7 @@ int sync(const char* symbol, int fd) {
       faults().fired(fault, path);
     }
   }
-  if (milliseconds > 0) {
-    const timespec pause{.tv_sec = static_cast<time_t>(milliseconds / 1000), .tv_nsec = static_cast<long>(milliseconds % 1000 * 1'000'000)};
-    ::nanosleep(&pause, nullptr);
-  }
+  std::this_thread::sleep_for(std::chrono::milliseconds(milliseconds));
   if (fails) {
     errno = EIO;
     return -1;
@@ -147,11 +147,16 @@ int sync(const char* symbol, int fd) {
 ssize_t allowed(int fd, std::size_t size) {
   const std::string path = path_of(fd);
   if (path.empty() || size == 0) return static_cast<ssize_t>(size);
-  const std::scoped_lock guard(faults().mutex);
+  std::unique_lock guard(faults().mutex);
   faults().refresh();
   std::size_t left = size;
+  std::uint64_t milliseconds = 0;
   for (Fault& fault : faults().all) {
     if (!matches(fault, path)) continue;
+    if (fault.kind == "write-slow") {
+      milliseconds += fault.number;
+      if (fault.seen++ == 0) faults().fired(fault, path);
+    }
     if (fault.kind == "write-fail" && ++fault.seen == fault.number) {
       faults().fired(fault, path);
       errno = EIO;
@@ -172,6 +177,8 @@ ssize_t allowed(int fd, std::size_t size) {
       }
     }
   }
+  guard.unlock();
+  std::this_thread::sleep_for(std::chrono::milliseconds(milliseconds));
   return static_cast<ssize_t>(left);
 }
 

@@ -1,8 +1,7 @@
-
-
 #include "src/blobs/upkeep/disk.h"
 
 #include "src/base/log.h"
+#include "src/blobs/receiving/large_buffers.h"
 #include "src/net/deadline.h"
 
 namespace kraken::blobs {
@@ -66,23 +65,26 @@ net::Task<void> Disk::evict_for(std::uint64_t bytes, blob::Reserve reserve) {
 
 BodyReader Disk::making_room(BodyReader body, blob::Reserve reserve) {
   if (!can_reclaim_ || reserve == blob::Reserve::kUsed) return body;
-  return [this, reserve, body = std::move(body), credit = std::make_shared<std::uint64_t>(0)](std::span<char> into) {
-    return read_with_room(body, reserve, credit, into);
+  return [this, reserve, body = std::move(body), progress = std::make_shared<BodyProgress>()](std::span<char> into) {
+    return read_with_room(body, reserve, progress, into);
   };
 }
 
 net::Task<std::size_t> Disk::read_with_room(BodyReader body, blob::Reserve reserve,
-                                            std::shared_ptr<std::uint64_t> credit, std::span<char> into) {
-  if (*credit == 0) {
-    // Two steps, because the last one may still be in buffers. If there is no room, the write reports it.
-    auto room = co_await evict_for(2 * kBodyStepBytes, blob::Reserve::kKept);
+                                            std::shared_ptr<BodyProgress> progress, std::span<char> into) {
+  if (progress->read + into.size() > progress->checked) {
+    // What was read may still be in buffers, and the file is allocated ahead of its writes. If there is no room, the
+    // write reports it.
+    const auto buffered = std::min<std::uint64_t>(progress->read, LargeBuffers::kCount * LargeBuffers::kBytes);
+    const std::uint64_t bytes = buffered + kBodyStepBytes + blob::Options().window_bytes;
+    auto room = co_await evict_for(bytes, blob::Reserve::kKept);
     if (!room && room.error().code == Code::kDiskFull && reserve == blob::Reserve::kHalf)
-      room = co_await evict_for(2 * kBodyStepBytes, reserve);
+      room = co_await evict_for(bytes, reserve);
     if (!room && room.error().code == Code::kCancelled) co_return std::unexpected(room.error());
-    *credit = kBodyStepBytes;
+    progress->checked = progress->read + kBodyStepBytes;
   }
   KR_CO_TRY(const std::size_t got, co_await body(into));
-  *credit -= std::min<std::uint64_t>(*credit, got);
+  progress->read += got;
   co_return got;
 }
 

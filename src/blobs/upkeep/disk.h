@@ -30,8 +30,13 @@ class Disk : public Component {
   Duration push_load() const { return Duration(push_load_.load()); }
 
  private:
+  struct BodyProgress {
+    std::uint64_t read = 0;
+    std::uint64_t checked = 0;  // room was made up to this offset
+  };
+
   net::Task<void> evict_for(std::uint64_t bytes, blob::Reserve reserve);
-  net::Task<std::size_t> read_with_room(BodyReader body, blob::Reserve reserve, std::shared_ptr<std::uint64_t> credit,
+  net::Task<std::size_t> read_with_room(BodyReader body, blob::Reserve reserve, std::shared_ptr<BodyProgress> progress,
                                         std::span<char> into);
 
   Service::Reclaimer reclaimer_;  // read once can_reclaim_ is set
