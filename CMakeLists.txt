@@ -1,7 +1,7 @@
 # Kraken: one binary, `kraken`, and the tests and benchmarks around it.
 # The tree is the architecture: every folder is one static library (consensus/group has its formats in a second), and its DEPS are the edges that docs/design/architecture.md allows.
 cmake_minimum_required(VERSION 3.25)
-project(kraken VERSION 0.5.0 LANGUAGES CXX)
+project(kraken VERSION 0.6.0 LANGUAGES CXX)
 
 if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang" OR CMAKE_CXX_COMPILER_VERSION VERSION_LESS 19)
   message(FATAL_ERROR "Kraken needs clang 19 (g++ 12 miscompiles coroutines with Boost 1.81). Run ./scripts/setup, then use a preset: cmake --preset release")

@@ -24,7 +24,7 @@ namespace kraken::group {
 /// What a binary knows of everything that nodes send each other and write to logs: 1 is what commit a5d13ac knows. It rises with each
 /// release that adds to it. docs/operations/upgrade.md says what came with which.
 inline constexpr std::uint32_t kFirstVersion = 1;
-inline constexpr std::uint32_t kKnownVersion = 5;
+inline constexpr std::uint32_t kKnownVersion = 6;
 
 inline constexpr std::size_t kNodesMax = 1'024;      // of a ring
 inline constexpr std::size_t kDeadRowsMax = 1'024;   // dead nodes that are remembered; their numbers are never given again anyway
