@@ -47,6 +47,36 @@ Result<std::vector<registry::Referrer>> parse(const std::string& json) {
   return listed;
 }
 
+/// `serial` names the temporary file, since two writers may keep the same list at once.
+void keep(const std::filesystem::path& path, const std::string& json, std::size_t serial) {
+  const std::string rest = fmt::format("{}\n{}", unix_seconds(), json);
+  const std::string content = fmt::format("{:08x} {}", crc32(rest), rest);
+  const std::filesystem::path next = fmt::format("{}.{}", path.string(), serial);
+  const auto write = [&]() -> Result<> {
+    KR_CHECK(file::make_folders(path.parent_path()));
+    KR_TRY(const UniqueFd fd, file::open(next, O_WRONLY | O_CREAT | O_TRUNC));
+    KR_CHECK(file::write_at(fd.get(), content, 0));
+    std::error_code ec;
+    std::filesystem::rename(next, path, ec);
+    return ec ? fail_errno(ec.value(), fmt::format("rename {}", next.string())) : Result<>();
+  };
+  if (const auto written = write(); !written) {
+    ::unlink(next.c_str());
+    log::debug("agent.referrers_not_kept", "file={} error=\"{}\"", path.string(), written.error().detail);
+  }
+}
+
+void drop_oldest(const std::filesystem::path& folder, std::size_t files_max) {
+  std::vector<std::pair<std::filesystem::file_time_type, std::filesystem::path>> files;
+  std::error_code ec;
+  for (std::filesystem::directory_iterator at(folder, ec), last; !ec && at != last; at.increment(ec))
+    files.emplace_back(at->last_write_time(ec), at->path());
+  if (files.size() <= files_max) return;
+  std::ranges::sort(files);
+  files.resize(files.size() - files_max);
+  for (const auto& [time, path] : files) std::filesystem::remove(path, ec);
+}
+
 }  // namespace
 
 Referrers::Referrers(Cluster& cluster, net::FilePool& pool, std::filesystem::path folder, std::size_t files_max)
@@ -62,7 +92,12 @@ net::Task<registry::ReferrersPage> Referrers::list(Repository repository, Digest
     KR_CO_TRY(page.referrers, parse(said->json));
     page.more = said->more;
     page.stale = said->stale;
-    if (!said->stale) pool_.post([this, name, json = std::move(said->json)] { keep(name, json); });
+    if (said->stale) co_return page;
+    // The job may outlive this object.
+    pool_.post([path = folder_ / name, json = std::move(said->json), serial = ++written_, files_max = files_max_] {
+      keep(path, json, serial);
+      if (serial % 256 == 0) drop_oldest(path.parent_path(), files_max);
+    });
     co_return page;
   }
   if (said.error().code != Code::kUnavailable) co_return std::unexpected(std::move(said).error());
@@ -73,29 +108,6 @@ net::Task<registry::ReferrersPage> Referrers::list(Repository repository, Digest
   KR_CO_TRY(page.referrers, parse(known->json));
   page.stale = registry::Staleness{.age = known->age, .remembered = true};
   co_return page;
-}
-
-// ---- on the pool
-
-void Referrers::keep(const std::string& name, const std::string& json) {
-  const std::string rest = fmt::format("{}\n{}", unix_seconds(), json);
-  const std::string content = fmt::format("{:08x} {}", crc32(rest), rest);
-  const std::filesystem::path path = folder_ / name;
-  // One name for each writer: two may keep the same list at once.
-  const std::filesystem::path next = folder_ / fmt::format("{}.{}", name, written_.fetch_add(1));
-  const auto write = [&]() -> Result<> {
-    KR_CHECK(file::make_folders(folder_));
-    KR_TRY(const UniqueFd fd, file::open(next, O_WRONLY | O_CREAT | O_TRUNC));
-    KR_CHECK(file::write_at(fd.get(), content, 0));
-    std::error_code ec;
-    std::filesystem::rename(next, path, ec);
-    return ec ? fail_errno(ec.value(), fmt::format("rename {}", next.string())) : Result<>();
-  };
-  if (const auto written = write(); !written) {
-    ::unlink(next.c_str());
-    log::debug("agent.referrers_not_kept", "file={} error=\"{}\"", path.string(), written.error().detail);
-  }
-  if (written_ % 256 == 0) drop_oldest();
 }
 
 Result<Referrers::Kept> Referrers::kept(const std::string& name) const {
@@ -110,17 +122,6 @@ Result<Referrers::Kept> Referrers::kept(const std::string& name) const {
       crc32(std::string_view(content).substr(kSumDigits + 1)) != sum)
     return fail(Code::kCorrupt, "{}: checksum mismatch", name);
   return Kept{.json = content.substr(end + 1), .age = age_of(seconds)};
-}
-
-void Referrers::drop_oldest() const {
-  std::vector<std::pair<std::filesystem::file_time_type, std::filesystem::path>> files;
-  std::error_code ec;
-  for (std::filesystem::directory_iterator at(folder_, ec), last; !ec && at != last; at.increment(ec))
-    files.emplace_back(at->last_write_time(ec), at->path());
-  if (files.size() <= files_max_) return;
-  std::ranges::sort(files);
-  files.resize(files.size() - files_max_);
-  for (const auto& [time, path] : files) std::filesystem::remove(path, ec);
 }
 
 }  // namespace kraken::agent

@@ -31,9 +31,7 @@ class Referrers final : public registry::Referrers {
     std::string json;
     std::optional<Duration> age;  // none: the wall clock has gone back since
   };
-  void keep(const std::string& name, const std::string& json);
   Result<Kept> kept(const std::string& name) const;
-  void drop_oldest() const;
 
   Cluster& cluster_;
   net::FilePool& pool_;

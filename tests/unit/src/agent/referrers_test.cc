@@ -1,6 +1,7 @@
 #include "src/agent/names/referrers.h"
 
 #include <fstream>
+#include <future>
 
 #include "tests/unit/src/agent/fake_cluster.h"
 
@@ -75,6 +76,18 @@ TEST_F(ReferrersTest, AreANodesAndKeptForWhenNoneAnswers) {
   ASSERT_TRUE(kept->stale);
   EXPECT_TRUE(kept->stale->remembered);
   EXPECT_EQ(list(restarted, Digest::of("never asked for")).error().code, Code::kUnavailable);
+}
+
+TEST_F(ReferrersTest, AQueuedWriteOutlivesItsOwner) {
+  std::optional<Referrers> referrers(std::in_place, *cluster, pool, folder);
+  std::promise<void> proceed;
+  ASSERT_TRUE(pool.post([proceeding = proceed.get_future()] { proceeding.wait(); }));
+  EXPECT_TRUE(list(*referrers));
+  // At the same address, so a job that used `this` would write to the other directory.
+  referrers.emplace(*cluster, pool, temporary.path() / "other");
+  proceed.set_value();
+  pool.stop();
+  EXPECT_EQ(files(), 1U);
 }
 
 TEST_F(ReferrersTest, ADamagedFileIsNone) {
