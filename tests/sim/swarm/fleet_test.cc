@@ -27,6 +27,10 @@ std::vector<std::int64_t> times(const Measured& measured) {
   return all;
 }
 
+/// A bound that depends on the peers' random choices must hold for every seed.
+using SwarmSimSeed = testing::TestWithParam<std::uint64_t>;
+INSTANTIATE_TEST_SUITE_P(, SwarmSimSeed, testing::Range<std::uint64_t>(1, 21), testing::PrintToStringParamName());
+
 TEST(SwarmSim, ASeedDecidesTheRun) {
   const Measured first = Fleet(small(40), 7).run(60s);
   const Measured again = Fleet(small(40), 7).run(60s);
@@ -35,34 +39,34 @@ TEST(SwarmSim, ASeedDecidesTheRun) {
   EXPECT_NE(times(first), times(Fleet(small(40), 8).run(60s)));
 }
 
-TEST(SwarmSim, TheFirstLayerEndsFirstAndTheLinkStaysFull) {
+TEST_P(SwarmSimSeed, TheFirstLayerEndsFirstAndTheLinkStaysFull) {
   Shape shape = small(8);
   shape.origins = 3;
   shape.piece_bytes = 0;
   shape.layers = {6'000'000, 1'000'000, 3'000'000, 300'000, 4'000'000, 200'000};
   shape.bytes_per_second = static_cast<double>(shape.bytes()) / 10;
-  for (const Outcome& host : Fleet(shape, 1).run(60s).hosts) {
+  for (const Outcome& host : Fleet(shape, GetParam()).run(60s).hosts) {
     EXPECT_LT(host.first_layer, 6s);
     EXPECT_LT(host.completed.value_or(1h), 11s);
   }
 }
 
-TEST(SwarmSim, AGrowingLayerSpreadsAsFastAsItsOnlySourceGetsIt) {
+TEST_P(SwarmSimSeed, AGrowingLayerSpreadsAsFastAsItsOnlySourceGetsIt) {
   Shape shape = small(100);
   shape.layers = {600'000'000};  // two seconds
   shape.upstream_per_second = shape.bytes_per_second;
   shape.vanish = 0.05;
-  const Measured measured = Fleet(shape, 1).run(60s);
+  const Measured measured = Fleet(shape, GetParam()).run(60s);
   EXPECT_LT(measured.copies, 1.5);
   EXPECT_EQ(measured.fetches, 0U);
   for (const Outcome& host : measured.hosts) EXPECT_TRUE(host.vanished || host.completed.value_or(60s) < 3500ms);
 }
 
-TEST(SwarmSim, ASlowUpstreamIsNoStallAndCausesNoExtraCopies) {
+TEST_P(SwarmSimSeed, ASlowUpstreamIsNoStallAndCausesNoExtraCopies) {
   Shape shape = small(30);
   shape.layers = {10 << 20};
   shape.upstream_per_second = 20'000;  // 52 s for each piece
-  const Measured measured = Fleet(shape, 1).run(600s);
+  const Measured measured = Fleet(shape, GetParam()).run(600s);
   EXPECT_LT(measured.copies, 1.3);
   EXPECT_EQ(measured.fetches, 0U);
   for (const Outcome& host : measured.hosts) EXPECT_TRUE(host.completed);
@@ -85,11 +89,11 @@ TEST(SwarmSim, ARecordingShowsHostsFillALongBlobFromItsFront) {
   }
 }
 
-TEST(SwarmSim, NoClientWaitsASecondThoughGiversSlowDownAndVanish) {
+TEST_P(SwarmSimSeed, NoClientWaitsASecondThoughGiversSlowDownAndVanish) {
   Shape shape = *find_shape("slow-givers");
   shape.hosts = 40;
   shape.layers = {1000 << 20};
-  const Measured measured = Fleet(shape, 1).run(60s);
+  const Measured measured = Fleet(shape, GetParam()).run(60s);
   EXPECT_GT(measured.taken_away, 0U);
   for (const Outcome& host : measured.hosts) {
     EXPECT_TRUE(host.vanished || host.completed);
@@ -99,23 +103,21 @@ TEST(SwarmSim, NoClientWaitsASecondThoughGiversSlowDownAndVanish) {
   EXPECT_GT(std::ranges::max(measured.hosts, {}, &Outcome::stood_still).stood_still, 0s);
 }
 
-TEST(SwarmSim, AnOrdinaryImageReachesAFleetOnSlowLinksNearTheFloor) {
+TEST_P(SwarmSimSeed, AnOrdinaryImageReachesAFleetOnSlowLinksNearTheFloor) {
   Shape shape = *find_shape("image");
   shape.hosts = 32;
   for (std::uint64_t& bytes : shape.layers) bytes /= 10;
   shape.bytes_per_second = 1.2e6;  // requests wait for seconds, which is no sign of a failed peer
   shape.bars = {.last = 1.15};
   shape.copies_max = 3.5;
-  const Report made = report(shape, Fleet(shape, 1).run(120s));
+  const Report made = report(shape, Fleet(shape, GetParam()).run(120s));
   EXPECT_TRUE(made.met) << made.text;
 }
 
-TEST(SwarmSim, HostsThatStartLaterDoNotHoldUpTheFirst) {
+TEST_P(SwarmSimSeed, HostsThatStartLaterDoNotHoldUpTheFirst) {
   const Shape shape = *find_shape("rolling");
-  for (std::uint64_t seed = 1; seed <= 5; ++seed) {
-    const Report made = report(shape, Fleet(shape, seed).run(120s));
-    EXPECT_TRUE(made.met) << "seed " << seed << ": " << made.text;
-  }
+  const Report made = report(shape, Fleet(shape, GetParam()).run(120s));
+  EXPECT_TRUE(made.met) << made.text;
 }
 
 TEST(SwarmSim, TheRequestWindowGrowsWithTheRoundTrip) {
@@ -129,21 +131,21 @@ TEST(SwarmSim, TheRequestWindowGrowsWithTheRoundTrip) {
   EXPECT_TRUE(made.met) << made.text;
 }
 
-TEST(SwarmSim, HostsThatKnowTheirZonesSendLittleBetweenThem) {
+TEST_P(SwarmSimSeed, HostsThatKnowTheirZonesSendLittleBetweenThem) {
   Shape shape = small(60);
   shape.zones = 2;
   shape.between_zones = 1;
-  const Measured knowing = Fleet(shape, 1).run(60s);
+  const Measured knowing = Fleet(shape, GetParam()).run(60s);
   shape.knows_zones = false;
-  EXPECT_LT(knowing.crossed, Fleet(shape, 1).run(60s).crossed / 8);
+  EXPECT_LT(knowing.crossed, Fleet(shape, GetParam()).run(60s).crossed / 8);
   EXPECT_EQ(std::ranges::count(times(knowing), 0), 0);
 }
 
-TEST(SwarmSim, AHostThatIsAloneInItsZoneTakesFromOthers) {
+TEST_P(SwarmSimSeed, AHostThatIsAloneInItsZoneTakesFromOthers) {
   Shape shape = small(30);
   shape.zones = 30;
   shape.between_zones = 10;
-  const Measured measured = Fleet(shape, 1).run(60s);
+  const Measured measured = Fleet(shape, GetParam()).run(60s);
   EXPECT_EQ(std::ranges::count(times(measured), 0), 0);
   EXPECT_LT(measured.copies, 10);
 }
@@ -192,23 +194,23 @@ TEST(SwarmSim, ALinkThatWasIdleMakesUpForItsBurstAndNoMore) {
   EXPECT_NEAR(gained.count(), 0.1, 0.005);
 }
 
-TEST(SwarmSim, FirstPiecesThatComeInABurstMakeNoGiverSlow) {
+TEST_P(SwarmSimSeed, FirstPiecesThatComeInABurstMakeNoGiverSlow) {
   Shape shape = small(16);
   shape.layers = {256 << 20};
   shape.bytes_per_second = 20e6;
   shape.burst = 200ms;
   shape.bars.last = 1.05;
-  const Report made = report(shape, Fleet(shape, 1).run(60s));
+  const Report made = report(shape, Fleet(shape, GetParam()).run(60s));
   EXPECT_TRUE(made.met) << made.text;
 }
 
-TEST(SwarmSim, AFewHostsTakeLittleMoreThanOneCopyFromANodeThatIsNoFasterThanThey) {
+TEST_P(SwarmSimSeed, AFewHostsTakeLittleMoreThanOneCopyFromANodeThatIsNoFasterThanThey) {
   Shape shape = small(8);
   shape.origins = 1;
   shape.layers = {256 << 20};
   shape.bytes_per_second = 20e6;
   shape.burst = 200ms;
-  for (std::uint64_t seed = 1; seed <= 5; ++seed) EXPECT_LT(Fleet(shape, seed).run(60s).copies, 1.3) << seed;
+  EXPECT_LT(Fleet(shape, GetParam()).run(60s).copies, 1.3);
 }
 
 TEST(SwarmSim, AMissedBarIsSaid) {
