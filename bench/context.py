@@ -15,7 +15,7 @@ from bench.figure import Figure
 from tests.harness import Cluster
 from tests.harness.released import released_binary
 
-RELEASE = "a5d0580"  # the baseline, from tests/released
+RELEASE = "97493ef"  # the baseline, from tests/released
 
 Resource = TypeVar("Resource")
 

@@ -39,7 +39,8 @@ inline bool is_before_0_4(std::string_view version) { return is_early_release(ve
 inline bool supports_cluster_version(std::string_view release, std::uint32_t cluster_version) {
   if (is_early_release(release)) return cluster_version <= 2;
   if (release.starts_with("0.3.")) return cluster_version <= 3;
-  return !release.starts_with("0.4.") || cluster_version <= 4;
+  if (release.starts_with("0.4.")) return cluster_version <= 4;
+  return !release.starts_with("0.5.") || cluster_version <= 5;
 }
 
 }  // namespace kraken::tools::deploy

@@ -15,7 +15,7 @@ from tests.content.sites import Site
 from tests.harness import digest_of, request, wait_for
 from tests.harness.access import basic
 from tests.harness.object_store import Step
-from tests.harness.released import unpack
+from tests.harness.released import RELEASES, unpack
 
 
 def test_a_rehearsal_changes_nothing_until_it_takes_over(kraken: str) -> None:
@@ -107,7 +107,7 @@ def test_a_drill_serves_nobody_else(kraken: str) -> None:
 
 
 @pytest.mark.full
-@pytest.mark.parametrize("release", ["aaa4420", "a5d0580"])
+@pytest.mark.parametrize("release", [release for release, version in RELEASES.items() if version >= 3])
 def test_the_backup_of_each_release_restores(kraken: str, tmp_path: Path, release: str) -> None:
     kept = unpack(str(tmp_path), release)
     saved = kept["version3"]["backup"]["blobs"]

@@ -10,7 +10,7 @@ import pytest
 from tests.harness import DEFAULT_SHARDS, OCI_MANIFEST, SLACK, Cluster, Production, digest_of, image_manifest, random_bytes, request, wait_for
 from tests.harness.disks import QUICK, blobs_on_disk
 from tests.harness.pulls import check_pull
-from tests.harness.released import LATEST, RELEASES, ReleasedSubnet, released_binary, unpack
+from tests.harness.released import LATEST, NEXT_VERSION, RELEASES, ReleasedSubnet, released_binary, unpack
 from tests.harness.testfs import PORT, TestFs
 from tests.harness.workload import Writers
 
@@ -111,7 +111,7 @@ def test_the_data_of_each_release_opens(kraken, release):
             for command in (["tag", "history", name], ["preheat", "start", name]):
                 assert "requires cluster version 3" in cluster.run(*command).stdout
         assert before in cluster.run("tag", "ls", name.split(":")[0]).stdout
-        wait_for(lambda: rollout(kraken, nodes[0], "finish")[0] == 0 and cluster.run("tag", "history", name).returncode == 0, 60, "version 5")
+        wait_for(lambda: rollout(kraken, nodes[0], "finish")[0] == 0 and cluster.run("tag", "history", name).returncode == 0, 60, f"version {NEXT_VERSION}")
         nodes[0].push_image(*name.split(":"), [b"a mistake"])
         assert cluster.run("tag", "revert", name).returncode == 0
         assert nodes[1].get_tag(name).body.decode() == before
@@ -158,7 +158,7 @@ def test_released_folders_open_and_nodes_go_forth_and_back(kraken):
         replace(cluster, nodes[:2], new)
         code, said = rollout(new, nodes[0], "finish")
         assert code == 1 and "origin2 runs an older binary (version 1)" in said, (code, said)
-        assert "version 5 is blocked: origin2 runs an older binary" in rollout(new, nodes[0], "status")[1]
+        assert f"version {NEXT_VERSION} is blocked: origin2 runs an older binary" in rollout(new, nodes[0], "status")[1]
         replace(cluster, nodes[2:], new)
         gap = writers.stop()
         print(f"  {writers.acknowledged()[0]} blobs written meanwhile; the longest pause of a client was {gap:.1f} s", flush=True)
@@ -167,9 +167,9 @@ def test_released_folders_open_and_nodes_go_forth_and_back(kraken):
 
         wait_for(lambda: "activate it with `kraken rollout finish`" in rollout(new, nodes[1], "status")[1], 30, "every node is known to be new")
         code, said = rollout(new, nodes[1], "finish")
-        assert code == 0 and "version 5 is active" in said, (code, said)
+        assert code == 0 and f"version {NEXT_VERSION} is active" in said, (code, said)
         for node in nodes:
-            wait_for(lambda node=node: node.status()["rollout"]["version"] == 5, 30, f"{node.name} knows that version 5 is in force")
+            wait_for(lambda node=node: node.status()["rollout"]["version"] == NEXT_VERSION, 30, f"{node.name} knows that version {NEXT_VERSION} is in force")
         assert rollout(new, nodes[0], "finish")[0] == 0, "to say it twice is no error"
         name = push_by_sha512(nodes[0], 201)
         assert all(node.registry("GET", f"/v2/r/x/blobs/{name}").body == b"content" for node in nodes)
@@ -201,7 +201,7 @@ def test_one_older_binary_among_the_founders_begins_with_its_version(kraken):
             start(cluster, node, binary)
         cluster.wait_ready()
         rollouts = [cluster.nodes[number].status()["rollout"] for number in (0, 2)]
-        assert all(one["version"] == 1 and one["next"] == 5 for one in rollouts), rollouts
+        assert all(one["version"] == 1 and one["next"] == NEXT_VERSION for one in rollouts), rollouts
         assert all("origin1 runs an older binary (version 1)" in one["waits_for"] for one in rollouts), rollouts
         for node, unknown in zip(cluster.nodes, (404, 400, 404)):  # origin1 has never heard of such a name
             name = push_by_sha512(node, 400)
@@ -221,7 +221,7 @@ def test_a_released_cluster_takes_a_backend_while_clients_write(kraken):
             for node in cluster.nodes:
                 cluster.write_config(node)
                 replace(cluster, [node], new)
-            wait_for(lambda: rollout(new, cluster.nodes[0], "finish")[0] == 0, 60, "version 5 is in force")
+            wait_for(lambda: rollout(new, cluster.nodes[0], "finish")[0] == 0, 60, f"version {NEXT_VERSION} is in force")
             gap = writers.stop()
             print(f"  the longest pause of a client was {gap:.1f} s", flush=True)
             # What was pushed before there was a backend is brought there when somebody asks for it.
@@ -280,7 +280,7 @@ def test_garbage_of_the_released_version_goes_and_nothing_that_a_tag_reaches(kra
             cluster.write_config(node)
             start(cluster, node, new)
         cluster.wait_ready()
-        wait_for(lambda: rollout(new, nodes[0], "finish")[0] == 0, 60, "version 5 is in force")
+        wait_for(lambda: rollout(new, nodes[0], "finish")[0] == 0, 60, f"version {NEXT_VERSION} is in force")
 
         needed = needed.union(*(pull_whole(nodes[0], *name.split("@")) for name in kept["manifests"]))
         garbage = {digest_of(loose)} | set(kept["blobs"]) - needed

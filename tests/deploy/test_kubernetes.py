@@ -67,7 +67,7 @@ def test_install_grow_lose_a_volume_and_uninstall(sandbox, image):
     assert "which is still in the ring" in run("helm rollback kraken 1", code=1)
     run("helm rollback kraken 2")  # ends the pending one
     assert "formt" in run(f"{UPGRADE} node.config.log.formt=json", code=1)
-    assert "formt" not in run("kubectl get configmap kraken-node-0.5.0 -o yaml")
+    assert "formt" not in run("kubectl get configmap kraken-node-0.6.0 -o yaml")
     run(f"{UPGRADE} runtime.registries={{quay.io}}")
     sandbox.wait("test -e /etc/containerd/certs.d/quay.io/hosts.toml")
     assert run(CONTAINERS) == containers != ""
@@ -108,7 +108,7 @@ def test_the_chart_works_with_ipv6(sandbox, image, families):
     sandbox.run(f"{UPGRADE} runtime.registries={{quay.io}}; helm uninstall kraken --wait")
 
 
-@pytest.mark.parametrize(("commit", "version"), [("aaa4420", "0.3.0"), ("a5d0580", "0.4.0")])
+@pytest.mark.parametrize(("commit", "version"), [("aaa4420", "0.3.0"), ("a5d0580", "0.4.0"), ("97493ef", "0.5.0")])
 def test_a_release_is_upgraded_with_its_values(sandbox, image, commit, version):
     start_kubernetes(sandbox, image)
     sandbox.run(f"""mkdir root; tar -C root -xf $(ls -Sd {image}/blobs/sha256/* | sed -n 1p)

@@ -68,7 +68,7 @@ passthrough: true
 {{- end }}
 
 {{- define "kraken.container" -}}
-image: {{ required "set `image` to the Kraken image, for example --set image=registry.example.com/kraken:0.5.0" .Values.image | quote }}
+image: {{ required "set `image` to the Kraken image, for example --set image=registry.example.com/kraken:0.6.0" .Values.image | quote }}
 securityContext:
   readOnlyRootFilesystem: true
   allowPrivilegeEscalation: false

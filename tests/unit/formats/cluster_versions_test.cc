@@ -12,7 +12,7 @@
 namespace kraken::metadata::state::released {
 namespace {
 
-constexpr std::uint32_t kLastReleased = 4;
+constexpr std::uint32_t kLastReleased = 5;
 
 /// Sorted type numbers by cluster version.
 using TypesByVersion = std::map<std::uint32_t, std::vector<int>>;
@@ -52,9 +52,11 @@ TEST(ReleasedVersions, GainNoCommands) {
       {1, {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 32, 33, 34, 35, 36, 64, 65, 66, 67, 68, 69}},
       {2, {16, 17, 18, 19, 20, 21, 22, 37, 38, 40, 41, 42, 43, 44, 48, 49, 50, 70}},
       {3, {23, 51, 61, 80}},
-      {4, {62}}};
+      {4, {62}},
+      {5, {81, 82, 83, 84, 85}}};
   const TypesByVersion extensions{{2, {5, 19, 32, 33, 34, 35, 37, 41, 42, 43}},
-                                  {3, {32, 32, 33, 33, 33, 34, 34, 35, 37, 37, 41, 41, 41, 42, 43, 43}}};
+                                  {3, {32, 32, 33, 33, 33, 34, 34, 35, 37, 37, 41, 41, 41, 42, 43, 43}},
+                                  {5, {32, 37}}};
   EXPECT_EQ(declared.types, types);
   EXPECT_EQ(declared.extensions, extensions);
 }
@@ -63,16 +65,18 @@ TEST(ReleasedVersions, GainNoQueries) {
   const Declared declared = declared_in(std::type_identity<Query>());
   const TypesByVersion types{{1, {1, 2, 3, 4, 5, 6, 7, 8, 9, 10}},
                              {2, {11, 12, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35}},
-                             {3, {36, 37, 38, 39}}};
+                             {3, {36, 37, 38, 39}},
+                             {5, {40, 41, 42, 43, 44}}};
   EXPECT_EQ(declared.types, types);
-  EXPECT_TRUE(declared.extensions.empty());
+  EXPECT_EQ(declared.extensions, (TypesByVersion{{5, {36}}}));
 }
 
 TEST(ReleasedVersions, GainNoAnswers) {
   const Declared declared = declared_in(std::type_identity<Answer>());
   const TypesByVersion types{{1, {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 255}},
                              {2, {11, 20, 21, 22, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35}},
-                             {3, {36, 37, 38, 39}}};
+                             {3, {36, 37, 38, 39}},
+                             {5, {40, 41, 42, 43}}};
   EXPECT_EQ(declared.types, types);
   EXPECT_TRUE(declared.extensions.empty());
 }

@@ -128,6 +128,12 @@ TEST_F(Rollout, RefusesARollbackAfterFinish) {
   EXPECT_THAT(steps(), ElementsAre(HasSubstr("cannot go back")));
   status_.rollout->version = 4;
   EXPECT_EQ(steps().front(), "restart a");
+
+  goal_.version = "0.5.0+git1.97493ef";
+  status_.rollout->version = 6;
+  EXPECT_THAT(steps(), ElementsAre(HasSubstr("cannot go back")));
+  status_.rollout->version = 5;
+  EXPECT_EQ(steps().front(), "restart a");
 }
 
 TEST_F(Rollout, RefusesUnfitHosts) {

@@ -27,7 +27,7 @@ json changes_by_round_trip(const json& sent) {
 NodeStatus recorded_node() { return parse_message<NodeStatus>(recorded("aaa4420")["node"].dump()).value(); }
 
 TEST(StatusMessages, KeepEveryFieldOfEveryRelease) {
-  for (const std::string release : {"a5d13ac", "3a4cc6c", "aaa4420", "a5d0580"}) {
+  for (const std::string release : {"a5d13ac", "3a4cc6c", "aaa4420", "a5d0580", "97493ef"}) {
     const json sent = recorded(release);
     EXPECT_EQ(changes_by_round_trip<NodeStatus>(sent["node"]), json::array()) << release;
     for (const char* state : {"healthy", "without_quorum"})
