@@ -6,6 +6,7 @@
 
 #include "storage/kv/keys.h"
 #include "storage/kv/memory/memory_store.h"
+#include "tests/unit/clocks.h"
 #include "tests/unit/consensus/group/cluster.h"
 #include "tests/unit/consensus/group/stall_store.h"
 
@@ -13,17 +14,6 @@ namespace kraken::group::test {
 namespace {
 
 constexpr ShardId kShard{1};
-
-/// Stands still until it is told.
-class HandClock final : public Clock {
- public:
-  MonotonicTime monotonic() const override { return MonotonicTime(at_.load()); }
-  WallTime wall() const override { return {}; }
-  void pass(Duration some) { at_ += some.count(); }
-
- private:
-  std::atomic<std::int64_t> at_{Duration(1h).count()};
-};
 
 kv::Batch row(const std::string& name) {
   kv::Batch batch;
@@ -46,13 +36,13 @@ class Writer : public ::testing::Test {
     writer_.run([&] { done.set_value(); });
     done.get_future().wait();
     EXPECT_TRUE(Cluster::eventually([&] {
-      clock_.pass(1ns);  // or one that is still busy looks idle
+      clock_.advance(1ns);  // or one that is still busy looks idle
       return writer_.outstanding() == Duration::zero();
     }));
   }
 
   StallStore store_{std::make_unique<kv::MemoryStore>()};
-  HandClock clock_;
+  kraken::test::SteppedClock clock_;
   std::vector<std::vector<std::pair<ShardId, raft::Seq>>> persisted_;  // the writer's thread's, until drain()
   LogThread writer_{store_, clock_, [this](std::vector<std::pair<ShardId, raft::Seq>> durable) { persisted_.push_back(std::move(durable)); }};
 };
@@ -61,15 +51,15 @@ class Writer : public ::testing::Test {
 TEST_F(Writer, IsBusyForAsLongAsASyncTakesAndNotWhileItIdles) {
   writer_.put(row("a"), {});
   drain();
-  clock_.pass(1h);
+  clock_.advance(1h);
   EXPECT_EQ(writer_.outstanding(), Duration::zero());
   stall();
   EXPECT_EQ(writer_.outstanding(), Duration::zero()) << "it has only begun";
-  clock_.pass(3s);
+  clock_.advance(3s);
   EXPECT_EQ(writer_.outstanding(), Duration(3s));
   store_.stall(false);
   drain();
-  clock_.pass(1h);
+  clock_.advance(1h);
   EXPECT_EQ(writer_.outstanding(), Duration::zero());
 }
 

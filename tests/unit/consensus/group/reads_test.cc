@@ -5,6 +5,7 @@
 
 #include "src/base/metrics.h"
 #include "src/net/scope.h"
+#include "tests/unit/clocks.h"
 #include "tests/unit/consensus/group/cluster.h"
 
 namespace kraken::group::test {
@@ -91,22 +92,8 @@ TEST(Reads, ANodeWithoutAReplicaGetsAStaleAnswerFromAnother) {
 
 // ---- time
 
-/// A host whose clock began elsewhere, as that of each host does. What people's clocks say is nobody's business here.
-class HostClock final : public Clock {
- public:
-  explicit HostClock(Duration since) : since_(since) {}
-  MonotonicTime monotonic() const override { return system_clock().monotonic() + since_; }
-  WallTime wall() const override {
-    ADD_FAILURE() << "the wall clock was looked at";
-    return {};
-  }
-
- private:
-  const Duration since_;
-};
-
 TEST(Time, PassesAsOnEachLeadersOwnClockAndStandsStillBetweenLeaders) {
-  const HostClock young(0s), old(24h * 1000), other(24h * 3);
+  const kraken::test::SkewedClock young(0s), old(24h * 1000), other(24h * 3);
   Cluster cluster({.clocks = {&young, &old, &other}});
   const MonotonicTime began = system_clock().monotonic();
   cluster.start_all();
@@ -134,6 +121,7 @@ TEST(Time, PassesAsOnEachLeadersOwnClockAndStandsStillBetweenLeaders) {
   const std::int64_t now = std::stoll(cluster.propose(0, kShard, "now").value());
   EXPECT_GE(now, last);
   EXPECT_LE(now - last, (system_clock().monotonic() - again).count());
+  EXPECT_FALSE(young.was_wall_read() || old.was_wall_read() || other.was_wall_read());
 }
 
 }  // namespace

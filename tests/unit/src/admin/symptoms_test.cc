@@ -5,24 +5,20 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "tests/unit/clocks.h"
+
 namespace kraken::admin {
 namespace {
 
 using std::chrono::seconds;
 using testing::HasSubstr;
 
-struct SteppedClock final : Clock {
-  MonotonicTime now{};
-  MonotonicTime monotonic() const override { return now; }
-  WallTime wall() const override { return {}; }
-};
-
 /// A character per second: x is a failure, o a success, O a thousand successes.
 Outcomes after(std::string_view timeline) {
-  SteppedClock clock;
+  kraken::test::SteppedClock clock;
   OutcomeWindow window(clock);
   for (const char second : timeline) {
-    clock.now += seconds(1);
+    clock.advance(seconds(1));
     if (second == 'x') window.failed("HTTP 503: refused");
     for (int i = 0; i < (second == 'O' ? 1000 : second == 'o'); ++i) window.succeeded();
   }

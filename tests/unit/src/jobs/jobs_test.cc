@@ -5,6 +5,7 @@
 #include "src/base/backoff.h"
 #include "src/jobs/scheduler.h"
 #include "src/net/loop.h"
+#include "tests/unit/clocks.h"
 #include "tests/unit/src/metadata/fake_port.h"
 
 namespace kraken::jobs {
@@ -12,13 +13,6 @@ namespace {
 
 using namespace std::chrono_literals;
 using metadata::ShardId;
-
-struct ManualClock : Clock {
-  MonotonicTime monotonic() const override { return time; }
-  WallTime wall() const override { return WallTime(time.load()); }
-  void advance(Duration by) { time = time.load() + by; }
-  std::atomic<Duration> time{100'000h};
-};
 
 struct JobNode {
   JobNode(const char* label, metadata::Client& client, net::Loop& loop, const Clock& clock)
@@ -80,7 +74,7 @@ class JobsTest : public ::testing::Test {
     return {lines, skipped};
   }
 
-  ManualClock clock_;
+  kraken::test::SteppedClock clock_{WallTime(100'000h)};
   std::uint32_t version_ = 4;
   metadata::test::FakePort port_{metadata::Shards::make(2).value()};
   metadata::Client client_{port_, port_.shards(), {.random = {}, .version = [this] { return version_; }}};

@@ -11,6 +11,7 @@
 
 #include "src/tasks/pull_notes.h"
 #include "src/tasks/repository_removal.h"
+#include "tests/unit/clocks.h"
 #include "tests/unit/src/metadata/fake_port.h"
 
 namespace kraken::tasks {
@@ -283,11 +284,7 @@ TEST_F(RetentionTest, ARemovalEndsWithTheStepThatFails) {
 
 TEST(Throttle, PausesAfterEveryStepInProportionToPushes) {
   using std::chrono::milliseconds;
-  struct : Clock {
-    MonotonicTime monotonic() const override { return MonotonicTime(time + milliseconds(333)); }
-    WallTime wall() const override { return WallTime(time); }
-    Duration time{};
-  } clock;
+  kraken::test::SteppedClock clock;
   Duration load{};
   Throttle throttle([&] { return load; }, clock);
   // The sizes and pauses of 200 steps, once the load is steady.
@@ -295,7 +292,7 @@ TEST(Throttle, PausesAfterEveryStepInProportionToPushes) {
     std::set<std::pair<std::uint32_t, Duration>> seen;
     for (int i = -200; i < 200; ++i) {
       const std::uint32_t size = throttle.begin_step(512);
-      clock.time += step;
+      clock.advance(step);
       load += step * permille / 1000;
       if (i >= 0) seen.emplace(size, throttle.end_step());
     }

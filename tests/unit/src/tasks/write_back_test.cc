@@ -5,6 +5,7 @@
 #include "src/blobs/reading/refresh.h"
 #include "src/core/manifest.h"
 #include "src/metadata/manifest_push.h"
+#include "tests/unit/clocks.h"
 #include "tests/unit/src/blobs/cluster.h"
 #include "tests/unit/storage/backend/testfs_server.h"
 
@@ -14,14 +15,6 @@ namespace {
 using blobs::test::Cluster;
 using blobs::test::pattern;
 using namespace std::chrono_literals;
-
-/// While it is held it is as early as when it was made, however slow the machine is.
-struct HeldClock final : Clock {
-  MonotonicTime monotonic() const override { return is_held ? made : system_clock().monotonic(); }
-  WallTime wall() const override { return system_clock().wall(); }
-  const MonotonicTime made = system_clock().monotonic();
-  std::atomic<bool> is_held = false;
-};
 
 class WriteBackTest : public ::testing::Test {
  protected:
@@ -104,7 +97,7 @@ class WriteBackTest : public ::testing::Test {
   Cluster cluster_{3, 3, {}, 256 * 1024, {}, options(backends_)};
   const backend::Layout& layout_ = fill(backends_, store_, cluster_);
   metadata::Client metadata_{cluster_.port(), cluster_.port().shards(), client_options()};
-  HeldClock clock_;
+  kraken::test::SkewedClock clock_;
   std::atomic<bool> leads_ = true;
   WriteBack write_back_{
       {.late_max = 300ms, .blobs_at_once = 4, .soon = 10ms, .has_led = [this](auto, auto) { return leads_.load(); }},
@@ -158,12 +151,12 @@ TEST_F(WriteBackTest, AFailureEndsWhenItsTasksMoveToAnotherLeader) {
 }
 
 TEST_F(WriteBackTest, WhatAnEarlierLeaderWritesLateDoesNotStay) {
-  clock_.is_held = true;
+  clock_.hold(true);
   const Image old = push(pattern(1000, 1), {v1_});
   const Image image = push(pattern(1000, 2), {v1_});
   ASSERT_TRUE(Cluster::eventually([&] { return stored(layout_.tag(app_, v1_)) == image.manifest.str(); }));
   ASSERT_TRUE(file::replace(store_.folder() / layout_.tag(app_, v1_), old.manifest.str()));
-  clock_.is_held = false;
+  clock_.hold(false);
   EXPECT_TRUE(Cluster::eventually([&] { return tasks() == 0; }));
   EXPECT_EQ(stored(layout_.tag(app_, v1_)), image.manifest.str());
 }

@@ -4,13 +4,14 @@
 
 #include "http/client.h"
 #include "http/server.h"
+#include "tests/unit/clocks.h"
 
 namespace kraken::teams {
 namespace {
 
 using namespace std::chrono_literals;
 
-class PullSecretsTest : public ::testing::Test, Clock {
+class PullSecretsTest : public ::testing::Test {
  protected:
   PullSecretsTest() {
     EXPECT_TRUE(server_.listen("127.0.0.1", 0));
@@ -26,9 +27,6 @@ class PullSecretsTest : public ::testing::Test, Clock {
     loops_.stop();
   }
 
-  MonotonicTime monotonic() const override { return {}; }
-  WallTime wall() const override { return now_; }
-
   http::Router routes() {
     http::Router router;
     router.add(http::Method::kHead, "/v2/red/app/manifests/v1", [this](http::Exchange& exchange) {
@@ -43,7 +41,7 @@ class PullSecretsTest : public ::testing::Test, Clock {
     return net::block_on(loops_.at(0).executor(), secrets_.review({repository_, object, secret})).value().status;
   }
 
-  WallTime now_{std::chrono::days(20'000)};
+  kraken::test::SteppedClock clock_;
   std::atomic<int> status_ = 200;
   net::Loops loops_{1};
   net::FilePool pool_{1, 64};
@@ -51,15 +49,15 @@ class PullSecretsTest : public ::testing::Test, Clock {
   http::Server server_{loops_, pool_, routes(), {}, nullptr, "upstream"};
   backend::Backends backends_;
   Repository repository_;
-  PullSecrets secrets_{&backends_, *this};
+  PullSecrets secrets_{&backends_, clock_};
 };
 
 TEST_F(PullSecretsTest, AnApprovalLastsFiveMinutesAndARefusalEndsIt) {
   EXPECT_EQ(review("Basic a"), 200);
   status_ = 401;
-  now_ += 299s;
+  clock_.advance(299s);
   EXPECT_EQ(review("Basic a"), 200);
-  now_ += 1s;
+  clock_.advance(1s);
   EXPECT_EQ(review("Basic a"), 401);
   status_ = 501;
   EXPECT_EQ(review("Basic a"), 503);
@@ -68,11 +66,11 @@ TEST_F(PullSecretsTest, AnApprovalLastsFiveMinutesAndARefusalEndsIt) {
 TEST_F(PullSecretsTest, AnOutageExtendsApprovalsToTwelveHours) {
   EXPECT_EQ(review("Basic a"), 200);
   status_ = 501;
-  now_ += 12h - 1s;
+  clock_.advance(12h - 1s);
   EXPECT_EQ(review(""), 401);
   EXPECT_EQ(review("Basic a"), 200);
   EXPECT_EQ(review("Basic b"), 503);
-  now_ += 1s;
+  clock_.advance(1s);
   EXPECT_EQ(review("Basic a"), 503);
 }
 

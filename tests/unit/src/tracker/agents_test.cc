@@ -5,17 +5,12 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "tests/unit/clocks.h"
+
 namespace kraken::tracker {
 namespace {
 
 using testing::ElementsAre;
-
-class Hands final : public Clock {
- public:
-  MonotonicTime monotonic() const override { return now; }
-  WallTime wall() const override { return {}; }
-  MonotonicTime now{std::chrono::hours(1)};
-};
 
 std::vector<std::string> names(const Agents& agents) {
   std::vector<std::string> out;
@@ -36,13 +31,13 @@ TEST(Agents, AreListedByNameUntilTheyLeave) {
 }
 
 TEST(Agents, AreForgottenWhenTheySayNothingMore) {
-  Hands hands;
-  Agents agents(hands);
+  kraken::test::SteppedClock clock;
+  Agents agents(clock);
   ASSERT_TRUE(agents.hear(R"({"name": "a", "address": "x"})"));
-  hands.now += Agents::kForgotten;
+  clock.advance(Agents::kForgotten);
   ASSERT_TRUE(agents.hear(R"({"name": "b", "address": "x"})"));
   EXPECT_THAT(names(agents), ElementsAre("a x ", "b x "));
-  hands.now += std::chrono::seconds(1);
+  clock.advance(std::chrono::seconds(1));
   EXPECT_THAT(names(agents), ElementsAre("b x "));
 }
 
@@ -59,15 +54,15 @@ TEST(Agents, TakeOnlyWhatIsText) {
 }
 
 TEST(Agents, AreBounded) {
-  Hands hands;
-  Agents agents(hands);
+  kraken::test::SteppedClock clock;
+  Agents agents(clock);
   const auto hear = [&](std::size_t number) {
     return agents.hear(R"({"address": "x", "name": ")" + std::to_string(number) + R"("})");
   };
   for (std::size_t i = 0; i < Agents::kMost; ++i) ASSERT_TRUE(hear(i));
   EXPECT_EQ(Code::kOverloaded, hear(Agents::kMost).error().code);
   EXPECT_TRUE(hear(0)) << "one that is listed stays";
-  hands.now += Agents::kForgotten + std::chrono::seconds(1);
+  clock.advance(Agents::kForgotten + std::chrono::seconds(1));
   EXPECT_TRUE(hear(Agents::kMost)) << "those that are gone make room";
 }
 

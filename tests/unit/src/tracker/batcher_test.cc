@@ -1,5 +1,6 @@
 #include "src/tracker/batcher.h"
 
+#include "tests/unit/clocks.h"
 #include "tests/unit/src/metadata/fake_port.h"
 #include "tests/unit/src/tracker/fixture.h"
 
@@ -36,7 +37,7 @@ class Batches : public ::testing::Test {
   }
   void tick(TrackerNode& node) { EXPECT_TRUE(net::block_on(loop_.executor(), node.batcher.tick_and_wait())); }
 
-  ManualClock clock_;
+  kraken::test::SteppedClock clock_;
   net::Loop loop_;
   Everybody everybody_;
   metadata::test::FakePort port_{{}, &everybody_};
@@ -98,7 +99,7 @@ TEST_F(Batches, ARestartedNodeReadsTheSeedersThatNeverAnnounceAgain) {
   const auto handout = again.index.announce(infohash_, digest_, peer_of(3000), 50);
   EXPECT_EQ(handout.peers_known, 150U) << "the leecher's time was over";
   EXPECT_EQ(handout.complete_known, 150U);
-  clock_.now += hours(4) + minutes(1);
+  clock_.advance(hours(4) + minutes(1));
   EXPECT_TRUE(again.index.announce(infohash_, digest_, peer_of(3000), 50).peers.empty())
       << "what is left of a record's time goes with it";
 }

@@ -1,5 +1,6 @@
 #include "src/tracker/cluster.h"
 
+#include "tests/unit/clocks.h"
 #include "tests/unit/src/metadata/fake_port.h"
 #include "tests/unit/src/tracker/fixture.h"
 
@@ -54,7 +55,7 @@ class Holders : public ::testing::Test {
   }
 
   net::Loop loop_;
-  ManualClock clock_;
+  kraken::test::SteppedClock clock_;
   metadata::test::FakePort port_;
   metadata::Client metadata_{port_, port_.shards()};
   ring::Ring ring_;
@@ -100,7 +101,7 @@ TEST_F(Holders, WithoutARecordTheyAreTheOwners) {
   EXPECT_EQ(ips(), ips_of(owners));
   record({owners[2]});
   EXPECT_EQ(ips().size(), 3U) << "remembered for a while";
-  clock_.now += std::chrono::seconds(3);
+  clock_.advance(std::chrono::seconds(3));
   EXPECT_EQ(ips(), ips_of({owners[2]}));
 }
 

@@ -8,16 +8,10 @@
 #include "http/health.h"
 #include "http/router.h"
 #include "src/tracker/routes.h"
+#include "tests/unit/clocks.h"
 #include "tests/unit/src/registry/http_harness.h"
 
 namespace kraken::tracker::test {
-
-class ManualClock final : public Clock {
- public:
-  MonotonicTime monotonic() const override { return now; }
-  WallTime wall() const override { return {}; }
-  MonotonicTime now = std::chrono::hours(1);
-};
 
 /// A peer whose id and address follow from a number.
 inline PeerInfo peer_of(int number, bool complete = false) {
@@ -91,7 +85,7 @@ class TrackerTest : public ::testing::Test {
     return nlohmann::json::parse(reply.body);
   }
 
-  ManualClock clock_;
+  kraken::test::SteppedClock clock_;
   PeerIndex index_{PeerIndexOptions{}, clock_};
   FakeDirectory directory_;
   FakeMetaInfo metainfo_;

@@ -5,6 +5,7 @@
 #include <set>
 #include <thread>
 
+#include "tests/unit/clocks.h"
 #include "tests/unit/src/tracker/fixture.h"
 
 namespace kraken::tracker::test {
@@ -32,7 +33,7 @@ class Index : public ::testing::Test {
   }
   void use(PeerIndexOptions options) { index_ = std::make_unique<PeerIndex>(options, clock_); }
 
-  ManualClock clock_;
+  kraken::test::SteppedClock clock_;
   Digest digest_ = Digest::of("blob");
   std::unique_ptr<PeerIndex> index_ = std::make_unique<PeerIndex>(PeerIndexOptions{}, clock_);
 };
@@ -86,9 +87,9 @@ TEST_F(Index, AnAnnounceChangesWhatIsKnownOfThePeer) {
 TEST_F(Index, ALeecherThatFallsSilentIsGoneInMinutesASeederInHours) {
   announce(1);
   announce(2, true);
-  clock_.now += minutes(3);
+  clock_.advance(minutes(3));
   EXPECT_EQ(announce(3).peers, std::vector{peer_of(2, true)});
-  clock_.now += hours(6);
+  clock_.advance(hours(6));
   EXPECT_TRUE(announce(4).peers.empty());
   for (int i = 0; i < 64; ++i) index_->sweep();
   EXPECT_EQ(index_->peers(), 1U);
@@ -108,7 +109,7 @@ TEST_F(Index, APeerIsQueuedOnceHoweverOftenItAnnounces) {
   EXPECT_EQ(batch[0], record(1, false, minutes(2)));
   announce(1);
   EXPECT_TRUE(index_->take_batch(0, 64 * 1024).empty()) << "it is on its way";
-  clock_.now += seconds(11);
+  clock_.advance(seconds(11));
   announce(1);
   EXPECT_EQ(index_->take_batch(0, 64 * 1024).size(), 1U) << "nobody heard of it";
 }
@@ -116,10 +117,10 @@ TEST_F(Index, APeerIsQueuedOnceHoweverOftenItAnnounces) {
 TEST_F(Index, ACommittedRecordIsSuppressedForHalfItsTime) {
   announce(1);
   for (const auto& sent : index_->take_batch(0, 64 * 1024)) index_->committed(sent);
-  clock_.now += seconds(59);
+  clock_.advance(seconds(59));
   announce(1);
   EXPECT_FALSE(index_->has_pending());
-  clock_.now += seconds(2);
+  clock_.advance(seconds(2));
   announce(1);
   EXPECT_TRUE(index_->has_pending());
 }
@@ -160,9 +161,9 @@ TEST_F(Index, WhatTheLogSaysIsKnownAfterARestart) {
   index_->committed(record(1, true, hours(2)));
   index_->committed(record(2, false, minutes(1)));
   EXPECT_EQ(announce(3).peers.size(), 2U);
-  clock_.now += minutes(2);
+  clock_.advance(minutes(2));
   EXPECT_EQ(announce(3).peers, std::vector{peer_of(1, true)});
-  clock_.now += hours(2);
+  clock_.advance(hours(2));
   EXPECT_TRUE(announce(4).peers.size() <= 1U);
 }
 
@@ -193,7 +194,7 @@ TEST_F(Index, MemoryIsBoundedAndSeedersGoBeforeTheLongestSilentLeechers) {
   use(options);
   for (int i = 0; i < 20; ++i) announce(i, true);
   for (int i = 20; i < 5000; ++i) {
-    clock_.now += std::chrono::milliseconds(1);
+    clock_.advance(std::chrono::milliseconds(1));
     announce(i);
   }
   EXPECT_LE(index_->peers(), options.peers_max);
@@ -217,7 +218,7 @@ TEST_F(Index, AFleetsSeedersAreSampledAndFewOfThemLogged) {
 TEST_F(Index, ARefreshKeepsASeederAndIsNeverLogged) {
   for (int hour = 0; hour < 12; ++hour) {
     index_->refresh(torrent(0), peer_of(1, true));
-    clock_.now += hours(1);
+    clock_.advance(hours(1));
   }
   EXPECT_FALSE(index_->has_pending());
   EXPECT_EQ(announce(2).peers, std::vector{peer_of(1, true)});

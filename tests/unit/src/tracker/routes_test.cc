@@ -41,7 +41,7 @@ TEST_F(Tracker, OursInALargeSwarmGetOneHolderAndAnotherEveryTwoSeconds) {
   EXPECT_EQ(first["peers"].size(), 9U);
   EXPECT_EQ(first["peers"][0], holder(1).json());
   EXPECT_EQ(announce(digest_, peer_of(1), ours)["peers"][0], holder(1).json());
-  clock_.now += std::chrono::seconds(2);
+  clock_.advance(std::chrono::seconds(2));
   EXPECT_EQ(announce(digest_, peer_of(2), ours)["peers"][0], holder(2).json());
 }
 

@@ -20,6 +20,7 @@
 #include "src/net/parallel.h"
 #include "src/net/tls.h"
 #include "storage/backend/gcs/gcs.h"
+#include "tests/unit/clocks.h"
 #include "tests/unit/src/net/tls_server.h"
 #include "tests/unit/temporary_folder.h"
 
@@ -60,13 +61,6 @@ std::string account(const std::string& token_uri, const std::string& key = priva
       .dump();
 }
 
-class MovedClock final : public Clock {
- public:
-  MonotonicTime monotonic() const override { return system_clock().monotonic() + ahead.load(); }
-  WallTime wall() const override { return system_clock().wall(); }
-  std::atomic<Duration> ahead{Duration::zero()};
-};
-
 class GcsLoginTest : public ::testing::Test {
  protected:
   GcsLoginTest() {
@@ -95,7 +89,7 @@ class GcsLoginTest : public ::testing::Test {
     return net::block_on(loops_.at(0).executor(), std::move(task));
   }
 
-  MovedClock clock_;
+  kraken::test::SteppedClock clock_;
   net::Loops loops_{2};
   net::FilePool pool_{1, 16};
   http::Client client_{pool_};
@@ -107,9 +101,9 @@ class GcsLoginTest : public ::testing::Test {
 TEST_F(GcsLoginTest, ATokenIsKeptAndRenewedFiveMinutesBeforeItsEnd) {
   const auto login = this->login();
   EXPECT_EQ(run(login->token()).value(), "t1");
-  clock_.ahead = 54min;
+  clock_.advance(54min);
   EXPECT_EQ(run(login->token()).value(), "t1");
-  clock_.ahead = 56min;
+  clock_.advance(2min);
   EXPECT_EQ(run(login->token()).value(), "t2");
 }
 
@@ -131,11 +125,11 @@ TEST_F(GcsLoginTest, WhileNoNewTokenCanBeHadTheOldOneIsUsedUntilItsEnd) {
   const auto login = this->login();
   ASSERT_EQ(run(login->token()).value(), "t1");
   refuses_ = true;
-  clock_.ahead = 56min;
+  clock_.advance(56min);
   EXPECT_EQ(run(login->token()).value(), "t1");
   EXPECT_EQ(run(login->token()).value(), "t1");
   EXPECT_EQ(asked_, 2);  // not with each request
-  clock_.ahead = 61min;
+  clock_.advance(5min);
   const Error error = run(login->token()).error();
   EXPECT_EQ(error.code, Code::kDenied);
   EXPECT_THAT(error.detail, HasSubstr("Account not found"));

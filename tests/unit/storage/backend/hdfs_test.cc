@@ -8,6 +8,7 @@
 
 #include "config/backends.h"
 #include "config/tree.h"
+#include "tests/unit/clocks.h"
 #include "tests/unit/src/net/tls_server.h"
 #include "tests/unit/storage/backend/hdfs_server.h"
 
@@ -20,13 +21,6 @@ using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 using ::testing::Not;
 using ::testing::SizeIs;
-
-class SlowClock final : public Clock {
- public:
-  MonotonicTime monotonic() const override { return now; }
-  WallTime wall() const override { return system_clock().wall(); }
-  MonotonicTime now = std::chrono::hours(1);
-};
 
 class HdfsTest : public ::testing::Test {
  protected:
@@ -69,7 +63,7 @@ class HdfsTest : public ::testing::Test {
 
   const kraken::test::TemporaryFolder folder_;
   test::HdfsFolder here_;
-  SlowClock clock_;
+  kraken::test::SteppedClock clock_;
   net::Loops loops_{1};
   net::FilePool pool_{1, 64};
   http::Client client_{pool_};
@@ -147,10 +141,10 @@ TEST_F(HdfsTest, AbandonedUploadsAreRemovedOnceADay) {
   ASSERT_TRUE(run(hdfs_->put("a", "x")));
   EXPECT_THAT(here_.uploads(), ElementsAre(young.substr(10), other.substr(10)));
   abandon();
-  clock_.now += std::chrono::hours(23);
+  clock_.advance(std::chrono::hours(23));
   ASSERT_TRUE(run(hdfs_->put("a", "x")));
   EXPECT_THAT(here_.uploads(), SizeIs(3));
-  clock_.now += std::chrono::hours(2);
+  clock_.advance(std::chrono::hours(2));
   ASSERT_TRUE(run(hdfs_->put("a", "x")));
   EXPECT_THAT(here_.uploads(), SizeIs(2));
 }

@@ -13,6 +13,7 @@
 #include "src/net/file_pool.h"
 #include "src/net/loop.h"
 #include "storage/backend/s3/s3.h"
+#include "tests/unit/clocks.h"
 #include "tests/unit/temporary_folder.h"
 
 namespace kraken::backend {
@@ -72,13 +73,6 @@ TEST(S3Who, AnIdentityIsShownToTheRegionsOwnService) {
   plain["AWS_ENDPOINT_URL_STS"] = "http://sts.example";
   EXPECT_THAT(refused("web_identity", plain), HasSubstr("without TLS"));
 }
-
-class MovedClock final : public Clock {
- public:
-  MonotonicTime monotonic() const override { return 1h + ahead.load(); }
-  WallTime wall() const override { return WallTime(std::chrono::days(20'000)) + ahead.load(); }  // 2024-10-04
-  std::atomic<Duration> ahead{Duration::zero()};
-};
 
 /// Each answers only what AWS's own would, with a key that is numbered.
 class S3LoginTest : public ::testing::Test {
@@ -153,7 +147,7 @@ class S3LoginTest : public ::testing::Test {
   static constexpr const char* kEnd = "2024-10-04T01:00:00Z";  // an hour after the clock's beginning
   const kraken::test::TemporaryFolder folder_;
   const std::string word_ = folder_.path() / "word";
-  MovedClock clock_;
+  kraken::test::SteppedClock clock_;
   std::atomic<int> given_{0};
   net::Loops loops_{1};
   net::FilePool pool_{1, 16};
@@ -164,13 +158,13 @@ class S3LoginTest : public ::testing::Test {
 TEST_F(S3LoginTest, CredentialsAreKeptAndRenewedFiveMinutesBeforeTheirEnd) {
   for (const char* credentials : {"container", "instance", "web_identity"}) {
     given_ = 0;
-    clock_.ahead = Duration::zero();
-    const auto login = this->login(credentials);
-    EXPECT_EQ(key(*login), "id1") << credentials;
-    clock_.ahead = 54min;
-    EXPECT_EQ(key(*login), "id1") << credentials;
-    clock_.ahead = 56min;
-    EXPECT_EQ(key(*login), "id2") << credentials;
+    kraken::test::SteppedClock clock;
+    S3Login login(client_, pool_, who(credentials, variables()).value(), nullptr, clock);
+    EXPECT_EQ(key(login), "id1") << credentials;
+    clock.advance(54min);
+    EXPECT_EQ(key(login), "id1") << credentials;
+    clock.advance(2min);
+    EXPECT_EQ(key(login), "id2") << credentials;
   }
 }
 
@@ -237,7 +231,7 @@ TEST_F(S3LoginTest, AProfileIsReadAgain) {
                 nullptr, clock_);
   EXPECT_EQ(key(login), "first");
   ASSERT_TRUE(write("second"));
-  clock_.ahead = 2min;
+  clock_.advance(2min);
   EXPECT_EQ(key(login), "second");
   EXPECT_THAT(refused("", {{"AWS_SHARED_CREDENTIALS_FILE", word_}, {"AWS_PROFILE", "typo"}}),
               HasSubstr("profile typo"));

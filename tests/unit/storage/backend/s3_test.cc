@@ -10,6 +10,7 @@
 #include "src/net/tls.h"
 #include "storage/backend/s3/s3_sweep.h"
 #include "storage/backend/s3/s3_upload.h"
+#include "tests/unit/clocks.h"
 #include "tests/unit/src/net/raw_server.h"
 #include "tests/unit/src/net/tls_server.h"
 #include "tests/unit/storage/backend/s3_server.h"
@@ -24,18 +25,6 @@ using ::testing::Not;
 using ::testing::SizeIs;
 
 constexpr std::uint64_t kPart = 5 << 20;
-
-class OtherClock final : public Clock {
- public:
-  MonotonicTime monotonic() const override { return system_clock().monotonic(); }
-  WallTime wall() const override { return system_clock().wall() - std::chrono::hours(1); }
-};
-
-class StoppedClock final : public Clock {
- public:
-  MonotonicTime monotonic() const override { return std::chrono::hours(1); }
-  WallTime wall() const override { return system_clock().wall(); }
-};
 
 class S3Test : public ::testing::Test {
  protected:
@@ -145,7 +134,7 @@ TEST_F(S3Test, SlowDownHalvesWhatGoesThereAtOnce) {
   if (std::getenv("KRAKEN_TEST_S3_ENDPOINT") != nullptr)
     GTEST_SKIP() << "only the tests' own server can be told to fail";
   S3::Options options = in_parts();
-  const StoppedClock clock;
+  const kraken::test::SteppedClock clock;
   options.access.slots = std::make_shared<Slots>(8, clock);
   S3 hurried(client_, pool_, options);
   ASSERT_EQ(failure(hurried.write("slow/down", large_file())), "");
@@ -226,7 +215,7 @@ TEST_F(S3Test, AKeyMayHaveAnyCharacter) {
 TEST_F(S3Test, AWrongRegionAndAWrongClockAreCorrected) {
   S3::Options options = test::s3_options();
   options.access.bucket.region = "us-west-2";
-  const OtherClock clock;
+  const kraken::test::SkewedClock clock({}, -std::chrono::hours(1));
   S3 confused(client_, pool_, options, clock);
   ASSERT_EQ(failure(confused.put("corrected", "value")), "");
   EXPECT_EQ(run(confused.read_small("corrected", 10)).value(), "value");

@@ -12,18 +12,12 @@
 #include "src/net/scope.h"
 #include "storage/backend/circuit_breaker.h"
 #include "storage/backend/text_download.h"
+#include "tests/unit/clocks.h"
 
 namespace kraken::backend {
 namespace {
 
 using namespace std::chrono_literals;
-
-class MovedClock final : public Clock {
- public:
-  MonotonicTime monotonic() const override { return now.load(); }
-  WallTime wall() const override { return {}; }
-  std::atomic<MonotonicTime> now{1h};
-};
 
 class SlotsTest : public ::testing::Test {
  protected:
@@ -34,7 +28,7 @@ class SlotsTest : public ::testing::Test {
     return net::block_on(loops_.at(0).executor(), std::move(task));
   }
 
-  MovedClock clock_;
+  kraken::test::SteppedClock clock_;
   net::Loops loops_{2};
 };
 
@@ -105,16 +99,16 @@ TEST_F(SlotsTest, AServiceThatIsAskedForTooMuchHalvesThemAndOneMoreComesWithEach
   slots.slow_down();
   slots.slow_down();  // of a request that was on its way with the first
   EXPECT_EQ(slots.width(), 4U);
-  clock_.now = clock_.now.load() + 2s;
+  clock_.advance(2s);
   EXPECT_EQ(slots.width(), 6U);
   for (int i = 0; i < 5; ++i) {
-    clock_.now = clock_.now.load() + 1s;
+    clock_.advance(1s);
     slots.slow_down();
   }
   EXPECT_EQ(slots.width(), 1U) << "never none";
   const Slots::Slot only = run(slots.take()).value();
   EXPECT_FALSE(slots.try_take());
-  clock_.now = clock_.now.load() + 1h;
+  clock_.advance(1h);
   EXPECT_EQ(slots.width(), 8U);
   EXPECT_TRUE(slots.try_take());
 }
