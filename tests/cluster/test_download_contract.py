@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.harness import Agent, Node, Production, digest_of, request, wait_for
+from tests.harness import Agent, Connection, Node, Production, digest_of, request, wait_for
 from tests.harness.client import SLACK, UNREACHABLE
 from tests.harness.cpu_limit import cpu_limit
 from tests.harness.disks import small_disk
@@ -166,7 +166,7 @@ def test_losing_the_fetching_node_breaks_no_response(kraken, fault):
         fetcher, largest = site.prepare(), site.of("upstream")[-1]
         reads = site.begin_reads()
         other = next(node for node in site.nodes if node is not fetcher)
-        with contextlib.closing(http.client.HTTPSConnection(other.host, 15000, context=site.ci, timeout=60 * SLACK)) as direct:
+        with contextlib.closing(Connection(other.host, 15000, site.ci, timeout=60 * SLACK)) as direct:
             direct.request("GET", largest.path)
             response = direct.getresponse()
             assert response.read(8 * MB) == largest.content[: 8 * MB]

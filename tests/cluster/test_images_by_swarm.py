@@ -6,7 +6,6 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from tests.harness import digest_of, infohash_of, random_bytes, request, wait_for
-from tests.harness.access import basic
 
 REPOSITORY = "team-a/app"
 SIZES = (3_500_000, 250, 900_000, 100, 2000, 180_000, 1200)
@@ -39,9 +38,10 @@ def test_an_image_costs_few_requests_and_skipped_layers_are_not_fetched(cluster)
 def test_batches_keep_permissions_per_blob_and_reject_bad_input(cluster):
     node, agent = cluster.nodes[0], cluster.agents[0]
     secret, own = node.push_blob(REPOSITORY, b"secret"), node.push_blob("team-b/app", b"own")
+    bob = cluster.issue_client("bob")  # a POST to the tracker needs a certificate
 
     def look_up(repository, body):
-        return request("POST", node.host, 15003, f"/namespace/{repository}%2Fapp/lookup", json.dumps(body), basic("bob"), tls=cluster.no_certificate)
+        return request("POST", node.host, 15003, f"/namespace/{repository}%2Fapp/lookup", json.dumps(body), tls=bob)
 
     wanted = {"digests": [secret, digest_of(b"absent"), own], "content_max": 100}
     assert [blob["content"] for blob in look_up("team-b", wanted).json()["blobs"]] == ["b3du"]
@@ -53,7 +53,7 @@ def test_batches_keep_permissions_per_blob_and_reject_bad_input(cluster):
         assert request("POST", node.host, 15003, "/seeds", json.dumps(body)).status == 400, body
 
     def as_bob(target, **body):
-        return request("POST", node.host, 15003, target, json.dumps({"peer": peer, **body}), basic("bob"), tls=cluster.no_certificate)
+        return request("POST", node.host, 15003, target, json.dumps({"peer": peer, **body}), tls=bob)
 
     assert list(as_bob("/namespace/team-b%2Fapp/announce", image=own, capability=True, **wanted).json()["blobs"]) == [own]
     assert as_bob("/namespace/team-a%2Fapp/announce", image=own, **wanted).status == 403

@@ -1,6 +1,5 @@
 """Enrollment by join token or shared secret, including the commands of docs/guides/agent-enrollment.md."""
 
-import http.client
 import http.server
 import json
 import os
@@ -326,13 +325,7 @@ def test_the_authority_for_agents_makes_nobody_else(kraken: str) -> None:
             write(shown, cluster.sign(key, identity, -60, DAY))
             context = ssl.create_default_context(cafile=os.path.join(cluster.pki, "ca.crt"))
             context.load_cert_chain(shown, key)
-            connection = http.client.HTTPSConnection(node.host, 15002, timeout=60, context=context)
-            # Without the header whoever comes from 127.0.0.1 may write.
-            connection.request("POST", f"/namespace/r/blobs/sha256:{'0' * 64}/uploads", headers={"X-Forwarded-For": "10.0.0.9"})
-            answer = connection.getresponse()
-            answer.read()
-            connection.close()
-            return answer.status
+            return node.origin("POST", f"/namespace/r/blobs/sha256:{'0' * 64}/uploads", tls=context).status
 
         assert status("kraken://kraken/agent/app1") == 200
         for identity in ("kraken://kraken/node/origin0", "kraken://kraken/client/ci", "kraken://other/agent/app1", "https://nobody"):

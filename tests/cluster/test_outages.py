@@ -1,13 +1,12 @@
 """While a reachable node holds a blob, every pull of it completes."""
 
 import contextlib
-import http.client
 import re
 from pathlib import Path
 
 import pytest
 
-from tests.harness import announce, answers, infohash_of, random_bytes, request, wait_for
+from tests.harness import Connection, announce, answers, infohash_of, random_bytes, request, wait_for
 
 REPOSITORY = "team-a/app"
 FALLBACK = "kraken_p2p_fallback_bytes_total"
@@ -52,7 +51,7 @@ def test_idle_connections_do_not_fill_the_tracker(cluster):
     digest = cluster.nodes[0].push_blob(REPOSITORY, layer)
     with contextlib.ExitStack() as idle:
         for node in cluster.nodes * 40:
-            connection = idle.enter_context(contextlib.closing(http.client.HTTPSConnection(node.host, 15003, context=cluster.ci)))
+            connection = idle.enter_context(contextlib.closing(Connection(node.host, 15003, cluster.ci)))
             connection.request("GET", "/health")
             response = connection.getresponse()
             assert (response.status, bool(response.read())) == (200, True)

@@ -41,8 +41,7 @@ class Site(Production):
         self.wait_ready(agents)
 
     def as_user(self, user: str, method: str, target: str, body: Any = None, port: int = 14002) -> Answer:
-        headers = basic(user) | {"X-Forwarded-For": "192.0.2.1"}  # loopback clients never need a certificate
-        return request(method, self.nodes[0].host, port, target, body=json.dumps(body).encode(), headers=headers, tls=self.no_certificate)
+        return request(method, self.nodes[0].host, port, target, body=json.dumps(body).encode(), headers=basic(user), tls=self.no_certificate)
 
 
 @pytest.fixture(scope="module")

@@ -2,7 +2,6 @@
 
 import contextlib
 import gzip
-import http.client
 import os
 import shutil
 import signal
@@ -18,6 +17,7 @@ from tests.harness import (
     SLACK,
     Answer,
     Cluster,
+    Connection,
     Process,
     digest_of,
     random_bytes,
@@ -31,21 +31,14 @@ from tests.harness.typist import Typist, code_blocks
 from tests.harness.workload import Writers
 
 NODE_PORTS = (15000, 5000, 15002, 15003, 5003, 15004, 14002)
-FORWARDED = {"X-Forwarded-For": "10.0.0.9"}  # without it whoever comes from 127.0.0.1 may write
 
 
-def ask(process: Process, port: int, method: str, target: str, authority: str, client: str = "", headers: dict[str, str] | None = None) -> Answer:
+def ask(process: Process, port: int, method: str, target: str, authority: str, client: str = "", headers: dict[str, str] | None = None, source: str | None = None) -> Answer:
     """Over TLS, with the certificate in the folder `client`, if any."""
     context = ssl.create_default_context(cafile=authority)
     if client:
         context.load_cert_chain(os.path.join(client, "client.cert"), os.path.join(client, "client.key"))
-    connection = http.client.HTTPSConnection(process.host, port, timeout=30 * SLACK, context=context)
-    try:
-        connection.request(method, target, headers=headers or {})
-        answer = connection.getresponse()
-        return Answer(answer.status, answer.headers, answer.read())
-    finally:
-        connection.close()
+    return request(method, process.host, port, target, headers=headers, timeout=30, tls=context, source=source)
 
 
 def versions(process: Process, port: int, authority: str) -> list[str]:
@@ -91,9 +84,12 @@ def test_the_page_as_it_is_typed(kraken: str) -> None:
             assert versions(process, port, authority) == ["TLSv1.3"], port
         upload = f"/namespace/library%2Fapp/blobs/{digest_of(b'x')}/uploads"
         for port in (15002, 15000):
-            assert ask(node, port, "POST", upload, authority, headers=FORWARDED).status == 403, port
-            assert ask(node, port, "POST", upload, authority, client, FORWARDED).status == 200, port
-        assert ask(node, 15000, "POST", "/v2/library/app/blobs/uploads/", authority, headers=FORWARDED).status == 202
+            assert ask(node, port, "POST", upload, authority).status == 403, port
+            assert ask(node, port, "POST", upload, authority, client).status == 200, port
+            # Only the node's own host is exempt, and not for a request that a proxy there has forwarded.
+            assert ask(node, port, "POST", upload, authority, source="127.0.0.1").status == 200, port
+            assert ask(node, port, "POST", upload, authority, headers={"X-Forwarded-For": "10.0.0.9"}, source="127.0.0.1").status == 403, port
+        assert ask(node, 15000, "POST", "/v2/library/app/blobs/uploads/", authority).status == 202
 
 
 def test_heads_that_are_slow_too_long_or_doubled_are_refused_over_tls(kraken: str) -> None:
@@ -147,7 +143,7 @@ def test_a_new_certificate_is_taken_without_a_cut_connection(kraken: str) -> Non
         before = shown()
         assert 0.9 < days_left() < 1.1 and not problems(), (days_left(), problems())
         context = ssl.create_default_context(cafile=os.path.join(folder, "ca.crt"))
-        standing = http.client.HTTPSConnection(node.host, 15000, timeout=60 * SLACK, context=context)
+        standing = Connection(node.host, 15000, context, 60 * SLACK)
         standing.request("GET", f"/v2/r/x/blobs/{digest}")
         answer = standing.getresponse()
         received = answer.read(1_000_000)

@@ -1,6 +1,6 @@
 """Runs real Kraken processes for tests and benchmarks. See README.md."""
 
-from tests.harness.client import SECURE, UNREACHABLE, Answer, answers, request
+from tests.harness.client import SECURE, UNREACHABLE, Answer, Connection, answers, dial, request
 from tests.harness.cluster import DEFAULT_SHARDS, Cluster
 from tests.harness.disks import written_bytes
 from tests.harness.images import ACCEPT, OCI_MANIFEST, digest_of, image_manifest, random_bytes, write_layout
@@ -25,6 +25,7 @@ __all__ = [
     "Agent",
     "Answer",
     "Cluster",
+    "Connection",
     "LockedSubnet",
     "MockServer",
     "Node",
@@ -32,6 +33,7 @@ __all__ = [
     "Production",
     "announce",
     "answers",
+    "dial",
     "digest_of",
     "image_manifest",
     "infohash_of",

@@ -6,6 +6,8 @@ import threading
 import time
 from collections.abc import Iterable
 
+from tests.harness.client import dial
+
 
 class Link:
     """A TCP proxy that counts bytes and can be cut.
@@ -28,7 +30,7 @@ class Link:
     def connect(self) -> socket.socket | None:
         """Returns None if the link is cut or the target is down."""
         with contextlib.suppress(OSError):
-            return None if self.is_cut else socket.create_connection(self.target)
+            return None if self.is_cut else dial(*self.target)
         return None
 
     def accept(self) -> None:

@@ -4,6 +4,7 @@ import contextlib
 import fcntl
 import os
 import random
+import re
 import sys
 import tempfile
 from typing import Protocol
@@ -13,6 +14,15 @@ class Subnet(Protocol):
     prefix: str
 
     def close(self) -> None: ...
+
+
+def client_address(host: str) -> str | None:
+    """The address from which tests connect to `host`: .254 of its loopback subnet. None, the kernel's choice, for other hosts.
+
+    The kernel would choose 127.0.0.1, which nodes exempt from client certificates.
+    """
+    subnet = re.fullmatch(r"(127\.[1-9]\d*\.\d+)\.\d+", host)
+    return f"{subnet[1]}.254" if subnet else None
 
 
 def prefixes_with_listeners() -> set[str]:

@@ -10,10 +10,8 @@ import time
 from pathlib import Path
 from typing import Any
 
-from tests.harness import Process, Production, wait_for
-from tests.harness.client import Answer
-
-PROXY = "127.0.0.1"  # the source address of the tests' connections
+from tests.harness import Answer, Connection, LockedSubnet, Process, Production, wait_for
+from tests.harness.subnet import client_address
 
 
 def from_address(address: str) -> dict[str, str]:
@@ -54,12 +52,13 @@ class Issuer:
 
 
 class Site(Production):
-    """The second agent has `agent.access: user`. Peer traffic is encrypted."""
+    """The second agent has `agent.access: user`. Peer traffic is encrypted. The test's own address is a trusted proxy."""
 
     def __init__(self, kraken: str, nodes: int = 1, agents: int = 1, **settings: Any) -> None:
-        common = {"http": {"trusted_proxies": [PROXY], "buffered_bytes": "8MB"}, "p2p": {"encryption": "on"}}
+        subnet = LockedSubnet()
+        common = {"http": {"trusted_proxies": [client_address(f"{subnet.prefix}.1")], "buffered_bytes": "8MB"}, "p2p": {"encryption": "on"}}
         agent_yaml = "".join(f"{key}: {json.dumps(value)}\n" for key, value in common.items())
-        super().__init__(kraken, nodes=nodes, agents=agents, settings={"raft": {"shards": 4}, **common, **settings}, agent_yaml=agent_yaml)
+        super().__init__(kraken, nodes=nodes, agents=agents, settings={"raft": {"shards": 4}, **common, **settings}, agent_yaml=agent_yaml, subnet=subnet)
         self.node = self.nodes[0]
 
     def agent_section(self, agent: Process) -> str:
@@ -81,9 +80,9 @@ class Site(Production):
         context.load_cert_chain(*(f"{self.tls_dir(process)}/{process.role}.{suffix}" for suffix in ("crt", "key")))
         return context
 
-    def connect(self, tls: ssl.SSLContext, port: int = 15000, process: Process | None = None) -> http.client.HTTPSConnection:
+    def connect(self, tls: ssl.SSLContext, port: int = 15000, process: Process | None = None, source: str | None = None) -> Connection:
         """A connection that never reconnects."""
-        connection = http.client.HTTPSConnection((process or self.node).host, port, context=tls, timeout=60)
+        connection = Connection((process or self.node).host, port, tls, timeout=60, source=source)
         connection.connect()
         connection.auto_open = 0
         self.cleanup.callback(connection.close)

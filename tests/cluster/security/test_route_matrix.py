@@ -104,11 +104,12 @@ def test_every_identity_on_every_route(site: Site, tmp_path: Path) -> None:
 
     wrong, count = [], 0
     for process, name, identity, origin in runs:
+        source = "127.0.0.1" if process.role == "node" else None  # exempt from client certificates, so only permissions decide
         for server, port in AGENT_PORTS.items() if process.role == "agent" else [*NODE_PORTS.items(), *BALANCED_PORTS.items()]:
-            connection = site.connect(identity.tls or site.no_certificate, port, process)
+            connection = site.connect(identity.tls or site.no_certificate, port, process, source)
             for (method, pattern), need in servers[server].routes.items():
                 if connection.sock is None and name == "node of another CA":  # a failed verification is good for one request
-                    connection = site.connect(identity.tls, port, process)
+                    connection = site.connect(identity.tls, port, process, source)
                 answer = send(connection, method, target_of(pattern), identity.headers | origin)
                 count += 1
                 if answer.status in (401, 403, 429) if need in identity.permissions else answer.status != identity.denial:
