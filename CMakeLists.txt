@@ -14,7 +14,7 @@ include(unit_test)
 enable_testing()
 
 foreach(folder IN ITEMS
-    src/base src/core src/ring config src/net http
+    src/base src/core src/ring config src/net http src/api
     consensus/raft storage/kv consensus/group src/metadata
     storage/backend storage/blob src/blobs src/jobs src/tasks src/p2p src/registry
     src/access src/remotes src/backup src/proxy src/origin src/tracker src/build_index src/agent src/admin src/preheat src/teams src/console src/node

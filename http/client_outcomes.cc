@@ -33,12 +33,13 @@ ClientOutcomes::Operation::Operation(const char* name)
       failed(client_requests(name, "failed")),
       client_error(client_requests(name, "client_error")) {}
 
-void ClientOutcomes::record(const RequestHead& head, int status, const RequestEnd& end) {
-  const bool is_registry = head.path.starts_with("/v2/") || head.path == "/token";
-  const bool has_repository = end.need.who == Need::Who::kRight;
-  const bool is_push = has_repository && end.need.verb > Verb::kPull;
-  const bool has_failed =
-      is_server_failure(status, end, !is_registry && (is_push || head.path.starts_with("/internal/")));
+void ClientOutcomes::record(const http::Operation& request, int status, const RequestEnd& end) {
+  const Route& route = request.route;
+  const bool is_registry = route.api == Api::kOci || route.action == Action::kLogIn;
+  const bool has_repository = route.need.who == Need::Who::kRight;
+  const bool is_push = has_repository && route.need.verb > Verb::kPull;
+  const bool checks_blob = route.action == Action::kReadBlob && request.method == Method::kHead;
+  const bool has_failed = is_server_failure(status, end, route.api == Api::kUber && (is_push || checks_blob));
   // A ping or a token request can fail a pull, but its success proves nothing.
   if (!has_repository && !(is_registry && has_failed)) return;
   Operation& operation = is_push ? pushes_ : pulls_;

@@ -3,14 +3,12 @@
 // pushes, so new routes are counted without being listed here. Threads: any.
 
 #include "http/headers.h"
-#include "http/need.h"
 #include "src/base/metrics.h"
 #include "src/base/outcomes.h"
 
 namespace kraken::http {
 
 struct RequestEnd {
-  Need need{};
   bool was_authorized = false;
   bool client_failed = false;  // it hung up, stalled or sent a malformed body
   bool was_aborted = false;    // after the response had started
@@ -19,7 +17,7 @@ struct RequestEnd {
 
 class ClientOutcomes {
  public:
-  void record(const RequestHead& head, int status, const RequestEnd& end);
+  void record(const http::Operation& request, int status, const RequestEnd& end);
   Traffic recent() const { return {.pulls = pulls_.window.recent(), .pushes = pushes_.window.recent()}; }
 
  private:

@@ -11,7 +11,6 @@
 #include "config/host.h"
 #include "http/errors.h"
 #include "http/forwarded.h"
-#include "http/guard.h"
 #include "src/base/log.h"
 #include "src/net/certificates.h"
 #include "src/net/timer.h"
@@ -82,6 +81,14 @@ bool is_new_work(const Need& need) {
   return !need.goes_on && need.who != kAnybody && need.who != kMonitor && need.who != kNode;
 }
 
+net::Task<Refusal> refuse_admission(const Core& core, const Operation& operation) {
+  const auto admitted = admit(operation, core.security);
+  if (admitted) co_return Refusal();
+  Answer answer = core.error_writer(operation, admitted.error());
+  answer.status = status_of(admitted.error().code);
+  co_return answer;
+}
+
 std::string new_trace_id() {
   thread_local Rng rng(random_seed());
   constexpr std::string_view kDigits = "0123456789abcdef";
@@ -129,6 +136,13 @@ metrics::Counter& Probe::requests(Method method, int status) {
 void Probe::request_done(Method method, int status, Duration took) {
   requests(method, status).add();
   seconds_.observe(std::chrono::duration<double>(took).count());
+}
+
+Core::Core(net::FilePool& p, Router r, Limits l, ErrorWriter w, const std::string& name, Security s)
+    : pool(p), router(std::move(r)), limits(l), error_writer(std::move(w)), security(std::move(s)), rules(security.rules), probe(name) {
+  const auto refuse = std::bind_front(refuse_admission, std::cref(*this));
+  rules.insert(rules.begin(), {[this](const Operation& operation) { return !admit(operation, security); }, refuse});
+  if (std::ranges::all_of(rules, [](const Rule& rule) { return rule.decide != nullptr; })) rules.push_back(Rule::wait_for_turn());
 }
 
 Connection::Connection(Core& core, Set& set, net::Socket socket, bool refused)
@@ -207,7 +221,7 @@ net::Task<void> Connection::find_out_language() {
     serves_once_ = true;
     if (core_.security.rejected) core_.security.rejected(remote_address_, error);
   }
-  way_.is_secure = true;
+  way_.is_secure = way_.has_tls = true;
   co_return secured;
 }
 
@@ -392,9 +406,10 @@ net::Task<void> Connection::refuse(int status, std::string text) {
 net::Task<void> Connection::refuse_connection() {
   const Error error{Code::kUnavailable, fmt::format("too many connections on this port (limit {}); retry later or raise http.connections_max",
                                                     core_.limits.connections_max)};
+  route();
   auto answer = core_.error_writer(head_, error);
   core_.probe.request_done(head_.method, answer.status, Duration::zero());
-  if (!head_.path.empty()) end_ = {.need = core_.router.find(head_.method, head_.path).need, .error = error.detail};
+  end_.error = error.detail;
   count_outcome(answer.status);
   close_ = true;
   body_.done = true;
@@ -402,65 +417,53 @@ net::Task<void> Connection::refuse_connection() {
   co_return co_await linger();
 }
 
-/// kClosed: the connection is of no more use.
-net::Task<void> Connection::handle() {
-  Way way = way_;
-  if (core_.limits.trusted_proxies.has({}, remote_address_)) {
-    way.is_secure |= equal_ignoring_case(last_forwarded(head_.headers, "X-Forwarded-Proto"), "https");
-    if (auto host = last_forwarded(head_.headers, "X-Forwarded-Host"); !host.empty()) head_.headers.set("Host", std::move(host));
-  }
-  auto match = core_.router.find(head_.method, head_.path);
-  // The hub's API has one read that is a POST.
-  const bool only_reads = way.is_secure && match.need == Need::right(Verb::kPull) && head_.path.contains("/api/") && head_.path.contains("/paths-info/");
-  if (const auto admitted = admit(head_, way, core_.security); !admitted && !only_reads && !admit(head_, way_, core_.security)) {
-    auto answer = core_.error_writer(head_, admitted.error());
-    co_return co_await reply(status_of(admitted.error().code), std::move(answer.headers), std::move(answer.body));
-  }
+Router::Match Connection::route() {
+  auto match = core_.router.find(head_.method, head_.path, head_.query_string);
+  head_.take_route(match.route, std::move(match.params));
+  head_.way = way_;
+  head_.way.peer = remote_address_;
+  if (!core_.limits.trusted_proxies.has({}, remote_address_)) return match;
+  head_.way.is_secure |= equal_ignoring_case(last_forwarded(head_.headers, "X-Forwarded-Proto"), "https");
+  if (auto host = last_forwarded(head_.headers, "X-Forwarded-Host"); !host.empty()) head_.headers.set("Host", std::move(host));
   auto client = forwarded_client(head_.headers, remote_address_, core_.limits.trusted_proxies);
-  way.by_trusted_proxy = client.has_value();
+  head_.way.by_trusted_proxy = client.has_value();
   if (client) head_.remote_address = *std::move(client);
-  if (match.handler != nullptr) head_.params = std::move(match.params);
-  end_.need = match.need;
-  if (core_.security.guard != nullptr) {
-    // Who may know nothing learns not even which paths there are.
-    const Need need = match.handler != nullptr ? match.need : Need::a_login();
-    auto verdict = co_await core_.security.guard->judge(head_, way, need);
-    if (!verdict) co_return co_await answer_error(verdict.error());
-    if (auto& refusal = verdict->refusal) co_return co_await reply(refusal->status, std::move(refusal->headers), std::move(refusal->body));
+  return match;
+}
+
+/// kClosed: the connection is of no more use. An exception is a bug in a rule or handler, which one request pays for
+/// and not the process.
+net::Task<void> Connection::handle() {
+  Result<> outcome;
+  try {
+    outcome = co_await respond(route());
+  } catch (const std::bad_alloc&) {
+    throw;
+  } catch (const std::exception& error) {
+    log::error("http.handler_threw", "method={} path={} error={}", head_.method_name, head_.path, error.what());
+    outcome = fail(Code::kInternal, "internal error");
   }
-  if (match.handler != nullptr) {
-    end_.was_authorized = true;
-    if (is_new_work(match.need) && !queue_.try_enter(user())) {
-      if (const auto turn = co_await wait_for_turn(); !turn) co_return co_await answer_error(turn.error());
+  co_return co_await answer_outcome(std::move(outcome));
+}
+
+net::Task<void> Connection::respond(Router::Match match) {
+  for (const Rule& rule : core_.rules) {
+    if (!rule.decide) {
+      end_.was_authorized = true;
+      if (match.handler != nullptr && is_new_work(match.route.need) && !queue_.try_enter(user())) KR_CO_CHECK(co_await wait_for_turn());
+    } else if (rule.applies(head_)) {
+      KR_CO_TRY(Refusal refusal, co_await rule.decide(head_));
+      if (refusal) co_return co_await reply(refusal->status, std::move(refusal->headers), std::move(refusal->body));
     }
-    auto outcome = co_await run_handler(*match.handler);
-    co_return co_await answer_outcome(std::move(outcome).value());
   }
-  if (!match.error.empty()) {
-    const Error error{Code::kInvalidArgument, std::move(match.error)};
-    co_return co_await answer_error(error);
-  }
+  if (match.handler != nullptr) co_return co_await (*match.handler)(*this);
+  if (!match.error.empty()) co_return fail(Code::kInvalidArgument, "{}", match.error);
   if (!match.allow.empty()) {
     Headers headers{{"Allow", std::move(match.allow)}};
     co_return co_await reply(405, std::move(headers), std::string{});
   }
   Headers headers{{"Content-Type", "text/plain; charset=utf-8"}, {"X-Content-Type-Options", "nosniff"}};
   co_return co_await reply(404, std::move(headers), std::string("404 page not found\n"));
-}
-
-/// The handler's own result. An exception is a bug in it, which one request pays for and not the process.
-net::Task<Result<>> Connection::run_handler(const Handler& handler) {
-  std::string what;
-  try {
-    auto outcome = co_await handler(*this);
-    co_return outcome;
-  } catch (const std::bad_alloc&) {
-    throw;
-  } catch (const std::exception& error) {
-    what = error.what();
-  }
-  log::error("http.handler_threw", "method={} path={} error={}", head_.method_name, head_.path, what);
-  co_return Result<>(fail(Code::kInternal, "internal error"));
 }
 
 net::Task<void> Connection::answer_outcome(Result<> outcome) {
@@ -588,9 +591,9 @@ net::Task<std::string> Connection::read_all(std::size_t bytes_max) {
   for (std::size_t used = 0;;) {
     if (used == out.size()) {  // memory follows what has arrived, not what was announced
       const std::size_t size = std::min(std::max(2 * used, BodyBudget::kFreeBytes), size_max);
-      if (!buffered_.grow_to(size, head_.subject))
+      if (!buffered_.grow_to(size, head_.subject.name))
         co_return fail(Code::kOverloaded, "too many large request bodies {}are in memory; retry later or raise http.buffered_bytes",
-                       head_.subject.empty() ? "" : "of " + head_.subject + " ");
+                       head_.subject.name.empty() ? "" : "of " + head_.subject.name + " ");
       out.resize(size);
     }
     KR_CO_TRY(const auto n, co_await read(std::span<char>(out).subspan(used)));

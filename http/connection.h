@@ -34,11 +34,10 @@ class Probe {
   void answer_aborted() { aborted_.add(); }
 
  private:
-  static constexpr std::size_t kMethods = 7;
-  static constexpr std::size_t kStatuses = 600;
+    static constexpr std::size_t kStatuses = 600;
   metrics::Counter& requests(Method method, int status);
   std::string server_;
-  std::array<std::atomic<metrics::Counter*>, kMethods * kStatuses> requests_{};
+  std::array<std::atomic<metrics::Counter*>, (kMethods.size() + 1) * kStatuses> requests_{};
   metrics::Histogram& seconds_;
   metrics::Gauge& connections_;
   metrics::Counter& refused_;
@@ -52,13 +51,13 @@ class Probe {
 
 /// What all connections of a server share.
 struct Core {
-  Core(net::FilePool& p, Router r, Limits l, ErrorWriter w, const std::string& name, Security s)
-      : pool(p), router(std::move(r)), limits(l), error_writer(std::move(w)), security(std::move(s)), probe(name) {}
+  Core(net::FilePool& p, Router r, Limits l, ErrorWriter w, const std::string& name, Security s);
   net::FilePool& pool;
   const Router router;
   const Limits limits;
   const ErrorWriter error_writer;
   const Security security;
+  Rules rules;  // the security's, after admission and with a place to wait
   Probe probe;
   ClientOutcomes* outcomes = nullptr;
   std::atomic<bool> stopping{false};
@@ -110,7 +109,7 @@ class Connection final : public Exchange, public boost::intrusive::list_base_hoo
 
   net::Task<void> find_out_language();
   Duration patience() const;
-  const std::string& user() const { return head_.subject.empty() ? remote_address_ : head_.subject; }
+  const std::string& user() const { return head_.subject.name.empty() ? remote_address_ : head_.subject.name; }
   net::Task<void> wait_for_turn();
   net::Task<void> read_head();
   Result<> parse_buffered(std::size_t& header_bytes);
@@ -119,7 +118,8 @@ class Connection final : public Exchange, public boost::intrusive::list_base_hoo
   void take_trace_id();
   void take_certificate();
   net::Task<void> handle();
-  net::Task<Result<>> run_handler(const Handler& handler);
+  Router::Match route();
+  net::Task<void> respond(Router::Match match);
   net::Task<void> answer_outcome(Result<> outcome);
   net::Task<void> answer_error(const Error& error);
   net::Task<void> refuse(int status, std::string text);

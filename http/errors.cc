@@ -126,7 +126,7 @@ std::string_view reason_of(int status) {
   }
 }
 
-Answer plain_error(const RequestHead& /*head*/, const Error& error) {
+Answer plain_error(const Operation& /*operation*/, const Error& error) {
   Answer out;
   out.status = status_of(for_client(error).code);
   if (out.status == 429 || out.status == 503) out.headers.add("Retry-After", "1");

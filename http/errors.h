@@ -36,6 +36,6 @@ std::string_view reason_of(int status);
 
 /// The default ErrorWriter, as stock answers: the error's text as text/plain; an empty body for 202, 404 and 409;
 /// Retry-After: 1 for 429 and 503.
-Answer plain_error(const RequestHead& head, const Error& error);
+Answer plain_error(const Operation& operation, const Error& error);
 
 }  // namespace kraken::http

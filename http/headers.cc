@@ -74,6 +74,17 @@ std::string_view Headers::first(std::string_view name) const {
   return {};
 }
 
+void RequestHead::take_route(const Route& matched, std::vector<std::string> captures) {
+  route = matched;
+  params = std::move(captures);
+  if (!route.names_repository()) return;
+  const bool is_oci = route.api == Api::kOci;
+  const std::size_t colon = is_oci ? std::string::npos : params.front().find(':');
+  repository = params.front().substr(0, colon);
+  object = params.size() > 1 ? params[1] : colon == std::string::npos ? "" : params.front().substr(colon + 1);
+  if (is_oci && is_read() && !query_string.empty()) registry = query("ns").value_or("");
+}
+
 std::optional<std::string> RequestHead::query(std::string_view key) const {
   for (auto& [name, value] : parse_query(query_string))
     if (name == key) return std::move(value);

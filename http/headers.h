@@ -11,7 +11,8 @@
 #include <utility>
 #include <vector>
 
-#include "http/need.h"
+#include "http/route.h"
+#include "src/core/digest.h"
 
 namespace kraken::net {
 struct PeerCertificate;
@@ -20,8 +21,6 @@ struct PeerCertificate;
 namespace kraken::http {
 
 class AuditEntry;
-
-enum class Method : std::uint8_t { kGet, kHead, kPost, kPut, kPatch, kDelete, kOther };
 
 Method method_of(std::string_view name);
 /// "GET"; kOther gives "OTHER".
@@ -58,25 +57,66 @@ class Headers {
 
 bool equal_ignoring_case(std::string_view a, std::string_view b);
 
-struct RequestHead {
+/// How a connection came.
+struct Way {
+  std::string peer = {};          // the socket's remote address
+  bool has_tls = false;
+  bool is_secure = false;         // over TLS, or so says a trusted proxy
+  bool is_certified = false;      // from one who showed a certificate that is good
+  std::string identity = {};      // what that one says, "kraken://<cluster>/<role>/<label>"
+  bool by_trusted_proxy = false;  // which reported Operation::remote_address
+};
+
+/// The caller.
+struct Subject {
+  enum class Kind : std::uint8_t { kUnchecked, kAnonymous, kUser, kRobot, kAgent, kNode };
+  Kind kind = Kind::kUnchecked;  // a node that acts for itself, or anybody without authentication
+  std::string name = {};         // as permissions name it, such as "user:alice"
+};
+
+/// What a request means: the part of it that rules see (rules.h). The server fills it once, after routing.
+struct Operation {
+  Route route = kNoRoute;
   Method method = Method::kOther;
+  Headers headers;
+  Way way;
+  std::string remote_address;  // without port; behind http.trusted_proxies, the client's
+  std::string trace_id;        // 32 hexadecimal digits: the client's traceparent, or a new one
+  std::shared_ptr<const net::PeerCertificate> certificate = nullptr;  // the client's, if it is valid now
+  std::string repository;  // if the route names one; not validated yet
+  std::string object;      // the tag or digest in it
+  std::string registry;    // containerd's `?ns=`
+
+  // Set by rules:
+  enum class Mirror : std::uint8_t { kNone, kUpstream, kOtherRegistry };
+  Mirror mirror = Mirror::kNone;  // what the client's registry is; for an upstream, `repository` is its name here
+  std::optional<Digest> content;  // of an `object` that is a SHA-512
+  Subject subject;
+  std::function<bool(Verb, std::string_view repository)> permits = nullptr;  // null: the caller is not restricted
+  std::shared_ptr<AuditEntry> audit = nullptr;                               // null: the request is not logged
+
+  bool is_read() const { return method == Method::kGet || method == Method::kHead; }
+
+ protected:
+  Operation() = default;
+};
+
+struct RequestHead : Operation {
+  RequestHead() = default;
+  /// For the audit log and a node's review, which record the request as it was sent.
+  static const RequestHead& of(const Operation& operation) { return static_cast<const RequestHead&>(operation); }
+
   std::string method_name;
   std::string target;        // as it was sent, without scheme and host
   std::string path;          // before '?', not decoded
   std::string query_string;  // after '?', not decoded
-  Headers headers;
   std::optional<std::uint64_t> content_length;  // nullopt: no body, or chunked
   bool chunked = false;
-  std::string remote_address;  // without port; behind http.trusted_proxies, the client's
   std::uint16_t local_port = 0;
-  std::string trace_id;             // 32 hexadecimal digits: the client's traceparent, or a new one
   std::vector<std::string> params;  // decoded captures of the route, in its order
-  std::shared_ptr<const net::PeerCertificate> certificate = nullptr;  // the client's, if it is valid now
-  // Set by the guard (guard.h):
-  std::function<bool(Verb, std::string_view repository)> permits = nullptr;  // null: the caller is not restricted
-  std::shared_ptr<AuditEntry> audit = nullptr;                               // null: the request is not logged
-  std::string subject = {};                                                  // the caller, as rules name it
 
+  /// Fills the operation.
+  void take_route(const Route& matched, std::vector<std::string> captures);
   bool has_body() const { return chunked || content_length.value_or(0) > 0; }
   /// The first value of `key` in the query, decoded ('+' is a space); "" for a key without '='.
   std::optional<std::string> query(std::string_view key) const;

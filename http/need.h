@@ -1,8 +1,6 @@
 #pragma once
-// What a route needs of who asks. Each says so where it is added, so that one place can decide it before anything is
-// looked up (guard.h). Threads: plain values.
+// What a route requires of its caller (route.h). Threads: plain values.
 
-#include <cstddef>
 #include <cstdint>
 #include <string_view>
 
@@ -16,11 +14,11 @@ inline constexpr std::string_view kEveryRepository = "";
 
 struct Need {
   enum class Who : std::uint8_t {
-    kUndeclared,  // of servers that have no guard; with one the process does not start
+    kUndeclared,  // of servers without rules
     kAnybody,
     kLogin,      // whoever said who he is, or fetched a token that names nobody
     kNamed,      // whoever said who he is
-    kRight,      // `verb` on the repository that the path's capture `capture` names
+    kRight,      // `verb` on the repository that the path's first capture names
     kNode,       // of this cluster, or an administrator
     kAgent,      // an agent, or as kNode
     kMonitor,    // as kNamed, but not with a token that is limited to repositories
@@ -28,7 +26,6 @@ struct Need {
   };
   Who who = Who::kUndeclared;
   Verb verb = Verb::kAdmin;
-  std::size_t capture = 0;
   bool goes_on = false;  // with what began while a token was good, and may last longer
 
   static constexpr Need nothing() { return {.who = Who::kAnybody}; }
@@ -38,9 +35,7 @@ struct Need {
   static constexpr Need an_agent() { return {.who = Who::kAgent}; }
   static constexpr Need a_team_admin() { return {.who = Who::kTeamAdmin}; }
   static constexpr Need a_node() { return {.who = Who::kNode}; }
-  static constexpr Need right(Verb verb, std::size_t capture = 0) {
-    return {.who = Who::kRight, .verb = verb, .capture = capture};
-  }
+  static constexpr Need right(Verb verb) { return {.who = Who::kRight, .verb = verb}; }
   static constexpr Need to_go_on(Verb verb) { return {.who = Who::kRight, .verb = verb, .goes_on = true}; }
   friend bool operator==(const Need&, const Need&) = default;
 };

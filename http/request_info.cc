@@ -7,18 +7,18 @@ std::string bounded_field(std::string_view text) { return std::string(text.subst
 
 }  // namespace
 
-std::string actor_of(const RequestHead& head) {
-  constexpr std::string_view kUser = "user:";
-  return bounded_field(std::string_view(head.subject).substr(head.subject.starts_with(kUser) ? kUser.size() : 0));
+std::string actor_of(const Operation& head) {
+  const auto& [kind, name] = head.subject;
+  return bounded_field(kind == Subject::Kind::kUser ? name.substr(name.find(':') + 1) : name);
 }
 
-bool may(const RequestHead& head, Verb verb, std::string_view repository) {
+bool may(const Operation& head, Verb verb, std::string_view repository) {
   return !head.permits || head.permits(verb, repository);
 }
 
-Result<> check_admin(const RequestHead& head, std::string_view repositories) {
+Result<> check_admin(const Operation& head, std::string_view repositories) {
   if (may(head, Verb::kAdmin, repositories)) return {};
-  return fail(Code::kDenied, "{} does not have admin permission on {:.255}", head.subject, repositories);
+  return fail(Code::kDenied, "{} does not have admin permission on {:.255}", head.subject.name, repositories);
 }
 
 RequestInfo info_of(const RequestHead& head, TagAction action) {

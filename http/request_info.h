@@ -8,10 +8,10 @@
 namespace kraken::http {
 
 /// The user's name, or the subject of another kind of caller. Empty if authentication is disabled.
-std::string actor_of(const RequestHead& head);
-bool may(const RequestHead& head, Verb verb, std::string_view repository);
+std::string actor_of(const Operation& head);
+bool may(const Operation& head, Verb verb, std::string_view repository);
 /// kDenied unless the caller administers the repository, or all that match the pattern.
-Result<> check_admin(const RequestHead& head, std::string_view repositories);
+Result<> check_admin(const Operation& head, std::string_view repositories);
 RequestInfo info_of(const RequestHead& head, TagAction action = TagAction::kUnknown);
 
 }  // namespace kraken::http

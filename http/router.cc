@@ -40,13 +40,12 @@ std::vector<Segment> parse_pattern(std::string_view pattern) {
 
 }  // namespace
 
-struct Router::Route {
-  Method method;
-  std::string pattern;
-  Need need;
+struct Router::Entry {
+  Route route;
+  std::shared_ptr<const std::string> pattern;  // owns route.path
   Handler handler;
   PathParser parser;  // instead of the segments
-  std::vector<Segment> segments;
+  std::vector<Segment> segments = {};
   std::size_t many = SIZE_MAX;  // index of the <x...> segment
   std::size_t literals = 0;
 
@@ -62,59 +61,59 @@ struct Router::Route {
   }
 };
 
-Router::Router() = default;
-Router::Router(Router&&) noexcept = default;
-Router& Router::operator=(Router&&) noexcept = default;
-Router::~Router() = default;
-
-void Router::add(Method method, std::string pattern, Need need, Handler handler) {
-  add(method, std::move(pattern), need, nullptr, std::move(handler));
+void Router::add(Method method, std::string_view pattern, Handler handler) {
+  add({method, pattern, Port::kRegistryPort, Need{}, Action::kShow, Api::kUber}, std::move(handler));
 }
 
-void Router::add(Method method, std::string pattern, Need need, PathParser parser, Handler handler) {
-  auto route = std::make_shared<Route>();
-  route->method = method;
-  route->need = need;
-  if (!parser) route->segments = parse_pattern(pattern);
-  route->parser = std::move(parser);
-  route->pattern = std::move(pattern);
-  route->handler = std::move(handler);
-  for (std::size_t i = 0; i < route->segments.size(); ++i) {
-    if (route->segments[i].kind == Kind::kLiteral) ++route->literals;
-    if (route->segments[i].kind != Kind::kMany) continue;
-    KR_ASSERT(route->many == SIZE_MAX);
-    route->many = i;
+void Router::add(const Route& route, Handler handler, PathParser parser) {
+  auto entry = std::make_shared<Entry>(route, std::make_shared<std::string>(route.path), std::move(handler), std::move(parser));
+  entry->route.path = *entry->pattern;
+  if (!entry->parser) entry->segments = parse_pattern(route.path);
+  for (std::size_t i = 0; i < entry->segments.size(); ++i) {
+    if (entry->segments[i].kind == Kind::kLiteral) ++entry->literals;
+    if (entry->segments[i].kind != Kind::kMany) continue;
+    KR_ASSERT(entry->many == SIZE_MAX);
+    entry->many = i;
   }
-  for (const auto& other : routes_) KR_ASSERT(other->method != method || other->pattern != route->pattern);
-  auto behind = std::upper_bound(routes_.begin(), routes_.end(), route->literals,
-                                 [](std::size_t literals, const auto& other) { return literals > other->literals; });
-  routes_.insert(behind, std::move(route));
+  for (const auto& one : entries_) {
+    const Route& other = one->route;
+    KR_ASSERT(other.path != route.path || other.query != route.query || !other.methods.overlaps(route.methods) || !other.ports.overlaps(route.ports));
+  }
+  const auto rank = [](const auto& one) { return std::pair(one->literals, one->route.query.size()); };
+  entries_.insert(std::ranges::upper_bound(entries_, rank(entry), std::greater(), rank), entry);
 }
 
-void Router::merge(const Router& other) {
-  for (const auto& route : other.routes_) {
-    const bool known = std::any_of(routes_.begin(), routes_.end(), [&](const auto& mine) {
-      return mine->method == route->method && mine->pattern == route->pattern;
-    });
-    if (!known) add(route->method, route->pattern, route->need, route->parser, route->handler);
+Router Router::on(Ports ports) const {
+  Router out;
+  for (const auto& entry : entries_) {
+    if (!entry->route.ports.overlaps(ports)) continue;
+    auto narrowed = std::make_shared<Entry>(*entry);
+    narrowed->route.ports = ports;
+    out.entries_.push_back(std::move(narrowed));
   }
+  return out;
 }
 
 void Router::wrap(const Wrapper& wrapper) {
-  for (auto& route : routes_) {
-    auto wrapped = std::make_shared<Route>(*route);
-    wrapped->handler = wrapper(route->handler, route->need);
-    route = std::move(wrapped);
+  for (auto& entry : entries_) {
+    auto wrapped = std::make_shared<Entry>(*entry);
+    wrapped->handler = wrapper(entry->handler, entry->route);
+    entry = std::move(wrapped);
   }
 }
 
-std::vector<Router::Entry> Router::entries() const {
-  std::vector<Entry> out;
-  for (const auto& route : routes_) out.push_back({route->method, route->pattern, route->need});
+std::vector<Route> Router::routes() const {
+  std::vector<Route> out;
+  for (const auto& entry : entries_) out.push_back(entry->route);
   return out;
 }
 
 namespace {
+
+bool has_parameters(std::string_view query, std::string_view wanted) {
+  const auto given = parse_query(query);
+  return std::ranges::all_of(parse_query(wanted), [&](const auto& one) { return std::ranges::count(given, one) > 0; });
+}
 
 /// The captures of a route that matched; an error text instead where one is empty or cannot be decoded.
 std::string capture(const std::vector<Segment>& segments, std::span<const std::string_view> path, std::size_t many_count,
@@ -140,7 +139,7 @@ std::string capture(const std::vector<Segment>& segments, std::span<const std::s
 
 }  // namespace
 
-Router::Match Router::find(Method method, std::string_view raw_path) const {
+Router::Match Router::find(Method method, std::string_view raw_path, std::string_view query) const {
   Match out;
   std::array<std::string_view, kSegmentsMax> storage;
   std::size_t count = 0;
@@ -153,20 +152,23 @@ Router::Match Router::find(Method method, std::string_view raw_path) const {
     rest = rest.substr(slash + 1);
   }
   const std::span<const std::string_view> path(storage.data(), count);
-  for (const auto& route : routes_) {
-    auto parsed = route->parser ? route->parser(raw_path) : std::nullopt;
-    if (route->parser ? !parsed : !route->matches(path)) continue;
-    if (route->method != method) {
-      const auto name = name_of(route->method);
-      if (out.allow.find(name) == std::string::npos) out.allow += (out.allow.empty() ? "" : ", ") + std::string(name);
+  for (const auto& entry : entries_) {
+    auto parsed = entry->parser ? entry->parser(raw_path) : std::nullopt;
+    if (entry->parser ? !parsed : !entry->matches(path)) continue;
+    const Route& route = entry->route;
+    if (!route.query.empty() && !has_parameters(query, route.query)) continue;
+    out.route.api = route.api;
+    if (!route.methods.has(method)) {
+      for (const Method other : kMethods)
+        if (route.methods.has(other) && !out.allow.contains(name_of(other))) out.allow += (out.allow.empty() ? "" : ", ") + std::string(name_of(other));
       continue;
     }
     out.allow.clear();
-    out.pattern = route->pattern;
     if (parsed) out.params = *std::move(parsed);
-    out.error = capture(route->segments, path, route->taken_by_many(count), out.params);
-    out.need = route->need;
-    if (out.error.empty()) out.handler = &route->handler;
+    out.error = capture(entry->segments, path, entry->taken_by_many(count), out.params);
+    if (!out.error.empty()) return out;
+    out.route = route;
+    out.handler = &entry->handler;
     return out;
   }
   return out;

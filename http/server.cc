@@ -44,11 +44,7 @@ struct Server::Impl {
         core(pool, std::move(router), limits, error_writer ? std::move(error_writer) : ErrorWriter(plain_error), name,
              std::move(security)),
         accepting(l.at(0).executor()) {
-    for (const auto& route : core.router.entries()) {
-      const bool is_declared = core.security.guard == nullptr || route.need.who != Need::Who::kUndeclared;
-      if (!is_declared) log::error("node.undeclared_route", "server={} path={} what=\"the route declares no required permission\"", name, route.pattern);
-      KR_ASSERT(is_declared);
-    }
+    for (const Route& route : core.router.routes()) KR_ASSERT(core.security.rules.empty() || route.need.who != Need::Who::kUndeclared);
     for (std::size_t i = 0; i < loops.size(); ++i) places.push_back(std::make_unique<Place>(loops.at(i).executor()));
   }
 

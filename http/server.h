@@ -33,9 +33,9 @@ class Loops;
 
 namespace kraken::http {
 
-/// How a handler's error (or the router's) becomes an answer: OCI JSON on registry paths, plain text elsewhere.
+/// How the error of a handler, a rule or the router becomes an answer, usually by the route's API.
 /// See http/errors.h for `plain_error`.
-using ErrorWriter = std::function<Answer(const RequestHead&, const Error&)>;
+using ErrorWriter = std::function<Answer(const Operation&, const Error&)>;
 
 struct Limits {
   std::size_t header_bytes = 16 * 1024;           // of a request's head; beyond: 431

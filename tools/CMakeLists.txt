@@ -2,7 +2,7 @@
 kraken_library(kraken_tools
   SOURCES
     access_command.cc asked.cc backend_command.cc backend_repair_command.cc blob_repair_command.cc caller.cc cert_command.cc cert_revoke_command.cc cert_token_command.cc commands.cc config_command.cc confirm.cc credentials.cc doctor_command.cc file_kind.cc gc_command.cc grant_command.cc host_config.cc image_command.cc login_command.cc manual_command.cc node_command.cc
-    progress.cc registry_access.cc repair_command.cc replicate_command.cc repo_command.cc retention_command.cc cache_command.cc rights.cc ring_command.cc rollout_command.cc service_manager.cc signals.cc
+    progress.cc registry_access.cc repair_command.cc replicate_command.cc repo_command.cc retention_command.cc cache_command.cc rights.cc ring_command.cc rollout_command.cc routes_command.cc service_manager.cc signals.cc
     status_command.cc swarm_command.cc task_command.cc testfs.cc testfs_command.cc user_command.cc watchers.cc words.cc
     canary_command.cc health_command.cc kubernetes.cc
     backup_command.cc backup_drill.cc backup_results.cc job_command.cc job_follower.cc offline_repair_command.cc

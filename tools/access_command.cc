@@ -1,10 +1,8 @@
 // kraken explain access: why somebody may do something.
 
 #include <CLI/CLI.hpp>
-#include <nlohmann/json.hpp>
 
 #include "config/load.h"
-#include "http/url.h"
 #include "src/access/explain.h"
 #include "tools/command.h"
 #include "tools/diagnose/commands.h"
@@ -24,16 +22,14 @@ struct Words {
 };
 
 /// By all that counts there: its configuration, and the cluster's own users and rights.
-Result<nlohmann::ordered_json> ask_node(const Words& words) {
-  return ask_rights(words.host, http::Method::kGet,
-                    fmt::format("/explain?as={}&repository={}&verb={}", http::query_escape(words.subject),
-                                http::query_escape(words.repository), words.verb));
+Result<api::Explanation> ask_node(const Words& words) {
+  return AdminSession(words.host).call(api::kPermissions.explain({words.subject, words.repository, words.verb}));
 }
 
-int print_explanation(const Result<nlohmann::ordered_json>& answer) {
+int print_explanation(const Result<api::Explanation>& answer) {
   if (!answer) return report(answer.error(), "explain access");
-  for (const auto& line : answer->at("lines")) fmt::print("{}\n", line.get<std::string>());
-  return answer->value("allowed", false) ? kExitOk : kExitFailed;
+  for (const auto& line : answer->lines) fmt::print("{}\n", line);
+  return answer->allowed ? kExitOk : kExitFailed;
 }
 
 int explain_access(Words words) {
@@ -66,7 +62,7 @@ int explain_access(Words words) {
 }  // namespace
 
 void add_explain(CLI::App& app, Invocation& invocation) {
-  CLI::App* explain = add_command(app, "explain", "Explain an access decision or a slow pull");
+  CLI::App* explain = add_command(app, "explain", "Explain an access decision or a slow pull", kMonitorGroup);
   explain->require_subcommand(1);
   add_explain_pull(*explain, invocation);
   auto words = std::make_shared<Words>();

@@ -8,20 +8,23 @@
 
 namespace kraken::tools {
 
-Result<> AdminSession::connect() const {
+Result<> AdminSession::connect(http::Ports ports) const {
   if (!node.host.empty()) return {};
-  KR_TRY(node, find_asked(caller(), host_, asked_));
+  const bool is_for_clients = ports.overlaps({api::kRegistryPort, api::kTeamsPort});
+  auto found = find_asked(caller(), host_, is_for_clients ? Asked::kCatalog : asked_);
+  has_invalid_host = !found && found.error().code == Code::kInvalidArgument;
+  KR_TRY(node, std::move(found));
   return {};
 }
 
-Result<std::string> AdminSession::text(http::Method method, std::string target, std::string body) const {
-  KR_CHECK(connect());
+Result<std::string> AdminSession::text(api::Request call) const {
+  KR_CHECK(connect(call.ports));
   http::ClientRequest request;
-  request.method = method;
+  request.method = call.method;
   request.host = node.host;
   request.port = node.port;
-  request.target = std::move(target);
-  request.body = std::move(body);
+  request.target = std::move(call.target);
+  request.body = std::move(call.body);
   request.timeout = timeout;
   KR_TRY(const Reply reply, caller().call(std::move(request)));
   last_status_ = reply.status;
@@ -35,15 +38,15 @@ Result<std::string> AdminSession::text(http::Method method, std::string target, 
 
 Result<admin::ClusterStatus> AdminSession::status() {
   const Duration usual = std::exchange(timeout, std::chrono::seconds(15));
-  auto response = text(http::Method::kGet, "/status");
+  auto response = text(api::kStatus.cluster());
   if (!response && last_status_ == 503 && node_hosts_.empty()) {
-    std::istringstream contacts(text(http::Method::kGet, "/ring/contacts").value_or(""));
+    std::istringstream contacts(text(api::kRing.contacts()).value_or(""));
     for (std::string host; contacts >> host;) node_hosts_.push_back(host);
   }
   for (const std::string& other : node_hosts_) {
     if (response) break;
     node.host = other;
-    response = text(http::Method::kGet, "/status");
+    response = text(api::kStatus.cluster());
   }
   timeout = usual;
   if (!response && response.error().code == Code::kUnsupported)  // every release has this route
@@ -69,29 +72,26 @@ void AdminSession::print(std::string_view schema, const nlohmann::ordered_json& 
   fmt::print("{}\n", document(schema, result).dump(2));
 }
 
+void AdminSession::print_json(std::string_view schema, const std::string& result, std::string_view text) const {
+  print(schema, nlohmann::ordered_json::parse(result), text);
+}
+
 CLI::App* add_admin_command(CLI::App& above, Invocation& invocation, const std::string& name, const std::string& help,
-                            std::function<Result<int>(const AdminSession&)> run, Asked asked) {
-  CLI::App* command = add_command(above, name, help);
+                            std::function<Result<int>(AdminSession&)> run, std::string_view group) {
+  CLI::App* command = add_command(above, name, help, group);
   const auto host = std::make_shared<std::string>();
   add_host_option(*command, *host);
   add_output_option(*command, invocation);
-  const auto execute = [&invocation, host, asked, run = std::move(run)] {
-    AdminSession session(*host, invocation.output, asked);
+  const auto execute = [&invocation, host, run = std::move(run)] {
+    AdminSession session(*host, invocation.output);
     session.timeout = std::chrono::minutes(2);
-    const auto connected = session.connect();
-    const Result<int> code = connected ? run(session) : std::unexpected(connected.error());
-    if (code) return *code;
+    const Result<int> code = run(session);
+    if (code) return session.has_invalid_host ? int{kExitUsage} : *code;
     const int usual = refused(code.error());
     return code.error().code == Code::kConflict ? int{kExitChanged} : usual;
   };
   command->callback([&invocation, execute] { invocation.run = execute; });
   return command;
-}
-
-std::string table_cell(const nlohmann::ordered_json& object, const char* key) {
-  const auto found = object.find(key);
-  if (found == object.end() || found->is_null()) return "-";
-  return found->is_string() ? found->get<std::string>() : found->dump();
 }
 
 }  // namespace kraken::tools

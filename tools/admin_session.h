@@ -4,6 +4,7 @@
 #include <nlohmann/json_fwd.hpp>
 
 #include "src/admin/messages.h"
+#include "src/api/admin.h"
 #include "tools/asked.h"
 #include "tools/caller.h"
 #include "tools/command.h"
@@ -16,35 +17,44 @@ class AdminSession {
   explicit AdminSession(std::string host, Output format = Output::kJson, Asked asked = Asked::kAnyNode)
       : output(format), host_(std::move(host)), asked_(asked) {}
 
-  Result<> connect() const;
+  /// Falls back to the port for clients, if that is one of `ports`.
+  Result<> connect(http::Ports ports = api::kAdminPort) const;
   Caller& caller() const { return *caller_; }
 
   /// A status other than 200 is an error: 412 is kConflict, and a route that the node lacks kUnsupported.
-  Result<std::string> text(http::Method method, std::string target, std::string body = {}) const;
-  template <class T = nlohmann::ordered_json>
-  Result<T> call(http::Method method, std::string target, std::string body = {}) const {
-    KR_TRY(const std::string response, text(method, std::move(target), std::move(body)));
-    return parse<T>(response);
+  Result<std::string> text(api::Request call) const;
+  template <class T>
+  Result<T> call(api::Call<T> request) const {
+    KR_TRY(const std::string response, text(std::move(request)));
+    if constexpr (std::is_same_v<T, std::string>) {
+      return response;
+    } else {
+      return parse<T>(response);
+    }
   }
 
   /// Always with its problems. Turns to another node if the chosen one has not joined yet, or goes down later.
   Result<admin::ClusterStatus> status();
   /// The last status as the node sent it, with any fields that only a newer release knows.
   const std::string& status_text() const { return status_text_; }
-  Result<admin::NodeStatus> node_status() const {
-    return call<admin::NodeStatus>(http::Method::kGet, "/status?scope=node");
-  }
+  Result<admin::NodeStatus> node_status() const { return call(api::kStatus.node()); }
 
   /// The result under the schema `kraken.<schema>/1`.
   nlohmann::ordered_json document(std::string_view schema, const nlohmann::ordered_json& result) const;
   /// Prints `text`, or with `-o json` the document.
   void print(std::string_view schema, const nlohmann::ordered_json& result, std::string_view text) const;
 
+  void print_message(std::string_view schema, const auto& message, std::string_view text) const {
+    print_json(schema, message_text(message), text);
+  }
+
+  mutable bool has_invalid_host = false;
   mutable Target node;  // known once connected
   Output output;
   Duration timeout = std::chrono::seconds(30);
 
  private:
+  void print_json(std::string_view schema, const std::string& result, std::string_view text) const;
   template <class T>
   Result<T> parse(const std::string& response) const {
     auto message = parse_message<T>(response);
@@ -63,9 +73,6 @@ class AdminSession {
 
 /// Adds a subcommand with --host and --output. `run` returns the exit code, or an error to report.
 CLI::App* add_admin_command(CLI::App& above, Invocation& invocation, const std::string& name, const std::string& help,
-                            std::function<Result<int>(const AdminSession&)> run, Asked asked = Asked::kAnyNode);
-
-/// A field as a table cell; "-" if it is null or missing.
-std::string table_cell(const nlohmann::ordered_json& object, const char* key);
+                            std::function<Result<int>(AdminSession&)> run, std::string_view group = {});
 
 }  // namespace kraken::tools

@@ -52,7 +52,7 @@ int check(const Words& words) {
 }  // namespace
 
 void add_backend(CLI::App& app, Invocation& invocation) {
-  CLI::App* backend = add_command(app, "backend", "Check storage backends");
+  CLI::App* backend = add_command(app, "backend", "Check storage backends", kStorageGroup);
   backend->require_subcommand(1);
   auto words = std::make_shared<Words>();
   CLI::App* command =

@@ -17,13 +17,13 @@ constexpr Duration kPause = std::chrono::milliseconds(500);
 int repair_backends(const std::string& host, bool dry_run, Output output) {
   const AdminSession cluster(host);
   if (const auto connected = cluster.connect(); !connected) return refused(connected.error());
-  auto status = cluster.call(http::Method::kPost, fmt::format("/repair/backends{}", dry_run ? "?dry_run=1" : ""));
+  auto status = cluster.call(api::kRepair.start_backends({dry_run ? "1" : api::Text()}));
   while (status && status->value("running", false)) {
     const std::string job = status->value("job", "");
     const MonotonicTime until = system_clock().monotonic() + std::chrono::minutes(1);
     do {
       std::this_thread::sleep_for(kPause);
-      status = cluster.call(http::Method::kGet, "/repair/backends");
+      status = cluster.call(api::kRepair.backends());
     } while (!status && !job.empty() && system_clock().monotonic() < until);
     if (!job.empty() && (!status || status->value("job", "") != job))
       status = fail(Code::kUnavailable, "the node is unreachable or has restarted; see `kraken job show {}`", job);

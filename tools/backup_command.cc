@@ -9,7 +9,6 @@
 #include <nlohmann/json.hpp>
 
 #include "config/values.h"
-#include "http/url.h"
 #include "src/backup/messages.h"
 #include "src/base/printable.h"
 #include "tools/admin_session.h"
@@ -29,21 +28,6 @@ struct BackupArguments {
   std::string config = kNodeFile, directory = "/var/tmp";
   bool yes = false, missing = false;
 };
-
-std::string query_of(const backup::Request& request) {
-  std::vector<std::string> parameters;
-  request.fields([&]<class T>(const char* key, const T& value) {
-    if (value == T()) return;
-    if constexpr (std::is_same_v<T, std::string>) {
-      parameters.push_back(fmt::format("{}={}", key, http::query_escape(value)));
-    } else if constexpr (std::is_same_v<T, bool>) {
-      parameters.push_back(fmt::format("{}=true", key));
-    } else {
-      parameters.push_back(fmt::format("{}={}", key, *value));
-    }
-  });
-  return fmt::to_string(fmt::join(parameters, "&"));
-}
 
 /// One line on standard error: redrawn on a terminal, and otherwise repeated every ten seconds.
 class PhaseLine {
@@ -74,7 +58,8 @@ class PhaseLine {
 
 /// Prints the events and the result. Returns the problems.
 Result<std::vector<std::string>> follow_operation(const std::string& host, const std::string& operation,
-                                                  const backup::Request& request, Output output) {
+                                                  backup::Request request, Output output) {
+  request.operation = operation;
   std::string line;
   PhaseLine phase;
   const auto print = [&](const json& fields) {
@@ -89,7 +74,7 @@ Result<std::vector<std::string>> follow_operation(const std::string& host, const
     }
     flush_output();
   };
-  KR_CHECK(follow_job(AdminSession(host), fmt::format("/backup/{}?{}", operation, query_of(request)), "schema", print));
+  KR_CHECK(follow_job(AdminSession(host), api::kBackup.run(request), "schema", print));
   KR_TRY(const auto outcome, parse_message<backup::Outcome>(line));
   if (outcome.event != "result") {
     Error error{.detail = outcome.text};
@@ -167,7 +152,7 @@ int run_backup_operation(const std::string& host, const std::string& operation, 
 }
 
 void add_backup(CLI::App& app, Invocation& invocation) {
-  CLI::App* parent = add_command(app, "backup", "Create, check and restore backups");
+  CLI::App* parent = add_command(app, "backup", "Create, check and restore backups", kClusterGroup);
   parent->require_subcommand(1);
   const auto arguments = std::make_shared<BackupArguments>();
   backup::Request& request = arguments->request;

@@ -8,7 +8,6 @@
 
 #include <CLI/CLI.hpp>
 
-#include "http/url.h"
 #include "tools/admin_session.h"
 #include "tools/blob_repair.h"
 #include "tools/caller.h"
@@ -57,7 +56,7 @@ void replace_if_waiting(AdminSession& cluster, const Words& words) {
   const auto status = cluster.status();
   const auto is_member = [&](const admin::NodeStatus& node) { return node.label == words.origin && node.ring.epoch > 0; };
   if (status && std::ranges::any_of(status->nodes, is_member)) return;
-  const auto replaced = cluster.text(http::Method::kPost, "/ring/replace?label=" + http::query_escape(words.origin));
+  const auto replaced = cluster.call(api::kRing.replace({words.origin}));
   if (replaced) fmt::print(stderr, "kraken: {}", *replaced);
 }
 
@@ -70,7 +69,7 @@ int follow(AdminSession& cluster, const Words& words, std::string cursor) {
   MonotonicTime told = moved;
   MonotonicTime replaced = moved;
   for (;;) {
-    const auto answer = cluster.call<admin::RepairProgress>(http::Method::kGet, fmt::format("/repair?origin={}&cursor={}", http::query_escape(words.origin), http::query_escape(cursor)));
+    const auto answer = cluster.call(api::kRepair.progress({words.origin, cursor}));
     const MonotonicTime now = system_clock().monotonic();
     if (answer) {
       const admin::RepairProgress& at = *answer;
@@ -118,7 +117,7 @@ int follow(AdminSession& cluster, const Words& words, std::string cursor) {
 
 int dry_run(AdminSession& cluster, const Words& words) {
   cluster.timeout = std::chrono::minutes(2);
-  const auto plan = cluster.call<admin::RepairPlan>(http::Method::kGet, "/repair?plan=1&origin=" + http::query_escape(words.origin));
+  const auto plan = cluster.call(api::kRepair.plan({words.origin}));
   if (!plan) return report(plan.error());
   double bytes = 0;
   std::size_t copies = 0;
@@ -141,7 +140,7 @@ int repair_online(const Words& words) {
   if (const auto known = check_origin(cluster, words); !known) return report(known.error());
   if (words.dry_run) return dry_run(cluster, words);
   if (!words.origin.empty()) replace_if_waiting(cluster, words);
-  const auto begun = cluster.call<admin::RepairStart>(http::Method::kPost, fmt::format("/repair?origin={}&patience={}", http::query_escape(words.origin), words.patience_s));
+  const auto begun = cluster.call(api::kRepair.start({words.origin, words.patience_s}));
   if (!begun) return report(begun.error(), fmt::format("request to {}:{}", cluster.node.host, cluster.node.port));
   for (const auto& [label, why] : begun->unreachable) fmt::print(stderr, "kraken: {} does not answer: {}\n", label, why);
   return follow(cluster, words, begun->cursor);

@@ -1,10 +1,8 @@
 // kraken block, kraken unblock, kraken where
 
 #include <CLI/CLI.hpp>
-#include <nlohmann/json.hpp>
 #include <thread>
 
-#include "http/url.h"
 #include "src/base/backoff.h"
 #include "tools/team_output.h"
 
@@ -13,9 +11,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-struct BlockArguments {
-  std::string digest, reason;
-};
+using BlockArguments = api::Teams::Block;
 
 int report_unconfirmed(const teams::Blocks& state) {
   const int code = partial_unless_empty(state.unconfirmed, "not confirmed by");
@@ -23,26 +19,24 @@ int report_unconfirmed(const teams::Blocks& state) {
 }
 
 Result<int> list_blocks(const AdminSession& cluster) {
-  KR_TRY(const auto state, cluster.call<teams::Blocks>(http::Method::kGet, "/blocks"));
+  KR_TRY(const auto state, cluster.call(api::kTeams.blocks()));
   std::vector<std::vector<std::string>> rows{{"DIGEST", "SINCE", "BY", "REASON"}};
   for (const teams::Block& one : state.blocks)
     rows.push_back(
         {one.digest, to_rfc3339(one.at), one.by, one.reason + (one.index.empty() ? "" : " (with " + one.index + ")")});
-  print_message(cluster, "blocks", state, format_table(rows));
+  cluster.print_message("blocks", state, format_table(rows));
   return report_unconfirmed(state);
 }
 
 Result<int> change_block(const std::shared_ptr<BlockArguments>& arguments, bool blocks, const AdminSession& cluster) {
   if (blocks && arguments->digest.empty() && arguments->reason.empty()) return list_blocks(cluster);
-  const std::string target = fmt::format("/blocks?digest={}&reason={}", http::query_escape(arguments->digest),
-                                         http::query_escape(arguments->reason));
-  KR_TRY(const auto applied, cluster.call<teams::Applied>(blocks ? http::Method::kPut : http::Method::kDelete, target));
+  KR_TRY(const auto applied, cluster.call((blocks ? api::kTeams.block : api::kTeams.unblock)(*arguments)));
   const MonotonicTime end = system_clock().monotonic() + 40s;  // longer than between two heartbeats
-  KR_TRY(auto state, cluster.call<teams::Blocks>(http::Method::kPost, "/blocks"));
+  KR_TRY(auto state, cluster.call(api::kTeams.announce_blocks()));
   for (Duration pause = 50ms; !state.unconfirmed.empty() && system_clock().monotonic() < end;
        pause = Backoff{50ms, 2s}.next(pause)) {
     std::this_thread::sleep_for(pause);
-    KR_TRY(state, cluster.call<teams::Blocks>(http::Method::kGet, "/blocks"));
+    KR_TRY(state, cluster.call(api::kTeams.blocks()));
   }
   std::string text;
   for (const std::string& digest : applied.digests)
@@ -58,8 +52,7 @@ Result<int> change_block(const std::shared_ptr<BlockArguments>& arguments, bool 
 }
 
 Result<int> show_whereabouts(const std::shared_ptr<BlockArguments>& arguments, const AdminSession& cluster) {
-  KR_TRY(const auto found, cluster.call<teams::Whereabouts>(http::Method::kGet,
-                                                            "/where?digest=" + http::query_escape(arguments->digest)));
+  KR_TRY(const auto found, cluster.call(api::kTeams.where({arguments->digest})));
   std::string text = found.blocked.empty() ? "" : "Blocked: " + found.blocked + "\n";
   const auto add = [&](const char* title, const teams::Names& names) {
     text += fmt::format("{}:{}{}\n", title, names.empty() ? " none" : "\n  ", fmt::join(names, "\n  "));
@@ -69,7 +62,7 @@ Result<int> show_whereabouts(const std::shared_ptr<BlockArguments>& arguments, c
   add("Deleted tags", found.deleted_tags);
   add("Nodes", found.nodes);
   add("Agents that cache it", found.agents);
-  print_message(cluster, "where", found, text);
+  cluster.print_message("where", found, text);
   return partial_unless_empty(found.unanswered, "no response from");
 }
 
@@ -79,12 +72,12 @@ void add_block(CLI::App& app, Invocation& invocation) {
   const auto arguments = std::make_shared<BlockArguments>();
   CLI::App* block = add_admin_command(app, invocation, "block",
                                       "Refuse a digest everywhere, or list the blocks if given no arguments",
-                                      std::bind_front(change_block, arguments, true));
+                                      std::bind_front(change_block, arguments, true), kTeamsGroup);
   CLI::App* unblock = add_admin_command(app, invocation, "unblock", "Serve a blocked digest again",
-                                        std::bind_front(change_block, arguments, false));
+                                        std::bind_front(change_block, arguments, false), kTeamsGroup);
   CLI::App* where =
       add_admin_command(app, invocation, "where", "List the repositories, tags and hosts that have a digest",
-                        std::bind_front(show_whereabouts, arguments));
+                        std::bind_front(show_whereabouts, arguments), kTeamsGroup);
   block->add_option("--reason", arguments->reason, "What clients are told; required with a digest");
   for (CLI::App* command : {block, unblock, where}) {
     command->add_option("digest", arguments->digest, "Digest of a manifest, index or layer")

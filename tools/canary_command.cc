@@ -96,7 +96,7 @@ class Canary {
 
 void add_canary(CLI::App& app, Invocation& invocation) {
   auto arguments = std::make_shared<CanaryArguments>();
-  CLI::App* command = add_command(app, "canary", "Push, pull and delete a random test artifact");
+  CLI::App* command = add_command(app, "canary", "Push, pull and delete a random test artifact", kMonitorGroup);
   command->add_option("--push", arguments->push, "Push through each of these nodes or load balancers (HOST[:PORT])")
       ->required();
   command->add_option("--pull", arguments->pull,

@@ -4,16 +4,14 @@
 #include <ctime>
 #include <nlohmann/json.hpp>
 
-#include "http/url.h"
+#include "config/values.h"
+#include "src/api/teams.h"
 #include "src/core/names.h"
 #include "tools/admin_session.h"
 
 namespace kraken::tools {
 namespace catalog {
 namespace {
-
-using json = nlohmann::ordered_json;
-using http::Method;
 
 struct Arguments {
   std::string name;
@@ -23,94 +21,103 @@ struct Arguments {
   std::string if_revision;
 };
 
-Result<json> all_pages(const AdminSession& session, const std::string& path, const std::string& search,
-                       const char* key) {
-  json items = json::array();
-  for (std::string after;;) {
-    const std::string query =
-        fmt::format("?limit=1000&q={}&after={}", http::query_escape(search), http::query_escape(after));
-    KR_TRY(json page, session.call(Method::kGet, path + query));
-    for (json& item : page[key]) items.push_back(std::move(item));
-    if (!page["next"].is_string()) return items;
-    after = page["next"];
+/// The first page, with the `items` of all.
+template <class Page>
+Result<Page> all_pages(const AdminSession& session, const api::Typed<api::Catalog::Search, Page>& route,
+                       const Arguments& arguments, auto items) {
+  api::Catalog::Search search{.name = arguments.name, .q = arguments.search, .limit = 1000};
+  KR_TRY(Page all, session.call(route(search)));
+  while (all.next) {
+    search.after = *all.next;
+    KR_TRY(Page page, session.call(route(search)));
+    std::ranges::move(page.*items, std::back_inserter(all.*items));
+    all.next = page.next;
   }
+  return all;
 }
 
-std::string age(const json& tag) {
+void print_list(const AdminSession& session, std::string_view schema, const auto& list, std::string_view text) {
+  auto result = nlohmann::ordered_json::parse(message_text(list));
+  result.erase("next");
+  session.print(schema, result, text);
+}
+
+std::string age(const api::Tag& tag) {
   std::tm time{};
-  if (::strptime(table_cell(tag, "time").c_str(), "%FT%T", &time) == nullptr) return "-";
+  if (::strptime(tag.time.value_or("").c_str(), "%FT%T", &time) == nullptr) return "-";
   const std::time_t seconds = std::max<std::time_t>(std::time(nullptr) - ::timegm(&time), 0);
   return seconds < 60 ? fmt::format("{}s", seconds) : human_duration(static_cast<double>(seconds));
 }
 
-std::string tag_table(const json& tags) {
+std::string tag_table(const std::vector<api::Tag>& tags) {
   std::vector<std::vector<std::string>> rows{{"TAG", "DIGEST", "REV", "AGE", "BY"}};
-  for (const json& tag : tags)
-    rows.push_back({table_cell(tag, "tag"), table_cell(tag, "digest"), table_cell(tag, "revision"), age(tag),
-                    table_cell(tag, "by")});
+  for (const api::Tag& tag : tags)
+    rows.push_back({tag.tag, tag.digest, std::to_string(tag.revision), age(tag), tag.by.value_or("-")});
   return format_table(rows);
 }
 
 Result<int> list_repositories(const Arguments& arguments, const AdminSession& session) {
-  KR_TRY(json repositories, all_pages(session, "/catalog/repositories", arguments.search, "repositories"));
+  KR_TRY(const auto list,
+         all_pages(session, api::kCatalog.repositories, arguments, &api::RepositoryList::repositories));
   std::vector<std::vector<std::string>> rows;
-  for (const json& repository : repositories) rows.push_back({table_cell(repository, "name")});
-  session.print("repo_ls", {{"repositories", std::move(repositories)}}, format_table(rows));
+  for (const auto& repository : list.repositories) rows.push_back({repository.name});
+  print_list(session, "repo_ls", list, format_table(rows));
   return kExitOk;
 }
 
 Result<int> list_tags(const Arguments& arguments, const AdminSession& session) {
   KR_CHECK(Repository::parse(arguments.name));
-  KR_TRY(json tags, all_pages(session, "/catalog/tags/" + arguments.name, arguments.search, "tags"));
-  const std::string table = tag_table(tags);
-  session.print("tag_ls", {{"repository", arguments.name}, {"tags", std::move(tags)}}, table);
+  KR_TRY(const auto list, all_pages(session, api::kCatalog.tags, arguments, &api::TagList::tags));
+  print_list(session, "tag_ls", list, tag_table(list.tags));
   return kExitOk;
 }
 
-Result<json> call_tag(const Arguments& arguments, const AdminSession& session, Method method, std::string query = {}) {
-  KR_CHECK(QualifiedTag::parse(arguments.name));
-  if (!arguments.if_revision.empty()) query += "&if_revision=" + http::query_escape(arguments.if_revision);
-  return session.call(method, fmt::format("/catalog/tag/{}?{}", arguments.name, query));
+template <class Response>
+Result<Response> call_tag(const Arguments& arguments, const AdminSession& session,
+                          const api::Typed<api::Catalog::Change, Response>& route, api::Catalog::Change change = {}) {
+  KR_CHECK(QualifiedTag::parse(change.tag = arguments.name));
+  if (!arguments.if_revision.empty()) {
+    KR_TRY(change.if_revision, config::parse_integer(arguments.if_revision));
+  }
+  return session.call(route(change));
 }
 
-Result<int> print_tag(const AdminSession& session, std::string_view schema, const Result<json>& tag) {
+Result<int> print_tag(const AdminSession& session, std::string_view schema, const Result<api::Tag>& tag) {
   KR_CHECK(tag);
-  session.print(schema, *tag, tag_table(json::array({*tag})));
+  session.print_message(schema, *tag, tag_table({*tag}));
   return kExitOk;
 }
 
 Result<int> get_tag(const Arguments& arguments, const AdminSession& session) {
-  return print_tag(session, "tag_get", call_tag(arguments, session, Method::kGet));
+  return print_tag(session, "tag_get", call_tag(arguments, session, api::kCatalog.tag));
 }
 
 Result<int> set_tag(const Arguments& arguments, const AdminSession& session) {
-  return print_tag(session, "tag_set",
-                   call_tag(arguments, session, Method::kPut, "to=" + http::query_escape(arguments.image)));
+  return print_tag(session, "tag_set", call_tag(arguments, session, api::kCatalog.set_tag, {.to = arguments.image}));
 }
 
 Result<int> revert_tag(const Arguments& arguments, const AdminSession& session) {
   return print_tag(session, "tag_revert",
-                   call_tag(arguments, session, Method::kPut, "revert=" + http::query_escape(arguments.revert_to)));
+                   call_tag(arguments, session, api::kCatalog.set_tag, {.revert = arguments.revert_to}));
 }
 
 Result<int> remove_tag(const Arguments& arguments, const AdminSession& session) {
-  KR_TRY(const json removed, call_tag(arguments, session, Method::kDelete));
-  session.print("tag_rm", removed,
-                fmt::format("Deleted {0}. To undo this, run `kraken tag revert {0}`.\n", arguments.name));
+  KR_TRY(const auto removed, call_tag(arguments, session, api::kCatalog.remove_tag));
+  session.print_message("tag_rm", removed,
+                        fmt::format("Deleted {0}. To undo this, run `kraken tag revert {0}`.\n", arguments.name));
   return kExitOk;
 }
 
 Result<int> show_history(const Arguments& arguments, const AdminSession& session) {
-  KR_CHECK(QualifiedTag::parse(arguments.name));
-  KR_TRY(json result, session.call(Method::kGet, "/catalog/history/" + arguments.name));
+  KR_TRY(const auto result, call_tag(arguments, session, api::kCatalog.history));
   std::vector<std::vector<std::string>> rows{{"REV", "TIME", "BY", "ACTION", "DIGEST"}};
-  for (json& event : result["history"]) {
-    auto& row = rows.emplace_back();
-    for (const char* key : {"revision", "time", "by", "action", "digest"}) row.push_back(table_cell(event, key));
-    if (event["current"] == true) row.emplace_back("(current)");
-    if (event["digest"].is_string() && event["available"] == false) row.emplace_back("(image deleted)");
+  for (const api::TagEvent& event : result.history) {
+    auto& row = rows.emplace_back(1, std::to_string(event.revision));
+    for (const api::Text& cell : {event.time, event.by, event.action, event.digest}) row.push_back(cell.value_or("-"));
+    if (event.current) row.emplace_back("(current)");
+    if (event.digest && !event.available) row.emplace_back("(image deleted)");
   }
-  session.print("tag_history", result, format_table(rows));
+  session.print_message("tag_history", result, format_table(rows));
   return kExitOk;
 }
 
@@ -126,20 +133,19 @@ void add_repo_list(CLI::App& repo, Invocation& invocation) {
   const auto arguments = std::make_shared<catalog::Arguments>();
   CLI::App* list = add_admin_command(
       repo, invocation, "ls", "List the repositories that you may pull",
-      [arguments](const AdminSession& session) { return catalog::list_repositories(*arguments, session); },
-      Asked::kCatalog);
+      [arguments](const AdminSession& session) { return catalog::list_repositories(*arguments, session); });
   catalog::add_search(*list, *arguments);
   list->footer("Example:\n  kraken repo ls --search team/");
 }
 
 void add_tag(CLI::App& app, Invocation& invocation) {
-  CLI::App* tag = add_command(app, "tag", "List, move and delete tags, and show their history");
+  CLI::App* tag = add_command(app, "tag", "List, move and delete tags, and show their history", kContentGroup);
   tag->require_subcommand(1);
   const auto arguments = std::make_shared<catalog::Arguments>();
   const auto add = [&](const std::string& verb, const char* help, const char* example, auto run) {
-    CLI::App* command = add_admin_command(
-        *tag, invocation, verb, help,
-        [arguments, run](const AdminSession& session) { return run(*arguments, session); }, Asked::kCatalog);
+    CLI::App* command = add_admin_command(*tag, invocation, verb, help, [arguments, run](const AdminSession& session) {
+      return run(*arguments, session);
+    });
     command->add_option("name", arguments->name, verb == "ls" ? "Repository name" : "REPOSITORY:TAG")->required();
     return command->footer(fmt::format("Example:\n  kraken tag {} {}", verb, example));
   };

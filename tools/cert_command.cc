@@ -239,7 +239,7 @@ CLI::App* add_maker(CLI::App& cert, const std::shared_ptr<Words>& words, const c
 }  // namespace
 
 void add_cert(CLI::App& app, Invocation& invocation) {
-  CLI::App* cert = add_command(app, "cert", "Manage TLS certificates and agent join tokens");
+  CLI::App* cert = add_command(app, "cert", "Manage TLS certificates and agent join tokens", kAccessGroup);
   cert->require_subcommand(1);
   auto words = std::make_shared<Words>();
 

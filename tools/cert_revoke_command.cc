@@ -4,7 +4,6 @@
 
 #include <CLI/CLI.hpp>
 
-#include "http/url.h"
 #include "src/net/identity.h"
 #include "src/net/x509.h"
 #include "tools/command.h"
@@ -20,7 +19,7 @@ struct RevokeArguments {
 };
 
 struct Revocation {
-  std::string query;
+  api::Permissions::Certificate certificate;
   std::string description;
 };
 
@@ -28,7 +27,7 @@ Result<Revocation> revocation_of(const std::string& what) {
   for (const auto& [prefix, role] :
        {std::pair("user:", "client"), {"client:", "client"}, {"agent:", "agent"}, {"node:", "node"}})
     if (what.starts_with(prefix))
-      return Revocation{fmt::format("name={}/{}", role, http::query_escape(what.substr(what.find(':') + 1))),
+      return Revocation{{.name = fmt::format("{}/{}", role, what.substr(what.find(':') + 1))},
                         "all certificates issued so far to " + what};
 
   const auto file = net::PemFile::read(what);
@@ -39,20 +38,19 @@ Result<Revocation> revocation_of(const std::string& what) {
   const net::CertificateFacts& certificate = chain.front();
   if (certificate.is_authority && certificate.subject == certificate.issuer)
     return fail(Code::kInvalidArgument, "{} is a root CA; remove it from ca.crt on every host instead", what);
-  Revocation revocation{"key=" + certificate.key, "the key of " + what};
+  Revocation revocation{{.key = certificate.key}, "the key of " + what};
   if (const auto identity = net::Identity::parse(certificate.identity))  // for the audit log
-    revocation.query += "&name=" + http::query_escape(identity->role + "/" + identity->label);
+    revocation.certificate.name = identity->role + "/" + identity->label;
   return revocation;
 }
 
 int list_revocations(const std::string& host, Output output) {
-  const auto revoked = ask_rights(host, http::Method::kGet, "/revocations");
+  const auto revoked = AdminSession(host).call(api::kPermissions.revocations());
   if (!revoked) return report(revoked.error(), "cert revoke");
   std::vector<std::vector<std::string>> rows{{"REVOKED", "IF ISSUED BY"}};
-  for (const auto& name : revoked->at("names").items())
-    rows.push_back({name.key(), fmt::format("{:%FT%TZ}", fmt::gmtime(name.value().get<std::time_t>()))});
-  for (const auto& key : revoked->at("keys")) rows.push_back({"key " + key.get<std::string>(), "any time"});
-  fmt::print("{}", output == Output::kJson ? revoked->dump(2) + "\n" : format_table(rows));
+  for (const auto& [name, time] : revoked->names) rows.push_back({name, fmt::format("{:%FT%TZ}", fmt::gmtime(time))});
+  for (const auto& key : revoked->keys) rows.push_back({"key " + key, "any time"});
+  fmt::print("{}", output == Output::kJson ? message_text(*revoked, 2) + "\n" : format_table(rows));
   return kExitOk;
 }
 
@@ -60,7 +58,7 @@ int run_revoke(const RevokeArguments& arguments, Output output) {
   if (arguments.list) return list_revocations(arguments.host, output);
   const auto revocation = revocation_of(arguments.what);
   if (!revocation) return refused(revocation.error());
-  return change_rights(arguments.host, http::Method::kPut, "/revocations?" + revocation->query,
+  return change_rights(arguments.host, api::kPermissions.revoke_certificate(revocation->certificate),
                        "Revoked " + revocation->description);
 }
 

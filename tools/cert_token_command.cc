@@ -8,6 +8,7 @@
 #include <nlohmann/json.hpp>
 
 #include "config/values.h"
+#include "src/api/registry.h"
 #include "src/base/hex.h"
 #include "src/base/rng.h"
 #include "src/core/digest.h"
@@ -42,14 +43,16 @@ std::string random_hex() {
 }
 
 /// kNotFound: its answer to an unknown path or token.
-Result<json> ask(const Words& words, http::Method method, const std::string& path, std::string body = {}) {
+Result<json> ask(const Words& words, const http::Route& route, std::string body = {}) {
+  api::Request call(route);
+  if (!words.revoked.empty()) call.set("id", words.revoked);
   Caller caller;
   KR_TRY(const Target target, find_asked(caller, words.node, Asked::kPush));
   http::ClientRequest request;
-  request.method = method;
+  request.method = call.method;
   request.host = target.host;
   request.port = target.port;
-  request.target = path;
+  request.target = call.target;
   request.headers = {{"Content-Type", "application/json"}};
   request.body = std::move(body);
   request.timeout = seconds(30);
@@ -71,7 +74,7 @@ int make(const Words& words, Output output) {
                     {"uses", words.uses},
                     {"seconds", std::chrono::duration_cast<seconds>(*ttl).count()},
                     {"replaces", words.replace}};
-  const auto made = ask(words, http::Method::kPost, "/join/tokens", wanted.dump());
+  const auto made = ask(words, api::kCredentials.add_join_token, wanted.dump());
   if (!made) return report(made.error(), kWhat);
   if (!made->is_object())
     return report(Error{Code::kProtocol, "the server is not a kraken node; check the address and port in --host"},
@@ -85,7 +88,7 @@ int make(const Words& words, Output output) {
 }
 
 int list(const Words& words, Output output) {
-  const auto found = ask(words, http::Method::kGet, "/join/tokens");
+  const auto found = ask(words, api::kCredentials.list_join_tokens);
   if (!found) return report(found.error(), kWhat);
   if (!found->is_object() || !found->contains("tokens"))
     return report(Error{Code::kProtocol, "the server is not a kraken node; check the address and port in --host"},
@@ -105,7 +108,7 @@ int list(const Words& words, Output output) {
 }
 
 int revoke(const Words& words) {
-  const auto gone = ask(words, http::Method::kDelete, "/join/tokens/" + words.revoked);
+  const auto gone = ask(words, api::kCredentials.revoke_join_token);
   if (!gone && gone.error().code == Code::kNotFound)
     return report(
         Error{Code::kNotFound, fmt::format("join token {} not found; list tokens with --list", words.revoked)}, kWhat);

@@ -49,6 +49,11 @@ struct Invocation {
   std::function<int()> run;
 };
 
+/// The sections of `kraken --help`.
+inline constexpr std::string_view kSetupGroup = "Set up and run", kContentGroup = "Images, models and files", kMonitorGroup = "Monitor and diagnose",
+                                  kStorageGroup = "Storage and background work", kClusterGroup = "Change and recover a cluster",
+                                  kAccessGroup = "Access control", kTeamsGroup = "Quotas and blocks", kOtherGroup = "Other";
+
 /// Every subcommand, in the order of `kraken --help`.
 void add_commands(CLI::App& app, Invocation& invocation);
 
@@ -95,10 +100,12 @@ void add_grant(CLI::App& app, Invocation& invocation);
 void add_revoke(CLI::App& app, Invocation& invocation);
 void add_explain(CLI::App& app, Invocation& invocation);
 void add_testfs(CLI::App& app, Invocation& invocation);
+void add_routes(CLI::App& app, Invocation& invocation);
 void add_manual(CLI::App& app, Invocation& invocation);
 
 /// A subcommand of `above`. Not above.add_subcommand: that compiles CLI11's whole parser into the file, a quarter of what it takes.
-CLI::App* add_command(CLI::App& above, const std::string& name, const std::string& help);
+/// REQUIRES: it has a group if and only if it is at the top level.
+CLI::App* add_command(CLI::App& above, const std::string& name, const std::string& help, std::string_view group = {});
 
 /// -o table|json on a subcommand.
 void add_output_option(CLI::App& command, Invocation& invocation);

@@ -72,7 +72,7 @@ int load(Words words, bool print) {
 }  // namespace
 
 void add_config(CLI::App& app, Invocation& invocation) {
-  CLI::App* config = add_command(app, "config", "Validate and print configuration files");
+  CLI::App* config = add_command(app, "config", "Validate and print configuration files", kSetupGroup);
   config->require_subcommand(1);
   auto words = std::make_shared<Words>();
   const auto options = [&](CLI::App* command) {

@@ -82,7 +82,7 @@ int run(const Words& words, Output output) {
 
 void add_doctor(CLI::App& app, Invocation& invocation) {
   auto words = std::make_shared<Words>();
-  CLI::App* command = add_command(app, "doctor", "Diagnose common problems with directories, disks, ports, connectivity and runtimes");
+  CLI::App* command = add_command(app, "doctor", "Diagnose common problems with directories, disks, ports, connectivity and runtimes", kMonitorGroup);
   command->add_option("-c,--config", words->file,
                       "Check this configuration file (default: node.yaml and agent.yaml in /etc/kraken)");
   command->add_option("--host", words->host,

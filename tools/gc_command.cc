@@ -4,7 +4,6 @@
 #include <cstdio>
 #include <nlohmann/json.hpp>
 
-#include "http/url.h"
 #include "src/admin/upkeep_messages.h"
 #include "tools/admin_session.h"
 #include "tools/command.h"
@@ -17,18 +16,11 @@ namespace {
 using json = nlohmann::ordered_json;
 
 struct Words {
-  std::string host;
   std::string digest;
   bool dry_run = false;
   std::string pattern;
   bool yes = false;
 };
-
-template <class T>
-Result<T> ask_patiently(AdminSession cluster, std::string path) {
-  cluster.timeout = std::chrono::minutes(5);  // a million blobs may wait
-  return cluster.call<T>(http::Method::kGet, std::move(path));
-}
 
 std::string count_of(std::uint64_t blobs, std::uint64_t bytes) {
   return fmt::format("{} {}, {}", blobs, blobs == 1 ? "blob" : "blobs", human_bytes(static_cast<double>(bytes)));
@@ -39,12 +31,10 @@ std::string line_of(const admin::GarbageSum& sum, std::string_view next) {
   return fmt::format("{}; the first {} in {}", count_of(sum.blobs, sum.bytes), next, human_duration(*sum.next_s));
 }
 
-int show_status(const Words& words, Output output) {
-  const AdminSession cluster(words.host);
-  if (const auto connected = cluster.connect(); !connected) return refused(connected.error());
-  const auto status = ask_patiently<admin::GcStatus>(cluster, "/gc");
+int show_status(const Words& /*words*/, const AdminSession& cluster) {
+  const auto status = cluster.call(api::kUpkeep.gc_status());
   if (!status) return report(status.error(), "gc status");
-  if (output == Output::kJson) {
+  if (cluster.output == Output::kJson) {
     fmt::print("{}\n", message_text(*status, 2));
     return kExitOk;
   }
@@ -89,12 +79,10 @@ std::string fate_of(const admin::BlobExplanation& blob) {
                      left);
 }
 
-int explain(const Words& words, Output output) {
-  const AdminSession cluster(words.host);
-  if (const auto connected = cluster.connect(); !connected) return refused(connected.error());
-  const auto blob = ask_patiently<admin::BlobExplanation>(cluster, "/gc/blobs/" + http::path_escape(words.digest));
+int explain(const Words& words, const AdminSession& cluster) {
+  const auto blob = cluster.call(api::kUpkeep.gc_explain({words.digest}));
   if (!blob) return report(blob.error(), "gc explain");
-  if (output == Output::kJson) {
+  if (cluster.output == Output::kJson) {
     fmt::print("{}\n", message_text(*blob, 2));
     return kExitOk;
   }
@@ -108,9 +96,7 @@ int explain(const Words& words, Output output) {
   return kExitOk;
 }
 
-int collect(const Words& words, const std::string& target, Output output) {
-  const AdminSession cluster(words.host);
-  if (const auto connected = cluster.connect(); !connected) return refused(connected.error());
+int collect(const Words& words, const api::Call<api::JobOutput>& start, const AdminSession& cluster) {
   admin::GcLine sum;
   Result<> parsed;
   const auto take = [&](const json& fields) {
@@ -119,16 +105,16 @@ int collect(const Words& words, const std::string& target, Output output) {
       parsed = std::unexpected(line.error());
     } else if (line->digest.empty()) {
       sum = *line;
-    } else if (output == Output::kJson) {
+    } else if (cluster.output == Output::kJson) {
       fmt::print("{}\n", fields.dump());
     } else {
       fmt::print("{}, {}\n", line->digest, human_bytes(static_cast<double>(line->bytes)));
     }
     flush_output();
   };
-  const auto ran = follow_job(cluster, target, "blobs", take);
+  const auto ran = follow_job(cluster, start, "blobs", take);
   if (!ran || !parsed) return report((ran ? parsed : ran).error(), "gc");
-  if (output == Output::kJson) return kExitOk;
+  if (cluster.output == Output::kJson) return kExitOk;
   fmt::print("{} {}\n", count_of(sum.blobs, sum.bytes), words.dry_run ? "would be deleted" : "deleted");
   if (const auto condemned = sum.condemned; condemned > 0)
     fmt::print("{} more {} marked for deletion after the grace period\n", condemned,
@@ -136,61 +122,52 @@ int collect(const Words& words, const std::string& target, Output output) {
   return kExitOk;
 }
 
-int run(const Words& words, Output output) {
-  return collect(words, fmt::format("/gc?dry_run={}", words.dry_run), output);
+int run(const Words& words, const AdminSession& cluster) {
+  return collect(words, api::kUpkeep.gc({words.dry_run}), cluster);
 }
 
-int free_space(const Words& words, Output output) {
+int free_space(const Words& words, const AdminSession& cluster) {
   const auto answer = words.yes
                           ? true
                           : confirm("Deleted images of " + words.pattern +
                                     " can then not be undeleted, and its running pushes may fail. Free their space?");
   if (!answer) return report(answer.error(), "gc free");
   if (!*answer) return report(Error{Code::kConflict, "nothing was deleted"});
-  return collect(words, "/gc/free?repositories=" + http::query_escape(words.pattern), output);
-}
-
-using Run = int (*)(const Words&, Output);
-
-CLI::App* add_verb(CLI::App& gc, Invocation& invocation, const std::shared_ptr<Words>& words, const std::string& name,
-                   const std::string& help, Run run) {
-  CLI::App* command = add_command(gc, name, help);
-  add_host_option(*command, words->host);
-  add_output_option(*command, invocation);
-  command->add_flag_callback(
-      "--json", [&invocation] { invocation.output = Output::kJson; }, "Print JSON, like -o json");
-  command->callback([&invocation, words, run] {
-    invocation.run = [&invocation, words, run] { return run(*words, invocation.output); };
-  });
-  return command;
+  return collect(words, api::kUpkeep.gc_free({words.pattern}), cluster);
 }
 
 }  // namespace
 
 void add_gc(CLI::App& app, Invocation& invocation) {
-  CLI::App* gc = add_command(app, "gc", "Inspect and run garbage collection");
+  CLI::App* gc = add_command(app, "gc", "Inspect and run garbage collection", kStorageGroup);
   gc->require_subcommand(1);
   auto words = std::make_shared<Words>();
-  add_verb(*gc, invocation, words, "status", "Show unreferenced blobs and when they will be deleted", show_status)
+  const auto add = [&](const char* verb, const char* help, auto handler) {
+    CLI::App* command = add_admin_command(*gc, invocation, verb, help, [words, handler](AdminSession& cluster) {
+      cluster.timeout = std::chrono::minutes(5);  // a million blobs may wait
+      return handler(*words, cluster);
+    });
+    command->add_flag_callback(
+        "--json", [&invocation] { invocation.output = Output::kJson; }, "Print JSON, like -o json");
+    return command;
+  };
+  add("status", "Show unreferenced blobs and when they will be deleted", show_status)
       ->footer("Examples:\n  kraken gc status --host 10.0.0.1");
 
-  CLI::App* ran =
-      add_verb(*gc, invocation, words, "run", "Run garbage collection now; nodes also run it automatically", run);
+  CLI::App* ran = add("run", "Run garbage collection now; nodes also run it automatically", run);
   ran->add_flag("--dry-run", words->dry_run, "List what would be deleted without deleting it");
   ran->footer(
       "Examples:\n"
       "  kraken gc run --dry-run\n\n"
       "The `gc.hold` and `gc.grace` periods still apply.");
 
-  CLI::App* freed =
-      add_verb(*gc, invocation, words, "free", "Free the space of deleted images now, giving up undelete", free_space);
+  CLI::App* freed = add("free", "Free the space of deleted images now, giving up undelete", free_space);
   freed->add_option("pattern", words->pattern, "Repository or pattern; blobs that another repository has are kept")
       ->required();
   freed->add_flag("--yes", words->yes, "Skip the confirmation prompt");
   freed->footer("Example:\n  kraken gc free team-b/ci");
 
-  CLI::App* explained =
-      add_verb(*gc, invocation, words, "explain", "Show what references a blob and when it will be deleted", explain);
+  CLI::App* explained = add("explain", "Show what references a blob and when it will be deleted", explain);
   explained
       ->add_option("digest", words->digest,
                    "Digest of a layer, image configuration or manifest: sha256:... or sha512:...")

@@ -2,7 +2,6 @@
 
 #include <CLI/CLI.hpp>
 
-#include "http/url.h"
 #include "tools/command.h"
 #include "tools/rights.h"
 
@@ -17,28 +16,24 @@ struct Words {
 };
 
 int list(const Words& words, Output output) {
-  const auto answer = ask_rights(words.host, http::Method::kGet, "");
+  const auto answer = AdminSession(words.host).call(api::kPermissions.list());
   if (!answer) return report(answer.error(), "grant");
   if (output == Output::kJson) {
-    fmt::print("{}\n", answer->at("rules").dump(2));
+    fmt::print("{}\n", json_list(message_text(*answer), "rules"));
     return kExitOk;
   }
   std::vector<std::vector<std::string>> rows{{"SUBJECT", "PERMISSIONS", "REPOSITORIES"}};
-  for (const auto& rule : answer->at("rules"))
-    rows.push_back({rule.value("to", ""),
-                    fmt::format("{}", fmt::join(rule.value("may", std::vector<std::string>()), ",")),
-                    rule.value("repositories", "")});
+  for (const auto& rule : answer->rules)
+    rows.push_back({rule.to, fmt::to_string(fmt::join(rule.may, ",")), rule.repositories});
   fmt::print("{}", format_table(rows));
   return kExitOk;
 }
 
-int change(const Words& words, http::Method method, std::string_view verb) {
+int change(const Words& words, const auto& route, std::string_view verb) {
   const std::string may = words.may == "all" ? "" : words.may;
   int first_failure = kExitOk;  // a failure must not leave the other patterns untouched
   for (const std::string& repositories : words.repositories) {
-    const std::string path = fmt::format("/rules?to={}&repositories={}&may={}", http::query_escape(words.to),
-                                         http::query_escape(repositories), http::query_escape(may));
-    const int code = change_rights(words.host, method, path,
+    const int code = change_rights(words.host, route({words.to, repositories, may}),
                                    fmt::format("{}: {} {} on {}", words.to, verb, words.may, repositories));
     if (first_failure == kExitOk) first_failure = code;
   }
@@ -59,8 +54,10 @@ CLI::App* add_words(CLI::App* command, const std::shared_ptr<Words>& words) {
 
 void add_grant(CLI::App& app, Invocation& invocation) {
   auto words = std::make_shared<Words>();
-  CLI::App* command = add_words(
-      add_command(app, "grant", "Grant permissions on repositories, or list grants if given no arguments"), words);
+  CLI::App* command =
+      add_words(add_command(app, "grant", "Grant permissions on repositories, or list grants if given no arguments",
+                            kAccessGroup),
+                words);
   add_output_option(*command, invocation);
   command->footer(
       "Examples:\n  kraken grant user:alice push,overwrite 'team-a/**'\n  kraken grant group:agents pull '**'\n  "
@@ -70,19 +67,21 @@ void add_grant(CLI::App& app, Invocation& invocation) {
     if (!words->to.empty() && words->repositories.empty())
       throw CLI::ValidationError("grant", "specify a subject, permissions and repositories");
     invocation.run = [&invocation, words] {
-      return words->to.empty() ? list(*words, invocation.output) : change(*words, http::Method::kPut, "granted");
+      return words->to.empty() ? list(*words, invocation.output) : change(*words, api::kPermissions.grant, "granted");
     };
   });
 }
 
 void add_revoke(CLI::App& app, Invocation& invocation) {
   auto words = std::make_shared<Words>();
-  CLI::App* command = add_words(add_command(app, "revoke", "Revoke permissions granted with `kraken grant`"), words);
+  CLI::App* command =
+      add_words(add_command(app, "revoke", "Revoke permissions granted with `kraken grant`", kAccessGroup), words);
   for (const char* name : {"to", "may", "repositories"}) command->get_option(name)->required();
   command->footer(
       "Examples:\n  kraken revoke user:alice overwrite 'team-a/**'\n  kraken revoke user:alice all 'team-a/**'");
-  command->callback(
-      [&invocation, words] { invocation.run = [words] { return change(*words, http::Method::kDelete, "revoked"); }; });
+  command->callback([&invocation, words] {
+    invocation.run = [words] { return change(*words, api::kPermissions.revoke, "revoked"); };
+  });
 }
 
 }  // namespace kraken::tools

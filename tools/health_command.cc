@@ -46,7 +46,7 @@ Result<HealthReport> local_health(bool agent_only) {
 
 /// A node of an older release can only say which nodes are ready.
 Result<admin::Checks> check_nodes(AdminSession& cluster) {
-  auto checked = cluster.call<admin::Checks>(http::Method::kPost, "/status/check");
+  auto checked = cluster.call(api::kStatus.check());
   if (checked || checked.error().code != Code::kUnsupported) return checked;
   KR_TRY(const auto status, cluster.status());
   admin::Checks checks;
@@ -87,8 +87,8 @@ int check_health(const HealthArguments& arguments, Output output) {
 
 void add_health(CLI::App& app, Invocation& invocation) {
   auto arguments = std::make_shared<HealthArguments>();
-  CLI::App* command =
-      add_command(app, "health", "Check that every node can commit and read, or that this host is ready");
+  CLI::App* command = add_command(
+      app, "health", "Check that every node can commit and read, or that this host is ready", kMonitorGroup);
   CLI::Option* host = add_host_option(*command, arguments->host);
   add_output_option(*command, invocation);
   command->add_flag("--local", arguments->local, "Check only this host's node and agent")

@@ -160,7 +160,7 @@ int told(const Result<Digest>& digest, const char* what) {
 
 void add_push(CLI::App& app, Invocation& invocation) {
   auto words = std::make_shared<Words>();
-  CLI::App* command = add_command(app, "push", "Push a directory, a model or an image to a registry");
+  CLI::App* command = add_command(app, "push", "Push a directory, a model or an image to a registry", kContentGroup);
   command->add_option("layout", words->from, "Directory of files, OCI image layout, or archive from `docker save`")->required();
   command->add_option("image", words->to, "Destination: HOST[:15000]/REPOSITORY:TAG, or /REPOSITORY:TAG to use --host")->required();
   command->add_option("--include", words->selection.include, "Push only the files whose path matches this shell pattern (repeatable)")->allow_extra_args(false);
@@ -178,7 +178,7 @@ void add_push(CLI::App& app, Invocation& invocation) {
 
 void add_pull(CLI::App& app, Invocation& invocation) {
   auto words = std::make_shared<Words>();
-  CLI::App* command = add_command(app, "pull", "Pull and verify a directory, a model or an image");
+  CLI::App* command = add_command(app, "pull", "Pull and verify a directory, a model or an image", kContentGroup);
   command->add_option("image", words->from, "Source: HOST[:16000]/REPOSITORY:TAG or @DIGEST; omit HOST to use --host")->required();
   CLI::Option* layout = command->add_option("layout", words->to, "Layout directory to create or add to; required without --to or --load");
   CLI::Option* load = command->add_option("--load", words->runtime, "Load the image into this runtime, named without its registry")->check(CLI::IsMember({"docker", "podman"}))->excludes(layout);

@@ -1,10 +1,8 @@
 // kraken job: lists, follows and cancels background jobs.
 
 #include <CLI/CLI.hpp>
-#include <nlohmann/json.hpp>
 #include <thread>
 
-#include "http/url.h"
 #include "src/base/printable.h"
 #include "src/jobs/record.h"
 #include "tools/admin_session.h"
@@ -12,8 +10,6 @@
 namespace kraken::tools {
 namespace job_command {
 namespace {
-
-using http::Method;
 
 struct Arguments {
   std::string id;
@@ -46,13 +42,12 @@ std::string job_table(const std::vector<jobs::Record>& records) {
 }
 
 Result<int> list(const Arguments& /*arguments*/, const AdminSession& session) {
-  KR_TRY(const auto response, session.call(Method::kGet, "/jobs"));
-  KR_TRY(const auto listing, jobs::decode<jobs::Listing>(response.dump()));
+  KR_TRY(const auto listing, session.call(api::kJobs.list()));
   std::vector<std::vector<std::string>> rows{{"SCHEDULE", "EVERY", "LAST", "NEXT"}};
   for (const jobs::ScheduleStatus& one : listing.schedules)
     rows.push_back({title_of(one), human_duration(static_cast<double>(one.interval_ms) / 1000), time_of(one.last_ms),
                     one.paused.empty() ? time_of(one.next_ms) : "paused: " + one.paused});
-  session.print("job_ls", response, job_table(listing.jobs) + "\n" + format_table(rows));
+  session.print_message("job_ls", listing, job_table(listing.jobs) + "\n" + format_table(rows));
   return kExitOk;
 }
 
@@ -61,10 +56,9 @@ Result<jobs::State> print_job(const AdminSession& session, std::string_view sche
                               Duration timeout) {
   const MonotonicTime began = system_clock().monotonic();
   for (std::string shown;; std::this_thread::sleep_for(std::chrono::seconds(1))) {
-    KR_TRY(const auto response, session.call(Method::kGet, "/jobs/" + http::path_escape(id)));
-    KR_TRY(const auto job, jobs::decode<jobs::Record>(response.dump()));
+    KR_TRY(const auto job, session.call(api::kJobs.get({id})));
     if (!job.is_active() || system_clock().monotonic() - began >= timeout) {
-      session.print(schema, response, job_table({job}));
+      session.print_message(schema, job, job_table({job}));
       return job.state;
     }
     const std::string line = job.phase.empty() ? result_of(job) : progress_of(job);
@@ -80,7 +74,7 @@ Result<int> show(const Arguments& arguments, const AdminSession& session) {
 }
 
 Result<int> cancel(const Arguments& arguments, const AdminSession& session) {
-  KR_CHECK(session.call(Method::kDelete, "/jobs/" + http::path_escape(arguments.id)));
+  KR_CHECK(session.call(api::kJobs.cancel({arguments.id})));
   KR_TRY(const auto state, print_job(session, "job_cancel", arguments.id, std::chrono::seconds(30)));
   if (state <= jobs::State::kRunning)
     return fail(Code::kUnavailable, "the job has not stopped yet; check its node with `kraken status`");
@@ -91,7 +85,7 @@ Result<int> cancel(const Arguments& arguments, const AdminSession& session) {
 }  // namespace job_command
 
 void add_job(CLI::App& app, Invocation& invocation) {
-  CLI::App* parent = add_command(app, "job", "List, follow and cancel background jobs");
+  CLI::App* parent = add_command(app, "job", "List, follow and cancel background jobs", kStorageGroup);
   parent->require_subcommand(1);
   const auto arguments = std::make_shared<job_command::Arguments>();
   const auto add = [&](const char* verb, const char* help, const char* example, auto run) {

@@ -78,16 +78,16 @@ struct JobStream {
 
 }  // namespace
 
-Result<> follow_job(const AdminSession& cluster, const std::string& path, const std::string& end,
-                    const std::function<void(const nlohmann::ordered_json&)>& each, http::Method method) {
-  KR_CHECK(cluster.connect());
+Result<> follow_job(const AdminSession& cluster, const api::Call<api::JobOutput>& start, const std::string& end,
+                    const std::function<void(const nlohmann::ordered_json&)>& each) {
+  KR_CHECK(cluster.connect(start.ports));
   const std::string id = fmt::format("{:016x}", random_seed());
-  const auto request = [&](http::Method how, std::string what, Duration timeout) {
+  const auto request = [&](const api::Request& call, Duration timeout) {
     http::ClientRequest out;
-    out.method = how;
+    out.method = call.method;
     out.host = cluster.node.host;
     out.port = cluster.node.port;
-    out.target = std::move(what);
+    out.target = call.target;
     out.timeout = out.idle_timeout = timeout;
     return out;
   };
@@ -95,11 +95,13 @@ Result<> follow_job(const AdminSession& cluster, const std::string& path, const 
   JobStream stream{end, each};
   const auto take = std::bind_front(&JobStream::take, &stream);
   // Earlier releases send nothing while there is no output.
-  auto reply = cluster.caller().fetch(request(method, path + "&job=" + id, 5min), take);
+  api::Request first = start;
+  first.set("job", id);
+  auto reply = cluster.caller().fetch(request(first, 5min), take);
   stream.heard = system_clock().monotonic();
   for (Duration pause{}; !stream.result;) {
     if (Interrupt::happened) {
-      const auto cancelled = cluster.caller().call(request(http::Method::kDelete, "/jobs/" + id, 15s));
+      const auto cancelled = cluster.caller().call(request(api::kJobs.cancel({id}), 15s));
       if (stream.can_resume && (!cancelled || cancelled->status != 200))
         fmt::print(stderr, "kraken: the job may still be running; run `kraken job cancel {}`\n", id);
       return fail(Code::kCancelled, "interrupted");
@@ -113,8 +115,7 @@ Result<> follow_job(const AdminSession& cluster, const std::string& path, const 
     if (pause == Duration()) fmt::print(stderr, "kraken: {}; reconnecting to job {}\n", error.detail, id);
     std::this_thread::sleep_for(pause = kReconnect.next(pause));
     stream.partial.clear();
-    reply = cluster.caller().fetch(
-        request(http::Method::kGet, fmt::format("/jobs/{}/output?from={}", id, stream.lines), 15s), take);
+    reply = cluster.caller().fetch(request(api::kJobs.output({id, stream.lines}), 15s), take);
   }
   return *stream.result;
 }

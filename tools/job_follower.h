@@ -8,10 +8,9 @@
 
 namespace kraken::tools {
 
-/// Passes each JSON line to `each`, up to the one with the key `end`. `path` must have a query. Reconnects for a minute
+/// Passes each JSON line to `each`, up to the one with the key `end`. Reconnects for a minute
 /// after a lost connection, except to a node of 0.3.0 or earlier. Ctrl-C cancels the job.
-Result<> follow_job(const AdminSession& cluster, const std::string& path, const std::string& end,
-                    const std::function<void(const nlohmann::ordered_json&)>& each,
-                    http::Method method = http::Method::kPost);
+Result<> follow_job(const AdminSession& cluster, const api::Call<api::JobOutput>& start, const std::string& end,
+                    const std::function<void(const nlohmann::ordered_json&)>& each);
 
 }  // namespace kraken::tools

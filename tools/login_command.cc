@@ -4,6 +4,7 @@
 
 #include "src/access/subject.h"
 #include "src/access/tokens.h"
+#include "src/api/registry.h"
 #include "src/core/base64.h"
 #include "src/core/json_text.h"
 #include "tools/asked.h"
@@ -21,9 +22,10 @@ struct LoginArguments {
 };
 
 /// `unsupported` explains a 404.
-Result<std::string> get_as(Caller& caller, const Target& node, const Login& login, const char* path,
+Result<std::string> get_as(Caller& caller, const Target& node, const Login& login, const http::Route& route,
                            const char* unsupported) {
-  http::ClientRequest request{.host = node.host, .port = node.port, .target = path, .headers = {}, .body = {}};
+  http::ClientRequest request{
+      .host = node.host, .port = node.port, .target = std::string(route.path), .headers = {}, .body = {}};
   if (!login.authorization.empty()) request.headers.set("Authorization", login.authorization);
   KR_TRY(request.tls, tls_for(login));
   KR_TRY(const Reply reply, caller.call(std::move(request)));
@@ -43,10 +45,10 @@ Result<> log_in(const LoginArguments& arguments) {
 
   if (arguments.sso) {
     KR_TRY(const std::string settings,
-           get_as(caller, node, login, "/sso", "no entry of access.issuers has a client_id"));
+           get_as(caller, node, login, api::kCredentials.sso, "no entry of access.issuers has a client_id"));
     KR_CHECK(sign_on(login, settings));
   }
-  KR_TRY(const std::string token, get_as(caller, node, login, "/token", "authentication is disabled"));
+  KR_TRY(const std::string token, get_as(caller, node, login, api::kCredentials.token, "authentication is disabled"));
   const auto claims = access::unverified_claims(text_at(nlohmann::json::parse(token, nullptr, false), "token"));
   const std::string user = arguments.sso ? access::Subject::parse(text_at(claims, "sub")).name : arguments.user;
   KR_TRY(const std::string file, save_login(login));
@@ -58,8 +60,8 @@ Result<> log_in(const LoginArguments& arguments) {
 
 void add_login(CLI::App& app, Invocation& invocation) {
   auto arguments = std::make_shared<LoginArguments>();
-  CLI::App* login =
-      add_command(app, "login", "Verify a password or token from standard input, and save it for later commands");
+  CLI::App* login = add_command(
+      app, "login", "Verify a password or token from standard input, and save it for later commands", kAccessGroup);
   CLI::Option* user = login->add_option("-u,--username,user", arguments->user, "User name");
   login->add_flag("--sso", arguments->sso, "Sign on in a browser, with the cluster's identity provider")
       ->excludes(user);
@@ -78,7 +80,7 @@ void add_login(CLI::App& app, Invocation& invocation) {
     };
   });
 
-  CLI::App* logout = add_command(app, "logout", "Delete the credentials saved by `kraken login`");
+  CLI::App* logout = add_command(app, "logout", "Delete the credentials saved by `kraken login`", kAccessGroup);
   logout->footer("Example:\n  kraken logout");
   logout->callback([&invocation] {
     invocation.run = [] {

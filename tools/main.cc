@@ -83,17 +83,6 @@ std::string explain_usage(CLI::App& app, const CLI::ParseError& error, const std
 /// Scripts read the second word as the version.
 std::string version_line() { return fmt::format("kraken {} (commit {})", kraken::build_version(), kraken::build_commit()); }
 
-/// The subcommands of `kraken --help` by task. The last group takes all that are not named.
-const std::vector<std::pair<std::string, std::vector<std::string>>> kGroups{
-    {"Set up and run", {"node", "agent", "config", "runtime"}},
-    {"Images, models and files", {"push", "pull", "repo", "tag", "preheat"}},
-    {"Monitor and diagnose", {"status", "health", "top", "events", "doctor", "explain", "swarm", "canary", "tune", "inspect", "debug"}},
-    {"Storage and background work", {"gc", "retention", "backend", "replicate", "job", "task"}},
-    {"Change and recover a cluster", {"ring", "rollout", "heal", "repair", "backup"}},
-    {"Access control", {"login", "logout", "user", "group", "grant", "revoke", "cert"}},
-    {"Other", {}},
-};
-
 /// Moves aliases to the description: scripts read the first word of each line as the subcommand's name.
 class HelpFormatter final : public CLI::Formatter {
  public:
@@ -106,18 +95,11 @@ class HelpFormatter final : public CLI::Formatter {
   /// One section, in which only subcommands are indented by two spaces.
   std::string make_subcommands(const CLI::App* app, CLI::AppFormatMode mode) const override {
     if (app->get_parent() != nullptr || mode == CLI::AppFormatMode::All) return CLI::Formatter::make_subcommands(app, mode);
-    auto rest = app->get_subcommands([](const CLI::App*) { return true; });
-    std::string text = "\nSubcommands:\n";
-    for (const auto& [title, names] : kGroups) {
-      text += fmt::format(" [{}]\n", title);
-      for (const std::string& name : names) {
-        const auto command = std::ranges::find(rest, name, &CLI::App::get_name);
-        if (command == rest.end()) continue;
-        text += make_subcommand(*command);
-        rest.erase(command);
-      }
+    std::string text = "\nSubcommands:\n", group;
+    for (const CLI::App* command : app->get_subcommands([](const CLI::App*) { return true; })) {
+      if (std::exchange(group, command->get_group()) != command->get_group()) text += fmt::format(" [{}]\n", group);
+      text += make_subcommand(command);
     }
-    for (const CLI::App* command : rest) text += make_subcommand(command);
     return text;
   }
 };
@@ -132,7 +114,7 @@ int parse_and_run(int argc, char** argv) {
   app.set_help_all_flag("--help-all", "Print help for all subcommands");
   Invocation invocation;
   add_commands(app, invocation);
-  CLI::App* version = app.add_subcommand("version", "Print the version and commit of this binary");
+  CLI::App* version = add_command(app, "version", "Print the version and commit of this binary", kOtherGroup);
   version->callback([&invocation] {
     invocation.run = [] {
       fmt::print("{}\n", version_line());

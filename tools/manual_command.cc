@@ -195,7 +195,7 @@ int print_completion(const CLI::App& app) {
 }  // namespace
 
 void add_manual(CLI::App& app, Invocation& invocation) {
-  CLI::App* manual = add_command(app, "manual", "Print the manual page");
+  CLI::App* manual = add_command(app, "manual", "Print the manual page", kOtherGroup);
   auto markdown = std::make_shared<bool>(false);
   manual->add_flag("--markdown", *markdown, "Print the CLI reference as Markdown instead of troff");
   manual->footer("Example:\n  kraken manual | man -l -");
@@ -203,7 +203,7 @@ void add_manual(CLI::App& app, Invocation& invocation) {
     invocation.run = [&app, markdown] { return *markdown ? print_markdown(app) : print_manual(app); };
   });
 
-  CLI::App* completion = add_command(app, "completion", "Print the bash completion script");
+  CLI::App* completion = add_command(app, "completion", "Print the bash completion script", kOtherGroup);
   completion->footer("Example:\n  source <(kraken completion)");
   completion->callback([&app, &invocation] { invocation.run = [&app] { return print_completion(app); }; });
 }

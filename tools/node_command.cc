@@ -351,7 +351,7 @@ int run_agent(const Words& words) {
 
 CLI::App* add_daemon(CLI::App& app, Invocation& invocation, const char* name, const char* help, const std::shared_ptr<Words>& words,
                      int (*run)(const Words&)) {
-  CLI::App* command = add_command(app, name, help);
+  CLI::App* command = add_command(app, name, help, kSetupGroup);
   command->add_option("-c,--config", words->file, "Read this configuration file; `kraken config print` lists all settings")->required();
   command->add_option("--secrets", words->secrets, "Merge this file of passwords and tokens over the configuration");
   command->callback([&invocation, words, run] { invocation.run = [words, run] { return run(*words); }; });

@@ -3,11 +3,10 @@
 #include <unistd.h>
 
 #include <CLI/CLI.hpp>
-#include <nlohmann/json.hpp>
 #include <sstream>
 #include <thread>
 
-#include "http/url.h"
+#include "src/api/teams.h"
 #include "src/base/file.h"
 #include "src/base/printable.h"
 #include "src/hub/names.h"
@@ -18,8 +17,7 @@ namespace kraken::tools {
 namespace preheat_command {
 namespace {
 
-using json = nlohmann::ordered_json;
-using http::Method;
+using Job = api::PreheatJob;
 
 constexpr int kFailedPollsMax = 30;
 
@@ -34,53 +32,46 @@ struct Arguments {
   bool watch = false;
 };
 
-std::string path_of(const std::string& id) { return "/preheat/" + http::path_escape(id); }
-
-std::string bytes_of(const json& job) {
-  if (job.at("total_bytes").is_null()) return "-";
-  return human_bytes(job.at("done_bytes")) + " / " + human_bytes(job.at("total_bytes"));
+std::string bytes_of(const Job& job) {
+  if (!job.total_bytes) return "-";
+  return human_bytes(static_cast<double>(job.done_bytes)) + " / " + human_bytes(static_cast<double>(*job.total_bytes));
 }
 
-std::string job_table(const json& jobs) {
+std::string job_table(const std::vector<Job>& jobs) {
   std::vector<std::vector<std::string>> rows{{"ID", "IMAGE", "STATE", "DONE", "OF", "BYTES", "FAILED", "SINCE"}};
-  for (const json& job : jobs) {
-    const auto cell = [&](const char* key) { return table_cell(job, key); };
-    rows.push_back({cell("id"), cell("image"), cell("state"), cell("done"), cell("of"), bytes_of(job), cell("failed"),
-                    cell("created")});
-  }
+  for (const Job& job : jobs)
+    rows.push_back({job.id, job.image, job.state, std::to_string(job.done), std::to_string(job.of), bytes_of(job),
+                    std::to_string(job.failed), job.created});
   return format_table(rows);
 }
 
 /// Returns the exit code.
-int print_jobs(const AdminSession& session, std::string_view schema, const json& jobs) {
+int print_jobs(const AdminSession& session, std::string_view schema, const std::vector<Job>& jobs) {
   std::string text = job_table(jobs);
   int code = kExitOk;
-  for (const json& job : jobs) {
-    const auto note = [&](const std::string& line) { text += printable(table_cell(job, "id") + ": " + line) + "\n"; };
-    if (job.at("warning").is_string()) note("warning: " + table_cell(job, "warning"));
-    const json& failures = job.at("failures");
-    for (const auto& failure : failures.items()) note(failure.key() + ": " + failure.value().get<std::string>());
-    if (const std::size_t failed = job.at("failed"); failed > failures.size())
-      note(fmt::format("{} more agents failed", failed - failures.size()));
-    if (job.at("state") == "CANCELLED" || (job.at("state") == "FAIL" && job.at("done") == 0)) code = kExitFailed;
-    if (job.at("state") == "FAIL" && code == kExitOk) code = kExitPartial;
+  for (const Job& job : jobs) {
+    const auto note = [&](const std::string& line) { text += printable(job.id + ": " + line) + "\n"; };
+    if (job.warning) note("warning: " + *job.warning);
+    for (const auto& [target, error] : job.failures) note(target + ": " + error);
+    if (job.failed > job.failures.size()) note(fmt::format("{} more agents failed", job.failed - job.failures.size()));
+    if (job.state == "CANCELLED" || (job.state == "FAIL" && job.done == 0)) code = kExitFailed;
+    if (job.state == "FAIL" && code == kExitOk) code = kExitPartial;
   }
-  session.print(schema, {{"jobs", jobs}}, text);
+  session.print_message(schema, api::PreheatJobs{jobs}, text);
   return code;
 }
 
 /// Updates `job` until it has ended.
-Result<> follow(const AdminSession& session, json& job) {
-  const std::string id = job.at("id");
+Result<> follow(const AdminSession& session, Job& job) {
+  const std::string id = job.id;
   const int polls_per_line = ::isatty(STDERR_FILENO) != 0 ? 1 : 10;
   std::string shown;
-  for (int polls = 0, failures = 0; job.at("state") == "PENDING" || job.at("state") == "RUNNING"; ++polls) {
-    const std::string line = fmt::format("{} {}: {} of {} targets, {}", id, table_cell(job, "state"),
-                                         table_cell(job, "done"), table_cell(job, "of"), bytes_of(job));
+  for (int polls = 0, failures = 0; job.state == "PENDING" || job.state == "RUNNING"; ++polls) {
+    const std::string line = fmt::format("{} {}: {} of {} targets, {}", id, job.state, job.done, job.of, bytes_of(job));
     if (session.output == Output::kTable && polls % polls_per_line == 0 && std::exchange(shown, line) != line)
       fmt::print(stderr, "{}\n", printable(line));
     std::this_thread::sleep_for(std::chrono::seconds(1));
-    auto current = session.call(Method::kGet, path_of(id));
+    auto current = session.call(api::kPreheat.get({id}));
     if (current) {
       job = *std::move(current);
       failures = 0;
@@ -113,18 +104,16 @@ Result<int> start(const Arguments& arguments, const AdminSession& session) {
   KR_TRY(const auto agents, expand_files(arguments.agents));
   // An older node would ignore the patterns and download every file. It also lacks this route.
   if (!arguments.include.empty())
-    if (const auto probe = session.call(Method::kGet, "/jobs/-/output");
-        !probe && probe.error().code == Code::kUnsupported)
+    if (const auto probe = session.text(api::kJobs.output({"-"})); !probe && probe.error().code == Code::kUnsupported)
       return std::unexpected(probe.error());
-  json jobs = json::array();
+  std::vector<Job> jobs;
   int refused_code = kExitOk;
   for (const std::string& image : arguments.images) {
-    const json request{{"image", hub::image_name_of(image)},
-                       {"agents", agents},
-                       {"include", arguments.include},
-                       {"platform", arguments.platform},
-                       {"timeout_seconds", arguments.timeout_seconds}};
-    auto job = session.call(Method::kPut, "/preheat", request.dump(-1, ' ', false, json::error_handler_t::replace));
+    const api::PreheatRequest request{hub::image_name_of(image), agents, arguments.include, arguments.platform,
+                                      arguments.timeout_seconds};
+    auto start = api::kPreheat.start();
+    start.body = message_text(request);
+    auto job = session.call(std::move(start));
     if (job) {
       jobs.push_back(*std::move(job));
     } else {
@@ -133,26 +122,26 @@ Result<int> start(const Arguments& arguments, const AdminSession& session) {
   }
   if (jobs.empty()) return refused_code;
   if (!arguments.detach)
-    for (json& job : jobs) KR_CHECK(follow(session, job));
+    for (Job& job : jobs) KR_CHECK(follow(session, job));
   const int code = print_jobs(session, "preheat_start", jobs);
   return code == kExitOk && refused_code != kExitOk ? int{kExitPartial} : code;
 }
 
 Result<int> status(const Arguments& arguments, const AdminSession& session) {
-  KR_TRY(json job, session.call(Method::kGet, path_of(arguments.id)));
+  KR_TRY(Job job, session.call(api::kPreheat.get({arguments.id})));
   if (arguments.watch) KR_CHECK(follow(session, job));
-  return print_jobs(session, "preheat_status", json::array({job}));
+  return print_jobs(session, "preheat_status", {job});
 }
 
 Result<int> list(const Arguments& /*arguments*/, const AdminSession& session) {
-  KR_TRY(const json result, session.call(Method::kGet, "/preheat"));
-  session.print("preheat_ls", result, job_table(result.at("jobs")));
+  KR_TRY(const auto result, session.call(api::kPreheat.list()));
+  session.print_message("preheat_ls", result, job_table(result.jobs));
   return kExitOk;
 }
 
 Result<int> cancel(const Arguments& arguments, const AdminSession& session) {
-  KR_TRY(const json job, session.call(Method::kDelete, path_of(arguments.id)));
-  print_jobs(session, "preheat_cancel", json::array({job}));
+  KR_TRY(const Job job, session.call(api::kPreheat.cancel({arguments.id})));
+  print_jobs(session, "preheat_cancel", {job});
   return kExitOk;
 }
 
@@ -160,12 +149,13 @@ Result<int> cancel(const Arguments& arguments, const AdminSession& session) {
 }  // namespace preheat_command
 
 void add_preheat(CLI::App& app, Invocation& invocation) {
-  CLI::App* parent = add_command(app, "preheat", "Download images to nodes and agents before they are pulled");
+  CLI::App* parent =
+      add_command(app, "preheat", "Download images to nodes and agents before they are pulled", kContentGroup);
   parent->require_subcommand(1);
   const auto arguments = std::make_shared<preheat_command::Arguments>();
   const auto add = [&](const char* verb, const char* help, const char* example, auto run) {
     const auto bound = [arguments, run](const AdminSession& session) { return run(*arguments, session); };
-    return add_admin_command(*parent, invocation, verb, help, bound, Asked::kCatalog)
+    return add_admin_command(*parent, invocation, verb, help, bound)
         ->footer(fmt::format("Example:\n  kraken preheat {} {}", verb, example));
   };
 

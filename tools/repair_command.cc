@@ -20,7 +20,6 @@
 #include "storage/kv/rocksdb/failed_exits.h"
 #include "storage/kv/rocksdb/open.h"
 #include "storage/kv/set_aside.h"
-#include "http/url.h"
 #include "tools/admin_session.h"
 #include "tools/backup_command.h"
 #include "tools/blob_repair.h"
@@ -163,7 +162,7 @@ int recover(const Words& words) {
 
 int replace(const Words& words) {
   if (words.label.empty()) return report(Error{Code::kInvalidArgument, "missing node label; run `kraken repair replace LABEL`"}, "repair"), kExitUsage;
-  const auto done = AdminSession(words.blobs.host).text(http::Method::kPost, "/ring/replace?label=" + http::query_escape(words.label));
+  const auto done = AdminSession(words.blobs.host).call(api::kRing.replace({words.label}));
   if (!done) return report(done.error(), "repair");
   fmt::print("{}", *done);
   return kExitOk;
@@ -193,7 +192,7 @@ int adopt(const Words& words) {
       if (node.ring.waits_for.empty()) continue;  // only the leader of the system shard has a reason to wait
       AdminSession leader = cluster;
       leader.node.host = node.host;
-      if (const auto done = leader.text(http::Method::kPost, "/ring/adopt?force=true"); !done) return report(done.error(), "repair");
+      if (const auto done = leader.call(api::kRing.adopt({true})); !done) return report(done.error(), "repair");
     }
     std::this_thread::sleep_for(std::chrono::seconds(1));
   }
@@ -247,7 +246,7 @@ int run(const Words& words, Output output) {
 
 void add_repair(CLI::App& app, Invocation& invocation) {
   auto words = std::make_shared<Words>();
-  CLI::App* repair = add_command(app, "repair", "Rebalance blobs, or recover from disk failure or quorum loss");
+  CLI::App* repair = add_command(app, "repair", "Rebalance blobs, or recover from disk failure or quorum loss", kClusterGroup);
   repair->add_flag("--set-aside", words->set_aside, "Rename a stopped node's corrupt metadata directory so that the node can be restored from the others");
   repair->add_flag("--start-again", words->start_again, "Allow a node to start after three consecutive exits caused by disk errors");
   repair->add_flag("--offline", words->offline, "Operate on the directories of stopped nodes");

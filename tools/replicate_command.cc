@@ -3,7 +3,6 @@
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
 
-#include "http/url.h"
 #include "tools/admin_session.h"
 #include "tools/command.h"
 #include "tools/job_follower.h"
@@ -13,11 +12,7 @@ namespace {
 
 using json = nlohmann::ordered_json;
 
-struct Words {
-  std::string host;
-  std::string remote;
-  bool dry_run = false;
-};
+using Words = api::Upkeep::Remote;
 
 void show(bool dry_run, Output output, const json& line) {
   if (output == Output::kJson) {
@@ -34,12 +29,10 @@ void show(bool dry_run, Output output, const json& line) {
   flush_output();
 }
 
-int run(const Words& words, Output output) {
-  const AdminSession cluster(words.host);
-  if (const auto connected = cluster.connect(); !connected) return refused(connected.error());
-  const std::string path =
-      fmt::format("/replicate?remote={}&dry_run={}", http::query_escape(words.remote), words.dry_run);
-  const auto done = follow_job(cluster, path, "compared", std::bind_front(show, words.dry_run, output));
+int run(const Words& words, const AdminSession& cluster) {
+  const Output output = cluster.output;
+  const auto done =
+      follow_job(cluster, api::kUpkeep.replicate(words), "compared", std::bind_front(show, words.dry_run, output));
   if (done) return kExitOk;
   show(words.dry_run, output, {{"error", done.error().detail}});
   return report(done.error(), "replicate");
@@ -49,19 +42,17 @@ int run(const Words& words, Output output) {
 
 void add_replicate(CLI::App& app, Invocation& invocation) {
   auto words = std::make_shared<Words>();
-  CLI::App* command = add_command(app, "replicate", "Replicate missing content to another cluster or registry");
+  CLI::App* command = add_admin_command(
+      app, invocation, "replicate", "Replicate missing content to another cluster or registry",
+      [words](AdminSession& cluster) { return run(*words, cluster); }, kStorageGroup);
   command
       ->add_option("--remote", words->remote, "Select the target by its name under `remotes` in the node configuration")
       ->required();
   command->add_flag("--dry-run", words->dry_run, "List the differences without replicating");
-  add_host_option(*command, words->host);
-  add_output_option(*command, invocation);
   command->footer(
       "Example:\n"
       "  kraken replicate --remote tokyo --dry-run\n\n"
       "Nodes also do this automatically every six hours. See docs/guides/replication.md.");
-  command->callback(
-      [&invocation, words] { invocation.run = [&invocation, words] { return run(*words, invocation.output); }; });
 }
 
 }  // namespace kraken::tools

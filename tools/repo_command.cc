@@ -3,7 +3,7 @@
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
 
-#include "http/url.h"
+#include "src/api/teams.h"
 #include "src/core/names.h"
 #include "tools/admin_session.h"
 #include "tools/command.h"
@@ -16,16 +16,9 @@ namespace {
 using json = nlohmann::ordered_json;
 
 struct Words {
-  std::string host;
   std::string name;
   bool yes = false;
 };
-
-Result<json> ask_node(AdminSession cluster, http::Method method, const std::string& name,
-                      std::string_view path = "/repository") {
-  cluster.timeout = std::chrono::minutes(5);
-  return cluster.call(method, fmt::format("{}?name={}", path, http::query_escape(name)));
-}
 
 /// Nodes of 0.3.0 and earlier need a request for each step.
 Result<json> remove_all(const AdminSession& cluster, const std::string& name) {
@@ -33,7 +26,7 @@ Result<json> remove_all(const AdminSession& cluster, const std::string& name) {
   for (bool more = true; more;) {
     json step;
     const auto take = [&step](const json& line) { step = line; };
-    KR_CHECK(follow_job(cluster, "/repository?name=" + http::query_escape(name), "more", take, http::Method::kDelete));
+    KR_CHECK(follow_job(cluster, api::kRepositories.remove({name}), "more", take));
     for (const char* key : {"manifests", "tags"}) sum[key] = sum.value(key, 0) + step.value(key, 0);
     sum["left"] = step.value("left", 0);
     more = step.value("more", false);
@@ -41,22 +34,20 @@ Result<json> remove_all(const AdminSession& cluster, const std::string& name) {
   return sum;
 }
 
-int remove(const Words& words, Output output) {
+int remove(const Words& words, const AdminSession& cluster) {
   const std::string what = "repo rm " + words.name;
   if (const auto name = Repository::parse(words.name); !name) return report(name.error(), what);
-  const AdminSession cluster(words.host, output, Asked::kCatalog);
-  if (const auto connected = cluster.connect(); !connected) return refused(connected.error());
   if (!words.yes) {
-    const auto content = ask_node(cluster, http::Method::kGet, words.name);
+    const auto content = cluster.call(api::kRepositories.show({words.name}));
     if (!content) return report(content.error(), what);
     const auto answer = confirm(fmt::format("{} has {} tags and {} untagged manifests. Delete all?", words.name,
-                                            content->value("tags", 0), content->value("untagged", 0)));
+                                            content->tags, content->untagged));
     if (!answer) return report(answer.error(), what);
     if (!*answer) return report(Error{Code::kConflict, "nothing was deleted"});
   }
   const auto removed = remove_all(cluster, words.name);
   if (!removed) return report(removed.error(), what);
-  if (output == Output::kJson) {
+  if (cluster.output == Output::kJson) {
     fmt::print("{}\n", removed->dump(2));
   } else {
     fmt::print(
@@ -73,58 +64,45 @@ int remove(const Words& words, Output output) {
       what);
 }
 
-int show_deleted(const Words& words, Output output) {
-  const AdminSession cluster(words.host, output, Asked::kCatalog);
-  if (const auto connected = cluster.connect(); !connected) return refused(connected.error());
-  const auto deleted = ask_node(cluster, http::Method::kGet, words.name, "/deleted");
+int show_deleted(const Words& words, const AdminSession& cluster) {
+  const auto deleted = cluster.call(api::kRepositories.deleted({words.name}));
   if (!deleted) return report(deleted.error(), "repo deleted " + words.name);
-  if (output == Output::kJson) {
-    fmt::print("{}\n", deleted->dump(2));
+  if (cluster.output == Output::kJson) {
+    fmt::print("{}\n", message_text(*deleted, 2));
     return kExitOk;
   }
-  for (const json& one : (*deleted)["tags"])
-    fmt::print("{}:{} ({}), deleted {} ago\n", words.name, one.value("tag", ""), one.value("manifest", ""),
-               human_duration(one.value("deleted_s", 0.0)));
-  if ((*deleted)["tags"].empty()) fmt::print("{} has no recently deleted tags.\n", words.name);
+  for (const auto& one : deleted->tags)
+    fmt::print("{}:{} ({}), deleted {} ago\n", words.name, one.tag, one.manifest, human_duration(one.deleted_s));
+  if (deleted->tags.empty()) fmt::print("{} has no recently deleted tags.\n", words.name);
   return kExitOk;
 }
 
-int undelete(const Words& words, Output output) {
-  const AdminSession cluster(words.host, output, Asked::kCatalog);
-  if (const auto connected = cluster.connect(); !connected) return refused(connected.error());
-  const auto back = ask_node(cluster, http::Method::kPost, words.name, "/deleted");
+int undelete(const Words& words, const AdminSession& cluster) {
+  const auto back = cluster.call(api::kRepositories.undelete({words.name}));
   if (!back) return report(back.error(), "repo undelete " + words.name);
-  if (output == Output::kJson) {
-    fmt::print("{}\n", back->dump(2));
+  if (cluster.output == Output::kJson) {
+    fmt::print("{}\n", message_text(*back, 2));
     return kExitOk;
   }
-  std::string tags;
-  for (const json& tag : (*back)["tags"]) tags += (tags.empty() ? ", tagged " : ", ") + tag.get<std::string>();
-  fmt::print("Restored {}: {}{}\n", words.name, back->value("manifest", ""), tags);
+  fmt::print("Restored {}: {}{}{}\n", words.name, back->manifest, back->tags.empty() ? "" : ", tagged ",
+             fmt::join(back->tags, ", "));
   return kExitOk;
-}
-
-using Run = int (*)(const Words&, Output);
-
-CLI::App* add_verb(CLI::App& repo, Invocation& invocation, const std::shared_ptr<Words>& words, const std::string& verb,
-                   const std::string& help, Run run) {
-  CLI::App* command = add_command(repo, verb, help);
-  add_host_option(*command, words->host);
-  add_output_option(*command, invocation);
-  command->callback([&invocation, words, run] {
-    invocation.run = [&invocation, words, run] { return run(*words, invocation.output); };
-  });
-  return command;
 }
 
 }  // namespace
 
 void add_repo(CLI::App& app, Invocation& invocation) {
-  CLI::App* repo = add_command(app, "repo", "List and delete repositories, and restore deleted images");
+  CLI::App* repo = add_command(app, "repo", "List and delete repositories, and restore deleted images", kContentGroup);
   repo->require_subcommand(1);
   add_repo_list(*repo, invocation);
   auto words = std::make_shared<Words>();
-  CLI::App* rm = add_verb(*repo, invocation, words, "rm", "Delete all tags and manifests of a repository", remove);
+  const auto add = [&](const char* verb, const char* help, auto run) {
+    return add_admin_command(*repo, invocation, verb, help, [words, run](AdminSession& cluster) {
+      cluster.timeout = std::chrono::minutes(5);
+      return run(*words, cluster);
+    });
+  };
+  CLI::App* rm = add("rm", "Delete all tags and manifests of a repository", remove);
   rm->add_option("name", words->name, "Repository name, such as team/app")->required();
   rm->add_flag("--yes", words->yes, "Skip the confirmation prompt");
   rm->footer(
@@ -132,12 +110,11 @@ void add_repo(CLI::App& app, Invocation& invocation) {
       "  kraken repo rm team/app\n\n"
       "Images pushed during the deletion are kept. If interrupted, run the command again to resume.");
 
-  CLI::App* deleted =
-      add_verb(*repo, invocation, words, "deleted", "List deleted tags that can be restored", show_deleted);
+  CLI::App* deleted = add("deleted", "List deleted tags that can be restored", show_deleted);
   deleted->add_option("name", words->name, "Repository name, such as team/app")->required();
   deleted->footer("Example:\n  kraken repo deleted team/app");
 
-  CLI::App* back = add_verb(*repo, invocation, words, "undelete", "Restore a deleted tag or manifest", undelete);
+  CLI::App* back = add("undelete", "Restore a deleted tag or manifest", undelete);
   back->add_option("name", words->name, "Tag (team/app:v1), or manifest (team/app@sha256:...) to restore with its tags")
       ->required();
   back->footer(

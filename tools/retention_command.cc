@@ -14,7 +14,6 @@ namespace {
 using json = nlohmann::ordered_json;
 
 struct Words {
-  std::string host;
   bool dry_run = false;
   bool yes = false;
 };
@@ -56,13 +55,12 @@ Result<Sum> ask_node(const AdminSession& cluster, bool dry_run, Output output, b
     else if (shows)
       show(said, output);
   };
-  KR_CHECK(follow_job(cluster, fmt::format("/retention?dry_run={}", dry_run), "tags", take));
+  KR_CHECK(follow_job(cluster, api::kUpkeep.retention({dry_run}), "tags", take));
   return sum;
 }
 
-int run(const Words& words, Output output) {
-  const AdminSession cluster(words.host);
-  if (const auto connected = cluster.connect(); !connected) return refused(connected.error());
+int run(const Words& words, const AdminSession& cluster) {
+  const Output output = cluster.output;
   const bool asks = !words.dry_run && !words.yes;
   auto sum = ask_node(cluster, words.dry_run || asks, output, true);
   if (!sum) return report(sum.error(), "retention run");
@@ -81,18 +79,15 @@ int run(const Words& words, Output output) {
 }  // namespace
 
 void add_retention(CLI::App& app, Invocation& invocation) {
-  CLI::App* retention = add_command(app, "retention", "Apply retention rules to old tags and manifests");
+  CLI::App* retention = add_command(app, "retention", "Apply retention rules to old tags and manifests", kStorageGroup);
   retention->require_subcommand(1);
   auto words = std::make_shared<Words>();
-  CLI::App* command =
-      add_command(*retention, "run", "Delete expired tags and manifests now; nodes also do this every six hours");
+  CLI::App* command = add_admin_command(*retention, invocation, "run",
+                                        "Delete expired tags and manifests now; nodes also do this every six hours",
+                                        [words](AdminSession& cluster) { return run(*words, cluster); });
   command->add_flag("--dry-run", words->dry_run, "List what would be deleted without deleting it");
   command->add_flag("--yes", words->yes, "Skip the confirmation prompt");
-  add_host_option(*command, words->host);
-  add_output_option(*command, invocation);
   command->footer("Examples:\n  kraken retention run --dry-run\n  kraken retention run --yes");
-  command->callback(
-      [&invocation, words] { invocation.run = [&invocation, words] { return run(*words, invocation.output); }; });
 }
 
 }  // namespace kraken::tools

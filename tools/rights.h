@@ -1,21 +1,15 @@
 #pragma once
-// The cluster's own users and rights, as a node tells and changes them (src/admin/rights.h). Threads: main's alone.
+// What the commands for users and permissions share. Threads: main's alone.
 
-#include <nlohmann/json.hpp>
-#include <string>
-
-#include "http/headers.h"
-#include "src/base/error.h"
-#include "tools/asked.h"
+#include "src/api/teams.h"
+#include "tools/admin_session.h"
 
 namespace kraken::tools {
 
-/// What a node answers to /rights and `path`.
-Result<nlohmann::ordered_json> ask_rights(const std::string& host, http::Method method, const std::string& path,
-                                          std::string body = "");
+/// Prints `done` only if it is true on all nodes. Returns the exit code.
+int change_rights(const std::string& host, api::Call<api::Saved> change, const std::string& done);
 
-/// Changes something. Prints `done` only if it is true on all nodes. Returns the exit code.
-int change_rights(const std::string& host, http::Method method, const std::string& path, const std::string& done,
-                  std::string body = "");
+/// The list at `key` of a message, as JSON.
+std::string json_list(const std::string& message, const char* key);
 
 }  // namespace kraken::tools

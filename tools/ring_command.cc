@@ -89,7 +89,7 @@ int explain(const Words& words, Output output) {
 }  // namespace
 
 void add_ring(CLI::App& app, Invocation& invocation) {
-  CLI::App* ring = add_command(app, "ring", "Inspect blob placement on the hash ring");
+  CLI::App* ring = add_command(app, "ring", "Inspect blob placement on the hash ring", kClusterGroup);
   ring->require_subcommand(1);
   auto words = std::make_shared<Words>();
   CLI::App* command = add_command(*ring, "explain", "Show the owner and fallback nodes of a digest");

@@ -27,7 +27,7 @@ int show(AdminSession& cluster) {
 }
 
 int finish(const AdminSession& cluster) {
-  const auto done = cluster.text(http::Method::kPost, "/rollout/finish");
+  const auto done = cluster.call(api::kRing.finish_rollout());
   if (!done && done.error().code == Code::kUnsupported)
     return report(Error{Code::kConflict, "this node runs an older binary; point --host at an upgraded node"},
                   "rollout");
@@ -60,7 +60,7 @@ std::string rollout_text(const std::optional<admin::RolloutStatus>& rollout) {
 
 void add_rollout(CLI::App& app, Invocation& invocation) {
   auto words = std::make_shared<Words>();
-  CLI::App* command = add_command(app, "rollout", "Show or finish a rolling upgrade");
+  CLI::App* command = add_command(app, "rollout", "Show or finish a rolling upgrade", kClusterGroup);
   command
       ->add_option(
           "what", words->what,

@@ -204,7 +204,7 @@ std::string registry_problem(const std::string& name) {
 
 void add_runtime(CLI::App& app, Invocation& invocation) {
   using runtime::RuntimeCommand;
-  CLI::App* parent = add_command(app, "runtime", "Make container runtimes pull through this host's agent");
+  CLI::App* parent = add_command(app, "runtime", "Make container runtimes pull through this host's agent", kSetupGroup);
   parent->require_subcommand(1);
   auto arguments = std::make_shared<runtime::RuntimeArguments>();
   const auto add = [&](const char* name, const char* help, int (RuntimeCommand::*verb)(), const char* footer) {

@@ -277,7 +277,7 @@ int show(const Words& words, Output output) {
 
 void add_status(CLI::App& app, Invocation& invocation) {
   auto words = std::make_shared<Words>();
-  CLI::App* command = add_command(app, "status", "Show cluster health: nodes, leaders, lag, disks and agents");
+  CLI::App* command = add_command(app, "status", "Show cluster health: nodes, leaders, lag, disks and agents", kMonitorGroup);
   add_host_option(*command, words->host);
   add_output_option(*command, invocation);
   CLI::Option* watch = command->add_option("--watch", words->watch_seconds, "Check at this interval in seconds, and print each change")

@@ -129,7 +129,7 @@ int replay(const Words& words) {
 }  // namespace
 
 void add_swarm(CLI::App& app, Invocation& invocation) {
-  CLI::App* swarm = add_command(app, "swarm", "Show an agent's peer-to-peer transfers");
+  CLI::App* swarm = add_command(app, "swarm", "Show an agent's peer-to-peer transfers", kMonitorGroup);
   swarm->require_subcommand(1);
   const auto words = std::make_shared<Words>();
   const auto add = [&](const std::string& name, const std::string& help, const std::string& example,

@@ -11,7 +11,6 @@ namespace kraken::tools {
 namespace {
 
 struct Words {
-  std::string host;
   std::uint32_t limit = 50;
 };
 
@@ -30,10 +29,8 @@ std::string subject_of(const admin::PendingTask& task) {
   return text.empty() ? digest : text + "@" + digest;
 }
 
-int list(const Words& words, Output output) {
-  AdminSession cluster(words.host);
-  if (const auto connected = cluster.connect(); !connected) return refused(connected.error());
-  auto answer = cluster.call<admin::PendingTasks>(http::Method::kGet, fmt::format("/tasks?limit={}", words.limit));
+int list(const Words& words, AdminSession& cluster) {
+  auto answer = cluster.call(api::kUpkeep.tasks({words.limit}));
   if (!answer) return report(answer.error(), "task ls");
   admin::PendingTasks& found = *answer;
   const auto failing = failing_backends(cluster.status().value_or(admin::ClusterStatus()));
@@ -41,7 +38,7 @@ int list(const Words& words, Output output) {
     const auto why = failing.find(task.backend);
     if (task.error.empty() && why != failing.end()) task.error = why->second;
   }
-  if (output == Output::kJson) {
+  if (cluster.output == Output::kJson) {
     fmt::print("{}\n", message_text(found, 2));
     return kExitOk;
   }
@@ -60,21 +57,19 @@ int list(const Words& words, Output output) {
 }  // namespace
 
 void add_task(CLI::App& app, Invocation& invocation) {
-  CLI::App* task = add_command(app, "task", "Inspect background tasks");
+  CLI::App* task = add_command(app, "task", "Inspect background tasks", kStorageGroup);
   task->require_subcommand(1);
   auto words = std::make_shared<Words>();
-  CLI::App* command = add_command(*task, "ls", "List the oldest pending tasks and why they are waiting");
-  add_host_option(*command, words->host, "Connect to this node (HOST[:ADMIN_PORT])");
+  CLI::App* command =
+      add_admin_command(*task, invocation, "ls", "List the oldest pending tasks and why they are waiting",
+                        [words](AdminSession& cluster) { return list(*words, cluster); });
   command->add_option("-n,--limit", words->limit, "Limit the number of tasks")
       ->check(CLI::Range(1, 1000))
       ->capture_default_str();
-  add_output_option(*command, invocation);
   command->footer(
       "Examples:\n"
       "  kraken task ls --host 10.0.0.1\n\n"
       "Most tasks finish quickly. A delayed task shows its reason, such as an unreachable backend or node.");
-  command->callback(
-      [&invocation, words] { invocation.run = [&invocation, words] { return list(*words, invocation.output); }; });
 }
 
 }  // namespace kraken::tools

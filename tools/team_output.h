@@ -1,16 +1,11 @@
 #pragma once
 // What the commands for src/teams share. Threads: main's alone.
 
-#include <nlohmann/json.hpp>
-
+#include "src/api/teams.h"
 #include "src/teams/messages.h"
 #include "tools/admin_session.h"
 
 namespace kraken::tools {
-
-void print_message(const AdminSession& cluster, std::string_view schema, const auto& message, std::string_view text) {
-  cluster.print(schema, nlohmann::ordered_json::parse(message_text(message)), text);
-}
 
 /// kExitPartial, with a line on standard error for each host, unless there is none.
 inline int partial_unless_empty(const teams::Names& hosts, std::string_view what) {
@@ -21,7 +16,7 @@ inline int partial_unless_empty(const teams::Names& hosts, std::string_view what
 inline int print_applied(const AdminSession& cluster, std::string_view schema, const teams::Applied& applied,
                          std::string_view text) {
   if (!applied.warning.empty()) fmt::print(stderr, "kraken: warning: {}\n", applied.warning);
-  print_message(cluster, schema, applied, text);
+  cluster.print_message(schema, applied, text);
   return partial_unless_empty(applied.behind, "the change is saved, but not yet applied on");
 }
 

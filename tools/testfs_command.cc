@@ -43,7 +43,7 @@ int serve(const Words& words) {
 
 void add_testfs(CLI::App& app, Invocation& invocation) {
   auto words = std::make_shared<Words>();
-  CLI::App* command = add_command(app, "testfs", "Run an HTTP file server as a storage backend for development and tests");
+  CLI::App* command = add_command(app, "testfs", "Run an HTTP file server as a storage backend for development and tests", kOtherGroup);
   command->add_option("--host", words->host, "Bind this loopback address")->capture_default_str();
   command->add_option("--port", words->port, "Bind this port; 0 picks a free one")->capture_default_str();
   command->add_option("--root", words->folder, "Store files in this directory")->capture_default_str();

@@ -1,9 +1,7 @@
 // kraken usage, kraken quota, kraken upload
 
 #include <CLI/CLI.hpp>
-#include <nlohmann/json.hpp>
 
-#include "http/url.h"
 #include "tools/team_output.h"
 
 namespace kraken::tools {
@@ -32,8 +30,7 @@ std::string usage_table(const char* title, const std::vector<Usage>& all, bool h
 
 Result<int> show_usage(const std::shared_ptr<QuotaArguments>& arguments, bool only_quotas,
                        const AdminSession& cluster) {
-  KR_TRY(auto report, cluster.call<teams::UsageReport>(http::Method::kGet,
-                                                       "/usage?repositories=" + http::query_escape(arguments->name)));
+  KR_TRY(auto report, cluster.call(api::kTeams.usage({arguments->name})));
   if (only_quotas) {
     std::erase_if(report.teams, [](const Usage& one) { return !one.quota_bytes; });
     report.subjects.clear();
@@ -41,26 +38,23 @@ Result<int> show_usage(const std::shared_ptr<QuotaArguments>& arguments, bool on
   std::string text = usage_table("TEAM", report.teams, true);
   if (!report.repositories.empty()) text += "\n" + usage_table("REPOSITORY", report.repositories, true);
   if (!report.subjects.empty()) text += "\n" + usage_table("SUBJECT", report.subjects, false);
-  print_message(cluster, "usage", report, text);
+  cluster.print_message("usage", report, text);
   return partial_unless_empty(report.incomplete, "incomplete");
 }
 
-Result<int> change_quota(const std::shared_ptr<QuotaArguments>& arguments, http::Method method,
-                         const AdminSession& cluster) {
+Result<int> change_quota(const std::shared_ptr<QuotaArguments>& arguments,
+                         const api::Typed<api::Teams::Quota, teams::Applied>& route, const AdminSession& cluster) {
   const auto& [pattern, size] = *arguments;
-  KR_TRY(const auto applied,
-         cluster.call<teams::Applied>(method, fmt::format("/quotas?repositories={}&size={}",
-                                                          http::query_escape(pattern), http::query_escape(size))));
+  KR_TRY(const auto applied, cluster.call(route({pattern, size})));
   return print_applied(cluster, "quota", applied,
                        pattern + (size.empty() ? " has no quota" : " may store " + size) + "\n");
 }
 
 Result<int> cancel_uploads(const std::shared_ptr<QuotaArguments>& arguments, const AdminSession& cluster) {
-  KR_TRY(const auto done, cluster.call<teams::CancelledUploads>(
-                              http::Method::kDelete, "/uploads?subject=" + http::query_escape(arguments->name)));
-  print_message(cluster, "upload.cancel", done,
-                fmt::format("Cancelled {} uploads of {}. To stop new ones, run `kraken user disable`.\n", done.uploads,
-                            arguments->name));
+  KR_TRY(const auto done, cluster.call(api::kTeams.cancel_uploads({arguments->name})));
+  cluster.print_message("upload.cancel", done,
+                        fmt::format("Cancelled {} uploads of {}. To stop new ones, run `kraken user disable`.\n",
+                                    done.uploads, arguments->name));
   return partial_unless_empty(done.unanswered, "no response from");
 }
 
@@ -69,25 +63,25 @@ Result<int> cancel_uploads(const std::shared_ptr<QuotaArguments>& arguments, con
 void add_usage(CLI::App& app, Invocation& invocation) {
   const auto arguments = std::make_shared<QuotaArguments>();
   add_admin_command(app, invocation, "usage", "Show storage and the last hour's traffic by team and subject",
-                    std::bind_front(show_usage, arguments, false), Asked::kCatalog)
+                    std::bind_front(show_usage, arguments, false), kTeamsGroup)
       ->footer("Examples:\n  kraken usage\n  kraken usage 'team-a/**'")
       ->add_option("pattern", arguments->name, "Count only these repositories, and list each");
 
-  CLI::App* quota = add_command(app, "quota", "Limit what teams store")->require_subcommand(1);
+  CLI::App* quota = add_command(app, "quota", "Limit what teams store", kTeamsGroup)->require_subcommand(1);
   CLI::App* set = add_admin_command(*quota, invocation, "set", "Set a quota",
-                                    std::bind_front(change_quota, arguments, http::Method::kPut))
+                                    std::bind_front(change_quota, arguments, api::kTeams.set_quota))
                       ->footer("Example:\n  kraken quota set 'team-a/**' 500GB");
   CLI::App* remove = add_admin_command(*quota, invocation, "rm", "Remove a quota",
-                                       std::bind_front(change_quota, arguments, http::Method::kDelete))
+                                       std::bind_front(change_quota, arguments, api::kTeams.remove_quota))
                          ->footer("Example:\n  kraken quota rm 'team-a/**'");
   for (CLI::App* command : {set, remove})
     command->add_option("pattern", arguments->name, "The repositories that share the quota")->required();
   set->add_option("size", arguments->size, "Limit, such as 500GB")->required();
   add_admin_command(*quota, invocation, "ls", "List the quotas and their use",
-                    std::bind_front(show_usage, arguments, true), Asked::kCatalog)
+                    std::bind_front(show_usage, arguments, true))
       ->footer("Example:\n  kraken quota ls");
 
-  CLI::App* upload = add_command(app, "upload", "Manage open uploads")->require_subcommand(1);
+  CLI::App* upload = add_command(app, "upload", "Manage open uploads", kTeamsGroup)->require_subcommand(1);
   add_admin_command(*upload, invocation, "cancel", "Cancel a subject's uploads on all nodes",
                     std::bind_front(cancel_uploads, arguments))
       ->footer("Example:\n  kraken upload cancel robot:team-a-ci")

@@ -2,7 +2,6 @@
 
 #include <CLI/CLI.hpp>
 
-#include "http/url.h"
 #include "src/access/htpasswd.h"
 #include "tools/command.h"
 #include "tools/credentials.h"
@@ -25,62 +24,56 @@ int make_line(const Words& words, Output /*output*/) {
   return kExitOk;
 }
 
-std::string path_to(const std::string& name) { return "/users?name=" + http::query_escape(name); }
-
 /// The password stays here: nodes get its hash.
 int add(const Words& words, Output /*output*/) {
   const auto line = access::line_of(words.name, read_password());
   if (!line) return report(line.error(), "user add");
-  return change_rights(words.host, http::Method::kPut, path_to(words.name),
-                       words.name + " can log in with this password", line->substr(words.name.size() + 1));
+  return change_rights(words.host, api::kPermissions.put_user({words.name}, line->substr(words.name.size() + 1)),
+                       words.name + " can log in with this password");
 }
 
 int remove(const Words& words, Output /*output*/) {
-  return change_rights(words.host, http::Method::kDelete, path_to(words.name),
+  return change_rights(words.host, api::kPermissions.remove_user({words.name}),
                        words.name + " was deleted, along with their group memberships and permissions");
 }
 
 int list(const Words& words, Output output) {
-  const auto answer = ask_rights(words.host, http::Method::kGet, "");
+  const auto answer = AdminSession(words.host).call(api::kPermissions.list());
   if (!answer) return report(answer.error(), "user list");
   if (output == Output::kJson) {
-    fmt::print("{}\n", answer->at("users").dump(2));
+    fmt::print("{}\n", json_list(message_text(*answer), "users"));
     return kExitOk;
   }
   std::vector<std::vector<std::string>> rows{{"USER", "GROUPS"}};
-  for (const auto& user : answer->at("users"))
-    rows.push_back(
-        {user.value("name", ""), fmt::format("{}", fmt::join(user.value("groups", std::vector<std::string>()), " "))});
+  for (const auto& user : answer->users) rows.push_back({user.name, fmt::to_string(fmt::join(user.groups, " "))});
   fmt::print("{}", format_table(rows));
   return kExitOk;
 }
 
 Result<int> set_disabled(const std::shared_ptr<Words>& words, bool disables, const AdminSession& cluster) {
   if (words->name.empty() && disables) {
-    KR_TRY(const auto list, cluster.call<teams::NameList>(http::Method::kGet, "/rights/disabled"));
-    print_message(cluster, "disabled", list,
-                  list.names.empty() ? "No subject is disabled.\n" : fmt::format("{}\n", fmt::join(list.names, "\n")));
+    KR_TRY(const auto list, cluster.call(api::kTeams.disabled()));
+    cluster.print_message(
+        "disabled", list,
+        list.names.empty() ? "No subject is disabled.\n" : fmt::format("{}\n", fmt::join(list.names, "\n")));
     return kExitOk;
   }
-  KR_TRY(const auto applied,
-         cluster.call<teams::Applied>(disables ? http::Method::kPut : http::Method::kDelete,
-                                      "/rights/disabled?subject=" + http::query_escape(words->name)));
+  KR_TRY(const auto applied, cluster.call((disables ? api::kTeams.disable : api::kTeams.enable)({words->name})));
   return print_applied(cluster, "user", applied, words->name + (disables ? " is disabled\n" : " is enabled\n"));
 }
 
-int change_group(const Words& words, http::Method method, std::string_view verb) {
+int change_group(const Words& words, const auto& route, std::string_view verb) {
   for (const std::string& who : words.who) {
-    const std::string path =
-        fmt::format("/groups?name={}&who={}", http::query_escape(words.name), http::query_escape(who));
-    const int code = change_rights(words.host, method, path, fmt::format("{} {} group:{}", who, verb, words.name));
+    const int code =
+        change_rights(words.host, route({words.name, who}), fmt::format("{} {} group:{}", who, verb, words.name));
     if (code != kExitOk) return code;
   }
   return kExitOk;
 }
 
-int enter(const Words& words, Output /*output*/) { return change_group(words, http::Method::kPut, "is in"); }
+int enter(const Words& words, Output /*output*/) { return change_group(words, api::kPermissions.add_member, "is in"); }
 int leave(const Words& words, Output /*output*/) {
-  return change_group(words, http::Method::kDelete, "is no longer in");
+  return change_group(words, api::kPermissions.remove_member, "is no longer in");
 }
 
 using Run = int (*)(const Words&, Output);
@@ -97,7 +90,7 @@ CLI::App* add_verb(CLI::App& above, Invocation& invocation, const std::string& v
 }  // namespace
 
 void add_user(CLI::App& app, Invocation& invocation) {
-  CLI::App* user = add_command(app, "user", "Manage users");
+  CLI::App* user = add_command(app, "user", "Manage users", kAccessGroup);
   user->require_subcommand(1);
   auto words = std::make_shared<Words>();
   CLI::App* added = add_verb(*user, invocation, "add",
@@ -128,7 +121,7 @@ void add_user(CLI::App& app, Invocation& invocation) {
 }
 
 void add_group(CLI::App& app, Invocation& invocation) {
-  CLI::App* group = add_command(app, "group", "Manage groups of users and agents");
+  CLI::App* group = add_command(app, "group", "Manage groups of users and agents", kAccessGroup);
   group->require_subcommand(1);
   auto words = std::make_shared<Words>();
   for (CLI::App* command : {add_verb(*group, invocation, "add", "Add members to a group", words, enter),

@@ -69,8 +69,9 @@ class Audit::Entry final : public http::AuditEntry {
   ordered_json fields_;
 };
 
-std::shared_ptr<http::AuditEntry> Audit::entry(config::Access::Audit settings, const http::RequestHead& head,
-                                               const http::Need& need, const Caller& caller, const Source& source) {
+std::shared_ptr<http::AuditEntry> Audit::entry(config::Access::Audit settings, const http::Operation& operation,
+                                               const Caller& caller, const Source& source) {
+  const auto& head = http::RequestHead::of(operation);
   ordered_json fields{
       {"time", std::chrono::duration_cast<std::chrono::milliseconds>(system_clock().wall().time_since_epoch()).count()},
       {"node", node_},
@@ -83,9 +84,9 @@ std::shared_ptr<http::AuditEntry> Audit::entry(config::Access::Audit settings, c
   if (const auto groups = Subject::parse(caller.subject).groups; !groups.empty()) fields["groups"] = groups;
   if (!source.agent.empty()) fields["via"] = source.agent;
   if (!caller.tried.empty()) fields["tried"] = caller.tried;
-  if (need.who == http::Need::Who::kRight) {
+  if (const http::Need& need = head.route.need; need.who == http::Need::Who::kRight) {
     fields["verb"] = name_of(need.verb);
-    fields["repository"] = clipped(repository_in(head, need));
+    fields["repository"] = clipped(head.repository);
   }
   // The query of a failed login may contain the password.
   if (!head.query_string.empty() && caller.failure.empty()) fields["parameters"] = parameters_of(head);

@@ -8,7 +8,7 @@
 #include <string>
 
 #include "config/access.h"
-#include "http/guard.h"
+#include "http/rules.h"
 #include "src/access/authenticator.h"
 #include "src/net/file_pool.h"
 
@@ -22,8 +22,8 @@ class Audit {
   /// `node` is this node's identity. `pool` outlives the log, and the log its entries.
   Audit(std::string node, net::FilePool& pool) : node_(std::move(node)), pool_(pool) {}
 
-  std::shared_ptr<http::AuditEntry> entry(config::Access::Audit settings, const http::RequestHead& head,
-                                          const http::Need& need, const Caller& caller, const Source& source);
+  std::shared_ptr<http::AuditEntry> entry(config::Access::Audit settings, const http::Operation& operation,
+                                          const Caller& caller, const Source& source);
 
   /// Updates `problem` without writing a line. Blocks.
   void probe(const std::string& path);

@@ -23,7 +23,7 @@ Caller rejected(std::string_view proof, std::string why) {
 
 }  // namespace
 
-std::string_view credentials(const http::RequestHead& head, std::string_view scheme) {
+std::string_view credentials(const http::Operation& head, std::string_view scheme) {
   std::string_view text = head.headers.first("Authorization");
   if (text.size() <= scheme.size() || text[scheme.size()] != ' ' ||
       !http::equal_ignoring_case(text.substr(0, scheme.size()), scheme))
@@ -128,12 +128,11 @@ Caller Authenticator::by_token(Result<Token> token) {
   return {.subject = token->subject, .proof = "token", .token = *std::move(token)};
 }
 
-net::Task<Caller> Authenticator::identify(const http::RequestHead& head, const http::Way& way, Source source,
-                                          bool continues) {
+net::Task<Caller> Authenticator::identify(const http::Operation& head, Source source) {
   if (const std::string_view text = credentials(head, "Bearer"); !text.empty()) {
     if (auto robot = by_robot_secret(text)) co_return *std::move(robot);
     const WallTime now = system_clock().wall();
-    const seconds grace = continues ? kUploadGrace : seconds::zero();
+    const seconds grace = head.route.need.goes_on ? kUploadGrace : seconds::zero();
     // The caches come first, because decoding a token costs a third of a request.
     if (auto known = tokens_.known(text, now, grace)) co_return by_token(*std::move(known));
     const std::string token(text);
@@ -141,7 +140,7 @@ net::Task<Caller> Authenticator::identify(const http::RequestHead& head, const h
     co_return by_token(tokens_.read(token, now, grace));
   }
   const std::string_view basic = credentials(head, "Basic");
-  if (basic.empty()) co_return by_certificate(way);
+  if (basic.empty()) co_return by_certificate(head.way);
   co_return co_await by_password(from_base64(basic).value_or(""), std::move(source));
 }
 

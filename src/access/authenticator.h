@@ -36,15 +36,16 @@ struct Source {
 };
 
 /// What follows `scheme` in the Authorization header, or "".
-std::string_view credentials(const http::RequestHead& head, std::string_view scheme);
+std::string_view credentials(const http::Operation& head, std::string_view scheme);
 
 class Authenticator {
  public:
   /// `pool` outlives it.
   Authenticator(std::shared_ptr<const net::Certificates> certificates, net::FilePool& pool);
 
-  /// By the Authorization header, or else by the certificate. `continues` accepts a recently expired token.
-  net::Task<Caller> identify(const http::RequestHead& head, const http::Way& way, Source source, bool continues);
+  /// By the Authorization header, or else by the certificate. A request that continues an upload may use a
+  /// recently expired token.
+  net::Task<Caller> identify(const http::Operation& head, Source source);
   /// `login` is "user:password". The password may be an issuer's token.
   net::Task<Caller> by_password(std::string login, Source source);
   /// The subject of a node of this cluster is "node:<label>".

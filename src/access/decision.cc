@@ -10,20 +10,21 @@ namespace kraken::access {
 namespace {
 
 using http::Need;
-using http::RequestHead;
+using http::Operation;
 using http::Verb;
 
 /// "" for an invalid name, which must not reach a header.
-std::string scope_for(const RequestHead& head, const Need& need) {
-  const std::string_view repository = repository_in(head, need);
-  if (!Repository::parse(repository)) return {};
+std::string scope_for(const Operation& operation) {
+  const Need& need = operation.route.need;
+  const std::string& repository = operation.repository;
+  if (need.who != Need::Who::kRight || !Repository::parse(repository)) return {};
   const std::string_view action = action_for(need.verb);
   return fmt::format("repository:{}:{}{}", repository, action == "push" ? "pull," : "", action);
 }
 
 /// The Host header, without anything that could end a quoted string.
-std::string host_of(const RequestHead& head) {
-  std::string host(head.headers.first("Host"));
+std::string host_of(const Operation& operation) {
+  std::string host(operation.headers.first("Host"));
   std::erase_if(host, [](unsigned char c) {
     return std::isalnum(c) == 0 && !std::string_view(".-_:[]").contains(static_cast<char>(c));
   });
@@ -31,9 +32,9 @@ std::string host_of(const RequestHead& head) {
 }
 
 /// A browser attaches a saved login to requests that other sites make.
-bool is_cross_site(const RequestHead& head) {
-  const std::string_view origin = head.headers.first("Origin");
-  return !origin.empty() && !origin.ends_with("://" + host_of(head));
+bool is_cross_site(const Operation& operation) {
+  const std::string_view origin = operation.headers.first("Origin");
+  return !origin.empty() && !origin.ends_with("://" + host_of(operation));
 }
 
 Denial lacks(const Caller& caller, const std::string& permission) {
@@ -45,31 +46,26 @@ Denial lacks(const Caller& caller, const std::string& permission) {
   return denial;
 }
 
-std::optional<Denial> decide_repository(const Rules& rules, const Caller& caller, const RequestHead& head,
-                                        const Need& need) {
-  const std::string_view repository = repository_in(head, need);
+std::optional<Denial> decide_repository(const Rules& rules, const Caller& caller, const Operation& operation) {
+  const Need& need = operation.route.need;
+  const std::string& repository = operation.repository;
   if (!rules.allow(caller.subject, need.verb, repository)) {
     if (caller.subject == kAnyone) return Denial{401, "authentication required: anonymous access is not allowed"};
     return lacks(caller, fmt::format("{} permission on {}", name_of(need.verb), repository.substr(0, 255)));
   }
   // The console leaves a login in the browser, and POST is the one write that needs no CORS preflight.
-  if (head.method == http::Method::kPost && is_cross_site(head))
+  if (operation.method == http::Method::kPost && is_cross_site(operation))
     return Denial{403, "cross-site requests are not allowed"};
   if (caller.token && !caller.token->covers(need.verb, repository))
-    return Denial{401, "insufficient token scope; request a token with scope " + scope_for(head, need),
+    return Denial{401, "insufficient token scope; request a token with scope " + scope_for(operation),
                   "insufficient_scope"};
   return std::nullopt;
 }
 
 }  // namespace
 
-std::string_view repository_in(const RequestHead& head, const Need& need) {
-  if (need.who != Need::Who::kRight) return {};
-  const std::string_view text = head.params.at(need.capture);
-  return text.substr(0, text.find(':'));  // of "repository:tag"
-}
-
-std::optional<Denial> decide(const Rules& rules, const Caller& caller, const RequestHead& head, const Need& need) {
+std::optional<Denial> decide(const Rules& rules, const Caller& caller, const Operation& operation) {
+  const Need& need = operation.route.need;
   if (caller.wait > caller.wait.zero()) return Denial{429, caller.failure, {}, caller.wait};
   if (!caller.failure.empty()) return Denial{401, caller.failure, "invalid_token"};
   const bool is_anonymous = caller.subject == kAnyone;
@@ -81,7 +77,7 @@ std::optional<Denial> decide(const Rules& rules, const Caller& caller, const Req
       if (!is_anonymous || caller.token) return std::nullopt;
       return Denial{401, "authentication required; log in or request an anonymous token"};
     case kRight:
-      return decide_repository(rules, caller, head, need);
+      return decide_repository(rules, caller, operation);
     case kNamed:
     case kMonitor:
       if (is_anonymous) return Denial{401, "authentication required"};
@@ -98,7 +94,7 @@ std::optional<Denial> decide(const Rules& rules, const Caller& caller, const Req
       if (need.who == kTeamAdmin ? !rules.allow_somewhere(caller.subject, Verb::kAdmin)
                                  : !rules.allow_everywhere(caller.subject, Verb::kAdmin))
         return lacks(caller, "admin permission");
-      if (is_cross_site(head)) return Denial{403, "cross-site requests are not allowed"};
+      if (is_cross_site(operation)) return Denial{403, "cross-site requests are not allowed"};
       break;
   }
   if (caller.is_limited())
@@ -106,29 +102,28 @@ std::optional<Denial> decide(const Rules& rules, const Caller& caller, const Req
   return std::nullopt;
 }
 
-http::Answer error_response(const RequestHead& head, int status, std::string_view code, const std::string& message) {
-  if (registry::is_registry_path(head.path)) return registry::refuse(status, code, printable(message));
+http::Answer error_response(const Operation& operation, int status, std::string_view code, const std::string& message) {
+  if (operation.route.api == http::Api::kOci) return registry::refuse(status, code, printable(message));
   return {
       .status = status, .headers = {{"Content-Type", "text/plain; charset=utf-8"}}, .body = printable(message) + "\n"};
 }
 
-http::Answer response_to(const Denial& denial, const RequestHead& head, const http::Way& way, const Need& need,
-                         const Realm& realm) {
+http::Answer response_to(const Denial& denial, const Operation& operation, const Realm& realm) {
   const char* const code = denial.status == 401 ? "UNAUTHORIZED" : denial.status == 403 ? "DENIED" : "TOOMANYREQUESTS";
-  http::Answer answer = error_response(head, denial.status, code, denial.message);
+  http::Answer answer = error_response(operation, denial.status, code, denial.message);
   if (denial.status == 429) answer.headers.set("Retry-After", std::to_string(denial.wait.count()));
   if (denial.status != 401) return answer;
 
   // Exactly one challenge: registry clients that see Basic ignore Bearer, and browsers understand only Basic.
-  if (!registry::is_registry_path(head.path) && head.headers.first("Accept").contains("text/html")) {
+  if (operation.route.api != http::Api::kOci && operation.headers.first("Accept").contains("text/html")) {
     answer.headers.add("WWW-Authenticate", R"(Basic realm="kraken", charset="UTF-8")");
     return answer;
   }
   const std::string url =
-      realm.url.empty() ? fmt::format("{}://{}/token", way.is_secure ? "https" : "http", host_of(head)) : realm.url;
+      realm.url.empty() ? fmt::format("{}://{}/token", operation.way.is_secure ? "https" : "http", host_of(operation))
+                        : realm.url;
   std::string challenge = fmt::format(R"(Bearer realm="{}",service="{}")", url, realm.service);
-  if (const std::string scope = scope_for(head, need); !scope.empty())
-    challenge += fmt::format(R"(,scope="{}")", scope);
+  if (const std::string scope = scope_for(operation); !scope.empty()) challenge += fmt::format(R"(,scope="{}")", scope);
   if (!denial.error.empty()) challenge += fmt::format(R"(,error="{}")", denial.error);
   answer.headers.add("WWW-Authenticate", std::move(challenge));
   return answer;

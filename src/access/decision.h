@@ -16,12 +16,8 @@ struct Denial {
   std::chrono::seconds wait{};
 };
 
-/// The repository that the route's permission is about; "" if there is none.
-std::string_view repository_in(const http::RequestHead& head, const http::Need& need);
-
 /// None if the request may proceed.
-std::optional<Denial> decide(const Rules& rules, const Caller& caller, const http::RequestHead& head,
-                             const http::Need& need);
+std::optional<Denial> decide(const Rules& rules, const Caller& caller, const http::Operation& operation);
 
 /// Where clients are sent for a token.
 struct Realm {
@@ -29,10 +25,9 @@ struct Realm {
   std::string service;
 };
 
-http::Answer response_to(const Denial& denial, const http::RequestHead& head, const http::Way& way,
-                         const http::Need& need, const Realm& realm);
-/// An OCI error on registry paths, and plain text elsewhere.
-http::Answer error_response(const http::RequestHead& head, int status, std::string_view code,
+http::Answer response_to(const Denial& denial, const http::Operation& operation, const Realm& realm);
+/// An OCI error on the registry's routes, and plain text elsewhere.
+http::Answer error_response(const http::Operation& operation, int status, std::string_view code,
                             const std::string& message);
 
 }  // namespace kraken::access

@@ -13,7 +13,7 @@ namespace kraken::access {
 namespace {
 
 using http::Need;
-using http::RequestHead;
+using http::Operation;
 using http::Verb;
 
 /// With kSubjectHeader: the scopes of the caller's token, if it is limited. Tokens themselves are not forwarded.
@@ -26,34 +26,27 @@ std::unexpected<Error> not_loaded() {
               "this node has not loaded its users and permissions yet; see /readyz on its admin port");
 }
 
-bool is_read(const RequestHead& head) {
-  return head.method == http::Method::kGet || head.method == http::Method::kHead;
+http::Subject subject_of(std::string name) {
+  using enum http::Subject::Kind;
+  for (const auto& [prefix, kind] :
+       {std::pair("user:", kUser), {"robot:", kRobot}, {"agent:", kAgent}, {"node:", kNode}})
+    if (name.starts_with(prefix)) return {kind, std::move(name)};
+  return {kAnonymous, std::move(name)};
 }
 
-/// Logins, announces, heartbeats and copies between nodes change nothing that is worth a line.
-bool is_audited(const RequestHead& head, const Need& need, bool by_node) {
-  if (is_read(head) || need == Need::an_agent()) return false;
-  if (need == Need::right(Verb::kPull)) return head.path.ends_with("/prefetch");
-  if (need == Need::a_name()) return head.path.starts_with("/preheat");
-  if (need == Need::nothing()) return head.path != "/token";
-  const bool is_internal =
-      head.path.starts_with("/internal/v1/") || (head.path.starts_with("/via/") && head.path.contains("/internal/v1/"));
-  return !(by_node && is_internal);
-}
-
-void write_caller(RequestHead& head, const Caller& caller) {
-  head.headers.set(kSubjectHeader, caller.subject);
-  head.headers.remove(kScopeHeader);
-  if (!caller.is_limited() || is_read(head)) return;
+void write_caller(Operation& operation, const Caller& caller) {
+  operation.headers.set(kSubjectHeader, caller.subject);
+  operation.headers.remove(kScopeHeader);
+  if (!caller.is_limited() || operation.is_read()) return;
   std::string scopes;
   for (const Scope& scope : caller.token->scopes)
     scopes += fmt::format("repository:{}:{} ", escape_name(scope.repository), fmt::join(scope.actions, ","));
-  head.headers.set(kScopeHeader, std::move(scopes));
+  operation.headers.set(kScopeHeader, std::move(scopes));
 }
 
-Caller read_caller(const RequestHead& head) {
-  Caller caller{.subject = std::string(head.headers.first(kSubjectHeader))};
-  if (const auto scopes = head.headers.get(kScopeHeader))
+Caller read_caller(const Operation& operation) {
+  Caller caller{.subject = std::string(operation.headers.first(kSubjectHeader))};
+  if (const auto scopes = operation.headers.get(kScopeHeader))
     caller.token.emplace().scopes = parse_scopes({*scopes}).value_or(std::vector<Scope>());
   return caller;
 }
@@ -74,6 +67,10 @@ Result<> check_files(const config::Access& access) {
       if (const auto read = net::PemFile::read(path); !read)
         return std::unexpected(read.error().within("access.issuers"));
   return {};
+}
+
+bool checks_pull_secrets(const Operation& operation) {
+  return operation.subject.kind == http::Subject::Kind::kAgent && operation.headers.has(kPassthroughHeader);
 }
 
 Gate::Gate(std::shared_ptr<const net::Certificates> certificates, net::FilePool& pool)
@@ -235,11 +232,10 @@ void Gate::vet(Caller& caller, const Rules& rules) const {
   if (disabled_.contains(subject.name)) caller.failure = subject.name + " is disabled";
 }
 
-void Gate::restrict_to(RequestHead& head, std::shared_ptr<const Rules> rules, Caller caller) const {
-  head.subject = caller.name();
-  const bool checks_secrets = head.subject.starts_with("agent:") && head.headers.has(kPassthroughHeader);
-  head.permits = [this, checks_secrets, rules = std::move(rules), caller = std::move(caller)](
-                     Verb verb, std::string_view repository) {
+void Gate::restrict_to(Operation& operation, std::shared_ptr<const Rules> rules, Caller caller) const {
+  operation.subject = subject_of(caller.name());
+  operation.permits = [this, checks_secrets = checks_pull_secrets(operation), rules = std::move(rules),
+                       caller = std::move(caller)](Verb verb, std::string_view repository) {
     const auto& token = caller.token;
     if (token && !(verb == Verb::kList && token->lists_catalog) && !token->covers(verb, repository)) return false;
     if (verb == Verb::kAdmin) return rules->administers(caller.subject, repository);
@@ -248,67 +244,76 @@ void Gate::restrict_to(RequestHead& head, std::shared_ptr<const Rules> rules, Ca
   };
 }
 
-net::Task<http::Guard::Verdict> Gate::judge(RequestHead& head, const http::Way& way, Need need, Source source) {
-  auto current = policy();
-  Caller caller = authenticator_.by_certificate(way);
-  const bool by_node = caller.subject.starts_with("node:");
-  if (by_node && head.headers.has(kSubjectHeader)) {  // forwarded: the first node has authorized and audited it
-    if (head.headers.first(kSubjectHeader) != kNode) restrict_to(head, {current, &current->rules}, read_caller(head));
-    co_return Verdict{};
-  }
-
-  Verdict verdict;
-  const bool is_public = need == Need::nothing();
-  if (!by_node && !is_public) {
-    if (current->shared_state.empty()) co_return not_loaded();
-    KR_CO_TRY(caller, co_await authenticator_.identify(head, way, source, need.goes_on));
-    current = policy();  // hashing a password takes a while
-    vet(caller, current->rules);
-    if (const auto denial = decide(current->rules, caller, head, need))
-      verdict.refusal = response_to(*denial, head, way, need, realm(*current));
-  }
-  if (!current->config.audit.file.empty() && (verdict.refusal || is_audited(head, need, by_node))) {
-    head.audit = audit_.entry(current->config.audit, head, need, caller, source);
-    if (!verdict.refusal && !is_public) KR_CO_CHECK(co_await head.audit->begin());
-  }
-  if (by_node) {
-    head.headers.set(kSubjectHeader, std::string(kNode));
-  } else {
-    write_caller(head, caller);
-    restrict_to(head, {current, &current->rules}, std::move(caller));
-  }
-  co_return verdict;
+http::Rule Gate::rule() {
+  return {[](const Operation&) { return true; },
+          [this](Operation& operation) { return judge(operation, {operation.remote_address}); }};
 }
 
-net::Task<std::vector<std::string>> Gate::listable(const RequestHead& head, const http::Way& way, Source source) {
-  if (!head.permits) co_return std::vector<std::string>{"**"};
-  KR_CO_TRY(const Caller caller, co_await authenticator_.identify(head, way, std::move(source), false));
+net::Task<http::Refusal> Gate::judge(Operation& operation, Source source) {
+  auto current = policy();
+  Caller caller = authenticator_.by_certificate(operation.way);
+  const bool by_node = caller.subject.starts_with("node:");
+  if (by_node && operation.headers.has(kSubjectHeader)) {  // forwarded: the first node has authorized and audited it
+    if (operation.headers.first(kSubjectHeader) != kNode)
+      restrict_to(operation, {current, &current->rules}, read_caller(operation));
+    co_return std::nullopt;
+  }
+
+  http::Refusal refusal;
+  const bool is_public = operation.route.need == Need::nothing();
+  if (!by_node && !is_public) {
+    if (current->shared_state.empty()) co_return not_loaded();
+    KR_CO_TRY(caller, co_await authenticator_.identify(operation, source));
+    current = policy();  // hashing a password takes a while
+    vet(caller, current->rules);
+    if (const auto denial = decide(current->rules, caller, operation))
+      refusal = response_to(*denial, operation, realm(*current));
+  }
+  const http::Action action = operation.route.action;
+  const bool changes = !operation.is_read() && action >= http::Action::kEnroll;
+  if (!current->config.audit.file.empty() &&
+      (refusal || (changes && !(by_node && action == http::Action::kCoordinate)))) {
+    operation.audit = audit_.entry(current->config.audit, operation, caller, source);
+    if (!refusal && !is_public) KR_CO_CHECK(co_await operation.audit->begin());
+  }
+  if (by_node) {
+    operation.headers.set(kSubjectHeader, std::string(kNode));
+  } else {
+    write_caller(operation, caller);
+    restrict_to(operation, {current, &current->rules}, std::move(caller));
+  }
+  co_return refusal;
+}
+
+net::Task<std::vector<std::string>> Gate::listable(const Operation& operation, Source source) {
+  if (!operation.permits) co_return std::vector<std::string>{"**"};
+  KR_CO_TRY(const Caller caller, co_await authenticator_.identify(operation, std::move(source)));
   if (!caller.token || caller.token->lists_catalog) co_return policy()->rules.patterns(caller.subject, Verb::kList);
   std::vector<std::string> names;
   for (const Scope& scope : caller.token->scopes)
-    if (Repository::parse(scope.repository) && head.permits(Verb::kList, scope.repository))
+    if (Repository::parse(scope.repository) && operation.permits(Verb::kList, scope.repository))
       names.push_back(scope.repository);
   co_return names;
 }
 
-net::Task<Gate::Login> Gate::log_in(const RequestHead& head, std::string login, std::vector<Scope> asked,
+net::Task<Gate::Login> Gate::log_in(const Operation& operation, std::string login, std::vector<Scope> asked,
                                     std::string agent) {
   if (shared_state().empty()) co_return not_loaded();
-  const Source source{head.remote_address, std::move(agent)};
+  const Source source{operation.remote_address, std::move(agent)};
   Caller caller;
-  const std::string_view basic = credentials(head, "Basic");
+  const std::string_view basic = credentials(operation, "Basic");
   if (!basic.empty()) login = from_base64(basic).value_or("");
   if (!basic.empty() || !login.empty()) {
     KR_CO_TRY(caller, co_await authenticator_.by_password(std::move(login), source));
   }
   const auto current = policy();
   vet(caller, current->rules);
-  if (const auto denial = decide(current->rules, caller, head, Need::nothing())) {
+  if (const auto denial = decide(current->rules, caller, operation)) {
     http::Answer refusal = denial->status == 401 ? registry::refuse(401, "UNAUTHORIZED", denial->message)
-                                                 : response_to(*denial, head, {}, Need::nothing(), {});
+                                                 : response_to(*denial, operation, {});
     if (refusal.status == 401) refusal.headers.add("WWW-Authenticate", "Basic realm=\"kraken\"");
     if (!current->config.audit.file.empty()) {
-      const auto entry = audit_.entry(current->config.audit, head, Need::nothing(), caller, source);
+      const auto entry = audit_.entry(current->config.audit, operation, caller, source);
       KR_CO_CHECK(co_await entry->finish(refusal.status, refusal.headers));
     }
     co_return Login{.token = {}, .refusal = std::move(refusal)};

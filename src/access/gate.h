@@ -1,5 +1,5 @@
 #pragma once
-// A node's http::Guard. It authenticates, authorizes and audits each request before its handler runs, so a denial
+// A node's permission rule. It authenticates, authorizes and audits each request before its handler runs, so a denial
 // reveals nothing about what exists. Threads: any.
 
 #include <memory>
@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "config/access.h"
-#include "http/guard.h"
+#include "http/rules.h"
 #include "src/access/audit.h"
 #include "src/access/decision.h"
 #include "src/access/directory.h"
@@ -23,19 +23,22 @@ inline constexpr const char* kSubjectHeader = "Kraken-Subject";
 /// kInvalidArgument if the users file or an issuer's CA file cannot be used. Blocks.
 Result<> check_files(const config::Access& access);
 
-class Gate final : public http::Guard {
+/// Whether the caller is an agent that checks its own clients' pull secrets.
+bool checks_pull_secrets(const http::Operation& operation);
+
+class Gate {
  public:
   /// kInvalidArgument if `access` is invalid, or the certificate is not a node's. `pool` outlives it. Blocks.
   static Result<std::shared_ptr<Gate>> open(const config::Access& access,
                                             std::shared_ptr<const net::Certificates> certificates, net::FilePool& pool);
 
-  /// kUnavailable until `share` was called, except for nodes and public routes.
-  net::Task<Verdict> judge(http::RequestHead& head, const http::Way& way, http::Need need) override {
-    return judge(head, way, need, {head.remote_address});
-  }
-  net::Task<Verdict> judge(http::RequestHead& head, const http::Way& way, http::Need need, Source source);
+  /// The gate outlives it.
+  http::Rule rule();
+  /// Sets the operation's subject, permissions and audit entry. kUnavailable until `share` was called, except for nodes
+  /// and public routes.
+  net::Task<http::Refusal> judge(http::Operation& operation, Source source);
   /// The repository patterns that the caller may list. REQUIRES: `judge` admitted the request.
-  net::Task<std::vector<std::string>> listable(const http::RequestHead& head, const http::Way& way, Source source);
+  net::Task<std::vector<std::string>> listable(const http::Operation& operation, Source source);
 
   struct Login {
     Token token;
@@ -43,7 +46,7 @@ class Gate final : public http::Guard {
   };
   /// A token for the permitted part of `asked`. Its subject comes from Basic authentication, or else from `login`
   /// ("user:password"), and is anonymous without either. `agent` is as in Source.
-  net::Task<Login> log_in(const http::RequestHead& head, std::string login, std::vector<Scope> asked,
+  net::Task<Login> log_in(const http::Operation& operation, std::string login, std::vector<Scope> asked,
                           std::string agent = {});
   const Tokens& tokens() const { return authenticator_.tokens(); }
   Robots& robots() { return authenticator_.robots(); }
@@ -92,7 +95,7 @@ class Gate final : public http::Guard {
   Realm realm(const Policy& policy);
   /// Drops unused groups, and rejects a disabled subject.
   void vet(Caller& caller, const Rules& rules) const;
-  void restrict_to(http::RequestHead& head, std::shared_ptr<const Rules> rules, Caller caller) const;
+  void restrict_to(http::Operation& operation, std::shared_ptr<const Rules> rules, Caller caller) const;
 
   const std::shared_ptr<const net::Certificates> certificates_;
   Authenticator authenticator_;

@@ -2,6 +2,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "src/api/binder.h"
+#include "src/api/registry.h"
 #include "src/core/base64.h"
 #include "src/core/json_text.h"
 #include "src/net/identity.h"
@@ -10,8 +12,6 @@ namespace kraken::access {
 namespace {
 
 using http::Exchange;
-using http::Method;
-using http::Need;
 using nlohmann::json;
 using std::chrono::seconds;
 
@@ -31,19 +31,18 @@ std::int64_t number_at(const json& object, const char* key) {
   return found != object.end() && found->is_number_integer() ? found->get<std::int64_t>() : 0;
 }
 
-net::Task<void> answer(Exchange& exchange, int status, json body) {
-  http::Headers headers{{"Content-Type", "application/json"}, {"Cache-Control", "no-store"}};
-  co_return co_await exchange.reply(status, std::move(headers), body.dump() + "\n");
+net::Task<void> answer(Exchange& exchange, int status, const json& body) {
+  return api::reply_json(exchange, body.dump(), status);
 }
 
-net::Task<void> tell_authority(Exchange& exchange, Joining& joining) {
+net::Task<void> tell_authority(Joining& joining, Exchange& exchange) {
   KR_CO_TRY(const std::string authority, joining.authority());
   KR_CO_TRY(const std::string issuer, co_await joining.issuer());
   co_return co_await answer(exchange, 200,
                             {{"authority", authority}, {"authorities", joining.authorities()}, {"issuer", issuer}});
 }
 
-net::Task<void> join(Exchange& exchange, Joining& joining) {
+net::Task<void> join(Joining& joining, Exchange& exchange) {
   KR_CO_TRY(const json body, co_await read_object(exchange));
   Joining::Asked asked{.request = text_at(body, "request"),
                        .label = text_at(body, "label"),
@@ -63,7 +62,7 @@ net::Task<void> join(Exchange& exchange, Joining& joining) {
       {{"certificate", joined.certificate}, {"authorities", joined.authorities}, {"proof", joined.proof}});
 }
 
-net::Task<void> list(Exchange& exchange, Joining& joining) {
+net::Task<void> list(Joining& joining, Exchange& exchange) {
   KR_CO_TRY(const auto tokens, co_await joining.tokens().list());
   const WallTime now = system_clock().wall();
   json out = json::array();
@@ -77,7 +76,7 @@ net::Task<void> list(Exchange& exchange, Joining& joining) {
 }
 
 /// Whoever makes a token makes its secret, and tells nobody but its hash.
-net::Task<void> add(Exchange& exchange, Joining& joining) {
+net::Task<void> add(Joining& joining, Exchange& exchange) {
   KR_CO_TRY(const json body, co_await read_object(exchange));
   const std::int64_t uses = number_at(body, "uses");
   const std::int64_t lasts = number_at(body, "seconds");
@@ -98,7 +97,7 @@ net::Task<void> add(Exchange& exchange, Joining& joining) {
   co_return co_await answer(exchange, 201, {{"authority", authority}});
 }
 
-net::Task<void> revoke(Exchange& exchange, Joining& joining) {
+net::Task<void> revoke(Joining& joining, Exchange& exchange) {
   KR_CO_CHECK(co_await joining.tokens().revoke(exchange.param(0)));
   co_return co_await exchange.reply(204);
 }
@@ -121,21 +120,19 @@ net::Task<void> deny_tokens(const Joining& joining) {
 }  // namespace
 
 void add_join_routes(http::Router& router, Joining& joining, bool has_guard) {
-  const auto with = [&joining](auto* handler) {
-    return [&joining, handler](Exchange& exchange) { return handler(exchange, joining); };
-  };
+  const api::Binder serve(router, std::ref(joining));
   const auto for_admins = [&joining, has_guard](auto* handler) {
     return [&joining, has_guard, handler](Exchange& exchange) {
-      return has_guard || has_operator_certificate(exchange.request()) ? handler(exchange, joining)
+      return has_guard || has_operator_certificate(exchange.request()) ? handler(joining, exchange)
                                                                        : deny_tokens(joining);
     };
   };
   // Both decide by what is in the request: who joins has nothing else to show yet.
-  router.add(Method::kGet, "/join", Need::nothing(), with(tell_authority));
-  router.add(Method::kPost, "/join", Need::nothing(), with(join));
-  router.add(Method::kGet, "/join/tokens", Need::a_node(), for_admins(list));
-  router.add(Method::kPost, "/join/tokens", Need::a_node(), for_admins(add));
-  router.add(Method::kDelete, "/join/tokens/<id>", Need::a_node(), for_admins(revoke));
+  serve(api::kCredentials.authority, tell_authority);
+  serve(api::kCredentials.join, join);
+  router.add(api::kCredentials.list_join_tokens, for_admins(list));
+  router.add(api::kCredentials.add_join_token, for_admins(add));
+  router.add(api::kCredentials.revoke_join_token, for_admins(revoke));
 }
 
 }  // namespace kraken::access

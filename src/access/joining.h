@@ -9,7 +9,7 @@
 #include <mutex>
 #include <string>
 
-#include "http/guard.h"
+#include "http/rules.h"
 #include "src/access/agent_names.h"
 #include "src/access/guesses.h"
 #include "src/access/join_tokens.h"

@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "src/access/decision.h"
+#include "src/registry/answers.h"
 
 namespace kraken::access {
 namespace {
@@ -25,6 +26,18 @@ const NamedNeed& find_need(const auto& value, auto member) {
   return *std::ranges::find(kNeeds.begin(), kNeeds.end() - 1, value, member);
 }
 
+/// Agents send a route's need. Its API and action must be inferred, since the agent may run another release.
+http::Route route_of(const json& review) {
+  const std::string path = review.value("path", "");
+  http::Route route = http::kNoRoute;
+  route.need = {.who = find_need(review.value("need", ""), &NamedNeed::second).first,
+                .verb = verb_of(review.value("verb", "")).value_or(http::Verb::kAdmin)};
+  route.action = route.need.who == Who::kRight ? http::Action::kShow : http::Action::kAdminister;
+  if (path.starts_with("/v2/_catalog")) route.action = http::Action::kListRepositories;
+  if (registry::is_registry_path(path)) route.api = http::Api::kOci;
+  return route;
+}
+
 std::string serialized(const json& value) { return value.dump(-1, ' ', false, json::error_handler_t::replace); }
 
 }  // namespace
@@ -38,28 +51,25 @@ std::string Review::encode() const {
                      {"query", head.query_string},
                      {"address", head.remote_address},
                      {"headers", std::move(headers)},
-                     {"need", find_need(need.who, &NamedNeed::first).second},
-                     {"verb", name_of(need.verb)},
-                     {"repository", repository_in(head, need)},
-                     {"secure", is_secure},
+                     {"need", find_need(head.route.need.who, &NamedNeed::first).second},
+                     {"verb", name_of(head.route.need.verb)},
+                     {"repository", head.repository},
+                     {"secure", head.way.is_secure},
                      {"certificate", certificate},
                      {"form", form}});
 }
 
 Result<Review> Review::decode(std::string_view text) try {
   const json in = json::parse(text);
-  Review out{.head = {},
-             .need = {.who = find_need(in.value("need", ""), &NamedNeed::second).first,
-                      .verb = verb_of(in.value("verb", "")).value_or(http::Verb::kAdmin)},
-             .is_secure = in.value("secure", false),
-             .certificate = in.value("certificate", ""),
-             .form = in.value("form", "")};
+  Review out{.head = {}, .certificate = in.value("certificate", ""), .form = in.value("form", "")};
   out.head.method_name = in.value("method", "");
   out.head.method = http::method_of(out.head.method_name);
   out.head.path = in.value("path", "");
+  out.head.route = route_of(in);
+  out.head.way.is_secure = in.value("secure", false);
   out.head.query_string = in.value("query", "");
   out.head.remote_address = in.value("address", "");
-  out.head.params = {in.value("repository", "")};
+  out.head.repository = in.value("repository", "");
   for (const char* name : kReviewedHeaders)
     if (in.at("headers").contains(name)) out.head.headers.set(name, in.at("headers").value(name, ""));
   return out;

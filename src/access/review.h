@@ -15,9 +15,7 @@ namespace kraken::access {
 
 /// POST /access/review: a request that the agent received.
 struct Review {
-  http::RequestHead head;  // method, path, query, address, and the headers that affect the decision
-  http::Need need;
-  bool is_secure = false;
+  http::RequestHead head;        // of which the node gets what affects its decision or its audit log
   std::string certificate = {};  // the client's chain in PEM
   std::string form = {};         // the body of POST /token
 

@@ -3,6 +3,7 @@
 #include "src/access/review.h"
 #include "src/access/token_route.h"
 #include "src/access/trust_list.h"
+#include "src/api/uber.h"
 
 namespace kraken::access {
 namespace {
@@ -15,24 +16,23 @@ http::Way way_of(const Review& review, const net::Certificates& certificates) {
   const auto chain = net::read_certificates(pem);
   if (!chain || certificates.trust().is_revoked(*chain) ||
       !net::why_not_trusted(pem, certificates.files().authorities, false, system_clock().wall()).empty())
-    return {.is_secure = review.is_secure};
+    return {.is_secure = review.head.way.is_secure};
   return {.is_secure = true, .is_certified = true, .identity = chain->front().identity};
 }
 
 net::Task<ReviewResult> evaluate(Review review, std::string agent, Gate& gate, const net::Certificates& certificates) {
   http::RequestHead& head = review.head;
   ReviewResult result;
-  if (review.need == http::Need::nothing()) {  // the only public route that an agent cannot serve is /token
+  if (head.route.need == http::Need::nothing()) {  // the only public route that an agent cannot serve is /token
     KR_CO_TRY(result.response, co_await issue_token(gate, head, std::move(review.form), std::move(agent)));
     co_return result;
   }
-  const http::Way way = way_of(review, certificates);
+  head.way = way_of(review, certificates);
   const Source source{head.remote_address, std::move(agent)};
-  KR_CO_TRY(auto verdict, co_await gate.judge(head, way, review.need, source));
-  result.response = std::move(verdict.refusal);
+  KR_CO_TRY(result.response, co_await gate.judge(head, source));
   if (head.audit) KR_CO_CHECK(co_await head.audit->finish(result.response ? result.response->status : 0, {}));
-  if (!result.response && head.path.starts_with("/v2/_catalog")) {
-    KR_CO_TRY(result.listable, co_await gate.listable(head, way, source));
+  if (!result.response && head.route.action == api::kListRepositories) {
+    KR_CO_TRY(result.listable, co_await gate.listable(head, source));
   }
   co_return result;
 }
@@ -83,12 +83,11 @@ class TrustRoutes {
 }  // namespace
 
 void add_review_routes(http::Router& router, Gate& gate, const net::Certificates& certificates) {
-  router.add(http::Method::kPost, "/access/review", http::Need::an_agent(),
+  router.add(api::kTracker.review,
              [&gate, &certificates](http::Exchange& exchange) { return answer_review(exchange, gate, certificates); });
   const auto trust = std::make_shared<TrustRoutes>(certificates.trust());
-  router.add(http::Method::kPost, "/access/trust", http::Need::an_agent(), std::bind_front(&TrustRoutes::poll, trust));
-  router.add(http::Method::kPost, "/access/trust/changes", http::Need::an_agent(),
-             std::bind_front(&TrustRoutes::changes, trust));
+  router.add(api::kTracker.trust, std::bind_front(&TrustRoutes::poll, trust));
+  router.add(api::kTracker.trust_changes, std::bind_front(&TrustRoutes::changes, trust));
 }
 
 }  // namespace kraken::access

@@ -9,7 +9,7 @@ namespace kraken::access {
 
 struct SecretReview {
   Repository repository{};
-  std::string object{};  // see object_read_by
+  std::string object{};  // see upstream_object
   std::string secret{};  // the Authorization header
   bool names_upstream = false;
   bool names_other_registry = false;  // to which the secret then belongs
@@ -28,12 +28,8 @@ struct SecretVerdict {
 };
 
 /// What a request for a repository reads, as "manifests/REFERENCE" or "blobs/DIGEST". Empty for anything else.
-inline std::string object_read_by(const http::RequestHead& head) {
-  const std::string& name = head.params.front();
-  if (head.params.size() == 1) return name.contains(':') ? "manifests/" + name.substr(name.find(':') + 1) : "";
-  const std::string_view route = std::string_view(head.path).substr(0, head.path.rfind('/', head.path.size() - 2));
-  const bool is_blob = route.ends_with("/blobs") || route.contains("/namespace/");
-  return (is_blob ? "blobs/" : "manifests/") + head.params[1];
+inline std::string upstream_object(const http::Operation& operation) {
+  return operation.object.empty() ? "" : (operation.route.names_blob() ? "blobs/" : "manifests/") + operation.object;
 }
 
 }  // namespace kraken::access

@@ -5,6 +5,8 @@
 #include <nlohmann/json.hpp>
 
 #include "http/url.h"
+#include "src/api/binder.h"
+#include "src/api/registry.h"
 #include "src/registry/answers.h"
 
 namespace kraken::access {
@@ -44,20 +46,20 @@ Result<Asked> asked_in(std::string_view form, bool is_form) {
   return asked;
 }
 
-net::Task<> answer_token(Exchange& exchange, Gate& gate) {
+net::Task<> answer_token(Gate& gate, Exchange& exchange) {
   KR_CO_TRY(std::string form, co_await exchange.read_all(kTokenFormBytesMax));
   auto answer = co_await issue_token(gate, exchange.request(), std::move(form));
   co_return co_await registry::send(exchange, answer ? *std::move(answer) : registry::answer_of(answer.error(), {}));
 }
 
-net::Task<> describe_sso(Exchange& exchange, const Gate& gate) {
+net::Task<> describe_sso(const Gate& gate, Exchange& exchange) {
   for (const config::Issuer& issuer : gate.issuers()) {
     if (issuer.client_id.empty()) continue;
     const nlohmann::json body{
         {"issuer", issuer.issuer},
         {"client_id", issuer.client_id},
         {"scopes", issuer.scopes.empty() ? "openid profile email offline_access" : issuer.scopes}};
-    return exchange.reply(200, {{"Content-Type", "application/json"}}, body.dump() + "\n");
+    return api::reply_json(exchange, body.dump());
   }
   return exchange.reply(404);
 }
@@ -87,12 +89,10 @@ net::Task<http::Answer> issue_token(Gate& gate, const http::RequestHead& head, s
   co_return http::Answer{200, std::move(headers), body.dump() + "\n"};
 }
 
-void add_token_route(http::Router& router, std::shared_ptr<Gate> gate) {
-  router.add(http::Method::kGet, "/sso", http::Need::nothing(),
-             [gate](Exchange& exchange) { return describe_sso(exchange, *gate); });
-  for (const auto method : {http::Method::kGet, http::Method::kPost})
-    router.add(method, "/token", http::Need::nothing(),
-               [gate](Exchange& exchange) { return answer_token(exchange, *gate); });
+void add_token_route(http::Router& router, Gate& gate) {
+  const api::Binder serve(router, std::ref(gate));
+  serve(api::kCredentials.sso, describe_sso);
+  serve(api::kCredentials.token, answer_token);
 }
 
 }  // namespace kraken::access

@@ -8,7 +8,7 @@
 
 namespace kraken::access {
 
-void add_token_route(http::Router& router, std::shared_ptr<Gate> gate);
+void add_token_route(http::Router& router, Gate& gate);
 
 inline constexpr std::size_t kTokenFormBytesMax = 16 * 1024;
 

@@ -24,11 +24,11 @@ http::ClientRequest request_for(const std::string& label, const ring::Address& a
 }
 
 net::Task<std::string> fetch_from_node(http::Client& client, ring::Addresses addresses, std::string label,
-                                       http::Method method, std::string target, Duration timeout) {
+                                       api::Request call, Duration timeout) {
   const auto address = addresses(label);
   if (!address) co_return fail(Code::kUnavailable, "the address of node {} is unknown", label);
-  http::ClientRequest request = request_for(label, *address, std::move(target), timeout);
-  request.method = method;
+  http::ClientRequest request = request_for(label, *address, std::move(call.target), timeout);
+  request.method = call.method;
   KR_CO_TRY(http::ClientResponse response, co_await client.send(std::move(request)));
   KR_CO_TRY(std::string body, co_await response.read_all(kAnswerBytesMax));
   // The relaying node's own failure to connect.
@@ -37,15 +37,15 @@ net::Task<std::string> fetch_from_node(http::Client& client, ring::Addresses add
   co_return body;
 }
 
-net::Task<std::string> fetch_from_agent(http::Client& client, AgentSeen agent, std::string target,
-                                        std::size_t bytes_max, std::optional<std::string> posted) {
+net::Task<std::string> fetch_from_agent(http::Client& client, AgentSeen agent, api::Request call,
+                                        std::size_t bytes_max) {
   if (agent.port == 0) co_return fail(Code::kUnsupported, "the agent is too old to report its transfers; upgrade it");
   http::ClientRequest request;
   request.host = agent.address;
   request.port = agent.port;
-  request.target = std::move(target);
-  request.method = posted ? http::Method::kPost : http::Method::kGet;
-  request.body = posted.value_or("");
+  request.target = std::move(call.target);
+  request.method = call.method;
+  request.body = std::move(call.body);
   request.servers = net::Servers::kNamedOrAgents;
   KR_CO_TRY(auto response, co_await client.send(std::move(request)));
   KR_CO_TRY(std::string body, co_await response.read_all(bytes_max));

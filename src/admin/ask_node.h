@@ -1,11 +1,10 @@
 #pragma once
 // How a node asks another one's admin port. Threads: any loop. What is passed outlives the call.
 
-#include <nlohmann/json_fwd.hpp>
 #include <string>
 
 #include "http/headers.h"
-#include "src/base/message.h"
+#include "src/api/route.h"
 #include "src/blobs/forward.h"
 #include "src/net/task.h"
 
@@ -20,13 +19,12 @@ inline constexpr Duration kNodeTimeout = std::chrono::seconds(5);
 
 /// The body of its response. Any status but 200 is an error.
 net::Task<std::string> fetch_from_node(http::Client& client, ring::Addresses addresses, std::string label,
-                                       http::Method method, std::string target, Duration timeout);
+                                       api::Request call, Duration timeout = kNodeTimeout);
 
-template <class T = nlohmann::ordered_json>
-net::Task<T> ask_node(http::Client& client, ring::Addresses addresses, std::string label, http::Method method,
-                      std::string target, Duration timeout = kNodeTimeout) {
-  KR_CO_TRY(const auto body,
-            co_await fetch_from_node(client, std::move(addresses), label, method, std::move(target), timeout));
+template <class T>
+net::Task<T> ask_node(http::Client& client, ring::Addresses addresses, std::string label, api::Call<T> call,
+                      Duration timeout = kNodeTimeout) {
+  KR_CO_TRY(const auto body, co_await fetch_from_node(client, std::move(addresses), label, std::move(call), timeout));
   auto message = parse_message<T>(body);
   if (!message)
     co_return fail(Code::kProtocol, "node {} returned an invalid response: {}", label, message.error().detail);

@@ -1,7 +1,6 @@
 #pragma once
 // For routes at which any node responds for the whole cluster. Threads: any loop.
 
-#include "http/exchange.h"
 #include "src/admin/ask_node.h"
 #include "src/admin/status.h"
 #include "src/net/parallel.h"
@@ -9,12 +8,10 @@
 namespace kraken::admin {
 
 struct Question {
-  http::Method method = http::Method::kGet;
-  std::string target{};
-  std::map<std::string, std::string> suffixes{};  // of the target, by label
   Duration timeout = kNodeTimeout;
   bool with_leaving = false;                             // also the nodes that were removed from the ring
   std::function<bool(const std::string& label)> only{};  // unset: all
+  std::map<std::string, std::string> targets{};          // in place of the call's, by label
 };
 
 template <class T>
@@ -36,7 +33,8 @@ net::Task<T> ready(T value) {
 
 /// Asks all nodes at once. `own` gives this node's response.
 template <class T>
-net::Task<NodeAnswers<T>> ask_nodes(const StatusDeps& cluster, Question question, net::Task<T> own) {
+net::Task<NodeAnswers<T>> ask_nodes(const StatusDeps& cluster, api::Call<T> call, net::Task<T> own,
+                                    Question question = {}) {
   constexpr std::size_t kNodesAtOnce = 128;
   Strings labels{cluster.self};
   std::vector<net::Task<T>> requests;
@@ -45,8 +43,9 @@ net::Task<NodeAnswers<T>> ask_nodes(const StatusDeps& cluster, Question question
     if (node.label == cluster.self || (node.leaves && !question.with_leaving)) continue;
     if (question.only && !question.only(node.label)) continue;
     labels.push_back(node.label);
-    requests.push_back(ask_node<T>(*cluster.client, cluster.addresses, node.label, question.method,
-                                   question.target + question.suffixes[node.label], question.timeout));
+    api::Call<T> theirs = call;
+    if (question.targets.contains(node.label)) theirs.target = question.targets[node.label];
+    requests.push_back(ask_node(*cluster.client, cluster.addresses, node.label, std::move(theirs), question.timeout));
   }
   auto results = co_await net::parallel(std::move(requests), kNodesAtOnce);
   NodeAnswers<T> answers;
@@ -61,16 +60,7 @@ net::Task<NodeAnswers<T>> ask_nodes(const StatusDeps& cluster, Question question
   co_return answers;
 }
 
-net::Task<std::string> fetch_from_agent(http::Client& client, AgentSeen agent, std::string target,
-                                        std::size_t bytes_max, std::optional<std::string> posted = {});
-
-inline bool is_for_this_node(const http::Exchange& exchange) { return exchange.request().query("scope") == "node"; }
-
-template <class T>
-net::Task<void> respond(http::Exchange& exchange, net::Task<T> making, int indent = -1) {
-  KR_CO_TRY(const T message, co_await std::move(making));
-  http::Headers headers{{"Content-Type", "application/json"}, {"Cache-Control", "no-store"}};
-  co_return co_await exchange.reply(200, std::move(headers), message_text(message, indent) + "\n");
-}
+net::Task<std::string> fetch_from_agent(http::Client& client, AgentSeen agent, api::Request call,
+                                        std::size_t bytes_max);
 
 }  // namespace kraken::admin

@@ -3,8 +3,9 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-#include "src/admin/ask_nodes.h"
 #include "src/admin/upkeep_messages.h"
+#include "src/api/admin.h"
+#include "src/api/binder.h"
 #include "src/metadata/aliases.h"
 #include "src/metadata/client_ask.h"
 #include "src/net/parallel.h"
@@ -75,7 +76,8 @@ net::Task<BlobReference> needed_by(metadata::Client* metadata, metadata::state::
   co_return out;
 }
 
-net::Task<BlobExplanation> explain(const CollectionDeps& deps, DigestName name) {
+net::Task<BlobExplanation> explain(const CollectionDeps& deps, api::ByDigest request) {
+  KR_CO_TRY(DigestName name, DigestName::parse(request.digest));
   if (!deps.metadata->collects()) co_return fail(Code::kUnsupported, "{}\n", why_off(deps));
   KR_CO_TRY(const Digest digest, co_await metadata::content_of(*deps.metadata, std::move(name)));
   KR_CO_TRY(const auto needs, co_await deps.metadata->get_needs(digest));
@@ -107,11 +109,6 @@ net::Task<BlobExplanation> explain(const CollectionDeps& deps, DigestName name) 
     out.goes_in_s = seconds(looked_at + (is_condemned ? Duration::zero() : deps.metadata->options().grace));
   }
   co_return out;
-}
-
-net::Task<void> show_blob(http::Exchange& exchange, const CollectionDeps& deps) {
-  KR_CO_TRY(DigestName name, DigestName::parse(exchange.param(0)));
-  co_return co_await respond(exchange, explain(deps, std::move(name)));
 }
 
 net::Task<void> report_page(jobs::Run& run, std::vector<tasks::DueGarbage> due) {
@@ -153,9 +150,9 @@ net::Task<void> free_space(CollectionDeps deps, RepositoryPattern pattern, jobs:
   });
 }
 
-net::Task<void> start_freeing(http::Exchange& exchange, const CollectionDeps& deps) {
+net::Task<void> start_freeing(const CollectionDeps& deps, http::Exchange& exchange, api::Upkeep::Repositories request) {
   KR_CO_CHECK(deps.metadata->require_version(metadata::state::ShortenHold::kWire.since, "freeing space at once"));
-  const std::string text = exchange.request().query("repositories").value_or("");
+  const std::string& text = request.repositories;
   KR_CO_TRY(const auto pattern, RepositoryPattern::parse(text));
   if (const std::string off = why_off(deps); !off.empty()) co_return fail(Code::kUnsupported, "{}", off);
   const jobs::Record record{
@@ -163,10 +160,10 @@ net::Task<void> start_freeing(http::Exchange& exchange, const CollectionDeps& de
   co_return co_await jobs::serve(exchange, *deps.runner, record, std::bind_front(free_space, deps, pattern));
 }
 
-net::Task<void> run_all(http::Exchange& exchange, const CollectionDeps& deps) {
-  KR_CO_TRY(const bool dry_run, jobs::dry_run_of(exchange.request()));
+net::Task<void> run_all(const CollectionDeps& deps, http::Exchange& exchange, api::DryRun request) {
   if (const std::string off = why_off(deps); !off.empty()) co_return fail(Code::kUnsupported, "{}", off);
-  const jobs::Record record{.kind = "gc", .dry_run = dry_run, .counts = {{"blobs", 0}, {"bytes", 0}, {"condemned", 0}}};
+  const jobs::Record record{
+      .kind = "gc", .dry_run = request.dry_run, .counts = {{"blobs", 0}, {"bytes", 0}, {"condemned", 0}}};
   co_return co_await jobs::serve(exchange, *deps.runner, record, [deps](jobs::Run& run) {
     return run.each_shard(deps.metadata->shards(), std::bind_front(run_shard, deps));
   });
@@ -175,15 +172,11 @@ net::Task<void> run_all(http::Exchange& exchange, const CollectionDeps& deps) {
 }  // namespace
 
 void add_collection_routes(http::Router& router, CollectionDeps deps) {
-  const auto shared = std::make_shared<const CollectionDeps>(deps);
-  router.add(http::Method::kGet, "/gc", http::Need::a_node(),
-             [shared](http::Exchange& exchange) { return respond(exchange, status(*shared)); });
-  router.add(http::Method::kPost, "/gc", http::Need::a_node(),
-             [shared](http::Exchange& exchange) { return run_all(exchange, *shared); });
-  router.add(http::Method::kPost, "/gc/free", http::Need::a_node(),
-             [shared](http::Exchange& exchange) { return start_freeing(exchange, *shared); });
-  router.add(http::Method::kGet, "/gc/blobs/<digest>", http::Need::a_node(),
-             [shared](http::Exchange& exchange) { return show_blob(exchange, *shared); });
+  const api::Binder serve(router, deps);
+  serve(api::kUpkeep.gc_status, status);
+  serve(api::kUpkeep.gc, run_all);
+  serve(api::kUpkeep.gc_free, start_freeing);
+  serve(api::kUpkeep.gc_explain, explain);
 }
 
 }  // namespace kraken::admin

@@ -1,18 +1,5 @@
 #pragma once
-// What no manifest needs any more: how much of it waits, and what keeps a blob. Any node answers for the cluster;
-// `kraken gc` asks.
-//
-//   GET /gc                 {"off", "hold_s", "grace_s", "waiting": {"blobs", "bytes", "next_s"}, "condemned": {the
-//   same},
-//                            "shards", "shards_looked_through"}
-//                           `off`: why nothing goes, or ""; `next_s`: until the first of them is looked at; the last
-//                           two: how far the search for garbage from before version 2 has come
-//   GET /gc/blobs/<digest>  what keeps it, and when it goes: see explain() in collection.cc
-//   POST /gc?dry_run=true|false
-//                           collects what is due now: a JSON line for each blob that goes, or would, {"digest",
-//                           "bytes"}; at the end {"blobs", "bytes", "condemned": how many begin their grace}, or
-//                           {"error"}
-//
+// The routes of `kraken gc`: how much garbage waits, what keeps a blob, and collecting now.
 // Threads: handlers run on any loop. What Deps points to outlives the server.
 
 #include "http/router.h"

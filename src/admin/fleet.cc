@@ -1,7 +1,8 @@
 #include "src/admin/fleet.h"
 
-#include "http/router.h"
 #include "src/admin/ask_nodes.h"
+#include "src/api/admin.h"
+#include "src/api/binder.h"
 #include "src/base/json_fields.h"
 #include "src/net/deadline.h"
 
@@ -41,7 +42,7 @@ Result<std::string> Fleet::check_revocation(const std::string& name) const {
 }
 
 net::Task<Fleet> list_fleet(const StatusDeps& cluster) {
-  KR_CO_TRY(const auto answers, co_await ask_nodes(cluster, {.target = "/internal/v1/fleet"}, own_fleet(cluster)));
+  KR_CO_TRY(const auto answers, co_await ask_nodes(cluster, api::kStatus.node_agents(), own_fleet(cluster)));
   Fleet all{.unanswered = answers.unanswered()};
   for (const Fleet& node : answers.values) all.agents.insert(all.agents.end(), node.agents.begin(), node.agents.end());
   // An agent that has changed nodes is known to both for a while.
@@ -51,20 +52,22 @@ net::Task<Fleet> list_fleet(const StatusDeps& cluster) {
 }
 
 net::Task<std::vector<Result<std::string>>> ask_agents(http::Client& client, std::vector<FleetAgent> agents,
-                                                       std::string target, std::string body, Duration timeout) {
+                                                       const http::Route& route, std::string body, Duration timeout) {
+  api::Request call(route);
+  call.body = std::move(body);
   constexpr std::size_t kAgentsAtOnce = 128, kResponseBytesMax = 4096;
   const MonotonicTime deadline = system_clock().monotonic() + timeout;
   std::vector<net::Task<std::string>> requests;
   for (const FleetAgent& agent : agents) {
     const AgentSeen seen{.name = {}, .address = agent.address, .problem = {}, .port = agent.port};
-    requests.push_back(ask_before(deadline, fetch_from_agent(client, seen, target, kResponseBytesMax, body)));
+    requests.push_back(ask_before(deadline, fetch_from_agent(client, seen, call, kResponseBytesMax)));
   }
   co_return co_await net::parallel(std::move(requests), kAgentsAtOnce);
 }
 
 void add_fleet_route(http::Router& router, const StatusDeps& cluster) {
-  router.add(http::Method::kGet, "/internal/v1/fleet", http::Need::a_node(),
-             [&cluster](http::Exchange& exchange) { return respond(exchange, own_fleet(cluster)); });
+  const api::Binder serve(router, std::cref(cluster));
+  serve(api::kStatus.node_agents, own_fleet);
 }
 
 }  // namespace kraken::admin

@@ -25,9 +25,9 @@ struct Fleet {
 };
 
 net::Task<Fleet> list_fleet(const StatusDeps& cluster);
-/// The response of each agent to a POST. Those that are not reached within `timeout` fail.
+/// The response of each agent. Those that are not reached within `timeout` fail.
 net::Task<std::vector<Result<std::string>>> ask_agents(http::Client& client, std::vector<FleetAgent> agents,
-                                                       std::string target, std::string body, Duration timeout);
+                                                       const http::Route& route, std::string body, Duration timeout);
 void add_fleet_route(http::Router& router, const StatusDeps& cluster);
 
 }  // namespace kraken::admin

@@ -6,6 +6,7 @@
 #include "http/router.h"
 #include "src/admin/inspect_check.h"
 #include "src/admin/inspect_files.h"
+#include "src/api/admin.h"
 #include "src/base/hex.h"
 #include "src/net/file_pool.h"
 
@@ -81,7 +82,8 @@ Result<std::string> checkpoint_beside_metadata(const InspectedNode& node, const 
   return write_checkpoint(node.store, directory);
 }
 
-net::Task<void> serve_inspect(http::Exchange& exchange, InspectedNode node, net::FilePool& pool, const char* path) {
+net::Task<void> serve_inspect(http::Exchange& exchange, InspectedNode node, net::FilePool& pool,
+                              std::string_view path) {
   const InspectParameters parameter = [&](const std::string& name) {
     return std::string(exchange.request().query(name).value_or(""));
   };
@@ -159,14 +161,11 @@ Result<std::string> write_checkpoint(kv::Store& store, const std::filesystem::pa
 }
 
 void add_inspect_routes(http::Router& router, const InspectedNode& node, net::FilePool& pool) {
-  const auto add = [&](http::Method method, const char* path) {
-    router.add(method, path, http::Need::a_node(),
-               [node, &pool, path](http::Exchange& exchange) { return serve_inspect(exchange, node, pool, path); });
-  };
-  for (const char* path :
-       {"/inspect", "/inspect/log", "/inspect/vote", "/inspect/tables", "/inspect/check", "/inspect/files"})
-    add(http::Method::kGet, path);
-  add(http::Method::kPost, "/inspect/checkpoint");
+  const auto& [rows, log, vote, tables, check, files, checkpoint] = api::kInspect;
+  for (const http::Route& route : {rows, log, vote, tables, check, files, checkpoint})
+    router.add(route, [node, &pool, path = route.path](http::Exchange& exchange) {
+      return serve_inspect(exchange, node, pool, path);
+    });
 }
 
 }  // namespace kraken::admin

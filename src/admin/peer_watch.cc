@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <cmath>
 
-#include "http/url.h"
 #include "src/admin/ask_node.h"
+#include "src/api/admin.h"
 #include "src/base/build_info.h"
 #include "src/base/human.h"
 #include "src/net/deadline.h"
@@ -43,8 +43,7 @@ net::Task<void> probe_port(std::string host, std::uint16_t port, PeerProbe& prob
 }
 
 net::Task<void> fetch_summary(const StatusDeps& deps, std::string label, std::string agents, PeerProbe& probe) {
-  auto request = ask_node<PeerSummary>(*deps.client, deps.addresses, std::move(label), http::Method::kGet,
-                                       "/status/peer?agents=" + http::query_escape(agents));
+  auto request = ask_node(*deps.client, deps.addresses, std::move(label), api::kStatus.peer({agents}));
   KR_CO_TRY(probe.summary, co_await net::with_deadline(kProbeTimeout, std::move(request)));
   probe.clock_offset = probe.summary->time - unix_seconds();
   co_return Result<>();

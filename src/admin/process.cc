@@ -1,6 +1,7 @@
 #include "src/admin/process.h"
 
 #include "http/router.h"
+#include "src/api/registry.h"
 #include "src/base/vitals.h"
 
 namespace kraken::admin {
@@ -34,15 +35,9 @@ void add_process_routes(http::Router& router, Health health) {
   const auto ready = [check = health.ready ? health.ready : health.live, note = health.note](http::Exchange& exchange) {
     return answer(exchange, check ? check() : Result<>{}, note ? note() : std::string());
   };
-  for (const char* path : {"/livez", "/health"}) {
-    router.add(http::Method::kGet, path, http::Need::nothing(), live);
-    router.add(http::Method::kHead, path, http::Need::nothing(), live);
-  }
-  for (const char* path : {"/readyz", "/readiness"}) {
-    router.add(http::Method::kGet, path, http::Need::nothing(), ready);
-    router.add(http::Method::kHead, path, http::Need::nothing(), ready);
-  }
-  router.add(http::Method::kGet, "/metrics", http::Need::a_monitor(), [measure = health.measure](http::Exchange& exchange) { return metrics_page(exchange, measure); });
+  for (const auto& route : {api::kProbes.node_livez, api::kProbes.node_health}) router.add(route, live);
+  for (const auto& route : {api::kProbes.node_readyz, api::kProbes.node_readiness}) router.add(route, ready);
+  router.add(api::kProbes.metrics, [measure = health.measure](http::Exchange& exchange) { return metrics_page(exchange, measure); });
 }
 
 }  // namespace kraken::admin

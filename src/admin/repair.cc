@@ -5,13 +5,12 @@
 #include <map>
 #include <set>
 
-#include "config/values.h"
 #include "http/request_info.h"
-#include "http/router.h"
-#include "http/url.h"
 #include "src/admin/ask_nodes.h"
 #include "src/admin/node_status.h"
 #include "src/admin/repair_jobs.h"
+#include "src/api/admin.h"
+#include "src/api/binder.h"
 #include "src/blobs/upkeep/hash_scrubber.h"
 #include "src/blobs/upkeep/scrubber.h"
 #include "src/jobs/routes.h"
@@ -63,14 +62,14 @@ RepairWork work_of(const tasks::RepairStatus& status) {
           {status.waits_for.begin(), status.waits_for.end()}};
 }
 
-net::Task<NodeRepairStart> node_begin(Shared deps, bool checks_files) {
-  if (checks_files) deps->scrubber->now();
+net::Task<NodeRepairStart> node_begin(Shared deps, api::Repair::NodeStart start) {
+  if (start.files) deps->scrubber->now();
   const std::uint64_t request = deps->repair->request();
   co_return NodeRepairStart{deps->cluster->self, deps->repair->status().epoch, request};
 }
 
-net::Task<NodeRepairProgress> node_progress(Shared deps, Place from, std::string origin) {
-  KR_CO_TRY(const tasks::RepairProgress at, co_await deps->repair->progress(from.request, from.event, std::move(origin), kEventsMax));
+net::Task<NodeRepairProgress> node_progress(Shared deps, api::Repair::Progress from) {
+  KR_CO_TRY(const tasks::RepairProgress at, co_await deps->repair->progress(from.request, from.after, from.origin, kEventsMax));
   NodeRepairProgress out{work_of(at.status), deps->cluster->self, at.next};
   for (const tasks::RepairEvent& event : at.events) out.events.push_back({event.origin, event.digest.hex(), event.deleted ? "deleted" : "repaired", event.error});
   for (const metadata::ShardId shard : at.led) out.led.insert(shard.value());
@@ -82,8 +81,8 @@ net::Task<NodeRepairProgress> node_progress(Shared deps, Place from, std::string
   co_return out;
 }
 
-net::Task<RepairPlan> node_plan(Shared deps, std::string origin) {
-  KR_CO_TRY(const auto steps, co_await deps->repair->preview(std::move(origin), kStepsMax));
+net::Task<RepairPlan> node_plan(Shared deps, api::Repair::Start of) {
+  KR_CO_TRY(const auto steps, co_await deps->repair->preview(of.origin, kStepsMax));
   RepairPlan plan{.more = steps.size() >= kStepsMax};
   for (const tasks::RepairStep& step : steps) {
     const char* what = step.kind == tasks::RepairStep::Kind::kCopy ? "copy" : step.kind == tasks::RepairStep::Kind::kLetGo ? "delete" : "forget";
@@ -93,8 +92,7 @@ net::Task<RepairPlan> node_plan(Shared deps, std::string origin) {
 }
 
 net::Task<RepairStart> cluster_begin(Shared deps, bool checks_files) {
-  const Question question{.method = http::Method::kPost, .target = fmt::format("/repair?scope=node&files={}", checks_files)};
-  KR_CO_TRY(const auto answers, co_await ask_nodes(*deps->cluster, question, node_begin(deps, checks_files)));
+  KR_CO_TRY(const auto answers, co_await ask_nodes(*deps->cluster, api::kRepair.start_node({checks_files}), node_begin(deps, {checks_files})));
   RepairStart out;
   Cursor cursor;
   for (const NodeRepairStart& node : answers.values) {
@@ -134,9 +132,10 @@ std::string unfinished(const NodeAnswers<NodeRepairProgress>& answers, const Rep
 }
 
 net::Task<RepairProgress> cluster_progress(Shared deps, Cursor cursor, std::string origin) {
-  Question question{.target = "/repair?scope=node&origin=" + http::query_escape(origin)};
-  for (const auto& [label, from] : cursor) question.suffixes[label] = fmt::format("&request={}&after={}", from.request, from.event);
-  KR_CO_TRY(auto answers, co_await ask_nodes(*deps->cluster, question, node_progress(deps, cursor[deps->cluster->self], origin)));
+  const auto place_of = [&](const std::string& label) { return api::Repair::Progress{origin, {}, cursor[label].request, cursor[label].event}; };
+  Question question;
+  for (const auto& [label, from] : cursor) question.targets[label] = api::kRepair.node_progress(place_of(label)).target;
+  KR_CO_TRY(auto answers, co_await ask_nodes(*deps->cluster, api::kRepair.node_progress({origin}), node_progress(deps, place_of(deps->cluster->self)), question));
   // A node that was removed from the ring may be asked, but no longer learns of new rings.
   for (const StatusMember& member : deps->cluster->members())
     if (member.leaves) std::erase_if(answers.values, [&](const NodeRepairProgress& node) { return node.label == member.label; });
@@ -158,9 +157,8 @@ net::Task<RepairProgress> cluster_progress(Shared deps, Cursor cursor, std::stri
   co_return all;
 }
 
-net::Task<RepairPlan> cluster_plan(Shared deps, std::string origin) {
-  const Question question{.target = "/repair?scope=node&plan=1&origin=" + http::query_escape(origin)};
-  KR_CO_TRY(auto answers, co_await ask_nodes(*deps->cluster, question, node_plan(deps, origin)));
+net::Task<RepairPlan> cluster_plan(Shared deps, api::Repair::Start of) {
+  KR_CO_TRY(auto answers, co_await ask_nodes(*deps->cluster, api::kRepair.node_plan(of), node_plan(deps, of)));
   RepairPlan all{.more = !answers.errors.empty()};
   for (RepairPlan& node : answers.values) {
     std::ranges::move(node.steps, std::back_inserter(all.steps));
@@ -194,28 +192,17 @@ net::Task<RepairProgress> job_progress(Shared deps, std::string cursor, std::str
   co_return progress;
 }
 
-net::Task<void> begin(http::Exchange& exchange, Shared deps) {
-  const http::RequestHead& head = exchange.request();
-  if (is_for_this_node(exchange)) return respond(exchange, node_begin(deps, head.query("files") != "false"));
-  const std::chrono::seconds patience(static_cast<std::uint32_t>(number(head.query("patience").value_or(""))));
-  const jobs::Record record{.kind = "repair", .subject = head.query("origin").value_or("").substr(0, 256), .by = http::actor_of(head)};
-  return respond(exchange, net::on(deps->runner->executor(), begin_job(deps, record, std::max(patience, kRepairPatience))));
+net::Task<RepairStart> begin(Shared deps, const http::RequestHead& head, api::Repair::Start start) {
+  const std::chrono::seconds patience(static_cast<std::uint32_t>(start.patience));
+  const jobs::Record record{.kind = "repair", .subject = start.origin.substr(0, 256), .by = http::actor_of(head)};
+  return net::on(deps->runner->executor(), begin_job(deps, record, std::max(patience, kRepairPatience)));
 }
 
-net::Task<void> begin_scrub(http::Exchange& exchange, Shared deps) {
-  KR_CO_TRY(const bool dry_run, config::parse_boolean(exchange.request().query("dry_run").value_or("false")));
-  co_return co_await jobs::serve(exchange, *deps->runner, {.kind = "scrub", .dry_run = dry_run}, std::bind_front(scrub_job, deps));
+net::Task<void> begin_scrub(Shared deps, http::Exchange& exchange, api::Repair::Scrub request) {
+  return jobs::serve(exchange, *deps->runner, {.kind = "scrub", .dry_run = request.dry_run}, std::bind_front(scrub_job, deps));
 }
 
-net::Task<void> show(http::Exchange& exchange, Shared deps) {
-  const http::RequestHead& head = exchange.request();
-  const bool one = is_for_this_node(exchange);
-  const std::string origin = head.query("origin").value_or("");
-  if (head.query("plan")) return respond(exchange, one ? node_plan(deps, origin) : cluster_plan(deps, origin));
-  const Place from{number(head.query("request").value_or("")), number(head.query("after").value_or(""))};
-  if (one) return respond(exchange, node_progress(deps, from, origin));
-  return respond(exchange, net::on(deps->runner->executor(), job_progress(deps, head.query("cursor").value_or(""), origin)));
-}
+net::Task<RepairProgress> show(Shared deps, api::Repair::Progress of) { return net::on(deps->runner->executor(), job_progress(deps, of.cursor, of.origin)); }
 
 }  // namespace
 
@@ -226,10 +213,14 @@ net::Task<RepairProgress> repair_progress(Shared deps, std::string_view cursor, 
 }
 
 void add_repair_routes(http::Router& router, RepairDeps deps) {
-  auto shared = std::make_shared<const RepairDeps>(std::move(deps));
-  router.add(http::Method::kPost, "/backup/scrub", http::Need::a_node(), [shared](http::Exchange& exchange) { return begin_scrub(exchange, shared); });
-  router.add(http::Method::kPost, "/repair", http::Need::a_node(), [shared](http::Exchange& exchange) { return begin(exchange, shared); });
-  router.add(http::Method::kGet, "/repair", http::Need::a_node(), [shared](http::Exchange& exchange) { return show(exchange, shared); });
+  const api::Binder serve(router, std::make_shared<const RepairDeps>(std::move(deps)));
+  serve(api::kRepair.scrub, begin_scrub);
+  serve(api::kRepair.start, begin);
+  serve(api::kRepair.start_node, node_begin);
+  serve(api::kRepair.progress, show);
+  serve(api::kRepair.node_progress, node_progress);
+  serve(api::kRepair.plan, cluster_plan);
+  serve(api::kRepair.node_plan, node_plan);
 }
 
 RepairStatus repair_status(const tasks::Repair& repair, const blobs::Scrubber& scrubber, const blobs::HashScrubber& hash_scrubber) {

@@ -1,13 +1,7 @@
 #pragma once
 // /repair: blobs to where the ring wants them, now, and how far that is; for `kraken -origin origin0 -repair`. Any node answers for
 // the cluster: it asks every node, since each shard's leader repairs its own records.
-//
-//   POST /repair                                starts the job (repair_jobs.h); takes origin, and patience in seconds
-//   GET  /repair?cursor=..[&origin=origin0]     what happened since, and whether it is done; origin: of records that it owns or holds
-//   GET  /repair?plan=1[&origin=origin0]        what there is to do
-//   ..&scope=node                               this node alone
-//
-// messages.h has the responses. Threads: handlers run on any loop. What Deps points to outlives the server.
+// Threads: handlers run on any loop. What Deps points to outlives the server.
 
 #include <cstdint>
 #include <functional>

@@ -1,6 +1,7 @@
 #include "src/admin/repair_jobs.h"
 
 #include "src/admin/ask_nodes.h"
+#include "src/api/admin.h"
 #include "src/backup/messages.h"
 #include "src/base/json_fields.h"
 
@@ -19,8 +20,7 @@ struct NodeScrub {
   int idle_polls = 0;  // the first may come before the node has begun
 
   net::Task<HashingStatus> read(const StatusDeps& cluster) {
-    KR_CO_TRY(const auto node, co_await ask_node<NodeStatus>(*cluster.client, cluster.addresses, label,
-                                                             http::Method::kGet, "/status?scope=node"));
+    KR_CO_TRY(const auto node, co_await ask_node(*cluster.client, cluster.addresses, label, api::kStatus.node()));
     if (!node.repair.hashing) co_return fail(Code::kUnsupported, "its release cannot scrub");
     if (std::exchange(uptime_s, node.uptime_s) > node.uptime_s) last = {};  // it resumes, but counts from zero
     heard = system_clock().monotonic();
@@ -29,8 +29,7 @@ struct NodeScrub {
 
   net::Task<> start(const StatusDeps& cluster) {
     KR_CO_TRY(last, co_await read(cluster));
-    KR_CO_CHECK(co_await fetch_from_node(*cluster.client, cluster.addresses, label, http::Method::kPost, "/scrub",
-                                         kNodeTimeout));
+    KR_CO_CHECK(co_await fetch_from_node(*cluster.client, cluster.addresses, label, api::kRepair.scrub_node()));
     co_return Result<>();
   }
 

@@ -1,12 +1,5 @@
 #pragma once
-// A repository as a whole, on any node; `kraken repo` asks.
-//
-//   GET /repository?name=<name>     {"tags", "untagged"}: how many of either; 404: there is none
-//   DELETE /repository?name=<name>  {"manifests", "tags", "left", "more"}, as tasks::Removal has them
-//   GET /deleted?name=<name>        {"tags": [{"tag", "manifest", "deleted_s": how long ago, at least}]}: what can be
-//   had back POST /deleted?name=<name>:<tag> or <name>@<digest>
-//                                   it comes back: {"manifest", "tags"}; 404: it cannot; 409: the tag was pushed since
-//
+// The routes of `kraken repo`: a repository as a whole, and what was deleted from it.
 // Threads: handlers run on any loop. The client outlives the server.
 
 #include "src/jobs/routes.h"

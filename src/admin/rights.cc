@@ -1,22 +1,25 @@
 #include "src/admin/rights.h"
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
 #include <set>
 
 #include "http/request_info.h"
 #include "src/access/agent_names.h"
 #include "src/admin/ask_nodes.h"
 #include "src/admin/fleet.h"
+#include "src/api/binder.h"
+#include "src/api/teams.h"
 #include "src/metadata/settings.h"
 
 namespace kraken::admin {
 namespace {
 
 using access::Directory;
+using api::Permissions;
+using api::Saved;
+using http::RequestHead;
 using metadata::Read;
 using metadata::state::PutSetting;
-using json = nlohmann::ordered_json;
 using Shared = std::shared_ptr<const RightsDeps>;
 
 constexpr std::size_t kHashBytesMax = 256;
@@ -24,31 +27,27 @@ constexpr int kTries = 10;  // against others who change the same
 constexpr Duration kPatience = std::chrono::seconds(5);
 constexpr Duration kLookAgain = std::chrono::milliseconds(50);
 
-net::Task<void> say(http::Exchange& exchange, const json& what) {
-  return exchange.reply(200, {{"Content-Type", "application/json"}},
-                        what.dump(2, ' ', false, json::error_handler_t::replace) + "\n");
-}
-
 net::Task<Directory::Settings> settings_of(Shared deps) {
   return rights_settings(*deps->metadata, Read::kLinearizable);
 }
 
 /// The nodes that do not go by what the cluster has now. Others may go on changing it.
 /// Nodes of earlier releases store revocations without enforcing them.
-net::Task<json> behind(Shared deps, bool revokes_certificate = false) {
+net::Task<Saved> behind(Shared deps, bool revokes_certificate = false) {
   std::set<std::string> waits;
   for (const StatusMember& node : deps->cluster->members()) waits.insert(node.label);
-  const Question question{.target = "/rights?scope=node", .timeout = kPatience / 2, .with_leaving = true};
+  const Question question{.timeout = kPatience / 2, .with_leaving = true};
   const MonotonicTime end = system_clock().monotonic() + kPatience;
   for (;;) {
     KR_CO_TRY(const Directory::Settings settings, co_await settings_of(deps));
     const std::string state = Directory::of(settings).state();
     const RightsState own{deps->gate->shared_state(), true};
-    KR_CO_TRY(const auto answers, co_await ask_nodes(*deps->cluster, question, ready(own)));
+    KR_CO_TRY(const auto answers,
+              co_await ask_nodes(*deps->cluster, api::kPermissions.node_state(), ready(own), question));
     for (std::size_t i = 0; i < answers.values.size(); ++i)
       if (answers.values[i].state == state && (answers.values[i].revocations || !revokes_certificate))
         waits.erase(answers.labels[i]);
-    if (waits.empty() || system_clock().monotonic() > end) co_return json{{"behind", waits}};
+    if (waits.empty() || system_clock().monotonic() > end) co_return Saved{waits};
     KR_CO_CHECK(co_await net::sleep_for(kLookAgain));
   }
 }
@@ -67,10 +66,6 @@ net::Task<void> remove(Shared deps, std::function<bool(std::string_view)> fits) 
   co_return Result<>{};
 }
 
-std::string asked(const http::Exchange& exchange, std::string_view key) {
-  return exchange.request().query(key).value_or("");
-}
-
 /// A change that leaves the access in place is an error, so that no client takes it for a success.
 Result<> check_nothing_remains(const Strings& remains) {
   if (remains.empty()) return {};
@@ -78,18 +73,17 @@ Result<> check_nothing_remains(const Strings& remains) {
 }
 
 /// Not an error, because the subject may be created later, or log in with a certificate or an issuer's token.
-void warn_if_unknown(const RightsDeps& deps, const Directory& directory, const std::string& subject, json& answer) {
+void warn_if_unknown(const RightsDeps& deps, const Directory& directory, const std::string& subject, Saved& answer) {
   const std::string name = subject.substr(subject.find(':') + 1);
   const auto has_it = [&](const auto& member) {
     return std::ranges::count(member.second, name) + std::ranges::count(member.second, subject) > 0;
   };
   if (subject.starts_with("user:") && !name.contains('/') && std::ranges::count(directory.users().names(), name) == 0 &&
       !deps.gate->is_in_users_file(name))
-    answer["warning"] =
-        fmt::format("{} has no password; check the name, unless it logs in with a certificate", subject);
+    answer.warning = fmt::format("{} has no password; check the name, unless it logs in with a certificate", subject);
   if (subject.starts_with("group:") && !name.contains('/') && name != "users" && name != "agents" &&
       std::ranges::none_of(directory.groups(), has_it))
-    answer["warning"] = fmt::format("{} has no members yet; see `kraken group add`", subject);
+    answer.warning = fmt::format("{} has no members yet; see `kraken group add`", subject);
 }
 
 // ---- certificates
@@ -117,9 +111,8 @@ net::Task<void> limit_revocation(Shared deps, std::string label, std::string res
   co_return co_await put(deps, row, until);
 }
 
-net::Task<void> revoke_certificate(http::Exchange& exchange, Shared deps) {
-  const std::string key = asked(exchange, "key");
-  const std::string name = asked(exchange, "name");
+net::Task<Saved> revoke_certificate(Shared deps, Permissions::Certificate request) {
+  const auto& [name, key] = request;
   std::string warning;
   if (key.empty() && name.starts_with("agent/")) {
     KR_CO_TRY(const Fleet fleet, co_await list_fleet(*deps->cluster));
@@ -148,24 +141,24 @@ net::Task<void> revoke_certificate(http::Exchange& exchange, Shared deps) {
     co_return fail(Code::kInvalidArgument,
                    "specify a key, or a name of the form client/NAME, agent/NAME or node/LABEL");
   }
-  KR_CO_TRY(json answer, co_await behind(deps, true));
+  KR_CO_TRY(Saved answer, co_await behind(deps, true));
   if (!is_known)
-    answer["warning"] = fmt::format("no {} is registered as {}; check the name with `kraken status`", role, label);
-  if (!warning.empty()) answer["warning"] = warning;
-  if (role == "node") std::erase(answer["behind"].get_ref<json::array_t&>(), json(label));
-  co_return co_await say(exchange, answer);
+    answer.warning = fmt::format("no {} is registered as {}; check the name with `kraken status`", role, label);
+  if (!warning.empty()) answer.warning = warning;
+  if (role == "node") answer.behind.erase(label);
+  co_return answer;
 }
 
-net::Task<void> list_revocations(http::Exchange& exchange, Shared deps) {
+net::Task<api::Revocations> list_revocations(Shared deps) {
   KR_CO_TRY(const Directory::Settings settings, co_await settings_of(deps));
   const net::Revocations revoked = Directory::of(settings).revocations();
-  co_return co_await say(exchange, {{"keys", revoked.keys}, {"names", revoked.names}});
+  co_return api::Revocations{revoked.keys, revoked.names};
 }
 
 // ---- users and groups
 
-net::Task<void> put_user(http::Exchange& exchange, Shared deps) {
-  const std::string name = asked(exchange, "name");
+net::Task<Saved> put_user(Shared deps, http::Exchange& exchange, api::ByName request) {
+  const std::string& name = request.name;
   KR_CO_TRY(const std::string setting, Directory::user(name));
   KR_CO_TRY(const std::string hash, co_await exchange.read_all(kHashBytesMax));
   if (deps->gate->is_in_users_file(name))
@@ -175,13 +168,12 @@ net::Task<void> put_user(http::Exchange& exchange, Shared deps) {
   if (const auto good = alone.add(name, hash); !good)
     co_return fail(Code::kInvalidArgument, "{} {}", name, good.error().detail);
   KR_CO_CHECK(co_await put(deps, setting, hash));
-  KR_CO_TRY(const json answer, co_await behind(deps));
-  co_return co_await say(exchange, answer);
+  co_return co_await behind(deps);
 }
 
 /// Somebody who gets the name later does not get his rights.
-net::Task<void> delete_user(http::Exchange& exchange, Shared deps) {
-  const std::string name = asked(exchange, "name");
+net::Task<Saved> delete_user(Shared deps, api::ByName request) {
+  const std::string& name = request.name;
   KR_CO_TRY(const std::string setting, Directory::user(name));
   KR_CO_TRY(const Directory::Settings settings, co_await settings_of(deps));
   if (std::ranges::none_of(settings, [&](const auto& one) { return one.first == setting; }))
@@ -196,28 +188,27 @@ net::Task<void> delete_user(http::Exchange& exchange, Shared deps) {
   KR_CO_CHECK(co_await remove(deps, [&](std::string_view one) {
     return one == setting || one.ends_with(as_member) || one.contains(in_rules);
   }));
-  KR_CO_TRY(const json answer, co_await behind(deps));
+  KR_CO_TRY(const Saved answer, co_await behind(deps));
   if (deps->gate->is_in_users_file(name))
     KR_CO_CHECK(check_nothing_remains({name + " can still log in through access.htpasswd; edit that file"}));
-  co_return co_await say(exchange, answer);
+  co_return answer;
 }
 
-net::Task<void> change_group(http::Exchange& exchange, Shared deps, bool enters) {
-  KR_CO_TRY(std::string setting, Directory::member(asked(exchange, "name"), asked(exchange, "who")));
+net::Task<Saved> change_group(bool enters, Shared deps, Permissions::Member request) {
+  KR_CO_TRY(std::string setting, Directory::member(request.name, request.who));
   KR_CO_TRY(const Directory::Settings before, co_await settings_of(deps));
   KR_CO_CHECK(co_await put(deps, setting, enters ? std::optional(std::string()) : std::nullopt));
-  KR_CO_TRY(json answer, co_await behind(deps));
-  if (enters) warn_if_unknown(*deps, Directory::of(before), asked(exchange, "who"), answer);
+  KR_CO_TRY(Saved answer, co_await behind(deps));
+  if (enters) warn_if_unknown(*deps, Directory::of(before), request.who, answer);
   if (!enters && std::ranges::none_of(before, [&](const auto& one) { return one.first == setting; })) {
-    if (deps->gate->has_issuer_groups(asked(exchange, "who")))
+    if (deps->gate->has_issuer_groups(request.who))
       co_return fail(
           Code::kConflict,
           "nothing was removed: the groups of {} come from its issuer; change them there, or run `kraken user disable`",
-          asked(exchange, "who"));
-    answer["warning"] =
-        fmt::format("{} was not in group:{}; nothing changed", asked(exchange, "who"), asked(exchange, "name"));
+          request.who);
+    answer.warning = fmt::format("{} was not in group:{}; nothing changed", request.who, request.name);
   }
-  co_return co_await say(exchange, answer);
+  co_return answer;
 }
 
 // ---- rules
@@ -232,12 +223,6 @@ net::Task<void> keep_defaults(Shared deps) {
     }
   }
   co_return co_await put(deps, std::string(Directory::kOnlyRules), "");
-}
-
-config::AccessRule rule_in(const http::Exchange& exchange) {
-  return {.repositories = {asked(exchange, "repositories")},
-          .to = {asked(exchange, "to")},
-          .may = Directory::may_of(asked(exchange, "may"))};
 }
 
 /// Compared with what stood there, so that of two changes of one rule at the same moment none is lost.
@@ -260,10 +245,10 @@ void take_out(std::vector<std::string>& from, const std::vector<std::string>& wh
   std::erase_if(from, [&](const std::string& one) { return std::ranges::find(what, one) != what.end(); });
 }
 
-net::Task<void> grant(http::Exchange& exchange, Shared deps) {
-  const config::AccessRule rule = rule_in(exchange);
+net::Task<Saved> grant(Shared deps, const RequestHead& head, Permissions::Rule request) {
+  const config::AccessRule rule{{request.repositories}, {request.to}, Directory::may_of(request.may)};
   KR_CO_TRY(const std::string name, Directory::rule(rule));
-  KR_CO_CHECK(http::check_admin(exchange.request(), rule.repositories.front()));
+  KR_CO_CHECK(http::check_admin(head, rule.repositories.front()));
   if (std::ranges::count(rule.may, "admin") > 0 && rule.repositories.front() != "**") {
     if (!access::is_delegable(rule.repositories.front()))
       co_return fail(Code::kInvalidArgument, "grant admin on 'PREFIX/**' or on '**'");
@@ -285,17 +270,17 @@ net::Task<void> grant(http::Exchange& exchange, Shared deps) {
           return Result<>();
         }));
   }
-  KR_CO_TRY(json answer, co_await behind(deps));
+  KR_CO_TRY(Saved answer, co_await behind(deps));
   warn_if_unknown(*deps, Directory::of(settings), rule.to.front(), answer);
-  co_return co_await say(exchange, answer);
+  co_return answer;
 }
 
-net::Task<void> revoke(http::Exchange& exchange, Shared deps) {
-  config::AccessRule rule = rule_in(exchange);
+net::Task<Saved> revoke(Shared deps, const RequestHead& head, Permissions::Rule request) {
+  config::AccessRule rule{{request.repositories}, {request.to}, Directory::may_of(request.may)};
   const bool is_all = rule.may.empty();
   if (is_all) rule.may = {"list"};  // any, to name it by
   KR_CO_TRY(const std::string name, Directory::rule(rule));
-  KR_CO_CHECK(http::check_admin(exchange.request(), rule.repositories.front()));
+  KR_CO_CHECK(http::check_admin(head, rule.repositories.front()));
   const auto change = [&](std::vector<std::string>& may) -> Result<> {
     if (may.empty())
       return fail(Code::kNotFound, "no rule found for {} on {}; `kraken grant` lists the rules", rule.to.front(),
@@ -305,7 +290,7 @@ net::Task<void> revoke(http::Exchange& exchange, Shared deps) {
     return {};
   };
   KR_CO_CHECK(co_await change_rule(deps, name, change));
-  KR_CO_TRY(const json answer, co_await behind(deps));
+  KR_CO_TRY(const Saved answer, co_await behind(deps));
   Strings remains;
   // A name that matches the pattern and no narrower one.
   std::string example = rule.repositories.front();
@@ -317,63 +302,38 @@ net::Task<void> revoke(http::Exchange& exchange, Shared deps) {
     if (still.is_allowed) remains.push_back(fmt::format("{} is still {}", permission, still.lines.back()));
   }
   KR_CO_CHECK(check_nothing_remains(remains));
-  co_return co_await say(exchange, answer);
+  co_return answer;
 }
 
 // ---- to be seen
 
-json list_of(const Directory& directory) {
-  json users = json::array();
+net::Task<api::Directory> list(Shared deps, const RequestHead& head) {
+  KR_CO_TRY(const Directory::Settings settings, co_await settings_of(deps));
+  const Directory directory = Directory::of(settings);
+  api::Directory all;
+  const bool sees_all = may(head, http::Verb::kAdmin, "**");
+  for (const config::AccessRule& rule : directory.rules())
+    if (sees_all || may(head, http::Verb::kAdmin, rule.repositories.front()))
+      all.rules.push_back({rule.to.front(), rule.repositories.front(), rule.may});
+  if (!sees_all) co_return all;
   for (const std::string& name : directory.users().names()) {
     const auto groups = directory.groups().find("user:" + name);
-    users.push_back(
-        {{"name", name}, {"groups", groups == directory.groups().end() ? json::array() : json(groups->second)}});
+    all.users.push_back({name, groups == directory.groups().end() ? Strings() : groups->second});
   }
-  json groups = json::array();
-  for (const auto& [who, of] : directory.groups()) groups.push_back({{"who", who}, {"groups", of}});
-  json rules = json::array();
-  for (const config::AccessRule& rule : directory.rules())
-    rules.push_back({{"to", rule.to.front()}, {"repositories", rule.repositories.front()}, {"may", rule.may}});
-  return {{"users", std::move(users)}, {"groups", std::move(groups)}, {"rules", std::move(rules)}};
+  for (const auto& [who, of] : directory.groups()) all.groups.push_back({who, of});
+  co_return all;
 }
 
-net::Task<void> list(http::Exchange& exchange, Shared deps) {
-  if (asked(exchange, "scope") == "node")
-    co_return co_await respond(exchange, ready(RightsState{deps->gate->shared_state(), true}));
-  KR_CO_TRY(const Directory::Settings settings, co_await settings_of(deps));
-  json all = list_of(Directory::of(settings));
-  const auto is_foreign = [&](const std::string& pattern) {
-    return !may(exchange.request(), http::Verb::kAdmin, pattern);
-  };
-  if (is_foreign("**")) {
-    all["users"] = all["groups"] = json::array();
-    std::erase_if(all["rules"].get_ref<json::array_t&>(),
-                  [&](const json& rule) { return is_foreign(rule["repositories"]); });
-  }
-  co_return co_await say(exchange, all);
-}
-
-net::Task<void> explain(http::Exchange& exchange, Shared deps) {
-  const auto verb = access::verb_of(asked(exchange, "verb"));
+net::Task<api::Explanation> explain(Shared deps, const RequestHead& head, Permissions::Question request) {
+  const auto verb = access::verb_of(request.verb);
   if (!verb)
     co_return fail(Code::kInvalidArgument,
-                   "unknown permission \"{:.20}\"; use list, pull, push, overwrite, delete or admin",
-                   asked(exchange, "verb"));
-  KR_CO_CHECK(http::check_admin(exchange.request(), asked(exchange, "repository")));
-  auto found = deps->gate->explain(asked(exchange, "as"), *verb, asked(exchange, "repository"));
+                   "unknown permission \"{:.20}\"; use list, pull, push, overwrite, delete or admin", request.verb);
+  KR_CO_CHECK(http::check_admin(head, request.repository));
+  auto found = deps->gate->explain(request.as, *verb, request.repository);
   // The closest rule may be another team's.
-  if (!found.is_allowed && !may(exchange.request(), http::Verb::kAdmin, "**")) found.lines.resize(1);
-  co_return co_await say(exchange, {{"allowed", found.is_allowed}, {"lines", found.lines}});
-}
-
-net::Task<void> nobody_is_asked() {
-  co_return fail(Code::kUnsupported, "authentication is disabled; set `access.enabled: true`");
-}
-
-http::Handler with_gate(const RightsDeps& deps, net::Task<void> (*handler)(http::Exchange&, Shared)) {
-  return [shared = std::make_shared<const RightsDeps>(deps), handler](http::Exchange& exchange) {
-    return shared->gate == nullptr ? nobody_is_asked() : handler(exchange, shared);
-  };
+  if (!found.is_allowed && !may(head, http::Verb::kAdmin, "**")) found.lines.resize(1);
+  co_return api::Explanation{found.is_allowed, found.lines};
 }
 
 }  // namespace
@@ -385,29 +345,22 @@ net::Task<Directory::Settings> rights_settings(metadata::Client& metadata, Read 
   co_return out;
 }
 
-void add_team_rights_routes(http::Router& router, RightsDeps deps) {
-  const auto add = [&](http::Method method, const char* path, auto handler) {
-    router.add(method, path, http::Need::a_team_admin(), with_gate(deps, handler));
-  };
-  using enum http::Method;
-  add(kGet, "/rights", list);
-  add(kGet, "/rights/explain", explain);
-  add(kPut, "/rights/rules", grant);
-  add(kDelete, "/rights/rules", revoke);
-}
-
 void add_rights_routes(http::Router& router, RightsDeps deps) {
-  const auto add = [&](http::Method method, const char* path, auto handler) {
-    router.add(method, path, http::Need::a_node(), with_gate(deps, handler));
-  };
-  using enum http::Method;
-  add(kGet, "/rights/revocations", list_revocations);
-  add(kPut, "/rights/revocations", revoke_certificate);
-  add(kPut, "/rights/users", put_user);
-  add(kDelete, "/rights/users", delete_user);
-  add(kPut, "/rights/groups", [](http::Exchange& exchange, Shared all) { return change_group(exchange, all, true); });
-  add(kDelete, "/rights/groups",
-      [](http::Exchange& exchange, Shared all) { return change_group(exchange, all, false); });
+  const api::Binder serve(router, std::make_shared<const RightsDeps>(deps), [gate = deps.gate]() -> Result<> {
+    if (gate != nullptr) return {};
+    return fail(Code::kUnsupported, "authentication is disabled; set `access.enabled: true`");
+  });
+  serve(api::kPermissions.list, list);
+  serve(api::kPermissions.node_state, [](const Shared& all) { return RightsState{all->gate->shared_state(), true}; });
+  serve(api::kPermissions.explain, explain);
+  serve(api::kPermissions.grant, grant);
+  serve(api::kPermissions.revoke, revoke);
+  serve(api::kPermissions.revocations, list_revocations);
+  serve(api::kPermissions.revoke_certificate, revoke_certificate);
+  serve(api::kPermissions.put_user, put_user);
+  serve(api::kPermissions.remove_user, delete_user);
+  serve(api::kPermissions.add_member, std::bind_front(change_group, true));
+  serve(api::kPermissions.remove_member, std::bind_front(change_group, false));
 }
 
 }  // namespace kraken::admin

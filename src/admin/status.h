@@ -120,6 +120,6 @@ struct StatusDeps {
   std::function<Result<std::uint64_t>(std::uint16_t first, std::uint16_t last)> blob_bytes;
 };
 
-void add_status_routes(http::Router& router, StatusDeps deps);
+void add_status_routes(http::Router& router, const StatusDeps& deps);
 
 }  // namespace kraken::admin

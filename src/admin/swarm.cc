@@ -4,6 +4,8 @@
 #include <nlohmann/json.hpp>
 
 #include "src/admin/ask_nodes.h"
+#include "src/api/admin.h"
+#include "src/api/uber.h"
 #include "src/net/deadline.h"
 #include "src/net/parallel.h"
 
@@ -32,14 +34,16 @@ Result<json> host_of(const std::string& name, const std::string& answer) try {
   return fail(Code::kProtocol, "the agent returned an invalid response");
 }
 
+}  // namespace
+
 net::Task<SwarmLook> look_here(const StatusDeps& deps) {
   std::vector<AgentSeen> agents = deps.agents();
   SwarmLook look{.agents = agents.size()};
   agents.resize(std::min(agents.size(), kAskedMax));
   std::vector<net::Task<std::string>> questions;
   for (const AgentSeen& agent : agents)
-    questions.push_back(
-        net::with_deadline(kPatience, fetch_from_agent(*deps.client, agent, "/x/swarm", kAnswerBytesMax)));
+    questions.push_back(net::with_deadline(
+        kPatience, fetch_from_agent(*deps.client, agent, api::Request(api::kAgentApi.swarm), kAnswerBytesMax)));
   const auto bodies = co_await net::parallel(std::move(questions), kAskedMax);
   for (std::size_t i = 0; i < agents.size(); ++i) {
     if (const auto host = host_of(agents[i].name, bodies[i].value_or(""))) {
@@ -52,8 +56,7 @@ net::Task<SwarmLook> look_here(const StatusDeps& deps) {
 }
 
 net::Task<SwarmLook> look_everywhere(const StatusDeps& deps) {
-  const Question question{.target = "/swarm/look?scope=node", .with_leaving = true};
-  KR_CO_TRY(auto answers, co_await ask_nodes(deps, question, look_here(deps)));
+  KR_CO_TRY(auto answers, co_await ask_nodes(deps, api::kStatus.node_swarm(), look_here(deps), {.with_leaving = true}));
   SwarmLook look{.unanswered = answers.unanswered()};
   for (SwarmLook& node : answers.values) {
     look.agents += node.agents;
@@ -61,12 +64,6 @@ net::Task<SwarmLook> look_everywhere(const StatusDeps& deps) {
     std::ranges::move(node.hosts, std::back_inserter(look.hosts));
   }
   co_return look;
-}
-
-}  // namespace
-
-net::Task<void> answer_swarm_look(http::Exchange& exchange, std::shared_ptr<const StatusDeps> deps) {
-  co_return co_await respond(exchange, is_for_this_node(exchange) ? look_here(*deps) : look_everywhere(*deps));
 }
 
 }  // namespace kraken::admin

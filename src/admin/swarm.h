@@ -1,10 +1,5 @@
 #pragma once
 // What the agents fetch and give, for the page that draws it (docs/design/swarm.md).
-//
-//   GET /swarm/look              {"agents": how many run, "unanswered": [why], "hosts": [{"name", ...}]}, a host being
-//                                an agent's answer to GET /x/swarm
-//   GET /swarm/look?scope=node   the same of the agents that this node has heard of
-//
 // A node asks 64 of its agents at most, and only while somebody looks. Threads: any loop.
 
 #include <memory>
@@ -14,6 +9,9 @@
 
 namespace kraken::admin {
 
-net::Task<void> answer_swarm_look(http::Exchange& exchange, std::shared_ptr<const StatusDeps> deps);
+/// Each host is an agent's response to GET /x/swarm.
+net::Task<SwarmLook> look_everywhere(const StatusDeps& deps);
+/// Only the agents that report to this node.
+net::Task<SwarmLook> look_here(const StatusDeps& deps);
 
 }  // namespace kraken::admin

@@ -1,11 +1,11 @@
 #include "src/admin/tasks.h"
 
 #include <algorithm>
-#include <charconv>
 
 #include "http/request_info.h"
-#include "src/admin/ask_nodes.h"
 #include "src/admin/upkeep_messages.h"
+#include "src/api/admin.h"
+#include "src/api/binder.h"
 #include "src/jobs/routes.h"
 #include "src/net/deadline.h"
 #include "src/net/parallel.h"
@@ -78,14 +78,9 @@ PendingTask pending_task(const Shown& shown, const TaskDeps& deps) {
           .backend = deps.backend_of ? deps.backend_of(row) : ""};
 }
 
-net::Task<void> list(http::Exchange& exchange, const TaskDeps& deps) {
-  std::size_t limit = 100;
-  if (const auto asked = exchange.request().query("limit")) {
-    const auto [end, ec] = std::from_chars(asked->data(), asked->data() + asked->size(), limit);
-    if (ec != std::errc() || end != asked->data() + asked->size() || limit == 0)
-      co_return fail(Code::kInvalidArgument, "limit must be a number from 1 to {}\n", kShownMax);
-    limit = std::min(limit, kShownMax);
-  }
+net::Task<PendingTasks> list(const TaskDeps& deps, api::Upkeep::Tasks request) {
+  const std::size_t limit = std::min(request.limit, kShownMax);
+  if (limit == 0) co_return fail(Code::kInvalidArgument, "limit must be a number from 1 to {}\n", kShownMax);
   std::vector<net::Task<OfShard>> questions;
   const auto& shards = deps.metadata->shards();
   for (std::uint32_t i = 0; i < shards.count(); ++i) questions.push_back(tasks_of(deps.metadata, shards.at(i), limit));
@@ -101,35 +96,32 @@ net::Task<void> list(http::Exchange& exchange, const TaskDeps& deps) {
   if (all.size() > limit) out.more = true;
   keep_oldest(all, limit);
   for (const Shown& shown : all) out.tasks.push_back(pending_task(shown, deps));
-  co_return co_await respond(exchange, ready(std::move(out)));
+  co_return out;
 }
 
-net::Task<void> show_repair(http::Exchange& exchange, const TaskDeps& deps) {
+net::Task<void> show_repair(const TaskDeps& deps, http::Exchange& exchange) {
   if (deps.repair == nullptr) co_return fail(Code::kNotFound, "no backend is configured\n");
   KR_CO_TRY(const std::string status, co_await net::on(deps.runner->executor(), deps.repair->status()));
-  co_return co_await exchange.reply(200, {{"Content-Type", "application/json"}}, status + "\n");
+  co_return co_await api::reply_json(exchange, status);
 }
 
-net::Task<void> start_repair(http::Exchange& exchange, const TaskDeps& deps) {
+net::Task<void> start_repair(const TaskDeps& deps, http::Exchange& exchange, api::Repair::Backends request) {
   if (deps.repair == nullptr) co_return fail(Code::kNotFound, "no backend is configured\n");
-  const http::RequestHead& head = exchange.request();
-  const std::string flag = head.query("dry_run").value_or("0");
-  KR_CO_TRY(const bool dry_run, flag == "0" || flag == "1" ? flag == "1" : jobs::dry_run_of(head));
-  auto starting = deps.repair->start(*deps.runner, http::actor_of(head), dry_run);
+  const std::string flag = request.dry_run.value_or("0");
+  bool dry_run = flag == "1";
+  if (flag != "0" && flag != "1") KR_CO_CHECK(api::read_parameter("dry_run", flag, dry_run));
+  auto starting = deps.repair->start(*deps.runner, http::actor_of(exchange.request()), dry_run);
   KR_CO_CHECK(co_await net::on(deps.runner->executor(), std::move(starting)));
-  co_return co_await show_repair(exchange, deps);
+  co_return co_await show_repair(deps, exchange);
 }
 
 }  // namespace
 
 void add_task_routes(http::Router& router, TaskDeps deps) {
-  const auto shared = std::make_shared<const TaskDeps>(std::move(deps));
-  router.add(http::Method::kGet, "/tasks", http::Need::a_node(),
-             [shared](http::Exchange& exchange) { return list(exchange, *shared); });
-  router.add(http::Method::kGet, "/repair/backends", http::Need::a_node(),
-             [shared](http::Exchange& exchange) { return show_repair(exchange, *shared); });
-  router.add(http::Method::kPost, "/repair/backends", http::Need::a_node(),
-             [shared](http::Exchange& exchange) { return start_repair(exchange, *shared); });
+  const api::Binder serve(router, std::move(deps));
+  serve(api::kUpkeep.tasks, list);
+  serve(api::kRepair.backends, show_repair);
+  serve(api::kRepair.start_backends, start_repair);
 }
 
 }  // namespace kraken::admin

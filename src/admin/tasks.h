@@ -1,13 +1,5 @@
 #pragma once
 // What waits to be done, and what backends lack. Any node answers for the cluster.
-//
-//   GET  /tasks[?limit=100]             the oldest tasks of the log, and how many there are of each kind:
-//     {"tasks": [{"id", "shard", "kind", "repository", "tag", "digest", "target", "backend", "age_s", "failures",
-//     "error"}],
-//      "kinds": {"write_back_tag": 3}, "more": false}
-//   POST /repair/backends[?dry_run=1]   compares what backends have with what they should have; 409 while that runs
-//   GET  /repair/backends               {"job", "running", "blobs", "blobs_lost", "tags", "tags_missing", "error"}
-//
 // Threads: handlers run on any loop. What Deps points to outlives the server.
 
 #include <functional>

@@ -28,10 +28,12 @@
 #include "src/agent/scheduler_config.h"
 #include "src/agent/cache/storage.h"
 #include "src/agent/access/trust_follower.h"
+#include "src/api/table.h"
 #include "src/base/json_fields.h"
 #include "src/base/log.h"
 #include "src/base/metrics.h"
 #include "src/base/rng.h"
+#include "src/hub/clients.h"
 #include "src/hub/routes.h"
 #include "src/net/certificates.h"
 #include "src/net/file_pool.h"
@@ -131,8 +133,8 @@ p2p::SchedulerOptions peer_options(const config::AgentConfig& config, net::OwnAd
   return options;
 }
 
-http::Answer write_error(const http::RequestHead& head, const Error& error) {
-  if (registry::is_registry_path(head.path)) return registry::error_answer(head, error);
+http::Answer write_error(const http::Operation& operation, const Error& error) {
+  if (operation.route.api == http::Api::kOci) return registry::error_answer(operation, error);
   return {error.code == Code::kDenied ? 403 : 500, {{"Content-Type", "text/plain; charset=utf-8"}}, error.detail};
 }
 
@@ -182,28 +184,25 @@ class Running final : public Agent {
     api.preload = [this](QualifiedTag tag, std::string runtime, std::string ns) { return preload(std::move(tag), std::move(runtime), std::move(ns)); };
 
     const auto is_cached = [this](const Digest& digest) { return storage_->cached_bytes(digest).has_value(); };
-    const auto guard = std::make_shared<ClientGuard>(config_.agent, ClientGuard::Deps{cluster_, *certificates_, peer_access_, named_blobs_, aliases_, mirrors_, is_cached});
-    const auto security = http::Security{.certificates = certificates_, .guard = hub::adapt_guard(guard), .plain_from = guard->trusted_networks()};
+    const auto& guard = guard_ = std::make_shared<ClientGuard>(config_.agent, ClientGuard::Deps{cluster_, *certificates_, peer_access_, named_blobs_, aliases_, mirrors_, is_cached});
+    const auto security = http::Security{.certificates = certificates_, .rules = hub::for_hub_clients(guard->rules()), .plain_from = guard->trusted_networks()};
     const auto limits = http::limits_of(config_.http);
-    http::Router registry_routes;
-    add_token_route(registry_routes, *guard);
-    registry::add_routes(registry_routes, {.reader = &blobs_, .manifests = &blobs_, .tags = &blobs_, .referrers = &referrers_, .aliases = &aliases_, .mirrors = &mirrors_, .blocks = &policy_.blocks()},
+    http::Router routes;
+    add_token_route(routes, *guard);
+    registry::add_routes(routes, {.reader = &blobs_, .manifests = &blobs_, .tags = &blobs_, .referrers = &referrers_, .aliases = &aliases_, .blocks = &policy_.blocks()},
                          registry::Mode::kPullOnly);
-    hub::add_routes(registry_routes, {.registry = {.reader = &blobs_, .manifests = &blobs_, .blocks = &policy_.blocks()}, .imports = &cluster_, .pool = &pool_,
+    hub::add_routes(routes, {.registry = {.reader = &blobs_, .manifests = &blobs_, .blocks = &policy_.blocks()}, .imports = &cluster_, .pool = &pool_,
                                       .check_content = std::bind_front(&ClientGuard::check_blob, guard), .is_cached = is_cached,
                                       .unverified = std::make_shared<hub::UnverifiedRanges>(std::filesystem::path(config_.cache_dir()) / kUnverifiedName, pool_)});
-    registry_routes.wrap(registry::refusing_blocked(policy_.blocks(), aliases_));
-    registry_routes.wrap(running_pulls_.counter());
-    add_registries_route(registry_routes, cluster_);
-    add_health(registry_routes, api);
-    registry_ = std::make_unique<http::Server>(loops_, pool_, std::move(registry_routes), limits, write_error, "agent_registry", security);
+    add_registries_route(routes, cluster_);
+    add_routes(routes, api);
+    routes.wrap(registry::refusing_blocked(policy_.blocks(), aliases_));
+    http::Router pulls = api::routes_on(routes, http::Port::kAgentRegistryPort);
+    pulls.wrap(running_pulls_.counter());
+    registry_ = std::make_unique<http::Server>(loops_, pool_, std::move(pulls), limits, write_error, "agent_registry", security);
     registry_->count_into(health_.clients());
     KR_CHECK(registry_->listen(own_->listen(), config_.agent.registry_port));
-    http::Router api_routes;
-    add_token_route(api_routes, *guard);
-    add_routes(api_routes, api);
-    api_routes.wrap(registry::refusing_blocked(policy_.blocks(), aliases_));
-    api_ = std::make_unique<http::Server>(loops_, pool_, std::move(api_routes), limits, write_error, "agent_api", security);
+    api_ = std::make_unique<http::Server>(loops_, pool_, api::routes_on(routes, http::Port::kAgentApiPort), limits, write_error, "agent_api", security);
     api_->count_into(health_.clients());
     KR_CHECK(api_->listen(own_->listen(), config_.agent.server_port));
     scope_.spawn("agent.announce", seeding_.run([this] { return self(true); }));
@@ -388,6 +387,7 @@ class Running final : public Agent {
   Condition condition_;
   Preheater preheater_{cluster_, blobs_, aliases_, scheduler_};
   std::string listed_as_;  // the address under which the cluster has this agent; on the loop of scope_, and after it has ended
+  std::shared_ptr<ClientGuard> guard_;
   std::unique_ptr<http::Server> registry_;
   std::unique_ptr<http::Server> api_;
   metrics::Gauge& cached_bytes_ = metrics::gauge("kr_agent_cached_bytes", "Bytes of complete blobs in the agent's cache");

@@ -11,6 +11,8 @@
 #include "src/agent/sources/local_sources.h"
 #include "src/agent/scheduler_config.h"
 #include "src/agent/swarm_messages.h"
+#include "src/api/binder.h"
+#include "src/api/uber.h"
 #include "src/base/json_fields.h"
 #include "src/base/vitals.h"
 #include "src/registry/answers.h"
@@ -19,8 +21,6 @@ namespace kraken::agent {
 
 namespace {
 
-using http::Need;
-using http::Verb;
 
 constexpr std::size_t kConfigBytesMax = 64 * 1024;
 constexpr std::uint64_t kBufferBytes = 256 * 1024;
@@ -195,40 +195,37 @@ net::Task<void> get_metrics(Api api, http::Exchange& exchange) {
   return exchange.reply(200, {{"Content-Type", "text/plain; version=0.0.4; charset=utf-8"}}, vitals::scrape());
 }
 
-/// Every method of the pattern but `method` is as if the path were not there.
-void add(http::Router& router, http::Method method, const std::string& pattern, http::Need need, http::Handler handler) {
-  using enum http::Method;
-  for (const http::Method other : {kGet, kHead, kPost, kPut, kPatch, kDelete})
-    router.add(other, pattern, need, other == method ? handler : http::Handler(not_here));
+net::Task<void> post_heartbeat(Api api, http::Exchange& exchange) {
+  api.report_soon();
+  return exchange.reply(200);
 }
 
 }  // namespace
 
-void add_health(http::Router& router, Api api) {
-  add(router, http::Method::kGet, "/health", Need::nothing(), [api](http::Exchange& exchange) { return get_health(api, exchange); });
-  add(router, http::Method::kGet, "/livez", Need::nothing(), get_livez);
-  for (const char* path : {"/readiness", "/readyz"})
-    add(router, http::Method::kGet, path, Need::nothing(), [api](http::Exchange& exchange) { return get_readiness(api, exchange); });
-}
-
-void add_routes(http::Router& router, Api api) {
-  using enum http::Method;
-  add_health(router, api);
-  add(router, kGet, "/tags/<tag>", Need::right(Verb::kPull), [api](http::Exchange& exchange) { return get_tag(api, exchange); });
-  add(router, kGet, "/namespace/<ns>/blobs/<digest>", Need::right(Verb::kPull), [api](http::Exchange& exchange) { return get_blob(api, exchange); });
-  add(router, kDelete, "/blobs/<digest>", Need::a_node(), [api](http::Exchange& exchange) { return delete_blob(api, exchange); });
-  add(router, kGet, "/preload/tags/<tag>", Need::a_node(), [api](http::Exchange& exchange) { return get_preload(api, exchange); });
-  add(router, kPatch, "/x/config/scheduler", Need::a_node(), [api](http::Exchange& exchange) { return patch_scheduler(api, exchange); });
-  add(router, kGet, "/x/blacklist", Need::a_node(), [api](http::Exchange& exchange) { return get_blacklist(api, exchange); });
-  add(router, kGet, "/x/pulls", Need::a_node(), [api](http::Exchange& exchange) { return get_pulls(api, exchange); });
-  add(router, kPost, "/x/cache", Need::a_node(), [api](http::Exchange& exchange) { return post_cache(api, exchange); });
-  add(router, kGet, "/x/cache/<digest>", Need::a_node(), [api](http::Exchange& exchange) { return get_cached(api, exchange); });
-  add(router, kPost, "/x/heartbeat", Need::a_node(), [api](http::Exchange& exchange) {
-    api.report_soon();
-    return exchange.reply(200);
-  });
-  add(router, kGet, "/x/swarm", Need::a_node(), [api](http::Exchange& exchange) { return get_swarm(api, exchange); });
-  add(router, kGet, "/metrics", Need::a_monitor(), [api](http::Exchange& exchange) { return get_metrics(api, exchange); });
+void add_routes(http::Router& router, Api deps) {
+  using namespace api;
+  // Every other method is as if the path were not there.
+  const auto add = [&](const Route& route, auto handler) {
+    Binder(router, deps)(route, handler);
+    for (const http::Method other : http::kMethods)
+      if (!route.methods.has(other)) router.add(route.rejecting(other, route.ports), not_here);
+  };
+  add(kProbes.agent_health, get_health);
+  add(kProbes.agent_livez, [](const Api&, http::Exchange& exchange) { return get_livez(exchange); });
+  add(kProbes.agent_readiness, get_readiness);
+  add(kProbes.agent_readyz, get_readiness);
+  add(kProbes.metrics, get_metrics);
+  add(kAgentApi.get_tag, get_tag);
+  add(kAgentApi.get_blob, get_blob);
+  add(kAgentApi.delete_blob, delete_blob);
+  add(kAgentApi.preload, get_preload);
+  add(kAgentApi.configure, patch_scheduler);
+  add(kAgentApi.blacklist, get_blacklist);
+  add(kAgentApi.pulls, get_pulls);
+  add(kAgentApi.which_cached, post_cache);
+  add(kAgentApi.get_cached, get_cached);
+  add(kAgentApi.heartbeat, post_heartbeat);
+  add(kAgentApi.swarm, get_swarm);
 }
 
 }  // namespace kraken::agent

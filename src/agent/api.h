@@ -29,7 +29,5 @@ struct Api {
 };
 
 void add_routes(http::Router& router, Api api);
-/// Stock's /health and /readiness, which its registry port passes on, and /livez and /readyz, as nodes have them.
-void add_health(http::Router& router, Api api);
 
 }  // namespace kraken::agent

@@ -14,7 +14,7 @@ class RunningPulls {
  public:
   /// Makes handlers count their requests for a repository. This outlives them.
   http::Wrapper counter() {
-    return [this](http::Handler inner, http::Need) {
+    return [this](http::Handler inner, const http::Route&) {
       return [this, handler = std::move(inner)](http::Exchange& exchange) {
         return exchange.request().params.empty() ? handler(exchange) : count(handler(exchange));
       };

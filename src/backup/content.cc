@@ -4,6 +4,7 @@
 
 #include "consensus/group/node.h"
 #include "http/errors.h"
+#include "src/api/admin.h"
 #include "src/blobs/forward.h"
 #include "src/remotes/content.h"
 #include "storage/backend/backends.h"
@@ -19,9 +20,8 @@ bool serves(const group::Node& groups, ShardId shard) {
 }
 
 net::Task<Part> export_remote(Job& job, std::string label, ShardId shard, Rows which) {
-  KR_CO_TRY(auto request,
-            node_request(job.cluster, label,
-                         fmt::format("/backup/shard?shard={}&rows={}", shard.value(), std::to_underlying(which))));
+  KR_CO_TRY(auto request, node_request(job.cluster, label,
+                                       api::kBackup.export_shard({shard.value(), std::to_underlying(which)}).target));
   request.timeout = std::chrono::minutes(10);
   KR_CO_TRY(auto response, co_await send_request(job, std::move(request)));
   co_return co_await spool(job, stream_of(std::move(response)));

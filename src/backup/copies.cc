@@ -1,5 +1,6 @@
 #include "src/backup/copies.h"
 
+#include "src/api/admin.h"
 #include "src/backup/content.h"
 #include "src/blobs/upkeep/hash_scrubber.h"
 
@@ -19,8 +20,8 @@ net::Task<std::string> post_to_node(Job& job, std::string label, std::string tar
 net::Task<std::string> CopyChecker::ask(std::string label, Digest digest, std::uint64_t bytes) {
   const Duration timeout = std::chrono::seconds(120 + (bytes >> 20));  // for a disk that reads 1 MB/s
   if (label != job_.cluster.label)
-    co_return co_await post_to_node(job_, label,
-                                    fmt::format("/scrub/{}?dry_run={}", digest.str(), job_.request.dry_run), timeout);
+    co_return co_await post_to_node(job_, label, api::kRepair.scrub_blob({digest.str(), job_.request.dry_run}).target,
+                                    timeout);
   KR_CO_TRY(const auto found, co_await job_.cluster.scrubber.check(digest, !job_.request.dry_run));
   co_return std::string(name(found));
 }

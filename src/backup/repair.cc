@@ -1,4 +1,5 @@
 #include "consensus/group/identity.h"
+#include "src/api/admin.h"
 #include "src/backup/content.h"
 #include "src/backup/copies.h"
 #include "src/backup/damage.h"
@@ -153,7 +154,7 @@ class Refill {
     std::vector<AgentAddress> agents;
     const auto ring = job_.cluster.blobs.ring();
     for (const auto& node : ring->members()) {  // each agent reports to one node
-      const auto answer = co_await fetch_json(node_request(job_.cluster, node.label, "/backup/agents"));
+      const auto answer = co_await fetch_json(node_request(job_.cluster, node.label, api::kBackup.agents().target));
       if (const auto known = decode_json<std::vector<AgentAddress>>(answer.value_or(Json())))
         agents.insert(agents.end(), known->begin(), known->end());
     }

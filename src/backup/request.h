@@ -1,9 +1,11 @@
 #pragma once
-// The query parameters of POST /backup/<operation>. Each operation reads those that apply to it.
+// The parameters of POST /backup/<operation>. Each operation reads those that apply to it.
 
 #include <cstdint>
 #include <optional>
 #include <string>
+
+#include "src/base/message.h"
 
 namespace kraken::backup {
 
@@ -11,6 +13,7 @@ namespace kraken::backup {
 inline constexpr const char* kDrillLabel = "backup-drill";
 
 struct Request {
+  std::string operation = {};
   std::string location = {};  // a directory; empty: backup.to
   std::string id = {};        // empty: the newest complete backup
   std::string at = {};        // RFC 3339: ignore later backups
@@ -33,28 +36,10 @@ struct Request {
   bool record = false;  // the result, also in another cluster's location
   bool no_hash = false;
 
-  void fields(this auto& s, const auto& each) {
-    each("location", s.location);
-    each("id", s.id);
-    each("at", s.at);
-    each("dry_run", s.dry_run);
-    each("with_cached", s.with_cached);
-    each("without_backends", s.without_backends);
-    each("take_over", s.take_over);
-    each("sample", s.sample);
-    each("keep_last", s.keep_last);
-    each("keep_days", s.keep_days);
-    each("repo", s.repo);
-    each("as", s.as);
-    each("full", s.full);
-    each("from_other", s.from_other);
-    each("overwrite", s.overwrite);
-    each("rights", s.rights);
-    each("skip_damaged", s.skip_damaged);
-    each("from_agents", s.from_agents);
-    each("force", s.force);
-    each("record", s.record);
-    each("no_hash", s.no_hash);
+  void fields(this auto& s, auto each) {
+    KR_REQUIRED(operation)
+    KR_SPARSE(location, id, at, dry_run, with_cached, without_backends, take_over, sample, keep_last, keep_days, repo,
+              as, full, from_other, overwrite, rights, skip_damaged, from_agents, force, record, no_hash)
   }
 };
 

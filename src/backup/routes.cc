@@ -2,8 +2,8 @@
 
 #include "src/jobs/routes.h"
 
-#include "config/values.h"
-#include "http/router.h"
+#include "src/api/admin.h"
+#include "src/api/binder.h"
 #include "src/backup/content.h"
 #include "src/backup/messages.h"
 #include "src/backup/service.h"
@@ -11,27 +11,6 @@
 
 namespace kraken::backup {
 namespace {
-
-Result<Request> request_of(const http::RequestHead& head) {
-  Request request;
-  std::string invalid;
-  request.fields([&]<class T>(const char* key, T& member) {
-    const auto text = head.query(key);
-    if (!text) return;
-    Result<T> value;
-    if constexpr (std::is_same_v<T, std::string>) {
-      value = *text;
-    } else if constexpr (std::is_same_v<T, bool>) {
-      value = config::parse_boolean(*text);
-    } else {
-      value = config::parse_integer(*text);
-    }
-    if (!value) invalid = fmt::format("invalid {}: {}", key, value.error().detail);
-    member = value.value_or(T());
-  });
-  if (!invalid.empty()) return fail(Code::kInvalidArgument, "{}", invalid);
-  return request;
-}
 
 net::Task<> run_operation(Service& service, const Cluster& cluster, net::FilePool& pool, Request request,
                           jobs::Run& run) {
@@ -49,9 +28,9 @@ net::Task<> run_operation(Service& service, const Cluster& cluster, net::FilePoo
   co_return Result<>();
 }
 
-net::Task<> post_operation(http::Exchange& exchange, Service& service, const Cluster& cluster, net::FilePool& pool) {
-  KR_CO_TRY(const Request request, request_of(exchange.request()));
-  const std::string operation = exchange.param(0).substr(0, 64);
+net::Task<> post_operation(Service& service, net::FilePool& pool, const Cluster& cluster, http::Exchange& exchange,
+                           Request request) {
+  const std::string operation = request.operation.substr(0, 64);
   const jobs::Record record{.kind = "backup",
                             .subject = operation,
                             .dry_run = request.dry_run,
@@ -62,9 +41,9 @@ net::Task<> post_operation(http::Exchange& exchange, Service& service, const Clu
 }
 
 /// Settings are not served: every node has them.
-net::Task<> get_shard(http::Exchange& exchange, const Cluster& cluster, net::FilePool& pool) {
-  KR_CO_TRY(const std::uint64_t shard, config::parse_integer(exchange.request().query("shard").value_or("")));
-  KR_CO_TRY(const std::uint64_t rows, config::parse_integer(exchange.request().query("rows").value_or("")));
+net::Task<> get_shard(net::FilePool& pool, const Cluster& cluster, http::Exchange& exchange,
+                      api::Backup::Shard request) {
+  const auto [shard, rows] = request;
   if (shard == 0 || shard > cluster.metadata.shards().count() || rows > std::to_underlying(Rows::kBlobs))
     co_return fail(Code::kInvalidArgument, "invalid shard or rows");
   Job job(cluster, pool, {}, nullptr);
@@ -74,28 +53,27 @@ net::Task<> get_shard(http::Exchange& exchange, const Cluster& cluster, net::Fil
   co_return co_await exchange.reply_file(200, {{"Content-Type", "application/zstd"}}, part->fd(), 0, part->size());
 }
 
-net::Task<> post_scrub_blob(http::Exchange& exchange, const Cluster& cluster) {
-  KR_CO_TRY(const Request request, request_of(exchange.request()));
-  KR_CO_TRY(const Digest digest, Digest::parse(exchange.param(0)));
+net::Task<std::string> scrub_blob(const Cluster& cluster, api::Repair::Scrub request) {
+  KR_CO_TRY(const Digest digest, Digest::parse(request.digest));
   KR_CO_TRY(const auto found, co_await cluster.scrubber.check(digest, !request.dry_run));
-  co_return co_await exchange.reply(200, {{"Content-Type", "text/plain"}}, std::string(name(found)));
+  co_return std::string(name(found));
+}
+
+std::string scrub_node(const Cluster& cluster) {
+  cluster.scrubber.request();
+  return {};
 }
 
 }  // namespace
 
 void Service::add_routes(http::Router& router, std::function<std::vector<AgentAddress>()> agents) {
-  router.add(http::Method::kPost, "/backup/<operation>", http::Need::a_node(),
-             [this](http::Exchange& exchange) { return post_operation(exchange, *this, cluster_, pool_); });
-  router.add(http::Method::kPost, "/scrub", http::Need::a_node(), [this](http::Exchange& exchange) {
-    cluster_.scrubber.request();
-    return exchange.reply(200);
-  });
-  router.add(http::Method::kPost, "/scrub/<digest>", http::Need::a_node(),
-             [this](http::Exchange& exchange) { return post_scrub_blob(exchange, cluster_); });
-  router.add(http::Method::kGet, "/backup/shard", http::Need::a_node(),
-             [this](http::Exchange& exchange) { return get_shard(exchange, cluster_, pool_); });
-  router.add(http::Method::kGet, "/backup/agents", http::Need::a_node(), [agents](http::Exchange& exchange) {
-    return exchange.reply(200, {{"Content-Type", "application/json"}}, json_text(encode_json(agents())));
+  const api::Binder serve(router, std::cref(cluster_));
+  serve(api::kBackup.run, std::bind_front(post_operation, std::ref(*this), std::ref(pool_)));
+  serve(api::kRepair.scrub_node, scrub_node);
+  serve(api::kRepair.scrub_blob, scrub_blob);
+  serve(api::kBackup.export_shard, std::bind_front(get_shard, std::ref(pool_)));
+  serve(api::kBackup.agents, [agents](const Cluster&, http::Exchange& exchange) {
+    return api::reply_json(exchange, json_text(encode_json(agents())));
   });
 }
 

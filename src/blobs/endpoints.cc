@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "http/errors.h"
+#include "src/api/uber.h"
 #include "src/blobs/reading/hash_stream.h"
 
 namespace kraken::blobs {
@@ -233,26 +234,24 @@ net::Task<void> send(http::Exchange& exchange, int status, http::Headers headers
 }
 
 void add_internal_routes(http::Router& router, Service& service) {
-  using http::Method;
-  const auto add = [&](Method method, std::string pattern, net::Task<void> (*handler)(Service&, http::Exchange&)) {
-    router.add(method, std::move(pattern), http::Need::a_node(),
-               internal([&service, handler](http::Exchange& exchange) { return handler(service, exchange); }));
+  const auto add = [&](const http::Route& route, net::Task<void> (*handler)(Service&, http::Exchange&)) {
+    router.add(route, internal([&service, handler](http::Exchange& exchange) { return handler(service, exchange); }));
   };
-  add(Method::kGet, "/internal/v1/store", store);
-  add(Method::kHead, "/internal/v1/blobs/<digest>", have);
-  add(Method::kGet, "/internal/v1/blobs/<digest>", get);
-  add(Method::kPut, "/internal/v1/blobs/<digest>", put);
-  add(Method::kPost, "/internal/v1/blobs/<digest>/fetch", fetch);
-  add(Method::kPost, "/internal/v1/blobs/<digest>/let_go", let_go);
-  add(Method::kPost, "/internal/v1/blobs/<digest>/write_back", write_back);
-  add(Method::kPost, "/internal/v1/blobs/<digest>/refresh", refresh);
-  add(Method::kGet, "/internal/v1/blobs/<digest>/coming", coming);
-  add(Method::kGet, "/internal/v1/blobs/<digest>/hashes", describe);
-  add(Method::kPost, "/internal/v1/blobs/<digest>/copy", copy_from_swarm);
-  add(Method::kPost, "/internal/v1/blobs/<digest>/release", release);
-  add(Method::kPut, "/internal/v1/transfers/<name>", stage);
-  add(Method::kPost, "/internal/v1/transfers/<name>/place", place);
-  add(Method::kDelete, "/internal/v1/transfers/<name>", discard);
+  add(api::kBetweenNodes.store, store);
+  add(api::kBetweenNodes.have, have);
+  add(api::kBetweenNodes.get, get);
+  add(api::kBetweenNodes.put, put);
+  add(api::kBetweenNodes.fetch, fetch);
+  add(api::kBetweenNodes.let_go, let_go);
+  add(api::kBetweenNodes.write_back, write_back);
+  add(api::kBetweenNodes.refresh, refresh);
+  add(api::kBetweenNodes.coming, coming);
+  add(api::kBetweenNodes.hashes, describe);
+  add(api::kBetweenNodes.copy, copy_from_swarm);
+  add(api::kBetweenNodes.release, release);
+  add(api::kBetweenNodes.stage, stage);
+  add(api::kBetweenNodes.place, place);
+  add(api::kBetweenNodes.discard, discard);
 }
 
 }  // namespace kraken::blobs

@@ -75,7 +75,7 @@ net::Task<void> forward(http::Exchange& exchange, http::Client& client, ring::Ad
 
 std::string passed_on(const std::string& label, const std::string& target) { return std::string(kVia) + http::path_escape(label) + target; }
 
-void add_passing_on(http::Router& router, http::Client& client, ring::Addresses addresses) {
+void add_passing_on(http::Router& router, const http::Route& route, http::Client& client, ring::Addresses addresses) {
   const auto pass = [&client, addresses = std::move(addresses)](http::Exchange& exchange) -> net::Task<void> {
     static constexpr auto kPass = [](http::Client* by, const ring::Addresses* known, http::Exchange* at) -> net::Task<void> {
       const std::string& target = at->request().target;
@@ -87,8 +87,7 @@ void add_passing_on(http::Router& router, http::Client& client, ring::Addresses 
     };
     return kPass(&client, &addresses, &exchange);
   };
-  for (const http::Method method : {http::Method::kGet, http::Method::kHead, http::Method::kPut, http::Method::kPost, http::Method::kDelete})
-    router.add(method, std::string(kVia) + "<label>/<rest...>", http::Need::a_node(), pass);
+  router.add(route, pass);
 }
 
 }  // namespace kraken::blobs

@@ -26,6 +26,6 @@ net::Task<void> forward(http::Exchange& exchange, http::Client& client, ring::Ad
 std::string passed_on(const std::string& label, const std::string& target);
 
 /// /via/<label>/...: the rest, asked of that node, for those that do not reach it. `addresses`: of the same role as this router's.
-void add_passing_on(http::Router& router, http::Client& client, ring::Addresses addresses);
+void add_passing_on(http::Router& router, const http::Route& route, http::Client& client, ring::Addresses addresses);
 
 }  // namespace kraken::blobs

@@ -8,6 +8,8 @@
 #include "http/request_info.h"
 #include "http/router.h"
 #include "http/url.h"
+#include "src/api/binder.h"
+#include "src/api/uber.h"
 #include "src/build_index/listing.h"
 #include "src/core/json_shape.h"
 #include "src/registry/answers.h"
@@ -310,26 +312,17 @@ net::Task<> Handlers::duplicate_put(http::Exchange& exchange) {
 }  // namespace
 
 void add_routes(http::Router& router, Deps deps) {
-  using http::Method;
-  using http::Need;
-  using http::Verb;
-  const auto handlers = std::make_shared<Handlers>(std::move(deps));
-  const auto add = [&](Method method, const std::string& pattern, Need need, net::Task<> (Handlers::*endpoint)(http::Exchange&)) {
-    router.add(method, pattern, need,
-               [handlers, endpoint](http::Exchange& exchange) { return ((*handlers).*endpoint)(exchange); });
-  };
-  add(Method::kGet, "/tags/<tag>", Need::right(Verb::kPull), &Handlers::get_tag);
-  // Stock's own HEAD asks the backend alone, but its nginx turns HEAD into GET: that is what clients know.
-  add(Method::kHead, "/tags/<tag>", Need::right(Verb::kPull), &Handlers::get_tag);
-  add(Method::kDelete, "/tags/<tag>", Need::right(Verb::kDelete), &Handlers::delete_tag);
-  add(Method::kPut, "/tags/<tag>/digest/<digest>", Need::right(Verb::kOverwrite), &Handlers::put_tag);
-  add(Method::kGet, "/repositories/<repository>/tags", Need::right(Verb::kList), &Handlers::list_repository);
-  add(Method::kGet, "/list/", Need::a_node(), &Handlers::list_all);
-  add(Method::kGet, "/list/<prefix...>", Need::a_node(), &Handlers::list_prefix);
-  add(Method::kPost, "/remotes/tags/<tag>", Need::right(Verb::kPush), &Handlers::replicate);
-  add(Method::kGet, "/origin", Need::a_name(), &Handlers::origin);
-  add(Method::kPost, "/internal/duplicate/remotes/tags/<tag>/digest/<digest>", Need::a_node(), &Handlers::duplicate_replicate);
-  add(Method::kPut, "/internal/duplicate/tags/<tag>/digest/<digest>", Need::a_node(), &Handlers::duplicate_put);
+  const api::Binder serve(router, std::make_shared<Handlers>(std::move(deps)));
+  serve(api::kBuildIndex.get_tag, &Handlers::get_tag);
+  serve(api::kBuildIndex.delete_tag, &Handlers::delete_tag);
+  serve(api::kBuildIndex.put_tag, &Handlers::put_tag);
+  serve(api::kBuildIndex.list_repository, &Handlers::list_repository);
+  serve(api::kBuildIndex.list_all, &Handlers::list_all);
+  serve(api::kBuildIndex.list_prefix, &Handlers::list_prefix);
+  serve(api::kBuildIndex.replicate, &Handlers::replicate);
+  serve(api::kBuildIndex.origin, &Handlers::origin);
+  serve(api::kBuildIndex.duplicate_replicate, &Handlers::duplicate_replicate);
+  serve(api::kBuildIndex.duplicate_put, &Handlers::duplicate_put);
 }
 
 }  // namespace kraken::build_index

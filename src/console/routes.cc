@@ -2,8 +2,10 @@
 
 #include <nlohmann/json.hpp>
 
-#include "http/router.h"
+#include "http/request_info.h"
 #include "src/admin/ask_nodes.h"
+#include "src/api/admin.h"
+#include "src/api/binder.h"
 #include "src/base/build_info.h"
 #include "src/console/agents.h"
 #include "src/console/files.h"
@@ -16,18 +18,10 @@ using json = nlohmann::ordered_json;
 namespace {
 
 using http::Exchange;
-using http::Method;
-using http::Need;
 
 constexpr const char* kContentPolicy =
     "default-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
     "require-trusted-types-for 'script'";
-
-net::Task<void> reply_json(Exchange& exchange, const json& body) {
-  http::Headers headers{
-      {"Content-Type", "application/json"}, {"Cache-Control", "no-store"}, {"X-Content-Type-Options", "nosniff"}};
-  return exchange.reply(200, std::move(headers), body.dump(-1, ' ', false, json::error_handler_t::replace) + "\n");
-}
 
 net::Task<void> get_file(Exchange& exchange, std::string name) {
   const File* const file = find_file(name);
@@ -44,22 +38,21 @@ net::Task<void> get_file(Exchange& exchange, std::string name) {
 
 net::Task<void> get_index(Exchange& exchange) { return get_file(exchange, "index.html"); }
 
-net::Task<void> get_session(Exchange& exchange, const Deps& deps) {
+net::Task<void> get_session(const Deps& deps, Exchange& exchange) {
   const http::RequestHead& request = exchange.request();
-  return reply_json(exchange,
-                    {{"subject", request.subject.empty() ? json() : json(request.subject)},
-                     {"admin", deps.registry_port != 0 &&
-                                   (!request.permits || request.permits(http::Verb::kAdmin, http::kEveryRepository))},
-                     {"node", deps.status.self},
-                     {"version", build_version()},
-                     {"registry_port", deps.registry_port}});
+  const bool is_admin_port = request.route.ports.has(api::kAdminPort);
+  return api::reply(exchange, json{{"subject", request.subject.name.empty() ? json() : json(request.subject.name)},
+                                   {"admin", is_admin_port && may(request, http::Verb::kAdmin, http::kEveryRepository)},
+                                   {"node", deps.status.self},
+                                   {"version", build_version()},
+                                   {"registry_port", is_admin_port ? deps.registry_port : 0}});
 }
 
-net::Task<void> get_image(Exchange& exchange, const Deps& deps) {
+net::Task<void> get_image(const Deps& deps, Exchange& exchange) {
   KR_CO_TRY(const Repository repository, Repository::parse(exchange.param(0)));
   const bool local_only = exchange.request().query("local") == "true";
   KR_CO_TRY(const json image, co_await describe_image(deps.images, repository, exchange.param(1), local_only));
-  co_return co_await reply_json(exchange, image);
+  co_return co_await api::reply(exchange, image);
 }
 
 /// With ?scope=node, replies with `own`. Otherwise merges it with the other nodes' responses to the same request, and
@@ -67,9 +60,10 @@ net::Task<void> get_image(Exchange& exchange, const Deps& deps) {
 net::Task<void> reply_merged(Exchange& exchange, const admin::StatusDeps& cluster, json own,
                              json (*merge)(const json&)) {
   const http::RequestHead& request = exchange.request();
-  if (request.query("scope") == "node") co_return co_await reply_json(exchange, own);
-  const std::string target = fmt::format("{}?scope=node&{}", request.path, request.query_string);
-  KR_CO_TRY(auto responses, co_await admin::ask_nodes(cluster, {.target = target}, admin::ready(std::move(own))));
+  if (request.query("scope") == "node") co_return co_await api::reply(exchange, own);
+  api::Call<json> call(request.route.with(api::kThisNode));
+  call.target += "&" + request.query_string;
+  KR_CO_TRY(auto responses, co_await admin::ask_nodes(cluster, call, admin::ready(std::move(own))));
   json results = responses.values;
   json errors = responses.unanswered();
   json merged;
@@ -79,43 +73,30 @@ net::Task<void> reply_merged(Exchange& exchange, const admin::StatusDeps& cluste
     co_return fail(Code::kProtocol, "another node returned an invalid response: {}", error.what());
   }
   merged["errors"] = std::move(errors);
-  co_return co_await reply_json(exchange, merged);
+  co_return co_await api::reply(exchange, merged);
 }
 
-net::Task<void> get_agents(Exchange& exchange, const Deps& deps) {
+net::Task<void> get_agents(const Deps& deps, Exchange& exchange) {
   const std::string search = exchange.request().query("search").value_or("");
   return reply_merged(exchange, deps.status, find_agents(deps.status.agents(), deps.status.self, search), merge_agents);
 }
 
-net::Task<void> get_rates(Exchange& exchange, const Deps& deps) {
+net::Task<void> get_rates(const Deps& deps, Exchange& exchange) {
   return reply_merged(exchange, deps.status, deps.rates->samples(), merge_rates);
 }
 
 }  // namespace
 
-void add_user_routes(http::Router& router, Deps deps) {
-  const auto shared = std::make_shared<const Deps>(std::move(deps));
-  // The browser asks for a password here, and then sends it to the same directory. That must include /catalog.
-  router.add(Method::kGet, "/console", Need::a_name(), get_index);
-  router.add(Method::kGet, "/console/", Need::nothing(),
-             [](Exchange& exchange) { return exchange.reply(302, {{"Location", "/console"}}, ""); });
-  router.add(Method::kGet, "/console/<file>", Need::nothing(),
-             [](Exchange& exchange) { return get_file(exchange, exchange.param(0)); });
-  router.add(Method::kGet, "/console/session", Need::a_name(),
-             [shared](Exchange& exchange) { return get_session(exchange, *shared); });
-  router.add(Method::kGet, "/console/images/<repository>/<reference>", Need::right(http::Verb::kPull),
-             [shared](Exchange& exchange) { return get_image(exchange, *shared); });
-}
-
 void add_routes(http::Router& router, Deps deps) {
-  add_user_routes(router, deps);
-  const auto shared = std::make_shared<const Deps>(std::move(deps));
-  router.add(Method::kGet, "/", Need::a_name(), get_index);
-  router.add(Method::kGet, "/swarm", Need::a_node(), get_index);
-  router.add(Method::kGet, "/console/agents", Need::a_node(),
-             [shared](Exchange& exchange) { return get_agents(exchange, *shared); });
-  router.add(Method::kGet, "/console/rates", Need::a_node(),
-             [shared](Exchange& exchange) { return get_rates(exchange, *shared); });
+  for (const auto& route : {api::kConsole.index, api::kConsole.root, api::kConsole.swarm}) router.add(route, get_index);
+  router.add(api::kConsole.directory,
+             [](Exchange& exchange) { return exchange.reply(302, {{"Location", "/console"}}, ""); });
+  router.add(api::kConsole.file, [](Exchange& exchange) { return get_file(exchange, exchange.param(0)); });
+  const api::Binder serve(router, std::move(deps));
+  serve(api::kConsole.session, get_session);
+  serve(api::kConsole.image, get_image);
+  serve(api::kConsole.agents, get_agents);
+  serve(api::kConsole.rates, get_rates);
 }
 
 }  // namespace kraken::console

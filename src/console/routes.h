@@ -14,12 +14,9 @@ struct Deps {
   admin::StatusDeps status;
   ImageSources images;
   const RateHistory* rates = nullptr;
-  std::uint16_t registry_port = 0;  // 0: these routes are on it
+  std::uint16_t registry_port = 0;
 };
 
-/// The pages of repositories, for the registry port.
-void add_user_routes(http::Router& router, Deps deps);
-/// All pages, for the admin port.
 void add_routes(http::Router& router, Deps deps);
 
 }  // namespace kraken::console

@@ -3,8 +3,9 @@
 #include <algorithm>
 
 #include "http/errors.h"
-#include "http/router.h"
 #include "http/url.h"
+#include "src/api/binder.h"
+#include "src/api/uber.h"
 #include "src/hub/unverified_ranges.h"
 
 namespace kraken::hub {
@@ -12,7 +13,7 @@ namespace {
 
 constexpr std::array<std::string_view, 5> kStateNames{"ready", "running", "no_repository", "no_revision", "gated"};
 
-net::Task<> serve_poll(http::Exchange& exchange, Imports& imports) {
+net::Task<> serve_poll(Imports& imports, http::Exchange& exchange) {
   const http::RequestHead& head = exchange.request();
   KR_CO_TRY(const auto name, QualifiedTag::parse(exchange.param(0)));
   KR_CO_TRY(const Import found,
@@ -22,14 +23,14 @@ net::Task<> serve_poll(http::Exchange& exchange, Imports& imports) {
   co_return co_await exchange.reply(200, {{"Content-Type", "text/plain; charset=utf-8"}}, std::move(body));
 }
 
-net::Task<> serve_description(http::Exchange& exchange, Imports& imports) {
+net::Task<> serve_description(Imports& imports, http::Exchange& exchange) {
   KR_CO_TRY(const auto name, QualifiedTag::parse(exchange.param(0)));
   // Not an error, after which an agent would ask the other nodes.
   const auto description = co_await imports.hub_description(name);
   co_return co_await exchange.reply(200, {{"Content-Type", "application/json"}}, description.value_or("{}"));
 }
 
-net::Task<> serve_excerpt(http::Exchange& exchange, Imports& imports) {
+net::Task<> serve_excerpt(Imports& imports, http::Exchange& exchange) {
   KR_CO_TRY(const auto repository, Repository::parse(exchange.param(0)));
   KR_CO_TRY(const auto digest, Digest::parse(exchange.param(1)));
   KR_CO_TRY(const auto range, http::parse_range("bytes=" + exchange.request().query("bytes").value_or(""), INT64_MAX));
@@ -43,13 +44,10 @@ net::Task<> serve_excerpt(http::Exchange& exchange, Imports& imports) {
 }  // namespace
 
 void add_imports_routes(http::Router& router, Imports& imports) {
-  const auto add = [&](const char* pattern, net::Task<> (*serve)(http::Exchange&, Imports&)) {
-    router.add(http::Method::kGet, pattern, http::Need::right(http::Verb::kPull),
-               [&imports, serve](http::Exchange& exchange) { return serve(exchange, imports); });
-  };
-  add("/imports/<tag>", serve_poll);
-  add("/imports/<tag>/description", serve_description);
-  add("/excerpts/<namespace>/<digest>", serve_excerpt);
+  const api::Binder serve(router, std::ref(imports));
+  serve(api::kBuildIndex.poll_import, serve_poll);
+  serve(api::kBuildIndex.describe_import, serve_description);
+  serve(api::kBuildIndex.excerpt, serve_excerpt);
 }
 
 std::string poll_target(const ImportRequest& request) {

@@ -1,6 +1,7 @@
 #include "src/hub/routes.h"
 
 #include "http/router.h"
+#include "src/api/registry.h"
 #include "src/hub/downloads.h"
 #include "src/hub/names.h"
 #include "src/hub/revisions.h"
@@ -140,36 +141,7 @@ class View {
   Revisions revisions_;
 };
 
-class AdaptedGuard final : public http::Guard {
- public:
-  explicit AdaptedGuard(std::shared_ptr<http::Guard> inner) : inner_(std::move(inner)) {}
-
-  net::Task<Verdict> judge(http::RequestHead& head, const http::Way& way, http::Need need) override {
-    // Clients send the user's hub token to any endpoint. An agent would relay it to a node.
-    if (head.headers.first("Authorization").starts_with("Bearer hf_")) head.headers.remove("Authorization");
-    auto judging = inner_->judge(head, way, need);
-    return parse_request(head.path) ? with_error_code(std::move(judging)) : std::move(judging);
-  }
-
-  bool may(const http::RequestHead& head, http::Verb verb, std::string_view repository) const override {
-    return inner_->may(head, verb, repository);
-  }
-
- private:
-  static net::Task<Verdict> with_error_code(net::Task<Verdict> judging) {
-    KR_CO_TRY(Verdict verdict, co_await std::move(judging));
-    if (auto& answer = verdict.refusal; answer && (answer->status == 401 || answer->status == 403)) {
-      const auto challenge = answer->headers.get("WWW-Authenticate");
-      answer = refusal(answer->status, "GatedRepo", answer->body);
-      if (challenge) answer->headers.add("WWW-Authenticate", *challenge);
-    }
-    co_return verdict;
-  }
-
-  const std::shared_ptr<http::Guard> inner_;
-};
-
-/// The only capture is the repository, for the guard.
+/// The only capture is the repository, for the rules.
 http::PathParser parser_for(std::initializer_list<Request::Kind> wanted) {
   return [kinds = std::vector(wanted)](std::string_view path) -> std::optional<std::vector<std::string>> {
     const auto request = parse_request(path);
@@ -183,23 +155,12 @@ http::PathParser parser_for(std::initializer_list<Request::Kind> wanted) {
 void add_routes(http::Router& router, Deps deps) {
   const auto view = std::make_shared<View>(std::move(deps));
   const http::Handler serve = [view](http::Exchange& exchange) { return view->serve(exchange); };
-  const auto need = http::Need::right(http::Verb::kPull);
   using enum Request::Kind;
-  using http::Method;
-  router.add(Method::kGet, "/<prefix>/api/<type>/<model...>", need, parser_for({kInfo, kTree, kRefs, kAuthCheck}),
-             serve);
-  router.add(Method::kPost, "/<prefix>/api/<type>/<model...>/paths-info/<revision>", need, parser_for({kPaths}), serve);
-  for (const auto method : {Method::kGet, Method::kHead}) {
-    router.add(method, "/<name...>/resolve/<revision>/<file>", need, parser_for({kFile}), serve);
-    router.add(method, "/<name...>/raw/<revision>/<file>", need, parser_for({kRaw}), serve);
-  }
-  for (const auto method : {Method::kGet, Method::kHead, Method::kPost})
-    router.add(method, "/<prefix>/api/<other...>", http::Need::nothing(), parser_for({kUnsupported}),
-               serve_unsupported);
-}
-
-std::shared_ptr<http::Guard> adapt_guard(std::shared_ptr<http::Guard> guard) {
-  return guard ? std::make_shared<AdaptedGuard>(std::move(guard)) : nullptr;
+  router.add(api::kModels.info, serve, parser_for({kInfo, kTree, kRefs, kAuthCheck}));
+  router.add(api::kModels.paths, serve, parser_for({kPaths}));
+  router.add(api::kModels.file, serve, parser_for({kFile}));
+  router.add(api::kModels.raw, serve, parser_for({kRaw}));
+  router.add(api::kModels.unsupported, serve_unsupported, parser_for({kUnsupported}));
 }
 
 }  // namespace kraken::hub

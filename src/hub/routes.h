@@ -1,7 +1,7 @@
 #pragma once
 // The Hugging Face hub's download API, as a view of the registry. Threads: any loop.
 
-#include "http/guard.h"
+#include "http/router.h"
 #include "src/hub/imports.h"
 #include "src/hub/unverified_ranges.h"
 #include "src/registry/registry.h"
@@ -21,9 +21,5 @@ struct Deps {
 };
 
 void add_routes(http::Router& router, Deps deps);
-
-/// Adapts a server's guard to the hub's clients: it never sees a hub token, and its refusals get the hub's error codes.
-/// Null for null.
-std::shared_ptr<http::Guard> adapt_guard(std::shared_ptr<http::Guard> guard);
 
 }  // namespace kraken::hub

@@ -8,6 +8,7 @@
 
 #include "src/base/clock.h"
 #include "src/base/error.h"
+#include "src/base/message.h"
 
 namespace kraken::jobs {
 
@@ -68,3 +69,24 @@ inline std::int64_t unix_ms(const Clock& clock) {
 }
 
 }  // namespace kraken::jobs
+
+namespace kraken {
+
+template <>
+inline std::string message_text(const jobs::Record& message, int /*indent*/) {
+  return jobs::encode(message);
+}
+template <>
+inline std::string message_text(const jobs::Listing& message, int /*indent*/) {
+  return jobs::encode(message);
+}
+template <>
+inline Result<jobs::Record> parse_message(std::string_view text) {
+  return jobs::decode<jobs::Record>(text);
+}
+template <>
+inline Result<jobs::Listing> parse_message(std::string_view text) {
+  return jobs::decode<jobs::Listing>(text);
+}
+
+}  // namespace kraken

@@ -2,18 +2,15 @@
 
 #include <algorithm>
 
-#include "config/values.h"
 #include "http/request_info.h"
+#include "src/api/admin.h"
+#include "src/api/binder.h"
 #include "src/net/deadline.h"
 
 namespace kraken::jobs {
 namespace {
 
 using http::Exchange;
-
-net::Task<> respond(Exchange& exchange, const std::string& body) {
-  return exchange.reply(200, {{"Content-Type", "application/json"}, {"Cache-Control", "no-store"}}, body + "\n");
-}
 
 /// A client that can resume gets an empty line at once, and then whenever there is no output.
 net::Task<> stream(Exchange& exchange, Runner& runner, Run& run, std::uint64_t from, bool can_resume) {
@@ -28,19 +25,19 @@ net::Task<> stream(Exchange& exchange, Runner& runner, Run& run, std::uint64_t f
   }
 }
 
-Result<> check_access(const Exchange& exchange, Deps deps, const Record& record) {
-  const auto administers = std::bind_front(http::may, std::cref(exchange.request()), http::Verb::kAdmin);
-  if (record.kind == kRepositoryRemoval ? administers(record.subject) : deps.is_admin_port && administers("**"))
+Result<> check_access(const http::RequestHead& head, const Record& record) {
+  const auto administers = std::bind_front(http::may, std::cref(head), http::Verb::kAdmin);
+  if (record.kind == kRepositoryRemoval ? administers(record.subject)
+                                        : head.route.ports.has(api::kAdminPort) && administers("**"))
     return {};
   return fail(Code::kDenied, "this job requires admin permission on the cluster, and the admin port");
 }
 
-net::Task<> get_output(Exchange& exchange, Deps deps) {
+net::Task<> get_output(Deps deps, Exchange& exchange, api::Jobs::Resume request) {
   Runner& runner = deps.runner;
-  KR_CO_TRY(const std::uint64_t from, config::parse_integer(exchange.request().query("from").value_or("0")));
-  KR_CO_TRY(const auto run, co_await net::on(runner.executor(), runner.find(exchange.param(0))));
-  KR_CO_CHECK(check_access(exchange, deps, run->record));
-  co_return co_await stream(exchange, runner, *run, from, true);
+  KR_CO_TRY(const auto run, co_await net::on(runner.executor(), runner.find(request.id)));
+  KR_CO_CHECK(check_access(exchange.request(), run->record));
+  co_return co_await stream(exchange, runner, *run, request.from, true);
 }
 
 net::Task<std::vector<Record>> all_records(Deps deps) {
@@ -51,35 +48,30 @@ net::Task<std::vector<Record>> all_records(Deps deps) {
   co_return records;
 }
 
-net::Task<> list_jobs(Exchange& exchange, Deps deps) {
+net::Task<Listing> list_jobs(Deps deps) {
   Listing listing;
   KR_CO_TRY(listing.jobs, co_await all_records(deps));
   take_old(listing.jobs);
   KR_CO_TRY(listing.schedules, co_await net::on(deps.runner.executor(), deps.scheduler.status()));
-  co_return co_await respond(exchange, encode(listing));
+  co_return listing;
 }
 
-net::Task<Record> find_record(const Exchange& exchange, Deps deps) {
+net::Task<Record> get_job(Deps deps, const http::RequestHead& head, api::ById request) {
   KR_CO_TRY(const auto records, co_await all_records(deps));
-  const auto found = std::ranges::find(records, exchange.param(0), &Record::id);
+  const auto found = std::ranges::find(records, request.id, &Record::id);
   if (found == records.end()) co_return fail(Code::kNotFound, "job not found; see `kraken job ls`");
-  KR_CO_CHECK(check_access(exchange, deps, *found));
+  KR_CO_CHECK(check_access(head, *found));
   co_return *found;
 }
 
-net::Task<> get_job(Exchange& exchange, Deps deps) {
-  KR_CO_TRY(const Record record, co_await find_record(exchange, deps));
-  co_return co_await respond(exchange, encode(record));
-}
-
-net::Task<> cancel_job(Exchange& exchange, Deps deps) {
-  KR_CO_TRY(const Record record, co_await find_record(exchange, deps));
+net::Task<Record> cancel_job(Deps deps, const http::RequestHead& head, api::ById request) {
+  KR_CO_TRY(const Record record, co_await get_job(deps, head, request));
   if (record.node.empty()) {
     KR_CO_CHECK(co_await deps.cluster_jobs.cancel(record.id));
   } else if (record.is_active() || record.state == State::kFail) {  // a silent node may still be running it
     KR_CO_CHECK(co_await net::on(deps.runner.executor(), deps.runner.cancel(record.id)));
   }
-  co_return co_await get_job(exchange, deps);
+  co_return co_await get_job(deps, head, request);
 }
 
 }  // namespace
@@ -97,26 +89,12 @@ net::Task<> serve(Exchange& exchange, Runner& runner, Record record, Job job) {
   co_return streamed;
 }
 
-Result<bool> dry_run_of(const http::RequestHead& head, const char* fallback) {
-  const std::string text = head.query("dry_run").value_or(fallback);
-  if (text != "true" && text != "false")
-    return fail(Code::kInvalidArgument, "dry_run must be true or false, not \"{:.20}\"", text);
-  return text == "true";
-}
-
 void add_routes(http::Router& router, Deps deps) {
-  router.add(http::Method::kGet, "/jobs", http::Need::a_node(),
-             [deps](Exchange& exchange) { return list_jobs(exchange, deps); });
-  add_single_job_routes(router, deps);
-}
-
-void add_single_job_routes(http::Router& router, Deps deps) {
-  router.add(http::Method::kGet, "/jobs/<id>", http::Need::a_team_admin(),
-             [deps](Exchange& exchange) { return get_job(exchange, deps); });
-  router.add(http::Method::kDelete, "/jobs/<id>", http::Need::a_team_admin(),
-             [deps](Exchange& exchange) { return cancel_job(exchange, deps); });
-  router.add(http::Method::kGet, "/jobs/<id>/output", http::Need::a_team_admin(),
-             [deps](Exchange& exchange) { return get_output(exchange, deps); });
+  const api::Binder serve(router, deps);
+  serve(api::kJobs.list, list_jobs);
+  serve(api::kJobs.get, get_job);
+  serve(api::kJobs.cancel, cancel_job);
+  serve(api::kJobs.output, get_output);
 }
 
 }  // namespace kraken::jobs

@@ -21,17 +21,11 @@ struct Deps {
   Runner& runner;
   Scheduler& scheduler;
   ClusterJobs& cluster_jobs;
-  bool is_admin_port = true;  // otherwise only the jobs of team administrators are served
 };
 
 void add_routes(http::Router& router, Deps deps);
-/// Without the list of jobs.
-void add_single_job_routes(http::Router& router, Deps deps);
 
 /// Starts `job` and responds with its output. With ?job=ID it outlives the connection.
 net::Task<> serve(http::Exchange& exchange, Runner& runner, Record record, Job job);
-
-/// The parameter dry_run, which is required unless there is a `fallback`.
-Result<bool> dry_run_of(const http::RequestHead& head, const char* fallback = "");
 
 }  // namespace kraken::jobs

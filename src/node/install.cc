@@ -4,6 +4,7 @@
 
 #include "config/host.h"
 #include "http/router.h"
+#include "src/api/registry.h"
 #include "src/base/shell_quote.h"
 
 namespace kraken::node {
@@ -56,9 +57,9 @@ net::Task<void> send_package(http::Exchange& exchange, registry::BlobReader& blo
 
 void add_install_routes(http::Router& router, registry::BlobReader& blobs,
                         const std::function<Result<Installer>()>& installer) {
-  router.add(http::Method::kGet, "/install", http::Need::nothing(),
+  router.add(api::kCredentials.install_script,
              [installer](http::Exchange& exchange) { return send_script(exchange, installer()); });
-  router.add(http::Method::kGet, "/install/package", http::Need::nothing(),
+  router.add(api::kCredentials.install_package,
              [installer, &blobs](http::Exchange& exchange) { return send_package(exchange, blobs, installer()); });
 }
 

@@ -1,8 +1,6 @@
-// Which port answers what. Every role has a router of its own; the proxy's address serves the build-index's and the
-// origin's public paths too, so that one address is enough (design §3).
+// The handlers of a node's routes, and its rules. Each route's declaration (src/api) says which ports have it.
 
 #include "http/errors.h"
-#include "http/health.h"
 #include "http/router.h"
 #include "src/access/join_routes.h"
 #include "src/access/review_routes.h"
@@ -23,71 +21,70 @@
 #include "src/admin/spoken_error.h"
 #include "src/admin/status.h"
 #include "src/admin/tasks.h"
-#include "src/base/assert.h"
-#include "src/base/hex.h"
-#include "src/base/log.h"
+#include "src/api/health.h"
+#include "src/api/table.h"
+#include "src/api/uber.h"
 #include "src/blobs/endpoints.h"
 #include "src/build_index/routes.h"
 #include "src/console/routes.h"
 #include "src/core/cluster_header.h"
+#include "src/hub/clients.h"
 #include "src/hub/routes.h"
-#include "src/net/deadline.h"
 #include "src/node/servers.h"
 #include "src/origin/routes.h"
 #include "src/preheat/fetch.h"
 #include "src/proxy/routes.h"
 #include "src/registry/answers.h"
 #include "src/registry/blocked.h"
+#include "src/registry/rules.h"
 #include "src/remotes/routes.h"
+#include "src/teams/rules.h"
 #include "src/tracker/routes.h"
 
 namespace kraken::node {
 namespace {
 
-http::Answer mixed_error(const http::RequestHead& head, const Error& error) {
-  if (http::is_team_path(head.path)) return admin::spoken_error(head, error);
-  return registry::is_registry_path(head.path) ? registry::error_answer(head, error) : http::plain_error(head, error);
+http::Answer write_error(const http::Operation& operation, const Error& error) {
+  if (operation.route.api == http::Api::kOci) return registry::error_answer(operation, error);
+  return operation.route.api == http::Api::kAdministration ? admin::spoken_error(operation, error) : http::plain_error(operation, error);
 }
+
+Result<> readiness(const Health& health) {
+  std::string waits_for = health.not_ready();
+  if (waits_for.empty()) return {};
+  return std::unexpected(Error{Code::kUnavailable, std::move(waits_for)});
+}
+
+net::Task<http::Refusal> refuse_other_cluster(http::Operation&) { co_return http::Answer{421, {}, "this node belongs to another cluster\n"}; }
 
 }  // namespace
 
-std::unique_ptr<http::Server> Servers::server(http::Router router, const std::string& name, http::ErrorWriter writer, http::Writers writers) {
-  if (runtime_.gate) access::add_token_route(router, runtime_.gate);
-  router.wrap(registry::refusing_blocked(metadata_.blocks, *registry_aliases_));
-  router.wrap(teams::enforcing(*teams_));
-  router.wrap([this](http::Handler inner, http::Need) -> http::Handler {
-    return [this, inner = std::move(inner)](http::Exchange& exchange) {
-      const std::string_view expected = exchange.request().headers.first(kExpectedClusterHeader);
-      const std::string own = expected.empty() ? "" : metadata_.cluster_id();
-      return own.empty() || own == expected ? inner(exchange) : exchange.reply(421, {}, "this node belongs to another cluster\n");
-    };
-  });
-  decltype(http::Security::rejected) rejected;
-  if (name == "tracker") rejected = std::bind_front(&Health::note_rejected_agent, &health_);
-  return std::make_unique<http::Server>(*runtime_.loops, *runtime_.pool, std::move(router), http_limits_, std::move(writer), name,
-                                        http::Security{.certificates = runtime_.certificates, .writers = writers, .guard = hub::adapt_guard(runtime_.gate), .rejected = rejected});
-}
-
-void Servers::add_team_routes(http::Router& router) {
-  admin::add_repository_routes(router, *jobs_.runner, *metadata_.client, storage_.manifest_reader(), [this] { return storage_.blobs->push_load(); });
-  admin::add_team_rights_routes(router, {.metadata = metadata_.client.get(), .gate = runtime_.gate.get(), .cluster = &status_});
-  teams::add_token_routes(router, *teams_);
-  preheat::add_job_routes(router, *preheat_);
-}
-
-http::Router Servers::admin_router() {
-  http::Router router;
-  admin::Health health;
-  health.ready = [this]() -> Result<> {
-    std::string waits_for = health_.not_ready();
-    if (waits_for.empty()) return {};
-    return std::unexpected(Error{Code::kUnavailable, std::move(waits_for)});
+http::Rules Servers::rules() {
+  const auto expects_other_cluster = [this](const http::Operation& operation) {
+    const std::string_view expected = operation.headers.first(kExpectedClusterHeader);
+    const std::string own = expected.empty() ? "" : metadata_.cluster_id();
+    return !own.empty() && own != expected;
   };
+  http::Rules rules = runtime_.gate ? hub::for_hub_clients({runtime_.gate->rule()}) : http::Rules();
+  teams::Service& teams = *metadata_.teams;
+  rules.insert(rules.end(), {http::Rule::wait_for_turn(),
+                             {expects_other_cluster, refuse_other_cluster},
+                             registry::mirror_rule(*mirrors_),
+                             teams::pull_secret_rule(teams.pull_secrets),
+                             registry::mirror_permission_rule(),  // now that it is known whether the repository is public
+                             teams::quota_rule(teams.quotas, teams.activity),
+                             registry::alias_rule(*registry_aliases_)});
+  return rules;
+}
+
+void Servers::add_admin_routes(http::Router& router) {
+  admin::Health health;
+  health.ready = std::bind_front(readiness, std::cref(health_));
   health.note = [this] { return health_.takes_no_pushes(); };
   health.measure = [this] { admin::measure(status_); };
   admin::add_diagnosis_routes(router, status_);
   admin::add_process_routes(router, std::move(health));
-  router.add(http::Method::kGet, "/servingz", http::Need::nothing(), [this](http::Exchange& exchange) {
+  router.add(api::kProbes.servingz, [this](http::Exchange& exchange) {
     const std::string why = health_.not_serving();
     return exchange.reply(why.empty() ? 200 : 503, {{"Content-Type", "text/plain; charset=utf-8"}}, (why.empty() ? "OK" : why) + "\n");
   });
@@ -107,11 +104,10 @@ http::Router Servers::admin_router() {
   admin::add_retention_routes(router, *jobs_.runner, *jobs_.retention);
   admin::add_rights_routes(router, {.metadata = metadata_.client.get(), .gate = runtime_.gate.get(), .cluster = &status_});
   admin::add_inspect_routes(router, {*metadata_.store, config_.metadata.path, config_.blobs.path}, *runtime_.pool);
-  add_team_routes(router);
-  teams::add_usage_route(router, *teams_);
-  teams::add_admin_routes(router, *teams_);
+  admin::add_repository_routes(router, *jobs_.runner, *metadata_.client, storage_.manifest_reader(), [this] { return storage_.blobs->push_load(); });
+  teams::add_routes(router, *teams_);
   admin::add_fleet_route(router, status_);
-  preheat::add_internal_routes(router, *preheat_);
+  preheat::add_routes(router, *preheat_);
   jobs_.backup->add_routes(router, [this] {
     std::vector<backup::AgentAddress> agents;
     for (const tracker::Agents::Agent& agent : swarm_.agents.list()) agents.push_back({agent.address, agent.port});
@@ -119,17 +115,10 @@ http::Router Servers::admin_router() {
   });
   remotes::add_routes(router, *jobs_.runner, *jobs_.comparison);
   jobs::add_routes(router, {*jobs_.runner, *jobs_.scheduler, *preheat_});
-  blobs::add_passing_on(router, *runtime_.client, membership_.ring().addresses(config_.admin.port));
-  return router;
+  blobs::add_passing_on(router, api::kBetweenNodes.relay_admin, *runtime_.client, membership_.ring().addresses(config_.admin.port));
 }
 
-void Servers::make_servers() {
-  const auto ready = [this]() -> Result<> {
-    std::string waits_for = health_.not_ready();
-    if (waits_for.empty()) return {};
-    return std::unexpected(Error{Code::kUnavailable, std::move(waits_for)});
-  };
-
+void Servers::add_role_routes(http::Router& router) {
   origin::Context origin{.blobs = *storage_.blobs, .client = *runtime_.client, .addresses = metadata_.ways(config_.origin.port), .healthy = {}, .peer_context = {}};
   origin.healthy = [this](const std::string& label) { return metadata_.liveness->answers(label); };
   const origin::PeerContext context{.ip = membership_.own_host(),
@@ -155,7 +144,7 @@ void Servers::make_servers() {
 
   proxy::Deps proxy;
   proxy.registry = {storage_.registry_blobs.get(), storage_.registry_blobs.get(), registry_manifests_.get(), registry_manifests_.get(), registry_referrers_.get(),
-                    registry_aliases_.get(), registry_replicas_.get(), runtime_.gate.get(), jobs_.pulls.get(), mirrors_.get(), &metadata_.blocks};
+                    registry_aliases_.get(), registry_replicas_.get(), jobs_.pulls.get(), mirrors_.get(), &metadata_.blocks};
   proxy.ensure = std::bind_front(preheat::begin_fetch, std::ref(*storage_.blobs));
   proxy.prefetch_bytes_min = config_.proxy.server.prefetch_min_blob_size;
   proxy.prefetch_bytes_max = config_.proxy.server.prefetch_max_blob_size;
@@ -164,35 +153,27 @@ void Servers::make_servers() {
   tracker.peers = metadata_.peer_index.get();
   tracker.holders = swarm_.holders.get();
   tracker.metainfo = swarm_.metainfo.get();
-  tracker.guard = runtime_.gate.get();
   tracker.grants = swarm_.grants.get();
   tracker.announce_limit = config_.tracker.trackerserver.announce_limit;
   tracker.announce_interval = config_.tracker.trackerserver.announce_interval;
   tracker.policy = config_.tracker.peerhandoutpolicy.priority == "default" ? tracker::Policy::kDefault : tracker::Policy::kCompleteness;
 
-  http::Router origin_routes;
-  origin::add_routes(origin_routes, origin);
-  http::Router public_routes;
-  origin::add_routes(public_routes, origin, origin::Door::kShared);
-  http::add_health(origin_routes, ready);
-  blobs::add_internal_routes(origin_routes, *storage_.blobs);
-  add_pauses_route(origin_routes, pause_relay_->pauses());
-  blobs::add_passing_on(origin_routes, *runtime_.client, membership_.ring().addresses(config_.origin.port));
-  http::Router index_routes;
-  build_index::add_routes(index_routes, index);
-  registry::add_referrers_route(index_routes, proxy.registry);  // for agents
-  registry::add_digest_route(index_routes, proxy.registry);     // the same
-  registry::add_mirror_route(index_routes, proxy.registry);     // the same
-  add_registries_route(index_routes, *mirrors_);                // the same
-  registry::add_manifest_reads(index_routes, proxy.registry);   // for agents, where the build-index's API does not say enough
-  hub::add_imports_routes(index_routes, *storage_.hub_importer);
-  access::add_join_routes(index_routes, *joining_, runtime_.gate != nullptr);  // the proxy's port has it from here
-  http::add_health(index_routes, ready);
-  http::Router tracker_routes;
-  tracker::add_routes(tracker_routes, tracker);
-  if (runtime_.gate) access::add_review_routes(tracker_routes, *runtime_.gate, *runtime_.certificates);
-  if (runtime_.gate) teams::add_secret_review_route(tracker_routes, *teams_);
-  tracker::add_agents_route(tracker_routes, swarm_.agents, [this](const http::RequestHead& head) {
+  proxy::add_routes(router, proxy);
+  hub::add_routes(router, {.registry = proxy.registry, .imports = storage_.hub_importer.get(), .pool = &*runtime_.pool});
+  hub::add_imports_routes(router, *storage_.hub_importer);
+  build_index::add_routes(router, index);
+  origin::add_routes(router, origin);
+  tracker::add_routes(router, tracker);
+  api::add_health(router, std::bind_front(readiness, std::cref(health_)));
+  blobs::add_internal_routes(router, *storage_.blobs);
+  blobs::add_passing_on(router, api::kBetweenNodes.relay, *runtime_.client, membership_.ring().addresses(config_.origin.port));
+  add_pauses_route(router, pause_relay_->pauses());
+  add_registries_route(router, *mirrors_);
+  add_install_routes(router, *storage_.registry_blobs, [this] { return installer(); });
+  access::add_join_routes(router, *joining_, runtime_.gate != nullptr);
+  if (runtime_.gate) access::add_token_route(router, *runtime_.gate);
+  if (runtime_.gate) access::add_review_routes(router, *runtime_.gate, *runtime_.certificates);
+  tracker::add_agents_route(router, swarm_.agents, [this](const http::RequestHead& head) {
     if (head.certificate) joining_->observe(*head.certificate);
     tracker::ClusterInfo info;
     info.id = metadata_.cluster_id();
@@ -204,31 +185,24 @@ void Servers::make_servers() {
     if (runtime_.gate) info.peer_access = runtime_.checks_peers ? "on" : "off";
     return info;
   });
-  preheat::add_work_route(tracker_routes, *preheat_);
-  http::add_health(tracker_routes, ready);
-  http::Router proxy_routes;
-  proxy::add_routes(proxy_routes, proxy);
-  hub::add_routes(proxy_routes, {.registry = proxy.registry, .imports = storage_.hub_importer.get(), .pool = &*runtime_.pool});
-  preheat::add_notification_routes(proxy_routes, *preheat_);
-  admin::add_catalog_routes(proxy_routes, *metadata_.client, storage_.manifest_reader());
-  console::add_user_routes(proxy_routes, {.status = status_,
-                                          .images = {metadata_.client.get(), registry_manifests_.get(), storage_.registry_blobs.get(), registry_referrers_.get()}});
-  teams::add_usage_route(proxy_routes, *teams_);
-  if (runtime_.gate) {
-    add_team_routes(proxy_routes);
-    jobs::add_single_job_routes(proxy_routes, {.runner = *jobs_.runner, .scheduler = *jobs_.scheduler, .cluster_jobs = *preheat_, .is_admin_port = false});
-  }
-  http::add_health(proxy_routes, ready);
-  node::add_install_routes(proxy_routes, *storage_.registry_blobs, [this] { return installer(); });
-  proxy_routes.merge(index_routes);
-  proxy_routes.merge(public_routes);
+}
 
-  using enum http::Writers;
-  admin_server_ = server(admin_router(), "admin", admin::spoken_error, kAnybody);
-  origin_server_ = server(std::move(origin_routes), "origin", http::plain_error, kCertified);
-  tracker_server_ = server(std::move(tracker_routes), "tracker", http::plain_error, kCertified);
-  build_index_server_ = server(std::move(index_routes), "build_index", http::plain_error, kCertified);
-  proxy_server_ = server(std::move(proxy_routes), "proxy", mixed_error, kCertifiedBesidesRegistry);
+void Servers::make_servers() {
+  http::Router router;
+  add_role_routes(router);
+  add_admin_routes(router);
+  router.wrap(registry::refusing_blocked(metadata_.blocks, *registry_aliases_));
+  using enum http::Port;
+  const auto server = [&](const char* name, http::Ports ports) {
+    http::Security security{.certificates = runtime_.certificates, .certifies_writers = ports.overlaps(api::kRolePorts), .rules = rules()};
+    if (ports.has(kTrackerPort)) security.rejected = std::bind_front(&Health::note_rejected_agent, &health_);
+    return std::make_unique<http::Server>(*runtime_.loops, *runtime_.pool, api::routes_on(router, ports), http_limits_, write_error, name, std::move(security));
+  };
+  admin_server_ = server("admin", kAdminPort);
+  origin_server_ = server("origin", kOriginPort);
+  tracker_server_ = server("tracker", kTrackerPort);
+  build_index_server_ = server("build_index", kIndexPort);
+  proxy_server_ = server("proxy", runtime_.gate ? http::Ports(kRegistryPort, kTeamsPort) : kRegistryPort);
 }
 
 }  // namespace kraken::node

@@ -5,6 +5,7 @@
 #include "config/host.h"
 #include "config/registry_name.h"
 #include "http/router.h"
+#include "src/api/uber.h"
 #include "src/base/log.h"
 #include "storage/backend/factory.h"
 
@@ -68,7 +69,7 @@ std::string Mirrors::describe() const {
 }
 
 void add_registries_route(http::Router& router, const Mirrors& mirrors) {
-  router.add(http::Method::kGet, "/registries", http::Need::a_name(), [&mirrors](http::Exchange& exchange) {
+  router.add(api::kBuildIndex.registries, [&mirrors](http::Exchange& exchange) {
     return exchange.reply(200, {{"Content-Type", "application/json"}}, mirrors.describe());
   });
 }

@@ -1,5 +1,6 @@
 #include "src/node/pause_relay.h"
 
+#include "src/api/uber.h"
 #include "src/base/json_fields.h"
 #include "src/base/log.h"
 #include "src/blobs/forward.h"
@@ -7,7 +8,6 @@
 namespace kraken::node {
 namespace {
 
-constexpr const char* kPausesPath = "/internal/v1/backend-pauses";
 constexpr std::size_t kNoticeBytesMax = 16 << 10;
 constexpr std::size_t kNoticesAtOnce = 128;
 
@@ -33,8 +33,7 @@ PauseRelay::PauseRelay(backend::Pauses pauses, http::Client& client, const ring:
 }
 
 void add_pauses_route(http::Router& router, const backend::Pauses& pauses) {
-  router.add(http::Method::kPut, "/internal/v1/backend-pauses", http::Need::a_node(),
-             std::bind_front(receive_notice, pauses));
+  router.add(api::kBetweenNodes.pause_backend, std::bind_front(receive_notice, pauses));
 }
 
 void PauseRelay::stop() {
@@ -56,11 +55,12 @@ void PauseRelay::publish(const backend::Pauses::Notice& notice) {
 net::Task<void> PauseRelay::send(std::string label, std::string body) {
   const auto address = addresses_(label);
   if (!address) co_return Result<>();
+  const api::Request call(api::kBetweenNodes.pause_backend);
   http::ClientRequest request;
-  request.method = http::Method::kPut;
+  request.method = call.method;
   request.host = address->host;
   request.port = address->port;
-  request.target = address->by_way ? blobs::passed_on(label, kPausesPath) : kPausesPath;
+  request.target = address->by_way ? blobs::passed_on(label, call.target) : call.target;
   request.body = std::move(body);
   request.timeout = std::chrono::seconds(5);
   if (const auto sent = co_await client_.send(std::move(request)); !sent)

@@ -56,8 +56,7 @@ Result<> Servers::open() {
                                               *runtime_.client, membership_.ring(), runtime_.label,
                                               metadata_.ways(config_.origin.port), runtime_.loops->at(0).executor());
   status_ = status_deps();
-  teams_ = std::make_unique<teams::Context>(*metadata_.teams, status_, *storage_.blobs, *mirrors_,
-                                            storage_.manifest_reader());
+  teams_ = std::make_unique<teams::Context>(*metadata_.teams, status_, *storage_.blobs, storage_.manifest_reader());
   if (external_.backends)
     external_.backends->secrets().borrow = std::bind_front(teams::borrow_secrets, std::cref(status_),
                                                            std::bind_front(&Liveness::up, metadata_.liveness.get()));

@@ -1,5 +1,5 @@
 #pragma once
-// A node's HTTP servers and the adapters behind their routes. listeners.cc assigns the routes to ports.
+// A node's HTTP servers and the adapters behind their routes. listeners.cc connects routes and rules to them.
 
 #include <memory>
 #include <mutex>
@@ -49,12 +49,10 @@ class Servers {
  private:
   void make_servers();
   admin::StatusDeps status_deps();
-  http::Router admin_router();
-  /// What a team's administrator needs.
-  void add_team_routes(http::Router& router);
+  void add_admin_routes(http::Router& router);
+  void add_role_routes(http::Router& router);
+  http::Rules rules();
   Result<Installer> installer() const;
-  std::unique_ptr<http::Server> server(http::Router router, const std::string& name, http::ErrorWriter writer,
-                                       http::Writers writers);
 
   Runtime& runtime_;
   Membership& membership_;

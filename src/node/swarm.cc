@@ -51,7 +51,7 @@ Swarm::Swarm(Runtime& runtime, Membership& membership, Metadata& metadata, Stora
   options.admission = admission.get();
   if (runtime.gate) {
     grants = std::make_unique<tracker::Grants>(
-        *runtime.gate, *metainfo, runtime.certificates, [&runtime] { return runtime.checks_peers.load(); },
+        *metainfo, runtime.certificates, [&runtime] { return runtime.checks_peers.load(); },
         [&storage](Digest digest) { return storage.registry_blobs->members(digest); });
 
     options.sign_capability = [signer = std::make_shared<p2p::Capabilities>(runtime.certificates), id = options.peer_id,

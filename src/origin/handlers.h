@@ -25,10 +25,9 @@ net::Task<void> reply_text(http::Exchange& exchange, int status, std::string tex
 /// 200 and nothing else, as stock answers what went well.
 net::Task<void> reply_empty(http::Exchange& exchange, int status);
 
-/// Whether `door` refuses a request.
-bool is_refused(Door door, http::Method method, std::string_view pattern);
-net::Task<void> refuse_here(http::Exchange& exchange);
+/// A route that the registry port does not have is refused there with 403.
+void add_route(http::Router& router, const http::Route& route, http::Handler handler);
 
-void add_upload_routes(http::Router& router, Shared context, Door door);
+void add_upload_routes(http::Router& router, Shared context);
 
 }  // namespace kraken::origin

@@ -4,6 +4,7 @@
 
 #include "config/host.h"
 #include "http/range.h"
+#include "src/api/uber.h"
 #include "src/base/hex.h"
 #include "src/blobs/endpoints.h"
 #include "src/blobs/reading/refresh.h"
@@ -51,16 +52,11 @@ net::Task<void> reply_empty(http::Exchange& exchange, int status) {
   return exchange.reply(status, http::Headers{}, std::string());
 }
 
-bool is_refused(Door door, http::Method method, std::string_view pattern) {
-  const bool reads = method == http::Method::kGet || method == http::Method::kHead;
-  return door == Door::kShared && !reads && (pattern.starts_with("/internal/") || pattern.starts_with("/forcecleanup"));
-}
+namespace {
 
 net::Task<void> refuse_here(http::Exchange& exchange) {
   return reply_text(exchange, 403, "this route is read-only on this port; send " + exchange.request().method_name + " to the origin port (default 15002)\n");
 }
-
-namespace {
 
 net::Task<void> locations(Shared context, http::Exchange& exchange) {
   KR_CO_TRY(const Digest digest, digest_of(exchange, 0));
@@ -251,29 +247,27 @@ net::Task<void> force_cleanup_v2(Shared, http::Exchange& exchange) {
 
 }  // namespace
 
-void add_routes(http::Router& router, Context context, Door door) {
-  using http::Method;
-  using http::Need;
-  using http::Verb;
+void add_route(http::Router& router, const http::Route& route, http::Handler handler) {
+  router.add(route, std::move(handler));
+  if (!route.ports.has(api::kRegistryPort)) router.add(route.rejecting(route.methods, api::kRegistryPort), refuse_here);
+}
+
+void add_routes(http::Router& router, Context context) {
   const auto shared = std::make_shared<const Context>(std::move(context));
-  const auto add = [&](Method method, std::string pattern, Need need, net::Task<void> (*handler)(Shared, http::Exchange&)) {
-    if (is_refused(door, method, pattern)) return router.add(method, std::move(pattern), need, refuse_here);
-    router.add(method, std::move(pattern), need, [shared, handler](http::Exchange& exchange) { return handler(shared, exchange); });
-  };
-  add(Method::kGet, "/blobs/<digest>/locations", Need::a_name(), locations);
-  add(Method::kGet, "/namespace/<ns>/blobs/<digest>", Need::right(Verb::kPull), get_blob);
-  for (const Method method : {Method::kGet, Method::kHead})
-    add(method, "/namespace/<ns>/blobs/<digest>/arriving", Need::right(Verb::kPull), arriving);
-  add(Method::kPost, "/namespace/<ns>/blobs/<digest>/prefetch", Need::right(Verb::kPull), prefetch);
-  add(Method::kPost, "/namespace/<ns>/blobs/<digest>/remote/<remote>", Need::a_node(), replicate);
-  add(Method::kHead, "/internal/namespace/<ns>/blobs/<digest>", Need::right(Verb::kPull), head_blob);
-  add(Method::kGet, "/internal/namespace/<ns>/blobs/<digest>/metainfo", Need::right(Verb::kPull), get_metainfo);
-  add(Method::kPost, "/internal/blobs/<digest>/metainfo", Need::a_node(), overwrite_metainfo);
-  add(Method::kDelete, "/internal/blobs/<digest>", Need::a_node(), delete_blob);
-  add(Method::kGet, "/internal/peercontext", Need::a_name(), peer_context);
-  add(Method::kPost, "/forcecleanup", Need::a_node(), force_cleanup);
-  add(Method::kPost, "/forcecleanup/v2", Need::a_node(), force_cleanup_v2);
-  add_upload_routes(router, shared, door);
+  const auto add = [&](const http::Route& route, auto handler) { add_route(router, route, std::bind_front(handler, shared)); };
+  add(api::kOrigin.locations, locations);
+  add(api::kOrigin.get_blob, get_blob);
+  add(api::kOrigin.arriving, arriving);
+  add(api::kOrigin.prefetch, prefetch);
+  add(api::kOrigin.replicate, replicate);
+  add(api::kOrigin.head_blob, head_blob);
+  add(api::kOrigin.metainfo, get_metainfo);
+  add(api::kOrigin.overwrite_metainfo, overwrite_metainfo);
+  add(api::kOrigin.delete_blob, delete_blob);
+  add(api::kOrigin.peer_context, peer_context);
+  add(api::kOrigin.force_cleanup, force_cleanup);
+  add(api::kOrigin.force_cleanup_v2, force_cleanup_v2);
+  add_upload_routes(router, shared);
 }
 
 }  // namespace kraken::origin

@@ -43,12 +43,7 @@ struct Context {
   std::shared_ptr<StreamLimit> streams = std::make_shared<StreamLimit>();
 };
 
-enum class Door : std::uint8_t {
-  kOrigin,  // the origin's own port
-  kShared,  // the registry's, which has many more users: what changes something under /internal/ is refused there with 403
-};
-
 /// Stock's API. `context`'s references outlive the server.
-void add_routes(http::Router& router, Context context, Door door = Door::kOrigin);
+void add_routes(http::Router& router, Context context);
 
 }  // namespace kraken::origin

@@ -5,6 +5,7 @@
 
 #include "http/client.h"
 #include "http/url.h"
+#include "src/api/uber.h"
 #include "src/blobs/endpoints.h"
 #include "src/blobs/forward.h"
 #include "src/core/names.h"
@@ -77,7 +78,7 @@ net::Task<void> start(Shared context, http::Exchange& exchange, std::size_t dige
     auto replied = co_await reply_empty(exchange, 409);
     co_return replied;
   }
-  blobs::UploadHints hints{.digest = digest, .bytes = std::nullopt, .repository = std::move(pushed), .is_kept = true, .user = exchange.request().subject, .is_metered = true};
+  blobs::UploadHints hints{.digest = digest, .bytes = std::nullopt, .repository = std::move(pushed), .is_kept = true, .user = exchange.request().subject.name, .is_metered = true};
   if (const auto size = exchange.request().query("size")) {
     std::uint64_t bytes = 0;
     const auto [end, ec] = std::from_chars(size->data(), size->data() + size->size(), bytes);
@@ -140,25 +141,17 @@ net::Task<void> commit(Shared context, http::Exchange& exchange, std::size_t dig
 
 }  // namespace
 
-void add_upload_routes(http::Router& router, Shared context, Door door) {
-  using http::Method;
-  using http::Need;
-  using Upload = net::Task<void> (*)(Shared, http::Exchange&, std::size_t);
-  const auto add = [&](Method method, std::string pattern, Upload handler, std::size_t digest_param) {
-    // Behind /internal/ no repository is named.
-    const Need need = pattern.starts_with("/namespace/") ? Need::right(http::Verb::kPush) : Need::a_node();
-    if (is_refused(door, method, pattern)) return router.add(method, std::move(pattern), need, refuse_here);
-    router.add(method, std::move(pattern), need, [context, handler, digest_param](http::Exchange& exchange) {
-      return handler(context, exchange, digest_param);
-    });
+void add_upload_routes(http::Router& router, Shared context) {
+  const auto add = [&](const http::Route& route, auto handler, std::size_t digest_param) {
+    add_route(router, route, [context, handler, digest_param](http::Exchange& exchange) { return handler(context, exchange, digest_param); });
   };
-  for (const std::string_view base : {"/namespace/<ns>/blobs/<digest>/uploads", "/internal/blobs/<digest>/uploads"}) {
-    const std::size_t digest_param = base.starts_with("/namespace/") ? 1 : 0;
-    add(Method::kPost, std::string(base), start, digest_param);
-    add(Method::kPatch, fmt::format("{}/<uid>", base), patch, digest_param);
-    add(Method::kPut, fmt::format("{}/<uid>", base), commit, digest_param);
-  }
-  add(Method::kPut, "/internal/duplicate/namespace/<ns>/blobs/<digest>/uploads/<uid>", commit, 1);
+  add(api::kOrigin.start_upload, start, 1);
+  add(api::kOrigin.patch_upload, patch, 1);
+  add(api::kOrigin.commit_upload, commit, 1);
+  add(api::kOrigin.start_transfer, start, 0);
+  add(api::kOrigin.patch_transfer, patch, 0);
+  add(api::kOrigin.commit_transfer, commit, 0);
+  add(api::kOrigin.commit_duplicate, commit, 1);
 }
 
 }  // namespace kraken::origin

@@ -8,6 +8,7 @@
 #include "http/client.h"
 #include "http/errors.h"
 #include "src/admin/ask_node.h"
+#include "src/api/teams.h"
 #include "src/net/parallel.h"
 
 namespace kraken::preheat {
@@ -91,7 +92,7 @@ net::Task<Fleet::Selection> Fleet::select(std::vector<std::string> selectors) {
   if (patterns > kPatternsMax) co_return fail(Code::kInvalidArgument, "a job takes at most {} patterns", kPatternsMax);
 
   Roster roster;
-  KR_CO_TRY(const auto responses, co_await ask_all("/internal/v1/preheat/agents"));
+  KR_CO_TRY(const auto responses, co_await ask_all(api::kPreheat.node_agents().target));
   for (const auto& response : responses) {
     auto node = decode<NodeAgents>(response.value_or(""));
     if (patterns > 0 && (!node || node->just_started))
@@ -130,7 +131,7 @@ std::string Fleet::local_progress(const std::string& id) const {
 
 net::Task<> Fleet::collect(std::string id, Sightings& sightings) {
   const MonotonicTime now = system_clock().monotonic();
-  KR_CO_TRY(const auto responses, co_await ask_all("/internal/v1/preheat/progress/" + id));
+  KR_CO_TRY(const auto responses, co_await ask_all(api::kPreheat.node_progress({id}).target));
   for (const auto& response : responses) {
     if (!response) continue;  // its agents turn to another node
     KR_CO_TRY(const auto node, decode<NodeProgress>(*response));

@@ -5,8 +5,11 @@
 #include <algorithm>
 #include <sstream>
 
-#include "http/guard.h"
 #include "http/request_info.h"
+#include "http/rules.h"
+#include "src/api/binder.h"
+#include "src/api/teams.h"
+#include "src/api/uber.h"
 #include "src/base/log.h"
 #include "src/core/json_shape.h"
 #include "src/net/deadline.h"
@@ -14,16 +17,6 @@
 #include "src/registry/image_blobs.h"
 
 namespace kraken::preheat {
-
-struct StartRequest {
-  std::string image;  // REPOSITORY:TAG or REPOSITORY@DIGEST
-  std::vector<std::string> agents;
-  std::string platform = {};
-  std::int64_t timeout_seconds = 3600;
-  std::vector<std::string> include = {};
-  std::string tag = {};  // only from notifications
-};
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(StartRequest, image, agents, platform, timeout_seconds, include)
 
 namespace {
 
@@ -46,10 +39,6 @@ net::Task<std::string> read_json(Exchange& exchange) {
   co_return body;
 }
 
-net::Task<> respond(Exchange& exchange, std::string body) {
-  return exchange.reply(200, {{"Content-Type", "application/json"}, {"Cache-Control", "no-store"}}, std::move(body));
-}
-
 bool may_see(const RequestHead& head, std::string_view repository) {
   return may(head, http::Verb::kPull, repository) || may(head, http::Verb::kAdmin, repository);
 }
@@ -60,24 +49,23 @@ bool is_word(std::string_view text, std::string_view punctuation) {
          });
 }
 
-json describe(const Job& job) {
-  const auto or_null = [](const std::string& text) { return text.empty() ? json() : json(text); };
+api::PreheatJob describe(const Job& job) {
   const Summary& summary = job.summary;
-  return {{"id", job.id},
-          {"image", job.image},
-          {"digest", job.digest},
-          {"platform", or_null(job.platform)},
-          {"include", job.include},
-          {"by", or_null(job.by)},
-          {"created", fmt::format("{:%FT%TZ}", fmt::gmtime(std::time_t{job.created_ms / 1000}))},
-          {"state", summary.state},
-          {"done", summary.done},
-          {"of", job.agent_count + 1},
-          {"failed", summary.failed},
-          {"done_bytes", summary.done_bytes},
-          {"total_bytes", summary.total_bytes == 0 ? json() : json(summary.total_bytes)},
-          {"failures", summary.failures},
-          {"warning", or_null(job.warning)}};
+  return {.id = job.id,
+          .image = job.image,
+          .digest = job.digest,
+          .platform = api::unless_empty(job.platform),
+          .include = job.include,
+          .by = api::unless_empty(job.by),
+          .created = fmt::format("{:%FT%TZ}", fmt::gmtime(std::time_t{job.created_ms / 1000})),
+          .state = name(summary.state),
+          .done = summary.done,
+          .of = job.agent_count + 1,
+          .failed = summary.failed,
+          .done_bytes = summary.done_bytes,
+          .total_bytes = summary.total_bytes == 0 ? std::nullopt : std::optional(summary.total_bytes),
+          .failures = summary.failures,
+          .warning = api::unless_empty(job.warning)};
 }
 
 /// A digest is not looked up here, so that a notification never waits for its sender's registry.
@@ -94,8 +82,9 @@ net::Task<Digest> resolve(const Deps& deps, Repository repository, std::string s
   co_return manifest.digest;
 }
 
-/// An empty `id` is generated.
-net::Task<Job> start_job(Service& service, const RequestHead& head, StartRequest request, std::string id) {
+/// An empty `id` is generated. Only notifications have a `tag` besides a digest.
+net::Task<Job> start_job(Service& service, const RequestHead& head, api::PreheatRequest request, std::string id = {},
+                         std::string tag = {}) {
   KR_CO_CHECK(service.deps.metadata.require_version(kClusterVersion, "preheat"));
   KR_CO_TRY(const auto repository, Repository::parse(request.image.substr(0, request.image.find_first_of(":@"))));
   const std::string reference =
@@ -130,52 +119,52 @@ net::Task<Job> start_job(Service& service, const RequestHead& head, StartRequest
   job.platform = platform;
   job.by = http::actor_of(head);
   job.include = std::move(request.include);
-  if (TagName::parse(request.tag)) job.tag = request.tag;
+  if (TagName::parse(tag)) job.tag = tag;
   job.warning += (job.warning.empty() || selection.warning.empty() ? "" : "; ") + selection.warning;
   job.timeout_seconds = request.timeout_seconds;
   co_return co_await service.jobs->create(std::move(job), std::move(selection.agents));
 }
 
-net::Task<> put_job(Exchange& exchange, Service& service) {
+net::Task<api::PreheatJob> put_job(Service& service, Exchange& exchange) {
   KR_CO_TRY(const std::string body, co_await read_json(exchange));
-  KR_CO_TRY(auto request, decode<StartRequest>(body));
-  KR_CO_TRY(const Job job, co_await start_job(service, exchange.request(), std::move(request), ""));
-  co_return co_await respond(exchange, encode(describe(job)));
+  auto request = parse_message<api::PreheatRequest>(body);
+  if (!request) co_return fail(Code::kInvalidArgument, "invalid JSON: {}", request.error().detail);
+  KR_CO_TRY(const Job job, co_await start_job(service, exchange.request(), *std::move(request)));
+  co_return describe(job);
 }
 
-net::Task<> list_jobs(Exchange& exchange, Service& service) {
+net::Task<api::PreheatJobs> list_jobs(Service& service, const RequestHead& head) {
   KR_CO_TRY(const auto jobs, co_await service.jobs->read());
-  json visible = json::array();
+  api::PreheatJobs visible;
   for (const Job& job : *jobs)
-    if (may_see(exchange.request(), job.repository)) visible.push_back(describe(job));
-  co_return co_await respond(exchange, encode({{"jobs", std::move(visible)}}));
+    if (may_see(head, job.repository)) visible.jobs.push_back(describe(job));
+  co_return visible;
 }
 
-net::Task<Job> find_job(Exchange& exchange, Service& service) {
+net::Task<Job> find_job(Service& service, const RequestHead& head, std::string id) {
   KR_CO_TRY(const auto jobs, co_await service.jobs->read());
   for (const Job& job : *jobs)
-    if (job.id == exchange.param(0) && may_see(exchange.request(), job.repository)) co_return job;
+    if (job.id == id && may_see(head, job.repository)) co_return job;
   co_return fail(Code::kNotFound, "preheat job not found; see `kraken preheat ls`");
 }
 
-net::Task<> get_job(Exchange& exchange, Service& service) {
-  KR_CO_TRY(const Job job, co_await find_job(exchange, service));
-  co_return co_await respond(exchange, encode(describe(job)));
+net::Task<api::PreheatJob> get_job(Service& service, const RequestHead& head, api::ById request) {
+  KR_CO_TRY(const Job job, co_await find_job(service, head, request.id));
+  co_return describe(job);
 }
 
-net::Task<> cancel_job(Exchange& exchange, Service& service) {
-  const RequestHead& head = exchange.request();
-  KR_CO_TRY(const Job job, co_await find_job(exchange, service));
+net::Task<api::PreheatJob> cancel_job(Service& service, const RequestHead& head, api::ById request) {
+  KR_CO_TRY(const Job job, co_await find_job(service, head, request.id));
   if (job.by != http::actor_of(head) && !may(head, http::Verb::kAdmin, job.repository))
     co_return fail(Code::kDenied, "only the user who started a job, or an administrator, may cancel it");
   KR_CO_CHECK(co_await service.cancel(job.id));
-  co_return co_await get_job(exchange, service);
+  co_return co_await get_job(service, head, request);
 }
 
-net::Task<> hand_out_work(Exchange& exchange, Service& service) {
+net::Task<> hand_out_work(Service& service, Exchange& exchange) {
   KR_CO_TRY(const std::string body, co_await read_json(exchange));
   KR_CO_TRY(Report report, decode<Report>(body));
-  co_return co_await respond(exchange, encode(service.fleet->exchange(std::move(report), exchange.request())));
+  co_return co_await api::reply_json(exchange, encode(service.fleet->exchange(std::move(report), exchange.request())));
 }
 
 /// Ignores case, as Go does: senders differ. Null if it is missing.
@@ -193,14 +182,14 @@ std::string member_text(const json& object, std::string_view key) {
 }
 
 /// Distribution repeats a refused notification forever, so an event that can never succeed is logged and skipped.
-net::Task<> take_notification(Exchange& exchange, Service& service, std::string selectors) {
+net::Task<> take_notification(Service& service, Exchange& exchange) {
   const RequestHead& head = exchange.request();
   if (head.headers.has("Origin")) co_return fail(Code::kDenied, "browsers may not send notifications");
   KR_CO_TRY(const std::string body, co_await read_json(exchange));
   const json envelope = json::parse(body, nullptr, false);
   if (!envelope.is_object()) co_return fail(Code::kInvalidArgument, "decode body: not a JSON object");
   std::vector<std::string> agents;
-  std::istringstream list(selectors);
+  std::istringstream list(head.params.empty() ? "" : head.params.front());
   for (std::string selector; std::getline(list, selector, ',');) agents.push_back(selector);
   KR_CO_CHECK(co_await service.fleet->select(agents));  // a wrong endpoint is the sender's to fix
 
@@ -208,10 +197,10 @@ net::Task<> take_notification(Exchange& exchange, Service& service, std::string 
     const json& target = member(event, "target");
     if (member_text(event, "action") != "push" || !Manifest::known(member_text(target, "mediaType"))) continue;
     const std::string id = member_text(event, "id");
-    const StartRequest request{.image = member_text(target, "repository") + "@" + member_text(target, "digest"),
-                               .agents = agents,
-                               .tag = member_text(target, "tag")};
-    const auto job = co_await start_job(service, head, request, is_word(id, "-_") ? id : "");
+    const api::PreheatRequest request{.image = member_text(target, "repository") + "@" + member_text(target, "digest"),
+                                      .agents = agents};
+    const auto job =
+        co_await start_job(service, head, request, is_word(id, "-_") ? id : "", member_text(target, "tag"));
     if (job) continue;
     if (job.error().code != Code::kInvalidArgument && job.error().refused != Refused::kObject &&
         service.deps.metadata.knows(kClusterVersion))
@@ -268,37 +257,19 @@ net::Task<> Service::cancel(std::string id) {
   }
 }
 
-void add_job_routes(http::Router& router, Service& service) {
-  router.add(http::Method::kGet, "/preheat", http::Need::a_name(),
-             [&](Exchange& exchange) { return list_jobs(exchange, service); });
-  router.add(http::Method::kPut, "/preheat", http::Need::a_name(),
-             [&](Exchange& exchange) { return put_job(exchange, service); });
-  router.add(http::Method::kGet, "/preheat/<id>", http::Need::a_name(),
-             [&](Exchange& exchange) { return get_job(exchange, service); });
-  router.add(http::Method::kDelete, "/preheat/<id>", http::Need::a_name(),
-             [&](Exchange& exchange) { return cancel_job(exchange, service); });
-}
-
-void add_internal_routes(http::Router& router, Service& service) {
-  router.add(http::Method::kGet, "/internal/v1/preheat/agents", http::Need::a_node(),
-             [&](Exchange& exchange) { return respond(exchange, service.fleet->local_agents()); });
-  router.add(http::Method::kGet, "/internal/v1/preheat/progress/<id>", http::Need::a_node(),
-             [&](Exchange& exchange) { return respond(exchange, service.fleet->local_progress(exchange.param(0))); });
-}
-
-void add_work_route(http::Router& router, Service& service) {
-  router.add(http::Method::kPost, "/preheat/work", http::Need::an_agent(),
-             [&](Exchange& exchange) { return hand_out_work(exchange, service); });
-}
-
-void add_notification_routes(http::Router& router, Service& service) {
-  router.add(http::Method::kPost, "/registry/notifications", http::Need::a_name(),
-             [&](Exchange& exchange) { return take_notification(exchange, service, ""); });
-  // Harbor appends these two paths to the endpoint that it is given, which is the only place to name agents.
-  router.add(http::Method::kPost, "/preheat/<agents>/registry/notifications", http::Need::a_name(),
-             [&](Exchange& exchange) { return take_notification(exchange, service, exchange.param(0)); });
-  router.add(http::Method::kGet, "/preheat/<agents>/health", http::Need::nothing(),
-             [](Exchange& exchange) { return exchange.reply(200); });
+void add_routes(http::Router& router, Service& service) {
+  const api::Binder serve(router, std::ref(service));
+  serve(api::kPreheat.list, list_jobs);
+  serve(api::kPreheat.start, put_job);
+  serve(api::kPreheat.get, get_job);
+  serve(api::kPreheat.cancel, cancel_job);
+  serve(api::kPreheat.notify, take_notification);
+  serve(api::kPreheat.notify_agents, take_notification);
+  serve(api::kPreheat.health, [](Service&, Exchange& exchange) { return exchange.reply(200); });
+  serve(api::kPreheat.node_agents, [](Service& own) { return RawJson{own.fleet->local_agents()}; });
+  serve(api::kPreheat.node_progress,
+        [](Service& own, api::ById job) { return RawJson{own.fleet->local_progress(job.id)}; });
+  serve(api::kTracker.preheat_work, hand_out_work);
 }
 
 }  // namespace kraken::preheat

@@ -54,9 +54,6 @@ struct Service final : kraken::jobs::ClusterJobs {
   const std::unique_ptr<Coordinator> coordinator;
 };
 
-void add_job_routes(http::Router& router, Service& service);
-void add_internal_routes(http::Router& router, Service& service);
-void add_work_route(http::Router& router, Service& service);
-void add_notification_routes(http::Router& router, Service& service);
+void add_routes(http::Router& router, Service& service);
 
 }  // namespace kraken::preheat

@@ -3,6 +3,7 @@
 #include <memory>
 
 #include "http/router.h"
+#include "src/api/uber.h"
 #include "src/proxy/prefetch.h"
 
 namespace kraken::proxy {
@@ -10,8 +11,8 @@ namespace kraken::proxy {
 void add_routes(http::Router& router, Deps deps) {
   registry::add_routes(router, deps.registry, registry::Mode::kPushPull);
   const auto prefetch = std::make_shared<Prefetch>(std::move(deps));
-  for (const auto* path : {"/proxy/v1/registry/prefetch", "/proxy/v2/registry/prefetch"})
-    router.add(http::Method::kPost, path, http::Need::a_node(), [prefetch](http::Exchange& exchange) { return prefetch->handle(exchange); });
+  for (const auto& route : {api::kBuildIndex.prefetch_v1, api::kBuildIndex.prefetch_v2})
+    router.add(route, [prefetch](http::Exchange& exchange) { return prefetch->handle(exchange); });
 }
 
 }  // namespace kraken::proxy

@@ -18,7 +18,7 @@ struct Deps {
   std::uint64_t prefetch_bytes_max = std::uint64_t{50} << 30;
 };
 
-/// /v2/..., /proxy/v1|v2/registry/prefetch. Without /health and /readiness (http/health.h): a
+/// /v2/..., /proxy/v1|v2/registry/prefetch. Without /health and /readiness (src/api/health.h): a
 /// port that several roles share has them once.
 void add_routes(http::Router& router, Deps deps);
 

@@ -103,7 +103,7 @@ http::Answer answer_of(const Error& cause, ErrorNames names) {
 
 bool is_registry_path(std::string_view path) { return path == "/v2" || path.starts_with("/v2/"); }
 
-http::Answer error_answer(const http::RequestHead&, const Error& error) {
+http::Answer error_answer(const http::Operation&, const Error& error) {
   return answer_of(error, ErrorNames{"NAME_UNKNOWN", "NAME_INVALID"});
 }
 

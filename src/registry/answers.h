@@ -28,8 +28,8 @@ http::Answer refuse(int status, std::string_view code, std::string message);
 /// The same for an error of what stands behind the interfaces; Retry-After where trying again may help.
 http::Answer answer_of(const Error& error, ErrorNames names);
 
-/// For a server's ErrorWriter, on paths for which `is_registry_path` holds.
-http::Answer error_answer(const http::RequestHead& head, const Error& error);
+/// For a server's ErrorWriter, on the registry's routes.
+http::Answer error_answer(const http::Operation& operation, const Error& error);
 bool is_registry_path(std::string_view path);
 
 /// Docker-Distribution-Api-Version, as stock spells it.

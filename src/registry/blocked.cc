@@ -25,7 +25,8 @@ net::Task<> serve_unless_blocked(http::Exchange& exchange, const http::Handler& 
 }  // namespace
 
 http::Wrapper refusing_blocked(const BlockList& blocks, Aliases& aliases) {
-  return [&](http::Handler handler, http::Need need) -> http::Handler {
+  return [&](http::Handler handler, const http::Route& route) -> http::Handler {
+    const http::Need need = route.need;
     if (need.who != http::Need::Who::kRight || need.verb >= http::Verb::kDelete) return handler;
     return [&blocks, &aliases, handler = std::move(handler)](http::Exchange& exchange) {
       return blocks.empty() ? handler(exchange) : serve_unless_blocked(exchange, handler, blocks, aliases);

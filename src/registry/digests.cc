@@ -60,10 +60,4 @@ net::Task<> Handlers::get_digest(http::Exchange& exchange) {
   co_return co_await exchange.reply(200, std::move(headers), content->str());
 }
 
-void add_digest_route(http::Router& router, Interfaces interfaces) {
-  const auto handlers = std::make_shared<Handlers>(interfaces);
-  router.add(http::Method::kGet, "/digests/<digest>", http::Need::a_name(),
-             [handlers](http::Exchange& exchange) { return handlers->get_digest(exchange); });
-}
-
 }  // namespace kraken::registry

@@ -22,10 +22,6 @@ class Handlers {
 
   /// The SHA-256 that the name stands for. kNotFound.
   net::Task<Digest> content_of(DigestName name);
-  /// Whether the request is a read with `?ns=`.
-  bool selects_upstream(const http::RequestHead& request) const;
-  /// The repository that such a request means; none: the one in its path. kNotFound, kDenied.
-  net::Task<std::optional<Repository>> mirror_of(const http::RequestHead& request);
 
   // What the path names is a type by then: endpoint.h answers what is none.
   net::Task<> get_blob(http::Exchange& exchange, Repository repository, Digest digest);
@@ -44,6 +40,7 @@ class Handlers {
   net::Task<> version(http::Exchange& exchange);  // GET /v2/
   net::Task<> list_referrers(http::Exchange& exchange, Repository repository, DigestName subject);  // HEAD too
   net::Task<> get_digest(http::Exchange& exchange);  // capture: the name
+  net::Task<> get_mirror(http::Exchange& exchange);  // capture: the repository
   net::Task<> list_tags(http::Exchange& exchange, Repository repository);
   net::Task<> catalog(http::Exchange& exchange);
 

@@ -1,7 +1,6 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-#include "http/guard.h"
 #include "http/request_info.h"
 #include "http/url.h"
 #include "src/core/json_shape.h"
@@ -125,7 +124,7 @@ net::Task<> Handlers::put_manifest(http::Exchange& exchange, Repository reposito
   if (*told) put.from = (*told)->from;
   if (*told && (*told)->version) put.pushed_ms = (*told)->version->push.time_ms;
   put.precondition = *precondition;
-  put.keep = interfaces_.guard != nullptr && !interfaces_.guard->may(request, http::Verb::kOverwrite, repository.str());
+  put.keep = !http::may(request, http::Verb::kOverwrite, repository.str());
   // Which of two values a tag has, clusters settle between themselves: it may be the other's.
   if (put.keep && *told && (*told)->version)
     co_return co_await send(exchange, refuse(403, "DENIED", "replicating tags to " + repository.str() + " requires the overwrite permission"));

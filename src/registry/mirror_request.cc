@@ -11,7 +11,7 @@ constexpr std::string_view kPortSeparator = "__";
 
 bool has_mirror_path(std::string_view name) { return name.starts_with(kMirrorPath) || name.starts_with(kDigestsPath); }
 
-bool is_for_docker_hub(const http::RequestHead& request) {
+bool is_for_docker_hub(const http::Operation& request) {
   return request.headers.first("Host").starts_with(kDockerHubMirrorHost);
 }
 
@@ -23,19 +23,17 @@ std::string mirror_path(std::string host, bool resolves_tags) {
   return std::string(resolves_tags ? kMirrorPath : kDigestsPath) + (Repository::parse(host) ? host : "any");
 }
 
-bool names_registry(const http::RequestHead& request) {
-  if (request.params.empty() || (request.method != http::Method::kGet && request.method != http::Method::kHead))
-    return false;
-  return has_mirror_path(request.params.front()) || is_for_docker_hub(request) ||
-         (!request.query_string.empty() && !request.query("ns").value_or("").empty());
+bool names_registry(const http::Operation& request) {
+  return request.route.api == http::Api::kOci && request.is_read() && !request.repository.empty() &&
+         (!request.registry.empty() || has_mirror_path(request.repository) || is_for_docker_hub(request));
 }
 
-net::Task<std::optional<Repository>> resolve_mirror(Mirrors& mirrors, const http::RequestHead& request) {
-  std::string name = request.params.front();
-  std::string host = request.query("ns").value_or("");
+net::Task<std::optional<Repository>> resolve_mirror(Mirrors& mirrors, const http::Operation& request) {
+  std::string name = request.repository;
+  std::string host = request.registry;
   const bool is_upstream_only =
       has_mirror_path(name) || is_for_docker_hub(request) || request.headers.has(kUpstreamOnlyHeader);
-  if (name.starts_with(kDigestsPath) && !request.params.back().contains(':'))
+  if (name.starts_with(kDigestsPath) && !request.object.contains(':'))
     co_return fail(Code::kNotFound, "this path serves only digests");
   if (has_mirror_path(name)) {
     name.erase(0, name.find('/') + 1);

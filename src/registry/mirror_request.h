@@ -18,8 +18,8 @@ inline constexpr std::string_view kDockerHubMirrorHost = "[::ffff:127.0.0.1]";
 /// The first path components of a repository name that selects the upstream `host`, unless `?ns=` names one.
 std::string mirror_path(std::string host, bool resolves_tags);
 
-bool names_registry(const http::RequestHead& request);
+bool names_registry(const http::Operation& request);
 /// The repository to serve. None: the one in the path. kNotFound: the runtime is to try its next source.
-net::Task<std::optional<Repository>> resolve_mirror(Mirrors& mirrors, const http::RequestHead& request);
+net::Task<std::optional<Repository>> resolve_mirror(Mirrors& mirrors, const http::Operation& request);
 
 }  // namespace kraken::registry

@@ -68,11 +68,4 @@ net::Task<> Handlers::list_referrers(http::Exchange& exchange, Repository reposi
       fmt::format(R"({{"schemaVersion":2,"mediaType":"{}","manifests":[{}]}})", media_type::kOciIndex, listed));
 }
 
-void add_referrers_route(http::Router& router, Interfaces interfaces) {
-  const auto handlers = std::make_shared<Handlers>(interfaces);
-  for (const auto method : {http::Method::kGet, http::Method::kHead})
-    add_endpoint(router, method, "/v2/<name...>/referrers/<digest>", http::Need::right(http::Verb::kPull), handlers,
-                 &Handlers::list_referrers);
-}
-
 }  // namespace kraken::registry

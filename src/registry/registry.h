@@ -33,7 +33,6 @@
 
 namespace kraken::http {
 class Exchange;
-class Guard;
 class Headers;
 class Router;
 struct RequestHead;
@@ -327,23 +326,15 @@ struct Interfaces {
   Referrers* referrers = nullptr;  // null: there is no such endpoint
   Aliases* aliases = nullptr;      // null: SHA-256 alone
   Replicas* replicas = nullptr;    // null: what other clusters say is taken for a client's request
-  const http::Guard* guard = nullptr;  // null: whoever asks may do everything
   PullListener* pulls = nullptr;       // null: nobody hears of them
-  Mirrors* mirrors = nullptr;          // null: `?ns=` is ignored
+  Mirrors* mirrors = nullptr;          // null: agents cannot resolve `?ns=` here
   const BlockList* blocks = &BlockList::none();
 };
 
 inline constexpr std::size_t kPageMax = 1000;
 
-/// Everything below /v2/. With kPullOnly whatever writes answers 405 UNSUPPORTED.
+/// Everything below /v2/. With kPullOnly whatever writes answers 405 UNSUPPORTED; otherwise agents also get /digests and
+/// /mirrors. `?ns=` and SHA-512 digests need rules.h.
 void add_routes(http::Router& router, Interfaces interfaces, Mode mode);
-/// Of these, the one that lists referrers. REQUIRES: interfaces.referrers.
-void add_referrers_route(http::Router& router, Interfaces interfaces);
-/// GET /digests/<sha512:..>, for agents: the SHA-256 that it stands for, as text. REQUIRES: interfaces.aliases.
-void add_digest_route(http::Router& router, Interfaces interfaces);
-/// GET /mirrors/<name>?ns=HOST, for agents: Mirrors::find as text, or 204. REQUIRES: interfaces.mirrors.
-void add_mirror_route(http::Router& router, Interfaces interfaces);
-/// Of these, what reads manifests and lists tags and repositories.
-void add_manifest_reads(http::Router& router, Interfaces interfaces);
 
 }  // namespace kraken::registry

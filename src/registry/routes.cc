@@ -2,15 +2,14 @@
 #include <nlohmann/json.hpp>
 
 #include "http/router.h"
+#include "src/api/uber.h"
 #include "src/registry/endpoint.h"
 
 namespace kraken::registry {
 
 namespace {
 
-using http::Method;
-using http::Need;
-using http::Verb;
+using namespace api;
 
 /// For who opens the address in a browser, and for load balancers that look whether "/" is there.
 net::Task<> root(http::Exchange& exchange) {
@@ -72,9 +71,8 @@ std::optional<NamedReference> parse_reference(const std::string& text, http::Ans
 }
 
 template <>
-std::optional<Repository> parse(Asked& asked, std::size_t index) {
-  if (asked.mirror) return asked.mirror;
-  return parse_name(asked.exchange.param(index), asked.refusal);
+std::optional<Repository> parse(Asked& asked, std::size_t /*index*/) {
+  return parse_name(asked.exchange.request().repository, asked.refusal);
 }
 
 template <>
@@ -84,9 +82,9 @@ std::optional<DigestName> parse(Asked& asked, std::size_t index) {
 
 template <>
 std::optional<Digest> parse(Asked& asked, std::size_t index) {
-  if (asked.content) return asked.content;
+  if (const auto& content = asked.exchange.request().content) return content;
   const auto name = parse<DigestName>(asked, index);
-  return name ? name->sha256() : std::nullopt;
+  return name ? std::optional(name->key()) : std::nullopt;
 }
 
 template <>
@@ -96,7 +94,7 @@ std::optional<NamedReference> parse(Asked& asked, std::size_t index) {
 
 template <>
 std::optional<Reference> parse(Asked& asked, std::size_t index) {
-  if (asked.content) return Reference(*asked.content);
+  if (const auto& content = asked.exchange.request().content) return Reference(*content);
   const std::string& text = asked.exchange.param(index);
   auto reference = parse_reference(text, asked.refusal);
   if (reference) {
@@ -108,54 +106,45 @@ std::optional<Reference> parse(Asked& asked, std::size_t index) {
   return std::nullopt;
 }
 
-void add_manifest_reads(http::Router& router, Interfaces interfaces) {
-  const auto handlers = std::make_shared<Handlers>(interfaces);
-  for (const auto method : {Method::kGet, Method::kHead})
-    add_endpoint(router, method, "/v2/<name...>/manifests/<reference>", Need::right(Verb::kPull), handlers, &Handlers::get_manifest);
-  add_endpoint(router, Method::kGet, "/v2/<name...>/tags/list", Need::right(Verb::kList), handlers, &Handlers::list_tags);
-  add_endpoint(router, Method::kGet, "/v2/_catalog", Need::a_login(), handlers, &Handlers::catalog);
-}
-
 void add_routes(http::Router& router, Interfaces interfaces, Mode mode) {
   const auto handlers = std::make_shared<Handlers>(interfaces);
-  const auto endpoints = std::make_shared<http::Router>();
-  const auto add = [&](Method method, const std::string& pattern, Need need, auto endpoint) {
-    add_endpoint(*endpoints, method, pattern, need, handlers, endpoint);
+  const auto endpoints = std::make_shared<http::Router>();  // to tell a wrong method from a wrong path
+  const auto add = [&](const Route& route, auto endpoint) {
+    for (http::Router* to : {&router, endpoints.get()}) add_endpoint(*to, route, handlers, endpoint);
   };
-  for (const auto method : {Method::kGet, Method::kHead}) {
-    endpoints->add(method, "/", Need::a_login(), root);
-    for (const auto* path : {"/v2/", "/v2"})
-      endpoints->add(method, path, Need::a_login(), [handlers](http::Exchange& exchange) { return handlers->version(exchange); });
-  }
-  add_manifest_reads(*endpoints, interfaces);
-  if (interfaces.referrers != nullptr) add_referrers_route(*endpoints, interfaces);
-  add(Method::kGet, "/v2/<name...>/blobs/<digest>", Need::right(Verb::kPull), &Handlers::get_blob);
-  add(Method::kHead, "/v2/<name...>/blobs/<digest>", Need::right(Verb::kPull), &Handlers::head_blob);
+  router.add(kRegistry.banner, root);
+  add(kRegistry.version, &Handlers::version);
+  add(kRegistry.get_manifest, &Handlers::get_manifest);
+  add(kRegistry.tags, &Handlers::list_tags);
+  add(kRegistry.catalog, &Handlers::catalog);
+  if (interfaces.referrers != nullptr) add(kRegistry.referrers, &Handlers::list_referrers);
+  add(kRegistry.get_blob, &Handlers::get_blob);
+  add(kRegistry.head_blob, &Handlers::head_blob);
   const bool pulls_only = mode == Mode::kPullOnly;
   if (!pulls_only) {
-    add(Method::kDelete, "/v2/<name...>/blobs/<digest>", Need::right(Verb::kDelete), &Handlers::delete_blob);
-    add(Method::kPost, "/v2/<name...>/blobs/uploads", Need::right(Verb::kPush), &Handlers::start_upload);
-    add(Method::kPatch, "/v2/<name...>/blobs/uploads/<id>", Need::to_go_on(Verb::kPush), &Handlers::patch_upload);
-    add(Method::kPut, "/v2/<name...>/blobs/uploads/<id>", Need::to_go_on(Verb::kPush), &Handlers::put_upload);
-    add(Method::kGet, "/v2/<name...>/blobs/uploads/<id>", Need::to_go_on(Verb::kPush), &Handlers::get_upload);
-    add(Method::kDelete, "/v2/<name...>/blobs/uploads/<id>", Need::to_go_on(Verb::kPush), &Handlers::delete_upload);
-    add(Method::kPut, "/v2/<name...>/manifests/<reference>", Need::right(Verb::kPush), &Handlers::put_manifest);
-    add(Method::kDelete, "/v2/<name...>/manifests/<reference>", Need::right(Verb::kDelete), &Handlers::delete_manifest);
+    add(kRegistry.delete_blob, &Handlers::delete_blob);
+    add(kRegistry.start_upload, &Handlers::start_upload);
+    add(kRegistry.patch_upload, &Handlers::patch_upload);
+    add(kRegistry.put_upload, &Handlers::put_upload);
+    add(kRegistry.get_upload, &Handlers::get_upload);
+    add(kRegistry.delete_upload, &Handlers::delete_upload);
+    add(kRegistry.put_manifest, &Handlers::put_manifest);
+    add(kRegistry.delete_manifest, &Handlers::delete_manifest);
+    router.add(kBuildIndex.digest, std::bind_front(&Handlers::get_digest, handlers));
+    if (interfaces.mirrors != nullptr) router.add(kBuildIndex.mirror, std::bind_front(&Handlers::get_mirror, handlers));
   }
-  router.merge(*endpoints);
 
   const http::Handler unknown = [endpoints](http::Exchange& exchange) { return unknown_path(exchange, *endpoints); };
   const http::Handler only_post = [](http::Exchange& exchange) {
     return only(exchange, "POST", "use POST to start an upload, then GET its Location for the upload status");
   };
-  for (const auto method : {Method::kGet, Method::kHead}) {
-    router.add(method, "/v2/<rest...>", Need::a_login(), unknown);
-    // "uploads" would be taken for a digest.
-    for (const auto* path : {"/v2/<name...>/blobs/uploads", "/v2/<name...>/blobs/uploads/"})
-      router.add(method, path, Need::a_login(), pulls_only ? http::Handler(pull_only) : only_post);
-  }
-  for (const auto method : {Method::kPost, Method::kPut, Method::kPatch, Method::kDelete})
-    router.add(method, "/v2/<rest...>", Need::a_login(), pulls_only ? http::Handler(pull_only) : unknown);
+  const auto reject = [&](http::Methods methods, const char* path, const http::Handler& handler) {
+    router.add({methods, path, kRegistries, kToken, kReject, kOci}, handler);
+  };
+  reject(kRead, "/v2/<rest...>", unknown);
+  reject({kPost, kPut, kPatch, kDelete}, "/v2/<rest...>", pulls_only ? pull_only : unknown);
+  // "uploads" would be taken for a digest.
+  for (const auto* path : {"/v2/<name...>/blobs/uploads", "/v2/<name...>/blobs/uploads/"}) reject(kRead, path, pulls_only ? pull_only : only_post);
 }
 
 }  // namespace kraken::registry

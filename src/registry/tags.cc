@@ -2,7 +2,7 @@
 #include <charconv>
 #include <nlohmann/json.hpp>
 
-#include "http/guard.h"
+#include "http/rules.h"
 #include "http/url.h"
 #include "src/registry/handlers.h"
 

@@ -1,6 +1,5 @@
 #include <charconv>
 
-#include "http/guard.h"
 #include "src/registry/handlers.h"
 
 namespace kraken::registry {
@@ -98,14 +97,14 @@ net::Task<bool> Handlers::mount_blob(const http::RequestHead& request, Repositor
     KR_CO_TRY(auto named, Repository::parse(source));
     from.push_back(std::move(named));
   }
-  if (interfaces_.guard == nullptr)
+  if (!request.permits)
     co_return co_await interfaces_.writer->mount(repository, digest, from.empty() ? std::nullopt : std::optional(from.front()));
   if (from.empty()) {
     KR_CO_TRY(from, co_await interfaces_.writer->members(digest));
     from.push_back(repository);  // has it too where nobody knows whose it is
   }
   for (const Repository& other : from)
-    if (interfaces_.guard->may(request, http::Verb::kPull, other.str())) co_return co_await interfaces_.writer->mount(repository, digest, other);
+    if (request.permits(http::Verb::kPull, other.str())) co_return co_await interfaces_.writer->mount(repository, digest, other);
   co_return false;
 }
 
@@ -131,14 +130,14 @@ net::Task<> Handlers::start_upload(http::Exchange& exchange) {
     co_return co_await push_in_one(exchange, *repository, *std::move(digest));
   }
 
-  auto starting = algorithm == "sha512" ? interfaces_.writer->start_sha512(*repository, exchange.request().subject) : interfaces_.writer->start(*repository, exchange.request().subject);
+  auto starting = algorithm == "sha512" ? interfaces_.writer->start_sha512(*repository, exchange.request().subject.name) : interfaces_.writer->start(*repository, exchange.request().subject.name);
   const auto id = co_await std::move(starting);
   if (!id) co_return co_await not_started(exchange, id.error());
   co_return co_await exchange.reply(202, upload_headers(*repository, *id, 0), "");
 }
 
 net::Task<> Handlers::push_in_one(http::Exchange& exchange, Repository repository, DigestName digest) {
-  auto starting = digest.is_sha512() ? interfaces_.writer->start_sha512(repository, exchange.request().subject) : interfaces_.writer->start(repository, exchange.request().subject);
+  auto starting = digest.is_sha512() ? interfaces_.writer->start_sha512(repository, exchange.request().subject.name) : interfaces_.writer->start(repository, exchange.request().subject.name);
   const auto id = co_await std::move(starting);
   if (!id) co_return co_await not_started(exchange, id.error());
   auto body = body_of(exchange);

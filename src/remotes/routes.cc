@@ -1,11 +1,14 @@
 #include "src/remotes/routes.h"
 
+#include "src/api/admin.h"
+#include "src/api/binder.h"
+
 namespace kraken::remotes {
 namespace {
 
-net::Task<void> replicate(jobs::Runner& runner, Comparison& comparison, http::Exchange& exchange) {
-  const std::string remote = exchange.request().query("remote").value_or("");
-  KR_CO_TRY(const bool dry_run, jobs::dry_run_of(exchange.request(), "false"));
+net::Task<void> replicate(jobs::Runner& runner, Comparison& comparison, http::Exchange& exchange,
+                          api::Upkeep::Remote request) {
+  const auto& [remote, dry_run] = request;
   // Whatever is wrong from the start gets a status of its own.
   KR_CO_CHECK(co_await comparison.next(remote, Place(), false));
   co_return co_await jobs::serve(exchange, runner, {.kind = "replicate", .subject = remote, .dry_run = dry_run},
@@ -15,8 +18,8 @@ net::Task<void> replicate(jobs::Runner& runner, Comparison& comparison, http::Ex
 }  // namespace
 
 void add_routes(http::Router& router, jobs::Runner& runner, Comparison& comparison) {
-  router.add(http::Method::kPost, "/replicate", http::Need::a_node(),
-             [&](http::Exchange& exchange) { return replicate(runner, comparison, exchange); });
+  const api::Binder serve(router, std::ref(comparison));
+  serve(api::kUpkeep.replicate, std::bind_front(replicate, std::ref(runner)));
 }
 
 }  // namespace kraken::remotes

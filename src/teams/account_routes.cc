@@ -20,18 +20,17 @@ Result<> require_authentication(const Context& context) {
   return fail(Code::kUnsupported, "authentication is disabled; set `access.enabled: true`");
 }
 
-Result<std::string> robot_name(const RequestHead& head) {
-  std::string name = parameter(head, "name");
+Result<std::string> robot_name(std::string name) {
   if (name.starts_with(access::kRobotPrefix)) name.erase(0, access::kRobotPrefix.size());
   if (!TagName::parse(name))
     return fail(Code::kInvalidArgument, "invalid token name: use 1 to 128 letters, digits, '_', '-' or '.'");
   return name;
 }
 
-Result<std::chrono::seconds> period_of(const RequestHead& head, const char* key, std::chrono::seconds fallback,
+Result<std::chrono::seconds> period_of(const std::string& text, const char* key, std::chrono::seconds fallback,
                                        std::chrono::seconds least) {
-  if (parameter(head, key).empty()) return fallback;
-  KR_TRY(const Duration period, config::parse_duration(parameter(head, key)));
+  if (text.empty()) return fallback;
+  KR_TRY(const Duration period, config::parse_duration(text));
   if (period < least || period > kLifetimeMax)
     return fail(Code::kInvalidArgument, "{} must be from {}s to {}d", key, least.count(), kLifetimeMax.count());
   return std::chrono::ceil<std::chrono::seconds>(period);
@@ -42,23 +41,23 @@ Result<> check_owner(const RequestHead& head, const Robot& robot) {
   return {};
 }
 
-Result<Applied> renew(Robot& robot, const RequestHead& head) {
+Result<Applied> renew(Robot& robot, const RequestHead& head, const api::Teams::Robot& request) {
   KR_CHECK(check_owner(head, robot));
-  KR_TRY(const auto ttl, period_of(head, "ttl", std::chrono::seconds(robot.ttl_s), 1s));
-  KR_TRY(const auto overlap, period_of(head, "overlap", 24h, 0s));
+  KR_TRY(const auto ttl, period_of(request.ttl, "ttl", std::chrono::seconds(robot.ttl_s), 1s));
+  KR_TRY(const auto overlap, period_of(request.overlap, "overlap", 24h, 0s));
   robot.ttl_s = static_cast<std::uint64_t>(ttl.count());
   return Applied{.secret = robot.rotate(system_clock().wall(), overlap), .expires = robot.expires};
 }
 
-net::Task<Applied> create_token(Context& context, const RequestHead& head) {
+net::Task<Applied> create_token(Context& context, const RequestHead& head, api::Teams::Robot request) {
   KR_CO_CHECK(require_authentication(context));
-  Robot robot{.creator = head.subject.empty() ? "node" : head.subject,
-              .may = access::Directory::may_of(parameter(head, "may")),
-              .on = access::Directory::may_of(parameter(head, "on")),
+  Robot robot{.creator = head.subject.name.empty() ? "node" : head.subject.name,
+              .may = access::Directory::may_of(request.may),
+              .on = access::Directory::may_of(request.on),
               .ttl_s = std::chrono::days(90) / 1s};
-  KR_CO_TRY(robot.name, robot_name(head));
+  KR_CO_TRY(robot.name, robot_name(request.name));
   KR_CO_CHECK(config::check(config::AccessRule{robot.on, {"anyone"}, robot.may}));
-  KR_CO_TRY(Applied applied, renew(robot, head));
+  KR_CO_TRY(Applied applied, renew(robot, head, request));
   if (std::ranges::count(robot.may, "admin") > 0)
     co_return fail(Code::kInvalidArgument, "a token cannot have admin, with which it could renew itself");
   if (context.service.deps.gate->robots().size() >= kRobotsMax)
@@ -71,18 +70,18 @@ net::Task<Applied> create_token(Context& context, const RequestHead& head) {
   co_return co_await await_nodes(context, kRobotRows + robot.name, std::move(applied));
 }
 
-net::Task<Applied> rotate_token(Context& context, const RequestHead& head) {
-  KR_CO_TRY(const std::string name, robot_name(head));
+net::Task<Applied> rotate_token(Context& context, const RequestHead& head, api::Teams::Robot request) {
+  KR_CO_TRY(const std::string name, robot_name(request.name));
   Applied applied;
   KR_CO_CHECK(co_await context.service.change_robot(name, [&](std::optional<Robot>& robot) -> Result<> {
-    KR_TRY(applied, renew(*robot, head));
+    KR_TRY(applied, renew(*robot, head, request));
     return {};
   }));
   co_return co_await await_nodes(context, kRobotRows + name, std::move(applied));
 }
 
-net::Task<Applied> remove_token(Context& context, const RequestHead& head) {
-  KR_CO_TRY(const std::string name, robot_name(head));
+net::Task<Applied> remove_token(Context& context, const RequestHead& head, api::Teams::Robot request) {
+  KR_CO_TRY(const std::string name, robot_name(request.name));
   const auto removed = co_await context.service.change_robot(
       name, [&](std::optional<Robot>& robot) { return check_owner(head, *std::exchange(robot, std::nullopt)); });
   if (!removed && removed.error().code != Code::kNotFound) co_return std::unexpected(removed.error());
@@ -102,9 +101,9 @@ net::Task<RobotList> list_tokens(Context& context, const RequestHead& head) {
   co_return list;
 }
 
-net::Task<Applied> set_disabled(Context& context, const RequestHead& head) {
+net::Task<Applied> set_disabled(Context& context, const RequestHead& head, api::Teams::Subject request) {
   KR_CO_CHECK(require_authentication(context));
-  std::string subject = access::escape_name(parameter(head, "subject"));
+  std::string subject = access::escape_name(request.subject);
   if (subject.empty() || subject == access::kAnyone || subject.starts_with("node:") || subject.starts_with("group:") ||
       subject.contains('*'))
     co_return fail(Code::kInvalidArgument, "name one subject: user:NAME, robot:NAME or agent:LABEL");
@@ -112,7 +111,7 @@ net::Task<Applied> set_disabled(Context& context, const RequestHead& head) {
     subject.insert(0, "user:");
   if (head.method == http::Method::kDelete)
     co_return co_await set_row(context, kDisabledRows + subject, std::nullopt, subject + " was not disabled");
-  if (subject == head.subject) co_return fail(Code::kConflict, "you cannot disable yourself");
+  if (subject == head.subject.name) co_return fail(Code::kConflict, "you cannot disable yourself");
   KR_CO_TRY(Applied applied, co_await set_row(context, kDisabledRows + subject, ""));
   if (!subject.starts_with("agent:") && !context.service.deps.gate->knows(subject))
     applied.warning =
@@ -120,7 +119,7 @@ net::Task<Applied> set_disabled(Context& context, const RequestHead& head) {
   co_return applied;
 }
 
-net::Task<NameList> list_disabled(Context& context, const RequestHead& /*head*/) {
+net::Task<NameList> list_disabled(Context& context) {
   NameList list;
   for (const auto& [row, value] : context.service.deps.rows.below(kDisabledRows))
     list.names.push_back(row.substr(kDisabledRows.size()));
@@ -129,18 +128,14 @@ net::Task<NameList> list_disabled(Context& context, const RequestHead& /*head*/)
 
 }  // namespace
 
-void add_token_routes(http::Router& router, Context& context) {
-  const http::Need need = http::Need::a_team_admin();
-  router.add(http::Method::kGet, "/rights/tokens", need, handler(context, list_tokens));
-  router.add(http::Method::kPut, "/rights/tokens", need, handler(context, create_token));
-  router.add(http::Method::kPatch, "/rights/tokens", need, handler(context, rotate_token));
-  router.add(http::Method::kDelete, "/rights/tokens", need, handler(context, remove_token));
-}
-
-void add_disable_routes(http::Router& router, Context& context) {
-  router.add(http::Method::kGet, "/rights/disabled", http::Need::a_node(), handler(context, list_disabled));
-  for (const auto method : {http::Method::kPut, http::Method::kDelete})
-    router.add(method, "/rights/disabled", http::Need::a_node(), handler(context, set_disabled));
+void add_account_routes(const Binder& serve) {
+  serve(api::kTeams.tokens, list_tokens);
+  serve(api::kTeams.create_token, create_token);
+  serve(api::kTeams.rotate_token, rotate_token);
+  serve(api::kTeams.remove_token, remove_token);
+  serve(api::kTeams.disabled, list_disabled);
+  serve(api::kTeams.disable, set_disabled);
+  serve(api::kTeams.enable, set_disabled);
 }
 
 }  // namespace kraken::teams

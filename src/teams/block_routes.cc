@@ -2,6 +2,7 @@
 
 #include "http/request_info.h"
 #include "src/admin/fleet.h"
+#include "src/api/uber.h"
 #include "src/base/printable.h"
 #include "src/metadata/settings.h"
 #include "src/teams/routes.h"
@@ -35,9 +36,9 @@ net::Task<std::vector<Digest>> children_of(Context& context, Digest digest) {
   co_return children;
 }
 
-net::Task<Applied> block(Context& context, const RequestHead& head) {
-  KR_CO_TRY(const Digest root, co_await digest_parameter(context, head));
-  Block row{.reason = printable(parameter(head, "reason")), .by = http::actor_of(head), .at = system_clock().wall()};
+net::Task<Applied> block(Context& context, const RequestHead& head, api::Teams::Block request) {
+  KR_CO_TRY(const Digest root, co_await digest_parameter(context, request.digest));
+  Block row{.reason = printable(request.reason), .by = http::actor_of(head), .at = system_clock().wall()};
   if (row.reason.empty() || row.reason.size() > kReasonBytesMax)
     co_return fail(Code::kInvalidArgument, "give a reason of 1 to {} bytes", kReasonBytesMax);
   const std::string prefix = kBlockRows + root.str() + "/";
@@ -62,8 +63,8 @@ net::Task<Applied> block(Context& context, const RequestHead& head) {
   co_return co_await await_nodes(context, prefix, std::move(applied));
 }
 
-net::Task<Applied> unblock(Context& context, const RequestHead& head) {
-  KR_CO_TRY(const Digest root, co_await digest_parameter(context, head));
+net::Task<Applied> unblock(Context& context, api::Teams::Block request) {
+  KR_CO_TRY(const Digest root, co_await digest_parameter(context, request.digest));
   const std::string prefix = kBlockRows + root.str() + "/";
   KR_CO_TRY(const auto rows, co_await metadata::list_settings(context.metadata, prefix, metadata::Read::kLinearizable));
   Applied applied{.warning = rows.empty() ? root.str() + " was not blocked" : ""};
@@ -86,18 +87,18 @@ net::Task<Blocks> list_blocks(Context& context, const RequestHead& head) {
   });
   for (const admin::FleetAgent& agent : fleet.agents) all.unconfirmed.push_back(agent.title());
   if (head.method == http::Method::kPost)
-    KR_CO_CHECK(co_await admin::ask_agents(*context.cluster.client, std::move(fleet.agents), "/x/heartbeat", "",
-                                           std::chrono::seconds(5)));
+    KR_CO_CHECK(co_await admin::ask_agents(*context.cluster.client, std::move(fleet.agents), api::kAgentApi.heartbeat,
+                                           "", std::chrono::seconds(5)));
   co_return all;
 }
 
 }  // namespace
 
-void add_block_routes(http::Router& router, Context& context) {
-  for (const auto method : {http::Method::kGet, http::Method::kPost})
-    router.add(method, "/blocks", http::Need::a_node(), handler(context, list_blocks));
-  router.add(http::Method::kPut, "/blocks", http::Need::a_node(), handler(context, block));
-  router.add(http::Method::kDelete, "/blocks", http::Need::a_node(), handler(context, unblock));
+void add_block_routes(const Binder& serve) {
+  serve(api::kTeams.blocks, list_blocks);
+  serve(api::kTeams.announce_blocks, list_blocks);
+  serve(api::kTeams.block, block);
+  serve(api::kTeams.unblock, unblock);
 }
 
 }  // namespace kraken::teams

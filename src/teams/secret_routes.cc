@@ -1,13 +1,13 @@
 // Pull secrets between agents and nodes.
 
-#include "http/url.h"
+#include "src/api/uber.h"
 #include "src/base/json_fields.h"
 #include "src/teams/routes.h"
 
 namespace kraken::teams {
 namespace {
 
-net::Task<access::SecretVerdict> review_secret(Context& context, http::Exchange& exchange) {
+net::Task<> review_secret(Context& context, http::Exchange& exchange) {
   constexpr std::size_t kBodyBytesMax = 64 << 10;
   KR_CO_TRY(const std::string body, co_await exchange.read_all(kBodyBytesMax));
   auto request = parse_message<access::SecretReview>(body);
@@ -15,29 +15,29 @@ net::Task<access::SecretVerdict> review_secret(Context& context, http::Exchange&
     co_return fail(Code::kInvalidArgument, "malformed review of a pull secret");
   if (context.service.deps.gate->authenticator().is_own(request->secret, !request->names_upstream))
     request->secret.clear();
-  co_return co_await context.service.pull_secrets.review(*std::move(request));
+  KR_CO_TRY(const auto verdict, co_await context.service.pull_secrets.review(*std::move(request)));
+  co_return co_await api::reply(exchange, verdict);
+}
+
+net::Task<NameList> list_lent_secrets(Context& context, const http::RequestHead& head, api::Teams::Lender request) {
+  if (!context.service.pull_secrets.is_on()) co_return NameList();
+  if (head.permits) co_return fail(Code::kDenied, "only nodes get pull secrets");
+  co_return NameList{context.service.deps.backends->secrets().of(request.repository)};
 }
 
 }  // namespace
 
-void add_secret_review_route(http::Router& router, Context& context) {
-  router.add(http::Method::kPost, "/access/secret", http::Need::an_agent(), [&context](http::Exchange& exchange) {
-    return admin::respond(exchange, review_secret(context, exchange));
-  });
-}
-
-net::Task<NameList> list_lent_secrets(Context& context, const http::RequestHead& head) {
-  if (!context.service.pull_secrets.is_on()) co_return NameList();
-  if (head.permits) co_return fail(Code::kDenied, "only nodes get pull secrets");
-  co_return NameList{context.service.deps.backends->secrets().of(parameter(head, "repository"))};
+void add_secret_routes(http::Router& router, Context& context) {
+  const Binder serve(router, context);
+  serve(api::kTeams.lent_secrets, list_lent_secrets);
+  if (context.service.deps.gate != nullptr) serve(api::kTracker.review_secret, review_secret);
 }
 
 net::Task<Names> borrow_secrets(const admin::StatusDeps& cluster, std::function<bool(const std::string&)> is_up,
                                 std::string repository) {
-  const admin::Question question{.target = "/internal/v1/lent-secrets?repository=" + http::query_escape(repository),
-                                 .with_leaving = true,
-                                 .only = std::move(is_up)};
-  KR_CO_TRY(auto nodes, co_await admin::ask_nodes(cluster, question, admin::ready(NameList())));
+  const admin::Question question{.with_leaving = true, .only = std::move(is_up)};
+  KR_CO_TRY(auto nodes, co_await admin::ask_nodes(cluster, api::kTeams.lent_secrets({repository}),
+                                                  admin::ready(NameList()), question));
   Names secrets;
   for (NameList& node : nodes.values) std::ranges::move(node.names, std::back_inserter(secrets));
   co_return secrets;

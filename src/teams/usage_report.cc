@@ -2,6 +2,7 @@
 
 #include "http/request_info.h"
 #include "src/admin/ask_nodes.h"
+#include "src/api/teams.h"
 #include "src/core/repository_pattern.h"
 
 namespace kraken::teams {
@@ -41,7 +42,7 @@ net::Task<std::vector<Usage>> UsageReporter::gather(std::string pattern, Names& 
   for (const auto& [name, bytes] : unreferenced.bytes) rows.push_back({.name = name, .unreferenced_bytes = bytes});
   if (!unreferenced.is_complete)
     incomplete.emplace_back("there are more unreferenced bytes than could be counted in time; see `kraken gc status`");
-  KR_CO_TRY(auto nodes, co_await admin::ask_nodes(cluster_, {.target = "/internal/v1/traffic"}, own_traffic()));
+  KR_CO_TRY(auto nodes, co_await admin::ask_nodes(cluster_, api::kTeams.node_traffic(), own_traffic()));
   for (UsageReport& node : nodes.values) std::ranges::move(node.repositories, std::back_inserter(rows));
   for (const auto& [label, error] : nodes.errors)
     incomplete.push_back("the uploads and traffic of node " + label + " are missing");

@@ -1,6 +1,7 @@
 // `kraken where`: the repositories, tags, nodes and agents that have a digest.
 
 #include "src/admin/fleet.h"
+#include "src/api/uber.h"
 #include "src/metadata/undelete.h"
 #include "src/teams/routes.h"
 
@@ -48,15 +49,16 @@ net::Task<> add_repositories(metadata::Client& metadata, Digest digest, Whereabo
 
 }  // namespace
 
-net::Task<Whereabouts> find_digest(Context& context, const http::RequestHead& head) {
-  KR_CO_TRY(const Digest digest, co_await digest_parameter(context, head));
+net::Task<Whereabouts> find_digest(Context& context, api::ByDigest request) {
+  KR_CO_TRY(const Digest digest, co_await digest_parameter(context, request.digest));
   KR_CO_TRY(const admin::Fleet fleet, co_await admin::list_fleet(context.cluster));
   Whereabouts found{.digest = digest.str(), .unanswered = fleet.unanswered};
   for (const Block& one : context.service.blocks())
     if (one.digest == found.digest) found.blocked = one.reason;
   KR_CO_CHECK(co_await add_repositories(context.metadata, digest, found));
-  KR_CO_TRY(const auto responses, co_await admin::ask_agents(*context.cluster.client, fleet.agents, "/x/cache",
-                                                             found.digest, std::chrono::minutes(1)));
+  KR_CO_TRY(const auto responses,
+            co_await admin::ask_agents(*context.cluster.client, fleet.agents, api::kAgentApi.which_cached, found.digest,
+                                       std::chrono::minutes(1)));
   for (std::size_t i = 0; i < responses.size(); ++i) {
     if (!responses[i]) found.unanswered.push_back(fleet.agents[i].title() + ": " + responses[i].error().detail);
     if (responses[i].value_or("").contains(found.digest)) found.agents.push_back(fleet.agents[i].title());

@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "http/router.h"
+#include "src/api/uber.h"
 #include "src/base/json_fields.h"
 #include "src/base/printable.h"
 #include "src/net/certificates.h"
@@ -116,10 +117,9 @@ std::size_t Agents::size() const {
 }
 
 void add_agents_route(http::Router& router, Agents& agents, std::function<ClusterInfo(const http::RequestHead&)> info) {
-  router.add(http::Method::kPost, "/agents", http::Need::an_agent(),
-             [&agents, info = std::move(info)](http::Exchange& exchange) {
-               return take(exchange, agents, info(exchange.request()));
-             });
+  router.add(api::kTracker.heartbeat, [&agents, info = std::move(info)](http::Exchange& exchange) {
+    return take(exchange, agents, info(exchange.request()));
+  });
 }
 
 }  // namespace kraken::tracker

@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "http/router.h"
+#include "src/api/uber.h"
 #include "src/core/base64.h"
 #include "src/core/bundle.h"
 #include "src/net/parallel.h"
@@ -134,15 +135,12 @@ net::Task<> add_seeds(http::Exchange& exchange, PeerIndex& peers, Grants* grants
 }  // namespace
 
 void add_batch_routes(http::Router& router, Deps deps) {
-  router.add(http::Method::kPost, "/namespace/<ns>/lookup", http::Need::right(http::Verb::kPull),
-             [deps](http::Exchange& exchange) { return look_up(exchange, *deps.metainfo); });
-  router.add(http::Method::kPost, "/namespace/<ns>/bundle", http::Need::right(http::Verb::kPull),
-             [deps](http::Exchange& exchange) { return send_bundle(exchange, *deps.metainfo); });
-  router.add(http::Method::kPost, "/namespace/<ns>/announce", http::Need::right(http::Verb::kPull),
-             [deps](http::Exchange& exchange) { return announce_image(exchange, deps); });
-  router.add(http::Method::kPost, "/capabilities", http::Need::a_name(),
+  router.add(api::kTracker.lookup, [deps](http::Exchange& exchange) { return look_up(exchange, *deps.metainfo); });
+  router.add(api::kTracker.bundle, [deps](http::Exchange& exchange) { return send_bundle(exchange, *deps.metainfo); });
+  router.add(api::kTracker.announce_image, [deps](http::Exchange& exchange) { return announce_image(exchange, deps); });
+  router.add(api::kTracker.capabilities,
              [deps](http::Exchange& exchange) { return grant_for_outage(exchange, deps.grants); });
-  router.add(http::Method::kPost, "/seeds", http::Need::a_name(),
+  router.add(api::kTracker.seeds,
              [deps](http::Exchange& exchange) { return add_seeds(exchange, *deps.peers, deps.grants); });
 }
 

@@ -2,7 +2,8 @@
 
 #include <algorithm>
 
-#include "http/guard.h"
+#include "http/request_info.h"
+#include "http/rules.h"
 #include "src/tracker/routes.h"
 
 namespace kraken::tracker {
@@ -14,18 +15,16 @@ constexpr std::chrono::minutes kMemberKept{1};
 
 }  // namespace
 
-Grants::Grants(const http::Guard& guard, MetaInfoSource& metainfo,
-               std::shared_ptr<const net::Certificates> certificates, std::function<bool()> is_on,
-               RepositoriesOf repositories_of)
-    : guard_(guard),
-      metainfo_(metainfo),
+Grants::Grants(MetaInfoSource& metainfo, std::shared_ptr<const net::Certificates> certificates,
+               std::function<bool()> is_on, RepositoriesOf repositories_of)
+    : metainfo_(metainfo),
       capabilities_(std::move(certificates)),
       is_on_(std::move(is_on)),
       repositories_of_(std::move(repositories_of)),
       members_(kMembersMax) {}
 
 net::Task<std::string> Grants::grant(const http::RequestHead& head, Announce announce) {
-  if (announce.peer.complete && guard_.may(head, http::Verb::kPull, http::kEveryRepository)) co_return std::string();
+  if (announce.peer.complete && http::may(head, http::Verb::kPull, http::kEveryRepository)) co_return std::string();
   auto granted = co_await examine(head, std::move(announce));
   if (!granted && granted.error().code != Code::kCancelled && !is_on_()) co_return std::string();
   co_return granted;
@@ -37,7 +36,7 @@ net::Task<std::string> Grants::examine(const http::RequestHead& head, Announce a
     if (!announce.ns) {
       KR_CO_TRY(const auto repositories, co_await repositories_of_(announce.digest));
       const auto readable = std::ranges::find_if(
-          repositories, [&](const Repository& one) { return guard_.may(head, http::Verb::kPull, one.str()); });
+          repositories, [&](const Repository& one) { return http::may(head, http::Verb::kPull, one.str()); });
       if (readable == repositories.end())
         co_return fail(Code::kDenied, "no pull permission on a repository with this blob");
       KR_CO_TRY(announce.ns, Namespace::parse(readable->str()));
@@ -47,7 +46,7 @@ net::Task<std::string> Grants::examine(const http::RequestHead& head, Announce a
     co_return fail(Code::kDenied,
                    "the announce request has no repository; upgrade the agent, or set p2p.access: off on the nodes");
   const std::string& repository = announce.ns->str();
-  if (!guard_.may(head, http::Verb::kPull, repository))
+  if (!http::may(head, http::Verb::kPull, repository))
     co_return fail(Code::kDenied, "no pull permission on {}", repository);
   const WallTime now = system_clock().wall();
   std::string name(Digest::of(fmt::format("{}@{}", repository, announce.digest.str())).raw());
@@ -88,7 +87,7 @@ std::map<std::string, std::string> Grants::for_outage(const http::RequestHead& h
                                                       const OutageRequest& request) const {
   std::map<std::string, std::string> granted;
   const auto add = [&](const std::string& repository) {
-    if (!guard_.may(head, http::Verb::kPull, repository)) return;
+    if (!http::may(head, http::Verb::kPull, repository)) return;
     if (auto capability = sign(head, request.peer, repository, Digest())) granted[repository] = *std::move(capability);
   };
   add(std::string(http::kEveryRepository));

@@ -28,8 +28,8 @@ class Grants {
   using RepositoriesOf = std::function<net::Task<std::vector<Repository>>(Digest)>;
 
   /// `is_on` is p2p.access, asked each time. References outlive this.
-  Grants(const http::Guard& guard, MetaInfoSource& metainfo, std::shared_ptr<const net::Certificates> certificates,
-         std::function<bool()> is_on, RepositoriesOf repositories_of);
+  Grants(MetaInfoSource& metainfo, std::shared_ptr<const net::Certificates> certificates, std::function<bool()> is_on,
+         RepositoriesOf repositories_of);
 
   /// A capability, if the announce wants one. kDenied, kNotFound: he gets no peers, and is not told whether there are
   /// any. Without p2p.access these are no errors.
@@ -43,7 +43,6 @@ class Grants {
  private:
   net::Task<std::string> examine(const http::RequestHead& head, Announce announce);
 
-  const http::Guard& guard_;
   MetaInfoSource& metainfo_;
   const p2p::Capabilities capabilities_;
   const std::function<bool()> is_on_;

@@ -5,8 +5,10 @@
 
 #include "http/errors.h"
 #include "http/exchange.h"
-#include "http/guard.h"
+#include "http/request_info.h"
 #include "http/router.h"
+#include "src/api/binder.h"
+#include "src/api/uber.h"
 #include "src/blobs/reading/hash_stream.h"
 #include "src/tracker/announce.h"
 #include "src/tracker/batches.h"
@@ -91,7 +93,7 @@ net::Task<> Handlers::announce(http::Exchange& exchange, bool infohash_in_path) 
   auto capability = co_await grant(exchange.request(), *parsed);
   if (!capability) co_return co_await refuse(exchange, capability.error());
   std::vector<std::string> growing_at;
-  if (parsed->is_growing && parsed->ns && (deps_.guard == nullptr || deps_.guard->may(exchange.request(), http::Verb::kPull, parsed->ns->str()))) {
+  if (parsed->is_growing && parsed->ns && http::may(exchange.request(), http::Verb::kPull, parsed->ns->str())) {
     auto described = co_await deps_.metainfo->describe(*parsed->ns, parsed->digest, {.known = HashQuery::kNone});
     if (!described) co_return co_await refuse(exchange, described.error());
     growing_at = std::move(described->nodes);
@@ -106,7 +108,7 @@ net::Task<> Handlers::announce_digest(http::Exchange& exchange) {
   KR_CO_TRY(const auto body, co_await exchange.read_all(kAnnounceBytesMax));
   auto parsed = parse_digest_announce(body);
   if (!parsed) co_return co_await refuse(exchange, parsed.error());
-  if (deps_.guard != nullptr && !deps_.guard->may(exchange.request(), http::Verb::kPull, parsed->ns.str())) {
+  if (!http::may(exchange.request(), http::Verb::kPull, parsed->ns.str())) {
     const Error denied{Code::kDenied, "no pull permission on " + parsed->ns.str()};
     co_return co_await refuse(exchange, denied);
   }
@@ -169,16 +171,11 @@ net::Task<> Handlers::metainfo(http::Exchange& exchange) {
 
 void add_routes(http::Router& router, Deps deps) {
   add_batch_routes(router, deps);
-  const auto handlers = std::make_shared<Handlers>(std::move(deps));
-  const auto add = [&](http::Method method, const std::string& pattern, http::Need need,
-                       net::Task<> (Handlers::*endpoint)(http::Exchange&)) {
-    router.add(method, pattern, need,
-               [handlers, endpoint](http::Exchange& exchange) { return ((*handlers).*endpoint)(exchange); });
-  };
-  add(http::Method::kGet, "/announce", http::Need::a_name(), &Handlers::announce_v1);
-  add(http::Method::kPost, "/announce", http::Need::a_name(), &Handlers::announce_digest);
-  add(http::Method::kPost, "/announce/<infohash>", http::Need::a_name(), &Handlers::announce_v2);
-  add(http::Method::kGet, "/namespace/<ns>/blobs/<digest>/metainfo", http::Need::right(http::Verb::kPull), &Handlers::metainfo);
+  const api::Binder serve(router, std::make_shared<Handlers>(std::move(deps)));
+  serve(api::kTracker.announce_v1, &Handlers::announce_v1);
+  serve(api::kTracker.announce_digest, &Handlers::announce_digest);
+  serve(api::kTracker.announce_v2, &Handlers::announce_v2);
+  serve(api::kTracker.metainfo, &Handlers::metainfo);
 }
 
 }  // namespace kraken::tracker

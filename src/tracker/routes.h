@@ -29,7 +29,6 @@
 
 namespace kraken::http {
 class Exchange;
-class Guard;
 class Router;
 }  // namespace kraken::http
 
@@ -92,8 +91,7 @@ struct Deps {
   /// Sends an announce, whose body was read already, to the node that must answer it, and its answer to the client;
   /// false: it is ours to answer. At most one hop. Empty: always ours (every node is a voter of every shard).
   std::function<net::Task<bool>(http::Exchange&, Digest, std::string body)> forward;
-  const http::Guard* guard = nullptr;  // null: whoever asks may do everything
-  Grants* grants = nullptr;            // the same
+  Grants* grants = nullptr;            // null without authentication
 };
 
 void add_routes(http::Router& router, Deps deps);

@@ -50,6 +50,7 @@ EDGES["src/hub"] = ["src/artifact", "src/registry", "http", "src/net"] + GROUND
 EDGES["src/hub/import"] = EDGES["src/hub"] + ["src/hub", "src/blobs", "src/metadata", "src/ring", "storage/backend"]
 EDGES["src/admin"] += ["src/backup/messages.h"]
 EDGES["src/agent"] += ["src/hub"]
+EDGES["src/api"] = ["http", "src/net"] + GROUND
 # The CLI and its libraries.
 EDGES["src/client"] = ["src/artifact", "storage/backend", "http", "src/net"] + GROUND
 EDGES["src/deploy"] = ["src/access", "src/admin", "src/artifact", "src/client/target.h", "src/node/install.h", "src/net"] + GROUND
@@ -59,6 +60,10 @@ EDGES["src/runtime"] = ["src/registry/mirror_request.h", "storage/backend/factor
 EDGES["src/doctor"] = ["src/access", "src/admin", "src/agent", "src/client/target.h", "src/node", "src/runtime", "storage/kv", "src/net"] + GROUND
 EDGES["tools"] = ["src/doctor", "src/artifact", "src/client", "src/deploy", "src/inspect", "src/offline_repair", "src/runtime", "src/access", "src/admin", "src/agent", "src/backup", "src/hub/names.h", "src/jobs/record.h", "src/teams/messages.h", "src/node", "src/ring", "storage/backend", "http", "src/net"] + GROUND
 EDGES["tools"] += ["storage/kv", "consensus/group/recovery.h"]  # for a stopped node
+# The declarations of routes, for all that serve or call them.
+for edges in EDGES.values():
+    if "http" in edges:
+        edges.append("src/api")
 ANYTHING = ("src/node", "tests", "bench")
 
 # library header -> folders that may include it

@@ -80,8 +80,8 @@ class Bundle {
     if (!status) return add("status.json", std::unexpected(status.error()));
     const auto& [asked, port] = cluster.node;
     add("status.json", cluster.status_text());
-    add("events.json", cluster.text(http::Method::kGet, "/events?limit=5000"));
-    add("tasks.json", cluster.text(http::Method::kGet, "/tasks"));
+    add("events.json", cluster.text(api::kStatus.events({5000})));
+    add("tasks.json", cluster.text(api::kUpkeep.tasks({})));
     for (const auto& node : status->nodes) {
       std::string label = node.label;
       const std::string address = label == status->asked ? asked : node.host;
@@ -163,7 +163,7 @@ Result<> write_bundle(const BundleArguments& arguments) {
 }  // namespace
 
 void add_debug(CLI::App& app, Invocation& invocation) {
-  CLI::App* parent = add_command(app, "debug", "Collect information for a bug report");
+  CLI::App* parent = add_command(app, "debug", "Collect information for a bug report", kMonitorGroup);
   parent->require_subcommand(1);
   auto arguments = std::make_shared<BundleArguments>();
   CLI::App* command =

@@ -17,7 +17,7 @@ struct EventsArguments {
 
 int show_events(const EventsArguments& arguments, Output output) {
   AdminSession cluster(arguments.host);
-  const auto answer = cluster.call<admin::Events>(http::Method::kGet, fmt::format("/events?limit={}", arguments.limit));
+  const auto answer = cluster.call(api::kStatus.events({arguments.limit}));
   if (!answer) return report(answer.error());
   std::vector<std::vector<std::string>> rows{{"TIME", "NODE", "CODE", "SUBJECT", "TEXT"}};
   for (const auto& event : answer->events)
@@ -31,7 +31,8 @@ int show_events(const EventsArguments& arguments, Output output) {
 
 void add_events(CLI::App& app, Invocation& invocation) {
   auto arguments = std::make_shared<EventsArguments>();
-  CLI::App* command = add_command(app, "events", "List recent problems, repairs, restarts and ring changes");
+  CLI::App* command =
+      add_command(app, "events", "List recent problems, repairs, restarts and ring changes", kMonitorGroup);
   add_host_option(*command, arguments->host);
   command->add_option("--limit", arguments->limit, "Show this many of the latest events")
       ->check(CLI::Range(1, 100'000))

@@ -123,9 +123,8 @@ Result<PullExplanation> explain_pull(AdminSession& cluster, const ExplainPullArg
   std::vector<std::string> prefixes;
   for (const auto& [size, prefix] : image.blobs)
     if (prefixes.size() < kBlobsAskedMax) prefixes.push_back(prefix);
-  KR_TRY(const auto answer, cluster.call<admin::Pulls>(http::Method::kGet,
-                                                       fmt::format("/pulls?blobs={}&agent={}", fmt::join(prefixes, ","),
-                                                                   http::query_escape(arguments.agent))));
+  KR_TRY(const auto answer,
+         cluster.call(api::kStatus.pulls({fmt::to_string(fmt::join(prefixes, ",")), arguments.agent})));
   std::vector<admin::AgentPull> pulls = answer.pulls;
   std::ranges::sort(pulls, std::greater(), [](const admin::AgentPull& pull) { return pull.seconds; });
   // An agent that has turned to another node is known to both for a while.

@@ -79,7 +79,7 @@ int heal(const HealArguments& arguments) {
     const bool has_quorum = status->summary.without_leader.empty();
     if (has_quorum && !std::exchange(is_repairing, true)) {
       if (!arguments.dry_run)
-        if (const auto started = cluster.text(http::Method::kPost, "/repair"); !started)
+        if (const auto started = cluster.text(api::kRepair.start({})); !started)
           return report(started.error(), "repair");
       fmt::print("{} a repair, which restores missing blob replicas in the background\n",
                  arguments.dry_run ? "Would start" : "Started");
@@ -98,7 +98,8 @@ int heal(const HealArguments& arguments) {
 
 void add_heal(CLI::App& app, Invocation& invocation) {
   auto arguments = std::make_shared<HealArguments>();
-  CLI::App* command = add_command(app, "heal", "Start this host's stopped services and repair blob replicas");
+  CLI::App* command =
+      add_command(app, "heal", "Start this host's stopped services and repair blob replicas", kClusterGroup);
   add_host_option(*command, arguments->host);
   command->add_option("--attempts", arguments->attempts, "Try to start each systemd unit this many times")
       ->check(CLI::Range(1, 100))

@@ -30,7 +30,8 @@ int explain_code(const std::string& code) {
 
 void add_help(CLI::App& app, Invocation& invocation) {
   auto code = std::make_shared<std::string>();
-  CLI::App* command = add_command(app, "help", "Explain a problem code from `kraken status` or an alert");
+  CLI::App* command =
+      add_command(app, "help", "Explain a problem code from `kraken status` or an alert", kMonitorGroup);
   command->add_option("code", *code, "Problem code (default: list all)");
   command->footer("Example:\n  kraken help port_closed\n\nExits with 5 for an unknown code.");
   command->callback([&invocation, code] { invocation.run = [code] { return explain_code(*code); }; });

@@ -111,7 +111,8 @@ int show_top(const TopArguments& arguments, Output output) {
 
 void add_top(CLI::App& app, Invocation& invocation) {
   auto arguments = std::make_shared<TopArguments>();
-  CLI::App* command = add_command(app, "top", "Show each node's request rates, throughput, CPU and disk latency");
+  CLI::App* command =
+      add_command(app, "top", "Show each node's request rates, throughput, CPU and disk latency", kMonitorGroup);
   add_host_option(*command, arguments->host);
   command->add_option("--interval", arguments->interval_seconds, "Measure over this many seconds")
       ->check(CLI::Range(1, 3600))

@@ -120,7 +120,8 @@ struct Tuner {
 }  // namespace
 
 void add_tune(CLI::App& app, Invocation& invocation) {
-  CLI::App* parent = add_command(app, "tune", "Adjust this host's kernel network settings for a large fleet");
+  CLI::App* parent =
+      add_command(app, "tune", "Adjust this host's kernel network settings for a large fleet", kMonitorGroup);
   parent->require_subcommand(1);
   auto tuner = std::make_shared<Tuner>();
   const auto add = [&](const char* name, const char* help, Result<> (Tuner::*verb)() const, const char* footer) {

@@ -232,7 +232,7 @@ void add_subcommands(CLI::App& parent, Invocation& invocation) {
 }  // namespace inspect
 
 void add_inspect(CLI::App& app, Invocation& invocation) {
-  CLI::App* command = add_command(app, "inspect", "Inspect a node's metadata and Raft state");
+  CLI::App* command = add_command(app, "inspect", "Inspect a node's metadata and Raft state", kMonitorGroup);
   command->require_subcommand(1);
   command->footer(
       "Examples:\n"

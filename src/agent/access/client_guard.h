@@ -1,12 +1,12 @@
 #pragma once
-// An agent's http::Guard. In a cluster with access control, local clients act with the agent's permissions and all
+// An agent's rules. In a cluster with access control, local clients act with the agent's permissions and all
 // others with their own. In any other cluster it admits everything. Threads: any loop.
 
 #include <functional>
 
 #include "config/config.h"
-#include "http/guard.h"
 #include "http/router.h"
+#include "http/rules.h"
 #include "src/agent/access/peer_access.h"
 #include "src/agent/access/reviewer.h"
 #include "src/agent/access/secret_reviewer.h"
@@ -15,7 +15,7 @@
 
 namespace kraken::agent {
 
-class ClientGuard final : public http::Guard {
+class ClientGuard {
  public:
   /// All outlive the guard.
   struct Deps {
@@ -30,22 +30,24 @@ class ClientGuard final : public http::Guard {
 
   ClientGuard(const config::AgentConfig::Agent& config, Deps deps);
 
-  net::Task<Verdict> judge(http::RequestHead& head, const http::Way& way, http::Need need) override;
-  /// For a handler that serves content which its path does not name. REQUIRES: judge() admitted `head`.
-  net::Task<void> check_blob(const http::RequestHead& head, Digest digest);
+  /// The guard outlives them.
+  http::Rules rules();
+  /// For a handler that serves content which its path does not name. REQUIRES: the rules admitted `operation`.
+  net::Task<void> check_blob(const http::Operation& operation, Digest digest);
   const config::HostList& trusted_networks() const { return trusted_networks_; }
 
  private:
   bool is_on() const;
-  bool is_local(const http::RequestHead& head) const;
-  /// `secret` says which registry the client has named.
-  net::Task<Verdict> admit(http::RequestHead& head, const http::Way& way, http::Need need,
-                           access::SecretReview secret = {});
-  /// None if the repository needs no pull secret.
-  net::Task<std::optional<Verdict>> check_pull_secret(const http::RequestHead& head, http::Need need,
-                                                      access::SecretReview secret);
-  net::Task<Verdict> check_content(const http::RequestHead& head, http::Need need, bool is_exempt);
-  net::Task<void> confirm(std::string repository, Digest digest, bool is_exempt);
+  bool is_local(const http::Operation& operation) const;
+  bool is_exempt(const http::Operation& operation) const;
+  /// Applies while access control is on, except to public routes.
+  http::Rule rule(std::function<bool(const http::Operation&)> applies,
+                  net::Task<http::Refusal> (ClientGuard::*decide)(http::Operation&));
+  net::Task<http::Refusal> await_heartbeat(http::Operation& operation);
+  net::Task<http::Refusal> refuse_credentials(http::Operation& operation);
+  net::Task<http::Refusal> check_pull_secret(http::Operation& operation);
+  net::Task<http::Refusal> check_permission(http::Operation& operation);
+  net::Task<http::Refusal> check_membership(http::Operation& operation);
   net::Task<void> relay_token(http::Exchange& exchange);
   friend void add_token_route(http::Router& router, ClientGuard& guard);
 

@@ -20,7 +20,7 @@ Reviewer::Reviewer(Cluster& cluster)
 
 std::string Reviewer::key_of(access::Review request) const {
   request.head.headers.remove("Accept");
-  if (request.need.who == http::Need::Who::kRight)
+  if (request.head.route.names_repository())
     request.head.method_name = request.head.path = request.head.query_string = "";
   return hmac_sha256(secret_, request.encode());
 }

@@ -4,6 +4,7 @@
 #include <sstream>
 
 #include "http/router.h"
+#include "src/api/uber.h"
 #include "src/base/file.h"
 #include "src/base/log.h"
 
@@ -25,7 +26,7 @@ net::Task<> relay_registries(http::Exchange& exchange, Cluster& cluster) {
 }  // namespace
 
 void add_registries_route(http::Router& router, Cluster& cluster) {
-  router.add(http::Method::kGet, "/registries", http::Need::a_monitor(),
+  router.add(api::kAgentApi.registries,
              [&cluster](http::Exchange& exchange) { return relay_registries(exchange, cluster); });
 }
 

@@ -18,7 +18,7 @@ class RouterTest : public ::testing::Test {
     if (!match.error.empty()) return "400 " + match.error;
     if (!match.allow.empty()) return "405 " + match.allow;
     if (match.handler == nullptr) return "404";
-    std::string out(match.pattern);
+    std::string out(match.route.path);
     for (const auto& param : match.params) out += " [" + param + "]";
     return out;
   }
@@ -82,14 +82,13 @@ TEST_F(RouterTest, EmptyAndUndecodableCapturesAreErrors) {
   EXPECT_TRUE(find(Method::kGet, "/a/%g0/b").starts_with("400 path unescape name: "));
 }
 
-TEST_F(RouterTest, MergingKeepsWhatIsThereFirst) {
-  add(Method::kGet, "/health");
-  Router other;
-  other.add(Method::kGet, "/health", [](Exchange&) -> net::Task<void> { co_return Result<>{}; });
-  other.add(Method::kGet, "/tags/<tag>", [](Exchange&) -> net::Task<void> { co_return Result<>{}; });
-  router.merge(other);
-  EXPECT_EQ("/health", find(Method::kGet, "/health"));
-  EXPECT_EQ("/tags/<tag> [x]", find(Method::kGet, "/tags/x"));
+TEST_F(RouterTest, APortHasOnlyItsOwnRoutes) {
+  const Handler handler = [](Exchange&) -> net::Task<void> { co_return Result<>{}; };
+  router.add({Method::kGet, "/health", Port::kAdminPort, Need::nothing(), Action::kProbe, Api::kUber}, handler);
+  router.add({Method::kPut, "/health", {Port::kAdminPort, Port::kOriginPort}, Need::a_node(), Action::kAdminister, Api::kUber}, handler);
+  router = router.on(Port::kOriginPort);
+  EXPECT_EQ("405 PUT", find(Method::kGet, "/health"));
+  EXPECT_FALSE(router.find(Method::kPut, "/health").route.ports.has(Port::kAdminPort));
 }
 
 }  // namespace

@@ -18,7 +18,7 @@ class SecureServerTest : public ServerTest {
  protected:
   ~SecureServerTest() override { server.reset(); }
 
-  void serve_securely(Writers writers, bool takes_plain = false) {
+  void serve_securely(bool certifies_writers, bool takes_plain = false) {
     authority_.sign("node", {"127.0.0.1"});
     config::Tls tls;
     tls.dir = authority_.folder();
@@ -27,7 +27,7 @@ class SecureServerTest : public ServerTest {
     router.add(Method::kGet, "/", answering(200, "hello"));
     router.add(Method::kPost, "/", answering(200, "done"));
     server = std::make_unique<Server>(loops, pool, std::move(router), Limits{}, nullptr, "test",
-                                      Security{.certificates = certificates_, .writers = writers});
+                                      Security{.certificates = certificates_, .certifies_writers = certifies_writers});
     ASSERT_TRUE(server->listen("127.0.0.1", 0));
   }
 
@@ -65,7 +65,7 @@ class SecureServerTest : public ServerTest {
 };
 
 TEST_F(SecureServerTest, OnePortSpeaksBothLanguages) {
-  serve_securely(Writers::kAnybody);
+  serve_securely(false);
   const auto tls = client_with({});
   for (int i = 0; i < 3; ++i) {
     EXPECT_EQ(ask(tls)->body, "hello");
@@ -83,7 +83,7 @@ TEST_F(SecureServerTest, AFileArrivesWholeAtASlowReader) {
   };
   router.add(Method::kGet, "/file",
              [&](Exchange& exchange) { return kReply(&exchange, fd.get(), content.size() - 1); });
-  serve_securely(Writers::kAnybody);
+  serve_securely(false);
   static constexpr auto kRead = [](Client* client, ClientRequest request) -> net::Task<std::string> {
     KR_CO_TRY(auto response, co_await client->send(std::move(request)));
     std::string out;
@@ -106,7 +106,7 @@ TEST_F(SecureServerTest, AFileArrivesWholeAtASlowReader) {
 }
 
 TEST_F(SecureServerTest, AWriterShowsACertificateThatIsGood) {
-  serve_securely(Writers::kCertified);
+  serve_securely(true);
   const Headers passed_on{{"X-Forwarded-For", "10.0.0.9"}};  // or this machine would be known by its address
   const auto good = client_with(authority_.sign("client", {}));
   const auto expired = client_with(authority_.sign("client", {}, system_clock().wall() - std::chrono::hours(3)));
@@ -123,31 +123,29 @@ TEST_F(SecureServerTest, AWriterShowsACertificateThatIsGood) {
 }
 
 TEST_F(SecureServerTest, WhoComesPlainFromElsewhereIsToldOfTls) {
-  serve_securely(Writers::kCertifiedBesidesRegistry);
-  const Security strict{.certificates = certificates_, .writers = Writers::kCertifiedBesidesRegistry};
-  Way way;
+  serve_securely(true);
+  const Security strict{.certificates = certificates_, .certifies_writers = true};
   RequestHead head;
   head.method = Method::kGet;
-  head.path = "/v2/";
-  head.remote_address = "10.0.0.9";
+  head.way.peer = "10.0.0.9";
   head.headers.add("Host", "10.0.0.1:15000");
-  EXPECT_EQ(admit(head, way, strict).error().detail, "this port speaks TLS: use https://10.0.0.1:15000");
-  head.path = "/health";
-  EXPECT_TRUE(admit(head, way, strict));
-  head.path = "/v2/a/blobs/uploads/";
+  EXPECT_EQ(admit(head, strict).error().detail, "this port speaks TLS: use https://10.0.0.1:15000");
+  head.route.action = Action::kProbe;
+  EXPECT_TRUE(admit(head, strict));
   head.method = Method::kPost;
-  way.is_secure = true;
-  EXPECT_TRUE(admit(head, way, strict));
-  head.path = "/join";
-  EXPECT_TRUE(admit(head, way, strict)) << "who comes there has no certificate yet";
-  for (const char* path : {"/namespace/a/blobs/b/uploads", "/join/tokens"}) {
-    head.path = path;
-    EXPECT_EQ(admit(head, way, strict).error().code, Code::kDenied) << path;
+  head.way.is_secure = head.way.has_tls = true;
+  head.route.action = Action::kEnroll;
+  EXPECT_TRUE(admit(head, strict)) << "who comes there has no certificate yet";
+  head.route.action = Action::kStartUpload;
+  EXPECT_EQ(admit(head, strict).error().code, Code::kDenied);
+  for (const Api api : {Api::kOci, Api::kHub, Api::kAdministration}) {
+    head.route.api = api;
+    EXPECT_TRUE(admit(head, strict));
   }
 }
 
 TEST_F(SecureServerTest, AHandshakeThatStopsHoldsUpNobody) {
-  serve_securely(Writers::kAnybody);
+  serve_securely(false);
   RawClient silent(port());
   ASSERT_TRUE(silent.send("\x16\x03\x01"));
   RawClient garbage(port());

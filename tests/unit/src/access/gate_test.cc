@@ -2,6 +2,7 @@
 
 #include <gmock/gmock.h>
 
+#include "http/request_info.h"
 #include "src/core/base64.h"
 #include "src/net/loop.h"
 #include "tests/unit/src/net/authority.h"
@@ -35,7 +36,8 @@ class GateTest : public ::testing::Test {
   static RequestHead ask(const std::string& repository, const std::string& authorization = "") {
     RequestHead head;
     head.path = "/v2/" + repository + "/x";
-    head.params = {repository};
+    head.repository = repository;
+    head.route = {{}, "", {}, Need::nothing(), http::Action::kShow, http::Api::kOci};
     head.headers.set("Host", "10.0.0.1:15000");
     if (!authorization.empty()) head.headers.set("Authorization", authorization);
     return head;
@@ -47,7 +49,9 @@ class GateTest : public ::testing::Test {
     return "Bearer " + gate_->tokens().sign(token, system_clock().wall()).value();
   }
   http::Answer answer(RequestHead& head, Need need, const Way& way = {}) {
-    auto refusal = net::block_on(loop_.executor(), gate_->judge(head, way, need)).value().refusal;
+    head.route.need = need;
+    head.way = way;
+    auto refusal = net::block_on(loop_.executor(), gate_->rule().decide(head)).value();
     return refusal ? *std::move(refusal) : http::Answer{};
   }
   int status(RequestHead head, Need need, const Way& way = {}) { return answer(head, need, way).status; }
@@ -183,12 +187,12 @@ TEST_F(GateTest, OnlyANodeSaysForWhomItAsks) {
   RequestHead head = ask("public/x");
   head.headers.set("Kraken-Subject", "node");
   EXPECT_EQ(answer(head, Need::right(Verb::kPull)).status, 200);
-  EXPECT_FALSE(gate_->may(head, Verb::kPull, "team-a/x"));
+  EXPECT_FALSE(http::may(head, Verb::kPull, "team-a/x"));
   head = ask("team-a/x");
   head.headers.set("Kraken-Subject", "user:alice");
   EXPECT_EQ(answer(head, Need::right(Verb::kPush), shown("kraken://test/node/b")).status, 200);
-  EXPECT_TRUE(gate_->may(head, Verb::kPull, "team-a/y"));
-  EXPECT_FALSE(gate_->may(head, Verb::kPull, "team-b/y"));
+  EXPECT_TRUE(http::may(head, Verb::kPull, "team-a/y"));
+  EXPECT_FALSE(http::may(head, Verb::kPull, "team-b/y"));
 }
 
 TEST_F(GateTest, ARefusalSaysTheSameOfWhatIsThereAndWhatIsNot) {
@@ -206,7 +210,8 @@ TEST_F(GateTest, ARefusalSaysTheSameOfWhatIsThereAndWhatIsNot) {
 TEST_F(GateTest, IsUnavailableUntilTheClustersUsersAreLoaded) {
   gate_ = Gate::open(access_, node_, pool_).value();
   RequestHead head = ask("team-a/x", basic("alice:geheim"));
-  const auto verdict = net::block_on(loop_.executor(), gate_->judge(head, {}, Need::a_login()));
+  head.route.need = Need::a_login();
+  const auto verdict = net::block_on(loop_.executor(), gate_->rule().decide(head));
   ASSERT_FALSE(verdict);
   EXPECT_EQ(verdict.error().code, Code::kUnavailable);
   EXPECT_EQ(status(ask("r"), Need::nothing()), 200);
@@ -234,8 +239,8 @@ TEST_F(GateTest, AForwardedRequestKeepsItsTokensScope) {
   head.headers.remove("Authorization");
   head.permits = nullptr;
   ASSERT_EQ(answer(head, Need::right(Verb::kPush), shown("kraken://test/node/b")).status, 200);
-  EXPECT_TRUE(gate_->may(head, Verb::kPull, "team-a/x"));
-  EXPECT_FALSE(gate_->may(head, Verb::kPull, "team-a/y"));
+  EXPECT_TRUE(http::may(head, Verb::kPull, "team-a/x"));
+  EXPECT_FALSE(http::may(head, Verb::kPull, "team-a/y"));
 }
 
 TEST_F(GateTest, NeedsANodesCertificate) {

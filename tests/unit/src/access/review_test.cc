@@ -24,7 +24,7 @@ TEST(Review, HasStableBytes) {
 }
 
 TEST(Review, FailsClosed) {
-  EXPECT_EQ(Review::decode(R"({"need":"new","headers":{}})").value().need, http::Need::a_node());
+  EXPECT_EQ(Review::decode(R"({"need":"new","headers":{}})").value().head.route.need, http::Need::a_node());
   EXPECT_FALSE(ReviewResult::decode("{}"));
 }
 

@@ -54,7 +54,7 @@ struct FakeCluster {
     router.add(kPost, "/agents", [this](http::Exchange& exchange) {
       return exchange.reply(200, {}, asks_who_comes ? R"({"p2p":{"access":"off"}})" : "{}");
     });
-    routes.merge(router);
+    routes = router;
     server = std::make_unique<http::Server>(loops, pool, std::move(router), http::Limits{}, nullptr, "fake_cluster");
     if (!server->listen("127.0.0.1", 0)) std::abort();
   }

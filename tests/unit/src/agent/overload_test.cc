@@ -25,10 +25,10 @@ class FaultyNode {
       : gateway_(net::listen(host, 0).value()),
         address_{host, gateway_.port()},
         scope_(cluster.loops.at(0).executor()) {
-    http::Router router;
-    router.merge(cluster.routes);
-    router.wrap(
-        [this](const http::Handler& inner, http::Need) { return std::bind_front(&FaultyNode::serve, this, inner); });
+    http::Router router = cluster.routes;
+    router.wrap([this](const http::Handler& inner, const http::Route&) {
+      return std::bind_front(&FaultyNode::serve, this, inner);
+    });
     server_.emplace(cluster.loops, cluster.pool, std::move(router), http::Limits{}, nullptr, "faulty_node");
     EXPECT_TRUE(server_->listen("127.0.0.1", 0));
     scope_.spawn("gateway", accept());

@@ -18,6 +18,7 @@
 
 #include "http/client.h"
 #include "http/server.h"
+#include "src/api/uber.h"
 #include "src/base/file.h"
 #include "src/blobs/endpoints.h"
 #include "src/blobs/forward.h"
@@ -259,7 +260,7 @@ class Cluster {
     node.service = std::make_unique<Service>(options, ring_, *node.store, client_, *node.wire, loops_);
     http::Router router;
     add_internal_routes(router, *node.service);
-    add_passing_on(router, *http_, [this](const std::string& label) { return address_of(label); });
+    add_passing_on(router, api::kBetweenNodes.relay, *http_, [this](const std::string& label) { return address_of(label); });
     if (more_) more_(router, node);
     node.server = std::make_unique<http::Server>(loops_, pool_, std::move(router), http::Limits{}, nullptr, "origin");
     if (!node.server->listen("127.0.0.1", 0)) std::abort();

@@ -3,8 +3,8 @@
 
 #include <memory>
 
-#include "http/health.h"
 #include "http/router.h"
+#include "src/api/health.h"
 #include "src/build_index/routes.h"
 #include "src/build_index/store.h"
 #include "tests/unit/src/registry/http_harness.h"
@@ -17,7 +17,7 @@ class BuildIndexTest : public ::testing::Test {
   BuildIndexTest() {
     http::Router router;
     add_routes(router, {.tags = &tags_, .origin_address = "127.0.0.1:15030", .pulls = &pulls_});
-    http::add_health(router, {});
+    api::add_health(router, {});
     http_ = std::make_unique<kraken::test::HttpHarness>(std::move(router));
   }
   net::Executor executor() { return http_->loops().at(0).executor(); }

@@ -1,4 +1,4 @@
-#include "http/health.h"
+#include "src/api/health.h"
 #include "src/origin/routes.h"
 
 #include <nlohmann/json.hpp>
@@ -25,17 +25,18 @@ struct Reply {
 /// Three origins, labelled as the recorded ones were, so that the ring is the same.
 class Origins {
  public:
-  explicit Origins(std::string peer_id_hex = std::string(40, '0'), std::size_t max_replica = 2, Door door = Door::kOrigin)
+  explicit Origins(std::string peer_id_hex = std::string(40, '0'), std::size_t max_replica = 2, http::Port port = http::Port::kOriginPort)
       : cluster_(3, max_replica,
-                 [this, peer_id_hex, door](http::Router& router, blobs::test::Node& node) {
+                 [this, peer_id_hex, port](http::Router& router, blobs::test::Node& node) {
                    Context context{.blobs = *node.service, .client = client_, .addresses = ring::fixed_addresses(addresses_), .healthy = {},
                                    .peer_context = {}};
                    context.peer_context = [peer_id_hex] {
                      return PeerContext{.ip = "127.0.0.1", .port = 15040, .peer_id_hex = peer_id_hex, .zone = "zone0",
                                         .cluster = "stock"};
                    };
-                   add_routes(router, std::move(context), door);
-                   http::add_health(router, {});
+                   add_routes(router, std::move(context));
+                   api::add_health(router, {});
+                   router = router.on(port);
                  },
                  4u << 20, {"127.0.0.1:15030", "127.0.0.1:15031", "127.0.0.1:15032"}) {}
 
@@ -346,7 +347,7 @@ TEST_F(OriginTest, MetainfoIsNeverOverwrittenByAnother) {
 }
 
 TEST(OriginDoors, TheSharedPortReadsInternalRoutesAndChangesNothingThere) {
-  Origins origins(std::string(40, '0'), 2, Door::kShared);
+  Origins origins(std::string(40, '0'), 2, http::Port::kRegistryPort);
   const Digest digest = Digest::of("content");
   const std::string internal = "/internal/blobs/" + digest.str();
   const auto ask = [&](http::Method method, const std::string& target) { return origins.ask(0, method, target).value(); };

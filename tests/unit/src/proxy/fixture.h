@@ -4,8 +4,8 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 
-#include "http/health.h"
 #include "http/router.h"
+#include "src/api/health.h"
 #include "src/proxy/cluster_manifests.h"
 #include "src/proxy/routes.h"
 #include "tests/unit/src/registry/http_harness.h"
@@ -46,7 +46,7 @@ class ProxyTest : public ::testing::Test {
     Deps deps;
     deps.registry = {&blobs_, &blobs_, &manifests_, &manifests_};
     add_routes(router, std::move(deps));
-    http::add_health(router, {});
+    api::add_health(router, {});
     http_ = std::make_unique<kraken::test::HttpHarness>(std::move(router));
   }
   Digest push_blob(const std::string& repository, const std::string& content) {

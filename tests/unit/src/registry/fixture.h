@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "http/router.h"
+#include "src/registry/rules.h"
 #include "tests/unit/src/registry/http_harness.h"
 #include "tests/unit/src/registry/memory_blobs.h"
 
@@ -14,8 +15,8 @@ class RegistryTest : public ::testing::Test {
  protected:
   explicit RegistryTest(Mode mode = Mode::kPushPull) {
     http::Router router;
-    add_routes(router, {&blobs_, mode == Mode::kPushPull ? &blobs_ : nullptr, &manifests_, &manifests_, nullptr, &aliases_, nullptr, nullptr, &pulls_}, mode);
-    http_ = std::make_unique<kraken::test::HttpHarness>(std::move(router));
+    add_routes(router, {&blobs_, mode == Mode::kPushPull ? &blobs_ : nullptr, &manifests_, &manifests_, nullptr, &aliases_, nullptr, &pulls_}, mode);
+    http_ = std::make_unique<kraken::test::HttpHarness>(std::move(router), http::Rules{alias_rule(aliases_)});
   }
 
   /// The code of the first error of an OCI error body; "" if it is none.

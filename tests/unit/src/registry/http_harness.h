@@ -26,8 +26,8 @@ struct Reply {
 
 class HttpHarness {
  public:
-  explicit HttpHarness(http::Router router)
-      : server_(std::make_unique<http::Server>(loops_, pool_, std::move(router), http::Limits{}, write_error, "test")),
+  explicit HttpHarness(http::Router router, http::Rules rules = {})
+      : server_(std::make_unique<http::Server>(loops_, pool_, std::move(router), http::Limits{}, write_error, "test", http::Security{.rules = std::move(rules)})),
         client_(std::make_unique<http::Client>(pool_)) {
     const auto listening = server_->listen("127.0.0.1", 0);
     EXPECT_TRUE(listening) << listening.error().to_string();
@@ -87,8 +87,8 @@ class HttpHarness {
   }
 
  private:
-  static http::Answer write_error(const http::RequestHead& head, const Error& error) {
-    return registry::is_registry_path(head.path) ? registry::error_answer(head, error) : http::plain_error(head, error);
+  static http::Answer write_error(const http::Operation& head, const Error& error) {
+    return head.route.api == http::Api::kOci ? registry::error_answer(head, error) : http::plain_error(head, error);
   }
   static net::Task<std::size_t> take(std::shared_ptr<std::string> left, std::span<char> into) {
     const std::size_t count = std::min(into.size(), left->size());

@@ -5,8 +5,8 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 
-#include "http/health.h"
 #include "http/router.h"
+#include "src/api/health.h"
 #include "src/tracker/routes.h"
 #include "tests/unit/clocks.h"
 #include "tests/unit/src/registry/http_harness.h"
@@ -67,7 +67,7 @@ class TrackerTest : public ::testing::Test {
     deps.metainfo = &metainfo_;
     deps.announce_limit = announce_limit;
     add_routes(router, std::move(deps));
-    http::add_health(router, [this] { return ready_; });
+    api::add_health(router, [this] { return ready_; });
     http_ = std::make_unique<kraken::test::HttpHarness>(std::move(router));
   }
   static std::string body_of(const Digest& digest, const InfoHash& infohash, const PeerInfo& peer) {

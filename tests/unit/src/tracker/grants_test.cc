@@ -2,7 +2,7 @@
 
 #include <gmock/gmock.h>
 
-#include "http/guard.h"
+#include "http/rules.h"
 #include "tests/unit/src/net/authority.h"
 #include "tests/unit/src/tracker/fixture.h"
 #include "tests/unit/temporary_folder.h"
@@ -12,15 +12,6 @@ namespace {
 
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
-
-/// Everybody may pull what lies in team-a.
-class OneTeam final : public http::Guard {
- public:
-  net::Task<Verdict> judge(http::RequestHead&, const http::Way&, http::Need) override { co_return Verdict{}; }
-  bool may(const http::RequestHead&, http::Verb verb, std::string_view repository) const override {
-    return verb == http::Verb::kPull && repository.starts_with("team-a/");
-  }
-};
 
 class GrantsTest : public ::testing::Test {
  protected:
@@ -33,6 +24,9 @@ class GrantsTest : public ::testing::Test {
   Result<std::string> grant(const Announce& announce) {
     http::RequestHead head;
     head.remote_address = "10.9.9.9";
+    head.permits = [](http::Verb verb, std::string_view repository) {
+      return verb == http::Verb::kPull && repository.starts_with("team-a/");
+    };
     return net::block_on(loop_.executor(), grants_.grant(head, announce));
   }
 
@@ -40,13 +34,12 @@ class GrantsTest : public ::testing::Test {
   const kraken::test::TemporaryFolder folder_;
   net::test::Authority authority_{folder_.path()};
   const std::shared_ptr<const net::Certificates> node_ = authority_.certify("a");
-  const OneTeam guard_;
   FakeMetaInfo metainfo_;
   Digest digest_ = metainfo_.add("a blob");
   bool is_on_ = true;
   std::string member_ = "team-a/app";
   net::Task<std::vector<Repository>> members() { co_return std::vector{Repository::parse(member_).value()}; }
-  Grants grants_{guard_, metainfo_, node_, [this] { return is_on_; }, [this](Digest) { return members(); }};
+  Grants grants_{metainfo_, node_, [this] { return is_on_; }, [this](Digest) { return members(); }};
 };
 
 TEST_F(GrantsTest, WhoMayPullGetsACapabilityForWhereHeComesFrom) {

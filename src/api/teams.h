@@ -1,0 +1,141 @@
+#pragma once
+// The routes for repositories, tags, permissions, quotas and preheating.
+
+#include "src/api/messages.h"
+
+namespace kraken::admin {
+struct RightsState;
+}
+
+namespace kraken::teams {
+struct Applied;
+struct Blocks;
+struct CancelledUploads;
+struct NameList;
+struct RobotList;
+struct UsageReport;
+struct Whereabouts;
+}  // namespace kraken::teams
+
+namespace kraken::api {
+
+inline constexpr http::Ports kClientPorts{kAdminPort, kRegistryPort};
+
+inline constexpr struct Catalog {
+  struct Search {
+    std::string name{}, q{}, after{};
+    std::uint64_t limit = 100;
+    std::string sort = "name";  // of tags; or "time"
+    bool signatures = true;     // of tags by time
+    void fields(this auto& s, auto each) { KR_SPARSE(name, q, after) KR_ADDED(limit, sort, signatures) }
+  };
+  struct Change {
+    std::string tag{};
+    std::optional<std::uint64_t> if_revision{};  // 0: the tag must not exist
+    std::optional<std::string> to{}, revert{};   // a digest or tag; a revision or "previous"
+    void fields(this auto& s, auto each) { KR_REQUIRED(tag) KR_SPARSE(if_revision, to, revert) }
+  };
+  static constexpr Route read(std::string_view path) { return admin(kGet, path, kMayPull, kClientPorts); }
+
+  Typed<Search, RepositoryList> repositories{admin(kGet, "/catalog/repositories", kToken, kClientPorts)};
+  Typed<Search, TagList> tags{read("/catalog/tags/<name...>")};
+  Typed<Search, UntaggedList> untagged{read("/catalog/untagged/<name...>")};
+  Typed<ByName, RepositorySize> size{read("/catalog/size/<name...>")};
+  Typed<Change, TagHistory> history{read("/catalog/history/<tag...>")};
+  Typed<Change, Tag> tag{read("/catalog/tag/<tag...>")},
+      set_tag{{kPut, tag.path, kClientPorts, kMayPush, kSetTag, kAdministration}};
+  Typed<Change, RemovedTag> remove_tag{{kDelete, tag.path, kClientPorts, kMayDelete, kDeleteManifest, kAdministration}};
+} kCatalog;
+
+inline constexpr struct Repositories {
+  Typed<ByName, RepositoryContent> show{team(kGet, "/repository")};
+  Typed<ByName, JobOutput> remove{team(kDelete, "/repository")};
+  Typed<ByName, DeletedTags> deleted{team(kGet, "/deleted")};
+  Typed<ByName, Undeleted> undelete{team(kPost, "/deleted")};
+} kRepositories;
+
+inline constexpr struct Permissions {
+  struct Rule {
+    std::string to{}, repositories{}, may{};  // to revoke all, `may` is empty
+    void fields(this auto& s, auto each) { KR_ADDED(to, repositories, may) }
+  };
+  struct Question {
+    std::string as{}, repository{}, verb{};
+    void fields(this auto& s, auto each) { KR_ADDED(as, repository, verb) }
+  };
+  struct Member {
+    std::string name{}, who{};
+    void fields(this auto& s, auto each) { KR_ADDED(name, who) }
+  };
+  struct Certificate {
+    std::string name{}, key{};  // "ROLE/LABEL"; a SHA-256
+    void fields(this auto& s, auto each) { KR_SPARSE(name, key) }
+  };
+  Typed<void, Directory> list{team(kGet, "/rights"), 2};
+  Typed<void, admin::RightsState> node_state{list.with(kThisNode)};
+  Typed<Question, Explanation> explain{team(kGet, "/rights/explain"), 2};
+  Typed<Rule, Saved> grant{team(kPut, "/rights/rules"), 2}, revoke{team(kDelete, "/rights/rules"), 2};
+  /// The body of a PUT is the password's bcrypt hash.
+  Typed<ByName, Saved> put_user{admin(kPut, "/rights/users"), 2}, remove_user{admin(kDelete, "/rights/users"), 2};
+  Typed<Member, Saved> add_member{admin(kPut, "/rights/groups"), 2}, remove_member{admin(kDelete, "/rights/groups"), 2};
+  Typed<void, Revocations> revocations{admin(kGet, "/rights/revocations"), 2};
+  Typed<Certificate, Saved> revoke_certificate{admin(kPut, "/rights/revocations"), 2};
+} kPermissions;
+
+inline constexpr struct Teams {
+  struct Robot {
+    std::string name{}, may{}, on{}, ttl{}, overlap{};
+    void fields(this auto& s, auto each) { KR_SPARSE(name, may, on, ttl, overlap) }
+  };
+  struct Subject {
+    std::string subject{};
+    void fields(this auto& s, auto each) { KR_ADDED(subject) }
+  };
+  struct Block {
+    std::string digest{}, reason{};
+    void fields(this auto& s, auto each) { KR_SPARSE(digest, reason) }
+  };
+  struct Quota {
+    std::string repositories{}, size{};
+    void fields(this auto& s, auto each) { KR_SPARSE(repositories, size) }
+  };
+  struct Rows {
+    std::string prefix{};
+    void fields(this auto& s, auto each) { KR_ADDED(prefix) }
+  };
+  struct Lender {
+    std::string repository{};
+    void fields(this auto& s, auto each) { KR_ADDED(repository) }
+  };
+  Typed<void, teams::RobotList> tokens{team(kGet, "/rights/tokens")};
+  Typed<Robot, teams::Applied> create_token{team(kPut, tokens.path)}, rotate_token{team(kPatch, tokens.path)},
+      remove_token{team(kDelete, tokens.path)};
+  Typed<void, teams::NameList> disabled{admin(kGet, "/rights/disabled")};
+  Typed<Subject, teams::Applied> disable{admin(kPut, disabled.path)}, enable{admin(kDelete, disabled.path)};
+  Typed<void, teams::Blocks> blocks{admin(kGet, "/blocks")}, announce_blocks{admin(kPost, "/blocks")};
+  Typed<Block, teams::Applied> block{admin(kPut, "/blocks")}, unblock{admin(kDelete, "/blocks")};
+  Typed<ByDigest, teams::Whereabouts> where{admin(kGet, "/where")};
+  Typed<Quota, teams::UsageReport> usage{admin(kGet, "/usage", kAuthenticated, kClientPorts)};
+  Typed<Quota, teams::Applied> set_quota{admin(kPut, "/quotas")}, remove_quota{admin(kDelete, "/quotas")};
+  Typed<Subject, teams::CancelledUploads> cancel_uploads{admin(kDelete, "/uploads")},
+      cancel_node_uploads{cancel_uploads.with(kThisNode)};
+  Typed<void, teams::UsageReport> node_traffic{admin(kGet, "/internal/v1/traffic")};
+  Typed<Rows, teams::Applied> catch_up{admin(kGet, "/internal/v1/policy")};
+  Typed<Lender, teams::NameList> lent_secrets{admin(kGet, "/internal/v1/lent-secrets")};
+} kTeams;
+
+inline constexpr struct Preheat {
+  Typed<void, PreheatJobs> list{team(kGet, "/preheat", kAuthenticated)};
+  /// The body is a PreheatRequest.
+  Typed<void, PreheatJob> start{team(kPut, "/preheat", kAuthenticated)};
+  Typed<ById, PreheatJob> get{team(kGet, "/preheat/<id>", kAuthenticated)},
+      cancel{team(kDelete, "/preheat/<id>", kAuthenticated)};
+  Route notify = admin(kPost, "/registry/notifications", kAuthenticated, kRegistryPort);
+  // Harbor appends these two paths to the endpoint that it is given, which is the only place to name agents.
+  Route notify_agents = admin(kPost, "/preheat/<agents>/registry/notifications", kAuthenticated, kRegistryPort);
+  Route health = admin(kGet, "/preheat/<agents>/health", kAnybody, kRegistryPort);
+  Typed<void, RawJson> node_agents{admin(kGet, "/internal/v1/preheat/agents")};
+  Typed<ById, RawJson> node_progress{admin(kGet, "/internal/v1/preheat/progress/<id>")};
+} kPreheat;
+
+}  // namespace kraken::api

@@ -1,0 +1,15 @@
+#pragma once
+// A node's rules for pull secrets and quotas. What is passed outlives them.
+
+#include "http/rules.h"
+#include "src/teams/pull_secrets.h"
+#include "src/teams/quotas.h"
+
+namespace kraken::teams {
+
+/// Only an agent that checks its clients' pull secrets may use a repository that is private at its upstream.
+http::Rule pull_secret_rule(PullSecrets& secrets);
+/// A team at its quota can neither start an upload nor commit a manifest. Also counts the pushes.
+http::Rule quota_rule(Quotas& quotas, Activity& activity);
+
+}  // namespace kraken::teams
