@@ -104,7 +104,7 @@ inline kraken::net::Task<> use_services(kraken::net::Executor loop, kraken::conf
   use_values<Repository, TagName, DigestName, Descriptor, http::Header, net::HostPort, state::TaskRow>();
   use_tasks<void, bool, std::uint64_t, std::string, Strings, Duration, Digest, Manifest, MetaInfo, TorrentInfo,
             nlohmann::json, nlohmann::ordered_json, http::ClientRequest, http::ClientResponse, net::Semaphore::Permit,
-            backend::Object, std::unique_ptr<backend::Download>, std::unique_ptr<blobs::Source>, metadata::BlobFound,
+            backend::Object, std::unique_ptr<backend::Download>, content::SourcePtr, metadata::BlobFound,
             metadata::ManifestFound, metadata::TagFound, metadata::TagsPage, state::BlobRow, state::Outcome>();
   node = config::NodeConfig(node);
   agent = config::AgentConfig(agent);

@@ -234,12 +234,15 @@ void Gate::vet(Caller& caller, const Rules& rules) const {
 
 void Gate::restrict_to(Operation& operation, std::shared_ptr<const Rules> rules, Caller caller) const {
   operation.subject = subject_of(caller.name());
-  operation.permits = [this, checks_secrets = checks_pull_secrets(operation), rules = std::move(rules),
+  // For the repository in the path, the pull secret rule decides whether it is public.
+  const std::string own = operation.route.need == Need::right(Verb::kPull) ? operation.repository : "";
+  operation.permits = [this, own, checks_secrets = checks_pull_secrets(operation), rules = std::move(rules),
                        caller = std::move(caller)](Verb verb, std::string_view repository) {
     const auto& token = caller.token;
     if (token && !(verb == Verb::kList && token->lists_catalog) && !token->covers(verb, repository)) return false;
     if (verb == Verb::kAdmin) return rules->administers(caller.subject, repository);
-    const bool is_exempt = verb == Verb::kDelete || (verb == Verb::kPull && checks_secrets);
+    const bool is_exempt =
+        verb == Verb::kDelete || (verb == Verb::kPull && (checks_secrets || (!own.empty() && repository == own)));
     return rules->allow(caller.subject, verb, repository) && (is_exempt || !needs_pull_secret(repository));
   };
 }

@@ -6,6 +6,7 @@
 #include "src/admin/upkeep_messages.h"
 #include "src/api/admin.h"
 #include "src/api/binder.h"
+#include "src/blobs/upkeep/collector.h"
 #include "src/metadata/aliases.h"
 #include "src/metadata/client_ask.h"
 #include "src/net/parallel.h"
@@ -124,7 +125,7 @@ net::Task<void> report_page(jobs::Run& run, std::vector<tasks::DueGarbage> due) 
 net::Task<void> collect_one(CollectionDeps deps, std::optional<Duration> grace, metadata::state::Task task) {
   if (deps.metadata->pauses().deletion)
     co_return fail(Code::kUnavailable, "a backup or restore has paused garbage collection");
-  co_return co_await deps.blobs->collect({std::move(task)}, grace);
+  co_return co_await deps.blobs->collector.collect({std::move(task)}, grace);
 }
 
 net::Task<void> run_page(CollectionDeps deps, jobs::Run& run, std::vector<tasks::DueGarbage> due) {

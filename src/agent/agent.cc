@@ -43,7 +43,6 @@
 #include "src/net/scope.h"
 #include "src/core/zone.h"
 #include "src/registry/answers.h"
-#include "src/registry/blocked.h"
 #include "src/registry/registry.h"
 
 namespace kraken::agent {
@@ -180,7 +179,7 @@ class Running final : public Agent {
     KR_CHECK(scheduler_.start());
     storage_->attach(scheduler_);
     neighbours_.set_self(self(false));
-    Api api{&blobs_, &condition_, &tags_, &scheduler_, config_.scheduler.probe_timeout, {}, &policy_.blocks(), [this] { health_.report_soon(); }};
+    Api api{&blobs_, &condition_, &tags_, &scheduler_, config_.scheduler.probe_timeout, {}, &store_, [this] { health_.report_soon(); }};
     api.preload = [this](QualifiedTag tag, std::string runtime, std::string ns) { return preload(std::move(tag), std::move(runtime), std::move(ns)); };
 
     const auto is_cached = [this](const Digest& digest) { return storage_->cached_bytes(digest).has_value(); };
@@ -189,14 +188,13 @@ class Running final : public Agent {
     const auto limits = http::limits_of(config_.http);
     http::Router routes;
     add_token_route(routes, *guard);
-    registry::add_routes(routes, {.reader = &blobs_, .manifests = &blobs_, .tags = &blobs_, .referrers = &referrers_, .aliases = &aliases_, .blocks = &policy_.blocks()},
+    registry::add_routes(routes, {.store = &store_, .tags = &blobs_, .referrers = &referrers_, .aliases = &aliases_},
                          registry::Mode::kPullOnly);
-    hub::add_routes(routes, {.registry = {.reader = &blobs_, .manifests = &blobs_, .blocks = &policy_.blocks()}, .imports = &cluster_, .pool = &pool_,
+    hub::add_routes(routes, {.registry = {.store = &store_}, .imports = &cluster_, .pool = &pool_,
                                       .check_content = std::bind_front(&ClientGuard::check_blob, guard), .is_cached = is_cached,
                                       .unverified = std::make_shared<hub::UnverifiedRanges>(std::filesystem::path(config_.cache_dir()) / kUnverifiedName, pool_)});
     add_registries_route(routes, cluster_);
     add_routes(routes, api);
-    routes.wrap(registry::refusing_blocked(policy_.blocks(), aliases_));
     http::Router pulls = api::routes_on(routes, http::Port::kAgentRegistryPort);
     pulls.wrap(running_pulls_.counter());
     registry_ = std::make_unique<http::Server>(loops_, pool_, std::move(pulls), limits, write_error, "agent_registry", security);
@@ -384,8 +382,9 @@ class Running final : public Agent {
   p2p::SchedulerOptions options_;  // host and peer_id change on the loop of scope_
   p2p::Scheduler scheduler_;
   Blobs blobs_;
+  const content::Store store_{policy_.blocks(), blobs_, blobs_};
   Condition condition_;
-  Preheater preheater_{cluster_, blobs_, aliases_, scheduler_};
+  Preheater preheater_{cluster_, store_, blobs_, aliases_, scheduler_};
   std::string listed_as_;  // the address under which the cluster has this agent; on the loop of scope_, and after it has ended
   std::shared_ptr<ClientGuard> guard_;
   std::unique_ptr<http::Server> registry_;

@@ -8,13 +8,13 @@
 
 #include "http/errors.h"
 #include "http/router.h"
-#include "src/agent/sources/local_sources.h"
 #include "src/agent/scheduler_config.h"
 #include "src/agent/swarm_messages.h"
 #include "src/api/binder.h"
 #include "src/api/uber.h"
 #include "src/base/json_fields.h"
 #include "src/base/vitals.h"
+#include "src/content/sender.h"
 #include "src/registry/answers.h"
 
 namespace kraken::agent {
@@ -23,7 +23,6 @@ namespace {
 
 
 constexpr std::size_t kConfigBytesMax = 64 * 1024;
-constexpr std::uint64_t kBufferBytes = 256 * 1024;
 
 http::Headers text_headers() { return {{"Content-Type", "text/plain; charset=utf-8"}}; }
 
@@ -71,24 +70,15 @@ net::Task<void> get_tag(Api api, http::Exchange& exchange) {
   }
   if (!found && found.error().refused == Refused::kObject) co_return std::unexpected(found.error());
   if (!found) co_return co_await reply_error(exchange, 500, "get tag: " + found.error().detail);
-  KR_CO_CHECK(api.blocks->check(found->digest));
+  KR_CO_TRY(auto permit, content::Permit::for_request(exchange.request(), tag->repository));
+  KR_CO_CHECK(api.store->check(std::move(permit), found->digest));
   http::Headers headers = text_headers();
   if (found->stale) registry::add_stale_headers(headers, *found->stale);
   co_return co_await exchange.reply(200, std::move(headers), found->digest.str());
 }
 
-net::Task<void> send_blob(http::Exchange& exchange, std::unique_ptr<registry::BlobSource> source) {
-  std::vector<char> buffer(static_cast<std::size_t>(std::min(source->bytes(), kBufferBytes)));
-  KR_CO_CHECK(co_await exchange.start(200, {{"Content-Type", "application/octet-stream"}}, source->bytes()));
-  for (;;) {
-    KR_CO_TRY(const auto slice, co_await source->next(buffer));
-    if (slice.bytes == 0) co_return co_await exchange.finish();
-    if (slice.fd >= 0) {
-      KR_CO_CHECK(co_await exchange.write_file(slice.fd, slice.offset, slice.bytes));
-    } else {
-      KR_CO_CHECK(co_await exchange.write({buffer.data(), static_cast<std::size_t>(slice.bytes)}));
-    }
-  }
+net::Task<void> send_blob(http::Exchange& exchange, content::SourcePtr source) {
+  co_return co_await content::Sender(exchange, *source).reply(200, {{"Content-Type", "application/octet-stream"}});
 }
 
 net::Task<void> get_blob(Api api, http::Exchange& exchange) {
@@ -96,8 +86,9 @@ net::Task<void> get_blob(Api api, http::Exchange& exchange) {
   if (!ns) co_return co_await reply_error(exchange, 400, ns.error().detail);
   auto digest = digest_param(exchange.param(1));
   if (!digest) co_return co_await reply_error(exchange, 400, digest.error().detail);
-  const auto named = co_await api.blobs->check_name(ns->str(), *digest);
-  auto blob = named ? co_await api.blobs->fetch(ns->str(), *digest) : std::unexpected(named.error());
+  KR_CO_TRY(const auto permit, content::Permit::for_request(exchange.request(), *ns));
+  KR_CO_CHECK(api.store->check(permit, *digest));  // a refusal is 403, unlike the failures below
+  auto blob = co_await api.store->open(permit, *digest, {.must_be_complete = true});
   if (!blob && blob.error().code == Code::kNotFound) co_return co_await exchange.reply(404);
   if (!blob) {
     const int status = blob.error().code == Code::kDiskFull ? 507 : 500;
@@ -120,10 +111,10 @@ net::Task<void> post_cache(Api api, http::Exchange& exchange) {
 
 net::Task<void> get_cached(Api api, http::Exchange& exchange) {
   KR_CO_TRY(const Digest digest, Digest::parse(exchange.param(0)));
-  KR_CO_CHECK(api.blocks->check(digest));
-  KR_CO_TRY(auto cached, co_await api.blobs->storage().open_cached(digest));
-  if (!cached) co_return co_await exchange.reply(404);
-  co_return co_await send_blob(exchange, cached_source(api.blobs->storage(), *std::move(cached)));
+  auto cached = co_await api.store->open(content::Permit::for_replication(), digest, {.from = content::ReadOptions::From::kStored});
+  if (!cached && cached.error().code == Code::kNotFound) co_return co_await exchange.reply(404);
+  KR_CO_TRY(auto source, std::move(cached));
+  co_return co_await send_blob(exchange, std::move(source));
 }
 
 net::Task<void> delete_blob(Api api, http::Exchange& exchange) {

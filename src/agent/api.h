@@ -24,7 +24,7 @@ struct Api {
   Duration probe_timeout = std::chrono::seconds(3);
   /// Has an image pulled by the container runtime of this host through this agent.
   std::function<net::Task<void>(QualifiedTag tag, std::string runtime, std::string ns)> preload;
-  const BlockList* blocks = &BlockList::none();
+  const content::Store* store = nullptr;
   std::function<void()> report_soon = [] {};
 };
 

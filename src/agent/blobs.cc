@@ -5,7 +5,6 @@
 #include <nlohmann/json.hpp>
 
 #include "src/agent/sources/download_source.h"
-#include "src/base/file.h"
 #include "src/base/log.h"
 #include "src/core/manifest_json.h"
 #include "src/net/deadline.h"
@@ -20,7 +19,6 @@ namespace {
 constexpr Duration kNeighboursPatience = 3s;
 /// The same where neighbours are all that is known.
 constexpr Duration kSwarmPatience = 1min;
-constexpr std::size_t kReadBytes = 256 * 1024;
 
 bool names_its_type(const std::string& manifest) {
   const auto json = parse_manifest_json(manifest).value_or(nullptr);
@@ -30,13 +28,13 @@ bool names_its_type(const std::string& manifest) {
 
 }  // namespace
 
-net::Task<SourcePtr> Blobs::open_here(Digest digest) {
+net::Task<content::SourcePtr> Blobs::open_here(Digest digest) {
   if (auto small = small_.find(digest)) co_return memory_source(std::move(small));
   KR_CO_TRY(auto cached, co_await storage_.open_cached(digest));
   co_return cached ? cached_source(storage_, *std::move(cached)) : nullptr;
 }
 
-net::Task<SourcePtr> Blobs::open_blob(std::string ns, Digest digest, p2p::Medium medium, std::optional<Duration> patience) {
+net::Task<content::SourcePtr> Blobs::open_blob(std::string ns, Digest digest, p2p::Medium medium, std::optional<Duration> patience) {
   KR_CO_TRY(auto info, co_await images_.take(ns, digest));
   if (medium == p2p::Medium::kAny) {
     KR_CO_TRY(auto here, co_await open_here(digest));
@@ -75,7 +73,7 @@ net::Task<Opened> Blobs::open_manifest(std::string ns, Digest digest, std::uint6
   co_return co_await open_with_nodes(std::move(ns), digest, std::nullopt, p2p::Medium::kAny);
 }
 
-net::Task<SourcePtr> Blobs::source_of(Opened opened, std::optional<Duration> patience) {
+net::Task<content::SourcePtr> Blobs::source_of(Opened opened, std::optional<Duration> patience) {
   if (auto* bytes = std::get_if<SmallBlobs::Bytes>(&opened)) co_return memory_source(std::move(*bytes));
   auto download = std::get<std::shared_ptr<p2p::Download>>(std::move(opened));
   if (download->is_window()) {
@@ -86,8 +84,8 @@ net::Task<SourcePtr> Blobs::source_of(Opened opened, std::optional<Duration> pat
   co_return std::make_unique<DownloadSource>(storage_, cluster_.knows_origins(), std::move(download));
 }
 
-net::Task<SourcePtr> Blobs::open_named(std::string ns, Digest digest, p2p::Medium medium) {
-  auto named = co_await check_name(ns, digest);
+net::Task<content::SourcePtr> Blobs::open_named(std::string ns, Digest digest, p2p::Medium medium) {
+  auto named = co_await named_.check(ns, digest);
   if (named) co_return co_await open_blob(std::move(ns), digest, medium);
   if (named.error().code != Code::kNotFound) co_return std::unexpected(std::move(named).error());
   // It may be being pushed there. That opens the push's own swarm, and never the cache.
@@ -97,11 +95,23 @@ net::Task<SourcePtr> Blobs::open_named(std::string ns, Digest digest, p2p::Mediu
   co_return co_await source_of(std::move(download), std::nullopt);
 }
 
-SourcePtr Blobs::stream_of(std::string ns, Digest digest, SourcePtr source) {
-  return std::make_unique<BlobStream>(std::move(source), [this, ns = std::move(ns), digest](p2p::Medium medium) { return open_named(ns, digest, medium); });
+content::SourcePtr Blobs::stream_of(std::string ns, Digest digest, content::SourcePtr source) {
+  std::vector<content::Provider> providers{std::bind_front(&Blobs::reopen, this, ns, digest, false), std::bind_front(&Blobs::reopen, this, std::move(ns), digest, true)};
+  return std::make_unique<content::Failover>(std::move(source), std::move(providers), content::Failover::Order::kAgainAfterProgress);
 }
 
-net::Task<SourcePtr> Blobs::fetch(std::string ns, Digest digest, Duration patience) {
+net::Task<content::SourcePtr> Blobs::reopen(std::string ns, Digest digest, bool is_last, const content::Attempt& attempt) {
+  if (!attempt.failure) co_return co_await open_named(std::move(ns), digest, p2p::Medium::kAny);
+  const Code code = attempt.failure->code;
+  // A client that has part of a wrong blob must not get a proper end.
+  const bool may_continue = code == Code::kCorrupt || code == Code::kIo || code == Code::kDiskFull || (code == Code::kDigestMismatch && !attempt.has_begun);
+  if (!may_continue) co_return std::unexpected(*attempt.failure);
+  log::warn("agent.source_failed", "at={} error={}", attempt.offset, attempt.failure->to_string());
+  const bool avoids_disk = code == Code::kDiskFull || (is_last && code != Code::kDigestMismatch);
+  co_return co_await open_named(std::move(ns), digest, avoids_disk ? p2p::Medium::kMemory : p2p::Medium::kAny);
+}
+
+net::Task<content::SourcePtr> Blobs::fetch(std::string ns, Digest digest, Duration patience) {
   auto source = co_await open_blob(ns, digest, p2p::Medium::kAny, patience);
   const Code code = source ? Code::kInternal : source.error().code;
   if (code == Code::kDigestMismatch || code == Code::kCorrupt || code == Code::kDiskFull || code == Code::kIo)
@@ -110,8 +120,9 @@ net::Task<SourcePtr> Blobs::fetch(std::string ns, Digest digest, Duration patien
   co_return stream_of(std::move(ns), digest, *std::move(source));
 }
 
-net::Task<void> Blobs::cache(std::string ns, Digest digest) {
-  KR_CO_CHECK(co_await fetch(std::move(ns), digest));
+net::Task<void> Blobs::cache(content::Checked blob) {
+  const Digest& digest = blob.digest;
+  KR_CO_CHECK(co_await fetch(blob.permit.name(), digest));
   KR_CO_CHECK(co_await small_.wait_kept(digest));
   if (!storage_.cached_bytes(digest)) co_return fail(Code::kDiskFull, "blob {} does not fit in the agent's cache", digest.str());
   co_return Result<>{};
@@ -123,62 +134,60 @@ net::Task<void> Blobs::remove_blob(Digest digest) {
   co_return co_await storage_.remove(digest);
 }
 
-net::Task<std::uint64_t> Blobs::stat(Repository repository, Digest digest) {
-  KR_CO_CHECK(co_await check_name(repository.str(), digest));
+net::Task<std::uint64_t> Blobs::stat(content::Checked blob) {
+  const auto& [permit, digest] = blob;
+  KR_CO_CHECK(co_await named_.check(permit.name(), digest));
   if (const auto bytes = storage_.cached_bytes(digest)) co_return *bytes;
-  KR_CO_TRY(const auto info, co_await cluster_.describe_when_known(repository.str(), digest, HashQuery::kNone));
+  KR_CO_TRY(const auto info, co_await cluster_.describe_when_known(permit.name(), digest, HashQuery::kNone));
   if (info.swarm() != digest) co_return fail(Code::kNotFound, "blob {} is still being pushed", digest.str());
   co_return info.metainfo.length;
 }
 
-net::Task<std::unique_ptr<registry::BlobSource>> Blobs::open(Repository repository, Digest digest) {
+net::Task<content::SourcePtr> Blobs::open(content::Checked checked, content::ReadOptions options) {
+  const auto& [permit, digest] = checked;
+  if (options.from != content::ReadOptions::From::kAnywhere) {
+    if (permit.scope() != content::Permit::Scope::kCluster) KR_CO_CHECK(co_await named_.check(permit.name(), digest));
+    KR_CO_TRY(auto here, co_await open_here(digest));
+    if (!here) co_return fail(Code::kNotFound, "blob {} is not in the cache", digest.str());
+    co_return here;
+  }
+  if (options.must_be_complete) {
+    KR_CO_CHECK(co_await named_.check(permit.name(), digest));
+    co_return co_await fetch(permit.name(), digest);
+  }
   const MonotonicTime start = system_clock().monotonic();
   const bool is_cached = storage_.cached_bytes(digest).has_value();
-  auto blob = co_await open_named(repository.str(), digest, p2p::Medium::kAny);
+  auto blob = co_await open_named(permit.name(), digest, p2p::Medium::kAny);
   if (!blob) {
     pulls_.record_failure(digest, start, blob.error());
     co_return std::unexpected(std::move(blob).error());
   }
-  co_return pulls_.track(digest, start, is_cached, stream_of(repository.str(), digest, *std::move(blob)));
+  co_return pulls_.track(digest, start, is_cached, stream_of(permit.name(), digest, *std::move(blob)));
 }
 
-net::Task<std::string> Blobs::read_all(std::unique_ptr<registry::BlobSource> source, std::uint64_t bytes_max) {
-  if (source->bytes() > bytes_max) co_return fail(Code::kTooLarge, "blob is too large: {} bytes (limit {})", source->bytes(), bytes_max);
-  std::string content(static_cast<std::size_t>(source->bytes()), '\0');
-  for (std::span<char> rest(content); !rest.empty();) {
-    KR_CO_TRY(const auto slice, co_await source->next(rest.first(std::min(rest.size(), kReadBytes))));
-    const auto bytes = static_cast<std::size_t>(slice.bytes);
-    // What is given as a file's is in the page cache.
-    if (slice.fd >= 0) {
-      KR_CO_TRY(const auto read, file::read_at(slice.fd, rest.first(bytes), slice.offset));
-      if (read != bytes) co_return fail(Code::kCorrupt, "the cached file is truncated");
-    }
-    rest = rest.subspan(bytes);
-  }
-  co_return content;
-}
+net::Task<std::string> Blobs::read(content::Checked blob, std::uint64_t bytes_max) { return read_named(blob.permit.name(), blob.digest, bytes_max); }
 
-net::Task<std::string> Blobs::read(Repository repository, Digest digest, std::uint64_t bytes_max) {
-  KR_CO_CHECK(co_await check_name(repository.str(), digest));
+net::Task<std::string> Blobs::read_named(std::string ns, Digest digest, std::uint64_t bytes_max) {
+  KR_CO_CHECK(co_await named_.check(ns, digest));
   KR_CO_TRY(auto here, co_await open_here(digest));
   if (here) {
-    auto source = stream_of(repository.str(), digest, std::move(here));
-    co_return co_await read_all(std::move(source), bytes_max);
+    const auto source = stream_of(ns, digest, std::move(here));
+    co_return co_await content::read_all(*source, bytes_max);
   }
-  const std::string& ns = repository.str();
   KR_CO_TRY(auto opened, co_await or_from_peers(open_manifest(ns, digest, bytes_max), cluster_, scheduler_, ns, digest));
   auto source = co_await source_of(std::move(opened), goes_direct() ? kNeighboursPatience : kSwarmPatience);
   if (!source && source.error().code != Code::kDeadlineExceeded) source = co_await fetch(ns, digest, kNeighboursPatience);
   if (!source && source.error().code == Code::kDeadlineExceeded) co_return fail(Code::kUnavailable, "timed out fetching {} from nodes and peers", digest.str());
   if (!source) co_return std::unexpected(std::move(source).error());
-  co_return co_await read_all(*std::move(source), bytes_max);
+  co_return co_await content::read_all(**source, bytes_max);
 }
 
-net::Task<registry::ManifestContent> Blobs::get(Repository repository, registry::Reference reference) {
-  return net::with_deadline(NodeRequest::kTimeout, find_manifest(std::move(repository), std::move(reference)), "the manifest");
+net::Task<registry::ManifestContent> Blobs::get(content::Permit permit, registry::Reference reference) {
+  return net::with_deadline(NodeRequest::kTimeout, find_manifest(std::move(permit), std::move(reference)), "the manifest");
 }
 
-net::Task<registry::ManifestContent> Blobs::find_manifest(Repository repository, registry::Reference reference) {
+net::Task<registry::ManifestContent> Blobs::find_manifest(content::Permit permit, registry::Reference reference) {
+  KR_CO_TRY(Repository repository, permit.repository());
   TagLookup::Found found;
   const auto* tag = std::get_if<TagName>(&reference);
   if (tag != nullptr) {
@@ -197,7 +206,8 @@ net::Task<registry::ManifestContent> Blobs::find_manifest(Repository repository,
   co_return co_await content_of(std::move(repository), std::move(found), true);
 }
 
-net::Task<registry::ManifestContent> Blobs::get_stale(Repository repository, TagName tag) {
+net::Task<registry::ManifestContent> Blobs::get_stale(content::Permit permit, TagName tag) {
+  KR_CO_TRY(Repository repository, permit.repository());
   const QualifiedTag name{repository, std::move(tag)};
   KR_CO_TRY(auto found, co_await tags_.find_stale(name));
   auto getting = content_of(std::move(repository), std::move(found), true);
@@ -207,7 +217,7 @@ net::Task<registry::ManifestContent> Blobs::get_stale(Repository repository, Tag
 net::Task<registry::ManifestContent> Blobs::content_of(Repository repository, TagLookup::Found found, bool tagged) {
   const Digest digest = found.digest;
   const bool is_new = !storage_.cached_bytes(digest);
-  auto body = co_await read(repository, digest, kManifestBytesMax);
+  auto body = co_await read_named(repository.str(), digest, kManifestBytesMax);
   // What a tag names exists, so a blob that is not there is trouble, and never a 404.
   if (!body && tagged && body.error().code == Code::kNotFound) body.error().code = Code::kUnavailable;
   if (!body) co_return std::unexpected(std::move(body).error());
@@ -225,14 +235,6 @@ net::Task<registry::ManifestContent> Blobs::content_of(Repository repository, Ta
     KR_CO_TRY(type, co_await std::move(asking));
   }
   co_return registry::ManifestContent{digest, std::move(type), *std::move(body), 0, found.stale, std::move(found.pushed_as)};
-}
-
-net::Task<registry::PutOutcome> Blobs::put(registry::ManifestPut) {
-  co_return fail(Code::kUnsupported, "agents only serve pulls; push to a cluster node");
-}
-
-net::Task<registry::RemoveOutcome> Blobs::remove(Repository, registry::Reference, registry::Precondition, RequestInfo) {
-  co_return fail(Code::kUnsupported, "agents only serve pulls; send the delete to a cluster node");
 }
 
 net::Task<registry::Page> Blobs::list(Repository repository, std::string after, std::size_t count) {

@@ -104,17 +104,19 @@ net::Task<> Preheater::download(Job& job) {
   KR_CO_TRY(const auto repository, Repository::parse(job.assignment.repository));
   KR_CO_TRY(const auto manifest, Digest::parse(job.assignment.digest));
   const std::string platform = job.assignment.platform.empty() ? host_platform() : job.assignment.platform;
-  const registry::Interfaces source{.manifests = &blobs_, .aliases = &aliases_};
+  const registry::Interfaces source{.store = &store_, .aliases = &aliases_};
+  const auto permit = content::Permit::for_preheat(repository);
   KR_CO_TRY(const auto parts,
-            co_await registry::image_blobs(source, repository, manifest, platform, job.assignment.include));
+            co_await registry::image_blobs(source, permit, manifest, platform, job.assignment.include));
   job.progress = {};
   for (const auto& [digest, bytes] : parts) job.progress.total_bytes += bytes;
 
   for (const auto& [digest, bytes] : parts) {
     if (!blobs_.storage().cached_bytes(digest)) KR_CO_CHECK(co_await yield_to_pulls(job, digest));
     if (job.is_withdrawn) co_return fail(Code::kCancelled, "the job has ended");
+    KR_CO_TRY(const content::Checked blob, store_.check(permit, digest));
     job.downloading = digest;
-    const auto cached = co_await blobs_.cache(repository.str(), digest);
+    const auto cached = co_await blobs_.cache(blob);
     job.downloading.reset();
     KR_CO_CHECK(cached);
     job.progress.done_bytes += bytes;

@@ -9,9 +9,10 @@ namespace kraken::agent {
 
 class Preheater {
  public:
-  /// All four outlive it.
-  Preheater(Cluster& cluster, Blobs& blobs, registry::Aliases& aliases, p2p::Scheduler& scheduler)
-      : cluster_(cluster), blobs_(blobs), aliases_(aliases), scheduler_(scheduler) {}
+  /// The references outlive it.
+  Preheater(Cluster& cluster, const content::Store& store, Blobs& blobs, registry::Aliases& aliases,
+            p2p::Scheduler& scheduler)
+      : cluster_(cluster), store_(store), blobs_(blobs), aliases_(aliases), scheduler_(scheduler) {}
 
   /// `scope` stops before this is destroyed.
   void start(net::Scope& scope);
@@ -35,6 +36,7 @@ class Preheater {
   net::Task<> yield_to_pulls(const Job& job, Digest digest);
 
   Cluster& cluster_;
+  const content::Store& store_;
   Blobs& blobs_;
   registry::Aliases& aliases_;
   p2p::Scheduler& scheduler_;

@@ -5,6 +5,7 @@
 
 #include "config/config.h"
 #include "src/backup/records.h"
+#include "src/content/store.h"
 #include "src/net/task.h"
 #include "src/ring/current.h"
 
@@ -42,6 +43,7 @@ struct Cluster {
   group::Node& groups;
   const kv::Store& store;
   blobs::Service& blobs;
+  const content::Store& content;
   blobs::HashScrubber& scrubber;
   const backend::Backends* backends;  // null without any
   remotes::Replication& replication;

@@ -6,6 +6,8 @@
 #include "http/errors.h"
 #include "src/api/admin.h"
 #include "src/blobs/forward.h"
+#include "src/blobs/reading/reader.h"
+#include "src/blobs/receiving/uploads.h"
 #include "src/remotes/content.h"
 #include "storage/backend/backends.h"
 
@@ -100,18 +102,22 @@ net::Task<Parts> export_shards(Job& job, Rows which, Parts parts) {
 }
 
 net::Task<Stream> read_blob(Job& job, Digest digest) {
-  KR_CO_TRY(const blobs::Known known, co_await job.cluster.blobs.find(digest, std::nullopt));
+  KR_CO_TRY(const content::Checked blob, job.cluster.content.check(content::Permit::for_backup(), digest));
+  KR_CO_TRY(const auto row, co_await job.cluster.blobs.reader.record(blob));
   std::string why = "no node has it";
-  if (!known.record->holders.empty()) {
-    auto source = co_await job.cluster.blobs.open_known(known, 0, std::nullopt);
-    if (source) {
+  if (!row.holders.empty()) {
+    auto source = co_await job.cluster.content.open(
+        blob.permit, digest,
+        {.from = content::ReadOptions::From::kStored, .consistency = content::Consistency::kStale});
+    const auto ready = source ? co_await (*source)->verify() : std::unexpected(source.error());
+    if (ready) {
       const auto bytes = std::make_shared<remotes::Bytes>(*std::move(source), job.pool);
       co_return stream_of([bytes](std::span<char> into) { return bytes->read(into); });
     }
-    if (source.error().code == Code::kCancelled) co_return std::unexpected(source.error());
-    why = source.error().detail;
+    if (ready.error().code == Code::kCancelled) co_return std::unexpected(ready.error());
+    why = ready.error().detail;
   }
-  for (const std::string& name : known.record->backends) {
+  for (const std::string& name : row.backends) {
     const backend::Place* const place = job.cluster.backends == nullptr ? nullptr : job.cluster.backends->named(name);
     if (place == nullptr || !place->is_written) continue;
     auto opened = co_await download_blob(*place, digest);
@@ -137,17 +143,17 @@ net::Task<Stream> read_blob(Job& job, const BlobRecord& blob) {
 
 net::Task<> upload_blob(Job& job, Stream content, blobs::UploadHints hints) {
   blobs::Service& blobs = job.cluster.blobs;
-  KR_CO_TRY(const UploadId id, co_await blobs.start_upload(hints));
+  KR_CO_TRY(const UploadId id, co_await blobs.uploads.start_upload(hints));
   UploadBody body{.stream = std::move(content), .left = *hints.bytes};
-  const auto appended =
-      co_await blobs.append(id, std::nullopt, hints.bytes, [&body](std::span<char> into) { return body.read(into); });
+  const auto appended = co_await blobs.uploads.append(id, std::nullopt, hints.bytes,
+                                                      [&body](std::span<char> into) { return body.read(into); });
   Result<bool> committed;
-  if (appended) committed = co_await blobs.commit(id, *hints.digest);
+  if (appended) committed = co_await blobs.uploads.commit(id, *hints.digest);
   if (appended && committed) {
     job.progress.bytes += *hints.bytes;
     co_return Result<>();
   }
-  std::ignore = co_await blobs.cancel_upload(id);  // it may have ended already
+  std::ignore = co_await blobs.uploads.cancel_upload(id);  // it may have ended already
   co_return std::unexpected(appended ? committed.error() : appended.error());
 }
 

@@ -5,6 +5,7 @@
 #include "src/backup/damage.h"
 #include "src/backup/operations.h"
 #include "src/backup/state.h"
+#include "src/blobs/upkeep/placement.h"
 #include "storage/backend/backends.h"
 #include "storage/kv/store.h"
 
@@ -61,7 +62,7 @@ class Refill {
   net::Task<bool> is_readable(Digest digest) {
     KR_CO_TRY(const bool is_corrupt, co_await copies.is_corrupt(digest));
     if (is_corrupt) co_return false;
-    KR_CO_TRY(const bool is_present, co_await job_.cluster.blobs.present(digest));
+    KR_CO_TRY(const bool is_present, co_await job_.cluster.blobs.placement.present(digest));
     if (is_present) co_return true;
     const auto opened = co_await read_blob(job_, digest);
     if (!opened && opened.error().code == Code::kCancelled) co_return std::unexpected(opened.error());

@@ -7,7 +7,9 @@
 #include "src/backup/operations.h"
 #include "src/backup/permissions.h"
 #include "src/backup/succession.h"
+#include "src/blobs/backends/backend_cache.h"
 #include "src/blobs/backends/backing.h"
+#include "src/blobs/upkeep/placement.h"
 #include "src/metadata/aliases.h"
 #include "src/tasks/retention.h"
 #include "storage/backend/backends.h"
@@ -358,7 +360,7 @@ class Restore {
 
   net::Task<> restore_blob(const BlobRecord& blob) {
     KR_CO_TRY(const bool is_corrupt, co_await copies_.is_corrupt(blob.digest));
-    KR_CO_TRY(const bool has_files, co_await job_.cluster.blobs.present(blob.digest));
+    KR_CO_TRY(const bool has_files, co_await job_.cluster.blobs.placement.present(blob.digest));
     const bool is_present = has_files && !is_corrupt;
     if (!is_present) {
       if (const auto copied = co_await copy_blob(blob); !copied) co_return note_damage(blob, copied);
@@ -384,7 +386,7 @@ class Restore {
     if (job_.cluster.backends == nullptr || blob.cached) co_return Result<>();
     std::set<std::string> written;
     for (const Repository& repository : blob.repositories) {
-      if (blob.kept) KR_CO_CHECK(co_await job_.cluster.blobs.plan_write_back(repository.str(), blob.digest));
+      if (blob.kept) KR_CO_CHECK(co_await job_.cluster.blobs.cache.plan_write_back(repository.str(), blob.digest));
       const backend::Place* const place = job_.cluster.backends->for_blobs(repository.str());
       if (!blob.evicted || place == nullptr || !place->is_durable() || !written.insert(place->name).second) continue;
       const auto found = co_await find_in_backend(blob, *place);

@@ -1,5 +1,5 @@
 #pragma once
-// What the components of the blob service share. Private to src/blobs. Threads: any loop.
+// What the components of the blob service share. Threads: any loop.
 
 #include <atomic>
 #include <memory>
@@ -17,7 +17,7 @@
 
 namespace kraken::blobs {
 
-/// Each member is constant or synchronizes itself. Owning this keeps all components alive (impl.h).
+/// Each member is constant or synchronizes itself. Owning this keeps all components alive (service.cc).
 struct Resources : std::enable_shared_from_this<Resources> {
   Resources(Options, const ring::CurrentRing&, blob::Store&, metadata::Client&, Peers&, net::Loops&);
   /// In turn, so that transfers use every core.

@@ -5,7 +5,16 @@
 
 #include "http/errors.h"
 #include "src/api/uber.h"
+#include "src/blobs/backends/backend_cache.h"
+#include "src/blobs/reading/describer.h"
 #include "src/blobs/reading/hash_stream.h"
+#include "src/blobs/reading/replica_reader.h"
+#include "src/blobs/receiving/swarm_copies.h"
+#include "src/blobs/upkeep/collector.h"
+#include "src/blobs/upkeep/disk.h"
+#include "src/blobs/upkeep/placement.h"
+#include "src/blobs/upkeep/replicas.h"
+#include "src/content/sender.h"
 
 namespace kraken::blobs {
 namespace {
@@ -58,7 +67,7 @@ http::Headers store_headers(const StoreId& store) { return {{std::string(kStoreH
 
 net::Task<void> have(Service& service, http::Exchange& exchange) {
   KR_CO_TRY(const Digest digest, Digest::parse(exchange.param(0)));
-  KR_CO_TRY(const Held held, co_await service.have_here(digest));
+  KR_CO_TRY(const Held held, co_await service.replicas.have_here(digest));
   http::Headers headers = store_headers(held.store);
   KR_CO_CHECK(co_await exchange.start(200, std::move(headers), held.bytes));
   auto finished = co_await exchange.finish();
@@ -69,9 +78,8 @@ net::Task<void> get(Service& service, http::Exchange& exchange) {
   KR_CO_TRY(const Digest digest, Digest::parse(exchange.param(0)));
   KR_CO_TRY(const std::uint64_t offset, number(exchange.request(), "offset"));
   KR_CO_TRY(const std::uint64_t length, number(exchange.request(), "length"));
-  KR_CO_TRY(auto source, co_await service.open_local(digest, offset, length));
-  auto sent = co_await send(exchange, 200, store_headers(service.store_id()), *source);
-  co_return sent;
+  KR_CO_TRY(auto source, co_await service.stored.open_local(digest, offset, length));
+  co_return co_await content::Sender(exchange, *source).reply(200, store_headers(service.store_id()));
 }
 
 net::Task<void> reply_store(http::Exchange& exchange, StoreId store) {
@@ -81,9 +89,9 @@ net::Task<void> reply_store(http::Exchange& exchange, StoreId store) {
 
 net::Task<void> store(Service& service, http::Exchange& exchange) {
   http::Headers headers = store_headers(service.store_id());
-  const auto room = co_await service.has_room_here();
+  const auto room = co_await service.disk.has_room_here();
   if (room && !*room) headers.add(std::string(kFullHeader), "1");
-  if (service.evicts()) headers.add(std::string(kEvictsHeader), "1");
+  if (service.disk.evicts()) headers.add(std::string(kEvictsHeader), "1");
   auto replied = co_await exchange.reply(200, std::move(headers), std::string());
   co_return replied;
 }
@@ -91,19 +99,19 @@ net::Task<void> store(Service& service, http::Exchange& exchange) {
 net::Task<void> stage_body(Service& service, http::Exchange& exchange, std::string transfer, std::optional<Digest> digest) {
   const http::RequestHead& head = exchange.request();
   const auto reserve = head.headers.has(kFetchedHeader) ? blob::Reserve::kHalf : blob::Reserve::kKept;
-  if (!head.headers.has(kMidstatesHeader)) co_return co_await service.stage_here(std::move(transfer), digest, head.content_length, body_of(exchange), Framing::kPlain, reserve);
+  if (!head.headers.has(kMidstatesHeader)) co_return co_await service.replicas.stage_here(std::move(transfer), digest, head.content_length, body_of(exchange), Framing::kPlain, reserve);
   std::optional<std::uint64_t> bytes;
   if (head.headers.has(kBlobBytesHeader)) {
     KR_CO_TRY(bytes, number(kBlobBytesHeader, head.headers.first(kBlobBytesHeader)));
   }
-  co_return co_await service.stage_here(std::move(transfer), digest, bytes, body_of(exchange), Framing::kWithMidstates, reserve);
+  co_return co_await service.replicas.stage_here(std::move(transfer), digest, bytes, body_of(exchange), Framing::kWithMidstates, reserve);
 }
 
 net::Task<void> put(Service& service, http::Exchange& exchange) {
   KR_CO_TRY(const Digest digest, Digest::parse(exchange.param(0)));
   KR_CO_TRY(const std::string transfer, text(exchange.request(), "transfer"));
   KR_CO_CHECK(co_await stage_body(service, exchange, transfer, digest));
-  KR_CO_TRY(const StoreId store, co_await service.place_here(transfer, digest));
+  KR_CO_TRY(const StoreId store, co_await service.replicas.place_here(transfer, digest));
   auto replied = co_await reply_store(exchange, store);
   co_return replied;
 }
@@ -121,20 +129,20 @@ net::Task<void> stage(Service& service, http::Exchange& exchange) {
 net::Task<void> place(Service& service, http::Exchange& exchange) {
   KR_CO_TRY(const std::string written, text(exchange.request(), "digest"));
   KR_CO_TRY(const Digest digest, Digest::parse(written));
-  KR_CO_TRY(const StoreId store, co_await service.place_here(exchange.param(0), digest));
+  KR_CO_TRY(const StoreId store, co_await service.replicas.place_here(exchange.param(0), digest));
   auto replied = co_await reply_store(exchange, store);
   co_return replied;
 }
 
 net::Task<void> discard(Service& service, http::Exchange& exchange) {
-  KR_CO_CHECK(co_await service.discard_here(exchange.param(0)));
+  service.replicas.discard(exchange.param(0));
   auto replied = co_await reply_store(exchange, service.store_id());
   co_return replied;
 }
 
 net::Task<void> fetch(Service& service, http::Exchange& exchange) {
   KR_CO_TRY(const Digest digest, Digest::parse(exchange.param(0)));
-  KR_CO_CHECK(co_await service.ensure_local(digest));
+  KR_CO_CHECK(co_await service.placement.ensure_local(digest));
   auto replied = co_await reply_store(exchange, service.store_id());
   co_return replied;
 }
@@ -142,7 +150,7 @@ net::Task<void> fetch(Service& service, http::Exchange& exchange) {
 net::Task<void> let_go(Service& service, http::Exchange& exchange) {
   KR_CO_TRY(const Digest digest, Digest::parse(exchange.param(0)));
   KR_CO_TRY(const std::uint64_t epoch, number(exchange.request(), "epoch"));
-  KR_CO_CHECK(co_await service.let_go_here(digest, epoch));
+  KR_CO_CHECK(co_await service.replicas.let_go_here(digest, epoch));
   auto replied = co_await reply_store(exchange, service.store_id());
   co_return replied;
 }
@@ -150,7 +158,7 @@ net::Task<void> let_go(Service& service, http::Exchange& exchange) {
 net::Task<void> write_back(Service& service, http::Exchange& exchange) {
   KR_CO_TRY(const Digest digest, Digest::parse(exchange.param(0)));
   KR_CO_TRY(std::string place, text(exchange.request(), "place"));
-  KR_CO_CHECK(co_await service.write_back_here(digest, std::move(place)));
+  KR_CO_CHECK(co_await service.cache.write_back_here(digest, std::move(place)));
   co_return co_await reply_store(exchange, service.store_id());
 }
 
@@ -158,7 +166,7 @@ net::Task<void> refresh(Service& service, http::Exchange& exchange) {
   KR_CO_TRY(const Digest digest, Digest::parse(exchange.param(0)));
   std::string name = exchange.request().query("namespace").value_or("");
   KR_CO_TRY(const std::uint64_t patience, number(exchange.request(), "patience_ms"));
-  KR_CO_CHECK(co_await service.refresh_here(std::move(name), digest, std::chrono::milliseconds(std::min(patience, kPatienceMax))));
+  KR_CO_CHECK(co_await service.cache.refresh_here(std::move(name), digest, std::chrono::milliseconds(std::min(patience, kPatienceMax))));
   co_return co_await reply_store(exchange, service.store_id());
 }
 
@@ -170,10 +178,10 @@ net::Task<void> coming(Service& service, http::Exchange& exchange) {
   if (exchange.request().query("length")) {
     KR_CO_TRY(length, number(exchange.request(), "length"));
   }
-  KR_CO_TRY(auto source, co_await service.open_coming_here(std::move(name), digest, offset, length));
+  KR_CO_TRY(auto source, co_await service.cache.open_coming_here(std::move(name), digest, offset, length));
   http::Headers headers = store_headers(service.store_id());
-  headers.add(std::string(kBlobBytesHeader), std::to_string(source->blob_bytes));
-  co_return co_await send(exchange, 200, std::move(headers), *source);
+  headers.add(std::string(kBlobBytesHeader), std::to_string(source->size()));
+  co_return co_await content::Sender(exchange, *source).reply(200, std::move(headers));
 }
 
 net::Task<void> describe(Service& service, http::Exchange& exchange) {
@@ -183,16 +191,16 @@ net::Task<void> describe(Service& service, http::Exchange& exchange) {
   KR_CO_TRY(const std::uint64_t known, number(head, "known"));
   if (of > static_cast<std::uint64_t>(HashRequest::Of::kPush)) co_return fail(Code::kUnsupported, "unknown value of={}", of);
   HashRequest request{head.query("namespace").value_or(""), digest, static_cast<HashRequest::Of>(of), {static_cast<std::uint32_t>(known), head.query("wait") == "1"}};
-  KR_CO_TRY(const TorrentInfo info, co_await service.describe_here(request));
+  KR_CO_TRY(const TorrentInfo info, co_await service.describer.describe_here(request));
   if (head.query("stream") == "1")
-    co_return co_await stream_hashes(exchange, info, [&](HashQuery query) { return service.describe_here({request.name, digest, request.of, query}); });
+    co_return co_await stream_hashes(exchange, info, [&](HashQuery query) { return service.describer.describe_here({request.name, digest, request.of, query}); });
   co_return co_await exchange.reply(200, store_headers(service.store_id()), info.json());
 }
 
 net::Task<void> copy_from_swarm(Service& service, http::Exchange& exchange) {
   KR_CO_TRY(const Digest digest, Digest::parse(exchange.param(0)));
   KR_CO_TRY(std::string transfer, text(exchange.request(), "transfer"));
-  KR_CO_CHECK(co_await service.copy_here(exchange.request().query("namespace").value_or(""), digest, std::move(transfer)));
+  KR_CO_CHECK(co_await service.copies.copy_here(exchange.request().query("namespace").value_or(""), digest, std::move(transfer)));
   co_return co_await reply_store(exchange, service.store_id());
 }
 
@@ -205,7 +213,7 @@ net::Task<void> release(Service& service, http::Exchange& exchange) {
     KR_CO_TRY(digests.emplace_back(), Digest::parse(std::string_view(also).substr(at, end - at)));
     at = end + 1;
   }
-  KR_CO_CHECK(co_await service.release_here(std::move(digests)));
+  KR_CO_CHECK(co_await service.collector.release_here(std::move(digests)));
   auto replied = co_await reply_store(exchange, service.store_id());
   co_return replied;
 }
@@ -214,23 +222,6 @@ net::Task<void> release(Service& service, http::Exchange& exchange) {
 
 BodyReader body_of(http::Exchange& exchange) {
   return [&exchange](std::span<char> into) { return exchange.read(into); };
-}
-
-net::Task<void> send(http::Exchange& exchange, int status, http::Headers headers, Source& source) {
-  KR_CO_CHECK(co_await exchange.start(status, std::move(headers), source.length));
-  std::vector<char> buffer;
-  for (;;) {
-    if (buffer.empty()) buffer.resize(std::min<std::uint64_t>(256 * 1024, std::max<std::uint64_t>(source.length, 1)));
-    KR_CO_TRY(const Slice slice, co_await source.next(buffer));
-    if (slice.bytes == 0) break;
-    if (slice.fd >= 0) {
-      KR_CO_CHECK(co_await exchange.write_file(slice.fd, slice.offset, slice.bytes));
-    } else {
-      KR_CO_CHECK(co_await exchange.write({buffer.data(), slice.bytes}));
-    }
-  }
-  auto finished = co_await exchange.finish();
-  co_return finished;
 }
 
 void add_internal_routes(http::Router& router, Service& service) {

@@ -39,9 +39,6 @@ inline constexpr std::string_view kBlobBytesHeader = "Kraken-Blob-Bytes";  // of
 /// `service` outlives the server.
 void add_internal_routes(http::Router& router, Service& service);
 
-/// Sends what the source gives as the body of an answer with this status and these headers.
-net::Task<void> send(http::Exchange& exchange, int status, http::Headers headers, Source& source);
-
 /// The request's body as a reader. The exchange outlives it.
 BodyReader body_of(http::Exchange& exchange);
 

@@ -18,20 +18,18 @@ constexpr Duration kPlaceTimeout = std::chrono::minutes(2);  // a sync of what i
 constexpr Duration kIdleTimeout = std::chrono::minutes(2);   // of a disk that is behind
 constexpr Duration kFetchTimeout = std::chrono::seconds(40);
 
-class HttpStream final : public Stream {
+class ResponseSource final : public content::Source {
  public:
-  HttpStream(http::ClientResponse response, std::uint64_t bytes) : response_(std::move(response)), left_(bytes) {}
-  net::Task<std::size_t> read(std::span<char> into) override {
-    if (left_ == 0) co_return std::size_t{0};
-    KR_CO_TRY(const std::size_t got, co_await response_.read(into.first(std::min<std::uint64_t>(into.size(), left_))));
-    if (got == 0) co_return fail(Code::kClosed, "the other node's response ended {} bytes early", left_);
-    left_ -= got;
-    co_return got;
+  ResponseSource(http::ClientResponse response, std::uint64_t size, http::Range range) : Source(size, range), response_(std::move(response)) {}
+  net::Task<content::Slice> next(std::span<char> buffer) override {
+    if (rest_.length == 0) co_return content::Slice{};
+    KR_CO_TRY(const std::size_t got, co_await response_.read(buffer.first(std::min(buffer.size(), rest_.length))));
+    if (got == 0) co_return fail(Code::kClosed, "the other node's response ended {} bytes early", rest_.length);
+    co_return advance({.bytes = got});
   }
 
  private:
   http::ClientResponse response_;
-  std::uint64_t left_;
 };
 
 Result<StoreId> store_of(const http::ClientResponse& response) {
@@ -176,15 +174,14 @@ net::Task<void> HttpPeers::discard(std::string label, std::string transfer) {
   co_return Result<>();
 }
 
-net::Task<std::unique_ptr<Stream>> HttpPeers::open(std::string label, Digest digest, std::uint64_t offset,
-                                                   std::uint64_t length) {
-  Ask what{.target = fmt::format("{}?offset={}&length={}", blob_target(digest), offset, length),
+net::Task<content::SourcePtr> HttpPeers::open(std::string label, Digest digest, std::uint64_t size, http::Range range) {
+  Ask what{.target = fmt::format("{}?offset={}&length={}", blob_target(digest), range.offset, range.length),
            .timeout = std::chrono::seconds(30)};
   KR_CO_TRY(auto response, co_await ask(label, std::move(what)));
-  if (response.content_length != length) {
+  if (response.content_length != range.length) {
     co_return fail(Code::kCorrupt, "node {} reports a different size for blob {}", label, digest.str());
   }
-  co_return std::make_unique<HttpStream>(std::move(response), length);
+  co_return std::make_unique<ResponseSource>(std::move(response), size, range);
 }
 
 net::Task<void> HttpPeers::fetch(std::string label, Digest digest) {
@@ -220,19 +217,19 @@ net::Task<void> HttpPeers::refresh(std::string label, std::string name, Digest d
   co_return Result<>();
 }
 
-net::Task<Coming> HttpPeers::open_coming(std::string label, std::string name, Digest digest, std::uint64_t offset,
-                                         std::optional<std::uint64_t> length) {
+net::Task<content::SourcePtr> HttpPeers::open_coming(std::string label, std::string name, Digest digest, std::uint64_t offset,
+                                                     std::optional<std::uint64_t> length) {
   Ask what{.target = fmt::format("{}/coming?namespace={}&offset={}", blob_target(digest), http::query_escape(name), offset),
            .timeout = kFetchTimeout, .is_new = true};
   if (length) what.target += fmt::format("&length={}", *length);
   KR_CO_TRY(auto response, co_await ask(label, std::move(what)));
-  Coming coming{.stream = nullptr, .offset = offset, .length = response.content_length.value_or(0), .blob_bytes = 0};
+  std::uint64_t size = 0;
   const std::string_view bytes = response.headers.first(kBlobBytesHeader);
-  const auto [end, ec] = std::from_chars(bytes.data(), bytes.data() + bytes.size(), coming.blob_bytes);
+  const auto [end, ec] = std::from_chars(bytes.data(), bytes.data() + bytes.size(), size);
   if (bytes.empty() || ec != std::errc() || end != bytes.data() + bytes.size() || !response.content_length)
     co_return fail(Code::kProtocol, "node {} did not report the size of blob {}", label, digest.str());
-  coming.stream = std::make_unique<HttpStream>(std::move(response), coming.length);
-  co_return coming;
+  KR_CO_TRY(const http::Range range, content::range_within(size, offset, response.content_length));
+  co_return std::make_unique<ResponseSource>(std::move(response), size, range);
 }
 
 net::Task<TorrentInfo> HttpPeers::describe(std::string label, HashRequest request, GoesOn goes_on) {

@@ -28,14 +28,13 @@ class HttpPeers final : public Peers {
   net::Task<StoreId> place(std::string label, std::string transfer, Digest digest) override;
   net::Task<StoreId> put(std::string label, std::string transfer, Digest digest, Body body) override;
   net::Task<void> discard(std::string label, std::string transfer) override;
-  net::Task<std::unique_ptr<Stream>> open(std::string label, Digest digest, std::uint64_t offset,
-                                          std::uint64_t length) override;
+  net::Task<content::SourcePtr> open(std::string label, Digest digest, std::uint64_t size, http::Range range) override;
   net::Task<void> fetch(std::string label, Digest digest) override;
   net::Task<void> let_go(std::string label, Digest digest, std::uint64_t epoch) override;
   net::Task<void> write_back(std::string label, Digest digest, std::string place) override;
   net::Task<void> refresh(std::string label, std::string name, Digest digest, Duration patience) override;
-  net::Task<Coming> open_coming(std::string label, std::string name, Digest digest, std::uint64_t offset,
-                                std::optional<std::uint64_t> length) override;
+  net::Task<content::SourcePtr> open_coming(std::string label, std::string name, Digest digest, std::uint64_t offset,
+                                            std::optional<std::uint64_t> length) override;
   net::Task<TorrentInfo> describe(std::string label, HashRequest request, GoesOn goes_on) override;
   net::Task<void> copy(std::string label, std::string name, Digest digest, std::string transfer) override;
   net::Task<void> release(std::string label, std::vector<Digest> digests) override;

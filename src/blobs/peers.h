@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "src/base/error.h"
+#include "src/content/source.h"
 #include "src/core/digest.h"
 #include "src/core/midstates.h"
 #include "src/core/store_id.h"
@@ -36,22 +37,6 @@ struct Body {
   /// Sent with the bytes, unless null. Nodes of the first release would take them for part of the blob.
   std::shared_ptr<const Midstates> midstates{};
   bool is_fetched = false;  // from a backend, so it may use a part of the reserve
-};
-
-/// Bytes of a blob on their way from another node.
-class Stream {
- public:
-  virtual ~Stream() = default;
-  /// 0 only after the last byte that was asked for; kClosed where the other side ended early.
-  virtual net::Task<std::size_t> read(std::span<char> into) = 0;
-};
-
-/// A blob, or the rest of one, that the other node is getting.
-struct Coming {
-  std::unique_ptr<Stream> stream;
-  std::uint64_t offset = 0;
-  std::uint64_t length = 0;
-  std::uint64_t blob_bytes = 0;
 };
 
 struct Held {
@@ -101,22 +86,20 @@ class Peers {
   virtual net::Task<StoreId> put(std::string label, std::string transfer, Digest digest, Body body) = 0;
   /// Forgets what was staged.
   virtual net::Task<void> discard(std::string label, std::string transfer) = 0;
-  /// Bytes [offset, offset + length) of the node's own file, each piece checked before it is sent. kNotFound: the node has no
-  /// good file.
-  virtual net::Task<std::unique_ptr<Stream>> open(std::string label, Digest digest, std::uint64_t offset,
-                                                  std::uint64_t length) = 0;
+  /// A range of the node's own file of `size` bytes, each piece checked before it is sent. kNotFound: the node has no good file.
+  virtual net::Task<content::SourcePtr> open(std::string label, Digest digest, std::uint64_t size, http::Range range) = 0;
   /// The node gets the blob from a holder, places it and enters the record. kPending: it is at it.
   virtual net::Task<void> fetch(std::string label, Digest digest) = 0;
-  /// The node, no owner in the ring of this epoch, lets go of its copy: Service::let_go_here.
+  /// The node, no owner in the ring of this epoch, lets go of its copy: Replicas::let_go_here.
   virtual net::Task<void> let_go(std::string label, Digest digest, std::uint64_t epoch) = 0;
-  /// The node writes its copy to the backend: Service::write_back_here. For this and the next, kUnsupported: the node is of a release without
+  /// The node writes its copy to the backend: BackendCache::write_back_here. For this and the next, kUnsupported: the node is of a release without
   /// backends.
   virtual net::Task<void> write_back(std::string label, Digest digest, std::string place) = 0;
-  /// The node gets the blob from the backend, for the cluster: Service::refresh_here.
+  /// The node gets the blob from the backend, for the cluster: BackendCache::refresh_here.
   virtual net::Task<void> refresh(std::string label, std::string name, Digest digest, Duration patience) = 0;
-  /// The same, and the bytes [offset, offset + length) as they come: Service::open_coming_here.
-  virtual net::Task<Coming> open_coming(std::string label, std::string name, Digest digest, std::uint64_t offset,
-                                        std::optional<std::uint64_t> length) = 0;
+  /// The same, and the bytes [offset, offset + length) as they come: BackendCache::open_coming_here.
+  virtual net::Task<content::SourcePtr> open_coming(std::string label, std::string name, Digest digest, std::uint64_t offset,
+                                                    std::optional<std::uint64_t> length) = 0;
   /// kNotFound: the node has no such bytes. kPending: their size is not known yet. kConflict: their transfer has ended.
   /// With `goes_on`, the node keeps sending updates while the blob grows and that function, which sees each, returns true. The last one is returned.
   using GoesOn = std::function<bool(const TorrentInfo&)>;

@@ -69,7 +69,7 @@ class Handlers {
  private:
   /// As the request has it, else the configuration. kInvalidArgument names the words there are.
   Result<Reads> reads_of(const http::RequestHead& request) const;
-  std::optional<std::string> manifest_to_enclose(const http::RequestHead& request, const Digest& digest) const;
+  std::optional<std::string> manifest_to_enclose(const http::RequestHead& request, const content::Checked& manifest) const;
   net::Task<> list(http::Exchange& exchange, std::string prefix);
   net::Task<> answer_put(http::Exchange& exchange, const Precondition& precondition, Result<PutOutcome> outcome);
   net::Task<> answer_conflict(http::Exchange& exchange, const Precondition& precondition,
@@ -88,10 +88,10 @@ Result<Reads> Handlers::reads_of(const http::RequestHead& request) const {
   return fail(Code::kInvalidArgument, "invalid {} '{}': expected {} or {}", registry::kTagsHeader, rule, registry::kTagsStrict, registry::kTagsWithoutQuorum);
 }
 
-std::optional<std::string> Handlers::manifest_to_enclose(const http::RequestHead& request, const Digest& digest) const {
+std::optional<std::string> Handlers::manifest_to_enclose(const http::RequestHead& request, const content::Checked& manifest) const {
   const std::string_view known = request.headers.first(registry::kKnownManifestHeader);
-  if (known.empty() || known == digest.str() || !deps_.manifest_at_hand) return std::nullopt;
-  return deps_.manifest_at_hand(digest);
+  if (known.empty() || known == manifest.digest.str() || !deps_.manifest_at_hand) return std::nullopt;
+  return deps_.manifest_at_hand(manifest);
 }
 
 net::Task<> Handlers::get_tag(http::Exchange& exchange) {
@@ -116,14 +116,15 @@ net::Task<> Handlers::get_tag(http::Exchange& exchange) {
   if (const std::string cluster = deps_.replicas == nullptr ? "" : deps_.replicas->cluster(); !cluster.empty())
     headers.add(std::string(kClusterHeader), cluster);
   if (!found->value) co_return co_await exchange.reply(404, std::move(headers), "");
-  KR_CO_CHECK(deps_.blocks->check(found->value->digest));
+  KR_CO_TRY(auto permit, content::Permit::for_request(exchange.request(), tag->repository));
+  KR_CO_TRY(const content::Checked checked, deps_.store->check(std::move(permit), found->value->digest));
   // Another cluster only looks whether it has the same.
   const bool is_pull = exchange.request().method == http::Method::kGet && exchange.request().headers.first(kClusterHeader).empty();
   if (deps_.pulls != nullptr && is_pull) deps_.pulls->resolved(*tag);
   headers.add(kRevisionHeader, std::to_string(found->value->revision));
   if (found->value->pushed_as) headers.add(std::string(registry::kPushedAsHeader), found->value->pushed_as->str());
   std::string body = found->value->digest.str();
-  if (const auto manifest = manifest_to_enclose(exchange.request(), found->value->digest)) {
+  if (const auto manifest = manifest_to_enclose(exchange.request(), checked)) {
     headers.add("Vary", std::string(registry::kKnownManifestHeader));  // no cache may give this to a stock agent
     body += "\n" + *manifest;
   }
@@ -172,6 +173,7 @@ net::Task<> Handlers::put_tag(http::Exchange& exchange) {
   if (!tag) co_return co_await refuse(exchange, tag.error());
   const auto digest = digest_of(exchange);
   if (!digest) co_return co_await refuse(exchange, digest.error());
+  KR_CO_CHECK(deps_.store->check_push(*digest));
   if (const auto replicate = exchange.request().query("replicate");
       replicate && *replicate != "true" && *replicate != "false" && !replicate->empty())
     co_return co_await refuse(exchange, 400, "parse query arg `replicate`: '" + *replicate + "': expected true or false");

@@ -15,7 +15,6 @@
 #include <optional>
 #include <string>
 
-#include "src/core/block_list.h"
 #include "src/registry/registry.h"
 
 namespace kraken::build_index {
@@ -52,6 +51,7 @@ class TagStore {
 
 struct Deps {
   TagStore* tags = nullptr;
+  const content::Store* store = nullptr;
   /// What GET /origin answers: "host:port" of this cluster's origin API.
   std::string origin_address;
   /// kStrict or kWithoutQuorum.
@@ -63,8 +63,7 @@ struct Deps {
   /// Null: nobody hears of pulls.
   registry::PullListener* pulls = nullptr;
   /// A manifest that can be enclosed, if it is at hand: a tag's answer waits for no disk and no other node. Empty: none ever is.
-  std::function<std::optional<std::string>(const Digest&)> manifest_at_hand = {};
-  const BlockList* blocks = &BlockList::none();
+  std::function<std::optional<std::string>(const content::Checked&)> manifest_at_hand = {};
 };
 
 void add_routes(http::Router& router, Deps deps);

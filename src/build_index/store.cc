@@ -126,10 +126,7 @@ net::Task<PutOutcome> ClusterTags::bring(Repository repository, Digest digest, s
 }
 
 net::Task<PutOutcome> ClusterTags::push_read(metadata::ManifestPush push) {
-  metadata::ManifestReader read = [this](Repository repository, Digest of) {
-    return blobs_.read(std::move(repository), of, kManifestBytesMax);
-  };
-  auto reading = metadata::read_manifest(metadata_, read, push.repository, push.manifest);
+  auto reading = metadata::read_manifest(metadata_, read_, push.repository, push.manifest);
   auto body = co_await std::move(reading);
   if (!body && body.error().code == Code::kTooLarge)
     co_return fail(Code::kInvalidArgument, "parse manifest: {}", body.error().detail);
@@ -148,7 +145,7 @@ net::Task<PutOutcome> ClusterTags::push_read(metadata::ManifestPush push) {
   whole.expect = push.expect;
   whole.request = std::move(push.request);
   whole.from = std::move(push.from);
-  KR_CO_TRY(auto pushed, co_await metadata::push_manifest(metadata_, std::move(whole), std::move(read)));
+  KR_CO_TRY(auto pushed, co_await metadata::push_manifest(metadata_, std::move(whole), read_));
   co_return outcome_of(std::move(pushed));
 }
 

@@ -13,8 +13,8 @@ namespace kraken::build_index {
 class ClusterTags final : public TagStore {
  public:
   /// `elsewhere`: for tags that only a backend has; null: there are none.
-  ClusterTags(metadata::Client& metadata, registry::BlobReader& blobs, blobs::BackendNames* elsewhere = nullptr)
-      : metadata_(metadata), blobs_(blobs), elsewhere_(elsewhere) {}
+  ClusterTags(metadata::Client& metadata, metadata::ManifestReader read, blobs::BackendNames* elsewhere = nullptr)
+      : metadata_(metadata), read_(std::move(read)), elsewhere_(elsewhere) {}
   net::Task<Seen> get(QualifiedTag tag, Reads reads) override;
   net::Task<registry::PutOutcome> put(QualifiedTag tag, Digest digest, registry::Precondition precondition, std::string actor) override;
   net::Task<registry::PutOutcome> bring(Repository repository, Digest digest, std::string from) override;
@@ -28,7 +28,7 @@ class ClusterTags final : public TagStore {
   net::Task<registry::PutOutcome> push_read(metadata::ManifestPush push);
 
   metadata::Client& metadata_;
-  registry::BlobReader& blobs_;
+  const metadata::ManifestReader read_;
   blobs::BackendNames* elsewhere_;
   metadata::KnownImages images_{1024};
 };

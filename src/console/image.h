@@ -15,15 +15,14 @@ namespace kraken::console {
 
 struct ImageSources {
   metadata::Client* metadata = nullptr;
-  registry::Manifests* manifests = nullptr;
-  registry::BlobReader* blobs = nullptr;
+  const content::Store* store = nullptr;
   registry::Referrers* referrers = nullptr;
 };
 
 /// {"digest", "media_type", "artifact_type", "manifest", "config"?, "referrers": [{"digest", "artifact_type",
 /// "annotations"}], "warnings": [why a part is missing]}. Manifest, config and annotations are JSON text, as pushed.
 /// With `local_only`, backends are not searched for manifests: a list of tags must not use up an upstream's quota.
-net::Task<nlohmann::ordered_json> describe_image(ImageSources sources, Repository repository, std::string reference,
+net::Task<nlohmann::ordered_json> describe_image(ImageSources sources, content::Permit permit, std::string reference,
                                                  bool local_only);
 
 }  // namespace kraken::console

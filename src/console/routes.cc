@@ -50,8 +50,9 @@ net::Task<void> get_session(const Deps& deps, Exchange& exchange) {
 
 net::Task<void> get_image(const Deps& deps, Exchange& exchange) {
   KR_CO_TRY(const Repository repository, Repository::parse(exchange.param(0)));
+  KR_CO_TRY(auto permit, content::Permit::for_request(exchange.request(), repository));
   const bool local_only = exchange.request().query("local") == "true";
-  KR_CO_TRY(const json image, co_await describe_image(deps.images, repository, exchange.param(1), local_only));
+  KR_CO_TRY(const json image, co_await describe_image(deps.images, std::move(permit), exchange.param(1), local_only));
   co_return co_await api::reply(exchange, image);
 }
 

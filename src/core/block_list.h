@@ -32,12 +32,6 @@ class BlockList {
     return std::unexpected(Error{Code::kDenied, found->first + " is blocked: " + found->second, Refused::kObject});
   }
 
-  /// For servers without blocks.
-  static const BlockList& none() {
-    static const BlockList kNone;
-    return kNone;
-  }
-
  private:
   mutable std::mutex mutex_;
   Result<Reasons> reasons_;

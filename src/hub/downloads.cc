@@ -1,7 +1,7 @@
 #include "src/hub/downloads.h"
 
-#include "src/base/file.h"
 #include "src/base/log.h"
+#include "src/content/sender.h"
 #include "src/hub/responses.h"
 #include "src/net/deadline.h"
 #include "src/net/event.h"
@@ -13,7 +13,6 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr std::uint64_t kBufferBytes = 256 << 10;
 constexpr Duration kSilenceMax = 4s;
 constexpr Duration kVerifyTimeout = 4h;  // the padding stays below the 4 KB that proxies allow for headers
 constexpr Duration kRetryFor = 45s;
@@ -56,17 +55,12 @@ class FileResponse {
     beside.spawn("hub.prepare", run_and_signal(std::move(work), result, done));
     auto waited = co_await done.wait(kSilenceMax);
     while (!waited && waited.error().code == Code::kDeadlineExceeded && has_client_) {
-      waited = co_await to_client(exchange_.delay_start(status_, headers_, range_.length));
+      waited = co_await exchange_.delay_start(status_, headers_, range_.length);
+      has_client_ = waited.has_value();
       if (waited) waited = co_await done.wait(kSilenceMax);
     }
     (void)co_await beside.stop();
     co_return waited ? result : waited;
-  }
-
-  net::Task<> to_client(net::Task<> write) {
-    auto written = co_await std::move(write);
-    has_client_ = written.has_value();
-    co_return written;
   }
 
   net::Task<> with_retries(net::Task<> (FileResponse::*attempt)()) {
@@ -115,12 +109,12 @@ class FileResponse {
                                                  std::bind_front(&FileResponse::hash, this));
   }
 
-  net::Task<std::unique_ptr<registry::BlobSource>> open_verified(http::Range range) {
+  net::Task<content::SourcePtr> open_verified(http::Range range) {
     KR_CO_TRY(auto blob, co_await source_.open());
-    if (blob->bytes() != source_.file.bytes)
-      co_return fail(Code::kCorrupt, "the file has {} bytes, but its manifest says {}", blob->bytes(),
+    if (blob->size() != source_.file.bytes)
+      co_return fail(Code::kCorrupt, "the file has {} bytes, but its manifest says {}", blob->size(),
                      source_.file.bytes);
-    KR_CO_CHECK(co_await blob->select(range.offset, range.length));
+    KR_CO_CHECK(blob->select(range));
     KR_CO_CHECK(co_await blob->verify());
     co_return blob;
   }
@@ -130,13 +124,7 @@ class FileResponse {
       if (const auto excerpt = co_await source_.peek(range); excerpt && excerpt->is_verified)
         co_return Digest::of(excerpt->bytes);
     KR_CO_TRY(const auto blob, co_await open_verified(range));
-    std::string bytes(range.length, '\0');
-    for (std::span<char> rest(bytes); !rest.empty();) {
-      KR_CO_TRY(const registry::Slice slice, co_await blob->next(rest));
-      if (slice.bytes == 0) co_return fail(Code::kCorrupt, "the file is truncated");
-      if (slice.fd >= 0) KR_CO_CHECK(file::read_at(slice.fd, rest.first(slice.bytes), slice.offset));  // in memory
-      rest = rest.subspan(slice.bytes);
-    }
+    KR_CO_TRY(const std::string bytes, co_await content::read_all(*blob, range.length));
     co_return Digest::of(bytes);
   }
 
@@ -144,16 +132,11 @@ class FileResponse {
     if (!blob_) {
       KR_CO_TRY(blob_, co_await open_verified({range_.offset + sent_, range_.length - sent_}));
     }
-    const std::size_t buffer_bytes = std::min(range_.length, kBufferBytes);
-    const auto buffer = std::make_unique_for_overwrite<char[]>(buffer_bytes);
-    for (;;) {
-      KR_CO_TRY(const registry::Slice slice, co_await blob_->next({buffer.get(), buffer_bytes}));
-      if (slice.bytes == 0) co_return Result<>();
-      auto write = slice.fd >= 0 ? exchange_.write_file(slice.fd, slice.offset, slice.bytes)
-                                 : exchange_.write({buffer.get(), slice.bytes});
-      KR_CO_CHECK(co_await to_client(std::move(write)));
-      sent_ += slice.bytes;
-    }
+    content::Sender sender(exchange_, *blob_);
+    const auto written = co_await sender.write();
+    has_client_ = sender.has_client();
+    sent_ = range_.length - blob_->rest().length;
+    co_return written;
   }
 
   http::Exchange& exchange_;
@@ -162,7 +145,7 @@ class FileResponse {
   const int status_;
   const http::Range range_;
   std::optional<std::string> excerpt_;
-  std::unique_ptr<registry::BlobSource> blob_;
+  content::SourcePtr blob_;
   std::uint64_t sent_ = 0;
   bool has_client_ = true;
 };

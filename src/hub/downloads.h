@@ -3,15 +3,15 @@
 // they give up after ten seconds of silence, and they verify nothing but the length. Threads: any loop.
 
 #include "http/exchange.h"
+#include "src/content/source.h"
 #include "src/hub/imports.h"
 #include "src/hub/unverified_ranges.h"
-#include "src/registry/registry.h"
 
 namespace kraken::hub {
 
 struct FileSource {
   artifact::File file;
-  std::function<net::Task<std::unique_ptr<registry::BlobSource>>()> open;
+  std::function<net::Task<content::SourcePtr>()> open;
   /// Reads a header or footer alone. May be empty.
   std::function<net::Task<Excerpt>(http::Range)> peek = {};
   UnverifiedRanges* unverified = nullptr;  // null: every byte waits for verification

@@ -36,7 +36,8 @@ net::Task<> serve_excerpt(Imports& imports, http::Exchange& exchange) {
   KR_CO_TRY(const auto range, http::parse_range("bytes=" + exchange.request().query("bytes").value_or(""), INT64_MAX));
   if (!range || range->length > kHeaderBytesMax)
     co_return fail(Code::kInvalidArgument, "bytes must be FIRST-LAST, and at most {} bytes", kHeaderBytesMax);
-  KR_CO_TRY(Excerpt excerpt, co_await imports.excerpt(repository, digest, *range));
+  KR_CO_TRY(auto permit, content::Permit::for_request(exchange.request(), repository));
+  KR_CO_TRY(Excerpt excerpt, co_await imports.excerpt(std::move(permit), digest, *range));
   co_return co_await exchange.reply(excerpt.is_verified ? 200 : 203, {{"Content-Type", "application/octet-stream"}},
                                     std::move(excerpt.bytes));
 }

@@ -3,6 +3,7 @@
 // reports every failure as an outage, while a hub's clients wait longer and need to know the cause. Threads: any loop.
 
 #include "http/range.h"
+#include "src/content/permit.h"
 #include "src/core/digest.h"
 #include "src/core/names.h"
 #include "src/net/task.h"
@@ -42,7 +43,7 @@ class Imports {
   /// unless the hub is down.
   virtual net::Task<std::string> hub_description(QualifiedTag name) = 0;
   /// A range of at most kHeaderBytesMax, from the cluster or else the hub. Does not fetch the blob.
-  virtual net::Task<Excerpt> excerpt(Repository repository, Digest digest, http::Range range) = 0;
+  virtual net::Task<Excerpt> excerpt(content::Permit permit, Digest digest, http::Range range) = 0;
 };
 
 /// Serves them to agents and other nodes. `imports` outlives the server.

@@ -18,23 +18,24 @@ std::string cache_key(const Repository& repository, const std::string& revision)
 
 }  // namespace
 
-net::Task<Revisions::Found> Revisions::find(Request request) {
+net::Task<Revisions::Found> Revisions::find(const content::Permit& permit, Request request) {
   if (auto known = by_commit_.find(cache_key(request.repository, request.revision), system_clock().wall()))
     co_return Found{.revision = *std::move(known)};
   Result<Found> found = Found{ImportState::kNoRevision};
   if (const auto digest = Digest::from_hex(request.revision)) {
-    found = co_await read(request, *digest, false);
+    found = co_await read(permit, request, *digest, false);
   } else if (const auto tag = tag_of(request.revision)) {
-    found = co_await find_tag(request, *tag);
+    found = co_await find_tag(permit, request, *tag);
   }
   if (!found && found.error().code == Code::kNotFound) co_return Found{ImportState::kNoRevision};
   co_return found;
 }
 
-net::Task<Revisions::Found> Revisions::find_file(Request request, const Revision& listing, const artifact::File& file) {
+net::Task<Revisions::Found> Revisions::find_file(const content::Permit& permit, Request request,
+                                                 const Revision& listing, const artifact::File& file) {
   const TagName commit = tag_of(listing.commit).value();
   KR_CO_TRY(const TagName tag, tag_of_part({commit, std::to_string(&file - listing.content->files.data())}));
-  KR_CO_TRY(const Found found, co_await find_tag(request, tag));
+  KR_CO_TRY(const Found found, co_await find_tag(permit, request, tag));
   if (found.revision && found.revision->content->find(file.path) == nullptr)
     co_return fail(Code::kCorrupt, "the tag {} does not have {}", tag.str(), file.path);
   co_return found;
@@ -45,11 +46,11 @@ void Revisions::remember(const QualifiedTag& name, std::string reference) {
   polled_.add(cache_key(name.repository, name.tag.str()), {std::move(reference), now}, WallTime::max(), now);
 }
 
-net::Task<Revisions::Found> Revisions::find_tag(Request request, TagName tag) {
+net::Task<Revisions::Found> Revisions::find_tag(const content::Permit& permit, Request request, TagName tag) {
   const auto last = polled_.find(cache_key(request.repository, tag.str()), system_clock().wall());
   // `latest` stands for `main` only until that is pushed.
   if (last && system_clock().wall() < last->at + kPollTtl && last->reference != "latest")
-    if (auto found = co_await read_polled(request, tag, last->reference)) co_return found;
+    if (auto found = co_await read_polled(permit, request, tag, last->reference)) co_return found;
 
   const auto polled = co_await await_import({{request.repository, tag}, request.name, true});
   if (polled && polled->state != ImportState::kReady) co_return Found{polled->state};
@@ -57,9 +58,9 @@ net::Task<Revisions::Found> Revisions::find_tag(Request request, TagName tag) {
     co_return std::unexpected(polled.error());
   // Even if no node responds, an agent may remember the tag.
   const std::string reference = polled ? polled->reference : last ? last->reference : "";
-  auto found = co_await read_polled(request, tag, reference);
+  auto found = co_await read_polled(permit, request, tag, reference);
   // The first read may have ended while the nodes were waiting for a silent hub.
-  if (!found && polled && found.error().retryable()) found = co_await read_polled(request, tag, reference);
+  if (!found && polled && found.error().retryable()) found = co_await read_polled(permit, request, tag, reference);
   if (!found && !polled && polled.error().code != Code::kUnsupported) co_return std::unexpected(polled.error());
   if (found) remember({request.repository, tag}, reference);
   co_return found;
@@ -73,14 +74,16 @@ net::Task<Import> Revisions::await_import(ImportRequest request) {
   co_return fail(Code::kUnavailable, "{} is still being imported; try again later", request.name.str());
 }
 
-net::Task<Revisions::Found> Revisions::read_polled(Request request, TagName tag, std::string reference) {
-  if (const auto digest = Digest::parse(reference)) return read(std::move(request), *digest, true);
-  return read(std::move(request), TagName::parse(reference).value_or(std::move(tag)), !reference.empty());
+net::Task<Revisions::Found> Revisions::read_polled(const content::Permit& permit, Request request, TagName tag,
+                                                   std::string reference) {
+  if (const auto digest = Digest::parse(reference)) return read(permit, std::move(request), *digest, true);
+  return read(permit, std::move(request), TagName::parse(reference).value_or(std::move(tag)), !reference.empty());
 }
 
-net::Task<Revisions::Found> Revisions::read(Request request, registry::Reference reference, bool may_abbreviate) {
+net::Task<Revisions::Found> Revisions::read(const content::Permit& permit, Request request,
+                                            content::Reference reference, bool may_abbreviate) {
   const Repository& repository = request.repository;
-  KR_CO_TRY(const auto manifest, co_await registry_.manifests->get(repository, reference));
+  KR_CO_TRY(const auto manifest, co_await store_.manifest(permit, reference));
   KR_CO_TRY(auto parsed, artifact::parse(manifest.body));
   const std::string commit = parsed.revision;
   const auto revision =
@@ -88,7 +91,7 @@ net::Task<Revisions::Found> Revisions::read(Request request, registry::Reference
   const auto* const tag = std::get_if<TagName>(&reference);
   const std::string part = tag == nullptr || !is_commit(commit) ? "" : part_of(*tag).name;
   if (part == Part::kListing) {
-    const auto read_blob = [&](Digest blob) { return registry_.reader->read(repository, blob, kListingBytesMax); };
+    const auto read_blob = [&](Digest blob) { return store_.read(permit, blob, kListingBytesMax); };
     KR_CO_TRY(revision->content, co_await listings_.expand(*revision->content, read_blob));
     revision->is_listing = true;
   }
@@ -99,7 +102,7 @@ net::Task<Revisions::Found> Revisions::read(Request request, registry::Reference
   if (is_tagged && commit != tag->str()) {
     const auto known = by_commit_.find(cache_key(repository, commit), system_clock().wall());
     if (known && (*known)->manifest == manifest.digest) co_return Found{.revision = *known};
-    const auto tagged = co_await registry_.manifests->get(repository, tag_of(commit).value());
+    const auto tagged = co_await store_.manifest(permit, tag_of(commit).value());
     is_tagged = tagged && tagged->digest == manifest.digest;
   }
   if (!is_tagged)

@@ -2,10 +2,10 @@
 // Finds the manifest that a request's revision stands for. Threads: any loop.
 
 #include "src/base/ttl_cache.h"
+#include "src/content/store.h"
 #include "src/hub/imports.h"
 #include "src/hub/listing.h"
 #include "src/hub/responses.h"
-#include "src/registry/registry.h"
 
 namespace kraken::hub {
 
@@ -17,13 +17,14 @@ class Revisions {
   };
 
   /// The references outlive it.
-  Revisions(const registry::Interfaces& registry, Imports& imports, net::FilePool& pool)
-      : registry_(registry), imports_(imports), listings_(pool) {}
+  Revisions(const content::Store& store, Imports& imports, net::FilePool& pool)
+      : store_(store), imports_(imports), listings_(pool) {}
 
   /// Waits for a running import.
-  net::Task<Found> find(Request request);
+  net::Task<Found> find(const content::Permit& permit, Request request);
   /// The revision that has just this file of a listing.
-  net::Task<Found> find_file(Request request, const Revision& listing, const artifact::File& file);
+  net::Task<Found> find_file(const content::Permit& permit, Request request, const Revision& listing,
+                             const artifact::File& file);
 
  private:
   struct Polled {
@@ -31,14 +32,15 @@ class Revisions {
     WallTime at;
   };
 
-  net::Task<Found> find_tag(Request request, TagName tag);
+  net::Task<Found> find_tag(const content::Permit& permit, Request request, TagName tag);
   net::Task<Import> await_import(ImportRequest request);
-  net::Task<Found> read_polled(Request request, TagName tag, std::string reference);
+  net::Task<Found> read_polled(const content::Permit& permit, Request request, TagName tag, std::string reference);
   /// `may_abbreviate`: the nodes can find a manifest by its first 40 digits.
-  net::Task<Found> read(Request request, registry::Reference reference, bool may_abbreviate);
+  net::Task<Found> read(const content::Permit& permit, Request request, content::Reference reference,
+                        bool may_abbreviate);
   void remember(const QualifiedTag& name, std::string reference);
 
-  const registry::Interfaces& registry_;
+  const content::Store& store_;
   Imports& imports_;
   Listings listings_;
   // Clients make two requests for each file. These keep them from reaching a node.

@@ -34,19 +34,21 @@ http::Answer not_available(const Request& request, ImportState state) {
 
 class View {
  public:
-  explicit View(Deps deps) : deps_(std::move(deps)), revisions_(deps_.registry, *deps_.imports, *deps_.pool) {}
+  explicit View(Deps deps) : deps_(std::move(deps)), revisions_(store_, *deps_.imports, *deps_.pool) {}
 
   net::Task<> serve(http::Exchange& exchange) {
     const Request request = parse_request(exchange.request().path).value();
-    const auto found = co_await find(exchange.request(), request);
+    const auto permit = content::Permit::for_request(exchange.request(), request.repository);
+    if (!permit) co_return co_await registry::send(exchange, failure(permit.error()));
+    const auto found = co_await find(exchange.request(), *permit, request);
     if (!found) co_return co_await registry::send(exchange, failure(found.error()));
     const bool is_auth_check = request.kind == Request::Kind::kAuthCheck;
     if (is_auth_check && (found->revision || found->state == ImportState::kNoRevision))
       co_return co_await exchange.reply(200, {}, "OK");
     if (!found->revision) co_return co_await registry::send(exchange, not_available(request, found->state));
     note_use(request, *found->revision);
-    if (is_for_file(request)) co_return co_await serve_file(exchange, request, *found->revision);
-    auto answer = co_await api_response(exchange, request, *found->revision);
+    if (is_for_file(request)) co_return co_await serve_file(exchange, *permit, request, *found->revision);
+    auto answer = co_await api_response(exchange, *permit, request, *found->revision);
     co_return co_await registry::send(exchange, answer ? *std::move(answer) : failure(answer.error()));
   }
 
@@ -55,28 +57,29 @@ class View {
     return request.kind == Request::Kind::kFile || request.kind == Request::Kind::kRaw;
   }
 
-  net::Task<Revisions::Found> find(const http::RequestHead& head, Request request) {
+  net::Task<Revisions::Found> find(const http::RequestHead& head, const content::Permit& permit, Request request) {
     if (const auto digest = Digest::from_hex(request.revision); digest && deps_.check_content) {
       const auto checked = co_await deps_.check_content(head, *digest);
       if (!checked && checked.error().code == Code::kNotFound) co_return Revisions::Found{ImportState::kNoRevision};
       KR_CO_CHECK(checked);
     }
-    KR_CO_TRY(auto found, co_await revisions_.find(request));
+    KR_CO_TRY(auto found, co_await revisions_.find(permit, request));
     if (!found.revision) co_return found;
-    KR_CO_CHECK(deps_.registry.blocks->check(found.revision->manifest));
+    KR_CO_CHECK(store_.check(permit, found.revision->manifest));
     const artifact::File* const file = found.revision->content->find(request.path);
     if (file == nullptr || !found.revision->is_listing || !is_for_file(request)) co_return found;
     note_use(request, *found.revision);
-    co_return co_await revisions_.find_file(request, *found.revision, *file);
+    co_return co_await revisions_.find_file(permit, request, *found.revision, *file);
   }
 
   /// Long lists are formatted off the loop.
-  net::Task<http::Answer> api_response(http::Exchange& exchange, const Request& request, const Revision& revision) {
+  net::Task<http::Answer> api_response(http::Exchange& exchange, const content::Permit& permit, const Request& request,
+                                       const Revision& revision) {
     std::string input;
     if (request.kind == Request::Kind::kPaths) {
       KR_CO_TRY(input, co_await exchange.read_all(kFormBytesMax));
     } else if (request.kind != Request::Kind::kTree) {
-      input = (co_await describe(request, revision)).value_or("{}");
+      input = (co_await describe(permit, request, revision)).value_or("{}");
     }
     const std::string recursive = exchange.request().query("recursive").value_or("");
     co_return co_await deps_.pool->run([&]() -> Result<http::Answer> {
@@ -88,7 +91,7 @@ class View {
   }
 
   /// From the hub, or else from the model's card.
-  net::Task<std::string> describe(const Request& request, const Revision& revision) {
+  net::Task<std::string> describe(const content::Permit& permit, const Request& request, const Revision& revision) {
     const bool is_refs = request.kind == Request::Kind::kRefs;
     if (!revision.content->hub_id.empty()) {
       const QualifiedTag name{request.repository, tag_of(is_refs ? "refs" : revision.commit).value()};
@@ -97,17 +100,17 @@ class View {
     }
     const artifact::File* const card = revision.content->find("README.md");
     if (is_refs || revision.is_listing || card == nullptr || card->bytes > kReadmeBytesMax) co_return "{}";
-    KR_CO_CHECK(deps_.registry.blocks->check(card->digest));
-    auto read = deps_.registry.reader->read(request.repository, card->digest, kReadmeBytesMax);
+    auto read = store_.read(permit, card->digest, kReadmeBytesMax);
     KR_CO_TRY(const std::string text, co_await net::with_deadline(kDescriptionTimeout, std::move(read)));
     co_return co_await deps_.pool->run([&text]() -> Result<std::string> { return describe_card(text); });
   }
 
-  net::Task<> serve_file(http::Exchange& exchange, const Request& request, const Revision& revision) {
+  net::Task<> serve_file(http::Exchange& exchange, const content::Permit& permit, const Request& request,
+                         const Revision& revision) {
     const http::RequestHead& head = exchange.request();
     const artifact::File* const file = revision.content->find(request.path);
     if (file == nullptr) co_return co_await registry::send(exchange, no_entry(request, revision));
-    if (const auto allowed = deps_.registry.blocks->check(file->digest); !allowed)
+    if (const auto allowed = store_.check(permit, file->digest); !allowed)
       co_return co_await registry::send(exchange, failure(allowed.error()));
     if (request.kind == Request::Kind::kRaw && (file->bytes > kRawBytesMax || artifact::is_weight(file->path)))
       co_return co_await exchange.reply(200, file_headers(revision, *file), lfs_pointer(*file));
@@ -115,17 +118,16 @@ class View {
       KR_CO_CHECK(co_await exchange.start(200, file_headers(revision, *file), file->bytes));
       co_return co_await exchange.finish();
     }
-    FileSource source{*file, [&] { return open(head, request.repository, file->digest); }};
+    FileSource source{*file, [&] { return open(head, permit, file->digest); }};
     if (deps_.is_cached && !deps_.is_cached(file->digest))
-      source.peek = [&](http::Range range) { return deps_.imports->excerpt(request.repository, file->digest, range); };
+      source.peek = [&](http::Range range) { return deps_.imports->excerpt(permit, file->digest, range); };
     if (!revision.content->hub_id.empty()) source.unverified = deps_.unverified.get();
     co_return co_await send_file(exchange, file_headers(revision, *file), std::move(source));
   }
 
-  net::Task<std::unique_ptr<registry::BlobSource>> open(const http::RequestHead& head, Repository repository,
-                                                        Digest digest) {
+  net::Task<content::SourcePtr> open(const http::RequestHead& head, content::Permit permit, Digest digest) {
     if (deps_.check_content) KR_CO_CHECK(co_await deps_.check_content(head, digest));
-    co_return co_await deps_.registry.reader->open(std::move(repository), digest);
+    co_return co_await store_.open(std::move(permit), digest);
   }
 
   /// For retention rules and cache expiry.
@@ -138,6 +140,7 @@ class View {
   }
 
   const Deps deps_;
+  const content::Store& store_ = *deps_.registry.store;
   Revisions revisions_;
 };
 

@@ -10,7 +10,7 @@ namespace kraken::hub {
 
 /// Everything outlives the server.
 struct Deps {
-  registry::Interfaces registry;  // `reader` and `manifests`; `pulls` if there is one
+  registry::Interfaces registry;  // `store`; `pulls` if there is one
   Imports* imports = nullptr;
   net::FilePool* pool = nullptr;
   /// Whether the request's repository has the content. Empty if the interfaces check that themselves.

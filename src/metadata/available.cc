@@ -44,7 +44,7 @@ Available::Available(const Client& client)
     : strict_(client), port_(client.port_, *client.lack_, kFallBackAfter, true) {}
 
 Client& Available::client() {
-  if (!client_) client_.emplace(port_, strict_.shards_, strict_.options_);
+  if (!client_) client_.emplace(port_, strict_.shards_, strict_.blocks_, strict_.options_);
   return *client_;
 }
 

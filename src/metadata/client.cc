@@ -24,8 +24,8 @@ std::uint64_t kernel_random() {
 
 }  // namespace
 
-Client::Client(Port& port, Shards shards, ClientOptions options)
-    : port_(port), shards_(shards), options_(std::move(options)), lack_(std::make_shared<QuorumLack>()) {
+Client::Client(Port& port, Shards shards, const BlockList& blocks, ClientOptions options)
+    : port_(port), shards_(shards), blocks_(blocks), options_(std::move(options)), lack_(std::make_shared<QuorumLack>()) {
   if (!options_.random) options_.random = kernel_random;
 }
 

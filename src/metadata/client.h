@@ -108,7 +108,6 @@ struct ClientOptions {
   Importer* importer = nullptr;
   /// Dates pushes and deletes. Null: rows get no provenance.
   const Clock* clock = nullptr;
-  const BlockList* blocks = &BlockList::none();
 };
 
 struct TagFound {
@@ -168,10 +167,11 @@ class QuorumLack;
 
 class Client {
  public:
-  Client(Port& port, Shards shards, ClientOptions options = {});
+  Client(Port& port, Shards shards, const BlockList& blocks, ClientOptions options = {});
 
   const Shards& shards() const { return shards_; }
   const ClientOptions& options() const { return options_; }
+  const BlockList& blocks() const { return blocks_; }
   /// The importer itself needs the client. REQUIRES: before the first request.
   void set_importer(Importer* importer) { options_.importer = importer; }
 
@@ -349,6 +349,7 @@ class Client {
 
   Port& port_;
   Shards shards_;
+  const BlockList& blocks_;
   ClientOptions options_;
   std::shared_ptr<QuorumLack> lack_;
 };

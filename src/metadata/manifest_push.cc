@@ -238,6 +238,13 @@ net::Task<Below> gather(Client& client, ManifestReader read, const ManifestPush&
   co_return below;
 }
 
+Result<> check_blocks(const Client& client, const Digest& manifest, std::span<const Digest> references = {}) {
+  const BlockList& blocks = client.blocks();
+  KR_CHECK(blocks.check(manifest));
+  for (const Digest& digest : references) KR_CHECK(blocks.check(digest));
+  return {};
+}
+
 }  // namespace
 
 ManifestPush push_of(Repository repository, Digest digest, std::uint64_t size, Manifest manifest) {
@@ -267,7 +274,7 @@ net::Task<std::string> read_manifest(Client& client, ManifestReader read, Reposi
 }
 
 net::Task<std::optional<ManifestPushed>> tag_image(Client& client, KnownImages& known, ManifestPush push) {
-  KR_CO_CHECK(client.options().blocks->check(push.manifest));
+  KR_CO_CHECK(check_blocks(client, push.manifest));
   // A read makes the store take all that was applied: one for each put costs two fifths of their rate. Whether this
   // repository has the image, and still has it, the entry finds out.
   const WallTime now = system_clock().wall();
@@ -289,8 +296,7 @@ net::Task<ManifestPushed> push_manifest(Client& client, ManifestPush push, Manif
     co_return fail(Code::kInvalidArgument, "the push has {} tags; the limit is {}", push.tags.size(), state::kTagsMax);
   if (push.references.size() > kManifestReferencesMax)
     co_return fail(Code::kInvalidArgument, "the manifest has {} references; the limit is {}", push.references.size(), kManifestReferencesMax);
-  KR_CO_CHECK(client.options().blocks->check(push.manifest));
-  for (const Digest& digest : push.references) KR_CO_CHECK(client.options().blocks->check(digest));
+  KR_CO_CHECK(check_blocks(client, push.manifest, push.references));
   const std::string what = fmt::format("push of {}@{}", push.repository.str(), push.manifest.str());
   KR_CO_CHECK(co_await look_at_kept(client, push));
   KR_CO_TRY(Below gathered, co_await gather(client, read, push));
@@ -339,7 +345,7 @@ net::Task<ManifestPushed> push_manifest(Client& client, ManifestPush push, Manif
 
 net::Task<> import_manifest(Client& client, ManifestPush push) {
   KR_CO_CHECK(client.require_version(3, "importing a manifest"));
-  KR_CO_CHECK(client.options().blocks->check(push.manifest));
+  KR_CO_CHECK(check_blocks(client, push.manifest));
   KR_CO_TRY(const Duration now, co_await client.tick(client.shards().of(push.repository)));
   const PushId id = PushId::for_import(now);
   std::vector<state::AddRef> refs;

@@ -2,6 +2,7 @@
 
 #include "config/shared.h"
 #include "src/base/file.h"
+#include "src/blobs/backends/backend_cache.h"
 #include "src/metadata/tag_history.h"
 #include "src/net/identity.h"
 
@@ -60,7 +61,7 @@ Result<> BackgroundJobs::open() {
     backend_repair =
         std::make_unique<tasks::BackendRepair>(*metadata_.client, *external_.backends, storage_.manifest_reader());
   }
-  const remotes::Content content(*metadata_.client, *storage_.blobs, *runtime_.pool);
+  const remotes::Content content(*metadata_.client, *storage_.content, *runtime_.pool);
   replication =
       std::make_unique<remotes::Replication>(remotes::Lane::Options{}, *external_.remotes, content, *external_.client);
   replication->add_to(*executor);
@@ -189,6 +190,7 @@ void BackgroundJobs::make_backup() {
       .groups = *metadata_.groups,
       .store = *metadata_.store,
       .blobs = *storage_.blobs,
+      .content = *storage_.content,
       .scrubber = *hash_scrubber,
       .backends = external_.backends.get(),
       .replication = *replication,
@@ -236,7 +238,7 @@ void BackgroundJobs::tasks_added(kv::ShardId shard) {
 net::Task<void> BackgroundJobs::write_back_blob(Digest digest, std::string backend) {
   KR_CO_CHECK(co_await backup->before_write_back(backend));
   KR_CO_CHECK(co_await purge->claim(backend));
-  co_return co_await storage_.blobs->write_back(digest, std::move(backend));
+  co_return co_await storage_.blobs->cache.write_back(digest, std::move(backend));
 }
 
 net::Task<void> BackgroundJobs::report_satisfied(kv::ShardId shard, std::uint64_t epoch) {

@@ -1,7 +1,6 @@
 #include "src/node/copy_peer.h"
 
-#include "src/blobs/reading/refresh.h"
-#include "src/net/file_pool.h"
+#include "src/blobs/reading/describer.h"
 #include "src/p2p/window.h"
 
 namespace kraken::node {
@@ -9,8 +8,8 @@ namespace {
 
 class DownloadReader final : public blobs::SwarmReader {
  public:
-  DownloadReader(p2p::Scheduler& scheduler, net::FilePool& pool, std::string name, TorrentInfo info)
-      : scheduler_(scheduler), pool_(pool), name_(std::move(name)), info_(std::move(info)) {}
+  DownloadReader(p2p::Scheduler& scheduler, std::string name, TorrentInfo info)
+      : scheduler_(scheduler), name_(std::move(name)), info_(std::move(info)) {}
 
   const MetaInfo& metainfo() const override { return info_.metainfo; }
   net::Task<void> start(int fd) override {
@@ -18,10 +17,8 @@ class DownloadReader final : public blobs::SwarmReader {
     KR_CO_TRY(download_, co_await scheduler_.download_into(name_, info_, std::move(file)));
     co_return Result<>();
   }
-  net::Task<std::size_t> read(std::uint64_t offset, std::span<char> into, Duration timeout) override {
-    KR_CO_TRY(const std::uint64_t bytes, co_await download_->readable(offset, timeout));
-    co_return co_await pool_.run(
-        [&] { return file::read_at(download_->fd(), into.first(std::min(bytes, into.size())), offset); });
+  net::Task<std::uint64_t> readable(std::uint64_t offset, Duration timeout) override {
+    return download_->readable(offset, timeout);
   }
   net::Task<void> leave() override {
     if (download_) KR_CO_CHECK(co_await download_->cancel());
@@ -30,7 +27,6 @@ class DownloadReader final : public blobs::SwarmReader {
 
  private:
   p2p::Scheduler& scheduler_;
-  net::FilePool& pool_;
   const std::string name_;
   const TorrentInfo info_;
   std::shared_ptr<p2p::Download> download_;
@@ -47,13 +43,13 @@ net::Task<std::unique_ptr<blobs::SwarmReader>> CopyPeer::join(p2p::Scheduler& sc
   // A poll fails for a lost blob. Its copy would stall and start another fetch, which would start more copies.
   if (info && !info->growth) info = co_await describe(name, digest, {.waits = true});
   if (!info) co_return fail(Code::kUnavailable, "{}", info.error().detail);
-  co_return std::make_unique<DownloadReader>(scheduler, pool_, std::move(name), *std::move(info));
+  co_return std::make_unique<DownloadReader>(scheduler, std::move(name), *std::move(info));
 }
 
 net::Task<p2p::AnnounceReply> CopyPeer::announce(InfoHash, Digest digest, PeerInfo, p2p::Claim claim) {
   if (claim.is_growing) {
     KR_CO_TRY(const TorrentInfo info, co_await describe(claim.repository, digest, {.known = HashQuery::kNone}));
-    if (info.growth) co_return p2p::AnnounceReply{.peers = holders_.of_growing(blobs_.swarm_nodes(info))};
+    if (info.growth) co_return p2p::AnnounceReply{.peers = holders_.of_growing(blobs_.describer.swarm_nodes(info))};
   }
   KR_CO_TRY(auto holders, co_await holders_.holders(digest));
   co_return p2p::AnnounceReply{.peers = std::move(holders)};
@@ -61,9 +57,11 @@ net::Task<p2p::AnnounceReply> CopyPeer::announce(InfoHash, Digest digest, PeerIn
 
 net::Task<std::string> CopyPeer::part(std::string ns, Digest digest, std::uint64_t offset, std::uint64_t bytes,
                                       std::size_t) {
-  blobs::Wanted wanted{.name = std::move(ns), .digest = digest, .offset = offset, .length = bytes};
-  KR_CO_TRY(const auto source, co_await blobs::open_or_refresh(blobs_, std::move(wanted), Duration::zero()));
-  co_return co_await blobs::read_all(*source);
+  const http::Range range{offset, bytes};
+  KR_CO_TRY(const auto source, co_await store_.open(content::Permit::for_replication(std::move(ns)), digest,
+                                                    {.range = range, .waits = false}));
+  KR_CO_CHECK(co_await source->expect(std::vector{range}));
+  co_return co_await content::read_all(*source, bytes);
 }
 
 }  // namespace kraken::node

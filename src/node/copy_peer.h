@@ -2,7 +2,9 @@
 // A node as a downloader of blobs that another owner is fetching. It dials only the other nodes; agents dial it.
 // Threads: any loop. The references outlive it.
 
+#include "src/blobs/reading/describer.h"
 #include "src/blobs/service.h"
+#include "src/content/store.h"
 #include "src/p2p/scheduler.h"
 #include "src/tracker/routes.h"
 
@@ -10,23 +12,23 @@ namespace kraken::node {
 
 class CopyPeer final : public p2p::Announcer {
  public:
-  CopyPeer(blobs::Service& blobs, tracker::HolderDirectory& holders, net::FilePool& pool)
-      : blobs_(blobs), holders_(holders), pool_(pool) {}
+  CopyPeer(blobs::Service& blobs, const content::Store& store, tracker::HolderDirectory& holders)
+      : blobs_(blobs), store_(store), holders_(holders) {}
 
   /// For blobs::JoinSwarm.
   net::Task<std::unique_ptr<blobs::SwarmReader>> join(p2p::Scheduler& scheduler, std::string name, Digest digest);
 
   net::Task<p2p::AnnounceReply> announce(InfoHash infohash, Digest digest, PeerInfo self, p2p::Claim claim) override;
   net::Task<TorrentInfo> describe(std::string ns, Digest digest, HashQuery query) override {
-    return blobs_.describe(std::move(ns), digest, query);
+    return blobs_.describer.describe(std::move(ns), digest, query);
   }
   net::Task<std::string> part(std::string ns, Digest digest, std::uint64_t offset, std::uint64_t bytes,
                               std::size_t attempt) override;
 
  private:
   blobs::Service& blobs_;
+  const content::Store& store_;
   tracker::HolderDirectory& holders_;
-  net::FilePool& pool_;
 };
 
 }  // namespace kraken::node

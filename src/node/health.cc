@@ -5,6 +5,8 @@
 
 #include "src/admin/problems.h"
 #include "src/base/file.h"
+#include "src/blobs/backends/backend_cache.h"
+#include "src/blobs/upkeep/disk.h"
 
 namespace kraken::node {
 
@@ -33,9 +35,9 @@ std::vector<Health::FullDisk> Health::full_disks() const {
   std::vector<FullDisk> full;
   if (const group::DiskStatus disk = metadata_.groups->disk(); disk.full)
     full.push_back({config_.metadata.path, "metadata", "the other nodes lead its shards", disk.others_lead});
-  if (const blobs::Room room = storage_.blobs->room(); room != blobs::Room::kHere)
+  if (const blobs::Room room = storage_.blobs->disk.room(); room != blobs::Room::kHere)
     full.push_back({config_.blobs.path, "blobs", "uploads go to the other nodes", room == blobs::Room::kElsewhere,
-                    storage_.blobs->disk_failure()});
+                    storage_.blobs->disk.failure()});
   return full;
 }
 
@@ -132,7 +134,7 @@ void Health::add_content_problems(admin::Condition& out) const {
   if (const std::size_t count = runtime_.certificates->trust().revocation_count(); count > 100'000)
     add("many_revocations", "revocations", {fmt::format("every agent holds {} revocations", count)});
   add("content", "webhooks", jobs_.notifier->failures());
-  add("no_copy", runtime_.label + ":evicted blobs", storage_.blobs->losses());
+  add("no_copy", runtime_.label + ":evicted blobs", storage_.blobs->cache.losses());
   for (const auto* remotes : {&config_.remotes, &config_.build_index.remotes})
     for (const config::Remote& remote : *remotes) add("remote", remote.name, remote.wrong);
   if (!external_.backends) return;
@@ -165,7 +167,8 @@ admin::Condition Health::condition() const {
       .not_ready = why_not_ready(),
       .takes_no_pushes = why_no_pushes(),
       .disks = {{"metadata", config_.metadata.path, config_.metadata.reserve, metadata_.groups->disk().full},
-                {"blobs", config_.blobs.path, config_.blobs.reserve, storage_.blobs->room() != blobs::Room::kHere}},
+                {"blobs", config_.blobs.path, config_.blobs.reserve,
+                 storage_.blobs->disk.room() != blobs::Room::kHere}},
       .backends = jobs_.write_back ? jobs_.write_back->failing() : std::map<std::string, std::string>{},
       .remotes = jobs_.replication ? jobs_.replication->states() : std::vector<remotes::RemoteState>{},
       .conflicts = external_.conflicts.latest(),

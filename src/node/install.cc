@@ -6,6 +6,7 @@
 #include "http/router.h"
 #include "src/api/registry.h"
 #include "src/base/shell_quote.h"
+#include "src/content/sender.h"
 
 namespace kraken::node {
 namespace {
@@ -36,31 +37,23 @@ net::Task<void> send_script(http::Exchange& exchange, Result<Installer> installe
   co_return co_await exchange.reply(200, std::move(headers), std::move(script));
 }
 
-net::Task<void> send_package(http::Exchange& exchange, registry::BlobReader& blobs, Result<Installer> installer) {
+net::Task<void> send_package(http::Exchange& exchange, const content::Store& store, Result<Installer> installer) {
   KR_CO_CHECK(installer);
-  KR_CO_TRY(const auto source, co_await blobs.open(Repository::parse(kPackageRepository).value(), installer->package));
-  http::Headers headers{{"Content-Type", "application/vnd.debian.binary-package"}};
-  KR_CO_CHECK(co_await exchange.start(200, std::move(headers), source->bytes()));
-  std::vector<char> buffer(64 << 10);
-  for (;;) {
-    KR_CO_TRY(const registry::Slice slice, co_await source->next(buffer));
-    if (slice.bytes == 0) co_return co_await exchange.finish();
-    if (slice.fd < 0) {
-      KR_CO_CHECK(co_await exchange.write({buffer.data(), slice.bytes}));
-    } else {
-      KR_CO_CHECK(co_await exchange.write_file(slice.fd, slice.offset, slice.bytes));
-    }
-  }
+  const auto permit = content::Permit::for_installer(Repository::parse(kPackageRepository).value());
+  KR_CO_TRY(const auto source, co_await store.open(permit, installer->package));
+  content::Sender sender(exchange, *source);
+  KR_CO_CHECK(co_await sender.prepare());
+  co_return co_await sender.reply(200, {{"Content-Type", "application/vnd.debian.binary-package"}});
 }
 
 }  // namespace
 
-void add_install_routes(http::Router& router, registry::BlobReader& blobs,
+void add_install_routes(http::Router& router, const content::Store& store,
                         const std::function<Result<Installer>()>& installer) {
   router.add(api::kCredentials.install_script,
              [installer](http::Exchange& exchange) { return send_script(exchange, installer()); });
   router.add(api::kCredentials.install_package,
-             [installer, &blobs](http::Exchange& exchange) { return send_package(exchange, blobs, installer()); });
+             [installer, &store](http::Exchange& exchange) { return send_package(exchange, store, installer()); });
 }
 
 }  // namespace kraken::node

@@ -8,7 +8,11 @@
 #include <vector>
 
 #include "config/config.h"
-#include "src/registry/registry.h"
+#include "src/content/store.h"
+
+namespace kraken::http {
+class Router;
+}
 
 namespace kraken::node {
 
@@ -22,8 +26,8 @@ struct Installer {
   std::vector<std::string> defaults = {};  // NAME=value
 };
 
-/// `blobs` outlives the router. `installer` is called for each request, on any loop.
-void add_install_routes(http::Router& router, registry::BlobReader& blobs,
+/// `store` outlives the router. `installer` is called for each request, on any loop.
+void add_install_routes(http::Router& router, const content::Store& store,
                         const std::function<Result<Installer>()>& installer);
 
 }  // namespace kraken::node

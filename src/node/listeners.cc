@@ -25,6 +25,7 @@
 #include "src/api/table.h"
 #include "src/api/uber.h"
 #include "src/blobs/endpoints.h"
+#include "src/blobs/upkeep/disk.h"
 #include "src/build_index/routes.h"
 #include "src/console/routes.h"
 #include "src/core/cluster_header.h"
@@ -35,7 +36,6 @@
 #include "src/preheat/fetch.h"
 #include "src/proxy/routes.h"
 #include "src/registry/answers.h"
-#include "src/registry/blocked.h"
 #include "src/registry/rules.h"
 #include "src/remotes/routes.h"
 #include "src/teams/rules.h"
@@ -91,7 +91,7 @@ void Servers::add_admin_routes(http::Router& router) {
   admin::add_ring_routes(router, status_);
   admin::add_repair_routes(router, {.repair = jobs_.repair.get(), .scrubber = jobs_.scrubber.get(), .cluster = &status_, .shards = metadata_.shards.count(), .runner = jobs_.runner.get()});
   console::add_routes(router, {.status = status_,
-                               .images = {metadata_.client.get(), registry_manifests_.get(), storage_.registry_blobs.get(), registry_referrers_.get()},
+                               .images = {metadata_.client.get(), storage_.content.get(), registry_referrers_.get()},
                                .rates = &rates_,
                                .registry_port = config_.proxy.port});
   admin::add_status_routes(router, status_);
@@ -104,7 +104,7 @@ void Servers::add_admin_routes(http::Router& router) {
   admin::add_retention_routes(router, *jobs_.runner, *jobs_.retention);
   admin::add_rights_routes(router, {.metadata = metadata_.client.get(), .gate = runtime_.gate.get(), .cluster = &status_});
   admin::add_inspect_routes(router, {*metadata_.store, config_.metadata.path, config_.blobs.path}, *runtime_.pool);
-  admin::add_repository_routes(router, *jobs_.runner, *metadata_.client, storage_.manifest_reader(), [this] { return storage_.blobs->push_load(); });
+  admin::add_repository_routes(router, *jobs_.runner, *metadata_.client, storage_.manifest_reader(), [this] { return storage_.blobs->disk.push_load(); });
   teams::add_routes(router, *teams_);
   admin::add_fleet_route(router, status_);
   preheat::add_routes(router, *preheat_);
@@ -119,7 +119,7 @@ void Servers::add_admin_routes(http::Router& router) {
 }
 
 void Servers::add_role_routes(http::Router& router) {
-  origin::Context origin{.blobs = *storage_.blobs, .client = *runtime_.client, .addresses = metadata_.ways(config_.origin.port), .healthy = {}, .peer_context = {}};
+  origin::Context origin{.blobs = *storage_.blobs, .store = *storage_.content, .client = *runtime_.client, .addresses = metadata_.ways(config_.origin.port), .healthy = {}, .peer_context = {}};
   origin.healthy = [this](const std::string& label) { return metadata_.liveness->answers(label); };
   const origin::PeerContext context{.ip = membership_.own_host(),
                                     .port = config_.origin.peer_port,
@@ -133,18 +133,18 @@ void Servers::add_role_routes(http::Router& router) {
 
   build_index::Deps index;
   index.tags = tags_.get();
-  index.blocks = &metadata_.blocks;
+  index.store = storage_.content.get();
   if (config_.node.tags == registry::kTagsWithoutQuorum) index.reads = build_index::Reads::kWithoutQuorum;
   index.replicas = registry_replicas_.get();
   index.pulls = jobs_.pulls.get();
   index.replicate = [this](QualifiedTag tag) { return jobs_.replication->send_again(std::move(tag)); };
   static_assert(blob::Store::kSmallBytes <= registry::kEnclosedBytesMax, "agents take no longer answer");
-  index.manifest_at_hand = [this](const Digest& digest) { return storage_.files->recent(digest); };
+  index.manifest_at_hand = [this](const content::Checked& manifest) { return storage_.files->recent(manifest.digest); };
   index.origin_address = config::host_with_port(membership_.own_host(), config_.origin.port);
 
   proxy::Deps proxy;
-  proxy.registry = {storage_.registry_blobs.get(), storage_.registry_blobs.get(), registry_manifests_.get(), registry_manifests_.get(), registry_referrers_.get(),
-                    registry_aliases_.get(), registry_replicas_.get(), jobs_.pulls.get(), mirrors_.get(), &metadata_.blocks};
+  proxy.registry = {storage_.content.get(), storage_.registry_blobs.get(), storage_.manifests.get(), storage_.manifests.get(), registry_referrers_.get(),
+                    registry_aliases_.get(), registry_replicas_.get(), jobs_.pulls.get(), mirrors_.get()};
   proxy.ensure = std::bind_front(preheat::begin_fetch, std::ref(*storage_.blobs));
   proxy.prefetch_bytes_min = config_.proxy.server.prefetch_min_blob_size;
   proxy.prefetch_bytes_max = config_.proxy.server.prefetch_max_blob_size;
@@ -169,7 +169,7 @@ void Servers::add_role_routes(http::Router& router) {
   blobs::add_passing_on(router, api::kBetweenNodes.relay, *runtime_.client, membership_.ring().addresses(config_.origin.port));
   add_pauses_route(router, pause_relay_->pauses());
   add_registries_route(router, *mirrors_);
-  add_install_routes(router, *storage_.registry_blobs, [this] { return installer(); });
+  add_install_routes(router, *storage_.content, [this] { return installer(); });
   access::add_join_routes(router, *joining_, runtime_.gate != nullptr);
   if (runtime_.gate) access::add_token_route(router, *runtime_.gate);
   if (runtime_.gate) access::add_review_routes(router, *runtime_.gate, *runtime_.certificates);
@@ -191,7 +191,6 @@ void Servers::make_servers() {
   http::Router router;
   add_role_routes(router);
   add_admin_routes(router);
-  router.wrap(registry::refusing_blocked(metadata_.blocks, *registry_aliases_));
   using enum http::Port;
   const auto server = [&](const char* name, http::Ports ports) {
     http::Security security{.certificates = runtime_.certificates, .certifies_writers = ports.overlaps(api::kRolePorts), .rules = rules()};

@@ -27,7 +27,7 @@ Result<> Metadata::open() {
   KR_TRY(incarnation, admin::node_incarnation(*store));
   liveness = std::make_unique<Liveness>(*groups, runtime_.label);
   port = std::make_unique<metadata::GroupPort>(*groups);
-  client = std::make_unique<metadata::Client>(*port, shards, std::move(options));
+  client = std::make_unique<metadata::Client>(*port, shards, blocks, std::move(options));
   teams = std::make_unique<teams::Service>(teams::Service::Deps{*client, policy_rows, blocks, runtime_.gate.get(),
                                                                 external_.backends.get(), config_.has_passthrough()},
                                            *store);
@@ -114,7 +114,6 @@ Result<metadata::ClientOptions> Metadata::client_options() {
   options.hold = config_.gc.hold;
   options.grace = config_.gc.grace;
   options.clock = &system_clock();
-  options.blocks = &blocks;
   options.references_lost = [this] {
     const auto identity = group::load_identity(*store);
     return !identity || identity->recovery_epoch > backup_state.get().repaired_epoch;

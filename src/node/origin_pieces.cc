@@ -1,5 +1,9 @@
 #include "src/node/origin_pieces.h"
 
+#include "src/blobs/reading/piece_hashes.h"
+#include "src/blobs/reading/reader.h"
+#include "src/blobs/upkeep/replicas.h"
+
 
 namespace kraken::node {
 namespace {
@@ -18,7 +22,7 @@ class OriginTorrent final : public p2p::Torrent {
   bool finished() const override { return true; }
   blob::PieceChecks* checks() const override { return checks_.get(); }
   const blob::MidstateLog* midstate_log() const override { return midstates_.get(); }
-  void damaged(std::uint32_t) override { blobs_.damaged(blob_.digest); }
+  void damaged(std::uint32_t) override { blobs_.replicas.damaged(blob_.digest); }
 
  private:
   const blob::Blob blob_;
@@ -57,9 +61,10 @@ class SourceTorrent final : public p2p::Torrent {
 }  // namespace
 
 net::Task<std::shared_ptr<p2p::Torrent>> OriginPieces::find(Digest digest, std::string) {
-  if (auto growing = blobs_.growing(digest)) co_return std::make_shared<SourceTorrent>(std::move(growing));
+  if (auto growing = blobs_.hashes.find(digest)) co_return std::make_shared<SourceTorrent>(std::move(growing));
   KR_CO_CHECK(co_await pool_.run([&] { return store_.size_of(digest); }));
-  KR_CO_TRY(auto metainfo, co_await blobs_.metainfo(digest));
+  KR_CO_TRY(const auto known, co_await blobs_.reader.metainfo(digest));
+  std::shared_ptr<const MetaInfo> metainfo(known, &known->metainfo);
   std::shared_ptr<blob::PieceChecks> checks;
   std::unique_ptr<blob::MidstateLog> midstates;
   auto opened = co_await pool_.run([&]() -> Result<blob::Blob> {
@@ -69,7 +74,7 @@ net::Task<std::shared_ptr<p2p::Torrent>> OriginPieces::find(Digest digest, std::
     return blob;
   });
   if (!opened && opened.error().code == Code::kCorrupt) {
-    blobs_.damaged(digest);
+    blobs_.replicas.damaged(digest);
     co_return fail(Code::kNotFound, "{}", opened.error().detail);
   }
   if (!opened) co_return std::unexpected(std::move(opened).error());

@@ -5,6 +5,7 @@
 #include "config/shared_secret.h"
 #include "src/admin/monitor.h"
 #include "src/admin/repair.h"
+#include "src/blobs/receiving/uploads.h"
 #include "src/registry/answers.h"
 
 namespace kraken::node {
@@ -21,10 +22,6 @@ Result<> Servers::open() {
           .lifetime_max = config_.enrollment.certificate_lifetime_max,
           .has_revocations = [this] { return !runtime_.gate || !runtime_.gate->shared_state().empty(); }},
       runtime_.certificates, *shared_settings_, *runtime_.pool, runtime_.loops->at(0).executor());
-  registry_manifests_ = std::make_unique<proxy::ClusterManifests>(
-      *metadata_.client, *storage_.registry_blobs, *storage_.registry_blobs,
-      config_.node.tags == registry::kTagsWithoutQuorum, storage_.backend_names.get());
-  registry_manifests_->on_push = std::bind_front(&teams::Quotas::note_referenced, &metadata_.teams->quotas);
   registry_aliases_ = std::make_unique<proxy::ClusterAliases>(*metadata_.client);
   mirrors_ = std::make_unique<Mirrors>(external_.backends.get(), config_, [this] {
     std::vector<std::string> hosts;
@@ -34,9 +31,9 @@ Result<> Servers::open() {
     return hosts;
   });
   registry_replicas_ = std::make_unique<proxy::ClusterReplicas>(*metadata_.client);
-  registry_referrers_ = std::make_unique<proxy::ClusterReferrers>(*metadata_.client, *registry_manifests_,
+  registry_referrers_ = std::make_unique<proxy::ClusterReferrers>(*metadata_.client, *storage_.content,
                                                                   config_.node.tags == registry::kTagsWithoutQuorum);
-  tags_ = std::make_unique<build_index::ClusterTags>(*metadata_.client, *storage_.registry_blobs,
+  tags_ = std::make_unique<build_index::ClusterTags>(*metadata_.client, storage_.manifest_reader(),
                                                      storage_.backend_names.get());
   preheat_ = std::make_unique<preheat::Service>(preheat::Deps{
       .metadata = *metadata_.client,
@@ -45,7 +42,7 @@ Result<> Servers::open() {
       .blobs = *storage_.blobs,
       .is_up = [this](const std::string& label) { return metadata_.liveness->up(label); },
       .importer = storage_.importer.get(),
-      .images = {.manifests = registry_manifests_.get(), .aliases = registry_aliases_.get()},
+      .images = {.store = storage_.content.get(), .aliases = registry_aliases_.get()},
       .agents = swarm_.agents,
       .ring = membership_.ring(),
       .client = *runtime_.client,
@@ -94,7 +91,7 @@ admin::StatusDeps Servers::status_deps() {
     return seen;
   };
   status.traffic = [this] { return outcomes_.recent(); };
-  status.uploads = [this] { return storage_.blobs->sessions(); };
+  status.uploads = [this] { return storage_.blobs->uploads.active(); };
   status.pull_secrets = [this] { return metadata_.teams->pull_secrets.counts(); };
   status.repair = [this] { return admin::repair_status(*jobs_.repair, *jobs_.scrubber, *jobs_.hash_scrubber); };
   status.backup = [this] { return jobs_.backup->status(); };

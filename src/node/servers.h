@@ -18,7 +18,6 @@
 #include "src/node/swarm.h"
 #include "src/preheat/routes.h"
 #include "src/proxy/cluster_aliases.h"
-#include "src/proxy/cluster_manifests.h"
 #include "src/proxy/cluster_referrers.h"
 #include "src/proxy/cluster_replicas.h"
 #include "src/teams/routes.h"
@@ -68,7 +67,6 @@ class Servers {
   config::NodeConfig::Install install_ = config_.install;
   std::unique_ptr<SharedSettings> shared_settings_;
   std::unique_ptr<access::Joining> joining_;
-  std::unique_ptr<proxy::ClusterManifests> registry_manifests_;
   std::unique_ptr<proxy::ClusterReferrers> registry_referrers_;
   console::RateHistory rates_;
   std::unique_ptr<proxy::ClusterAliases> registry_aliases_;

@@ -3,6 +3,8 @@
 #include "consensus/group/identity.h"
 #include "src/base/file.h"
 #include "src/base/log.h"
+#include "src/blobs/reading/reader.h"
+#include "src/registry/answers.h"
 
 namespace kraken::node {
 
@@ -41,16 +43,22 @@ Result<void> Storage::open() {
   options.all_nodes_upgraded = [this] { return all_nodes_upgraded_.load(); };
   blobs = std::make_unique<blobs::Service>(std::move(options), membership_.ring(), *files, *metadata_.client, *peers,
                                            *runtime_.loops);
-  registry_blobs = std::make_unique<proxy::ClusterBlobs>(*blobs, *runtime_.client, runtime_.label,
+  registry_blobs = std::make_unique<proxy::ClusterBlobs>(*blobs, *metadata_.client, *runtime_.client, runtime_.label,
                                                          metadata_.ways(config_.proxy.port));
+  if (external_.backends)
+    backend_names = std::make_unique<blobs::BackendNames>(*external_.backends, *metadata_.client,
+                                                          config_.build_index.write_through);
+  manifests =
+      std::make_unique<proxy::ClusterManifests>(*metadata_.client, manifest_reader(), *registry_blobs,
+                                                config_.node.tags == registry::kTagsWithoutQuorum, backend_names.get());
+  manifests->on_push = std::bind_front(&teams::Quotas::note_referenced, &metadata_.teams->quotas);
+  content = std::make_unique<content::Store>(metadata_.blocks, blobs->reader, *manifests);
   hub_importer = std::make_unique<hub::Importer>(
-      hub::Importer::Deps{external_.backends.get(), *metadata_.client, *blobs, manifest_reader(), *runtime_.pool,
-                          *runtime_.client, std::bind_front(&Storage::nodes_before, this)},
+      hub::Importer::Deps{external_.backends.get(), *metadata_.client, *blobs, *content, manifest_reader(),
+                          *runtime_.pool, *runtime_.client, std::bind_front(&Storage::nodes_before, this)},
       runtime_.jobs_loop->executor());
   if (external_.backends) {
     external_.backends->set_hub_catalog(*hub_importer);
-    backend_names = std::make_unique<blobs::BackendNames>(*external_.backends, *metadata_.client,
-                                                          config_.build_index.write_through);
     importer =
         std::make_unique<blobs::BackendImporter>(*external_.backends, *metadata_.client, *blobs, manifest_reader(),
                                                  *runtime_.jobs_loop, config_.build_index.upstream_tag_ttl);
@@ -92,8 +100,8 @@ std::vector<ring::Address> Storage::nodes_before(const Digest& key) const {
 }
 
 metadata::ManifestReader Storage::manifest_reader() {
-  return [this](Repository repository, Digest digest) {
-    return registry_blobs->read(std::move(repository), digest, kManifestBytesMax);
+  return [this](const Repository& repository, Digest digest) {
+    return content->read(content::Permit::for_repair(repository), digest, kManifestBytesMax);
   };
 }
 

@@ -12,6 +12,7 @@
 #include "src/hub/import/importer.h"
 #include "src/node/metadata.h"
 #include "src/proxy/cluster_blobs.h"
+#include "src/proxy/cluster_manifests.h"
 #include "storage/blob/store.h"
 
 namespace kraken::node {
@@ -24,6 +25,7 @@ class Storage {
   void start();
   void stop();
 
+  /// For upkeep of the catalog. It also reads blocked manifests, so nothing may serve what it returns.
   metadata::ManifestReader manifest_reader();
   /// What the scrubber may do with files that have no record.
   blobs::Orphans orphans() const;
@@ -35,7 +37,9 @@ class Storage {
   std::unique_ptr<blobs::Service> blobs;
   std::unique_ptr<proxy::ClusterBlobs> registry_blobs;
   std::unique_ptr<blobs::BackendNames> backend_names;  // null without backends
-  std::unique_ptr<blobs::BackendImporter> importer;    // null without backends
+  std::unique_ptr<proxy::ClusterManifests> manifests;
+  std::unique_ptr<content::Store> content;
+  std::unique_ptr<blobs::BackendImporter> importer;  // null without backends
   std::unique_ptr<hub::Importer> hub_importer;
 
  private:

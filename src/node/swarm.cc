@@ -29,8 +29,7 @@ Swarm::Swarm(Runtime& runtime, Membership& membership, Metadata& metadata, Stora
   holders = std::make_unique<tracker::ClusterHolders>(
       placement, membership.ring(), membership.ring().addresses(config.origin.peer_port), *metadata.client,
       [&metadata](const std::string& label) { return metadata.liveness->answers(label); });
-  metainfo = std::make_unique<tracker::ClusterMetaInfo>(*storage.blobs);
-  metainfo->blocks = &metadata.blocks;
+  metainfo = std::make_unique<tracker::ClusterMetaInfo>(*storage.blobs, *storage.content);
   batcher = std::make_unique<tracker::Batcher>(tracker::BatcherOptions{}, *metadata.peer_index, *metadata.peer_feed,
                                                *metadata.client, runtime.loops->next().executor());
 
@@ -59,7 +58,7 @@ Swarm::Swarm(Runtime& runtime, Membership& membership, Metadata& metadata, Stora
       return signer->sign({"", swarm, id, {address, host}, system_clock().wall() + p2p::kCapabilityLasts}).value_or("");
     };
   }
-  copy_peer = std::make_unique<CopyPeer>(*storage.blobs, *holders, *runtime.pool);
+  copy_peer = std::make_unique<CopyPeer>(*storage.blobs, *storage.content, *holders);
   scheduler = std::make_unique<p2p::Scheduler>(runtime.loops->next(), *runtime.pool, std::move(options), *pieces,
                                                copy_peer.get());
   storage.blobs->set_swarm(

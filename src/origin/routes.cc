@@ -7,7 +7,10 @@
 #include "src/api/uber.h"
 #include "src/base/hex.h"
 #include "src/blobs/endpoints.h"
-#include "src/blobs/reading/refresh.h"
+#include "src/blobs/reading/reader.h"
+#include "src/blobs/upkeep/collector.h"
+#include "src/blobs/upkeep/replicas.h"
+#include "src/content/sender.h"
 #include "src/core/names.h"
 #include "src/core/peer.h"
 #include "src/origin/handlers.h"
@@ -72,68 +75,67 @@ net::Task<void> locations(Shared context, http::Exchange& exchange) {
   co_return replied;
 }
 
+/// The blob that the path names after its namespace.
+Result<content::Checked> blob_of(const Context& context, const http::Exchange& exchange) {
+  KR_TRY(const Namespace name, Namespace::parse(exchange.param(0)));
+  KR_TRY(const Digest digest, digest_of(exchange, 1));
+  KR_TRY(auto permit, content::Permit::for_request(exchange.request(), name));
+  return context.store.check(std::move(permit), digest);
+}
+
+net::Task<void> send_blob(Shared context, http::Exchange& exchange, int status, http::Headers headers, Digest digest, content::Source& source) {
+  KR_CO_TRY(const bool is_growing, co_await source.is_slow());
+  std::shared_ptr<const char> stream;
+  if (is_growing && source.rest().length == source.size()) {
+    KR_CO_TRY(stream, context->streams->admit(digest));
+  }
+  co_return co_await content::Sender(exchange, source).reply(status, std::move(headers));
+}
+
 net::Task<void> get_blob(Shared context, http::Exchange& exchange) {
-  KR_CO_CHECK(check_namespace(exchange, 0));
-  KR_CO_TRY(const Digest digest, digest_of(exchange, 1));
-  KR_CO_TRY(const auto in, reader_of(*context, exchange.param(0)));
-  KR_CO_TRY(const bool stale, registry::stale_asked(exchange.request()));
-  blobs::Wanted wanted{.name = exchange.param(0), .digest = digest, .in = in};
-  http::Headers headers{{"Content-Type", "application/octet-stream"}};
+  KR_CO_TRY(const content::Checked blob, blob_of(*context, exchange));
   // Stock knows neither ranges nor `stale`; whoever asks for one is one of ours.
+  KR_CO_TRY(const bool stale, registry::stale_asked(exchange.request()));
   const auto header = exchange.request().headers.get("Range");
-  if (header || stale) {
-    auto known = co_await (stale ? context->blobs.find_stale(digest, in) : context->blobs.find(digest, in));
-    if (known) wanted.known = *std::move(known);
-    const bool may_come = !known && known.error().code == Code::kNotFound && context->blobs.is_backed(wanted.name);
-    if (!known && !may_come) co_return std::unexpected(std::move(known).error());
+  content::ReadOptions options{.waits = false};
+  if (stale) options.consistency = content::Consistency::kStale;
+  if (header) options.range = http::Range{};  // until the size is known
+  KR_CO_TRY(const auto source, co_await context->store.open(blob.permit, blob.digest, options));
+  const std::uint64_t bytes = source->size();
+  http::Headers headers{{"Content-Type", "application/octet-stream"}};
+  const auto range = http::parse_range(header.value_or(""), bytes);
+  if (!range) {
+    headers.set("Content-Range", http::unsatisfied(bytes));
+    co_return co_await exchange.reply(416, std::move(headers), std::string());
   }
-  if (header) {
-    std::uint64_t bytes = wanted.known ? wanted.known->bytes : 0;
-    if (!wanted.known) {
-      KR_CO_TRY(bytes, co_await blobs::size_or_refresh(context->blobs, wanted, Duration::zero()));
-    }
-    const auto range = http::parse_range(*header, bytes);
-    if (!range) {
-      headers.set("Content-Range", http::unsatisfied(bytes));
-      co_return co_await exchange.reply(416, std::move(headers), std::string());
-    }
-    if (*range) {
-      headers.set("Content-Range", http::content_range(**range, bytes));
-      wanted.offset = (*range)->offset;
-      if (registry::is_lazy_read(*header, {**range}, bytes) || wanted.offset + (*range)->length < bytes) wanted.length = (*range)->length;
-    }
+  if (*range) {
+    headers.set("Content-Range", http::content_range(**range, bytes));
+    const std::vector ranges{**range};
+    if (registry::is_lazy_read(*header, ranges, bytes)) KR_CO_CHECK(co_await source->expect(ranges));
   }
-  const int status = headers.has("Content-Range") ? 206 : 200;
-  KR_CO_TRY(auto source, co_await blobs::open_or_refresh(context->blobs, std::move(wanted), Duration::zero()));
-  KR_CO_TRY(const auto stream, context->streams->admit(digest, *source));
-  co_return co_await blobs::send(exchange, status, std::move(headers), *source);
+  KR_CO_CHECK(source->select(range->value_or(http::Range{0, bytes})));
+  co_return co_await send_blob(context, exchange, *range ? 206 : 200, std::move(headers), blob.digest, *source);
 }
 
 /// Ours (docs/design/peer-protocol.md): what is being pushed to this node. HEAD only asks whether it is.
 net::Task<void> arriving(Shared context, http::Exchange& exchange) {
-  KR_CO_TRY(const Repository repository, Repository::parse(exchange.param(0)));
-  KR_CO_TRY(const Digest digest, digest_of(exchange, 1));
-  KR_CO_TRY(const auto source, context->blobs.open_arriving(repository, digest));
+  KR_CO_CHECK(Repository::parse(exchange.param(0)));
+  KR_CO_TRY(const content::Checked blob, blob_of(*context, exchange));
+  KR_CO_TRY(const auto source, co_await context->store.open(blob.permit, blob.digest, {.from = content::ReadOptions::From::kPush}));
   if (exchange.request().method == http::Method::kHead) co_return co_await reply_empty(exchange, 202);
-  KR_CO_TRY(const auto stream, context->streams->admit(digest, *source));
-  co_return co_await blobs::send(exchange, 200, {{"Content-Type", "application/octet-stream"}}, *source);
+  co_return co_await send_blob(context, exchange, 200, {{"Content-Type", "application/octet-stream"}}, blob.digest, *source);
 }
 
 net::Task<void> head_blob(Shared context, http::Exchange& exchange) {
-  KR_CO_CHECK(check_namespace(exchange, 0));
-  KR_CO_TRY(const Digest digest, digest_of(exchange, 1));
-  KR_CO_TRY(const auto in, reader_of(*context, exchange.param(0)));
+  KR_CO_TRY(const content::Checked blob, blob_of(*context, exchange));
   const std::string local = exchange.request().query("local").value_or("false");
   std::uint64_t bytes = 0;
   if (local == "true" || local == "1") {
-    if (in) KR_CO_CHECK(co_await context->blobs.find(digest, *in));
-    KR_CO_TRY(const blobs::Held held, co_await context->blobs.have_here(digest));
+    KR_CO_CHECK(co_await context->blobs.reader.check_member(blob));
+    KR_CO_TRY(const blobs::Held held, co_await context->blobs.replicas.have_here(blob.digest));
     bytes = held.bytes;
   } else if (local == "false" || local == "0") {
-    const auto repository = Repository::parse(exchange.param(0));
-    const bool is_backed = repository && context->blobs.is_backed(repository->str());
-    KR_CO_TRY(const blobs::Stat stat, co_await (is_backed ? context->blobs.stat_anywhere(*repository, digest) : context->blobs.stat(digest, true, in)));
-    bytes = stat.bytes;
+    KR_CO_TRY(bytes, co_await context->store.stat(blob.permit, blob.digest));
   } else {
     auto replied = co_await reply_text(exchange, 500, fmt::format("parse arg `local`: \"{:.40}\" is neither true nor false", local));
     co_return replied;
@@ -144,13 +146,10 @@ net::Task<void> head_blob(Shared context, http::Exchange& exchange) {
 }
 
 net::Task<void> get_metainfo(Shared context, http::Exchange& exchange) {
-  KR_CO_CHECK(check_namespace(exchange, 0));
-  KR_CO_TRY(const Digest digest, digest_of(exchange, 1));
-  KR_CO_TRY(const auto in, reader_of(*context, exchange.param(0)));
-  if (in) KR_CO_CHECK(co_await context->blobs.find(digest, *in));
-  KR_CO_TRY(const auto json, co_await context->blobs.metainfo_json(digest));
-  std::string body = *json;
-  auto replied = co_await reply_text(exchange, 200, std::move(body));
+  KR_CO_TRY(const content::Checked blob, blob_of(*context, exchange));
+  KR_CO_CHECK(co_await context->blobs.reader.check_member(blob));
+  KR_CO_TRY(const auto known, co_await context->blobs.reader.metainfo(blob.digest));
+  auto replied = co_await reply_text(exchange, 200, known->json);
   co_return replied;
 }
 
@@ -163,21 +162,19 @@ net::Task<void> overwrite_metainfo(Shared context, http::Exchange& exchange) {
   if (text.empty() || ec != std::errc() || end != text.data() + text.size() || piece_length == 0) {
     co_return fail(Code::kInvalidArgument, "invalid piece_length argument: \"{:.40}\" is not a positive integer", text);
   }
-  KR_CO_TRY(const auto metainfo, co_await context->blobs.metainfo(digest));
-  const bool same = metainfo->piece_length == piece_length;
+  KR_CO_TRY(const auto known, co_await context->blobs.reader.metainfo(digest));
+  const bool same = known->metainfo.piece_length == piece_length;
   auto replied = co_await reply_text(
       exchange, same ? 200 : 409,
       same ? std::string()
            : fmt::format("cannot change the piece length of {} from {} bytes: its infohash is in use",
-                         digest.str(), metainfo->piece_length));
+                         digest.str(), known->metainfo.piece_length));
   co_return replied;
 }
 
 net::Task<void> prefetch(Shared context, http::Exchange& exchange) {
-  KR_CO_CHECK(check_namespace(exchange, 0));
-  KR_CO_TRY(const Digest digest, digest_of(exchange, 1));
-  KR_CO_TRY(const auto in, reader_of(*context, exchange.param(0)));
-  KR_CO_CHECK(co_await context->blobs.stat(digest, true, in));
+  KR_CO_TRY(const content::Checked blob, blob_of(*context, exchange));
+  KR_CO_CHECK(co_await context->blobs.reader.renew(blob));
   auto replied = co_await reply_empty(exchange, 200);
   co_return replied;
 }
@@ -187,7 +184,7 @@ net::Task<void> replicate(Shared context, http::Exchange& exchange) {
   KR_CO_CHECK(check_namespace(exchange, 0));
   KR_CO_TRY(const Digest digest, digest_of(exchange, 1));
   if (!context->to_remote) co_return fail(Code::kDenied, "no remotes are configured");
-  KR_CO_CHECK(co_await context->blobs.stat(digest, true));
+  KR_CO_CHECK(co_await context->store.stat(content::Permit::for_replication(), digest));
   KR_CO_CHECK(co_await context->to_remote(exchange.param(0), digest, exchange.param(2)));
   auto replied = co_await reply_empty(exchange, 200);
   co_return replied;
@@ -195,7 +192,7 @@ net::Task<void> replicate(Shared context, http::Exchange& exchange) {
 
 net::Task<void> delete_blob(Shared context, http::Exchange& exchange) {
   KR_CO_TRY(const Digest digest, digest_of(exchange, 0));
-  auto removed = co_await context->blobs.remove(digest);
+  auto removed = co_await context->blobs.collector.remove(digest);
   if (!removed && removed.error().code == Code::kConflict) {
     auto replied = co_await reply_text(exchange, 409, std::move(removed).error().detail);
     co_return replied;

@@ -9,6 +9,7 @@
 
 #include "src/base/error.h"
 #include "src/blobs/http_peers.h"
+#include "src/content/store.h"
 #include "src/core/digest.h"
 #include "src/origin/stream_limit.h"
 
@@ -33,6 +34,7 @@ struct PeerContext {
 
 struct Context {
   blobs::Service& blobs;
+  const content::Store& store;
   http::Client& client;  // for requests on another node's upload
   /// Label -> origin API; as the hashstate names the hosts, since stock's clients dial what `Origin-Locations` says.
   ring::Addresses addresses;

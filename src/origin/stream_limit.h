@@ -6,17 +6,15 @@
 #include <memory>
 #include <mutex>
 
-#include "src/blobs/service.h"
+#include "src/core/digest.h"
 
 namespace kraken::origin {
 
 class StreamLimit {
  public:
-  /// To be held while the source is sent. kPending: too many are.
-  Result<std::shared_ptr<const char>> admit(const Digest& digest, const blobs::Source& source) {
+  /// To be held while all of a growing blob is sent. kPending: too many are.
+  Result<std::shared_ptr<const char>> admit(const Digest& digest) {
     constexpr long kStreamsMax = 8;
-    if (!source.is_growing || source.length != source.blob_bytes || source.length < blobs::kFollowBytesMin)
-      return nullptr;
     const std::scoped_lock lock(mutex_);
     std::erase_if(streams_, [](const auto& entry) { return entry.second.use_count() == 1; });
     const auto& token = streams_.try_emplace(digest, std::make_shared<const char>()).first->second;

@@ -6,8 +6,12 @@
 #include "http/client.h"
 #include "http/url.h"
 #include "src/api/uber.h"
+#include "src/blobs/backends/backend_cache.h"
 #include "src/blobs/endpoints.h"
 #include "src/blobs/forward.h"
+#include "src/blobs/receiving/uploads.h"
+#include "src/blobs/upkeep/disk.h"
+#include "src/blobs/upkeep/placement.h"
 #include "src/core/names.h"
 #include "src/origin/handlers.h"
 
@@ -37,11 +41,17 @@ Result<Chunk> parse_chunk(std::string_view header) {
   return chunk;
 }
 
+Result<Digest> digest_to_push(const Context& context, const http::Exchange& exchange, std::size_t digest_param) {
+  KR_TRY(const Digest digest, digest_of(exchange, digest_param));
+  KR_CHECK(context.store.check_push(digest));
+  return digest;
+}
+
 /// The session is another node's: sent there. False: it is ours, or nobody's.
 net::Task<bool> forwarded(const Context& context, http::Exchange& exchange, const UploadId& id) {
-  const auto owner = context.blobs.session_owner(id);
+  const auto owner = context.blobs.uploads.session_owner(id);
   if (blobs::was_forwarded(exchange.request()) || !owner) co_return false;
-  if (auto here = context.blobs.upload_bytes(id)) co_return false;
+  if (auto here = context.blobs.uploads.upload_bytes(id)) co_return false;
   const auto address = context.addresses(*owner);
   if (!address || id.belongs_to(context.blobs.self())) co_return false;
   auto sent = co_await blobs::forward(exchange, context.client, *address);
@@ -58,7 +68,7 @@ Result<UploadId> upload_of(const Context& context, const http::Exchange& exchang
   if (!id) return fail(Code::kNotFound, "no such upload");  // not one of ours
   if (digest_param == 0) return *id;  // the path has no repository
   KR_TRY(const auto repository, reader_of(context, exchange.param(digest_param - 1)));
-  if (repository && !context.blobs.is_upload_of(*repository, *id)) return fail(Code::kNotFound, "no such upload");
+  if (repository && !context.blobs.uploads.is_upload_of(*repository, *id)) return fail(Code::kNotFound, "no such upload");
   return *id;
 }
 
@@ -71,10 +81,10 @@ net::Task<void> start(Shared context, http::Exchange& exchange, std::size_t dige
     KR_CO_TRY(in, reader_of(*context, name));
     if (auto repository = Repository::parse(name)) pushed = *std::move(repository);
   }
-  KR_CO_TRY(const Digest digest, digest_of(exchange, digest_param));
-  KR_CO_TRY(const bool there, co_await context->blobs.present(digest, in));
+  KR_CO_TRY(const Digest digest, digest_to_push(*context, exchange, digest_param));
+  KR_CO_TRY(const bool there, co_await context->blobs.placement.present(digest, in));
   if (there) {
-    if (digest_param > 0) KR_CO_CHECK(co_await context->blobs.plan_write_back(exchange.param(0), digest));
+    if (digest_param > 0) KR_CO_CHECK(co_await context->blobs.cache.plan_write_back(exchange.param(0), digest));
     auto replied = co_await reply_empty(exchange, 409);
     co_return replied;
   }
@@ -85,9 +95,9 @@ net::Task<void> start(Shared context, http::Exchange& exchange, std::size_t dige
     // Stock does not look at it; what is no number is no hint.
     if (ec == std::errc() && end == size->data() + size->size()) hints.bytes = bytes;
   }
-  const auto id = co_await context->blobs.start_upload(hints);
+  const auto id = co_await context->blobs.uploads.start_upload(hints);
   if (!id && id.error().code == Code::kDiskFull && !blobs::was_forwarded(exchange.request())) {
-    KR_CO_TRY(const std::string label, co_await context->blobs.room_elsewhere());
+    KR_CO_TRY(const std::string label, co_await context->blobs.disk.room_elsewhere());
     if (const auto address = context->addresses(label)) {
       auto sent = co_await blobs::forward(exchange, context->client, *address);
       co_return sent;
@@ -100,13 +110,13 @@ net::Task<void> start(Shared context, http::Exchange& exchange, std::size_t dige
 }
 
 net::Task<void> patch(Shared context, http::Exchange& exchange, std::size_t digest_param) {
-  KR_CO_TRY(const Digest digest, digest_of(exchange, digest_param));
+  KR_CO_TRY(const Digest digest, digest_to_push(*context, exchange, digest_param));
   (void)digest;  // stock does not compare it either; the commit's counts
   KR_CO_TRY(const UploadId id, upload_of(*context, exchange, digest_param));
   KR_CO_TRY(const bool elsewhere, co_await forwarded(*context, exchange, id));
   if (elsewhere) co_return Result<>();
   KR_CO_TRY(const Chunk chunk, parse_chunk(exchange.request().headers.first("Content-Range")));
-  auto appended = co_await context->blobs.append(id, chunk.start, chunk.end - chunk.start, blobs::body_of(exchange),
+  auto appended = co_await context->blobs.uploads.append(id, chunk.start, chunk.end - chunk.start, blobs::body_of(exchange),
                                                  blobs::Resent::kSkip);
   if (!appended) {
     Error error = std::move(appended).error();
@@ -123,17 +133,17 @@ net::Task<void> patch(Shared context, http::Exchange& exchange, std::size_t dige
 }
 
 net::Task<void> commit(Shared context, http::Exchange& exchange, std::size_t digest_param) {
-  KR_CO_TRY(const Digest digest, digest_of(exchange, digest_param));
+  KR_CO_TRY(const Digest digest, digest_to_push(*context, exchange, digest_param));
   KR_CO_TRY(const UploadId id, upload_of(*context, exchange, digest_param));
   KR_CO_TRY(const bool elsewhere, co_await forwarded(*context, exchange, id));
   if (elsewhere) co_return Result<>();
-  auto pushed = co_await context->blobs.commit(id, digest);
+  auto pushed = co_await context->blobs.uploads.commit(id, digest);
   if (!pushed && pushed.error().code == Code::kDigestMismatch) {
     auto replied = co_await reply_text(exchange, 500, "move upload file to cache: verify digest: " + pushed.error().detail);
     co_return replied;
   }
   if (!pushed) co_return std::unexpected(std::move(pushed).error());
-  if (digest_param > 0) KR_CO_CHECK(co_await context->blobs.plan_write_back(exchange.param(0), digest));
+  if (digest_param > 0) KR_CO_CHECK(co_await context->blobs.cache.plan_write_back(exchange.param(0), digest));
   const int status = *pushed ? 409 : 200;  // 409: it was there already, which stock's clients take for success
   auto replied = co_await reply_empty(exchange, status);
   co_return replied;

@@ -20,8 +20,7 @@ class Admission {
     std::chrono::seconds grace{};  // so long behind its end a capability is still good
   };
   /// `rule` is asked each time.
-  Admission(std::shared_ptr<const net::Certificates> certificates, std::function<Rule()> rule,
-            const BlockList& blocks = BlockList::none())
+  Admission(std::shared_ptr<const net::Certificates> certificates, std::function<Rule()> rule, const BlockList& blocks)
       : capabilities_(std::move(certificates)), rule_(std::move(rule)), blocks_(blocks) {}
 
   bool is_on() const { return rule_().is_on; }

@@ -146,7 +146,8 @@ net::Task<> Coordinator::try_fetch(const Job& job, Run& run, const jobs::Run& ow
   KR_CO_TRY(const auto repository, Repository::parse(job.repository));
   KR_CO_TRY(const auto digest, Digest::parse(job.digest));
   const std::string platform = job.platform.empty() ? std::string(registry::kAllPlatforms) : job.platform;
-  KR_CO_TRY(auto missing, co_await registry::image_blobs(deps_.images, repository, digest, platform, job.include));
+  const auto permit = content::Permit::for_preheat(repository);
+  KR_CO_TRY(auto missing, co_await registry::image_blobs(deps_.images, permit, digest, platform, job.include));
   run.nodes.emplace();
   for (const auto& [blob, bytes] : missing) run.nodes->total_bytes += bytes;
 
@@ -154,8 +155,8 @@ net::Task<> Coordinator::try_fetch(const Job& job, Run& run, const jobs::Run& ow
     std::size_t pending = 0;
     for (auto blob = missing.begin(); blob != missing.end() && pending < kBlobsAtOnce;) {
       KR_CO_CHECK(own.check());
-      KR_CO_CHECK(deps_.metadata.options().blocks->check(blob->first));
-      const auto fetched = co_await fetch_to_owners(deps_.blobs, deps_.is_up, repository, blob->first);
+      KR_CO_TRY(const content::Checked checked, deps_.images.store->check(permit, blob->first));
+      const auto fetched = co_await fetch_to_owners(deps_.blobs, deps_.is_up, checked);
       if (fetched) {
         run.nodes->done_bytes += blob->second;
         blob = missing.erase(blob);

@@ -1,35 +1,36 @@
 #include "src/preheat/fetch.h"
 
-#include "src/blobs/reading/refresh.h"
+#include "src/blobs/backends/backend_cache.h"
+#include "src/blobs/reading/reader.h"
+#include "src/blobs/upkeep/placement.h"
 
 namespace kraken::preheat {
 namespace {
 
-net::Task<> fetch_from_backend(blobs::Service& blobs, Repository repository, Digest digest) {
-  const auto known = co_await blobs.find(digest, repository);
+net::Task<> fetch_from_backend(blobs::Service& blobs, content::Checked blob) {
+  const auto known = co_await blobs.reader.record(blob);
   if (!known && known.error().code != Code::kNotFound) co_return std::unexpected(known.error());
   if (known) {
-    KR_CO_TRY(const bool is_evicted, co_await blobs.is_only_elsewhere(digest));
+    KR_CO_TRY(const bool is_evicted, co_await blobs.cache.is_only_elsewhere(blob.digest));
     if (!is_evicted) co_return Result<>();
   }
-  co_return co_await blobs.refresh(known ? "" : repository.str(), digest, blobs::kRefreshMin);
+  co_return co_await blobs.cache.refresh(known ? "" : blob.permit.name(), blob.digest, blobs::kRefreshMin);
 }
 
 }  // namespace
 
-net::Task<> begin_fetch(blobs::Service& blobs, Repository repository, Digest digest) {
-  const auto fetched = co_await fetch_from_backend(blobs, std::move(repository), digest);
+net::Task<> begin_fetch(blobs::Service& blobs, content::Checked blob) {
+  const auto fetched = co_await fetch_from_backend(blobs, blob);
   co_return !fetched && fetched.error().code == Code::kPending ? Result<>() : fetched;
 }
 
-net::Task<> fetch_to_owners(blobs::Service& blobs, IsUp is_up, Repository repository, Digest digest) {
-  KR_CO_CHECK(co_await fetch_from_backend(blobs, std::move(repository), digest));
-  const std::vector<std::string> owners = blobs.owners(digest);
-  Result<> result = fail(Code::kUnavailable, "all owners of {} are down", digest.str());
+net::Task<> fetch_to_owners(blobs::Service& blobs, IsUp is_up, content::Checked blob) {
+  KR_CO_CHECK(co_await fetch_from_backend(blobs, blob));
+  const std::vector<std::string> owners = blobs.placement.owners(blob.digest);
+  Result<> result = fail(Code::kUnavailable, "all owners of {} are down", blob.digest.str());
   for (const std::string& owner : owners) {
     if (!is_up(owner)) continue;
-    auto copying = owner == blobs.self() ? blobs.ensure_local(digest) : blobs.peers().fetch(owner, digest);
-    const auto copied = co_await std::move(copying);
+    const auto copied = co_await blobs.placement.ensure_on(owner, blob.digest);
     if (copied) {
       result = copied;
     } else if (copied.error().code == Code::kPending || copied.error().code == Code::kCancelled) {

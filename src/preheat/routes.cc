@@ -78,7 +78,7 @@ net::Task<Digest> resolve(const Deps& deps, Repository repository, std::string s
   KR_CO_TRY(const auto tag, TagName::parse(suffix.empty() ? "latest" : suffix.substr(1)));
   if (const auto refreshed = co_await refresh_tag(deps.importer, {repository, tag}); !refreshed)
     warning = "the tag may be out of date: " + refreshed.error().detail.substr(0, kErrorBytesMax);
-  KR_CO_TRY(const auto manifest, co_await deps.images.manifests->get(std::move(repository), tag));
+  KR_CO_TRY(const auto manifest, co_await deps.images.store->manifest(content::Permit::for_preheat(repository), tag));
   co_return manifest.digest;
 }
 
@@ -108,7 +108,7 @@ net::Task<Job> start_job(Service& service, const RequestHead& head, api::Preheat
   Job job;
   KR_CO_TRY(const Digest digest,
             co_await resolve(service.deps, repository, request.image.substr(repository.str().size()), job.warning));
-  KR_CO_CHECK(service.deps.metadata.options().blocks->check(digest));
+  KR_CO_CHECK(service.deps.images.store->check(content::Permit::for_preheat(repository), digest));
   KR_CO_TRY(auto selection, co_await service.fleet->select(std::move(request.agents)));
   if (head.audit) head.audit->note("image", request.image);
 

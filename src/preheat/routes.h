@@ -27,7 +27,7 @@ struct Deps {
   blobs::Service& blobs;
   IsUp is_up;
   blobs::BackendImporter* importer;  // null without backends
-  registry::Interfaces images;       // `manifests` and `aliases`
+  registry::Interfaces images;       // `store` and `aliases`
   const tracker::Agents& agents;
   const ring::CurrentRing& ring;
   http::Client& client;

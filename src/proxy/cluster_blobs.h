@@ -1,11 +1,11 @@
 #pragma once
-// The registry's blobs over the cluster's blob service. Any repository reads any blob that it has not deleted, as stock's do; on a node that
-// asks who comes only what it has (docs/guides/authorization.md).
+// The registry's uploads, mounts and deletes of blobs, over the cluster's blob service.
 // Threads: any. What is passed to the constructor outlives it.
 
 #include <string>
 #include <utility>
 
+#include "src/metadata/client.h"
 #include "src/registry/registry.h"
 #include "src/ring/current.h"
 
@@ -18,14 +18,12 @@ class Client;
 
 namespace kraken::proxy {
 
-class ClusterBlobs final : public registry::BlobReader, public registry::BlobWriter {
+class ClusterBlobs final : public registry::BlobWriter {
  public:
   /// `addresses`: of the nodes' proxies, for requests about uploads that live there.
-  ClusterBlobs(blobs::Service& blobs, http::Client& client, std::string self, ring::Addresses addresses)
-      : blobs_(blobs), client_(client), self_(std::move(self)), addresses_(std::move(addresses)) {}
+  ClusterBlobs(blobs::Service& blobs, metadata::Client& metadata, http::Client& client, std::string self, ring::Addresses addresses)
+      : blobs_(blobs), metadata_(metadata), client_(client), self_(std::move(self)), addresses_(std::move(addresses)) {}
 
-  net::Task<std::uint64_t> stat(Repository repository, Digest digest) override;
-  net::Task<std::unique_ptr<registry::BlobSource>> open(Repository repository, Digest digest) override;
 
   net::Task<UploadId> start(Repository repository, std::string user) override;
   net::Task<UploadId> start_manifest(Repository repository) override;
@@ -50,6 +48,7 @@ class ClusterBlobs final : public registry::BlobReader, public registry::BlobWri
   Result<> check(const Repository& repository, const UploadId& id) const;
 
   blobs::Service& blobs_;
+  metadata::Client& metadata_;
   http::Client& client_;
   const std::string self_;
   const ring::Addresses addresses_;

@@ -67,7 +67,8 @@ net::Task<metadata::ManifestRow> ClusterManifests::row_of(metadata::Client& meta
   co_return *found.row;
 }
 
-net::Task<registry::ManifestContent> ClusterManifests::get(Repository repository, registry::Reference reference) {
+net::Task<registry::ManifestContent> ClusterManifests::get(content::Permit permit, registry::Reference reference) {
+  KR_CO_TRY(Repository repository, permit.repository());
   metadata::Available now(metadata_);
   auto reading = read(without_quorum_ ? now.client() : metadata_, repository, reference);
   auto content = co_await std::move(reading);
@@ -97,7 +98,8 @@ net::Task<registry::ManifestContent> ClusterManifests::read(metadata::Client& me
   co_return content;
 }
 
-net::Task<bool> ClusterManifests::is_absent_locally(Repository repository, registry::Reference reference) {
+net::Task<bool> ClusterManifests::is_absent_locally(content::Permit permit, registry::Reference reference) {
+  KR_CO_TRY(Repository repository, permit.repository());
   if (elsewhere_ == nullptr) co_return false;
   if (const auto* tag = std::get_if<TagName>(&reference)) {
     KR_CO_TRY(const auto found, co_await net::with_deadline(kRecheckTimeout, metadata_.get_tag(repository, *tag)));
@@ -107,7 +109,8 @@ net::Task<bool> ClusterManifests::is_absent_locally(Repository repository, regis
   co_return !found.row;
 }
 
-net::Task<registry::ManifestContent> ClusterManifests::get_stale(Repository repository, TagName tag) {
+net::Task<registry::ManifestContent> ClusterManifests::get_stale(content::Permit permit, TagName tag) {
+  KR_CO_TRY(Repository repository, permit.repository());
   auto reading = metadata_.get_tag_stale(repository, tag);
   KR_CO_TRY(const auto seen, co_await std::move(reading));
   auto value = value_of(seen.found.row);
@@ -128,7 +131,7 @@ net::Task<registry::ManifestContent> ClusterManifests::content_of(metadata::Clie
   auto row = co_await row_of(metadata, repository, content.digest, tagged);
   if (!row) co_return std::unexpected(std::move(row).error());
   content.media_type = std::move(row->media_type);
-  auto body = co_await reader_.read(repository, content.digest, kManifestBytesMax);
+  auto body = co_await reader_(repository, content.digest);
   if (!body) {
     // The row says that it exists, so a blob that is not there is trouble, and never a 404.
     if (body.error().code == Code::kNotFound) body.error().code = Code::kUnavailable;
@@ -194,10 +197,7 @@ net::Task<registry::PutOutcome> ClusterManifests::put(registry::ManifestPut put)
 net::Task<registry::PutOutcome> ClusterManifests::put_if(metadata::ManifestPush push, std::optional<DigestName> pushed_as) {
   registry::PutOutcome outcome;
   if (pushed_as) KR_CO_CHECK(co_await metadata::put_alias(metadata_, *pushed_as, push.manifest));
-  metadata::ManifestReader read = [this](Repository repository, Digest digest) {
-    return reader_.read(std::move(repository), digest, kManifestBytesMax);
-  };
-  KR_CO_TRY(auto pushed, co_await metadata::push_manifest(metadata_, push, std::move(read)));
+  KR_CO_TRY(auto pushed, co_await metadata::push_manifest(metadata_, push, reader_));
   if (on_push && pushed.what == metadata::ManifestPushed::What::kStored) on_push(push.repository, push.references);
   if (pushed_as && pushed.what == metadata::ManifestPushed::What::kStored) {
     auto naming = metadata::name_pushed(metadata_, std::move(push.repository), push.manifest, std::move(push.tags), *std::move(pushed_as));

@@ -12,18 +12,15 @@
 
 namespace kraken::proxy {
 
-class ClusterManifests final : public registry::Manifests, public registry::Tags {
+class ClusterManifests final : public content::Manifests, public registry::ManifestWriter, public registry::Tags {
  public:
-  ClusterManifests(metadata::Client& metadata, registry::BlobReader& reader, registry::BlobWriter& writer, bool without_quorum = false,
+  ClusterManifests(metadata::Client& metadata, metadata::ManifestReader reader, registry::BlobWriter& writer, bool without_quorum = false,
                    blobs::BackendNames* elsewhere = nullptr)
-      : metadata_(metadata), reader_(reader), writer_(writer), without_quorum_(without_quorum), elsewhere_(elsewhere) {}
+      : metadata_(metadata), reader_(std::move(reader)), writer_(writer), without_quorum_(without_quorum), elsewhere_(elsewhere) {}
 
   /// Gets the blobs of each pushed manifest. Set before the first request.
   std::function<void(const Repository&, const std::vector<Digest>&)> on_push;
 
-  net::Task<registry::ManifestContent> get(Repository repository, registry::Reference reference) override;
-  net::Task<registry::ManifestContent> get_stale(Repository repository, TagName tag) override;
-  net::Task<bool> is_absent_locally(Repository repository, registry::Reference reference) override;
   net::Task<registry::PutOutcome> put(registry::ManifestPut put) override;
   net::Task<registry::RemoveOutcome> remove(Repository repository, registry::Reference reference,
                                             registry::Precondition precondition, RequestInfo request) override;
@@ -31,6 +28,10 @@ class ClusterManifests final : public registry::Manifests, public registry::Tags
   net::Task<registry::Page> catalog(std::string after, std::size_t count) override;
 
  private:
+  net::Task<registry::ManifestContent> get(content::Permit permit, registry::Reference reference) override;
+  net::Task<registry::ManifestContent> get_stale(content::Permit permit, TagName tag) override;
+  net::Task<bool> is_absent_locally(content::Permit permit, registry::Reference reference) override;
+
   // As `metadata` reads, which is metadata_ or a client that does without a quorum.
   net::Task<registry::ManifestContent> read(metadata::Client& metadata, Repository repository, registry::Reference reference);
   /// The row's media type; kNotFound where the repository has no such manifest.
@@ -40,7 +41,7 @@ class ClusterManifests final : public registry::Manifests, public registry::Tags
   net::Task<> push_body(Repository repository, Digest digest, const std::string& body);
 
   metadata::Client& metadata_;
-  registry::BlobReader& reader_;
+  const metadata::ManifestReader reader_;
   registry::BlobWriter& writer_;
   const bool without_quorum_;
   blobs::BackendNames* const elsewhere_;

@@ -30,7 +30,7 @@ std::string fallback_tag(const DigestName& subject) {
 
 /// What its row does not have is read from the manifest.
 net::Task<> ClusterReferrers::describe(Repository repository, registry::Referrer& referrer) {
-  auto reading = manifests_.get(std::move(repository), registry::Reference(referrer.digest));
+  auto reading = store_.manifest(content::Permit::for_repair(repository), registry::Reference(referrer.digest));
   KR_CO_TRY(const auto content, co_await std::move(reading));
   KR_CO_TRY(auto manifest, Manifest::parse(content.body, content.media_type));
   referrer.artifact_type = std::move(manifest.artifact_type);
@@ -44,10 +44,11 @@ net::Task<std::vector<registry::Referrer>> ClusterReferrers::in_fallback_tag(Rep
   std::vector<registry::Referrer> found;
   auto tag = TagName::parse(fallback_tag(subject));
   if (!tag) co_return found;
-  auto reading = manifests_.get(repository, registry::Reference(*tag));
+  const auto permit = content::Permit::for_repair(repository);
+  auto reading = store_.manifest(permit, registry::Reference(*tag));
   const auto content = co_await std::move(reading);
   if (!content && content.error().code == Code::kNotFound) co_return found;
-  if (!content && (co_await manifests_.is_absent_locally(repository, *tag)).value_or(false)) co_return found;
+  if (!content && (co_await store_.is_absent_locally(permit, *tag)).value_or(false)) co_return found;
   if (!content) co_return std::unexpected(content.error());
   const nlohmann::json index = nlohmann::json::parse(content->body, nullptr, false);
   const auto entries = index.is_object() ? index.find("manifests") : index.end();

@@ -11,8 +11,8 @@ namespace kraken::proxy {
 
 class ClusterReferrers final : public registry::Referrers {
  public:
-  ClusterReferrers(metadata::Client& metadata, registry::Manifests& manifests, bool without_quorum = false)
-      : metadata_(metadata), manifests_(manifests), without_quorum_(without_quorum) {}
+  ClusterReferrers(metadata::Client& metadata, const content::Store& store, bool without_quorum = false)
+      : metadata_(metadata), store_(store), without_quorum_(without_quorum) {}
 
   bool in_force() const override { return metadata_.lists_referrers(); }
   net::Task<registry::ReferrersPage> list(Repository repository, DigestName subject,
@@ -23,7 +23,7 @@ class ClusterReferrers final : public registry::Referrers {
   net::Task<std::vector<registry::Referrer>> in_fallback_tag(Repository repository, DigestName subject);
 
   metadata::Client& metadata_;
-  registry::Manifests& manifests_;
+  const content::Store& store_;
   const bool without_quorum_;
 };
 

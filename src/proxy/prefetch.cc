@@ -47,13 +47,14 @@ Result<QualifiedTag> parse_tag(const std::string& text) {
 
 net::Task<> Prefetch::blob(Repository repository, Digest digest, std::uint64_t bytes) {
   if (bytes < deps_.prefetch_bytes_min || bytes > deps_.prefetch_bytes_max) co_return Result<>{};
-  if (deps_.ensure) co_return co_await deps_.ensure(std::move(repository), digest);
-  KR_CO_CHECK(co_await deps_.registry.reader->stat(std::move(repository), digest));
+  KR_CO_TRY(const content::Checked checked, deps_.registry.store->check(content::Permit::for_preheat(repository), digest));
+  if (deps_.ensure) co_return co_await deps_.ensure(checked);
+  KR_CO_CHECK(co_await deps_.registry.store->stat(checked.permit, digest));
   co_return Result<>{};
 }
 
 net::Task<> Prefetch::image(Repository repository, registry::Reference reference) {
-  KR_CO_TRY(const auto blobs, co_await registry::image_blobs(deps_.registry, repository, std::move(reference), std::string(registry::kAllPlatforms)));
+  KR_CO_TRY(const auto blobs, co_await registry::image_blobs(deps_.registry, content::Permit::for_preheat(repository), std::move(reference), std::string(registry::kAllPlatforms)));
   for (const auto& [digest, bytes] : blobs) KR_CO_CHECK(co_await blob(repository, digest, bytes));
   co_return Result<>{};
 }

@@ -13,7 +13,7 @@ namespace kraken::proxy {
 struct Deps {
   registry::Interfaces registry;
   /// Starts fetching the blob from the backend, unless the nodes have it. Empty: a stat is enough.
-  std::function<net::Task<>(Repository, Digest)> ensure;
+  std::function<net::Task<>(content::Checked)> ensure;
   std::uint64_t prefetch_bytes_min = 0;
   std::uint64_t prefetch_bytes_max = std::uint64_t{50} << 30;
 };

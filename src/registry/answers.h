@@ -9,6 +9,7 @@
 #include "http/exchange.h"
 #include "http/headers.h"
 #include "src/base/error.h"
+#include "src/content/store.h"
 
 namespace kraken::registry {
 
@@ -56,14 +57,13 @@ inline constexpr std::string_view kPushedAsHeader = "Kraken-Pushed-As";
 /// What a client prints of an answer that is good (RFC 7234 §5.5.7).
 std::string warning_of(std::string_view text);
 
-struct Staleness;
 /// `Kraken-Stale: age=12.345, index=678` (RFC 8941; age in seconds, or unknown), `Age` where it is known (RFC 9111), and a
 /// Warning (RFC 7234 §5.5.1), so that nobody takes the answer, least of all a 404, for the cluster's.
-void add_stale_headers(http::Headers& headers, const Staleness& stale);
+void add_stale_headers(http::Headers& headers, const content::Staleness& stale);
 /// `all` becomes as old as the older of the two; none is not old at all.
-void add_staleness(std::optional<Staleness>& all, const std::optional<Staleness>& part);
+void add_staleness(std::optional<content::Staleness>& all, const std::optional<content::Staleness>& part);
 /// From another node's answer; nothing if it has no such header or a malformed one.
-std::optional<Staleness> stale_headers(const http::Headers& headers);
+std::optional<content::Staleness> stale_headers(const http::Headers& headers);
 /// Whether `stale=true` was asked for. kInvalidArgument: neither true nor false.
 Result<bool> stale_asked(const http::RequestHead& request);
 

@@ -59,9 +59,11 @@ class Handlers {
   /// Of a push: nullopt where it is none, or cannot be pushed by yet.
   std::optional<DigestName> name_to_push(const std::string& text, http::Answer& refusal) const;
   bool takes_sha512() const { return interfaces_.aliases != nullptr && interfaces_.aliases->in_force(); }
-  net::Task<> send_blob(http::Exchange& exchange, BlobSource& source, const Digest& digest);
+  /// Store::check_push, by either kind of name. Ignores a text that is no digest.
+  net::Task<> check_push(std::optional<std::string> text);
+  net::Task<> send_blob(http::Exchange& exchange, content::Source& source, const Digest& digest);
   /// Several ranges as multipart/byteranges (RFC 9110 §14.6).
-  net::Task<> send_parts(http::Exchange& exchange, BlobSource& source, http::Headers headers, std::vector<http::Range> ranges);
+  net::Task<> send_parts(http::Exchange& exchange, content::Source& source, http::Headers headers, std::vector<http::Range> ranges);
   net::Task<> push_in_one(http::Exchange& exchange, Repository repository, DigestName digest);
   /// No session could be opened here: another node may have room.
   net::Task<> not_started(http::Exchange& exchange, Error error);

@@ -50,14 +50,14 @@ Result<std::set<std::string>> files_for(const std::string& manifest, const std::
 
 struct ImageWalk {
   Interfaces source;
-  Repository repository;
+  content::Permit permit;
   std::string platform;
   std::vector<std::string> include;
   std::set<Digest> seen = {};
   std::map<Digest, std::uint64_t> blobs = {};
 
   net::Task<> visit_manifest(Reference reference, int depth) {
-    KR_CO_TRY(const auto content, co_await source.manifests->get(repository, std::move(reference)));
+    KR_CO_TRY(const auto content, co_await source.store->manifest(permit, std::move(reference)));
     KR_CO_TRY(auto manifest, Manifest::parse(content.body, content.media_type));
     if (manifest.is_index ? platform != kAllPlatforms : !include.empty()) {
       KR_CO_TRY(const auto wanted,
@@ -81,6 +81,7 @@ struct ImageWalk {
       KR_CO_TRY(entry.digest, co_await source.aliases->find(*entry.sha512));
     }
     if (entry.is_child() && depth < kIndexDepthMax) co_return co_await visit_manifest(entry.digest, depth + 1);
+    KR_CO_CHECK(source.store->check(permit, entry.digest));
     blobs.emplace(entry.digest, entry.size);
     co_return Result<>();
   }
@@ -88,9 +89,9 @@ struct ImageWalk {
 
 }  // namespace
 
-net::Task<std::map<Digest, std::uint64_t>> image_blobs(Interfaces source, Repository repository, Reference reference,
+net::Task<std::map<Digest, std::uint64_t>> image_blobs(Interfaces source, content::Permit permit, Reference reference,
                                                        std::string platform, std::vector<std::string> include) {
-  ImageWalk walk{source, std::move(repository), platform, include};
+  ImageWalk walk{source, std::move(permit), platform, include};
   KR_CO_CHECK(co_await walk.visit_manifest(std::move(reference), 0));
   if (walk.blobs.empty() && !include.empty())
     co_return fail(Code::kNotFound, "no file of the image matches {}", fmt::join(include, " or "));

@@ -73,25 +73,26 @@ http::Answer manifest_unknown(const std::string& repository, const std::string& 
 net::Task<> Handlers::get_manifest(http::Exchange& exchange, Repository repository, Reference reference) {
   const auto stale = stale_asked(exchange.request());
   if (!stale) co_return co_await send(exchange, refuse(400, "UNSUPPORTED", stale.error().detail));
+  KR_CO_TRY(const auto permit, content::Permit::for_request(exchange.request(), repository));
+  const content::Store& store = *interfaces_.store;
   const bool is_head = exchange.request().method == http::Method::kHead;
+  // HEAD has two answers that need no manifest.
+  if (const auto* digest = std::get_if<Digest>(&reference); is_head && digest != nullptr) KR_CO_CHECK(store.check(permit, *digest));
   if (const auto told = replicated(exchange.request()); is_head && told && *told && (*told)->version)
     co_return co_await check_offer(exchange, std::move(repository), std::move(reference), (*told)->version->push);
   const auto* tag = std::get_if<TagName>(&reference);
-  auto getting = *stale && tag != nullptr ? interfaces_.manifests->get_stale(repository, *tag)
-                                          : interfaces_.manifests->get(repository, reference);
-  auto content = co_await std::move(getting);
+  auto content = co_await store.manifest(permit, reference, *stale ? content::Consistency::kStale : content::Consistency::kConfigured);
   if (!content) {
     if (content.error().code == Code::kNotFound)
       co_return co_await send(exchange, manifest_unknown(repository.str(), exchange.param(1)));
     // Clients send HEAD before a push, and give up on anything but 200 or 404.
-    if (is_head && (co_await interfaces_.manifests->is_absent_locally(repository, reference)).value_or(false)) {
+    if (is_head && (co_await store.is_absent_locally(permit, reference)).value_or(false)) {
       auto answer = manifest_unknown(repository.str(), exchange.param(1));
       answer.headers.add("Warning", warning_of("the backend of this repository could not be checked"));
       co_return co_await send(exchange, std::move(answer));
     }
     co_return co_await send(exchange, answer_of(content.error(), kManifestErrors));
   }
-  KR_CO_CHECK(interfaces_.blocks->check(content->digest));
   // Accept is not looked at, as stock: what was pushed is what comes back, whatever a client says it understands.
   const std::string etag = "\"" + content->digest.str() + "\"";
   auto headers = base_headers();
@@ -154,6 +155,7 @@ net::Task<> Handlers::put_manifest(http::Exchange& exchange, Repository reposito
     co_return co_await send(exchange, refuse(413, "MANIFEST_INVALID", fmt::format("the manifest has more than {} JSON values", kManifestValuesMax)));
   put.body = std::move(*body);
   put.digest = Digest::of(put.body);
+  KR_CO_CHECK(interfaces_.store->check_push(put.digest));
   DigestName name = put.digest;
   if (const auto* asked = std::get_if<DigestName>(&reference)) {
     if (asked->is_sha512()) {

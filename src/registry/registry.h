@@ -21,7 +21,7 @@
 
 #include "http/range.h"
 #include "src/base/clock.h"
-#include "src/core/block_list.h"
+#include "src/content/store.h"
 #include "src/core/digest.h"
 #include "src/core/digest_name.h"
 #include "src/core/manifest.h"
@@ -40,49 +40,12 @@ struct RequestHead;
 
 namespace kraken::registry {
 
-/// What stands behind /manifests/.
-using Reference = std::variant<TagName, Digest>;
-
-/// The next bytes of a BlobSource: `bytes` of them, from `offset` in the file `fd`, or, where fd is -1, at the start of
-/// the buffer that was passed. bytes == 0: the end.
-struct Slice {
-  int fd = -1;  // stays the source's; open at least until the next call
-  std::uint64_t offset = 0;
-  std::uint64_t bytes = 0;
-};
+using content::ManifestContent;
+using content::Reference;
+using content::Staleness;
 
 /// Whether these ranges of a Range header are a part of the blob, and not the rest of an interrupted download.
 bool is_lazy_read(std::string_view header, const std::vector<http::Range>& ranges, std::uint64_t blob_bytes);
-
-/// One blob being sent to one client. One owner, one call at a time.
-class BlobSource {
- public:
-  virtual ~BlobSource() = default;
-  /// Of the whole blob.
-  virtual std::uint64_t bytes() const = 0;
-  /// A lazy client will `select` just these ascending ranges. It verifies them itself, so they need not wait for the blob's digest.
-  virtual net::Task<> expect(std::vector<http::Range> /*ranges*/) { co_return Result<>{}; }
-  /// Before the first `next`: whether its bytes are on their way but will take a while, so that the headers should go ahead.
-  virtual net::Task<bool> is_slow() { co_return false; }
-  /// What `next` gives from here on: [first, first + count). Without it, everything. May be called again at any time.
-  /// REQUIRES: first + count <= bytes().
-  virtual net::Task<> select(std::uint64_t first, std::uint64_t count) = 0;
-  /// After `select`, for clients that verify nothing: waits until `next` can only give bytes that match the digest.
-  /// kPending: open the blob again.
-  virtual net::Task<> verify() = 0;
-  /// Waits until some bytes are there. An error means that the rest cannot be had: the connection is closed.
-  virtual net::Task<Slice> next(std::span<char> buffer) = 0;
-};
-
-class BlobReader {
- public:
-  virtual ~BlobReader() = default;
-  /// Bytes of the blob; kNotFound only when a linearizable read found no record (design §7).
-  virtual net::Task<std::uint64_t> stat(Repository repository, Digest digest) = 0;
-  virtual net::Task<std::unique_ptr<BlobSource>> open(Repository repository, Digest digest) = 0;
-  /// The whole of a small blob, checked against its digest. kTooLarge beyond bytes_max. The default reads `open`.
-  virtual net::Task<std::string> read(Repository repository, Digest digest, std::uint64_t bytes_max);
-};
 
 /// A request body: fills from the start, 0 is the end. An early close is an error.
 using BodyReader = std::function<net::Task<std::size_t>(std::span<char>)>;
@@ -140,23 +103,6 @@ struct TagValue {
   std::optional<DigestName> pushed_as = std::nullopt;  // the SHA-512 by which the manifest was pushed with the tag
 };
 
-/// Of an answer that is a replica's own word: how long ago it last knew itself up to date (none: not since it started), and
-/// the log index up to which it has everything. Or of one that an agent remembers: since the cluster confirmed it; no index.
-struct Staleness {
-  std::optional<Duration> age;
-  std::uint64_t index = 0;
-  bool remembered = false;
-};
-
-struct ManifestContent {
-  Digest digest;
-  std::string media_type;
-  std::string body;
-  std::uint64_t revision = 0;
-  std::optional<Staleness> stale = std::nullopt;  // none: linearizable
-  std::optional<DigestName> pushed_as = std::nullopt;  // of a tag, as TagValue's
-};
-
 /// If-Match and If-None-Match of a write (RFC 9110 §13.1). An entity tag is a tag's revision or the digest that it points
 /// to, without quotes; "*" is whatever is there.
 struct Precondition {
@@ -202,14 +148,9 @@ struct RemoveOutcome {
   static RemoveOutcome lost_to(std::optional<TagValue> winner) { return {true, std::move(winner)}; }
 };
 
-class Manifests {
+class ManifestWriter {
  public:
-  virtual ~Manifests() = default;
-  virtual net::Task<ManifestContent> get(Repository repository, Reference reference) = 0;
-  /// The tag as some replica has it, with or without a quorum.
-  virtual net::Task<ManifestContent> get_stale(Repository repository, TagName tag) = 0;
-  /// After `get` failed: whether the cluster is known to lack it, so that only a backend failed to answer.
-  virtual net::Task<bool> is_absent_locally(Repository /*repository*/, Reference /*reference*/) { co_return false; }
+  virtual ~ManifestWriter() = default;
   virtual net::Task<PutOutcome> put(ManifestPut put) = 0;
   virtual net::Task<RemoveOutcome> remove(Repository repository, Reference reference, Precondition precondition, RequestInfo request) = 0;
 };
@@ -317,18 +258,17 @@ class Mirrors {
 
 enum class Mode : std::uint8_t { kPushPull, kPullOnly };
 
-/// `writer` may be null with kPullOnly.
+/// `writer` and `manifests` may be null with kPullOnly.
 struct Interfaces {
-  BlobReader* reader = nullptr;
+  const content::Store* store = nullptr;
   BlobWriter* writer = nullptr;
-  Manifests* manifests = nullptr;
+  ManifestWriter* manifests = nullptr;
   Tags* tags = nullptr;
   Referrers* referrers = nullptr;  // null: there is no such endpoint
   Aliases* aliases = nullptr;      // null: SHA-256 alone
   Replicas* replicas = nullptr;    // null: what other clusters say is taken for a client's request
   PullListener* pulls = nullptr;       // null: nobody hears of them
   Mirrors* mirrors = nullptr;          // null: agents cannot resolve `?ns=` here
-  const BlockList* blocks = &BlockList::none();
 };
 
 inline constexpr std::size_t kPageMax = 1000;

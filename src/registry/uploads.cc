@@ -90,6 +90,15 @@ http::Answer digest_missing() {
 
 }  // namespace
 
+net::Task<> Handlers::check_push(std::optional<std::string> text) {
+  if (!text || !interfaces_.store->refuses_any()) co_return Result<>();
+  auto name = DigestName::parse(*text);
+  if (!name) co_return Result<>();
+  const auto digest = co_await content_of(*std::move(name));
+  if (digest) co_return interfaces_.store->check_push(*digest);
+  co_return digest.error().code == Code::kNotFound ? Result<>() : std::unexpected(digest.error());
+}
+
 net::Task<bool> Handlers::mount_blob(const http::RequestHead& request, Repository repository, Digest digest) {
   const std::string source = request.query("from").value_or("");
   std::vector<Repository> from;
@@ -113,6 +122,7 @@ net::Task<> Handlers::start_upload(http::Exchange& exchange) {
   const auto& request = exchange.request();
   const auto repository = parse_name(exchange.param(0), refusal);
   if (!repository) co_return co_await send(exchange, std::move(refusal));
+  for (const char* key : {"digest", "mount"}) KR_CO_CHECK(co_await check_push(request.query(key)));
   const std::string algorithm = request.query("digest-algorithm").value_or("sha256");
   if (algorithm != "sha256" && algorithm != "sha512")
     co_return co_await send(exchange, refuse(400, "UNSUPPORTED", "unsupported digest-algorithm " + shown(algorithm) + ": expected sha256 or sha512"));
@@ -199,6 +209,7 @@ net::Task<> Handlers::put_upload(http::Exchange& exchange) {
   if (!id) co_return co_await send(exchange, upload_unknown(exchange.param(1)));
   const auto digest_text = request.query("digest");
   if (!digest_text) co_return co_await send(exchange, digest_missing());
+  KR_CO_CHECK(co_await check_push(digest_text));
   const auto digest = name_to_push(*digest_text, refusal);
   if (!digest) co_return co_await send(exchange, std::move(refusal));
   KR_CO_TRY(const bool answered, co_await answered_elsewhere(exchange, *id));

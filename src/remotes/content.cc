@@ -4,8 +4,6 @@
 #include <iterator>
 #include <set>
 
-#include "src/base/file.h"
-#include "src/blobs/reading/refresh.h"
 #include "src/core/manifest.h"
 #include "src/metadata/catalog.h"
 #include "src/metadata/replicated.h"
@@ -21,20 +19,8 @@ std::unexpected<Error> ours(Error error) {
 }  // namespace
 
 net::Task<std::size_t> Bytes::read(std::span<char> into) {
-  if (left_.bytes == 0) {
-    auto next = co_await source_->next(into);
-    if (!next) co_return ours(std::move(next).error());
-    if (next->fd < 0) co_return next->bytes;
-    left_ = *next;
-  }
-  if (left_.bytes == 0) co_return std::size_t{0};
-  const std::span<char> part = into.first(std::min<std::uint64_t>(into.size(), left_.bytes));
-  auto got = co_await files_.run([this, part] { return file::read_at(left_.fd, part, left_.offset); });
-  if (got && *got == 0) got = fail(Code::kCorrupt, "the blob file is shorter than its recorded size");
-  if (!got) co_return ours(std::move(got).error());
-  left_.offset += *got;
-  left_.bytes -= *got;
-  co_return got;
+  auto got = co_await copier_.read(into);
+  co_return got ? got : ours(std::move(got).error());
 }
 
 net::Task<std::optional<metadata::ManifestRow>> Content::manifest(Repository repository, Digest digest) const {
@@ -98,31 +84,22 @@ net::Task<std::vector<Digest>> Content::reach(Repository repository, Digest mani
 }
 
 net::Task<std::optional<std::uint64_t>> Content::size(Digest digest) const {
-  auto found =
-      co_await blobs::or_refresh(blobs_, "", digest, blobs::kRefreshMax, [&] { return blobs_.stat(digest, false); });
+  auto found = co_await store_.open(content::Permit::for_replication(), digest, {.must_be_complete = true});
   if (!found && found.error().code == Code::kNotFound) co_return std::nullopt;
   if (!found) co_return ours(std::move(found).error());
-  co_return found->bytes;
+  co_return (*found)->size();
 }
 
 net::Task<std::shared_ptr<Bytes>> Content::open(Digest digest, std::uint64_t offset, std::uint64_t length) const {
-  auto source = co_await blobs::open_or_refresh(
-      blobs_, {.name = "", .digest = digest, .offset = offset, .length = length}, blobs::kRefreshMax);
+  auto source =
+      co_await store_.open(content::Permit::for_replication(), digest, {.range = http::Range{offset, length}});
   if (!source) co_return ours(std::move(source).error());
   co_return std::make_shared<Bytes>(*std::move(source), files_);
 }
 
 net::Task<std::string> Content::text(Digest digest) const {
-  KR_CO_TRY(const auto bytes, co_await size(digest));
-  if (!bytes || *bytes > kManifestBytesMax) co_return fail(Code::kPending, "cannot read manifest {}", digest.str());
-  KR_CO_TRY(const auto source, co_await open(digest, 0, *bytes));
-  std::string text(*bytes, '\0');
-  for (std::size_t done = 0; done < text.size();) {
-    KR_CO_TRY(const std::size_t got, co_await source->read(std::span(text).subspan(done)));
-    if (got == 0) co_return fail(Code::kPending, "manifest {} is truncated", digest.str());
-    done += got;
-  }
-  co_return text;
+  auto text = co_await store_.read(content::Permit::for_replication(), digest, kManifestBytesMax);
+  co_return text ? std::move(text) : ours(std::move(text).error());
 }
 
 net::Task<std::vector<Value>> Content::attached(Repository repository, Digest subject) const {

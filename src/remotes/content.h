@@ -1,12 +1,12 @@
 #pragma once
-// What this cluster has, as replication reads it. Each error is kPending: it is ours, and no remote's. Threads: the
-// executor's loop. What is passed to the constructor outlives it.
+// What this cluster has, as replication reads it. Each error is kPending: it is ours, and no remote's. So a blocked
+// image waits until it is unblocked. Threads: the executor's loop. What is passed to the constructor outlives it.
 
 #include <memory>
 #include <string>
 #include <vector>
 
-#include "src/blobs/service.h"
+#include "src/content/store.h"
 #include "src/metadata/client.h"
 #include "src/metadata/image.h"
 #include "src/net/file_pool.h"
@@ -17,20 +17,19 @@ namespace kraken::remotes {
 /// Some of a blob's bytes on their way out.
 class Bytes {
  public:
-  Bytes(std::unique_ptr<blobs::Source> source, net::FilePool& files) : source_(std::move(source)), files_(files) {}
+  Bytes(content::SourcePtr source, net::FilePool& files) : source_(std::move(source)), copier_(*source_, &files) {}
   /// 0 after the last.
   net::Task<std::size_t> read(std::span<char> into);
 
  private:
-  const std::unique_ptr<blobs::Source> source_;
-  net::FilePool& files_;
-  blobs::Slice left_;  // of a file, given by the source and not read yet
+  const content::SourcePtr source_;
+  content::Copier copier_;
 };
 
 class Content {
  public:
-  Content(metadata::Client& metadata, blobs::Service& blobs, net::FilePool& files)
-      : metadata_(metadata), blobs_(blobs), files_(files) {}
+  Content(metadata::Client& metadata, const content::Store& store, net::FilePool& files)
+      : metadata_(metadata), store_(store), files_(files) {}
 
   metadata::Client& metadata() const { return metadata_; }
   net::FilePool& files() const { return files_; }
@@ -54,7 +53,7 @@ class Content {
 
  private:
   metadata::Client& metadata_;
-  blobs::Service& blobs_;
+  const content::Store& store_;
   net::FilePool& files_;
 };
 

@@ -6,6 +6,8 @@
 
 #include "src/base/log.h"
 #include "src/blobs/backends/resumed.h"
+#include "src/blobs/receiving/uploads.h"
+#include "src/blobs/upkeep/placement.h"
 #include "src/core/manifest.h"
 #include "src/net/deadline.h"
 #include "src/net/parallel.h"
@@ -154,8 +156,8 @@ net::Task<void> MissingImages::take(Image image, int depth) {
 net::Task<void> MissingImages::take_blob(std::string remote, Repository repository, DigestName name,
                                          std::uint64_t bytes) {
   if (const auto digest = name.sha256()) {
-    KR_CO_TRY(const bool is_here, co_await blobs_.present(*digest));
-    const auto mounted = co_await blobs_.mount(repository, *digest, std::nullopt);
+    KR_CO_TRY(const bool is_here, co_await blobs_.placement.present(*digest));
+    const auto mounted = co_await blobs_.placement.mount(repository, *digest, std::nullopt);
     if (is_here && mounted && *mounted) co_return Result<>();
   }
   const auto body =
@@ -165,17 +167,17 @@ net::Task<void> MissingImages::take_blob(std::string remote, Repository reposito
   // As a client would push it.
   blobs::UploadHints hints{.digest = name.sha256(), .bytes = bytes, .repository = repository};
   hints.sha512 = name.is_sha512();
-  KR_CO_TRY(const UploadId id, co_await blobs_.start_upload(std::move(hints)));
+  KR_CO_TRY(const UploadId id, co_await blobs_.uploads.start_upload(std::move(hints)));
   Result<> stored;
-  const auto appended =
-      co_await blobs_.append(id, std::nullopt, bytes, [body](std::span<char> into) { return body->read(into); });
+  const auto appended = co_await blobs_.uploads.append(id, std::nullopt, bytes,
+                                                       [body](std::span<char> into) { return body->read(into); });
   if (!appended) stored = std::unexpected(appended.error());
   if (stored) {
-    if (const auto committed = co_await blobs_.commit(id, name); !committed)
+    if (const auto committed = co_await blobs_.uploads.commit(id, name); !committed)
       stored = std::unexpected(committed.error());
   }
   if (!stored) [[maybe_unused]]
-    const auto cancelled = co_await blobs_.cancel_upload(id);  // it may be gone already
+    const auto cancelled = co_await blobs_.uploads.cancel_upload(id);  // it may be gone already
   co_return stored;
 }
 

@@ -11,6 +11,9 @@
 #include "src/base/log.h"
 #include "src/base/metrics.h"
 #include "src/blobs/service.h"
+#include "src/blobs/upkeep/collector.h"
+#include "src/blobs/upkeep/disk.h"
+#include "src/blobs/upkeep/placement.h"
 #include "src/metadata/ref_sweeper.h"
 #include "src/net/event.h"
 #include "src/net/parallel.h"
@@ -109,7 +112,7 @@ struct Executor::Impl : std::enable_shared_from_this<Impl> {
     Backlog::Work work{.kind = kind,
                        .page_max = page_max,
                        .run = [this, run](ShardId shard, Backlog::Page page) { return run_page(run, shard, std::move(page)); },
-                       .push_load = [this] { return blobs.push_load(); },
+                       .push_load = [this] { return blobs.disk.push_load(); },
                        .retry_after = options.backoff_min};
     backlogs.try_emplace(kind, std::move(work), metadata);
     for (const bool well : {false, true}) ended(kind, well);  // served from the start
@@ -292,7 +295,7 @@ net::Task<bool> Executor::Impl::answers(std::string label) {
   if (const auto known = probes.find(label); known != probes.end() && now() - known->second.at < options.probe_interval) {
     co_return known->second.up;
   }
-  auto id = co_await blobs.peers().store_id(label);
+  auto id = co_await blobs.peers.store_id(label);
   if (!id && id.error().code == Code::kCancelled) co_return std::unexpected(std::move(id).error());
   probes[label] = {.at = now(), .up = id.has_value()};
   co_return id.has_value();
@@ -382,7 +385,7 @@ net::Task<void> Executor::Impl::run_page(RunPage run, ShardId shard, Backlog::Pa
 }
 
 net::Task<void> Executor::Impl::collect(ShardId shard, Backlog::Page page) {
-  if (options.collects && !metadata.references_lost() && !metadata.pauses().deletion) co_return co_await blobs.collect(std::move(page));
+  if (options.collects && !metadata.references_lost() && !metadata.pauses().deletion) co_return co_await blobs.collector.collect(std::move(page));
   const Duration delay = options.collects ? std::clamp<Duration>(metadata.options().hold, options.look_interval, kCollectLater) : kCollectLater;
   std::vector<net::Task<void>> moves;
   for (const Task& task : page) moves.push_back(metadata.postpone_task(shard, task.key, task.row.revision, delay, ""));
@@ -415,7 +418,7 @@ net::Task<void> Executor::Impl::copy(Due due) {
   const ShardId shard = due.shard;
   const Task task = std::move(due.task);
   const Id id{shard, task.key.id()};
-  KR_CO_TRY(const auto placement, co_await blobs.placement(task.row.digest));
+  KR_CO_TRY(const auto placement, co_await blobs.placement.of(task.row.digest));
   std::vector<std::string> silent;
   std::optional<Error> failed;
   for (const std::string& label : placement.missing) {
@@ -424,12 +427,7 @@ net::Task<void> Executor::Impl::copy(Due due) {
       silent.push_back(label);
       continue;
     }
-    Result<> fetched;
-    if (label == blobs.self()) {
-      fetched = co_await blobs.ensure_local(task.row.digest);
-    } else {
-      fetched = co_await blobs.peers().fetch(label, task.row.digest);
-    }
+    const auto fetched = co_await blobs.placement.ensure_on(label, task.row.digest);
     if (fetched) {
       log::info("tasks.copied", "digest={} to={}", task.row.digest.str(), label);
     } else {

@@ -15,7 +15,7 @@ struct DueGarbage {
   bool goes = false;  // its grace is over; else it is condemned, and goes a grace later
 };
 using DuePage = std::function<net::Task<void>(std::vector<DueGarbage>)>;
-/// blobs::Service::collect.
+/// blobs::Collector::collect.
 using Collector = std::function<net::Task<void>(metadata::state::Task)>;
 
 /// All of the shard, page by page.

@@ -4,6 +4,7 @@
 
 #include "src/base/backoff.h"
 #include "src/base/log.h"
+#include "src/blobs/upkeep/disk.h"
 #include "src/blobs/upkeep/garbage.h"
 #include "src/net/deadline.h"
 #include "src/tasks/repair_impl.h"
@@ -88,8 +89,8 @@ net::Task<void> Repair::Impl::run() {
 }
 
 net::Task<blobs::Peers::Seen> Repair::Impl::look_at(std::string label) {
-  if (label == blobs.self()) co_return blobs::Peers::Seen{.store = blobs.store_id(), .evicts = blobs.evicts()};
-  co_return co_await net::with_deadline(kProbeTimeout, blobs.peers().look(std::move(label)));
+  if (label == blobs.self()) co_return blobs::Peers::Seen{.store = blobs.store_id(), .evicts = blobs.disk.evicts()};
+  co_return co_await net::with_deadline(kProbeTimeout, blobs.peers.look(std::move(label)));
 }
 
 void Repair::Impl::heard(const std::string& label, std::optional<StoreId> id) {

@@ -1,6 +1,8 @@
 #include <algorithm>
 
 #include "src/base/log.h"
+#include "src/blobs/upkeep/placement.h"
+#include "src/blobs/upkeep/replicas.h"
 #include "src/net/deadline.h"
 #include "src/tasks/repair_impl.h"
 
@@ -122,12 +124,7 @@ net::Task<void> Repair::Impl::copy(std::string label, Digest digest, std::uint64
   }
   const MonotonicTime limit = now() + kCopyMax;
   for (;;) {
-    Result<> fetched;
-    if (label == blobs.self()) {
-      fetched = co_await blobs.ensure_local(digest);
-    } else {
-      fetched = co_await blobs.peers().fetch(label, digest);
-    }
+    const auto fetched = co_await blobs.placement.ensure_on(label, digest);
     if (fetched) break;
     if (fetched.error().code != Code::kPending || now() > limit) co_return fetched;
     KR_CO_CHECK(co_await net::sleep_for(std::chrono::milliseconds(200)));
@@ -144,9 +141,9 @@ net::Task<void> Repair::Impl::copy(std::string label, Digest digest, std::uint64
 net::Task<void> Repair::Impl::let_go(std::string label, Digest digest, std::uint64_t epoch) {
   Result<> left;
   if (label == blobs.self()) {
-    left = co_await blobs.let_go_here(digest, epoch);
+    left = co_await blobs.replicas.let_go_here(digest, epoch);
   } else {
-    left = co_await blobs.peers().let_go(label, digest, epoch);
+    left = co_await blobs.peers.let_go(label, digest, epoch);
   }
   if (left) {
     ++let_go_done;

@@ -11,7 +11,7 @@
 
 namespace kraken::tasks {
 
-/// blobs::Service::push_load. Called from any loop.
+/// blobs::Disk::push_load. Called from any loop.
 using PushLoad = std::function<Duration()>;
 
 class Throttle {

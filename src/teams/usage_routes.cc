@@ -1,6 +1,7 @@
 // Usage, quotas, and cancelling uploads.
 
 #include "config/values.h"
+#include "src/blobs/receiving/uploads.h"
 #include "src/core/repository_pattern.h"
 #include "src/net/deadline.h"
 #include "src/teams/routes.h"
@@ -32,7 +33,7 @@ net::Task<CancelledUploads> cancel_here(Context& context, api::Teams::Subject re
   std::vector<net::Task<>> cancels;
   // An upload that is receiving ends with its next bytes instead.
   for (const UploadId& id : context.service.quotas.cancel(request.subject))
-    cancels.push_back(net::with_deadline(std::chrono::seconds(2), context.blobs.cancel_upload(id)));
+    cancels.push_back(net::with_deadline(std::chrono::seconds(2), context.blobs.uploads.cancel_upload(id)));
   co_return CancelledUploads{(co_await net::parallel(std::move(cancels), kCancelsAtOnce)).size()};
 }
 

@@ -19,6 +19,11 @@ constexpr std::uint64_t kContentBytesMax = 16 << 10;
 constexpr std::size_t kReadsAtOnce = 8;
 constexpr std::size_t kAgentsPerBlob = 8;  // besides those of the image
 
+Result<content::Permit> permit_of(const http::Exchange& exchange) {
+  KR_TRY(const auto ns, Namespace::parse(exchange.param(0)));
+  return content::Permit::for_request(exchange.request(), ns);
+}
+
 std::string entry_json(const MetaInfoSource::Blob& blob) {
   if (!blob.content)
     return fmt::format(R"({{"metainfo":{}}})", blob.hashed_json.empty() ? blob.metainfo->json : blob.hashed_json);
@@ -27,7 +32,7 @@ std::string entry_json(const MetaInfoSource::Blob& blob) {
 
 /// Leaves out any blob that is not at hand. The agent asks for that one when a client needs it, and learns why.
 net::Task<> look_up(http::Exchange& exchange, MetaInfoSource& source) {
-  KR_CO_TRY(const auto ns, Namespace::parse(exchange.param(0)));
+  KR_CO_TRY(const auto permit, permit_of(exchange));
   KR_CO_TRY(const auto body, co_await exchange.read_all(kAnnounceBytesMax));
   KR_CO_TRY(const Lookup lookup, parse_lookup(body));
   std::string blobs;
@@ -35,7 +40,7 @@ net::Task<> look_up(http::Exchange& exchange, MetaInfoSource& source) {
     std::vector<net::Task<MetaInfoSource::Blob>> reads;
     while (digest != lookup.digests.end() && reads.size() < kReadsAtOnce)
       reads.push_back(
-          source.at_hand(ns, *digest++, std::min(lookup.content_max, kContentBytesMax), lookup.with_hashes));
+          source.at_hand(permit, *digest++, std::min(lookup.content_max, kContentBytesMax), lookup.with_hashes));
     const auto results = co_await net::parallel(std::move(reads), kReadsAtOnce);
     for (const auto& blob : results)
       if (blob && blobs.size() < kLookupResponseBytes) blobs += (blobs.empty() ? "" : ",") + entry_json(*blob);
@@ -45,14 +50,14 @@ net::Task<> look_up(http::Exchange& exchange, MetaInfoSource& source) {
 
 /// Like `look_up`, for the content of small blobs.
 net::Task<> send_bundle(http::Exchange& exchange, MetaInfoSource& source) {
-  KR_CO_TRY(const auto ns, Namespace::parse(exchange.param(0)));
+  KR_CO_TRY(const auto permit, permit_of(exchange));
   KR_CO_TRY(const auto body, co_await exchange.read_all(kAnnounceBytesMax));
   KR_CO_TRY(const Lookup lookup, parse_lookup(body));
   KR_CO_CHECK(co_await exchange.start(200, {{"Content-Type", "application/octet-stream"}}, std::nullopt));
   for (auto digest = lookup.digests.begin(); digest != lookup.digests.end();) {
     std::vector<net::Task<MetaInfoSource::Blob>> reads;
     while (digest != lookup.digests.end() && reads.size() < kReadsAtOnce)
-      reads.push_back(source.at_hand(ns, *digest++, kBundledBlobBytesMax, false));
+      reads.push_back(source.at_hand(permit, *digest++, kBundledBlobBytesMax, false));
     std::string part;
     for (const auto& blob : co_await net::parallel(std::move(reads), kReadsAtOnce))
       if (blob && blob->content) add_to_bundle(part, blob->metainfo->json, *blob->content);
@@ -63,9 +68,9 @@ net::Task<> send_bundle(http::Exchange& exchange, MetaInfoSource& source) {
 
 /// What a host needs for one blob besides the image's agents: a node, other agents that have the blob, and a
 /// capability.
-net::Task<std::string> blob_handout(const http::RequestHead& head, const Deps& deps, const Namespace& ns,
+net::Task<std::string> blob_handout(const http::RequestHead& head, const Deps& deps, const content::Permit& permit,
                                     const ImageAnnounce& announce, std::size_t image_agents, Digest digest) {
-  KR_CO_TRY(const auto blob, co_await deps.metainfo->at_hand(ns, digest, 0, false));
+  KR_CO_TRY(const auto blob, co_await deps.metainfo->at_hand(permit, digest, 0, false));
   KR_CO_TRY(auto holders, co_await deps.holders->holders(digest));
   const Zone zone = Zone::of(announce.peer.peer_id);
   Handout others =
@@ -79,25 +84,25 @@ net::Task<std::string> blob_handout(const http::RequestHead& head, const Deps& d
                                     [&](const PeerInfo& holder) { return deps.holders->is_in_zone(holder, zone); });
   std::string capability;
   if (deps.grants != nullptr && announce.wants_capability) {
-    KR_CO_TRY(capability, deps.grants->sign(head, announce.peer, ns.str(), digest));
+    KR_CO_TRY(capability, deps.grants->sign(head, announce.peer, permit.name(), digest));
   }
   co_return fmt::format(R"("{}":{})", digest.str(), announce_json(&peers, deps.announce_interval, nullptr, capability));
 }
 
 /// Like `look_up`, it leaves out blobs that are not at hand.
 net::Task<> announce_image(http::Exchange& exchange, Deps deps) {
-  KR_CO_TRY(const auto ns, Namespace::parse(exchange.param(0)));
+  KR_CO_TRY(const auto permit, permit_of(exchange));
   KR_CO_TRY(const auto body, co_await exchange.read_all(kAnnounceBytesMax));
   KR_CO_TRY(const ImageAnnounce announce, parse_image_announce(body));
   // The repository is part of the key: the permission covers no other.
-  const InfoHash swarm = provisional_infohash(Digest::of(ns.str() + "@" + announce.image.str()), {});
+  const InfoHash swarm = provisional_infohash(Digest::of(permit.name() + "@" + announce.image.str()), {});
   const Zone zone = Zone::of(announce.peer.peer_id);
   Handout agents = deps.peers->announce(swarm, announce.image, announce.peer, sample_size(zone, deps.announce_limit));
   keep_near(agents.peers, zone, deps.announce_limit);
   std::vector<net::Task<std::string>> handouts;
   handouts.reserve(announce.digests.size());
   for (const Digest& digest : announce.digests)
-    handouts.push_back(blob_handout(exchange.request(), deps, ns, announce, agents.peers_known, digest));
+    handouts.push_back(blob_handout(exchange.request(), deps, permit, announce, agents.peers_known, digest));
   const auto results = co_await net::parallel(std::move(handouts), kReadsAtOnce);
   std::string blobs;
   for (const auto& blob : results)

@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
-#include "src/blobs/reading/refresh.h"
+#include "src/blobs/backends/backend_cache.h"
+#include "src/blobs/reading/describer.h"
+#include "src/blobs/reading/reader.h"
 #include "src/net/deadline.h"
 
 namespace kraken::tracker {
@@ -74,45 +76,49 @@ bool ClusterHolders::set_zone(const std::string& label, Zone zone) {
   return at && std::exchange(zones_[peer_id_of_address(at->host, at->port)], zone) != zone;
 }
 
-ClusterMetaInfo::ClusterMetaInfo(blobs::Service& blobs, std::size_t bytes_max) : blobs_(blobs), bytes_max_(bytes_max) {}
+ClusterMetaInfo::ClusterMetaInfo(blobs::Service& blobs, const content::Store& store, std::size_t bytes_max)
+    : blobs_(blobs), store_(store), bytes_max_(bytes_max) {}
 
-net::Task<std::shared_ptr<const CachedMetaInfo>> ClusterMetaInfo::metainfo(Namespace ns, Digest digest) {
-  KR_CO_TRY(const bool is_here, co_await blobs_.admit(ns.str(), digest));
-  if (!is_here) KR_CO_CHECK(co_await blobs_.refresh(ns.str(), digest, blobs::kRefreshMin));
-  KR_CO_TRY(auto known, co_await known_metainfo(ns, digest));
+net::Task<std::shared_ptr<const CachedMetaInfo>> ClusterMetaInfo::metainfo(content::Permit permit, Digest digest) {
+  KR_CO_TRY(const content::Checked blob, store_.check(permit, digest));
+  KR_CO_TRY(const bool is_here, co_await blobs_.reader.admit(blob));
+  if (!is_here) KR_CO_CHECK(co_await blobs_.cache.refresh(permit.name(), digest, blobs::kRefreshMin));
+  KR_CO_TRY(auto known, co_await known_metainfo(blob));
   // Nobody could give it: whoever asks waits, or reads it as it comes.
-  const auto is_evicted = co_await blobs_.is_only_elsewhere(digest);
-  if (is_evicted && *is_evicted) KR_CO_CHECK(co_await blobs_.refresh(ns.str(), digest, blobs::kRefreshMin));
+  const auto is_evicted = co_await blobs_.cache.is_only_elsewhere(digest);
+  if (is_evicted && *is_evicted) KR_CO_CHECK(co_await blobs_.cache.refresh(permit.name(), digest, blobs::kRefreshMin));
   co_return known;
 }
 
-net::Task<MetaInfoSource::Described> ClusterMetaInfo::describe(Namespace ns, Digest digest, HashQuery query) {
-  if (!blobs_.shares_growing_blobs()) co_return co_await MetaInfoSource::describe(std::move(ns), digest, query);
+net::Task<MetaInfoSource::Described> ClusterMetaInfo::describe(content::Permit permit, Digest digest, HashQuery query) {
+  if (!blobs_.describer.shares_growing_blobs()) co_return co_await MetaInfoSource::describe(std::move(permit), digest, query);
+  KR_CO_CHECK(store_.check(permit, digest));
   Described described;
-  KR_CO_TRY(described.info, co_await blobs_.describe(ns.str(), digest, query));
-  if (described.info.growth) described.nodes = blobs_.swarm_nodes(described.info);
+  KR_CO_TRY(described.info, co_await blobs_.describer.describe(permit.name(), digest, query));
+  if (described.info.growth) described.nodes = blobs_.describer.swarm_nodes(described.info);
   co_return described;
 }
 
-net::Task<MetaInfoSource::Blob> ClusterMetaInfo::at_hand(Namespace ns, Digest digest, std::uint64_t content_max, bool with_hashes) {
-  KR_CO_CHECK(blocks->check(digest));
-  KR_CO_TRY(auto repository, Repository::parse(ns.str()));
-  KR_CO_TRY(const auto known, co_await blobs_.find_stale(digest, std::move(repository)));
-  KR_CO_TRY(const bool is_evicted, co_await blobs_.is_only_elsewhere(digest));
+net::Task<MetaInfoSource::Blob> ClusterMetaInfo::at_hand(content::Permit permit, Digest digest, std::uint64_t content_max, bool with_hashes) {
+  constexpr auto kStale = content::Consistency::kStale;
+  KR_CO_TRY(const content::Checked checked, store_.check(permit.narrowed(), digest));
+  KR_CO_TRY(const auto row, co_await blobs_.reader.record(checked, kStale));
+  KR_CO_TRY(const bool is_evicted, co_await blobs_.cache.is_only_elsewhere(digest));
   if (is_evicted) co_return fail(Code::kNotFound, "no node holds {}", digest.str());
   Blob blob;
-  KR_CO_TRY(blob.metainfo, co_await known_metainfo(std::move(ns), digest));
-  if (with_hashes && known.bytes > content_max) {
-    KR_CO_TRY(const TorrentInfo info, co_await blobs_.describe_stored(known));
+  KR_CO_TRY(blob.metainfo, co_await known_metainfo(checked));
+  if (with_hashes && row.size > content_max) {
+    KR_CO_TRY(const TorrentInfo info, co_await blobs_.describer.describe_stored(digest, row));
     blob.hashed_json = info.json();
   }
-  if (known.bytes > content_max) co_return blob;
-  KR_CO_TRY(const auto source, co_await blobs_.open_known(known, 0, std::nullopt));
-  KR_CO_TRY(blob.content, co_await blobs::read_all(*source));
+  if (row.size > content_max) co_return blob;
+  KR_CO_TRY(const auto source, co_await store_.open(checked.permit, digest, {.from = content::ReadOptions::From::kStored, .consistency = kStale}));
+  KR_CO_TRY(blob.content, co_await content::read_all(*source, content_max));
   co_return blob;
 }
 
-net::Task<std::shared_ptr<const CachedMetaInfo>> ClusterMetaInfo::known_metainfo(Namespace ns, Digest digest) {
+net::Task<std::shared_ptr<const CachedMetaInfo>> ClusterMetaInfo::known_metainfo(content::Checked blob) {
+  const Digest& digest = blob.digest;
   auto& stripe = stripes_[digest.prefix() % kStripes];
   {
     const std::lock_guard lock(stripe.mutex);
@@ -122,12 +128,12 @@ net::Task<std::shared_ptr<const CachedMetaInfo>> ClusterMetaInfo::known_metainfo
       co_return stripe.recent.front();
     }
   }
-  auto reading = blobs::or_refresh(blobs_, ns.str(), digest, Duration::zero(), [&] { return blobs_.metainfo(digest); });
-  KR_CO_TRY(const auto metainfo, co_await std::move(reading));
-  auto kept = std::make_shared<CachedMetaInfo>();
-  kept->metainfo = *metainfo;
-  kept->infohash = metainfo->infohash();
-  kept->json = metainfo->json();
+  auto known = co_await blobs_.reader.metainfo(digest);
+  if (!known) {
+    KR_CO_CHECK(co_await blobs_.reader.fetch(blob, known.error(), Duration::zero()));
+    KR_CO_TRY(known, co_await blobs_.reader.metainfo(digest));
+  }
+  const auto kept = std::make_shared<const CachedMetaInfo>((*known)->metainfo, (*known)->metainfo.infohash(), (*known)->json);
   const auto bytes_of = [](const Kept& one) {
     return sizeof(CachedMetaInfo) + one->json.size() + 4 * one->metainfo.piece_sums.size() + 128;
   };

@@ -10,7 +10,7 @@
 #include <unordered_map>
 #include <vector>
 
-#include "src/core/block_list.h"
+#include "src/content/store.h"
 #include "src/metadata/client.h"
 #include "src/ring/current.h"
 #include "src/tracker/routes.h"
@@ -61,11 +61,10 @@ class ClusterHolders final : public HolderDirectory {
 /// Metainfo from the blob service, with its infohash and JSON kept: least recently used out, at most about `bytes_max`.
 class ClusterMetaInfo final : public MetaInfoSource {
  public:
-  explicit ClusterMetaInfo(blobs::Service& blobs, std::size_t bytes_max = 8u << 20);
-  const BlockList* blocks = &BlockList::none();  // set before the first request
-  net::Task<std::shared_ptr<const CachedMetaInfo>> metainfo(Namespace ns, Digest digest) override;
-  net::Task<Described> describe(Namespace ns, Digest digest, HashQuery query) override;
-  net::Task<Blob> at_hand(Namespace ns, Digest digest, std::uint64_t content_max, bool with_hashes) override;
+  ClusterMetaInfo(blobs::Service& blobs, const content::Store& store, std::size_t bytes_max = 8u << 20);
+  net::Task<std::shared_ptr<const CachedMetaInfo>> metainfo(content::Permit permit, Digest digest) override;
+  net::Task<Described> describe(content::Permit permit, Digest digest, HashQuery query) override;
+  net::Task<Blob> at_hand(content::Permit permit, Digest digest, std::uint64_t content_max, bool with_hashes) override;
 
  private:
   using Kept = std::shared_ptr<const CachedMetaInfo>;
@@ -77,9 +76,10 @@ class ClusterMetaInfo final : public MetaInfoSource {
   };
   static constexpr std::size_t kStripes = 16;
 
-  net::Task<std::shared_ptr<const CachedMetaInfo>> known_metainfo(Namespace ns, Digest digest);
+  net::Task<std::shared_ptr<const CachedMetaInfo>> known_metainfo(content::Checked blob);
 
   blobs::Service& blobs_;
+  const content::Store& store_;
   const std::size_t bytes_max_;
   std::array<Stripe, kStripes> stripes_;
 };

@@ -48,20 +48,20 @@ net::Task<std::string> Grants::examine(const http::RequestHead& head, Announce a
   const std::string& repository = announce.ns->str();
   if (!http::may(head, http::Verb::kPull, repository))
     co_return fail(Code::kDenied, "no pull permission on {}", repository);
+  KR_CO_TRY(const auto permit, content::Permit::for_request(head, *announce.ns));
   const WallTime now = system_clock().wall();
   std::string name(Digest::of(fmt::format("{}@{}", repository, announce.digest.str())).raw());
   auto infohash = members_.find(name, now);
   Digest swarm = announce.digest;
   if (announce.is_growing) {
-    KR_CO_TRY(const auto described,
-              co_await metainfo_.describe(*announce.ns, announce.digest, {.known = HashQuery::kNone}));
+    KR_CO_TRY(const auto described, co_await metainfo_.describe(permit, announce.digest, {.known = HashQuery::kNone}));
     swarm = described.info.swarm();
     infohash = provisional_infohash(swarm, described.info.metainfo);
   } else if (!infohash && announce.peer.complete) {  // an idle agent's report must not bring an evicted blob back
-    KR_CO_TRY(const auto blob, co_await metainfo_.at_hand(*announce.ns, announce.digest, 0, false));
+    KR_CO_TRY(const auto blob, co_await metainfo_.at_hand(permit, announce.digest, 0, false));
     infohash = blob.metainfo->infohash;
   } else if (!infohash) {
-    KR_CO_TRY(const auto known, co_await metainfo_.metainfo(*announce.ns, announce.digest));
+    KR_CO_TRY(const auto known, co_await metainfo_.metainfo(permit, announce.digest));
     infohash = known->infohash;
     members_.add(std::move(name), *infohash, now + kMemberKept, now);
   }

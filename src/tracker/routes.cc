@@ -5,7 +5,6 @@
 
 #include "http/errors.h"
 #include "http/exchange.h"
-#include "http/request_info.h"
 #include "http/router.h"
 #include "src/api/binder.h"
 #include "src/api/uber.h"
@@ -38,8 +37,8 @@ class Handlers {
 
  private:
   net::Task<> announce(http::Exchange& exchange, bool infohash_in_path);
-  net::Task<> describe(http::Exchange& exchange, Namespace ns, Digest digest, std::string known);
-  net::Task<TorrentInfo> poll(Namespace ns, Digest digest, HashQuery query);
+  net::Task<> describe(http::Exchange& exchange, content::Permit permit, Digest digest, std::string known);
+  net::Task<TorrentInfo> poll(content::Permit permit, Digest digest, HashQuery query);
   net::Task<std::vector<PeerInfo>> handout(InfoHash infohash, Digest digest, PeerInfo peer, bool ours, std::vector<std::string> growing_at);
 
   net::Task<std::string> grant(const http::RequestHead& head, Announce announce) {
@@ -93,8 +92,9 @@ net::Task<> Handlers::announce(http::Exchange& exchange, bool infohash_in_path) 
   auto capability = co_await grant(exchange.request(), *parsed);
   if (!capability) co_return co_await refuse(exchange, capability.error());
   std::vector<std::string> growing_at;
-  if (parsed->is_growing && parsed->ns && http::may(exchange.request(), http::Verb::kPull, parsed->ns->str())) {
-    auto described = co_await deps_.metainfo->describe(*parsed->ns, parsed->digest, {.known = HashQuery::kNone});
+  const auto permit = parsed->is_growing && parsed->ns ? content::Permit::for_request(exchange.request(), *parsed->ns) : std::unexpected(Error());
+  if (permit) {
+    auto described = co_await deps_.metainfo->describe(*permit, parsed->digest, {.known = HashQuery::kNone});
     if (!described) co_return co_await refuse(exchange, described.error());
     growing_at = std::move(described->nodes);
   }
@@ -108,15 +108,12 @@ net::Task<> Handlers::announce_digest(http::Exchange& exchange) {
   KR_CO_TRY(const auto body, co_await exchange.read_all(kAnnounceBytesMax));
   auto parsed = parse_digest_announce(body);
   if (!parsed) co_return co_await refuse(exchange, parsed.error());
-  if (!http::may(exchange.request(), http::Verb::kPull, parsed->ns.str())) {
-    const Error denied{Code::kDenied, "no pull permission on " + parsed->ns.str()};
-    co_return co_await refuse(exchange, denied);
-  }
+  KR_CO_TRY(const auto permit, content::Permit::for_request(exchange.request(), parsed->ns));
   if (deps_.forward) {
     KR_CO_TRY(const bool forwarded, co_await deps_.forward(exchange, parsed->digest, body));
     if (forwarded) co_return Result<>{};
   }
-  const auto found = co_await deps_.metainfo->metainfo(parsed->ns, parsed->digest);
+  const auto found = co_await deps_.metainfo->metainfo(permit, parsed->digest);
   if (!found) co_return co_await refuse(exchange, found.error());
   const auto& metainfo = **found;
   const bool complete = parsed->peer.complete;
@@ -129,21 +126,21 @@ net::Task<> Handlers::announce_digest(http::Exchange& exchange) {
   co_return co_await exchange.reply(200, std::move(headers), std::move(json));
 }
 
-net::Task<> Handlers::describe(http::Exchange& exchange, Namespace ns, Digest digest, std::string known) {
+net::Task<> Handlers::describe(http::Exchange& exchange, content::Permit permit, Digest digest, std::string known) {
   HashQuery query{.waits = exchange.request().query("wait") == "true"};
   const auto [end, ec] = std::from_chars(known.data(), known.data() + known.size(), query.known);
   if (ec != std::errc() || end != known.data() + known.size()) co_return co_await refuse(exchange, {Code::kInvalidArgument, "hashes must be a number of pieces"});
-  const auto described = co_await deps_.metainfo->describe(ns, digest, query);
+  const auto described = co_await deps_.metainfo->describe(permit, digest, query);
   if (described && described->info.growth && exchange.request().query("stream") == "true")
-    co_return co_await blobs::stream_hashes(exchange, described->info, std::bind_front(&Handlers::poll, this, ns, digest));
+    co_return co_await blobs::stream_hashes(exchange, described->info, std::bind_front(&Handlers::poll, this, permit, digest));
   if (described) co_return co_await exchange.reply(200, {{"Content-Type", "application/json"}}, described->info.json());
   // The backend has failed, so the downloader need not try other nodes.
   const bool is_final = query.waits && described.error().code == Code::kDeadlineExceeded;
   co_return co_await (is_final ? exchange.reply(409, text_headers(), described.error().detail) : refuse(exchange, described.error()));
 }
 
-net::Task<TorrentInfo> Handlers::poll(Namespace ns, Digest digest, HashQuery query) {
-  KR_CO_TRY(auto described, co_await deps_.metainfo->describe(std::move(ns), digest, query));
+net::Task<TorrentInfo> Handlers::poll(content::Permit permit, Digest digest, HashQuery query) {
+  KR_CO_TRY(auto described, co_await deps_.metainfo->describe(std::move(permit), digest, query));
   co_return std::move(described.info);
 }
 
@@ -155,12 +152,14 @@ net::Task<> Handlers::metainfo(http::Exchange& exchange) {
     const Error error{Code::kInvalidArgument, "parse digest: " + digest.error().detail};
     co_return co_await refuse(exchange, error);
   }
-  if (const auto known = exchange.request().query("hashes")) co_return co_await describe(exchange, *ns, *digest, *known);
-  const auto found = co_await deps_.metainfo->metainfo(*ns, *digest);
+  KR_CO_TRY(const auto permit, content::Permit::for_request(exchange.request(), *ns));
+  if (const auto known = exchange.request().query("hashes")) co_return co_await describe(exchange, permit, *digest, *known);
+  const auto found = co_await deps_.metainfo->metainfo(permit, *digest);
   if (found) {
     http::Headers headers{{"Content-Type", "application/json"}};
     co_return co_await exchange.reply(200, std::move(headers), (*found)->json);
   }
+  if (found.error().code == Code::kDenied) co_return co_await refuse(exchange, found.error());
   // Stock's tracker passes the origin's status on, with the origin's body (empty for 202 and 404) behind "origin: ".
   auto answer = http::plain_error(exchange.request(), found.error());
   if (answer.body.empty()) answer.headers.set("Content-Type", "text/plain; charset=utf-8");

@@ -20,6 +20,7 @@
 #include <string>
 #include <vector>
 
+#include "src/content/permit.h"
 #include "src/core/metainfo.h"
 #include "src/core/names.h"
 #include "src/core/torrent_info.h"
@@ -60,15 +61,15 @@ class MetaInfoSource {
  public:
   virtual ~MetaInfoSource() = default;
   /// kNotFound, kPending (being fetched from a backend: 202), kUnavailable.
-  virtual net::Task<std::shared_ptr<const CachedMetaInfo>> metainfo(Namespace ns, Digest digest) = 0;
+  virtual net::Task<std::shared_ptr<const CachedMetaInfo>> metainfo(content::Permit permit, Digest digest) = 0;
 
   struct Described {
     TorrentInfo info;
     std::vector<std::string> nodes = {};  // if it is growing: their labels, the source first
   };
-  /// As blobs::Service::describe. By default the metainfo alone.
-  virtual net::Task<Described> describe(Namespace ns, Digest digest, HashQuery /*query*/) {
-    KR_CO_TRY(const auto known, co_await metainfo(std::move(ns), digest));
+  /// As blobs::Describer::describe. By default the metainfo alone.
+  virtual net::Task<Described> describe(content::Permit permit, Digest digest, HashQuery /*query*/) {
+    KR_CO_TRY(const auto known, co_await metainfo(std::move(permit), digest));
     co_return Described{{known->metainfo}};
   }
 
@@ -78,7 +79,7 @@ class MetaInfoSource {
     std::string hashed_json = {};        // the metainfo with piece hashes, if asked for
   };
   /// A blob that the repository has and a node holds. Never fetches from a backend: nobody may pull this blob.
-  virtual net::Task<Blob> at_hand(Namespace ns, Digest digest, std::uint64_t content_max, bool with_hashes) = 0;
+  virtual net::Task<Blob> at_hand(content::Permit permit, Digest digest, std::uint64_t content_max, bool with_hashes) = 0;
 };
 
 struct Deps {
@@ -91,7 +92,7 @@ struct Deps {
   /// Sends an announce, whose body was read already, to the node that must answer it, and its answer to the client;
   /// false: it is ours to answer. At most one hop. Empty: always ours (every node is a voter of every shard).
   std::function<net::Task<bool>(http::Exchange&, Digest, std::string body)> forward;
-  Grants* grants = nullptr;            // null without authentication
+  Grants* grants = nullptr;  // null: whoever asks gets peers
 };
 
 void add_routes(http::Router& router, Deps deps);

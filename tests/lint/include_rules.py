@@ -59,6 +59,9 @@ EDGES["src/offline_repair"] = ["consensus/group", "src/metadata/state", "src/rin
 EDGES["src/runtime"] = ["src/registry/mirror_request.h", "storage/backend/factory.h"] + GROUND
 EDGES["src/doctor"] = ["src/access", "src/admin", "src/agent", "src/client/target.h", "src/node", "src/runtime", "storage/kv", "src/net"] + GROUND
 EDGES["tools"] = ["src/doctor", "src/artifact", "src/client", "src/deploy", "src/inspect", "src/offline_repair", "src/runtime", "src/access", "src/admin", "src/agent", "src/backup", "src/hub/names.h", "src/jobs/record.h", "src/teams/messages.h", "src/node", "src/ring", "storage/backend", "http", "src/net"] + GROUND
+EDGES["src/content"] = ["http", "src/net"] + GROUND
+for reader in ("blobs", "registry", "agent", "hub", "hub/import", "console", "remotes", "backup", "proxy", "preheat"):
+    EDGES[f"src/{reader}"].append("src/content")  # the other roles share the proxy's list
 EDGES["tools"] += ["storage/kv", "consensus/group/recovery.h"]  # for a stopped node
 # The declarations of routes, for all that serve or call them.
 for edges in EDGES.values():

@@ -308,7 +308,8 @@ net::Task<std::string> Cluster::hub_description(QualifiedTag name) {
   co_return std::move(answer.body);
 }
 
-net::Task<hub::Excerpt> Cluster::excerpt(Repository repository, Digest digest, http::Range range) {
+net::Task<hub::Excerpt> Cluster::excerpt(content::Permit permit, Digest digest, http::Range range) {
+  KR_CO_TRY(const Repository repository, permit.repository());
   NodeRequest question{.target = hub::excerpt_target(repository, digest, range), .key = std::hash<std::string>{}(digest.hex()), .kind = NodeRequest::Kind::kHeld};
   question.bytes_max += range.length;
   KR_CO_TRY(auto answer, co_await requests_.send(*hosts_.build_indexes, std::move(question)));

@@ -101,7 +101,7 @@ class Cluster final : public p2p::Announcer, public hub::Imports {
   net::Task<std::string> registries();
   net::Task<hub::Import> poll(hub::ImportRequest request) override;
   net::Task<std::string> hub_description(QualifiedTag name) override;
-  net::Task<hub::Excerpt> excerpt(Repository repository, Digest digest, http::Range range) override;
+  net::Task<hub::Excerpt> excerpt(content::Permit permit, Digest digest, http::Range range) override;
   /// As registry::Tags::list; `without_quorum` as above. To a node of an older release an unknown repository is one without tags.
   net::Task<registry::Page> tags(Repository repository, std::string after, std::size_t count, bool without_quorum);
   /// kUnsupported: from a node of an older release.

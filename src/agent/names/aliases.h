@@ -17,17 +17,17 @@ namespace kraken::agent {
 class Aliases final : public registry::Aliases {
  public:
   Aliases(Cluster& cluster, net::FilePool& pool, std::filesystem::path file)
-      : cluster_(cluster), pool_(pool), memory_(std::move(file)) {}
+      : cluster_(cluster), pool_(pool), memory_(std::make_shared<TagMemory>(std::move(file))) {}
 
   bool in_force() const override { return false; }  // nothing is pushed through an agent
   net::Task<Digest> find(DigestName name) override;
   /// For a clean stop.
-  void close() { memory_.close(); }
+  void close() { memory_->close(); }
 
  private:
   Cluster& cluster_;
   net::FilePool& pool_;
-  TagMemory memory_;
+  const std::shared_ptr<TagMemory> memory_;  // a queued save may outlive this
 };
 
 }  // namespace kraken::agent

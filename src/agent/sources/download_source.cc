@@ -21,11 +21,12 @@ net::Task<> DownloadSource::expect(std::vector<http::Range> ranges) {
   co_return Result<>{};
 }
 
-net::Task<> DownloadSource::select(std::uint64_t first, std::uint64_t count) {
-  at_ = first;
-  end_ = first + count;
+Result<> DownloadSource::select(http::Range range) {
+  rest_ = range;
+  at_ = range.offset;
+  end_ = range.offset + range.length;
   first_bytes_.reset();
-  co_return Result<>{};
+  return {};
 }
 
 template <class Wait>
@@ -67,12 +68,12 @@ net::Task<std::string_view> DownloadSource::from_node() {
   co_return std::string_view();
 }
 
-net::Task<registry::Slice> DownloadSource::next(std::span<char> buffer) {
-  if (at_ == end_) co_return registry::Slice{};
+net::Task<content::Slice> DownloadSource::next(std::span<char> buffer) {
+  if (at_ == end_) co_return content::Slice{};
   KR_CO_TRY(const std::string_view direct, co_await from_node());
   if (const std::size_t bytes = direct.copy(buffer.data(), buffer.size())) {
     at_ += bytes;
-    co_return registry::Slice{.bytes = bytes};
+    co_return advance({.bytes = bytes});
   }
   const auto ask_node = [this](std::uint64_t offset, std::uint64_t bytes, std::size_t attempt) {
     return download_->peek({offset, bytes}, attempt);
@@ -81,19 +82,20 @@ net::Task<registry::Slice> DownloadSource::next(std::span<char> buffer) {
   KR_CO_TRY(const auto byte, co_await first_bytes_->next(*download_));
   if (byte) {
     buffer[0] = *byte;
-    co_return registry::Slice{.bytes = 1};
+    co_return advance({.bytes = 1});
   }
   while (first_bytes_->is_ahead()) {
     // No other source may continue after bytes that were never compared.
     const auto read = co_await from_pieces(buffer);
     const auto left = read ? first_bytes_->catch_up(buffer.first(read->bytes)) : std::unexpected(read.error());
     if (!left) co_return fail(Code::kUnavailable, "{}", left.error().detail);
-    if (*left > 0) co_return registry::Slice{.bytes = *left};
+    if (*left > 0) co_return advance({.bytes = *left});
   }
-  co_return co_await from_pieces(buffer);
+  KR_CO_TRY(const auto slice, co_await from_pieces(buffer));
+  co_return advance(slice);
 }
 
-net::Task<registry::Slice> DownloadSource::from_pieces(std::span<char> buffer) {
+net::Task<content::Slice> DownloadSource::from_pieces(std::span<char> buffer) {
   KR_CO_TRY(const std::uint64_t readable,
             co_await while_moving([this] { return reader_.readable(at_, end_, kHeadersAfter); }));
   const bool must_copy = download_->is_window() || first_bytes_->is_ahead();
@@ -103,7 +105,7 @@ net::Task<registry::Slice> DownloadSource::from_pieces(std::span<char> buffer) {
     hasher_.update({buffer.data(), slice.bytes});
     hashed_ += slice.bytes;
     const Digest& digest = download_->metainfo().digest;
-    if (hashed_ == bytes() && hasher_.finish() != digest)
+    if (hashed_ == size() && hasher_.finish() != digest)
       co_return fail(Code::kDigestMismatch, "digest mismatch in downloaded blob {}", digest.str());
   }
   at_ += slice.bytes;

@@ -8,25 +8,25 @@
 
 namespace kraken::agent {
 
-class DownloadSource final : public registry::BlobSource {
+class DownloadSource final : public content::Source {
  public:
   DownloadSource(Storage& storage, bool may_use_nodes, std::shared_ptr<p2p::Download> download)
-      : storage_(storage),
+      : Source(download->metainfo().length),
+        storage_(storage),
         may_use_nodes_(may_use_nodes),
         download_(std::move(download)),
-        end_(download_->metainfo().length) {}
+        end_(size()) {}
 
-  std::uint64_t bytes() const override { return download_->metainfo().length; }
   net::Task<> expect(std::vector<http::Range> ranges) override;
-  net::Task<> select(std::uint64_t first, std::uint64_t count) override;
+  Result<> select(http::Range range) override;
   net::Task<bool> is_slow() override;
   net::Task<> verify() override;
-  net::Task<registry::Slice> next(std::span<char> buffer) override;
+  net::Task<content::Slice> next(std::span<char> buffer) override;
 
  private:
   /// The next bytes, if they come from a node. If no node delivers, all ranges come as pieces from then on.
   net::Task<std::string_view> from_node();
-  net::Task<registry::Slice> from_pieces(std::span<char> buffer);
+  net::Task<content::Slice> from_pieces(std::span<char> buffer);
   /// Repeats `wait` after each timeout, while the download can be expected to go on.
   template <class Wait>
   std::invoke_result_t<Wait> while_moving(Wait wait);

@@ -19,37 +19,29 @@ struct PullLog::Pull {
   std::string error = {};
 };
 
-class PullLog::Source final : public registry::BlobSource {
+class PullLog::Timed final : public content::Wrapper {
  public:
-  Source(PullLog& log, std::shared_ptr<Pull> pull, std::unique_ptr<registry::BlobSource> inner)
-      : log_(log), pull_(std::move(pull)), inner_(std::move(inner)), left_(inner_->bytes()) {}
+  Timed(PullLog& log, std::shared_ptr<Pull> pull, content::SourcePtr inner)
+      : Wrapper(std::move(inner)), log_(log), pull_(std::move(pull)) {}
 
-  ~Source() override {
+  ~Timed() override {
     const MonotonicTime now = system_clock().monotonic();
     const std::scoped_lock lock(log_.mutex_);
     pull_->end = now;
     pull_->client_time += now - handed_out_;
     const bool failed = !pull_->error.empty();
-    if (failed || left_ == 0) log_.observe(inner_->bytes(), failed, now - pull_->start);  // else the client left
+    if (failed || rest_.length == 0) log_.observe(size(), failed, now - pull_->start);  // else the client left
   }
-
-  std::uint64_t bytes() const override { return inner_->bytes(); }
 
   net::Task<> expect(std::vector<http::Range> ranges) override { return timed(inner_->expect(std::move(ranges))); }
   net::Task<> verify() override { return timed(inner_->verify()); }
   net::Task<bool> is_slow() override { return timed(inner_->is_slow()); }
 
-  net::Task<> select(std::uint64_t first, std::uint64_t count) override {
-    left_ = count;
-    return inner_->select(first, count);
-  }
-
-  net::Task<registry::Slice> next(std::span<char> buffer) override {
+  net::Task<content::Slice> next(std::span<char> buffer) override {
     KR_CO_TRY(const auto slice, co_await timed(inner_->next(buffer)));
-    left_ -= slice.bytes;
     const std::scoped_lock lock(log_.mutex_);
     pull_->bytes += slice.bytes;
-    co_return slice;
+    co_return advance(slice);
   }
 
  private:
@@ -66,8 +58,6 @@ class PullLog::Source final : public registry::BlobSource {
 
   PullLog& log_;
   const std::shared_ptr<Pull> pull_;
-  const std::unique_ptr<registry::BlobSource> inner_;
-  std::uint64_t left_;
   MonotonicTime handed_out_ = system_clock().monotonic();
 };
 
@@ -95,9 +85,9 @@ std::shared_ptr<PullLog::Pull> PullLog::add(const Digest& digest, MonotonicTime 
   return pull;
 }
 
-std::unique_ptr<registry::BlobSource> PullLog::track(const Digest& digest, MonotonicTime start, bool is_cached,
-                                                     std::unique_ptr<registry::BlobSource> source) {
-  return std::make_unique<Source>(*this, add(digest, start, is_cached), std::move(source));
+content::SourcePtr PullLog::track(const Digest& digest, MonotonicTime start, bool is_cached,
+                                  content::SourcePtr source) {
+  return std::make_unique<Timed>(*this, add(digest, start, is_cached), std::move(source));
 }
 
 void PullLog::record_failure(const Digest& digest, MonotonicTime start, const Error& error) {

@@ -10,7 +10,8 @@
 #include <string>
 
 #include "src/base/metrics.h"
-#include "src/registry/registry.h"
+#include "src/content/source.h"
+#include "src/core/digest.h"
 
 namespace kraken::agent {
 
@@ -19,8 +20,7 @@ class PullLog {
   PullLog();
 
   /// Wraps the source of a request that arrived at `start`. The log outlives it.
-  std::unique_ptr<registry::BlobSource> track(const Digest& digest, MonotonicTime start, bool is_cached,
-                                              std::unique_ptr<registry::BlobSource> source);
+  content::SourcePtr track(const Digest& digest, MonotonicTime start, bool is_cached, content::SourcePtr source);
   /// The blob could not be opened.
   void record_failure(const Digest& digest, MonotonicTime start, const Error& error);
 
@@ -32,7 +32,7 @@ class PullLog {
  private:
   static constexpr std::size_t kKept = 1024;
   struct Pull;
-  class Source;
+  class Timed;
   std::shared_ptr<Pull> add(const Digest& digest, MonotonicTime start, bool is_cached);
   void observe(std::uint64_t blob_bytes, bool failed, Duration took);
 

@@ -6,7 +6,6 @@
 #include "src/blobs/backends/backend_cache.h"
 #include "src/blobs/backends/backing.h"
 #include "src/blobs/counters.h"
-#include "src/blobs/reading/refresh.h"
 #include "src/blobs/upkeep/garbage.h"
 #include "src/metadata/lost.h"
 #include "storage/backend/backends.h"
@@ -147,12 +146,15 @@ std::string BackendCache::refresh_name(const std::string& name, const Digest& di
                                     : name);
 }
 
+net::Task<void> BackendCache::await_refresh(std::string name, Digest digest, Duration patience) {
+  for (const MonotonicTime until = system_clock().monotonic() + patience;;) {
+    const auto got = co_await refresh(name, digest, std::max(patience, kRefreshMin));
+    if (got || got.error().code != Code::kPending || system_clock().monotonic() >= until) co_return got;
+  }
+}
+
 net::Task<void> BackendCache::restore(std::string name, Digest digest) {
-  const MonotonicTime until = system_clock().monotonic() + kRefreshMax;
-  Result<> got;
-  do {
-    got = co_await refresh(name, digest, options_.fetch_wait);
-  } while (!got && got.error().code == Code::kPending && system_clock().monotonic() < until);
+  const auto got = co_await await_refresh(name, digest, kRefreshMax);
   const WallTime now = system_clock().wall();
   if (!got)
     unrestorable_.add(refresh_name(name, digest), true,
@@ -259,6 +261,28 @@ net::Task<void> BackendCache::watch_losses() {
       if (found && (!found->row || !metadata::is_lost(*found->row))) losses_.erase(digest);
     }
   }
+}
+
+net::Task<bool> BackendCache::is_only_elsewhere(Digest digest) {
+  if (options_.backends == nullptr) co_return false;
+  auto found = co_await metadata_.get_blob(digest, false, metadata::Read::kLocal);
+  if (found && !found->readable()) found = co_await metadata_.get_blob(digest);
+  if (!found || !found->readable()) co_return found.has_value();
+  co_return !found->row->backends.empty() && std::ranges::all_of(found->row->holders, &metadata::Holder::suspect);
+}
+
+net::Task<void> BackendCache::plan_write_back(std::string name, Digest digest) {
+  if (options_.backends == nullptr || !metadata_.notes_backends()) co_return Result<>();
+  // Eviction goes by a blob's repositories, and an upload that was skipped has not recorded this one.
+  if (auto repository = Repository::parse(name); repository && !metadata_.members_only())
+    KR_CO_CHECK(co_await metadata_.propose(metadata::state::Mount{digest, *std::move(repository)}));
+  const backend::Place* const place = place_of(name);
+  if (place == nullptr || !place->is_written) co_return Result<>();
+  metadata::state::TaskRow task;
+  task.kind = metadata::state::TaskKind::kWriteBackBlob;
+  task.digest = digest;
+  task.target = std::move(name);
+  co_return co_await metadata_.add_task(metadata_.shards().of(digest), std::move(task));
 }
 
 }  // namespace kraken::blobs

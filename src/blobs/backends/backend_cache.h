@@ -1,14 +1,19 @@
 #pragma once
 // The nodes' disks as a cache of the backends: write-back and fetching (backed.cc, backend_fetch.cc,
-// reading/growing.cc), eviction (evict.cc) and membership (members.cc). Private to src/blobs. Threads: any loop.
+// reading/growing.cc), eviction (evict.cc) and membership (members.cc). Threads: any loop.
 
 #include "src/base/ttl_cache.h"
 #include "src/blobs/reading/piece_hashes.h"
 #include "src/blobs/reading/replica_reader.h"
 #include "src/blobs/receiving/swarm_copies.h"
+#include "src/blobs/upkeep/evictable.h"
 #include "storage/backend/backends.h"
 
 namespace kraken::blobs {
+
+/// The longest and the shortest time that a reader waits for a blob to be fetched.
+inline constexpr Duration kRefreshMax = std::chrono::minutes(15);
+inline constexpr Duration kRefreshMin = std::chrono::milliseconds(60);
 
 /// Whether another node may succeed where one failed with this code.
 bool may_differ(Code code);
@@ -24,25 +29,46 @@ class BackendCache : public Component {
         hashes_(hashes),
         copies_(copies) {}
 
-  // See the methods of Service with these names.
+  /// The blob into the backend of this name, from one of its holders, and into its record that it is there. kPending:
+  /// it takes longer, and goes on. kOverloaded: later. kNotFound: no record.
   net::Task<void> write_back(Digest digest, std::string place);
   net::Task<void> write_back_here(Digest digest, std::string place);
+  /// A blob that the cluster lacks, from the backend of this namespace; one node gets it for all who ask. kNotFound: it
+  /// is not there either. kPending: not within `patience` (or `fetch_wait`), and it goes on. What the backend fails
+  /// with is kDeadlineExceeded, with its reason.
   net::Task<void> refresh(std::string name, Digest digest, Duration patience);
   net::Task<void> refresh_here(std::string name, Digest digest, Duration patience);
+  /// `refresh`, repeated for as long as `patience`.
+  net::Task<void> await_refresh(std::string name, Digest digest, Duration patience);
+  /// `refresh`, waiting until the blob is on the nodes.
   net::Task<void> restore(std::string name, Digest digest);
-  net::Task<std::unique_ptr<Source>> open_coming(std::string name, Digest digest, std::uint64_t offset,
+  /// `refresh` for a reader who takes the bytes as they come. kPending: they cannot be read before the blob is whole.
+  /// kUnsupported: the owners run an older release.
+  net::Task<content::SourcePtr> open_coming(std::string name, Digest digest, std::uint64_t offset,
+                                            std::optional<std::uint64_t> length);
+  net::Task<content::SourcePtr> open_coming_here(std::string name, Digest digest, std::uint64_t offset,
                                                  std::optional<std::uint64_t> length);
-  net::Task<std::unique_ptr<Source>> open_coming_here(std::string name, Digest digest, std::uint64_t offset,
-                                                      std::optional<std::uint64_t> length);
-  net::Task<Stat> stat_anywhere(Repository repository, Digest digest);
+  /// For HEAD: the size in the record, or else in the repository's backend. kNotFound also if a push could not rely on
+  /// that copy, or the backend does not answer within two seconds.
+  net::Task<std::uint64_t> stat_anywhere(Repository repository, Digest digest);
+  /// Gives the repository a blob that its backend has. False: no node has it, so it may come from there. kNotFound.
   net::Task<bool> claim(Repository repository, Digest digest);
-  net::Task<std::uint64_t> evict(Digest digest, Evictable what);
+  /// Adds a durable task that writes the blob to this namespace's backend, for a blob that no manifest may ever
+  /// reference.
+  net::Task<void> plan_write_back(std::string name, Digest digest);
+  /// Whether a backend keeps blobs of this namespace. Here and above, the empty name stands for every repository that
+  /// uses the blob.
+  bool is_backed(std::string_view name) const {
+    return name.empty() ? options_.backends != nullptr : place_of(name) != nullptr;
+  }
+  /// Whether no node has it, while a backend may.
+  net::Task<bool> is_only_elsewhere(Digest digest);
+  /// This node's copy leaves the disk; its bytes. kConflict: no durable backend has the blob, or shows it now.
+  net::Task<std::uint64_t> evict(Digest digest, Evictable what = {});
+  /// Messages about blobs whose only copy a backend has lost.
   std::vector<std::string> losses() const;
   /// kConflict: the fetch has stored the blob.
   net::Task<TorrentInfo> describe_fetch(HashRequest request);
-  /// `open_coming` without failover. Sets `relays` if the bytes come from another node.
-  net::Task<std::unique_ptr<Source>> open_at_fetcher(std::string name, Digest digest, std::uint64_t offset,
-                                                     std::optional<std::uint64_t> length, bool& relays);
   /// Forgets the losses that a push or a delete has since resolved. Runs until cancelled.
   net::Task<void> watch_losses();
 
@@ -68,6 +94,9 @@ class BackendCache : public Component {
     bool is_continued = false;  // from another node's fetch
     bool is_duplicate() const { return run->fills && run->upload != session; }
   };
+  /// `open_coming` without failover. Sets `relays` if the bytes come from another node.
+  net::Task<content::SourcePtr> open_at_fetcher(std::string name, Digest digest, std::uint64_t offset,
+                                                std::optional<std::uint64_t> length, bool* relays);
   net::Task<void> write_back_now(Digest digest, std::string place);
   /// Requests with the same key share one fetch, and its failure.
   std::string refresh_name(const std::string& name, const Digest& digest) const;

@@ -5,6 +5,7 @@
 // serving it during an outage. Threads: any loop. Lifetime: stop() before the references go.
 
 #include "src/base/ttl_cache.h"
+#include "src/blobs/backends/backend_cache.h"
 #include "src/blobs/runs.h"
 #include "src/blobs/service.h"
 #include "src/metadata/catalog.h"
@@ -35,7 +36,9 @@ class BackendImporter final : public metadata::Importer {
   net::Task<> history(QualifiedTag name) override;
   net::Task<> tags(Repository repository) override;
   net::Task<> manifests(Repository repository) override;
-  net::Task<> blob(Repository repository, Digest digest) override { return blobs_.restore(repository.str(), digest); }
+  net::Task<> blob(Repository repository, Digest digest) override {
+    return blobs_.cache.restore(repository.str(), digest);
+  }
   net::Task<Digest> alias(DigestName name) override;
   /// Looks an absent or imported tag up now, and commits its value. kNotFound leaves the tag as it is.
   net::Task<> refresh(QualifiedTag name);

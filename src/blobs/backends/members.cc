@@ -34,18 +34,18 @@ net::Task<bool> BackendCache::claim(Repository repository, Digest digest) {
   co_return true;
 }
 
-net::Task<Stat> BackendCache::stat_anywhere(Repository repository, Digest digest) {
+net::Task<std::uint64_t> BackendCache::stat_anywhere(Repository repository, Digest digest) {
   constexpr Duration kTimeout = std::chrono::seconds(2);
   const backend::Place* const place = place_of(repository.str());
   const auto row = co_await metadata_.touch_in(repository, digest);
   if (!row && row.error().code != Code::kNotFound) co_return std::unexpected(row.error());
-  if (row && metadata::is_secured(*row, place == nullptr ? "" : place->name)) co_return Stat{row->size};
+  if (row && metadata::is_secured(*row, place == nullptr ? "" : place->name)) co_return row->size;
 
   const bool needs_upload = (row && metadata::is_lost(*row)) ||
                             unrestorable_.find(refresh_name(repository.str(), digest), system_clock().wall());
   if (place != nullptr && !needs_upload) {
     const auto bytes = co_await net::with_deadline(kTimeout, prove(*place, metadata_, repository, digest));
-    if (bytes) co_return Stat{*bytes};
+    if (bytes) co_return bytes;
     if (bytes.error().code == Code::kCancelled) co_return std::unexpected(bytes.error());
   }
   co_return fail(Code::kNotFound, "blob {} not found", digest.str());

@@ -112,11 +112,11 @@ net::Task<TorrentInfo> Describer::describe(std::string name, Digest digest, Hash
   co_return info;
 }
 
-net::Task<TorrentInfo> Describer::describe_stored(Known known) {
-  KR_CO_TRY(TorrentInfo plain, co_await cached(known.digest));
+net::Task<TorrentInfo> Describer::describe_stored(Digest digest, metadata::BlobRow row) {
+  KR_CO_TRY(TorrentInfo plain, co_await cached(digest));
   if (plain.is_hashed() || !shares_growing_blobs()) co_return plain;
-  Search search{{.name = "", .digest = known.digest}};
-  auto info = co_await net::with_deadline(100ms, ask_holders(search, *known.record));
+  Search search{{.name = "", .digest = digest}};
+  auto info = co_await net::with_deadline(100ms, ask_holders(search, row));
   co_return info && !info->growth ? *std::move(info) : std::move(plain);
 }
 
@@ -256,6 +256,14 @@ net::Task<TorrentInfo> Describer::describe_here(HashRequest request) {
   KR_CO_CHECK(session);
   KR_CO_TRY(const auto shared, hashes_.share(*session, (*session)->swarm));
   co_return co_await shared.blob->feed.read(request.query);
+}
+
+std::vector<std::string> Describer::swarm_nodes(const TorrentInfo& growing) const {
+  std::vector<std::string> labels{growing.growth->source};
+  if (growing.swarm() != growing.metainfo.digest || growing.metainfo.length < kFollowBytesMin) return labels;
+  for (std::string& owner : owners(growing.metainfo.digest))
+    if (owner != labels.front() && options_.responds(owner)) labels.push_back(std::move(owner));
+  return labels;
 }
 
 }  // namespace kraken::blobs

@@ -1,7 +1,7 @@
 #pragma once
 // Describes a blob to its downloaders, wherever its bytes are: on a holder, on their way from a backend, or in a push.
 // All downloaders that ask this node share one watch, which follows the node that has the hashes and finds another
-// source if that fails. Private to src/blobs. Threads: any loop.
+// source if that fails. Threads: any loop.
 
 #include "src/blobs/backends/backend_cache.h"
 
@@ -12,9 +12,14 @@ class Describer : public Component {
   Describer(Resources& resources, Uploads& uploads, ReplicaReader& reader, PieceHashes& hashes, BackendCache& cache)
       : Component(resources), uploads_(uploads), reader_(reader), hashes_(hashes), cache_(cache) {}
 
-  // See the methods of Service with these names.
+  /// A blob as a reader of that namespace may have it: stored, in a backend, which starts its fetch, or being pushed.
+  /// Without hashes only if no holder responds. kPending: its size is not known yet. kUnavailable: trouble of the
+  /// nodes; any other error is final for the transfer.
   net::Task<TorrentInfo> describe(std::string name, Digest digest, HashQuery query);
-  net::Task<TorrentInfo> describe_stored(Known known);
+  /// With its hashes if they can be had at once. Never fetches.
+  net::Task<TorrentInfo> describe_stored(Digest digest, metadata::BlobRow row);
+  /// The nodes in the swarm of a growing blob, its source first.
+  std::vector<std::string> swarm_nodes(const TorrentInfo& growing) const;
   net::Task<TorrentInfo> describe_here(HashRequest request);
 
  private:

@@ -12,30 +12,38 @@ namespace {
 
 constexpr std::uint64_t kHeldBackBytes = 256 << 10;
 constexpr Duration kRangeWait =
-    std::chrono::milliseconds(50);  // for the fetch, before the backend is asked for a range
-constexpr int kReopensMax = 3;      // in a row
+    std::chrono::milliseconds(50);      // for the fetch, before the backend is asked for a range
+constexpr std::size_t kReopensMax = 3;  // in a row
+constexpr std::uint64_t kSliceBytesMax = 8 << 20;
+
+using content::Slice;
+using content::SourcePtr;
+
+std::unexpected<Error> not_verified() { return fail(Code::kPending, "the blob is still arriving"); }
 
 /// From the upload on this node.
-class Growing final : public Source {
+class Growing final : public content::Source {
  public:
   /// With `ranges` it serves a lazy client, who gets unverified bytes also at the blob's end and ahead of the upload.
-  Growing(std::shared_ptr<Session> session, Duration patience, std::shared_ptr<BackendRanges> ranges = nullptr)
-      : session_(std::move(session)), patience_(patience), ranges_(std::move(ranges)) {
-    is_growing = true;
-  }
+  Growing(std::shared_ptr<Session> session, http::Range range, Duration patience,
+          std::shared_ptr<BackendRanges> ranges = nullptr)
+      : Source(*session->hints.bytes, range),
+        session_(std::move(session)),
+        patience_(patience),
+        ranges_(std::move(ranges)) {}
+
+  net::Task<> verify() override { co_return not_verified(); }
+  /// A small blob is verified before its first byte goes out, and a failure can then have a status.
+  net::Task<bool> is_slow() override { co_return size() >= kFollowBytesMin; }
 
   net::Task<Slice> next(std::span<char> buffer) override {
     if (ranges_ && !std::exchange(has_begun_, true) && is_ahead()) {
       KR_CO_CHECK(co_await net::sleep_for(kRangeWait));
-      if (is_ahead()) content_ = (co_await ranges_->read(offset, length)).value_or(nullptr);
+      if (is_ahead()) content_ = (co_await ranges_->read(rest_.offset, rest_.length)).value_or(nullptr);
     }
-    if (content_) {
-      const std::size_t bytes = content_->copy(buffer.data(), buffer.size(), given_);
-      given_ += bytes;
-      co_return Slice{.bytes = bytes};
-    }
-    const std::uint64_t at = offset + given_;
-    while (given_ < length) {
+    if (content_)
+      co_return advance({.bytes = content_->copy(buffer.data(), buffer.size(), content_->size() - rest_.length)});
+    while (rest_.length > 0) {
       const std::uint64_t seen = session_->grown.version();
       const bool has_ended = session_->abandoned || session_->complete;
       const bool is_checked = session_->is_as_hinted;
@@ -43,96 +51,50 @@ class Growing final : public Source {
         co_return fail(Code::kUnavailable, "the transfer of blob {} was incomplete or failed verification",
                        session_->hints.digest->str());
       std::uint64_t there = session_->received.load(std::memory_order_acquire);
-      if (!is_checked && (!ranges_ || there == blob_bytes))
-        there = std::min(there, blob_bytes - std::min(blob_bytes, kHeldBackBytes));
-      if (there > at) {
-        const std::uint64_t bytes = std::min(there - at, length - given_);
-        given_ += bytes;
-        co_return Slice{.fd = session_->upload->fd(), .offset = at, .bytes = bytes};
-      }
+      if (!is_checked && (!ranges_ || there == size()))
+        there = std::min(there, size() - std::min(size(), kHeldBackBytes));
+      if (there > rest_.offset)
+        co_return advance(
+            {session_->upload->fd(), rest_.offset, std::min({there - rest_.offset, rest_.length, kSliceBytesMax})});
       KR_CO_CHECK(co_await session_->grown.wait(seen, patience_));
     }
     co_return Slice{};
   }
 
  private:
-  bool is_ahead() const { return offset + length > session_->received; }
+  bool is_ahead() const { return rest_.offset + rest_.length > session_->received; }
 
   const std::shared_ptr<Session> session_;
   const Duration patience_;  // for its next byte
   const std::shared_ptr<BackendRanges> ranges_;
   std::shared_ptr<const std::string> content_;  // from them
   bool has_begun_ = false;
-  std::uint64_t given_ = 0;
 };
 
-/// From the node that gets it.
-class Relayed final : public Source {
+/// From other nodes' fetches. After a failover those may have got different bytes, so a whole blob is hashed here too.
+class Relayed final : public content::Source {
  public:
-  Relayed(const Resources& resources, std::string label, Coming coming)
-      : resources_(resources), label_(std::move(label)), stream_(std::move(coming.stream)) {
-    blob_bytes = coming.blob_bytes;
-    offset = coming.offset;
-    length = coming.length;
-  }
-  net::Task<Slice> next(std::span<char> buffer) override {
-    KR_CO_TRY(const std::size_t got, co_await resources_.while_responding(label_, stream_->read(buffer)));
-    co_return Slice{.fd = -1, .offset = 0, .bytes = got};
-  }
+  Relayed(SourcePtr fetches, const Digest& digest)
+      : Source(fetches->size(), fetches->rest()), fetches_(std::move(fetches)), digest_(digest) {}
 
- private:
-  const Resources& resources_;
-  const std::string label_;
-  const std::unique_ptr<Stream> stream_;
-};
-
-/// Continues at the next node that fetches the blob. That may get other bytes, so a whole blob is hashed here too.
-class FailingOver final : public Source {
- public:
-  FailingOver(BackendCache& cache, std::string name, Digest digest, bool is_bounded, std::unique_ptr<Source> first)
-      : Source(*first),
-        cache_(cache),
-        name_(std::move(name)),
-        digest_(digest),
-        is_bounded_(is_bounded),
-        current_(std::move(first)) {
-    is_growing = true;
-  }
+  net::Task<> verify() override { co_return not_verified(); }
+  net::Task<bool> is_slow() override { co_return size() >= kFollowBytesMin; }
 
   net::Task<Slice> next(std::span<char> buffer) override {
-    if (given_ == length) co_return Slice{};
-    for (int reopens = 0; rest_.bytes == 0; ++reopens) {
-      const auto slice = co_await current_->next(buffer);
-      if (!slice && (slice.error().code == Code::kCancelled || reopens == kReopensMax)) co_return slice;
-      if (slice) {
-        rest_ = *slice;
-        break;
-      }
-      bool relays = false;
-      KR_CO_TRY(current_,
-                co_await cache_.open_at_fetcher(name_, digest_, offset + given_,
-                                                is_bounded_ ? std::optional(length - given_) : std::nullopt, relays));
+    KR_CO_TRY(const std::size_t bytes, co_await copier_.read(buffer));
+    if (is_whole_ && bytes > 0) {
+      hasher_.update({buffer.data(), bytes});
+      if (bytes == rest_.length && hasher_.finish() != digest_)
+        co_return fail(Code::kUnavailable, "blob {} failed verification", digest_.str());
     }
-    const std::span<char> bytes = buffer.first(std::min({rest_.bytes, buffer.size(), length - given_}));
-    if (rest_.fd >= 0)
-      KR_CO_CHECK(file::read_at(rest_.fd, bytes, rest_.offset));  // just written or verified, so cached
-    rest_.offset += bytes.size();
-    rest_.bytes -= bytes.size();
-    given_ += bytes.size();
-    if (length == blob_bytes) hasher_.update({bytes.data(), bytes.size()});
-    if (given_ == blob_bytes && hasher_.finish() != digest_)
-      co_return fail(Code::kUnavailable, "blob {} failed verification", digest_.str());
-    co_return Slice{.bytes = bytes.size()};
+    co_return advance({.bytes = bytes});
   }
 
  private:
-  BackendCache& cache_;
-  const std::string name_;
+  const SourcePtr fetches_;
   const Digest digest_;
-  const bool is_bounded_;
-  std::unique_ptr<Source> current_;
-  Slice rest_;  // of what it gave last
-  std::uint64_t given_ = 0;
+  const bool is_whole_ = rest_.length == size();
+  content::Copier copier_{*fetches_};
   Sha256 hasher_;
 };
 
@@ -156,24 +118,27 @@ Result<std::shared_ptr<Session>> Uploads::find_push(const Repository& repository
   return newest;
 }
 
-Result<std::unique_ptr<Source>> Uploads::open_arriving(const Repository& repository, const Digest& digest) const {
+Result<SourcePtr> Uploads::open_arriving(const Repository& repository, const Digest& digest) const {
   KR_TRY(const auto session, find_push(repository, digest));
-  auto growing = std::make_unique<Growing>(session, kPusherSilenceMax);
-  KR_CHECK(select(*growing, digest, *session->hints.bytes, 0, std::nullopt));
-  return growing;
+  return std::make_unique<Growing>(session, http::Range{0, *session->hints.bytes}, kPusherSilenceMax);
 }
 
-net::Task<std::unique_ptr<Source>> BackendCache::open_coming(std::string name, Digest digest, std::uint64_t offset,
-                                                             std::optional<std::uint64_t> length) {
+net::Task<SourcePtr> BackendCache::open_coming(std::string name, Digest digest, std::uint64_t offset,
+                                               std::optional<std::uint64_t> length) {
   bool relays = false;
-  KR_CO_TRY(auto source, co_await open_at_fetcher(name, digest, offset, length, relays));
-  if (!relays) co_return source;
-  const bool is_bounded = length && *length < source->blob_bytes;
-  co_return std::make_unique<FailingOver>(*this, std::move(name), digest, is_bounded, std::move(source));
+  KR_CO_TRY(auto first, co_await open_at_fetcher(name, digest, offset, length, &relays));
+  if (!relays) co_return first;
+  const content::Provider again = [this, name, digest](const content::Attempt& attempt) {
+    return open_at_fetcher(name, digest, attempt.offset, attempt.length, nullptr);
+  };
+  auto fetches = std::make_unique<content::Failover>(std::move(first), std::vector(kReopensMax, again),
+                                                     content::Failover::Order::kAgainAfterProgress);
+  if (length && *length < fetches->size()) KR_CO_CHECK(co_await fetches->expect(std::vector{fetches->rest()}));
+  co_return std::make_unique<Relayed>(std::move(fetches), digest);
 }
 
-net::Task<std::unique_ptr<Source>> BackendCache::open_at_fetcher(std::string name, Digest digest, std::uint64_t offset,
-                                                                 std::optional<std::uint64_t> length, bool& relays) {
+net::Task<SourcePtr> BackendCache::open_at_fetcher(std::string name, Digest digest, std::uint64_t offset,
+                                                   std::optional<std::uint64_t> length, bool* relays) {
   Error last{Code::kUnavailable, fmt::format("blob {}: all of its owners are unreachable", digest.str())};
   for (const std::string& label : fetchers(digest)) {
     if (label == options_.self) {
@@ -183,16 +148,16 @@ net::Task<std::unique_ptr<Source>> BackendCache::open_at_fetcher(std::string nam
       continue;
     }
     auto coming = co_await resources_.while_responding(label, peers_.open_coming(label, name, digest, offset, length));
-    relays = coming.has_value();
-    if (coming) co_return std::make_unique<Relayed>(resources_, label, *std::move(coming));
+    if (relays != nullptr) *relays = coming.has_value();
+    if (coming) co_return std::make_unique<Remote>(*std::move(coming), resources_, label);
     if (!may_differ(coming.error().code)) co_return std::unexpected(std::move(coming).error());
     last = std::move(coming).error().within(label);
   }
   co_return std::unexpected(std::move(last));
 }
 
-net::Task<std::unique_ptr<Source>> BackendCache::open_coming_here(std::string name, Digest digest, std::uint64_t offset,
-                                                                  std::optional<std::uint64_t> length) {
+net::Task<SourcePtr> BackendCache::open_coming_here(std::string name, Digest digest, std::uint64_t offset,
+                                                    std::optional<std::uint64_t> length) {
   const std::string refresh = refresh_name(name, digest);
   KR_CO_CHECK(refresh_failed(refresh));
   std::optional<Repository> in;
@@ -205,9 +170,8 @@ net::Task<std::unique_ptr<Source>> BackendCache::open_coming_here(std::string na
     const std::uint64_t seen = run->changed.version();
     if (run->fills && !run->ended && !run->upload->abandoned) {
       const bool is_lazy = length && length != run->upload->hints.bytes;
-      auto growing = std::make_unique<Growing>(run->upload, options_.upload_ttl, is_lazy ? run->ranges : nullptr);
-      KR_CO_CHECK(select(*growing, digest, *run->upload->hints.bytes, offset, length));
-      co_return growing;
+      KR_CO_TRY(const http::Range range, content::range_within(*run->upload->hints.bytes, offset, length));
+      co_return std::make_unique<Growing>(run->upload, range, options_.upload_ttl, is_lazy ? run->ranges : nullptr);
     }
     if (run->ended) {
       KR_CO_CHECK(run->result);

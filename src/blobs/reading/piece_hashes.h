@@ -1,7 +1,8 @@
 #pragma once
 // The piece hashes of this node's own bytes: stored blobs, and uploads that are shared while they grow.
-// Private to src/blobs. Threads: any loop.
+// Threads: any loop.
 
+#include "src/blobs/reading/hash_feed.h"
 #include "src/blobs/receiving/uploads.h"
 
 namespace kraken::blobs {

@@ -112,7 +112,7 @@ bool is_retryable(Code code) {
   return info(code).retryable || code == Code::kOutcomeUnknown || code == Code::kCancelled || code == Code::kDiskFull;
 }
 
-net::Task<bool> Uploads::commit(UploadId id, Digest digest) {
+net::Task<bool> Uploads::commit_digest(UploadId id, Digest digest) {
   KR_CO_TRY(const LeasedSession taken, co_await take(id, digest));
   if (!taken.session) co_return co_await outcome_of(taken.ending, id, digest);
   auto lease = std::make_shared<Lease>(retain(this), taken.session);
@@ -124,9 +124,9 @@ net::Task<bool> Uploads::commit(UploadId id, Digest digest) {
   co_return pushed;
 }
 
-net::Task<bool> Uploads::commit_named(UploadId id, DigestName name) {
+net::Task<bool> Uploads::commit(UploadId id, DigestName name) {
   KR_CO_TRY(const Digest digest, co_await digest_of(id, std::move(name)));
-  co_return co_await commit(id, digest);
+  co_return co_await commit_digest(id, digest);
 }
 
 net::Task<Digest> Uploads::digest_of(UploadId id, DigestName name) {
@@ -218,7 +218,7 @@ net::Task<void> Uploads::push_again(Digest digest) {
   Result<> pushed;
   if (!appended) {
     pushed = std::unexpected(std::move(appended).error());
-  } else if (auto committed = co_await commit(id, digest); !committed) {
+  } else if (auto committed = co_await commit_digest(id, digest); !committed) {
     pushed = std::unexpected(std::move(committed).error());
   }
   if (!pushed && pushed.error().code == Code::kCancelled) co_return pushed;

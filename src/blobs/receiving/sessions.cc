@@ -380,4 +380,18 @@ void Uploads::clear() {
   placed_.clear();
 }
 
+bool Uploads::is_upload_of(const Repository& repository, const UploadId& id) const {
+  const auto session = find(id);
+  return session == nullptr || session->hints.repository == repository;
+}
+
+std::optional<std::string> Uploads::session_owner(const UploadId& id) const {
+  if (id.belongs_to(options_.self)) return options_.self;
+  const auto ring = ring_.get();
+  for (const ring::Member& member : ring->members()) {
+    if (id.belongs_to(member.label)) return member.label;
+  }
+  return std::nullopt;
+}
+
 }  // namespace kraken::blobs

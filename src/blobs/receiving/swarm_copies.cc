@@ -1,5 +1,7 @@
 #include "src/blobs/receiving/swarm_copies.h"
 
+#include "src/base/file.h"
+
 namespace kraken::blobs {
 namespace {
 
@@ -70,7 +72,7 @@ net::Task<void> SwarmCopies::receive(std::string name, Digest digest, Copy& copy
                                                             .origin = UploadHints::Origin::kSwarm}));
   KR_CO_CHECK(co_await copy.reader->start(copy.session->upload->fd()));
   copy.session->upload->set_prefilled(true);
-  BodyReader body = [&copy](std::span<char> into) { return read(copy, into); };
+  BodyReader body = [this, &copy](std::span<char> into) { return read(copy, into); };
   KR_CO_CHECK(co_await uploads_.append(copy.session->id, std::nullopt, std::nullopt, std::move(body), Resent::kRefuse));
   co_return Result<>();
 }
@@ -79,9 +81,14 @@ net::Task<std::size_t> SwarmCopies::read(Copy& copy, std::span<char> into) {
   while (!copy.is_claimed) {
     if (system_clock().monotonic() - copy.polled_at.load() > kUnpolledMax)
       co_return fail(Code::kUnavailable, "no node waits for this copy");
-    const auto bytes = co_await copy.reader->read(copy.offset, into, kClaimCheckInterval);
+    const auto readable = co_await copy.reader->readable(copy.offset, kClaimCheckInterval);
+    if (!readable && readable.error().code == Code::kDeadlineExceeded) continue;
+    KR_CO_CHECK(readable);
+    const auto bytes = co_await file_pool_.run([&] {
+      return file::read_at(copy.session->upload->fd(), into.first(std::min(*readable, into.size())), copy.offset);
+    });
     copy.offset += bytes.value_or(0);
-    if (bytes || bytes.error().code != Code::kDeadlineExceeded) co_return bytes;
+    co_return bytes;
   }
   co_return std::size_t{0};
 }

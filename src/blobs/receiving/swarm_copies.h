@@ -1,7 +1,7 @@
 #pragma once
 // This node's copies of blobs that another owner is fetching from a backend. They come from the blob's swarm, so the
 // fetching node sends each byte only once. If it fails, this node continues the fetch from its copy's end.
-// Private to src/blobs. Threads: any loop.
+// Threads: any loop.
 
 #include "src/blobs/receiving/uploads.h"
 
@@ -32,7 +32,7 @@ class SwarmCopies : public Component {
   std::shared_ptr<Copy> find(const Digest& digest) const;
   net::Task<void> run(std::string name, Digest digest, std::shared_ptr<Copy> copy);
   net::Task<void> receive(std::string name, Digest digest, Copy& copy);
-  static net::Task<std::size_t> read(Copy& copy, std::span<char> into);
+  net::Task<std::size_t> read(Copy& copy, std::span<char> into);
 
   Replicas& replicas_;
   Uploads& uploads_;

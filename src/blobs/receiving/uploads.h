@@ -1,6 +1,6 @@
 #pragma once
 // Upload sessions (sessions.cc), their copies in flight (follow.cc) and their commit on a write quorum (push.cc).
-// Private to src/blobs. Threads: any loop.
+// Threads: any loop.
 
 #include <deque>
 #include <map>
@@ -94,19 +94,43 @@ class Uploads : public Component {
   Uploads(Resources& resources, Disk& disk, Replicas& replicas)
       : Component(resources), disk_(disk), replicas_(replicas) {}
 
+  /// A session takes its place, and disk, with its first bytes. Where there is none left, the one that was idle for the
+  /// longest gives way; kOverloaded, here and from `append`, while all of them move. kDiskFull. kTooLarge where `bytes`
+  /// makes too many pieces.
   net::Task<UploadId> start_upload(UploadHints hints);
+  /// Appends until the body ends, or exactly `length` bytes where given: fewer are kInvalidArgument, what follows them
+  /// is not read. `offset`, where given, must be where the session stands; with kSkip it may lie below, then what came
+  /// before is read and dropped (the digest of the whole decides in the end). Else kRangeNotSatisfiable, as during the
+  /// commit. kNotFound: no such session here. Waits for another request that is writing to it; kConflict after two
+  /// minutes. Returns the bytes now there; those that arrived before a failure of the body may count. A body that
+  /// failed may come again from its beginning: without `offset` it is taken for that.
   net::Task<std::uint64_t> append(UploadId id, std::optional<std::uint64_t> offset, std::optional<std::uint64_t> length,
-                                  BodyReader body, Resent resent);
+                                  BodyReader body, Resent resent = Resent::kRefuse);
+  /// The same for the body of a request that will commit `digest`. Such a request may come again, after an answer that
+  /// got lost or an error that may pass: what it brought before is read and dropped.
   net::Task<void> append_last(UploadId id, DigestName digest, std::optional<std::uint64_t> offset,
                               std::optional<std::uint64_t> length, BodyReader body);
+  /// Bytes received so far; kNotFound. Whoever is told goes on from there.
   Result<std::uint64_t> upload_bytes(const UploadId& id) const;
+  /// kNotFound where there is none. kConflict: it is being stored.
   net::Task<void> cancel_upload(UploadId id);
   net::Task<void> sweep();
-  net::Task<bool> commit(UploadId id, Digest digest);
-  net::Task<bool> commit_named(UploadId id, DigestName name);
+  /// The push. The session is gone afterwards unless the error is one that may pass (then it may be repeated).
+  /// kDigestMismatch, kTooLarge, kDiskFull (too few stores have room), kUnavailable (too few answer), kOutcomeUnknown.
+  /// True: the blob was live already and a write quorum of its holders answered; the bytes were dropped.
+  /// Asked again for the same digest while it stores, or after success, it answers the same, unless the blob has been
+  /// deleted since: kNotFound. kConflict: it is being stored as another one. By a SHA-512 the bytes are stored under
+  /// their SHA-256 all the same, and known by both (src/metadata/aliases.h).
+  net::Task<bool> commit(UploadId id, DigestName name);
+  /// False: it was begun here for another repository.
+  bool is_upload_of(const Repository& repository, const UploadId& id) const;
+  /// The label of the ring's node that made the id, which may be this one; nullopt: nobody's.
+  std::optional<std::string> session_owner(const UploadId& id) const;
+
   net::Task<void> push_again(Digest digest);
   net::Task<StoreId> place_on(std::string label, std::shared_ptr<Session> session, Digest digest);
-  Result<std::unique_ptr<Source>> open_arriving(const Repository& repository, const Digest& digest) const;
+  /// What a client is pushing to that repository on this node, as it arrives. Errors as `find_push`.
+  Result<content::SourcePtr> open_arriving(const Repository& repository, const Digest& digest) const;
   /// kNotFound: nobody pushes it here. kPending: its size is unknown.
   Result<std::shared_ptr<Session>> find_push(const Repository& repository, const Digest& digest) const;
   /// An upload that this node fills itself, with its file open.
@@ -150,6 +174,7 @@ class Uploads : public Component {
   net::Task<StoreId> place_remotely(std::string label, std::shared_ptr<Session> session, Digest digest);
   /// The SHA-256 of an upload that is to be committed by this name. All nodes know it by both from then on.
   net::Task<Digest> digest_of(UploadId id, DigestName name);
+  net::Task<bool> commit_digest(UploadId id, Digest digest);
   /// What the commit that another request began answers.
   net::Task<bool> outcome_of(std::shared_ptr<Commit> ending, UploadId id, Digest digest);
   net::Task<bool> push(std::shared_ptr<Session> session, Digest digest);

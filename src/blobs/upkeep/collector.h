@@ -1,5 +1,5 @@
 #pragma once
-// Deletes blobs: first the record, then the files. Private to src/blobs. Threads: any loop.
+// Deletes blobs: first the record, then the files. Threads: any loop.
 
 #include <map>
 
@@ -11,8 +11,11 @@ class Collector : public Component {
  public:
   using Component::Component;
 
+  /// kConflict: it has references or marks. kNotFound. Holders are told.
   net::Task<void> remove(Digest digest);
-  net::Task<void> collect(std::vector<metadata::state::Task> tasks, std::optional<Duration> grace);
+  /// Tasks of kind kCollect, kReleasedMax at most; each may be its blob's end. Holders are told. One that fails stops
+  /// no other.
+  net::Task<void> collect(std::vector<metadata::state::Task> tasks, std::optional<Duration> grace = {});
   net::Task<void> release_here(std::vector<Digest> digests);
 
  private:

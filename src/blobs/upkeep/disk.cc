@@ -15,7 +15,7 @@ constexpr int kReclaimsMax = 3;                    // the one that a caller join
 
 }  // namespace
 
-void Disk::set_reclaimer(Service::Reclaimer reclaimer) {
+void Disk::set_reclaimer(Reclaimer reclaimer) {
   reclaimer_ = std::move(reclaimer);
   can_reclaim_ = true;
 }

@@ -1,7 +1,8 @@
 #pragma once
-// The free space and the load of this node's blob disk. Private to src/blobs. Threads: any loop.
+// The free space and the load of this node's blob disk. Threads: any loop.
 
 #include "src/blobs/component.h"
+#include "src/blobs/upkeep/evictable.h"
 
 namespace kraken::blobs {
 
@@ -9,24 +10,33 @@ class Disk : public Component {
  public:
   using Component::Component;
 
+  /// Evicts blobs until an upload of so many bytes fits. Called before an upload is refused.
+  using Reclaimer = std::function<net::Task<void>(std::uint64_t bytes, blob::Reserve reserve, Evictable what)>;
   /// REQUIRES: before the first upload.
-  void set_reclaimer(Service::Reclaimer reclaimer);
+  void set_reclaimer(Reclaimer reclaimer);
   /// Evicts blobs if `bytes` do not fit. kDiskFull: they still do not, or the disk has failed.
   net::Task<void> make_room(std::uint64_t bytes, blob::Reserve reserve = blob::Reserve::kKept);
   /// A body that makes room for itself as it is read.
   BodyReader making_room(BodyReader body, blob::Reserve reserve);
   net::Task<bool> has_room_here();
+  /// The label of another node that takes uploads, for a node whose disk is full. kDiskFull: none does.
   net::Task<std::string> room_elsewhere();
   net::Task<void> watch_room();
+  /// As of the last two seconds.
   Room room() const { return room_; }
   /// Tries a write, and updates `failure`. kDiskFull if it fails.
   net::Task<void> probe();
+  /// Why the disk cannot be written, which counts as having no room. Empty if it can.
   std::string failure() const;
+  /// Whether blobs leave for want of room (evictor.h): then repair gives this node no copy of what a durable backend
+  /// has.
   bool evicts() const { return evicts_; }
   void set_evicts(bool evicts) { evicts_ = evicts; }
 
   /// A push has used the disk or the log from `began` until now.
   void note_push(MonotonicTime began);
+  /// The total time that pushes have spent storing blobs on this node, for work that yields to them. It stands still
+  /// while space is short.
   Duration push_load() const { return Duration(push_load_.load()); }
 
  private:
@@ -39,7 +49,7 @@ class Disk : public Component {
   net::Task<std::size_t> read_with_room(BodyReader body, blob::Reserve reserve, std::shared_ptr<BodyProgress> progress,
                                         std::span<char> into);
 
-  Service::Reclaimer reclaimer_;  // read once can_reclaim_ is set
+  Reclaimer reclaimer_;  // read once can_reclaim_ is set
   std::atomic<bool> can_reclaim_{false};
   std::atomic<Room> room_{Room::kHere};
   std::atomic<bool> evicts_{false};

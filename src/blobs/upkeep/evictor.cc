@@ -4,8 +4,10 @@
 #include <vector>
 
 #include "src/base/log.h"
+#include "src/blobs/backends/backend_cache.h"
 #include "src/blobs/counters.h"
 #include "src/blobs/runs.h"
+#include "src/blobs/upkeep/disk.h"
 #include "src/blobs/upkeep/eviction_queue.h"
 #include "src/net/scope.h"
 
@@ -70,7 +72,7 @@ Result<std::uint64_t> Evictor::Impl::excess() const {
   KR_TRY(const file::DiskSpace space, options.space());
   const bool has_room = store.check_space(share(space.total_bytes, kQuietPercent)).has_value();
   if (options.above == 0) {
-    if (has_room) blobs.set_evicts(false);
+    if (has_room) blobs.disk.set_evicts(false);
     return std::uint64_t{0};
   }
   const std::uint64_t used = space.total_bytes - std::min(space.available_bytes, space.total_bytes);
@@ -78,10 +80,10 @@ Result<std::uint64_t> Evictor::Impl::excess() const {
   if (used <= share(space.total_bytes, options.above)) {
     // Not at once: repair would bring back what has just gone.
     if (has_room && used <= share(space.total_bytes, down_to - std::min(down_to, kQuietPercent)))
-      blobs.set_evicts(false);
+      blobs.disk.set_evicts(false);
     return std::uint64_t{0};
   }
-  blobs.set_evicts(true);
+  blobs.disk.set_evicts(true);
   return used - share(space.total_bytes, down_to);
 }
 
@@ -136,7 +138,7 @@ net::Task<void> Evictor::Impl::evict_queued(Goal& goal, bool with_unknown) {
     }
     const auto read_at = co_await pool.run([&] { return store.read_at(next->digest); });
     if (!read_at || *read_at != next->read_at || goal.pinned->contains(next->digest)) continue;
-    const auto evicted = co_await blobs.evict(next->digest, goal.what);
+    const auto evicted = co_await blobs.cache.evict(next->digest, goal.what);
     if (evicted) {
       goal.freed += *evicted;
       KR_CO_TRY(goal.is_met, co_await pool.run([&]() -> Result<bool> { return goal.is_enough(goal.freed); }));
@@ -166,7 +168,7 @@ net::Task<void> Evictor::Impl::reclaim(std::uint64_t bytes, blob::Reserve reserv
   if (started < reclaim_after.at(what.cached)) co_return Result<>();
   KR_CO_TRY(const file::DiskSpace space, co_await pool.run([this] { return options.space(); }));
   if (bytes > space.total_bytes) co_return Result<>();
-  blobs.set_evicts(true);
+  blobs.disk.set_evicts(true);
   // A little more, so that the next upload does not wait as well.
   const auto fits = [this, reserve, wanted = bytes + share(space.total_bytes, 1)](std::uint64_t) {
     return store.check_space(wanted, reserve).has_value();
@@ -213,7 +215,7 @@ Evictor::Evictor(EvictorOptions options, metadata::Client& metadata, Service& bl
     : impl_(std::make_shared<Impl>(std::move(options), metadata, blobs, store, pool, loop)) {}
 Evictor::~Evictor() { stop(); }
 void Evictor::start() {
-  impl_->blobs.set_reclaimer([impl = impl_.get()](std::uint64_t bytes, blob::Reserve reserve, Evictable what) {
+  impl_->blobs.disk.set_reclaimer([impl = impl_.get()](std::uint64_t bytes, blob::Reserve reserve, Evictable what) {
     return net::on(impl->scope.executor(), impl->reclaim(bytes, reserve, what));
   });
   impl_->scope.spawn("blobs.evict", impl_->run());

@@ -1,6 +1,6 @@
 #pragma once
-// Frees space on a node's disk, least recently read first. Service::evict decides whether a blob may go; a read brings
-// it back.
+// Frees space on a node's disk, least recently read first. BackendCache::evict decides whether a blob may go; a read
+// brings it back.
 //
 //   unread for `idle`            blobs that durable backends have
 //   from `above` to `down_to`    those and cached upstream blobs, unless they were just read

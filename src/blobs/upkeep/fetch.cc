@@ -74,13 +74,14 @@ net::Task<std::shared_ptr<blob::Upload>> Replicas::download(Digest digest, metad
     const std::string name = new_name();
     KR_CO_TRY(auto made, co_await file_pool_.run([this, name, bytes] { return store_.create_upload(name, bytes); }));
     std::shared_ptr<blob::Upload> upload = shared(std::move(made));
-    auto opened = co_await peers_.open(label, digest, 0, bytes);
+    auto opened = co_await peers_.open(label, digest, bytes, {0, bytes});
     Result<std::uint64_t> got = fail(Code::kUnavailable, "");
     if (opened) {
-      std::shared_ptr<Stream> stream = *std::move(opened);
-      Ingest to = ingest_into(upload, stream);
+      const std::shared_ptr<content::Source> source = *std::move(opened);
+      content::Copier copier(*source);
+      Ingest to = ingest_into(upload, source);
       to.bytes_max = bytes;  // what is recorded stays readable under a lower limit
-      got = co_await ingest(std::move(to), bytes, [stream](std::span<char> into) { return stream->read(into); });
+      got = co_await ingest(std::move(to), bytes, [&copier](std::span<char> into) { return copier.read(into); });
     } else {
       got = std::unexpected(opened.error());
     }
@@ -238,6 +239,11 @@ void Replicas::discard(const std::string& transfer) {
 void Replicas::discard_older_than(MonotonicTime limit) {
   const std::scoped_lock lock(mutex_);
   std::erase_if(staged_, [&](const auto& entry) { return entry.second->touched < limit; });
+}
+
+net::Task<Held> Replicas::have_here(Digest digest) {
+  KR_CO_TRY(const std::uint64_t bytes, co_await file_pool_.run([this, digest] { return store_.size_of(digest); }));
+  co_return Held{.store = store_.id(), .bytes = bytes};
 }
 
 }  // namespace kraken::blobs

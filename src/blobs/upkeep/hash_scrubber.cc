@@ -5,6 +5,7 @@
 
 #include "src/base/log.h"
 #include "src/blobs/upkeep/file_hasher.h"
+#include "src/blobs/upkeep/replicas.h"
 #include "src/net/deadline.h"
 
 namespace kraken::blobs {
@@ -185,7 +186,7 @@ net::Task<HashScrubber::Finding> HashScrubber::hash(Digest digest, bool replaces
     status_.corrupt += read ? 0U : 1U;
   }
   if (read || !replaces) co_return read ? Finding::kIntact : Finding::kCorrupt;
-  const auto replaced = co_await blobs_.replace_corrupt(digest, [&] { return hasher.is_same_file(); });
+  const auto replaced = co_await blobs_.replicas.replace_corrupt(digest, [&] { return hasher.is_same_file(); });
   if (replaced) co_return Finding::kReplaced;
   if (replaced.error().code == Code::kCancelled) co_return std::unexpected(replaced.error());
   // From here on it is a missing file, which copy tasks and the Scrubber retry.

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "src/base/log.h"
+#include "src/blobs/upkeep/replicas.h"
 #include "src/net/deadline.h"
 #include "src/net/event.h"
 #include "src/net/scope.h"
@@ -112,7 +113,7 @@ net::Task<void> Scrubber::Impl::pace(std::size_t records) {
 }
 
 net::Task<void> Scrubber::Impl::close_look(Digest digest) {
-  const auto looked = co_await blobs.scrub(digest, orphans);
+  const auto looked = co_await blobs.replicas.scrub(digest, orphans);
   if (!looked && looked.error().code == Code::kCancelled) co_return std::unexpected(looked.error());
   if (!looked) log::info("blobs.scrub_failed", "digest={} error={}", digest.str(), looked.error().to_string());
   all_returned = all_returned && looked;

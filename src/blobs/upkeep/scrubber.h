@@ -1,6 +1,6 @@
 #pragma once
 // The scrub of one node: compares every file of its store with the records, at start and then at an interval, and hands what
-// does not match to Service::scrub, which reads again under the digest's lock and decides. The comparison itself uses whatever
+// does not match to Replicas::scrub, which reads again under the digest's lock and decides. The comparison itself uses whatever
 // a replica has, so it costs no quorum, and what is only late in a replica is found to be good.
 //
 // Threads: one loop; start, stop, now and status from any. Lifetime: stop() before the references go.

@@ -4,6 +4,7 @@
 
 #include "src/base/integrity.h"
 #include "src/base/log.h"
+#include "src/blobs/receiving/uploads.h"
 #include "src/hub/names.h"
 #include "src/metadata/lost.h"
 #include "src/metadata/manifest_push.h"
@@ -116,13 +117,13 @@ net::Task<> Builder::store(Repository repository, Digest digest, std::string_vie
   const std::uint64_t bytes = content.size();
   const blobs::UploadHints hints{
       .digest = digest, .bytes = bytes, .reserve = blob::Reserve::kHalf, .repository = std::move(repository)};
-  KR_CO_TRY(const UploadId id, co_await blobs_.start_upload(hints));
+  KR_CO_TRY(const UploadId id, co_await blobs_.uploads.start_upload(hints));
   const auto body = [&content](std::span<char> into) { return read_from(content, into); };
-  if (const auto appended = co_await blobs_.append(id, 0, bytes, body); !appended) {
-    (void)co_await blobs_.cancel_upload(id);  // otherwise it expires
+  if (const auto appended = co_await blobs_.uploads.append(id, 0, bytes, body); !appended) {
+    (void)co_await blobs_.uploads.cancel_upload(id);  // otherwise it expires
     co_return std::unexpected(appended.error());
   }
-  KR_CO_CHECK(co_await blobs_.commit(id, digest));
+  KR_CO_CHECK(co_await blobs_.uploads.commit(id, digest));
   co_return Result<>();
 }
 

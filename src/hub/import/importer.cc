@@ -2,7 +2,6 @@
 
 #include <charconv>
 
-#include "src/blobs/reading/refresh.h"
 #include "src/hub/names.h"
 #include "src/metadata/lost.h"
 #include "src/net/deadline.h"
@@ -14,13 +13,15 @@ using namespace std::chrono_literals;
 
 constexpr Duration kResultTtl = 3s;  // agents try each node in turn, which must not repeat a failed import
 
-net::Task<std::string> read_stored(blobs::Service& blobs, Repository repository, Digest digest) {
-  KR_CO_TRY(const auto source, co_await blobs.open(digest, 0, std::nullopt, std::move(repository)));
-  if (source->length > kListingBytesMax) co_return fail(Code::kTooLarge, "the list of files is too large");
-  co_return co_await blobs::read_all(*source);
-}
-
 }  // namespace
+
+net::Task<std::string> Importer::read_stored(content::Permit permit, Digest digest, std::optional<http::Range> range,
+                                             std::uint64_t bytes_max) {
+  KR_CO_TRY(const auto source,
+            co_await deps_.store.open(std::move(permit), digest,
+                                      {.from = content::ReadOptions::From::kStored, .range = range}));
+  co_return co_await content::read_all(*source, bytes_max);
+}
 
 net::Task<Digest> Importer::resolve(backend::HubClient& hub, QualifiedTag name) {
   const Part part = part_of(name.tag);
@@ -61,8 +62,9 @@ net::Task<FilesPtr> Importer::listing_of(backend::HubClient& hub, QualifiedTag c
   KR_CO_TRY(commit.tag, tag_of_part({commit.tag, Part::kListing}));
   KR_CO_TRY(const Digest digest, co_await resolve(hub, commit));
   KR_CO_TRY(const auto manifest, co_await files_of(commit.repository, digest));
-  co_return co_await listings_.expand(*manifest,
-                                      std::bind_front(read_stored, std::ref(deps_.blobs), commit.repository));
+  co_return co_await listings_.expand(*manifest, [&](Digest list) {
+    return read_stored(content::Permit::for_repair(commit.repository), list, std::nullopt, kListingBytesMax);
+  });
 }
 
 net::Task<artifact::Files> Importer::select_files(backend::HubClient& hub, QualifiedTag commit,

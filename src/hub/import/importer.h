@@ -3,6 +3,7 @@
 // the file that a blob is. Threads: any loop. Lifetime: stop() before the references go.
 
 #include "src/blobs/runs.h"
+#include "src/content/store.h"
 #include "src/hub/import/builder.h"
 #include "src/hub/import/upstream_reads.h"
 #include "src/hub/imports.h"
@@ -22,6 +23,7 @@ class Importer final : public Imports, public backend::HubCatalog {
     const backend::Backends* backends;  // null: there are none
     metadata::Client& metadata;
     blobs::Service& blobs;
+    const content::Store& store;
     metadata::ManifestReader read;
     net::FilePool& pool;
     http::Client& client;
@@ -34,7 +36,7 @@ class Importer final : public Imports, public backend::HubCatalog {
 
   net::Task<Import> poll(ImportRequest request) override;
   net::Task<std::string> hub_description(QualifiedTag name) override;
-  net::Task<Excerpt> excerpt(Repository repository, Digest digest, http::Range range) override;
+  net::Task<Excerpt> excerpt(content::Permit permit, Digest digest, http::Range range) override;
   net::Task<Digest> resolve(backend::HubClient& hub, QualifiedTag name) override;
   net::Task<Location> locate(backend::HubClient& hub, Repository repository, Digest digest) override;
   void avoid(const backend::HubRevision& revision) override;
@@ -56,6 +58,9 @@ class Importer final : public Imports, public backend::HubCatalog {
   backend::HubClient* hub_for(const QualifiedTag& name) const;
 
   // importer.cc
+  /// Fetches nothing from the hub.
+  net::Task<std::string> read_stored(content::Permit permit, Digest digest, std::optional<http::Range> range,
+                                     std::uint64_t bytes_max);
   net::Task<backend::HubRevision> find_revision(backend::HubClient& hub, QualifiedTag name);
   /// All files of the commit, or the one that the tag names.
   net::Task<artifact::Files> select_files(backend::HubClient& hub, QualifiedTag commit, backend::HubRevision revision);

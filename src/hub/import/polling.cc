@@ -1,9 +1,9 @@
 // What agents and the hub's API ask of the importer.
 
 #include "src/base/log.h"
-#include "src/blobs/reading/refresh.h"
 #include "src/hub/import/importer.h"
 #include "src/hub/names.h"
+#include "src/hub/unverified_ranges.h"
 #include "src/metadata/catalog.h"
 #include "src/metadata/client_ask.h"
 #include "src/net/deadline.h"
@@ -128,12 +128,11 @@ net::Task<std::string> Importer::hub_description(QualifiedTag name) {
   co_return co_await descriptions_.get(Digest::of(name.str()).hex(), std::move(read));
 }
 
-net::Task<Excerpt> Importer::excerpt(Repository repository, Digest digest, http::Range range) {
-  const auto stored = co_await deps_.blobs.open(digest, range.offset, range.length, repository);
-  if (stored) {
-    KR_CO_TRY(std::string bytes, co_await blobs::read_all(**stored));
-    co_return Excerpt{std::move(bytes), true};
-  }
+net::Task<Excerpt> Importer::excerpt(content::Permit permit, Digest digest, http::Range range) {
+  KR_CO_CHECK(deps_.store.check(permit, digest));
+  const auto stored = co_await read_stored(permit, digest, range, kHeaderBytesMax);
+  if (stored) co_return Excerpt{*stored, true};
+  KR_CO_TRY(const Repository repository, permit.repository());
   const auto* const place = deps_.backends == nullptr ? nullptr : deps_.backends->for_blobs(repository.str());
   if (place == nullptr || place->backend->hub() == nullptr) co_return std::unexpected(stored.error());
   const std::string key = fmt::format("{}/blobs/{}", repository.str(), digest.str());

@@ -45,7 +45,7 @@ struct Backing::Process : std::enable_shared_from_this<Process> {
         incarnation(node_of().incarnation()),
         inner(world, *owner.loop_, number),
         port(*this),
-        client(port, world.shards, client_options(world, kPatience)),
+        client(port, world.shards, world.blocks, client_options(world, kPatience)),
         clock(world.events),
         backends(backends_of(*this)),
         write_back(

@@ -22,7 +22,7 @@ std::shared_ptr<VirtualLoop> make_virtual_loop() { return std::make_shared<Virtu
 
 struct Handlers::Call {
   Call(World& w, VirtualLoop& l, Request r)
-      : world(w), request(std::move(r)), port(w, l, request.node), client(port, w.shards, client_options(w, request.patience)) {}
+      : world(w), request(std::move(r)), port(w, l, request.node), client(port, w.shards, w.blocks, client_options(w, request.patience)) {}
   World& world;
   Request request;
   NodePort port;
@@ -219,7 +219,7 @@ net::Task<void> list_tags(CallPtr call) {
 net::Task<void> push_as_before(CallPtr call) {
   ClientOptions options = client_options(call->world, call->request.patience);
   options.version = [] { return 1u; };
-  Client client(call->port, call->world.shards, std::move(options));
+  Client client(call->port, call->world.shards, call->world.blocks, std::move(options));
   co_return co_await push_old(client, call->request.node);
 }
 

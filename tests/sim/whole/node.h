@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "consensus/group/identity.h"
+#include "src/core/block_list.h"
 #include "tests/sim/whole/links.h"
 #include "tests/sim/whole/oracle.h"
 
@@ -31,6 +32,7 @@ struct World {
   EventQueue events;
   Random random, net_random, fault_random, work_random;  // separate, so that removing a fault changes little else
   metadata::Shards shards;
+  BlockList blocks;  // stays empty
   Directory directory;
   Membership membership;  // as the log has it; no node reads it
   Links links;

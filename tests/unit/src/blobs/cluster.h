@@ -23,12 +23,16 @@
 #include "src/blobs/endpoints.h"
 #include "src/blobs/forward.h"
 #include "src/blobs/http_peers.h"
+#include "src/blobs/reading/reader.h"
+#include "src/blobs/receiving/uploads.h"
 #include "src/blobs/service.h"
+#include "src/blobs/upkeep/placement.h"
 #include "src/metadata/client.h"
 #include "src/net/deadline.h"
 #include "src/net/file_pool.h"
 #include "src/net/loop.h"
 #include "tests/unit/src/metadata/fake_port.h"
+#include "tests/unit/src/registry/memory_blobs.h"
 #include "tests/unit/temporary_folder.h"
 
 namespace kraken::blobs::test {
@@ -64,15 +68,14 @@ class Wire final : public Peers {
   net::Task<StoreId> put(std::string label, std::string transfer, Digest digest, Body body) override
       KR_WIRE_CALL(put(label, transfer, digest, std::move(body)))
   net::Task<void> discard(std::string label, std::string transfer) override KR_WIRE_CALL(discard(label, transfer))
-  net::Task<std::unique_ptr<Stream>> open(std::string label, Digest digest, std::uint64_t offset,
-                                          std::uint64_t length) override KR_WIRE_CALL(open(label, digest, offset, length))
+  net::Task<content::SourcePtr> open(std::string label, Digest digest, std::uint64_t size, http::Range range) override KR_WIRE_CALL(open(label, digest, size, range))
   net::Task<void> fetch(std::string label, Digest digest) override KR_WIRE_CALL(fetch(label, digest))
   net::Task<void> let_go(std::string label, Digest digest, std::uint64_t epoch) override KR_WIRE_CALL(let_go(label, digest, epoch))
   net::Task<void> write_back(std::string label, Digest digest, std::string place) override KR_WIRE_CALL(write_back(label, digest, place))
   net::Task<void> refresh(std::string label, std::string name, Digest digest, Duration patience) override
       KR_WIRE_CALL(refresh(label, name, digest, patience))
-  net::Task<Coming> open_coming(std::string label, std::string name, Digest digest, std::uint64_t offset,
-                                std::optional<std::uint64_t> length) override
+  net::Task<content::SourcePtr> open_coming(std::string label, std::string name, Digest digest, std::uint64_t offset,
+                                            std::optional<std::uint64_t> length) override
       KR_WIRE_CALL(open_coming(label, name, digest, offset, length))
   net::Task<TorrentInfo> describe(std::string label, HashRequest request, GoesOn goes_on) override {
     if (describe_delays.contains(label)) KR_CO_CHECK(co_await net::sleep_for(describe_delays.at(label)));
@@ -90,6 +93,7 @@ struct Node {
   std::unique_ptr<blob::Store> store;
   std::unique_ptr<Wire> wire;
   std::unique_ptr<Service> service;
+  std::unique_ptr<content::Store> content;
   std::unique_ptr<http::Server> server;
 };
 
@@ -105,8 +109,8 @@ class Cluster {
 
   /// `labels`: of the nodes, where the ring's order matters.
   explicit Cluster(std::size_t count, std::size_t max_replica = 3, AddRoutes more = {}, std::uint64_t piece_length = 256 * 1024,
-                   std::vector<std::string> labels = {}, Options options = {})
-      : client_(port_, port_.shards()) {
+                   std::vector<std::string> labels = {}, Options options = {}, bool members_only = false)
+      : client_(port_, port_.shards(), port_.blocks, {.random = {}, .version = {}, .members_only = members_only}) {
     std::vector<ring::Member> members;
     for (std::size_t i = 0; i < count; ++i) {
       const std::string label = labels.empty() ? "node" + std::to_string(i) : labels[i];
@@ -191,24 +195,25 @@ class Cluster {
   }
 
   /// A whole push through node `index`.
-  Result<bool> push(std::size_t index, const std::string& content, bool named = false) {
+  Result<bool> push(std::size_t index, const std::string& content, bool named = false, std::optional<Repository> repository = {}) {
     Service& service = *nodes_[index]->service;
     UploadHints hints;
     if (named) hints = {.digest = Digest::of(content), .bytes = content.size(), .reserve = blob::Reserve::kKept};
-    KR_TRY(const UploadId id, run(service.start_upload(hints)));
-    KR_TRY(const std::uint64_t bytes, run(service.append(id, 0, content.size(), body(content))));
+    hints.repository = std::move(repository);
+    KR_TRY(const UploadId id, run(service.uploads.start_upload(hints)));
+    KR_TRY(const std::uint64_t bytes, run(service.uploads.append(id, 0, content.size(), body(content))));
     EXPECT_EQ(bytes, content.size());
-    return run(service.commit(id, Digest::of(content)));
+    return run(service.uploads.commit(id, Digest::of(content)));
   }
 
   Result<std::string> read(std::size_t index, Digest digest, std::uint64_t offset = 0,
                            std::optional<std::uint64_t> length = std::nullopt) {
-    return run(read_all(*nodes_[index]->service, digest, offset, length));
+    return run(read_all(*nodes_[index]->content, digest, offset, length));
   }
 
   std::vector<std::size_t> owners(const Digest& digest) const {
     std::vector<std::size_t> found;
-    for (const std::string& label : nodes_[0]->service->owners(digest)) found.push_back(index_of(label));
+    for (const std::string& label : nodes_[0]->service->placement.owners(digest)) found.push_back(index_of(label));
     return found;
   }
   std::size_t index_of(const std::string& label) const {
@@ -258,6 +263,7 @@ class Cluster {
     options.place_grace = std::chrono::seconds(10);  // so that a slow machine changes no test's outcome
     options.buffer_bytes = 64 * 1024;
     node.service = std::make_unique<Service>(options, ring_, *node.store, client_, *node.wire, loops_);
+    node.content = std::make_unique<content::Store>(port_.blocks, node.service->reader, no_manifests_);
     http::Router router;
     add_internal_routes(router, *node.service);
     add_passing_on(router, api::kBetweenNodes.relay, *http_, [this](const std::string& label) { return address_of(label); });
@@ -281,23 +287,12 @@ class Cluster {
     *at += count;
     co_return count;
   }
-  static net::Task<std::string> read_all(Service& service, Digest digest, std::uint64_t offset,
+  static net::Task<std::string> read_all(const content::Store& store, Digest digest, std::uint64_t offset,
                                          std::optional<std::uint64_t> length) {
-    KR_CO_TRY(auto source, co_await service.open(digest, offset, length));
-    std::string content;
-    std::vector<char> buffer(10000);
-    for (;;) {
-      KR_CO_TRY(const Slice slice, co_await source->next(buffer));
-      if (slice.bytes == 0) break;
-      if (slice.fd >= 0) {
-        std::string part(slice.bytes, '\0');
-        KR_CO_TRY(const std::size_t got, file::read_at(slice.fd, part, slice.offset));
-        content += part.substr(0, got);
-      } else {
-        content.append(buffer.data(), slice.bytes);
-      }
-    }
-    co_return content;
+    KR_CO_TRY(auto source, co_await store.open(content::Permit::for_replication(), digest, {.from = content::ReadOptions::From::kStored}));
+    KR_CO_TRY(const http::Range range, content::range_within(source->size(), offset, length));
+    KR_CO_CHECK(source->select(range));
+    co_return co_await content::read_all(*source, SIZE_MAX);
   }
 
   const kraken::test::TemporaryFolder temporary_;
@@ -311,6 +306,7 @@ class Cluster {
   std::map<std::pair<std::string, std::string>, std::string> thirds_;
   metadata::test::FakePort port_;
   metadata::Client client_;
+  registry::test::ScriptedManifests no_manifests_;
   net::Loops loops_{2};
   net::FilePool pool_{2, 1024};
   std::unique_ptr<http::Client> http_;

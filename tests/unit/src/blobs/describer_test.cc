@@ -1,3 +1,5 @@
+#include "src/blobs/reading/describer.h"
+
 #include <future>
 
 #include "src/net/manual_clock.h"
@@ -25,7 +27,7 @@ struct PushSearch : testing::Test {
 
   void delay(const std::string& label, Duration by) { cluster.node(0).wire->describe_delays[label] = by; }
 
-  Result<TorrentInfo> poll() { return run(cluster.service(0).describe("app", digest, {})); }
+  Result<TorrentInfo> poll() { return run(cluster.service(0).describer.describe("app", digest, {})); }
 
   void expect_found_within(Duration limit) {
     auto info = poll();

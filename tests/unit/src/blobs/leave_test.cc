@@ -2,6 +2,8 @@
 
 #include <fstream>
 
+#include "src/blobs/upkeep/placement.h"
+#include "src/blobs/upkeep/replicas.h"
 #include "src/blobs/upkeep/scrubber.h"
 #include "tests/unit/src/blobs/cluster.h"
 
@@ -29,16 +31,16 @@ class Leave : public ::testing::Test {
     std::ofstream(path, std::ios::binary) << bytes;
   }
   /// Makes the node a holder, as a stand-in is.
-  void enter(std::size_t node) { ASSERT_TRUE(cluster_.run(cluster_.service(node).ensure_local(digest_))); }
+  void enter(std::size_t node) { ASSERT_TRUE(cluster_.run(cluster_.service(node).placement.ensure_local(digest_))); }
   bool named(std::size_t node) { return cluster_.record(digest_).row->holder(cluster_.node(node).store->id()) != nullptr; }
   /// Nothing: it went well.
   std::optional<Code> let_go(std::size_t node, std::uint64_t epoch = 0) {
-    const auto left = cluster_.run(cluster_.service(node).let_go_here(digest_, epoch));
+    const auto left = cluster_.run(cluster_.service(node).replicas.let_go_here(digest_, epoch));
     if (left) return std::nullopt;
     return left.error().code;
   }
   Scrubbed scrub(std::size_t node) {
-    const auto found = cluster_.run(cluster_.service(node).scrub(digest_));
+    const auto found = cluster_.run(cluster_.service(node).replicas.scrub(digest_));
     EXPECT_TRUE(found) << found.error().to_string();
     return found.value_or(Scrubbed::kGood);
   }
@@ -109,7 +111,7 @@ TEST_F(Leave, ARefusedOrUnknownLeaveKeepsTheFile) {
 
 TEST_F(Leave, IsDoneForAnotherNodeOverTheWire) {
   enter(others_[0]);
-  const auto left = cluster_.run(cluster_.service(owners_[0]).peers().let_go(cluster_.node(others_[0]).label, digest_, 0));
+  const auto left = cluster_.run(cluster_.service(owners_[0]).peers.let_go(cluster_.node(others_[0]).label, digest_, 0));
   EXPECT_TRUE(left) << left.error().to_string();
   EXPECT_FALSE(cluster_.holds(others_[0], digest_));
 }
@@ -126,7 +128,7 @@ TEST_F(Leave, ScrubUnlinksAFileWithoutARecord) {
   const auto path = cluster_.node(0).store->path_of(orphan);
   std::filesystem::create_directories(path.parent_path());
   std::ofstream(path, std::ios::binary) << other;
-  EXPECT_EQ(cluster_.run(cluster_.service(0).scrub(orphan)).value(), Scrubbed::kOrphan);
+  EXPECT_EQ(cluster_.run(cluster_.service(0).replicas.scrub(orphan)).value(), Scrubbed::kOrphan);
   EXPECT_FALSE(cluster_.holds(0, orphan));
 }
 
@@ -137,15 +139,15 @@ TEST_F(Leave, ScrubKeepsTheFileOfAPushThatGoesOn) {
   const auto path = cluster_.node(0).store->path_of(arriving);
   std::filesystem::create_directories(path.parent_path());
   std::ofstream(path, std::ios::binary) << other;
-  EXPECT_EQ(cluster_.run(cluster_.service(0).scrub(arriving)).value(), Scrubbed::kWaits);
+  EXPECT_EQ(cluster_.run(cluster_.service(0).replicas.scrub(arriving)).value(), Scrubbed::kWaits);
   EXPECT_TRUE(cluster_.holds(0, arriving));
 }
 
 TEST_F(Leave, ScrubKeepsEverythingWithoutAQuorum) {
   place(others_[0], content_);
   cluster_.port().set_down(true);
-  EXPECT_FALSE(cluster_.run(cluster_.service(others_[0]).scrub(digest_)));
-  EXPECT_FALSE(cluster_.run(cluster_.service(others_[0]).scrub(Digest::of("nobody's"))));
+  EXPECT_FALSE(cluster_.run(cluster_.service(others_[0]).replicas.scrub(digest_)));
+  EXPECT_FALSE(cluster_.run(cluster_.service(others_[0]).replicas.scrub(Digest::of("nobody's"))));
   EXPECT_TRUE(cluster_.holds(others_[0], digest_));
 }
 
@@ -175,7 +177,7 @@ TEST_F(Leave, ScrubTakesTheNameOffAMissingFile) {
   remove(owners_[0]);
   EXPECT_EQ(scrub(owners_[0]), Scrubbed::kMissing);
   EXPECT_FALSE(named(owners_[0]));
-  EXPECT_EQ(cluster_.run(cluster_.service(0).placement(digest_)).value().missing.size(), 1U);
+  EXPECT_EQ(cluster_.run(cluster_.service(0).placement.of(digest_)).value().missing.size(), 1U);
 }
 
 TEST_F(Leave, ScrubSetsAFileOfTheWrongSizeAside) {

@@ -1,8 +1,12 @@
+#include "src/blobs/receiving/uploads.h"
 #include "src/blobs/service.h"
 
 #include <fstream>
 #include <thread>
 
+#include "src/blobs/upkeep/collector.h"
+#include "src/blobs/upkeep/placement.h"
+#include "src/blobs/upkeep/replicas.h"
 #include "src/metadata/aliases.h"
 #include "src/net/event.h"
 #include "src/net/scope.h"
@@ -34,7 +38,7 @@ TEST(Push, PlacesOnEveryOwnerAndCommitsOnce) {
     EXPECT_TRUE(cluster.holds(i, digest));
     EXPECT_EQ(cluster.read(i, digest).value(), content);
     EXPECT_TRUE(Cluster::eventually([&] { return cluster.leftovers(i) == 0; }));
-    EXPECT_EQ(cluster.service(i).sessions(), 0U);
+    EXPECT_EQ(cluster.service(i).uploads.active(), 0U);
   }
 }
 
@@ -43,14 +47,14 @@ TEST(Push, BytesOfANamedBlobFlowToTheOwnersWhileTheyArrive) {
   const std::string content = pattern(kBig);
   const Digest digest = Digest::of(content);
   Service& service = cluster.service(0);
-  const auto id = cluster.run(service.start_upload({.digest = digest, .bytes = content.size()}));
+  const auto id = cluster.run(service.uploads.start_upload({.digest = digest, .bytes = content.size()}));
   ASSERT_TRUE(id);
-  ASSERT_TRUE(cluster.run(service.append(*id, 0, kBig / 2, Cluster::body(content.substr(0, kBig / 2)))));
+  ASSERT_TRUE(cluster.run(service.uploads.append(*id, 0, kBig / 2, Cluster::body(content.substr(0, kBig / 2)))));
   EXPECT_TRUE(Cluster::eventually([&] { return cluster.leftovers(1) == 1 && cluster.leftovers(2) == 1; }));
-  ASSERT_TRUE(cluster.run(service.append(*id, kBig / 2, std::nullopt, Cluster::body(content.substr(kBig / 2)))));
+  ASSERT_TRUE(cluster.run(service.uploads.append(*id, kBig / 2, std::nullopt, Cluster::body(content.substr(kBig / 2)))));
   // Nothing may be there before Arrive.
   for (std::size_t i = 0; i < 3; ++i) EXPECT_FALSE(cluster.holds(i, digest));
-  const auto pushed = cluster.run(service.commit(*id, digest));
+  const auto pushed = cluster.run(service.uploads.commit(*id, digest));
   ASSERT_TRUE(pushed) << pushed.error().to_string();
   EXPECT_EQ(cluster.record(digest).row->holders.size(), 3U);
   for (std::size_t i = 0; i < 3; ++i) EXPECT_TRUE(Cluster::eventually([&] { return cluster.leftovers(i) == 0; }));
@@ -60,13 +64,13 @@ TEST(Push, ACancelledUploadLeavesNothingOnAnyNode) {
   Cluster cluster(3);
   const std::string content = pattern(kBig);
   Service& service = cluster.service(0);
-  const auto id = cluster.run(service.start_upload({.digest = Digest::of(content), .bytes = content.size()}));
+  const auto id = cluster.run(service.uploads.start_upload({.digest = Digest::of(content), .bytes = content.size()}));
   ASSERT_TRUE(id);
-  ASSERT_TRUE(cluster.run(service.append(*id, 0, kBig / 2, Cluster::body(content.substr(0, kBig / 2)))));
+  ASSERT_TRUE(cluster.run(service.uploads.append(*id, 0, kBig / 2, Cluster::body(content.substr(0, kBig / 2)))));
   EXPECT_TRUE(Cluster::eventually([&] { return cluster.leftovers(1) == 1; }));
-  ASSERT_TRUE(cluster.run(service.cancel_upload(*id)));
+  ASSERT_TRUE(cluster.run(service.uploads.cancel_upload(*id)));
   for (std::size_t i = 0; i < 3; ++i) EXPECT_TRUE(Cluster::eventually([&] { return cluster.leftovers(i) == 0; }));
-  EXPECT_EQ(cluster.run(service.commit(*id, Digest::of(content))).error().code, Code::kNotFound);
+  EXPECT_EQ(cluster.run(service.uploads.commit(*id, Digest::of(content))).error().code, Code::kNotFound);
 }
 
 TEST(Push, ThroughANodeThatIsNoOwnerLeavesNoCopyThere) {
@@ -109,11 +113,11 @@ TEST(Push, WithTwoOfThreeOwnersLeavesACopyTask) {
   ASSERT_TRUE(tasks);
   ASSERT_EQ(tasks->tasks.size(), 1U);
   EXPECT_EQ(tasks->tasks[0].row.kind, metadata::state::TaskKind::kCopy);
-  const auto placement = cluster.run(cluster.service(0).placement(digest));
+  const auto placement = cluster.run(cluster.service(0).placement.of(digest));
   ASSERT_TRUE(placement);
   EXPECT_EQ(placement->missing, std::vector<std::string>{"node2"});
   cluster.set_down(2, false);
-  const auto fetched = cluster.run(cluster.service(0).peers().fetch("node2", digest));
+  const auto fetched = cluster.run(cluster.service(0).peers.fetch("node2", digest));
   ASSERT_TRUE(fetched) << fetched.error().to_string();
   EXPECT_TRUE(cluster.holds(2, digest));
   EXPECT_EQ(cluster.record(digest).row->holders.size(), 3U);
@@ -126,15 +130,15 @@ TEST(Push, WithoutAQuorumOfStoresIsRefusedAndMayBeRepeated) {
   cluster.set_down(1, true);
   cluster.set_down(2, true);
   Service& service = cluster.service(0);
-  const auto id = cluster.run(service.start_upload({}));
+  const auto id = cluster.run(service.uploads.start_upload({}));
   ASSERT_TRUE(id);
-  ASSERT_TRUE(cluster.run(service.append(*id, std::nullopt, std::nullopt, Cluster::body(content))));
-  const auto refused = cluster.run(service.commit(*id, digest));
+  ASSERT_TRUE(cluster.run(service.uploads.append(*id, std::nullopt, std::nullopt, Cluster::body(content))));
+  const auto refused = cluster.run(service.uploads.commit(*id, digest));
   ASSERT_FALSE(refused);
   EXPECT_EQ(refused.error().code, Code::kUnavailable);
-  EXPECT_EQ(cluster.run(service.stat(digest, false)).error().code, Code::kNotFound);
+  EXPECT_EQ(cluster.run(service.stored.record(digest, std::nullopt)).error().code, Code::kNotFound);
   cluster.set_down(1, false);
-  const auto pushed = cluster.run(service.commit(*id, digest));
+  const auto pushed = cluster.run(service.uploads.commit(*id, digest));
   ASSERT_TRUE(pushed) << pushed.error().to_string();
   EXPECT_EQ(cluster.read(1, digest).value(), content);
 }
@@ -248,15 +252,15 @@ TEST(Push, OfManyAtOnceIsOneBlob) {
   const std::string content = pattern(kBig);
   std::vector<UploadId> ids;
   for (std::size_t i = 0; i < 6; ++i) {
-    ids.push_back(cluster.run(cluster.service(i % 3).start_upload({})).value());
-    ASSERT_TRUE(cluster.run(cluster.service(i % 3).append(ids[i], 0, content.size(), Cluster::body(content))));
+    ids.push_back(cluster.run(cluster.service(i % 3).uploads.start_upload({})).value());
+    ASSERT_TRUE(cluster.run(cluster.service(i % 3).uploads.append(ids[i], 0, content.size(), Cluster::body(content))));
   }
   std::atomic<int> done{0};
   std::atomic<int> good{0};
   net::Scope scope(cluster.loops().at(1).executor());
   static constexpr auto kCommit = [](Service* service, UploadId id, Digest digest, std::atomic<int>* ended,
                                      std::atomic<int>* succeeded) -> net::Task<void> {
-    auto pushed = co_await service->commit(id, digest);
+    auto pushed = co_await service->uploads.commit(id, digest);
     if (pushed) ++*succeeded;
     ++*ended;
     co_return Result<>();
@@ -273,13 +277,13 @@ TEST(Push, OfManyAtOnceIsOneBlob) {
 TEST(Upload, AWrongDigestIsRefusedAndTheSessionGone) {
   Cluster cluster(1);
   Service& service = cluster.service(0);
-  const auto id = cluster.run(service.start_upload({}));
+  const auto id = cluster.run(service.uploads.start_upload({}));
   ASSERT_TRUE(id);
-  ASSERT_TRUE(cluster.run(service.append(*id, 0, 5, Cluster::body("hello"))));
-  EXPECT_EQ(cluster.run(service.commit(*id, Digest::of("hellp"))).error().code, Code::kDigestMismatch);
-  EXPECT_EQ(service.upload_bytes(*id).error().code, Code::kNotFound);
+  ASSERT_TRUE(cluster.run(service.uploads.append(*id, 0, 5, Cluster::body("hello"))));
+  EXPECT_EQ(cluster.run(service.uploads.commit(*id, Digest::of("hellp"))).error().code, Code::kDigestMismatch);
+  EXPECT_EQ(service.uploads.upload_bytes(*id).error().code, Code::kNotFound);
   EXPECT_TRUE(Cluster::eventually([&] { return cluster.leftovers(0) == 0; }));
-  EXPECT_EQ(cluster.run(service.stat(Digest::of("hello"), false)).error().code, Code::kNotFound);
+  EXPECT_EQ(cluster.run(service.stored.record(Digest::of("hello"), std::nullopt)).error().code, Code::kNotFound);
 }
 
 TEST(Upload, IsCommittedByItsSha512AndStoredOnce) {
@@ -290,14 +294,14 @@ TEST(Upload, IsCommittedByItsSha512AndStoredOnce) {
     Service& service = cluster.service(said ? 0 : 1);
     UploadHints hints;
     hints.sha512 = said;
-    const UploadId id = cluster.run(service.start_upload(hints)).value();
+    const UploadId id = cluster.run(service.uploads.start_upload(hints)).value();
     for (int again = 0; again < 2; ++again) {  // the answer got lost
-      const auto appended = cluster.run(service.append_last(id, name, std::nullopt, content.size(), Cluster::body(content)));
+      const auto appended = cluster.run(service.uploads.append_last(id, name, std::nullopt, content.size(), Cluster::body(content)));
       ASSERT_TRUE(appended) << appended.error().to_string();
-      const auto pushed = cluster.run(service.commit(id, name));
+      const auto pushed = cluster.run(service.uploads.commit(id, name));
       ASSERT_TRUE(pushed) << pushed.error().to_string();
     }
-    EXPECT_EQ(service.sessions(), 0U);
+    EXPECT_EQ(service.uploads.active(), 0U);
   }
   EXPECT_EQ(cluster.run(metadata::content_of(cluster.metadata(), name)).value(), Digest::of(content));
   EXPECT_EQ(cluster.read(2, Digest::of(content)).value(), content);
@@ -308,19 +312,19 @@ TEST(Upload, AWrongSha512IsRefusedAndTheSessionGone) {
   Cluster cluster(1);
   Service& service = cluster.service(0);
   const auto wrong = DigestName::sha512_of("hellp");
-  const UploadId id = cluster.run(service.start_upload({})).value();
-  ASSERT_TRUE(cluster.run(service.append(id, 0, 5, Cluster::body("hello"))));
-  EXPECT_EQ(cluster.run(service.commit(id, wrong)).error().code, Code::kDigestMismatch);
-  EXPECT_EQ(service.upload_bytes(id).error().code, Code::kNotFound);
+  const UploadId id = cluster.run(service.uploads.start_upload({})).value();
+  ASSERT_TRUE(cluster.run(service.uploads.append(id, 0, 5, Cluster::body("hello"))));
+  EXPECT_EQ(cluster.run(service.uploads.commit(id, wrong)).error().code, Code::kDigestMismatch);
+  EXPECT_EQ(service.uploads.upload_bytes(id).error().code, Code::kNotFound);
   EXPECT_EQ(cluster.run(metadata::content_of(cluster.metadata(), wrong)).error().code, Code::kNotFound);
 }
 
 TEST(Upload, AShortBodyIsRefused) {
   Cluster cluster(1);
   Service& service = cluster.service(0);
-  const auto id = cluster.run(service.start_upload({}));
+  const auto id = cluster.run(service.uploads.start_upload({}));
   ASSERT_TRUE(id);
-  const auto refused = cluster.run(service.append(*id, 0, 10, Cluster::body("hello")));
+  const auto refused = cluster.run(service.uploads.append(*id, 0, 10, Cluster::body("hello")));
   ASSERT_FALSE(refused);
   EXPECT_EQ(refused.error().code, Code::kInvalidArgument);
   EXPECT_NE(refused.error().detail.find("5 of 10"), std::string::npos);
@@ -329,15 +333,15 @@ TEST(Upload, AShortBodyIsRefused) {
 TEST(Upload, AChunkOutOfOrderIsRefusedAndOneSentAgainMaySkip) {
   Cluster cluster(1);
   Service& service = cluster.service(0);
-  const auto id = cluster.run(service.start_upload({}));
+  const auto id = cluster.run(service.uploads.start_upload({}));
   ASSERT_TRUE(id);
-  ASSERT_TRUE(cluster.run(service.append(*id, 0, 5, Cluster::body("hello"))));
-  EXPECT_EQ(cluster.run(service.append(*id, 6, 5, Cluster::body("world"))).error().code, Code::kRangeNotSatisfiable);
-  EXPECT_EQ(cluster.run(service.append(*id, 0, 5, Cluster::body("hello"))).error().code, Code::kRangeNotSatisfiable);
-  EXPECT_EQ(cluster.run(service.append(*id, 3, 5, Cluster::body("lo wo"), Resent::kSkip)).value(), 8U);
-  EXPECT_EQ(cluster.run(service.append(*id, std::nullopt, std::nullopt, Cluster::body("rld"))).value(), 11U);
-  EXPECT_EQ(service.upload_bytes(*id).value(), 11U);
-  EXPECT_TRUE(cluster.run(service.commit(*id, Digest::of("hello world"))));
+  ASSERT_TRUE(cluster.run(service.uploads.append(*id, 0, 5, Cluster::body("hello"))));
+  EXPECT_EQ(cluster.run(service.uploads.append(*id, 6, 5, Cluster::body("world"))).error().code, Code::kRangeNotSatisfiable);
+  EXPECT_EQ(cluster.run(service.uploads.append(*id, 0, 5, Cluster::body("hello"))).error().code, Code::kRangeNotSatisfiable);
+  EXPECT_EQ(cluster.run(service.uploads.append(*id, 3, 5, Cluster::body("lo wo"), Resent::kSkip)).value(), 8U);
+  EXPECT_EQ(cluster.run(service.uploads.append(*id, std::nullopt, std::nullopt, Cluster::body("rld"))).value(), 11U);
+  EXPECT_EQ(service.uploads.upload_bytes(*id).value(), 11U);
+  EXPECT_TRUE(cluster.run(service.uploads.commit(*id, Digest::of("hello world"))));
 }
 
 /// Gives `content` and then breaks, as a client that goes away does.
@@ -360,15 +364,15 @@ TEST(Upload, ABodyThatBrokeMayComeAgainFromItsBeginning) {
   const std::string head = content.substr(0, 1000);
   const std::string rest = content.substr(1000);
   for (const auto& offset : {std::optional<std::uint64_t>(1000), std::optional<std::uint64_t>()}) {
-    const UploadId id = cluster.run(service.start_upload({})).value();
-    ASSERT_TRUE(cluster.run(service.append(id, 0, head.size(), Cluster::body(head))));
-    EXPECT_EQ(cluster.run(service.append(id, offset, rest.size(), broken_body(rest.substr(0, 200'000)))).error().code, Code::kClosed);
-    const auto appended = cluster.run(service.append(id, offset, rest.size(), Cluster::body(rest)));
+    const UploadId id = cluster.run(service.uploads.start_upload({})).value();
+    ASSERT_TRUE(cluster.run(service.uploads.append(id, 0, head.size(), Cluster::body(head))));
+    EXPECT_EQ(cluster.run(service.uploads.append(id, offset, rest.size(), broken_body(rest.substr(0, 200'000)))).error().code, Code::kClosed);
+    const auto appended = cluster.run(service.uploads.append(id, offset, rest.size(), Cluster::body(rest)));
     ASSERT_TRUE(appended) << appended.error().to_string();
     EXPECT_EQ(*appended, content.size());
     // Answered: what comes now without an offset is the next chunk.
-    EXPECT_EQ(cluster.run(service.append(id, std::nullopt, 1, Cluster::body("x"))).value(), content.size() + 1);
-    EXPECT_TRUE(cluster.run(service.commit(id, Digest::of(content + "x"))));
+    EXPECT_EQ(cluster.run(service.uploads.append(id, std::nullopt, 1, Cluster::body("x"))).value(), content.size() + 1);
+    EXPECT_TRUE(cluster.run(service.uploads.commit(id, Digest::of(content + "x"))));
   }
 }
 
@@ -376,12 +380,12 @@ TEST(Upload, WhoAsksWhereABrokenBodyStandsGoesOnFromThere) {
   Cluster cluster(1);
   Service& service = cluster.service(0);
   const std::string content = pattern(300'000);
-  const UploadId id = cluster.run(service.start_upload({})).value();
-  EXPECT_FALSE(cluster.run(service.append(id, std::nullopt, std::nullopt, broken_body(content.substr(0, 200'000)))));
-  const std::uint64_t there = service.upload_bytes(id).value();
+  const UploadId id = cluster.run(service.uploads.start_upload({})).value();
+  EXPECT_FALSE(cluster.run(service.uploads.append(id, std::nullopt, std::nullopt, broken_body(content.substr(0, 200'000)))));
+  const std::uint64_t there = service.uploads.upload_bytes(id).value();
   EXPECT_GT(there, 0U);
-  EXPECT_EQ(cluster.run(service.append(id, std::nullopt, std::nullopt, Cluster::body(content.substr(there)))).value(), content.size());
-  EXPECT_TRUE(cluster.run(service.commit(id, Digest::of(content))));
+  EXPECT_EQ(cluster.run(service.uploads.append(id, std::nullopt, std::nullopt, Cluster::body(content.substr(there)))).value(), content.size());
+  EXPECT_TRUE(cluster.run(service.uploads.commit(id, Digest::of(content))));
 }
 
 TEST(Upload, ACommitIsAnsweredAgainWithAndWithoutItsBody) {
@@ -395,23 +399,23 @@ TEST(Upload, ACommitIsAnsweredAgainWithAndWithoutItsBody) {
     if (const auto* arrive = std::get_if<metadata::state::ArriveIn>(&*command)) mark = arrive->push;
     return {};
   });
-  const UploadId id = cluster.run(service.start_upload({})).value();
+  const UploadId id = cluster.run(service.uploads.start_upload({})).value();
   for (int i = 0; i < 3; ++i) {
-    const auto appended = cluster.run(service.append_last(id, digest, i == 1 ? std::optional<std::uint64_t>(0) : std::nullopt, content.size(), Cluster::body(content)));
+    const auto appended = cluster.run(service.uploads.append_last(id, digest, i == 1 ? std::optional<std::uint64_t>(0) : std::nullopt, content.size(), Cluster::body(content)));
     ASSERT_TRUE(appended) << appended.error().to_string();
-    const auto pushed = cluster.run(service.commit(id, digest));
+    const auto pushed = cluster.run(service.uploads.commit(id, digest));
     ASSERT_TRUE(pushed) << pushed.error().to_string();
     EXPECT_FALSE(*pushed);
   }
-  EXPECT_EQ(service.upload_bytes(id).error().code, Code::kNotFound);
-  EXPECT_EQ(cluster.run(service.append(id, 0, 5, Cluster::body("hello"))).error().code, Code::kNotFound);
-  EXPECT_EQ(cluster.run(service.cancel_upload(id)).error().code, Code::kNotFound);
-  EXPECT_EQ(cluster.run(service.commit(id, Digest::of("other"))).error().code, Code::kNotFound);
-  EXPECT_EQ(service.sessions(), 0U);
+  EXPECT_EQ(service.uploads.upload_bytes(id).error().code, Code::kNotFound);
+  EXPECT_EQ(cluster.run(service.uploads.append(id, 0, 5, Cluster::body("hello"))).error().code, Code::kNotFound);
+  EXPECT_EQ(cluster.run(service.uploads.cancel_upload(id)).error().code, Code::kNotFound);
+  EXPECT_EQ(cluster.run(service.uploads.commit(id, Digest::of("other"))).error().code, Code::kNotFound);
+  EXPECT_EQ(service.uploads.active(), 0U);
   cluster.port().advance(std::chrono::hours(25));
   ASSERT_TRUE(cluster.run(cluster.metadata().propose(metadata::state::Expire{.digest = digest, .push = mark})));
-  ASSERT_TRUE(cluster.run(service.remove(digest)));
-  EXPECT_EQ(cluster.run(service.commit(id, digest)).error().code, Code::kNotFound);
+  ASSERT_TRUE(cluster.run(service.collector.remove(digest)));
+  EXPECT_EQ(cluster.run(service.uploads.commit(id, digest)).error().code, Code::kNotFound);
 }
 
 /// A commit that its first metadata command holds up until `go`.
@@ -432,7 +436,7 @@ TEST(Upload, ACommitThatIsRepeatedWhileItStoresWaitsForTheOutcome) {
   Service& service = cluster.service(0);
   const std::string content = pattern(100'000);
   const Digest digest = Digest::of(content);
-  const UploadId id = cluster.run(service.start_upload({})).value();
+  const UploadId id = cluster.run(service.uploads.start_upload({})).value();
   HeldPush push(cluster);
   std::atomic<int> good{0};
   std::atomic<int> ended{0};
@@ -453,10 +457,10 @@ TEST(Upload, ACommitThatIsRepeatedWhileItStoresWaitsForTheOutcome) {
   // The loop of the first is held up; the others run on the other one.
   net::Scope others(cluster.loops().at(0).executor());
   for (int i = 0; i < 3; ++i) others.spawn("put", kPut(&service, id, content, &good, &ended));
-  EXPECT_EQ(cluster.run(service.commit(id, Digest::of("other"))).error().code, Code::kConflict);
-  EXPECT_EQ(cluster.run(service.cancel_upload(id)).error().code, Code::kConflict);
-  EXPECT_EQ(cluster.run(service.append(id, std::nullopt, 1, Cluster::body("x"))).error().code, Code::kRangeNotSatisfiable);
-  EXPECT_EQ(service.upload_bytes(id).value(), content.size());
+  EXPECT_EQ(cluster.run(service.uploads.commit(id, Digest::of("other"))).error().code, Code::kConflict);
+  EXPECT_EQ(cluster.run(service.uploads.cancel_upload(id)).error().code, Code::kConflict);
+  EXPECT_EQ(cluster.run(service.uploads.append(id, std::nullopt, 1, Cluster::body("x"))).error().code, Code::kRangeNotSatisfiable);
+  EXPECT_EQ(service.uploads.upload_bytes(id).value(), content.size());
   EXPECT_EQ(ended, 0);
   push.go = true;
   EXPECT_TRUE(Cluster::eventually([&] { return ended == 4; }));
@@ -470,7 +474,7 @@ TEST(Upload, ARequestWaitsForTheOneBeforeWhoseClientIsGoing) {
   Cluster cluster(1);
   Service& service = cluster.service(0);
   const std::string content = pattern(300'000);
-  const UploadId id = cluster.run(service.start_upload({})).value();
+  const UploadId id = cluster.run(service.uploads.start_upload({})).value();
   const auto gone = std::make_shared<net::Event>();
   const auto begun = std::make_shared<std::atomic<bool>>(false);
   static constexpr auto kStall = [](std::shared_ptr<net::Event> end, std::shared_ptr<std::atomic<bool>> reading) -> net::Task<std::size_t> {
@@ -490,9 +494,9 @@ TEST(Upload, ARequestWaitsForTheOneBeforeWhoseClientIsGoing) {
     ::usleep(100'000);
     gone->notify();
   });
-  EXPECT_EQ(cluster.run(service.append(id, 0, content.size(), Cluster::body(content))).value(), content.size());
+  EXPECT_EQ(cluster.run(service.uploads.append(id, 0, content.size(), Cluster::body(content))).value(), content.size());
   leaves.join();
-  EXPECT_TRUE(cluster.run(service.commit(id, Digest::of(content))));
+  EXPECT_TRUE(cluster.run(service.uploads.commit(id, Digest::of(content))));
   scope.stop_and_wait();
 }
 
@@ -501,14 +505,14 @@ TEST(Upload, AFailedCommitMayBeRepeatedWithItsBody) {
   Service& service = cluster.service(0);
   const std::string content = pattern(100'000);
   const Digest digest = Digest::of(content);
-  const UploadId id = cluster.run(service.start_upload({})).value();
+  const UploadId id = cluster.run(service.uploads.start_upload({})).value();
   cluster.set_down(1, true);
   cluster.set_down(2, true);
-  ASSERT_TRUE(cluster.run(service.append_last(id, digest, std::nullopt, content.size(), Cluster::body(content))));
-  EXPECT_EQ(cluster.run(service.commit(id, digest)).error().code, Code::kUnavailable);
+  ASSERT_TRUE(cluster.run(service.uploads.append_last(id, digest, std::nullopt, content.size(), Cluster::body(content))));
+  EXPECT_EQ(cluster.run(service.uploads.commit(id, digest)).error().code, Code::kUnavailable);
   cluster.set_down(1, false);
-  ASSERT_TRUE(cluster.run(service.append_last(id, digest, std::nullopt, content.size(), Cluster::body(content))));
-  const auto pushed = cluster.run(service.commit(id, digest));
+  ASSERT_TRUE(cluster.run(service.uploads.append_last(id, digest, std::nullopt, content.size(), Cluster::body(content))));
+  const auto pushed = cluster.run(service.uploads.commit(id, digest));
   ASSERT_TRUE(pushed) << pushed.error().to_string();
   EXPECT_EQ(cluster.read(1, digest).value(), content);
 }
@@ -524,15 +528,15 @@ TEST(Upload, WithoutBytesHoldsNoPlace) {
   Cluster cluster(1, 1, {}, 256 * 1024, {}, places(4, std::chrono::minutes(1)));
   Service& service = cluster.service(0);
   std::vector<UploadId> begun;
-  for (int i = 0; i < 40; ++i) begun.push_back(cluster.run(service.start_upload({})).value());
+  for (int i = 0; i < 40; ++i) begun.push_back(cluster.run(service.uploads.start_upload({})).value());
   // Nor does one whose client went away before the first byte.
-  for (const UploadId& id : begun) EXPECT_FALSE(cluster.run(service.append(id, std::nullopt, std::nullopt, broken_body(""))));
-  for (const UploadId& id : begun) EXPECT_EQ(cluster.run(service.append(id, std::nullopt, 0, Cluster::body(""))).value(), 0U);
-  EXPECT_EQ(service.sessions(), 0U);
+  for (const UploadId& id : begun) EXPECT_FALSE(cluster.run(service.uploads.append(id, std::nullopt, std::nullopt, broken_body(""))));
+  for (const UploadId& id : begun) EXPECT_EQ(cluster.run(service.uploads.append(id, std::nullopt, 0, Cluster::body(""))).value(), 0U);
+  EXPECT_EQ(service.uploads.active(), 0U);
   EXPECT_EQ(cluster.leftovers(0), 0U);
   ASSERT_TRUE(cluster.push(0, "hello"));
-  ASSERT_TRUE(cluster.run(service.append(begun[0], 0, 5, Cluster::body("first"))));
-  EXPECT_TRUE(cluster.run(service.commit(begun[0], Digest::of("first"))));
+  ASSERT_TRUE(cluster.run(service.uploads.append(begun[0], 0, 5, Cluster::body("first"))));
+  EXPECT_TRUE(cluster.run(service.uploads.commit(begun[0], Digest::of("first"))));
 }
 
 TEST(Upload, ThatWasIdleForTheLongestGivesWay) {
@@ -540,46 +544,46 @@ TEST(Upload, ThatWasIdleForTheLongestGivesWay) {
   Cluster cluster(1, 1, {}, 256 * 1024, {}, places(3, kMoves));
   Service& service = cluster.service(0);
   std::vector<UploadId> ids;
-  for (int i = 0; i < 5; ++i) ids.push_back(cluster.run(service.start_upload({})).value());
-  const auto append = [&](std::size_t i) { return cluster.run(service.append(ids[i], std::nullopt, 5, Cluster::body("hello"))); };
+  for (int i = 0; i < 5; ++i) ids.push_back(cluster.run(service.uploads.start_upload({})).value());
+  const auto append = [&](std::size_t i) { return cluster.run(service.uploads.append(ids[i], std::nullopt, 5, Cluster::body("hello"))); };
   for (const std::size_t i : {1U, 0U, 2U}) ASSERT_TRUE(append(i));
   // All of them moved just now: whoever comes is told so, before it sends anything, and may come again.
   EXPECT_EQ(append(3).error().code, Code::kOverloaded);
-  EXPECT_EQ(cluster.run(service.start_upload({})).error().code, Code::kOverloaded);
+  EXPECT_EQ(cluster.run(service.uploads.start_upload({})).error().code, Code::kOverloaded);
   ::usleep(600'000);
   ASSERT_TRUE(append(0));
   ASSERT_TRUE(append(3));
   EXPECT_EQ(append(1).error().code, Code::kNotFound);
   ASSERT_TRUE(append(4));
   EXPECT_EQ(append(2).error().code, Code::kNotFound);
-  EXPECT_EQ(service.upload_bytes(ids[0]).value(), 10U);
-  EXPECT_EQ(service.sessions(), 3U);
+  EXPECT_EQ(service.uploads.upload_bytes(ids[0]).value(), 10U);
+  EXPECT_EQ(service.uploads.active(), 3U);
   EXPECT_TRUE(Cluster::eventually([&] { return cluster.leftovers(0) == 3; }));
 }
 
 TEST(Transfer, ThatNobodyPlacedGivesWay) {
   Cluster cluster(2, 2, {}, 256 * 1024, {}, places(2, std::chrono::milliseconds(500)));
   Service& service = cluster.service(1);
-  const auto stage = [&](const std::string& name) { return cluster.run(service.stage_here(name, Digest::of("hello"), 5, Cluster::body("hello"))); };
+  const auto stage = [&](const std::string& name) { return cluster.run(service.replicas.stage_here(name, Digest::of("hello"), 5, Cluster::body("hello"))); };
   ASSERT_TRUE(stage("a"));
   ASSERT_TRUE(stage("b"));
   EXPECT_EQ(stage("c").error().code, Code::kOverloaded);
   ::usleep(600'000);
   EXPECT_TRUE(stage("c"));
-  EXPECT_EQ(cluster.run(service.place_here("a", Digest::of("hello"))).error().code, Code::kNotFound);
+  EXPECT_EQ(cluster.run(service.replicas.place_here("a", Digest::of("hello"))).error().code, Code::kNotFound);
 }
 
 TEST(Upload, TheEmptyBlobIsPushedAndRead) {
   Cluster cluster(3);
   ASSERT_TRUE(cluster.push(0, ""));
   EXPECT_EQ(cluster.read(1, Digest::of("")).value(), "");
-  EXPECT_EQ(*cluster.run(cluster.service(0).metainfo_json(Digest::of(""))).value(), make_metainfo("", 256 * 1024).json());
+  EXPECT_EQ(cluster.run(cluster.service(0).reader.metainfo(Digest::of(""))).value()->json, make_metainfo("", 256 * 1024).json());
 }
 
 TEST(Upload, TooManyPiecesAreRefusedBeforeTheyAreSent) {
   Cluster cluster(1);
   const std::uint64_t most = kPiecesMax * 256 * 1024;
-  EXPECT_EQ(cluster.run(cluster.service(0).start_upload({.digest = {}, .bytes = most + 1})).error().code, Code::kTooLarge);
+  EXPECT_EQ(cluster.run(cluster.service(0).uploads.start_upload({.digest = {}, .bytes = most + 1})).error().code, Code::kTooLarge);
 }
 
 #ifndef KRAKEN_SANITIZED
@@ -611,9 +615,9 @@ TEST(Upload, OfALargeBlobNeedsNoMoreMemory) {
     const std::string block(1u << 20, '\0');
     for (std::size_t i = 0; i < megabytes; ++i) sha.update(block);
     (void)peak_resident();
-    const auto id = cluster.run(cluster.service(0).start_upload({}));
-    EXPECT_TRUE(cluster.run(cluster.service(0).append(*id, 0, *left, zeros)));
-    const auto pushed = cluster.run(cluster.service(0).commit(*id, sha.finish()));
+    const auto id = cluster.run(cluster.service(0).uploads.start_upload({}));
+    EXPECT_TRUE(cluster.run(cluster.service(0).uploads.append(*id, 0, *left, zeros)));
+    const auto pushed = cluster.run(cluster.service(0).uploads.commit(*id, sha.finish()));
     EXPECT_TRUE(pushed) << pushed.error().to_string();
     return peak_resident();
   };
@@ -626,10 +630,10 @@ TEST(Upload, OfALargeBlobNeedsNoMoreMemory) {
 
 TEST(Upload, SessionsNameTheirNode) {
   Cluster cluster(3);
-  const auto id = cluster.run(cluster.service(1).start_upload({}));
+  const auto id = cluster.run(cluster.service(1).uploads.start_upload({}));
   ASSERT_TRUE(id);
-  EXPECT_EQ(cluster.service(0).session_owner(*id), "node1");
-  EXPECT_EQ(cluster.service(0).upload_bytes(*id).error().code, Code::kNotFound);
+  EXPECT_EQ(cluster.service(0).uploads.session_owner(*id), "node1");
+  EXPECT_EQ(cluster.service(0).uploads.upload_bytes(*id).error().code, Code::kNotFound);
 }
 
 TEST(Read, OfARangeIsThatRange) {
@@ -717,35 +721,35 @@ TEST(Remove, TakesTheRecordAndThenTheFiles) {
   });
   ASSERT_TRUE(cluster.push(0, content));
   // The push's own mark holds it for a day.
-  EXPECT_EQ(cluster.run(cluster.service(0).remove(digest)).error().code, Code::kConflict);
+  EXPECT_EQ(cluster.run(cluster.service(0).collector.remove(digest)).error().code, Code::kConflict);
   cluster.port().advance(std::chrono::hours(25));
   const auto expired = cluster.run(cluster.metadata().propose(metadata::state::Expire{.digest = digest, .push = mark}));
   ASSERT_TRUE(expired && expired->done());
-  const auto removed = cluster.run(cluster.service(0).remove(digest));
+  const auto removed = cluster.run(cluster.service(0).collector.remove(digest));
   ASSERT_TRUE(removed) << removed.error().to_string();
   EXPECT_EQ(cluster.read(1, digest).error().code, Code::kNotFound);
   for (std::size_t i = 0; i < 3; ++i) EXPECT_TRUE(Cluster::eventually([&] { return !cluster.holds(i, digest); }));
-  EXPECT_EQ(cluster.run(cluster.service(0).remove(Digest::of("other"))).error().code, Code::kNotFound);
+  EXPECT_EQ(cluster.run(cluster.service(0).collector.remove(Digest::of("other"))).error().code, Code::kNotFound);
 }
 
 TEST(Release, UnlinksOnlyWhatHasNoRecord) {
   Cluster cluster(1);
   const std::string content = pattern(1000);
   ASSERT_TRUE(cluster.push(0, content));
-  ASSERT_TRUE(cluster.run(cluster.service(0).release_here({Digest::of(content)})));
+  ASSERT_TRUE(cluster.run(cluster.service(0).collector.release_here({Digest::of(content)})));
   EXPECT_TRUE(cluster.holds(0, Digest::of(content)));
-  ASSERT_TRUE(cluster.run(cluster.service(0).stage_here("orphan", Digest::of("x"), 1, Cluster::body("x"))));
-  ASSERT_TRUE(cluster.run(cluster.service(0).place_here("orphan", Digest::of("x"))));
-  ASSERT_TRUE(cluster.run(cluster.service(0).release_here({Digest::of("x")})));
+  ASSERT_TRUE(cluster.run(cluster.service(0).replicas.stage_here("orphan", Digest::of("x"), 1, Cluster::body("x"))));
+  ASSERT_TRUE(cluster.run(cluster.service(0).replicas.place_here("orphan", Digest::of("x"))));
+  ASSERT_TRUE(cluster.run(cluster.service(0).collector.release_here({Digest::of("x")})));
   EXPECT_FALSE(cluster.holds(0, Digest::of("x")));
 }
 
 TEST(Transfer, BytesThatAreNotTheDigestsAreRefused) {
   Cluster cluster(1);
   Service& service = cluster.service(0);
-  EXPECT_EQ(cluster.run(service.stage_here("t", Digest::of("x"), 1, Cluster::body("y"))).error().code, Code::kDigestMismatch);
-  EXPECT_EQ(cluster.run(service.place_here("t", Digest::of("x"))).error().code, Code::kNotFound);
-  EXPECT_EQ(cluster.run(service.stage_here("../t", Digest::of("x"), 1, Cluster::body("x"))).error().code, Code::kInvalidArgument);
+  EXPECT_EQ(cluster.run(service.replicas.stage_here("t", Digest::of("x"), 1, Cluster::body("y"))).error().code, Code::kDigestMismatch);
+  EXPECT_EQ(cluster.run(service.replicas.place_here("t", Digest::of("x"))).error().code, Code::kNotFound);
+  EXPECT_EQ(cluster.run(service.replicas.stage_here("../t", Digest::of("x"), 1, Cluster::body("x"))).error().code, Code::kInvalidArgument);
   EXPECT_TRUE(Cluster::eventually([&] { return cluster.leftovers(0) == 0; }));
 }
 

@@ -16,7 +16,7 @@ class BuildIndexTest : public ::testing::Test {
  protected:
   BuildIndexTest() {
     http::Router router;
-    add_routes(router, {.tags = &tags_, .origin_address = "127.0.0.1:15030", .pulls = &pulls_});
+    add_routes(router, {.tags = &tags_, .store = &store_, .origin_address = "127.0.0.1:15030", .pulls = &pulls_});
     api::add_health(router, {});
     http_ = std::make_unique<kraken::test::HttpHarness>(std::move(router));
   }
@@ -35,9 +35,11 @@ class BuildIndexTest : public ::testing::Test {
   }
 
   metadata::test::FakePort port_;
-  metadata::Client metadata_{port_, port_.shards()};
+  metadata::Client metadata_{port_, port_.shards(), port_.blocks};
   registry::test::RecordedBlobs blobs_{metadata_};
-  ClusterTags tags_{metadata_, blobs_};
+  registry::test::ScriptedManifests manifests_;
+  const content::Store store_{port_.blocks, blobs_, manifests_};
+  ClusterTags tags_{metadata_, registry::test::manifest_reader(&store_)};
   registry::test::HeardPulls pulls_;
   std::unique_ptr<kraken::test::HttpHarness> http_;
 };

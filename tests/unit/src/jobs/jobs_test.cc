@@ -77,7 +77,7 @@ class JobsTest : public ::testing::Test {
   kraken::test::SteppedClock clock_{WallTime(100'000h)};
   std::uint32_t version_ = 4;
   metadata::test::FakePort port_{metadata::Shards::make(2).value()};
-  metadata::Client client_{port_, port_.shards(), {.random = {}, .version = [this] { return version_; }}};
+  metadata::Client client_{port_, port_.shards(), port_.blocks, {.random = {}, .version = [this] { return version_; }}};
   net::Loop loop_;
   int sweeps_ = 0;
   bool cancels_ = false;

@@ -37,7 +37,7 @@ class Aliases : public testing::Test {
   std::uint32_t version = 2;
   const Repository repository = Repository::parse("library/app").value();
   FakePort port{Shards::make(8).value()};
-  Client client{port, port.shards(), options()};
+  Client client{port, port.shards(), port.blocks, options()};
 
  private:
   boost::asio::io_context loop_;

@@ -39,7 +39,7 @@ class AvailableTest : public testing::Test {
 
   boost::asio::io_context loop_;
   FakePort port_;
-  Client client_{port_, port_.shards()};
+  Client client_{port_, port_.shards(), port_.blocks};
 };
 
 TEST_F(AvailableTest, WithAQuorumAReadIsLinearizable) {
@@ -70,7 +70,7 @@ TEST_F(AvailableTest, AReplicaThatHearsItsLeaderIsNotBelieved) {
   port_.set_stale(7, 20ms);
   ClientOptions options;
   options.read_deadline = 1s;
-  const Seen seen = read(Client(port_, port_.shards(), options));
+  const Seen seen = read(Client(port_, port_.shards(), port_.blocks, options));
   ASSERT_FALSE(seen.found);
   EXPECT_EQ(seen.found.error().code, Code::kUnavailable);
   EXPECT_FALSE(seen.stale);
@@ -98,7 +98,7 @@ TEST_F(AvailableTest, ASlowQuorumAnswersIfNoReplicaCan) {
   slow.inner.set_stale(7, 20ms);
   for (const bool has_replica : {false, true}) {
     slow.has_replica = has_replica;
-    const Seen seen = read(Client(slow, slow.inner.shards()));
+    const Seen seen = read(Client(slow, slow.inner.shards(), slow.inner.blocks));
     ASSERT_TRUE(seen.found) << seen.found.error().to_string();
     EXPECT_FALSE(seen.stale);
   }

@@ -93,7 +93,7 @@ class MetadataClient : public testing::Test {
   boost::asio::io_context loop_;
   FakePort port{Shards::make(8).value()};
   std::uint64_t random_ = 0;
-  Client client{port, port.shards(), {6s, 10s, [this] { return ++random_; }, {}}};
+  Client client{port, port.shards(), port.blocks, {6s, 10s, [this] { return ++random_; }, {}}};
 };
 
 TEST_F(MetadataClient, ABlobThatWasPushedIsFoundWithItsMetainfo) {
@@ -247,7 +247,7 @@ TEST_F(MetadataClient, WhoMayOnlyAddTagsMovesNone) {
   for (const std::uint32_t version : {1U, 2U}) {
     ClientOptions options;
     options.version = [version] { return version; };
-    Client client_of_version{port, port.shards(), options};
+    Client client_of_version{port, port.shards(), port.blocks, options};
     for (const bool has_row : {false, true}) {  // a row is tagged by another command
       const auto refused = run(push_manifest(client_of_version, other));
       ASSERT_FALSE(refused) << version << has_row;
@@ -268,7 +268,7 @@ TEST_F(MetadataClient, ProposesOnlyWhatTheClusterVersionSupports) {
   std::uint32_t version = 1;
   ClientOptions options;
   options.version = [&version] { return version; };
-  Client gated{port, port.shards(), options};
+  Client gated{port, port.shards(), port.blocks, options};
   state::AddRef add_ref{digest(1), {app(), digest(2), {}}};
   EXPECT_TRUE(run(gated.propose(add_ref)));
 
@@ -297,7 +297,7 @@ TEST_F(MetadataClient, AProtectedTagNeitherMovesNorGoes) {
     const bool is = !name || name->str().starts_with("v");
     return ClientOptions::Protection{.from_overwrite = is, .from_delete = is};
   };
-  Client guarded{port, port.shards(), options};
+  Client guarded{port, port.shards(), port.blocks, options};
   const auto push = [&](int manifest, std::vector<TagName> tags) {
     ManifestPush one = image(std::move(tags));
     one.manifest = digest(manifest);

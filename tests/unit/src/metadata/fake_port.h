@@ -3,7 +3,7 @@
 // until `lag`, every proposal is applied before it returns, at once and in order. Time stands still until `advance`.
 //
 //   FakePort port;                                  // 128 shards; or FakePort port(Shards)
-//   metadata::Client client(port, port.shards());
+//   metadata::Client client(port, port.shards(), port.blocks);
 //   port.fail_next(Code::kUnavailable);             // the next proposal is not applied
 //   port.lose_next_answer();                        // the next one is, and the caller hears kOutcomeUnknown
 // Threads: any; one lock.
@@ -15,6 +15,7 @@
 #include <optional>
 #include <string>
 
+#include "src/core/block_list.h"
 #include "src/metadata/port.h"
 #include "src/metadata/state/machine.h"
 #include "storage/kv/overlay.h"
@@ -73,6 +74,7 @@ class MapView final : public kv::View {
 
 class FakePort final : public Port {
  public:
+  BlockList blocks;  // for its clients
   explicit FakePort(Shards shards = {}, state::Observer* observer = nullptr, state::Rules rules = {})
       : shards_(shards), machine_(shards, observer, rules) {}
 

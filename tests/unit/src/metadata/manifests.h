@@ -95,7 +95,7 @@ class Manifests : public testing::Test {
     options.from_remotes = [this](MissingImages missing) { return from_tokyo(std::move(missing)); };
     return options;
   }
-  Client client_{port_, port_.shards(), options()};
+  Client client_{port_, port_.shards(), port_.blocks, options()};
   /// A remote cluster that has `elsewhere_`.
   net::Task<std::string> from_tokyo(MissingImages missing) {
     asked_ = std::move(missing);

@@ -89,7 +89,7 @@ class Replicated : public testing::Test {
   const Repository repository = Repository::parse("library/app").value();
   const TagName tag = TagName::parse("v1").value();
   FakePort port{Shards::make(1).value()};
-  Client client{port, port.shards(), options()};
+  Client client{port, port.shards(), port.blocks, options()};
 
  private:
   boost::asio::io_context loop_;

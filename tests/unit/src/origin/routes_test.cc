@@ -1,4 +1,5 @@
 #include "src/api/health.h"
+#include "src/blobs/receiving/uploads.h"
 #include "src/origin/routes.h"
 
 #include <nlohmann/json.hpp>
@@ -28,7 +29,7 @@ class Origins {
   explicit Origins(std::string peer_id_hex = std::string(40, '0'), std::size_t max_replica = 2, http::Port port = http::Port::kOriginPort)
       : cluster_(3, max_replica,
                  [this, peer_id_hex, port](http::Router& router, blobs::test::Node& node) {
-                   Context context{.blobs = *node.service, .client = client_, .addresses = ring::fixed_addresses(addresses_), .healthy = {},
+                   Context context{.blobs = *node.service, .store = *node.content, .client = client_, .addresses = ring::fixed_addresses(addresses_), .healthy = {},
                                    .peer_context = {}};
                    context.peer_context = [peer_id_hex] {
                      return PeerContext{.ip = "127.0.0.1", .port = 15040, .peer_id_hex = peer_id_hex, .zone = "zone0",
@@ -140,10 +141,10 @@ class Exchange {
       return;
     }
     blobs::Service& service = origins.cluster().service(node_);
-    const auto id = origins.cluster().run(service.start_upload({}));
+    const auto id = origins.cluster().run(service.uploads.start_upload({}));
     ASSERT_TRUE(id);
     const std::string before = method_ == "PUT" ? content_ : content_.substr(0, range_start_);
-    ASSERT_TRUE(origins.cluster().run(service.append(*id, 0, before.size(), Cluster::body(before))));
+    ASSERT_TRUE(origins.cluster().run(service.uploads.append(*id, 0, before.size(), Cluster::body(before))));
     target_ = target_.substr(0, target_.rfind('/') + 1) + id->str();
   }
 
@@ -382,7 +383,7 @@ TEST(OriginForward, AnUploadMayGoOnThroughAnyNode) {
   std::vector<std::unique_ptr<http::Server>> servers;
   for (std::size_t i = 0; i < 2; ++i) {
     http::Router router;
-    add_routes(router, {.blobs = cluster.service(i), .client = cluster.http(), .addresses = ring::fixed_addresses(addresses), .healthy = {}, .peer_context = {}});
+    add_routes(router, {.blobs = cluster.service(i), .store = *cluster.node(i).content, .client = cluster.http(), .addresses = ring::fixed_addresses(addresses), .healthy = {}, .peer_context = {}});
     servers.push_back(std::make_unique<http::Server>(cluster.loops(), pool, std::move(router), http::Limits{}, nullptr, "origin"));
     ASSERT_TRUE(servers[i]->listen("127.0.0.1", 0));
     addresses["node" + std::to_string(i)] = {"127.0.0.1", servers[i]->port()};
@@ -399,7 +400,7 @@ TEST(OriginForward, AnUploadMayGoOnThroughAnyNode) {
     request.body = std::move(body);
     return cluster.run(ask(cluster.http(), std::move(request))).value();
   };
-  const std::string uid = cluster.run(cluster.service(0).start_upload({}))->str();
+  const std::string uid = cluster.run(cluster.service(0).uploads.start_upload({}))->str();
   EXPECT_EQ(send(http::Method::kPatch, uid, content, {{"Content-Range", "0-3145728"}}).status, 200);
   EXPECT_EQ(send(http::Method::kPut, uid, "", {{"Kraken-Forwarded", "1"}}).status, 404);  // one hop, never two
   EXPECT_EQ(send(http::Method::kPut, uid, "").status, 200);

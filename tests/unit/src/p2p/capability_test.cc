@@ -29,6 +29,8 @@ class CapabilityTest : public ::testing::Test {
     const auto read = nodes_.read(text, now_);
     return read ? "taken" : read.error().detail;
   }
+  const BlockList blocks_;
+
   std::string why_not(const Admission& admission, const PeerInfo& peer, WallTime now) const {
     const auto checked = admission.check(right_.digest, peer, nodes_.sign(right_).value(), now);
     return checked ? "taken" : checked.error().detail;
@@ -101,7 +103,7 @@ TEST_F(CapabilityTest, IsNoneIfItsNodeSignedSomethingElse) {
 }
 
 TEST_F(CapabilityTest, IsGoodForOnePeerAndBlobAndWhereThatPeerComesFrom) {
-  const Admission admission(authority_.certify("b"), [] { return Admission::Rule{.is_on = true}; });
+  const Admission admission(authority_.certify("b"), [] { return Admission::Rule{.is_on = true}; }, blocks_);
   const PeerInfo peer{right_.peer_id, "10.0.0.11", 1, false, false};
   EXPECT_EQ(why_not(admission, peer, now_), "taken");
   for (const char* same : {"fd00::b", "::ffff:10.0.0.11"}) {
@@ -122,8 +124,8 @@ TEST_F(CapabilityTest, IsGoodForOnePeerAndBlobAndWhereThatPeerComesFrom) {
 }
 
 TEST_F(CapabilityTest, ForAnOutageNamesItsRepositoryAndHasNoGrace) {
-  const Admission admission(authority_.certify("b"),
-                            [] { return Admission::Rule{.is_on = true, .grace = minutes(10)}; });
+  const Admission admission(
+      authority_.certify("b"), [] { return Admission::Rule{.is_on = true, .grace = minutes(10)}; }, blocks_);
   const PeerInfo peer{right_.peer_id, "10.0.0.11", 1, false, false};
   Capability wide = right_;
   wide.digest = {};
@@ -136,7 +138,8 @@ TEST_F(CapabilityTest, ForAnOutageNamesItsRepositoryAndHasNoGrace) {
 TEST_F(CapabilityTest, EndsAndIsGoodForTheGraceWhereThereIsOne) {
   std::chrono::seconds grace{};
   bool is_on = true;
-  const Admission admission(authority_.certify("b"), [&] { return Admission::Rule{.is_on = is_on, .grace = grace}; });
+  const Admission admission(
+      authority_.certify("b"), [&] { return Admission::Rule{.is_on = is_on, .grace = grace}; }, blocks_);
   const PeerInfo peer{right_.peer_id, "10.0.0.11", 1, false, false};
   EXPECT_EQ(why_not(admission, peer, right_.until + seconds(50)), "taken") << "clocks differ a little";
   EXPECT_THAT(why_not(admission, peer, right_.until + minutes(2)), HasSubstr("has expired"));

@@ -437,7 +437,8 @@ class PeerWithoutARight : public HostilePeer {
   net::test::Authority authority{folder.path()};
   const std::shared_ptr<const net::Certificates> node = authority.certify("a");
   const Capabilities signer{node};
-  const Admission admission{node, [] { return Admission::Rule{.is_on = true}; }};
+  const BlockList blocks;
+  const Admission admission{node, [] { return Admission::Rule{.is_on = true}; }, blocks};
 };
 
 TEST_F(PeerWithoutARight, IsClosedSilentlyAndGetsNothing) {

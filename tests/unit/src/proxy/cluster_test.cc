@@ -11,15 +11,9 @@ namespace kraken::proxy::test {
 namespace {
 
 /// The routes are made before the ports are known, and ClusterBlobs after.
-class LateBlobs final : public registry::BlobReader, public registry::BlobWriter {
+class LateBlobs final :  public registry::BlobWriter {
  public:
   std::unique_ptr<ClusterBlobs> inner;
-  net::Task<std::uint64_t> stat(Repository repository, Digest digest) override {
-    return inner->stat(std::move(repository), digest);
-  }
-  net::Task<std::unique_ptr<registry::BlobSource>> open(Repository repository, Digest digest) override {
-    return inner->open(std::move(repository), digest);
-  }
   net::Task<UploadId> start(Repository repository, std::string user) override { return inner->start(std::move(repository), std::move(user)); }
   net::Task<> start_elsewhere(http::Exchange& exchange) override { return inner->start_elsewhere(exchange); }
   net::Task<std::uint64_t> status(Repository repository, UploadId id) override {
@@ -48,6 +42,7 @@ class ProxyCluster : public ::testing::Test {
   struct Proxy {
     LateBlobs blobs;
     std::unique_ptr<ClusterManifests> manifests;
+    std::unique_ptr<content::Store> store;
     std::unique_ptr<kraken::test::HttpHarness> http;
   };
 
@@ -55,10 +50,11 @@ class ProxyCluster : public ::testing::Test {
     std::map<std::string, ring::Address> addresses;
     for (std::size_t i = 0; i < cluster_.size(); ++i) {
       auto proxy = std::make_unique<Proxy>();
-      proxy->manifests = std::make_unique<ClusterManifests>(cluster_.metadata(), proxy->blobs, proxy->blobs);
+      proxy->manifests = std::make_unique<ClusterManifests>(cluster_.metadata(), registry::test::manifest_reader(cluster_.node(i).content.get()), proxy->blobs);
+      proxy->store = std::make_unique<content::Store>(cluster_.port().blocks, cluster_.service(i).reader, *proxy->manifests);
       http::Router router;
       Deps deps;
-      deps.registry = {&proxy->blobs, &proxy->blobs, proxy->manifests.get(), proxy->manifests.get()};
+      deps.registry = {proxy->store.get(), &proxy->blobs, proxy->manifests.get(), proxy->manifests.get()};
       add_routes(router, std::move(deps));
       proxy->http = std::make_unique<kraken::test::HttpHarness>(std::move(router));
       addresses[cluster_.node(i).label] = {"127.0.0.1", proxy->http->port()};
@@ -66,7 +62,7 @@ class ProxyCluster : public ::testing::Test {
     }
     for (std::size_t i = 0; i < cluster_.size(); ++i) {
       // Each proxy's own client: it works on the loops that the proxy's requests come in on.
-      proxies_[i]->blobs.inner = std::make_unique<ClusterBlobs>(cluster_.service(i), proxies_[i]->http->client(),
+      proxies_[i]->blobs.inner = std::make_unique<ClusterBlobs>(cluster_.service(i), cluster_.metadata(), proxies_[i]->http->client(),
                                                                 cluster_.node(i).label, ring::fixed_addresses(addresses));
     }
   }

@@ -44,7 +44,7 @@ class ProxyTest : public ::testing::Test {
   ProxyTest() {
     http::Router router;
     Deps deps;
-    deps.registry = {&blobs_, &blobs_, &manifests_, &manifests_};
+    deps.registry = {&store_, &blobs_, &manifests_, &manifests_};
     add_routes(router, std::move(deps));
     api::add_health(router, {});
     http_ = std::make_unique<kraken::test::HttpHarness>(std::move(router));
@@ -71,9 +71,10 @@ class ProxyTest : public ::testing::Test {
   }
 
   metadata::test::FakePort port_;
-  metadata::Client metadata_{port_, port_.shards()};
+  metadata::Client metadata_{port_, port_.shards(), port_.blocks};
   registry::test::RecordedBlobs blobs_{metadata_};
-  ClusterManifests manifests_{metadata_, blobs_, blobs_};
+  ClusterManifests manifests_{metadata_, registry::test::manifest_reader(&store_), blobs_};
+  const content::Store store_{port_.blocks, blobs_, manifests_};
   std::unique_ptr<kraken::test::HttpHarness> http_;
 };
 

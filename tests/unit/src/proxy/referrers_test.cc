@@ -15,7 +15,7 @@ class ReferrersTest : public ProxyTest {
   ReferrersTest() {
     http::Router router;
     Deps deps;
-    deps.registry = {&blobs_, &blobs_, &manifests_, &manifests_, &referrers_};
+    deps.registry = {&store_, &blobs_, &manifests_, &manifests_, &referrers_};
     add_routes(router, std::move(deps));
     http_ = std::make_unique<kraken::test::HttpHarness>(std::move(router));
   }
@@ -47,9 +47,10 @@ class ReferrersTest : public ProxyTest {
 
   std::uint32_t version_ = 2;
   metadata::ClientOptions options_{.random = {}, .version = [this] { return version_; }};
-  metadata::Client versioned_{port_, port_.shards(), options_};
-  ClusterManifests manifests_{versioned_, blobs_, blobs_};
-  ClusterReferrers referrers_{versioned_, manifests_};
+  metadata::Client versioned_{port_, port_.shards(), port_.blocks, options_};
+  ClusterManifests manifests_{versioned_, registry::test::manifest_reader(&store_), blobs_};
+  const content::Store store_{port_.blocks, blobs_, manifests_};
+  ClusterReferrers referrers_{versioned_, store_};
 };
 
 TEST_F(ReferrersTest, AnUnknownSubjectHasNone) {

@@ -15,7 +15,7 @@ class RegistryTest : public ::testing::Test {
  protected:
   explicit RegistryTest(Mode mode = Mode::kPushPull) {
     http::Router router;
-    add_routes(router, {&blobs_, mode == Mode::kPushPull ? &blobs_ : nullptr, &manifests_, &manifests_, nullptr, &aliases_, nullptr, &pulls_}, mode);
+    add_routes(router, {&store_, mode == Mode::kPushPull ? &blobs_ : nullptr, &manifests_, &manifests_, nullptr, &aliases_, nullptr, &pulls_}, mode);
     http_ = std::make_unique<kraken::test::HttpHarness>(std::move(router), http::Rules{alias_rule(aliases_)});
   }
 
@@ -31,6 +31,8 @@ class RegistryTest : public ::testing::Test {
 
   MemoryBlobs blobs_;
   ScriptedManifests manifests_;
+  BlockList blocks_;
+  const content::Store store_{blocks_, blobs_, manifests_};
   MemoryAliases aliases_;
   HeardPulls pulls_;
   std::unique_ptr<kraken::test::HttpHarness> http_;

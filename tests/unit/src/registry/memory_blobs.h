@@ -15,37 +15,31 @@
 
 namespace kraken::registry::test {
 
-class MemorySource final : public BlobSource {
+class MemorySource final : public content::Source {
  public:
   /// Gives at most `step` bytes a call, and fails once `fail_after` bytes were given.
   MemorySource(std::string content, std::size_t step, std::size_t fail_after)
-      : content_(std::move(content)), end_(content_.size()), step_(step), fail_after_(fail_after) {}
-  std::uint64_t bytes() const override { return content_.size(); }
-  net::Task<> select(std::uint64_t first, std::uint64_t count) override {
-    at_ = first;
-    end_ = first + count;
-    co_return Result<>{};
+      : Source(content.size()), content_(std::move(content)), step_(step), fail_after_(fail_after) {}
+  Result<> select(http::Range range) override {
+    rest_ = range;
+    return {};
   }
-  net::Task<Slice> next(std::span<char> buffer) override {
+  net::Task<content::Slice> next(std::span<char> buffer) override {
     if (given_ >= fail_after_) co_return fail(Code::kUnavailable, "the holder went away");
-    const std::size_t count = std::min({buffer.size(), end_ - at_, step_, fail_after_ - given_});
-    std::memcpy(buffer.data(), content_.data() + at_, count);
-    at_ += count;
+    const std::size_t count = std::min({buffer.size(), rest_.length, step_, fail_after_ - given_});
+    std::memcpy(buffer.data(), content_.data() + rest_.offset, count);
     given_ += count;
-    co_return Slice{-1, 0, count};
+    co_return advance({.bytes = count});
   }
-  net::Task<> verify() override { co_return Result<>{}; }
 
  private:
   const std::string content_;
-  std::size_t at_ = 0;
-  std::size_t end_;
   const std::size_t step_;
   const std::size_t fail_after_;
   std::size_t given_ = 0;
 };
 
-class MemoryBlobs : public BlobReader, public BlobWriter {
+class MemoryBlobs : public content::Blobs, public BlobWriter {
  public:
   using OnCommit = std::function<net::Task<>(Digest, std::string content)>;
   explicit MemoryBlobs(OnCommit on_commit = {}) : on_commit_(std::move(on_commit)) {}
@@ -66,19 +60,21 @@ class MemoryBlobs : public BlobReader, public BlobWriter {
     return digest;
   }
 
-  net::Task<std::uint64_t> stat(Repository, Digest digest) override {
+  net::Task<std::uint64_t> stat(content::Checked blob) override {
+    const Digest& digest = blob.digest;
     KR_CO_CHECK(failure());
     const std::lock_guard lock(mutex_);
     const auto found = blobs_.find(digest);
     if (found == blobs_.end()) co_return fail(Code::kNotFound, "no blob {}", digest.str());
     co_return found->second.size();
   }
-  net::Task<std::unique_ptr<BlobSource>> open(Repository, Digest digest) override {
+  net::Task<content::SourcePtr> open(content::Checked blob, content::ReadOptions) override {
+    const Digest& digest = blob.digest;
     KR_CO_CHECK(failure());
     const std::lock_guard lock(mutex_);
     const auto found = blobs_.find(digest);
     if (found == blobs_.end()) co_return fail(Code::kNotFound, "no blob {}", digest.str());
-    std::unique_ptr<BlobSource> source = std::make_unique<MemorySource>(found->second, step, fail_after);
+    content::SourcePtr source = std::make_unique<MemorySource>(found->second, step, fail_after);
     co_return source;
   }
   net::Task<UploadId> start(Repository, std::string) override {
@@ -200,7 +196,7 @@ class HeardPulls final : public PullListener {
 };
 
 /// Manifests that do what a test says.
-class ScriptedManifests final : public Manifests, public Tags {
+class ScriptedManifests final : public content::Manifests, public ManifestWriter, public Tags {
  public:
   std::map<std::string, ManifestContent> contents;  // by tag or digest text
   PutOutcome put_outcome;
@@ -210,14 +206,14 @@ class ScriptedManifests final : public Manifests, public Tags {
   std::optional<ManifestPut> last_put;
   Precondition last_precondition;
 
-  net::Task<ManifestContent> get(Repository, Reference reference) override {
+  net::Task<ManifestContent> get(content::Permit, Reference reference) override {
     if (fails) co_return std::unexpected(*fails);
     const auto* tag = std::get_if<TagName>(&reference);
     const auto found = contents.find(tag != nullptr ? tag->str() : std::get<Digest>(reference).str());
     if (found == contents.end()) co_return fail(Code::kNotFound, "none");
     co_return found->second;
   }
-  net::Task<ManifestContent> get_stale(Repository, TagName tag) override {
+  net::Task<ManifestContent> get_stale(content::Permit, TagName tag) override {
     const auto found = contents.find(tag.str());
     if (found == contents.end()) co_return fail(Code::kUnavailable, "none on this replica");
     ManifestContent content = found->second;
@@ -252,5 +248,10 @@ class ScriptedManifests final : public Manifests, public Tags {
     return list(Repository(), std::move(after), count);
   }
 };
+
+/// As a node's. The store outlives it, and need not be constructed yet.
+inline auto manifest_reader(const content::Store* store) {
+  return [store](const Repository& repository, Digest digest) { return store->read(content::Permit::for_repair(repository), digest, kManifestBytesMax); };
+}
 
 }  // namespace kraken::registry::test

@@ -216,9 +216,9 @@ TEST_F(ExecutorTest, ADeletedBlobGoesWithItsFilesWhenNobodyCanStillCountOnIt) {
   const Digest digest = Digest::of(content);
   const Repository repository = Repository::parse("library/app").value();
   ASSERT_TRUE(cluster_.push(0, content));
-  ASSERT_TRUE(cluster_.run(cluster_.service(0).remove_from(repository, digest)));
-  EXPECT_EQ(cluster_.run(cluster_.service(1).stat(digest, true, repository)).error().code, Code::kNotFound);
-  EXPECT_TRUE(cluster_.run(cluster_.service(1).stat(digest, false)));
+  ASSERT_TRUE(cluster_.run(cluster_.metadata().delete_blob_in(repository, digest)));
+  EXPECT_EQ(cluster_.run(cluster_.node(1).content->stat(content::Permit::for_preheat(repository), digest)).error().code, Code::kNotFound);
+  EXPECT_TRUE(cluster_.run(cluster_.service(1).stored.record(digest, std::nullopt)));
   executor_->leadership(shard(digest), true);
   cluster_.port().advance(metadata::state::kMarkTime);
   EXPECT_TRUE(Cluster::eventually([&] { return cluster_.record(digest).row->state == metadata::BlobState::kCondemned; }));

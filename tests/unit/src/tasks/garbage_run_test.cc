@@ -65,7 +65,7 @@ class GarbageRun : public ::testing::Test {
 
   boost::asio::io_context context_;
   metadata::test::FakePort port_{metadata::Shards::make(4).value()};
-  metadata::Client client_{port_, port_.shards()};
+  metadata::Client client_{port_, port_.shards(), port_.blocks};
 };
 
 TEST_F(GarbageRun, ShortensNeitherHoldNorGrace) {

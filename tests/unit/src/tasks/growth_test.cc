@@ -118,6 +118,7 @@ class Growth : public ::testing::Test {
   metadata::Client client_{
       port_,
       port_.shards(),
+      port_.blocks,
       {.random = {}, .version = [this] { return version_; }, .members_only = true, .clock = &system_clock()}};
   Leftovers leftovers_{client_, nullptr, days(90)};
   CacheExpiry expiry_{{}, client_};

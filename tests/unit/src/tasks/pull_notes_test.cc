@@ -32,7 +32,7 @@ class PullNotesTest : public ::testing::Test {
   net::Loop loop_;
   std::uint32_t version_ = 2;
   metadata::test::FakePort port_;
-  metadata::Client client_{port_, port_.shards(), [this] {
+  metadata::Client client_{port_, port_.shards(), port_.blocks, [this] {
                              metadata::ClientOptions options;
                              options.version = [this] { return version_; };
                              return options;

@@ -2,6 +2,7 @@
 
 #include <gmock/gmock.h>
 
+#include "src/blobs/backends/backend_cache.h"
 #include "tests/unit/src/blobs/cluster.h"
 #include "tests/unit/storage/backend/testfs_server.h"
 
@@ -28,7 +29,7 @@ class PurgeTest : public ::testing::Test {
     const backend::Place& place = *backends_.named(kName);
     ASSERT_TRUE(cluster_.run(place.backend->put(place.layout.root() + name, value)));
   }
-  Result<> write_back() { return cluster_.run(cluster_.service(0).write_back(digest_, kName)); }
+  Result<> write_back() { return cluster_.run(cluster_.service(0).cache.write_back(digest_, kName)); }
   std::filesystem::path object() const { return store_.folder() / backends_.named(kName)->layout.blob("", digest_); }
   std::optional<metadata::state::TaskKey> task() { return cluster_.run(metadata_.get_purge(digest_, kName)).value(); }
 
@@ -37,7 +38,7 @@ class PurgeTest : public ::testing::Test {
     ASSERT_TRUE(cluster_.push(0, content_));
     ASSERT_TRUE(cluster_.run(purge_.claim(kName)));
     ASSERT_TRUE(write_back());
-    ASSERT_TRUE(cluster_.run(cluster_.service(0).remove_from(Repository::parse("app").value(), digest_)));
+    ASSERT_TRUE(cluster_.run(cluster_.metadata().delete_blob_in(Repository::parse("app").value(), digest_)));
     for (const Duration wait : {metadata::state::kMarkTime, metadata::state::kGrace}) {
       EXPECT_TRUE(std::filesystem::exists(object()));
       // Put off by the executor or not, it is the blob's only task.
@@ -70,7 +71,7 @@ class PurgeTest : public ::testing::Test {
   backend::test::TestFsServer store_;
   backend::Backends backends_;
   Cluster cluster_{3, 3, {}, 256 * 1024, {}, blob_options()};
-  metadata::Client metadata_{cluster_.port(), cluster_.port().shards(), client_options()};
+  metadata::Client metadata_{cluster_.port(), cluster_.port().shards(), cluster_.port().blocks, client_options()};
   Purge purge_{kLate, metadata_, &backends_};
   Executor executor_{{.look_interval = std::chrono::milliseconds(20), .collects = false},
                      metadata_,

@@ -104,7 +104,7 @@ class RetentionTest : public ::testing::Test {
   net::Loop loop_;
   metadata::test::FakePort port_{metadata::Shards::make(4).value()};
   metadata::Client client_{
-      port_, port_.shards(), [] {
+      port_, port_.shards(), port_.blocks, [] {
         metadata::ClientOptions options;
         options.protects = [](const Repository&, const std::optional<TagName>& tag) {
           return metadata::ClientOptions::Protection{.from_delete = !tag || tag->str() == "stable"};

@@ -89,7 +89,7 @@ class UpgradeWalkTest : public ::testing::Test {
   boost::asio::io_context context_;
   net::Loop loop_;
   metadata::test::FakePort port_{metadata::Shards::make(4).value()};
-  metadata::Client client_{port_, port_.shards()};
+  metadata::Client client_{port_, port_.shards(), port_.blocks};
   std::map<Digest, std::string> contents_;
   int walk_errors_ = 0;
   metadata::ManifestReader reader_ = [this](Repository, Digest digest) { return read(digest); };

@@ -2,7 +2,7 @@
 
 #include <fstream>
 
-#include "src/blobs/reading/refresh.h"
+#include "src/blobs/backends/backend_cache.h"
 #include "src/core/manifest.h"
 #include "src/metadata/manifest_push.h"
 #include "tests/unit/clocks.h"
@@ -96,13 +96,15 @@ class WriteBackTest : public ::testing::Test {
   backend::Backends backends_;  // filled below: its connections are on the cluster's loops
   Cluster cluster_{3, 3, {}, 256 * 1024, {}, options(backends_)};
   const backend::Layout& layout_ = fill(backends_, store_, cluster_);
-  metadata::Client metadata_{cluster_.port(), cluster_.port().shards(), client_options()};
+  metadata::Client metadata_{cluster_.port(), cluster_.port().shards(), cluster_.port().blocks, client_options()};
   kraken::test::SkewedClock clock_;
   std::atomic<bool> leads_ = true;
   WriteBack write_back_{
       {.late_max = 300ms, .blobs_at_once = 4, .soon = 10ms, .has_led = [this](auto, auto) { return leads_.load(); }},
       metadata_,
-      [this](Digest digest, std::string place) { return cluster_.service(0).write_back(digest, std::move(place)); },
+      [this](Digest digest, std::string place) {
+        return cluster_.service(0).cache.write_back(digest, std::move(place));
+      },
       backends_,
       clock_};
   std::unique_ptr<Executor> executor_;
@@ -200,16 +202,15 @@ TEST_F(WriteBackTest, WhatOnlyTheBackendHasIsReadThroughAnyNode) {
   ASSERT_TRUE(file::make_folders(path.parent_path()));
   ASSERT_TRUE(file::replace(path, layer));
   for (const std::size_t node : {1UL, 2UL, 0UL}) {
-    auto& service = cluster_.service(node);
     auto reading =
-        blobs::or_refresh(service, app_.str(), digest, std::chrono::seconds(20), [&] { return service.open(digest); });
+        cluster_.node(node).content->open(content::Permit::for_preheat(app_), digest, {.must_be_complete = true});
     EXPECT_TRUE(cluster_.run(std::move(reading)));
     EXPECT_EQ(cluster_.read(node, digest).value(), layer);
   }
   EXPECT_TRUE(is_backed(digest));
   const Digest nowhere = Digest::of("nowhere");
-  auto reading = blobs::or_refresh(cluster_.service(0), app_.str(), nowhere, std::chrono::seconds(20),
-                                   [&] { return cluster_.service(0).open(nowhere); });
+  auto reading =
+      cluster_.node(0).content->open(content::Permit::for_preheat(app_), nowhere, {.must_be_complete = true});
   EXPECT_EQ(cluster_.run(std::move(reading)).error().code, Code::kNotFound);
 }
 
@@ -218,7 +219,7 @@ TEST_F(WriteBackTest, WrongBytesInTheBackendAreNoBlobAndNo404) {
   const std::filesystem::path path = store_.folder() / layout_.blob("", digest);
   ASSERT_TRUE(file::make_folders(path.parent_path()));
   ASSERT_TRUE(file::replace(path, "something else"));
-  EXPECT_EQ(cluster_.run(cluster_.service(1).refresh(app_.str(), digest, std::chrono::seconds(20))).error().code,
+  EXPECT_EQ(cluster_.run(cluster_.service(1).cache.refresh(app_.str(), digest, std::chrono::seconds(20))).error().code,
             Code::kDeadlineExceeded);
   EXPECT_FALSE(cluster_.record(digest).readable());
 }

@@ -41,7 +41,7 @@ class Batches : public ::testing::Test {
   net::Loop loop_;
   Everybody everybody_;
   metadata::test::FakePort port_{{}, &everybody_};
-  metadata::Client metadata_{port_, port_.shards()};
+  metadata::Client metadata_{port_, port_.shards(), port_.blocks};
   Digest digest_ = Digest::of("blob");
   InfoHash infohash_ = make_metainfo("blob", 4u << 20).infohash();
 };

@@ -57,7 +57,7 @@ class Holders : public ::testing::Test {
   net::Loop loop_;
   kraken::test::SteppedClock clock_;
   metadata::test::FakePort port_;
-  metadata::Client metadata_{port_, port_.shards()};
+  metadata::Client metadata_{port_, port_.shards(), port_.blocks};
   ring::Ring ring_;
   ring::CurrentRing current_;
   std::set<std::string> down_;

@@ -36,14 +36,14 @@ class FakeMetaInfo final : public MetaInfoSource {
  public:
   std::map<Digest, std::shared_ptr<const CachedMetaInfo>> known;
   std::optional<Error> fails;
-  net::Task<std::shared_ptr<const CachedMetaInfo>> metainfo(Namespace, Digest digest) override {
+  net::Task<std::shared_ptr<const CachedMetaInfo>> metainfo(content::Permit, Digest digest) override {
     if (fails) co_return std::unexpected(*fails);
     const auto found = known.find(digest);
     if (found == known.end()) co_return fail(Code::kNotFound, "no blob {}", digest.str());
     co_return found->second;
   }
-  net::Task<Blob> at_hand(Namespace ns, Digest digest, std::uint64_t, bool) override {
-    KR_CO_TRY(auto found, co_await metainfo(std::move(ns), digest));
+  net::Task<Blob> at_hand(content::Permit permit, Digest digest, std::uint64_t, bool) override {
+    KR_CO_TRY(auto found, co_await metainfo(std::move(permit), digest));
     co_return Blob{std::move(found), std::nullopt};
   }
   Digest add(const std::string& blob) {
