@@ -4,8 +4,8 @@
 #include <CLI/CLI.hpp>
 
 #include "src/core/manifest.h"
-#include "src/metadata/state/keys.h"
 #include "src/metadata/state/shards.h"
+#include "src/metadata/state/tables.h"
 #include "storage/kv/rocksdb/open.h"
 
 namespace {
@@ -51,7 +51,10 @@ class Filler {
   }
 
  private:
-  void put(Family family, std::string key, const auto& row) { rows_.emplace_back(family, std::move(key), encode(row)); }
+  template <class T>
+  void put(const T& table, const T::Key& key, const T::Row& row) {
+    rows_.emplace_back(table.kFamily, table.key(shard_, key), table.encode(row));
+  }
   /// Different for each image, so that the rows compress no better than real ones.
   static Duration time_of(std::uint32_t image) { return Duration(std::int64_t{image} * 997); }
   RefName ref_of(std::uint32_t image) const {
@@ -65,11 +68,11 @@ class Filler {
     std::uint64_t images = 0;
     for (std::uint32_t image = number; image < shape_.images && (has_base || has_images);
          image += shape_.repositories, ++images) {
-      if (has_base) put(Family::kRef, keys::ref(shard_, base_, ref_of(image)), RefRow());
+      if (has_base) add_ref(base_, ref_of(image));
       if (has_images) add_image(image);
     }
-    if (has_base) put(Family::kBlob, keys::member(shard_, base_, repository), MemberRow());
-    if (has_images) put(Family::kManifest, keys::usage(shard_, repository), UsageRow{images, images});
+    if (has_base) put(kMembers, {base_, repository}, MemberRow());
+    if (has_images) put(kUsages, {repository}, UsageRow{images, images});
   }
 
   void add_image(std::uint32_t image) {
@@ -80,7 +83,7 @@ class Filler {
     std::vector<Digest> references{base_};
     for (std::size_t i = 1; i < kBlobsPerImage; ++i)
       references.push_back(digests_[std::size_t{image} * kBlobsPerImage + i]);
-    put(Family::kManifest, keys::manifest(shard_, repository, manifest),
+    put(kManifests, {repository, manifest},
         ManifestRow{std::string(media_type::kOciManifest),
                     kBlobBytes,
                     references,
@@ -90,23 +93,26 @@ class Filler {
                     push.time,
                     false,
                     cached});
-    put(Family::kManifest, keys::share(shard_, repository, manifest), ShareRow{.is_counted_manifest = true});
-    put(Family::kTag, keys::tag(shard_, repository, tag),
+    put(kShares, {repository, manifest}, ShareRow{.is_counted_manifest = true});
+    put(kTags, {repository, tag},
         TagRow{manifest, revision, push.time, false, cached, {{TagAction::kImport, revision}, revision}});
-    put(Family::kTag, keys::pulled(shard_, repository, tag), PulledRow{push.time});
-    rows_.emplace_back(Family::kTag, keys::tag_by_manifest(shard_, repository, manifest, tag), "");
+    put(kTagPulls, {repository, tag}, PulledRow{push.time});
+    put(kTagsByManifest, {repository, manifest, tag}, {});
   }
 
   void add_blob(const Digest& digest, std::uint32_t image) {
     const RefName ref = ref_of(image);
     BlobRow evicted;
     evicted.generation = image;
-    put(Family::kBlob, keys::blob(shard_, digest), evicted);
-    put(Family::kBlob, keys::collection(shard_, digest), CollectionRow());
-    put(Family::kBlob, keys::member(shard_, digest, ref.repository), MemberRow{ref.push.time});
-    put(Family::kMetainfo, keys::metainfo(shard_, digest),
-        MetainfoRow::of({digest, kBlobBytes, 1 << 20, {crc32(digest.raw())}}));
-    put(Family::kRef, keys::ref(shard_, digest, ref), RefRow());
+    put(kBlobs, {digest}, evicted);
+    put(kCollections, {digest}, CollectionRow());
+    put(kMembers, {digest, ref.repository}, MemberRow{ref.push.time});
+    put(kMetainfos, {digest}, MetainfoRow::of({digest, kBlobBytes, 1 << 20, {crc32(digest.raw())}}));
+    add_ref(digest, ref);
+  }
+
+  void add_ref(const Digest& digest, const RefName& ref) {
+    put(kRefs, {digest, ref.repository, ref.manifest, ref.push}, RefRow());
   }
 
   const Shape shape_;

@@ -1,19 +1,18 @@
 #include "src/access/agent_names.h"
 
+#include <map>
 #include <nlohmann/json.hpp>
 #include <utility>
 
 #include "config/values.h"
-#include "src/access/directory.h"
 
 namespace kraken::access {
 namespace {
 
+using metadata::kAgentNames, metadata::Setting;
 using nlohmann::json;
 using std::chrono::seconds;
 
-constexpr std::string_view kPrefix = "agent/";
-constexpr std::string_view kExpiries = "expiry/revoked-agent/";
 constexpr Duration kClockSkewMax = std::chrono::days(1);
 
 bool has_passed(const std::string& unix_time, WallTime now) {
@@ -21,37 +20,33 @@ bool has_passed(const std::string& unix_time, WallTime now) {
   return config::parse_integer(unix_time).value_or(UINT64_MAX) < static_cast<std::uint64_t>(limit);
 }
 
-std::string text_of(const AgentNames::Holder& holder) {
+}  // namespace
+
+std::string to_setting(const NameHolder& holder) {
   return json{{"key", holder.key},
               {"until", std::chrono::duration_cast<seconds>(holder.until.time_since_epoch()).count()}}
       .dump();
 }
 
-std::optional<AgentNames::Holder> holder_in(const SharedRows::Row& row) {
-  const json value = json::parse(row.value, nullptr, false);
-  if (!value.is_object()) return std::nullopt;
+Result<NameHolder> from_setting(std::string_view text, std::type_identity<NameHolder> /*type*/) {
+  const json value = json::parse(text, nullptr, false);
   const auto key = value.find("key");
   const auto until = value.find("until");
   if (key == value.end() || !key->is_string() || until == value.end() || !until->is_number_integer())
-    return std::nullopt;
-  return AgentNames::Holder{.key = key->get<std::string>(), .until = WallTime(seconds(until->get<std::int64_t>()))};
+    return fail(Code::kCorrupt, "the record of an agent's name is invalid");
+  return NameHolder{.key = key->get<std::string>(), .until = WallTime(seconds(until->get<std::int64_t>()))};
 }
 
-}  // namespace
-
-/// The slash at its end, which no host's name has, keeps "app1" from finding "app10".
-std::string AgentNames::row_of(const std::string& name) { return fmt::format("{}{}/", kPrefix, name); }
-
 net::Task<AgentNames::Seen> AgentNames::look(std::string name, WallTime now) {
-  KR_CO_TRY(const auto rows, co_await rows_.list(row_of(name)));
-  if (rows.empty()) co_return Seen{};
-  Seen seen{.holder = holder_in(rows.front()), .revision = rows.front().revision};
-  if (seen.holder && seen.holder->until <= now) seen.holder.reset();
-  co_return seen;
+  KR_CO_CHECK(settings_.check_supported());
+  KR_CO_TRY(const Setting row, co_await settings_.get(row_of(name)));
+  const auto holder = kAgentNames.value_of(row);
+  co_return Seen{.holder = holder && holder->until > now ? std::optional(*holder) : std::nullopt,
+                 .revision = row.revision};
 }
 
 net::Task<void> AgentNames::take(std::string name, Holder holder, std::uint64_t revision) {
-  KR_CO_TRY(const bool is_ours, co_await rows_.put(row_of(name), text_of(holder), revision));
+  KR_CO_TRY(const bool is_ours, co_await settings_.put(row_of(name), holder, revision));
   if (!is_ours)
     co_return fail(Code::kConflict,
                    "two hosts are enrolling as agent {} at the same time; give each its own agent.label", name);
@@ -60,49 +55,47 @@ net::Task<void> AgentNames::take(std::string name, Holder holder, std::uint64_t 
 
 net::Task<void> AgentNames::revoke(Holder holder) {
   const std::string until = std::to_string(std::chrono::system_clock::to_time_t(holder.until));
-  KR_CO_CHECK(co_await rows_.put(std::string(Directory::kRevokedKeys) + holder.key, until, 0));
+  KR_CO_CHECK(co_await settings_.put(metadata::kRevokedKeys.of(holder.key), until, 0));
   co_return Result<>{};
 }
 
-std::string AgentNames::expiry_row_of(const std::string& name) { return fmt::format("{}{}/", kExpiries, name); }
-
-std::string AgentNames::expiry_of(const std::string& reservation, WallTime now) {
-  const auto holder = holder_in({.name = {}, .value = reservation});
+std::string AgentNames::expiry_of(const Setting& reservation, WallTime now) {
+  const auto holder = kAgentNames.value_of(reservation);
   return holder ? std::to_string(std::chrono::system_clock::to_time_t(std::max(holder->until, now + kEnrolledLifetime)))
                 : "";
 }
 
 net::Task<void> AgentNames::forget_revoked_names(WallTime now, Duration lifetime_max) {
-  const std::string prefix = fmt::format("{}agent/", Directory::kRevokedNames);
-  KR_CO_TRY(const auto revoked, co_await rows_.list(prefix));
-  KR_CO_TRY(const auto listed, co_await rows_.list(std::string(kExpiries)));
-  std::map<std::string, SharedRows::Row> expiries;
-  for (const SharedRows::Row& row : listed) expiries[row.name] = row;
-  for (const SharedRows::Row& row : revoked) {
+  const std::string prefix = metadata::kRevokedNames.of("agent/");
+  KR_CO_TRY(const auto revoked, co_await settings_.list(prefix));
+  KR_CO_TRY(const auto listed, co_await settings_.list(metadata::kRevocationEnds.prefix));
+  std::map<std::string, Setting> expiries;
+  for (const Setting& row : listed) expiries[row.name] = row;
+  for (const Setting& row : revoked) {
     const std::string expiry = expiry_row_of(row.name.substr(prefix.size()));
-    const bool has_ended = has_passed(row.value, now - std::max(lifetime_max, kEnrolledLifetime)) &&
-                           (lifetime_max > Duration::zero() || has_passed(expiries[expiry].value, now));
+    const bool has_ended = has_passed(row.text, now - std::max(lifetime_max, kEnrolledLifetime)) &&
+                           (lifetime_max > Duration::zero() || has_passed(expiries[expiry].text, now));
     if (has_ended) {
-      KR_CO_CHECK(co_await rows_.put(row.name, std::nullopt, row.revision));
+      KR_CO_CHECK(co_await settings_.erase(row.name, row.revision));
     } else {
       expiries.erase(expiry);
     }
   }
   for (const auto& [name, row] : expiries)
-    if (has_passed(row.value, now)) KR_CO_CHECK(co_await rows_.put(name, std::nullopt, row.revision));
+    if (has_passed(row.text, now)) KR_CO_CHECK(co_await settings_.erase(name, row.revision));
   co_return Result<>();
 }
 
 net::Task<void> AgentNames::forget(WallTime now, Duration grace, Duration lifetime_max) {
   KR_CO_CHECK(co_await forget_revoked_names(now, lifetime_max));
-  KR_CO_TRY(const auto revoked, co_await rows_.list(std::string(Directory::kRevokedKeys)));
-  for (const SharedRows::Row& row : revoked)
-    if (has_passed(row.value, now)) KR_CO_CHECK(co_await rows_.put(row.name, std::nullopt, row.revision));
+  KR_CO_TRY(const auto revoked, co_await settings_.list(metadata::kRevokedKeys.prefix));
+  for (const Setting& row : revoked)
+    if (has_passed(row.text, now)) KR_CO_CHECK(co_await settings_.erase(row.name, row.revision));
 
-  KR_CO_TRY(const auto rows, co_await rows_.list(std::string(kPrefix)));
-  for (const SharedRows::Row& row : rows) {
-    const auto holder = holder_in(row);
-    if (holder && holder->until <= now - grace) KR_CO_CHECK(co_await rows_.put(row.name, std::nullopt, row.revision));
+  KR_CO_TRY(const auto rows, co_await settings_.list(kAgentNames.prefix));
+  for (const Setting& row : rows) {
+    const auto holder = kAgentNames.value_of(row);
+    if (holder && holder->until <= now - grace) KR_CO_CHECK(co_await settings_.erase(row.name, row.revision));
   }
   co_return Result<>{};
 }

@@ -3,25 +3,26 @@
 
 #include <string>
 
-#include "src/access/shared_rows.h"
 #include "src/base/clock.h"
+#include "src/metadata/settings.h"
 
 namespace kraken::access {
+
+struct NameHolder {
+  std::string key;  // SHA-256 of its public key, hexadecimal
+  WallTime until;   // the end of its certificate
+};
 
 class AgentNames {
  public:
   static constexpr Duration kEnrolledLifetime = std::chrono::days(7);
 
-  /// `rows` outlives it.
-  explicit AgentNames(SharedRows& rows) : rows_(rows) {}
+  explicit AgentNames(metadata::Settings settings) : settings_(settings) {}
 
-  /// The name of the row that reserves `name`.
-  static std::string row_of(const std::string& name);
+  /// The slash at its end, which no host's name has, keeps "app1" from finding "app10".
+  static auto row_of(const std::string& name) { return metadata::kAgentNames.of(name + "/"); }
 
-  struct Holder {
-    std::string key;  // SHA-256 of its public key, hexadecimal
-    WallTime until;   // the end of its certificate
-  };
+  using Holder = NameHolder;
   struct Seen {
     std::optional<Holder> holder;  // none that lives
     std::uint64_t revision = 0;    // of what was read
@@ -32,8 +33,8 @@ class AgentNames {
   /// Revokes the certificate of a holder that is being replaced.
   net::Task<void> revoke(Holder holder);
   /// The row that says when the revocation of `name` may end, and its value for the holder in `reservation`.
-  static std::string expiry_row_of(const std::string& name);
-  static std::string expiry_of(const std::string& reservation, WallTime now);
+  static auto expiry_row_of(const std::string& name) { return metadata::kRevocationEnds.of(name + "/"); }
+  static std::string expiry_of(const metadata::Setting& reservation, WallTime now);
   /// Removes revocations whose certificates have expired, and names `grace` later. Renewing an expired certificate
   /// needs its name, which a revocation frees. `lifetime_max`: of all agent certificates; zero if unknown.
   net::Task<void> forget(WallTime now, Duration grace, Duration lifetime_max);
@@ -41,7 +42,7 @@ class AgentNames {
  private:
   net::Task<void> forget_revoked_names(WallTime now, Duration lifetime_max);
 
-  SharedRows& rows_;
+  metadata::Settings settings_;
 };
 
 }  // namespace kraken::access

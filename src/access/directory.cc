@@ -10,9 +10,7 @@
 namespace kraken::access {
 namespace {
 
-constexpr std::string_view kUsers = "access/user/";
-constexpr std::string_view kMembers = "access/group/";
-constexpr std::string_view kRules = "access/rule/";
+using metadata::kGroupMembers, metadata::kRevokedKeys, metadata::kRevokedNames, metadata::kRules, metadata::kUsers;
 
 /// "team-a/** " of "team-a/** user:alice": blanks stand in none of the words.
 std::pair<std::string, std::string> words_of(std::string_view text) {
@@ -42,7 +40,7 @@ std::vector<std::string> Directory::may_of(std::string_view text) {
 
 Result<std::string> Directory::user(const std::string& name) {
   KR_CHECK(Htpasswd::check_user(name));
-  return std::string(kUsers) + name;
+  return kUsers.of(name);
 }
 
 Result<std::string> Directory::member(const std::string& group, const std::string& who) {
@@ -54,12 +52,12 @@ Result<std::string> Directory::member(const std::string& group, const std::strin
     return fail(Code::kInvalidArgument, "invalid group name: use 1 to 128 letters, digits, '-', '_' or '.'");
   if (group == "users" || group == "agents")
     return fail(Code::kInvalidArgument, "group:{} is built in and cannot be changed", group);
-  return fmt::format("{}{} {}", kMembers, group, who);
+  return kGroupMembers.of(group + " " + who);
 }
 
 Result<std::string> Directory::rule(const config::AccessRule& one) {
   KR_CHECK(config::check(one));
-  return fmt::format("{}{} {}", kRules, escape_name(one.to.front()), one.repositories.front());
+  return kRules.of(escape_name(one.to.front()) + " " + one.repositories.front());
 }
 
 Result<> Directory::take(std::string_view name, const std::string& value) {
@@ -67,24 +65,24 @@ Result<> Directory::take(std::string_view name, const std::string& value) {
     has_only_rules_ = true;
     return {};
   }
-  if (name.starts_with(kRevokedKeys)) {
-    revocations_.keys.emplace(name.substr(kRevokedKeys.size()));
+  if (kRevokedKeys.has(name)) {
+    revocations_.keys.emplace(kRevokedKeys.rest_of(name));
     return {};
   }
-  if (name.starts_with(kRevokedNames)) {
+  if (kRevokedNames.has(name)) {
     KR_TRY(const std::uint64_t time, config::parse_integer(value));
-    revocations_.names.emplace(name.substr(kRevokedNames.size()), static_cast<std::int64_t>(time));
+    revocations_.names.emplace(kRevokedNames.rest_of(name), static_cast<std::int64_t>(time));
     return {};
   }
-  if (name.starts_with(kUsers)) return users_.add(name.substr(kUsers.size()), value);
-  if (name.starts_with(kMembers)) {
-    const auto [group, who] = words_of(name.substr(kMembers.size()));
+  if (kUsers.has(name)) return users_.add(kUsers.rest_of(name), value);
+  if (kGroupMembers.has(name)) {
+    const auto [group, who] = words_of(kGroupMembers.rest_of(name));
     KR_CHECK(member(group, who));
     groups_[who].push_back("group:" + group);
     return {};
   }
-  if (!name.starts_with(kRules)) return fail(Code::kUnsupported, "setting is not supported by this version");
-  auto [to, repositories] = words_of(name.substr(kRules.size()));
+  if (!kRules.has(name)) return fail(Code::kUnsupported, "setting is not supported by this version");
+  auto [to, repositories] = words_of(kRules.rest_of(name));
   config::AccessRule one{.repositories = {std::move(repositories)}, .to = {std::move(to)}, .may = may_of(value)};
   KR_CHECK(rule(one));
   rules_.push_back(std::move(one));
@@ -95,7 +93,7 @@ Directory Directory::of(const Settings& settings) {
   Directory out;
   out.has_only_rules_ = false;
   std::string all;
-  for (const auto& [name, value] : settings) {
+  for (const auto& [name, value, revision] : settings) {
     all += fmt::format("{}\n{}\n", name, value);
     if (const auto taken = out.take(name, value); !taken)
       log::warn("access.setting_not_read", "name=\"{}\" error=\"{}\"", name, taken.error().detail);

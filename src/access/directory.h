@@ -1,33 +1,24 @@
 #pragma once
 // The cluster's own users, groups and rights, besides those in each node's configuration: what `kraken user`, `group`
-// and `grant` write. Each is a setting that all nodes know (src/metadata/settings.h); here is how it is named and read.
+// and `grant` write. Each is a setting that all nodes know (src/metadata/setting_kinds.h), named and read here.
 // Threads: constant once made.
 
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 #include "config/access.h"
 #include "src/access/htpasswd.h"
 #include "src/access/rules.h"
+#include "src/metadata/setting_kinds.h"
 #include "src/net/trust.h"
 
 namespace kraken::access {
 
 class Directory {
  public:
-  /// With this their names begin.
-  static constexpr std::string_view kPrefix = "access/";
-  /// There once somebody was granted something: from then on rules alone count, also when there are none any more.
-  static constexpr std::string_view kOnlyRules = "access/only-rules";
-  /// Followed by a key's fingerprint. The value is the Unix time after which the row may be deleted, or "" for never.
-  static constexpr std::string_view kRevokedKeys = "access/revoked-key/";
-  /// Followed by "<role>/<label>". The value is the Unix time of the revocation.
-  static constexpr std::string_view kRevokedNames = "access/revoked-name/";
-  /// Followed by a rule's setting name. The value lists its permissions that were defaults and that nobody has granted.
-  static constexpr std::string_view kDefaults = "default/";
-  using Settings = std::vector<std::pair<std::string, std::string>>;  // name and value
+  static constexpr std::string_view kOnlyRules = metadata::kOnlyRules.prefix;
+  using Settings = std::vector<metadata::Setting>;  // those below metadata::kRightsPrefix
 
   /// Nothing is known yet: nobody has a right by default.
   Directory() = default;

@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "src/access/shared_rows.h"
 #include "src/base/clock.h"
+#include "src/metadata/settings.h"
 
 namespace kraken::access {
 
@@ -20,8 +20,7 @@ struct KnownToken {
 
 class JoinTokens {
  public:
-  /// `rows` outlives it.
-  explicit JoinTokens(SharedRows& rows) : rows_(rows) {}
+  explicit JoinTokens(metadata::Settings settings) : settings_(settings) {}
 
   /// kConflict: there is one of that id.
   net::Task<void> add(KnownToken token);
@@ -38,9 +37,7 @@ class JoinTokens {
   net::Task<void> forget(WallTime now);
 
  private:
-  struct Found;
-  net::Task<Found> row(std::string id);
-  SharedRows& rows_;
+  metadata::Settings settings_;
 };
 
 /// Why nobody joins by it now; "": it is good.

@@ -39,8 +39,8 @@ std::string without_zone(std::string address) {
 
 }  // namespace
 
-Joining::Joining(const Options& options, std::shared_ptr<const net::Certificates> certificates, SharedRows& rows,
-                 net::FilePool& pool, net::Executor loop)
+Joining::Joining(const Options& options, std::shared_ptr<const net::Certificates> certificates,
+                 metadata::Settings settings, net::FilePool& pool, net::Executor loop)
     : folder_(options.folder),
       grace_(options.grace),
       lifetime_max_(options.lifetime_max),
@@ -50,8 +50,8 @@ Joining::Joining(const Options& options, std::shared_ptr<const net::Certificates
       certificates_(std::move(certificates)),
       pool_(pool),
       loop_(std::move(loop)),
-      tokens_(rows),
-      names_(rows),
+      tokens_(settings),
+      names_(settings),
       turns_(1, kWaitingMax),
       reserved_(kObservedMax) {}
 

@@ -36,7 +36,7 @@ class Joining {
     std::function<bool()> has_revocations = [] { return true; };  // false until the node has loaded them
   };
   /// All of them outlive it. `loop`: where agents wait for their turn.
-  Joining(const Options& options, std::shared_ptr<const net::Certificates> certificates, SharedRows& rows,
+  Joining(const Options& options, std::shared_ptr<const net::Certificates> certificates, metadata::Settings settings,
           net::FilePool& pool, net::Executor loop);
 
   /// The certificate of the authority that has signed this node's, in PEM: by it agents know this cluster.

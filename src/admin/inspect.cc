@@ -6,7 +6,7 @@
 
 #include "src/admin/inspect_raft.h"
 #include "src/base/hex.h"
-#include "src/metadata/state/keys.h"
+#include "src/metadata/state/shards.h"
 #include "storage/kv/keys.h"
 
 namespace kraken::admin {
@@ -31,7 +31,7 @@ Described describe_row(kv::Family family, std::string_view key, std::string_view
 
 /// Settings include password hashes, and so do the log entries that wrote them.
 bool may_be_secret(kv::Family family, std::string_view key) {
-  return kv::shard_of_key(key) == metadata::state::keys::kSystemShard && (family == kv::Family::kTag || family == kv::Family::kRaft);
+  return kv::shard_of_key(key) == metadata::kSystemShard && (family == kv::Family::kTag || family == kv::Family::kRaft);
 }
 
 bool is_within(std::string_view key, std::string_view from, std::string_view to) { return key >= from && (to.empty() || key < to); }

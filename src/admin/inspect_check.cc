@@ -5,7 +5,7 @@
 #include "consensus/group/identity.h"
 #include "consensus/group/log_store.h"
 #include "src/base/hex.h"
-#include "src/metadata/state/keys.h"
+#include "src/metadata/state/shard_rows.h"
 #include "src/metadata/state/shards.h"
 #include "storage/blob/layout.h"
 
@@ -22,57 +22,41 @@ class ReferenceChecker {
 
   ShardCheck run() && {
     result_.shards = shards_.count();
-    each_row(kv::Family::kTag, state::keys::tags(shard_), &ReferenceChecker::check_tag);
-    each_row(kv::Family::kManifest, state::keys::manifests(shard_), &ReferenceChecker::check_manifest);
-    each_row(kv::Family::kBlob, state::keys::blobs(shard_), &ReferenceChecker::check_blob);
+    each_row(state::kTags, &ReferenceChecker::check_tag);
+    each_row(state::kManifests, &ReferenceChecker::check_manifest);
+    each_row(state::kBlobs, &ReferenceChecker::check_blob);
     return std::move(result_);
   }
 
  private:
-  using Check = Result<> (ReferenceChecker::*)(std::string_view key, std::string_view value);
-
-  void each_row(kv::Family family, const state::keys::Range& range, Check check) {
-    const auto scanned =
-        view_.scan(family, range.from, range.to, false, [&](std::string_view key, std::string_view value) {
-          if (const auto checked = (this->*check)(key, value); !checked)
-            add("unreadable", fmt::format("{} 0x{}", kv::name(family), to_hex(key)), checked.error().detail);
-          return !result_.truncated;
-        });
-    if (!scanned)
-      add("unreadable", fmt::format("{} shard={}", kv::name(family), shard_.value()), scanned.error().detail);
+  /// Goes on after a row that cannot be read.
+  template <class T>
+  void each_row(const T& table, auto check) {
+    const std::string_view family = kv::name(table.kFamily);
+    const auto scanned = rows_.scan_bytes(rows_.range(table), [&](std::string_view key, std::string_view value) {
+      if (const auto checked = state::visit_row<T>(key, value, std::bind_front(check, this)); !checked)
+        add("unreadable", fmt::format("{} 0x{}", family, to_hex(key)), checked.error().detail);
+      return !result_.truncated;
+    });
+    if (!scanned) add("unreadable", fmt::format("{} shard={}", family, shard_.value()), scanned.error().detail);
   }
 
-  template <class Row>
-  Result<std::optional<Row>> find(kv::Family family, const std::string& key) const {
-    KR_TRY(const auto bytes, view_.get(family, key));
-    if (!bytes) return std::nullopt;
-    KR_TRY(Row row, state::decode<Row>(*bytes));
-    return row;
-  }
-
-  Result<> check_tag(std::string_view key, std::string_view value) {
-    const auto name = state::keys::parse_tag(key);
-    if (!name) return fail(Code::kCorrupt, "invalid key");
-    KR_TRY(const auto tag, state::decode<state::TagRow>(value));
+  Result<> check_tag(const Repository& repository, const TagName& name, const state::TagRow& tag) {
     if (tag.tombstone) return {};
     ++result_.tags;
-    KR_TRY(const auto manifest, find<state::ManifestRow>(kv::Family::kManifest,
-                                                         state::keys::manifest(shard_, name->repository, tag.digest)));
+    KR_TRY(const auto manifest, rows_.get(state::kManifests, {repository, tag.digest}));
     if (!manifest || manifest->tombstone)
-      add("manifest_missing", fmt::format("{}:{}", name->repository.str(), name->tag.str()),
+      add("manifest_missing", fmt::format("{}:{}", repository.str(), name.str()),
           fmt::format("manifest {} has no record", tag.digest.str()));
     return {};
   }
 
-  Result<> check_manifest(std::string_view key, std::string_view value) {
-    const auto name = state::keys::parse_manifest(key);
-    if (!name) return fail(Code::kCorrupt, "invalid key");
-    KR_TRY(const auto manifest, state::decode<state::ManifestRow>(value));
+  Result<> check_manifest(const Repository& repository, const Digest& own, const state::ManifestRow& manifest) {
     if (manifest.tombstone) return {};
     ++result_.manifests;
-    const state::RefName from{name->repository, name->manifest, manifest.push};
+    const state::RefName from{repository, own, manifest.push};
     for (const Digest& digest : manifest.references) KR_CHECK(check_reference(from, digest));
-    return check_reference(from, name->manifest);
+    return check_reference(from, own);
   }
 
   Result<> check_reference(const state::RefName& from, const Digest& digest) {
@@ -82,8 +66,9 @@ class ReferenceChecker {
       ++result_.remote_references;
       return {};
     }
-    KR_TRY(const auto record, find<state::BlobRow>(kv::Family::kBlob, state::keys::blob(shard, digest)));
-    KR_TRY(const auto reference, view_.get(kv::Family::kRef, state::keys::ref(shard, digest, from)));
+    const state::ShardRows rows(view_, shard);
+    KR_TRY(const auto record, rows.get(state::kBlobs, {digest}));
+    KR_TRY(const bool reference, rows.has(state::kRefs, {digest, from.repository, from.manifest, from.push}));
     const std::string subject = fmt::format("{}@{}", from.repository.str(), from.manifest.str());
     if (!record || !record->readable()) {
       if (from.push.is_import()) return {};  // fetched from the backend when it is first pulled
@@ -94,23 +79,20 @@ class ReferenceChecker {
     return {};
   }
 
-  Result<> check_blob(std::string_view key, std::string_view value) {
-    const auto digest = state::keys::parse_blob(key);
-    if (!digest) return fail(Code::kCorrupt, "invalid key");
-    KR_TRY(const auto record, state::decode<state::BlobRow>(value));
+  Result<> check_blob(const Digest& digest, const state::BlobRow& record) {
     if (record.state != state::BlobState::kLive) return {};
     ++result_.blobs;
     if (record.backends.empty() && std::ranges::all_of(record.holders, &state::Holder::suspect))
-      add("no_copy", digest->str(), "no node or backend has an intact copy");
+      add("no_copy", digest.str(), "no node or backend has an intact copy");
     if (!store_ || record.holder(*store_) == nullptr) return {};
     ++result_.files;
-    const std::filesystem::path path = blob::blob_path(blobs_, *digest);
+    const std::filesystem::path path = blob::blob_path(blobs_, digest);
     std::error_code error;
     const std::uint64_t size = std::filesystem::file_size(path, error);
     if (error) {
-      add("file_missing", digest->str(), fmt::format("{}: {}", path.string(), error.message()));
+      add("file_missing", digest.str(), fmt::format("{}: {}", path.string(), error.message()));
     } else if (size != record.size) {
-      add("file_size", digest->str(), fmt::format("{} has {} bytes instead of {}", path.string(), size, record.size));
+      add("file_size", digest.str(), fmt::format("{} has {} bytes instead of {}", path.string(), size, record.size));
     }
     return {};
   }
@@ -123,6 +105,7 @@ class ReferenceChecker {
   const kv::View& view_;
   const metadata::Shards shards_;
   const kv::ShardId shard_;
+  const state::ShardRows rows_{view_, shard_};
   const std::filesystem::path blobs_;
   const std::optional<StoreId> store_;
   ShardCheck result_;

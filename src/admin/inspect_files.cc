@@ -3,8 +3,8 @@
 #include "consensus/group/identity.h"
 #include "consensus/group/log_store.h"
 #include "src/blobs/upkeep/file_hasher.h"
-#include "src/metadata/state/keys.h"
 #include "src/metadata/state/shards.h"
+#include "src/metadata/state/tables.h"
 #include "storage/blob/layout.h"
 
 namespace kraken::admin {
@@ -55,12 +55,12 @@ struct FileChecker {
   Result<> check_record(const fs::path& path, const Digest& digest) {
     const kv::ShardId shard = shards.of(digest);
     KR_TRY(const auto replica, view.get(kv::Family::kSession, group::applied_key(shard)));
-    KR_TRY(const auto bytes, view.get(kv::Family::kBlob, state::keys::blob(shard, digest)));
+    KR_TRY(const auto bytes, view.get(state::kBlobs.kFamily, state::kBlobs.key(shard, {digest})));
     if (!replica) {
       ++result.remote_files;
     } else if (!bytes) {
       result.problems.push_back({"file_orphan", path, "the blob has no record"});
-    } else if (const auto record = state::decode<state::BlobRow>(*bytes);
+    } else if (const auto record = state::kBlobs.decode(*bytes);
                record && record->readable() && record->holder(store) == nullptr) {
       result.problems.push_back({"file_orphan", path, "the blob's record does not list this node"});
     }

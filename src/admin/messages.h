@@ -71,9 +71,9 @@ struct SwarmLook {
 };
 
 struct RightsState {
-  std::string state{};
+  std::string state{};       // missing where a node confirms a policy
   bool revocations = false;  // whether the node enforces them
-  void fields(this auto& s, auto each) { KR_REQUIRED(state) KR_SPARSE(revocations) }
+  void fields(this auto& s, auto each) { KR_ADDED(state) KR_SPARSE(revocations) }
 };
 
 struct NodeRepairStart {

@@ -1,11 +1,11 @@
 #include "src/admin/rights.h"
 
 #include <algorithm>
-#include <set>
 
 #include "http/request_info.h"
 #include "src/access/agent_names.h"
 #include "src/admin/ask_nodes.h"
+#include "src/admin/await_settings.h"
 #include "src/admin/fleet.h"
 #include "src/api/binder.h"
 #include "src/api/teams.h"
@@ -18,50 +18,28 @@ using access::Directory;
 using api::Permissions;
 using api::Saved;
 using http::RequestHead;
-using metadata::Read;
-using metadata::state::PutSetting;
 using Shared = std::shared_ptr<const RightsDeps>;
 
 constexpr std::size_t kHashBytesMax = 256;
-constexpr int kTries = 10;  // against others who change the same
-constexpr Duration kPatience = std::chrono::seconds(5);
-constexpr Duration kLookAgain = std::chrono::milliseconds(50);
 
 net::Task<Directory::Settings> settings_of(Shared deps) {
-  return rights_settings(*deps->metadata, Read::kLinearizable);
+  return deps->metadata->settings().list(metadata::kRightsPrefix);
 }
 
-/// The nodes that do not go by what the cluster has now. Others may go on changing it.
-/// Nodes of earlier releases store revocations without enforcing them.
 net::Task<Saved> behind(Shared deps, bool revokes_certificate = false) {
-  std::set<std::string> waits;
-  for (const StatusMember& node : deps->cluster->members()) waits.insert(node.label);
-  const Question question{.timeout = kPatience / 2, .with_leaving = true};
-  const MonotonicTime end = system_clock().monotonic() + kPatience;
-  for (;;) {
-    KR_CO_TRY(const Directory::Settings settings, co_await settings_of(deps));
-    const std::string state = Directory::of(settings).state();
-    const RightsState own{deps->gate->shared_state(), true};
-    KR_CO_TRY(const auto answers,
-              co_await ask_nodes(*deps->cluster, api::kPermissions.node_state(), ready(own), question));
-    for (std::size_t i = 0; i < answers.values.size(); ++i)
-      if (answers.values[i].state == state && (answers.values[i].revocations || !revokes_certificate))
-        waits.erase(answers.labels[i]);
-    if (waits.empty() || system_clock().monotonic() > end) co_return Saved{waits};
-    KR_CO_CHECK(co_await net::sleep_for(kLookAgain));
-  }
+  KR_CO_TRY(const Strings nodes,
+            co_await wait_until_applied(*deps->cluster, std::string(metadata::kRightsPrefix), revokes_certificate));
+  co_return Saved{nodes};
 }
 
-net::Task<void> put(Shared deps, std::string name, std::optional<std::string> value) {
-  PutSetting command{.name = std::move(name), .value = std::move(value), .revision = {}};
-  KR_CO_CHECK(co_await put_setting(*deps->metadata, std::move(command)));
-  co_return Result<>{};
+net::Task<bool> put(Shared deps, std::string name, std::optional<std::string> value) {
+  return deps->metadata->settings().put_text(std::move(name), std::move(value));
 }
 
 /// All whose names fit.
 net::Task<void> remove(Shared deps, std::function<bool(std::string_view)> fits) {
   KR_CO_TRY(const Directory::Settings settings, co_await settings_of(deps));
-  for (const auto& [name, value] : settings)
+  for (const auto& [name, value, revision] : settings)
     if (fits(name)) KR_CO_CHECK(co_await put(deps, name, std::nullopt));
   co_return Result<>{};
 }
@@ -91,8 +69,7 @@ void warn_if_unknown(const RightsDeps& deps, const Directory& directory, const s
 /// `name` is "<role>/<label>".
 net::Task<void> revoke_name(Shared deps, std::string name) {
   const auto second = std::chrono::floor<std::chrono::seconds>(system_clock().wall());
-  KR_CO_CHECK(co_await put(deps, std::string(Directory::kRevokedNames) + name,
-                           std::to_string(second.time_since_epoch().count())));
+  KR_CO_CHECK(co_await put(deps, metadata::kRevokedNames.of(name), std::to_string(second.time_since_epoch().count())));
   // Certificates have whole seconds. One issued after the response must fall into the next.
   constexpr std::chrono::seconds kTick{1};
   co_return co_await net::sleep_for(
@@ -100,15 +77,14 @@ net::Task<void> revoke_name(Shared deps, std::string name) {
 }
 
 /// Lets the revocation that follows end with the agent's certificate, unless an earlier one lasts longer.
-net::Task<void> limit_revocation(Shared deps, std::string label, std::string reservation) {
-  const std::string revocation = fmt::format("{}agent/{}", Directory::kRevokedNames, label);
-  const std::string row = access::AgentNames::expiry_row_of(label);
+net::Task<void> limit_revocation(Shared deps, std::string label, metadata::Setting reservation) {
+  const metadata::Settings settings = deps->metadata->settings();
   const std::string until = access::AgentNames::expiry_of(reservation, system_clock().wall());
-  KR_CO_TRY(const auto earlier, co_await list_settings(*deps->metadata, revocation, Read::kLinearizable));
-  KR_CO_TRY(const auto limit, co_await list_settings(*deps->metadata, row, Read::kLinearizable));
-  const bool was_revoked = !earlier.empty() && earlier.front().name == revocation;
-  if (until.empty() || (was_revoked && (limit.empty() || limit.front().row.value > until))) co_return Result<>();
-  co_return co_await put(deps, row, until);
+  KR_CO_TRY(const auto earlier, co_await settings.get(metadata::kRevokedNames.of("agent/" + label)));
+  co_return co_await settings.update(access::AgentNames::expiry_row_of(label), [&](std::optional<std::string>& limit) {
+    if (!until.empty() && (!earlier.exists() || (limit && *limit <= until))) limit = until;
+    return Result<>();
+  });
 }
 
 net::Task<Saved> revoke_certificate(Shared deps, Permissions::Certificate request) {
@@ -123,16 +99,15 @@ net::Task<Saved> revoke_certificate(Shared deps, Permissions::Certificate reques
   bool is_known = true;
   if (!key.empty()) {
     KR_CO_TRY(const Digest fingerprint, Digest::from_hex(key));
-    KR_CO_CHECK(co_await put(deps, std::string(Directory::kRevokedKeys) + fingerprint.hex(), ""));
+    KR_CO_CHECK(co_await put(deps, metadata::kRevokedKeys.of(fingerprint.hex()), ""));
   } else if (!label.empty() && (role == "client" || role == "agent" || role == "node")) {
     if (role == "node" && label == deps->cluster->self)
       co_return fail(Code::kConflict, "a node cannot revoke itself; use another node with --host");
     if (role == "node") is_known = std::ranges::count(deps->cluster->members(), label, &StatusMember::label) > 0;
     if (role == "agent") {
-      const std::string row = access::AgentNames::row_of(label);
-      KR_CO_TRY(const auto rows, co_await list_settings(*deps->metadata, row, Read::kLinearizable));
-      is_known = !rows.empty() && rows.front().name == row;
-      if (is_known) KR_CO_CHECK(co_await limit_revocation(deps, label, rows.front().row.value));
+      KR_CO_TRY(const auto reservation, co_await deps->metadata->settings().get(access::AgentNames::row_of(label)));
+      is_known = reservation.exists();
+      if (is_known) KR_CO_CHECK(co_await limit_revocation(deps, label, reservation));
     }
     KR_CO_CHECK(co_await revoke_name(deps, name));
     // Frees the name, and makes enrolling again cost a token.
@@ -145,7 +120,7 @@ net::Task<Saved> revoke_certificate(Shared deps, Permissions::Certificate reques
   if (!is_known)
     answer.warning = fmt::format("no {} is registered as {}; check the name with `kraken status`", role, label);
   if (!warning.empty()) answer.warning = warning;
-  if (role == "node") answer.behind.erase(label);
+  if (role == "node") std::erase(answer.behind, label);
   co_return answer;
 }
 
@@ -176,7 +151,7 @@ net::Task<Saved> delete_user(Shared deps, api::ByName request) {
   const std::string& name = request.name;
   KR_CO_TRY(const std::string setting, Directory::user(name));
   KR_CO_TRY(const Directory::Settings settings, co_await settings_of(deps));
-  if (std::ranges::none_of(settings, [&](const auto& one) { return one.first == setting; }))
+  if (std::ranges::none_of(settings, [&](const auto& one) { return one.name == setting; }))
     co_return fail(Code::kNotFound,
                    "user {} not found; to remove a user defined in access.htpasswd, edit that file, and for "
                    "certificates use `kraken cert revoke`",
@@ -200,7 +175,7 @@ net::Task<Saved> change_group(bool enters, Shared deps, Permissions::Member requ
   KR_CO_CHECK(co_await put(deps, setting, enters ? std::optional(std::string()) : std::nullopt));
   KR_CO_TRY(Saved answer, co_await behind(deps));
   if (enters) warn_if_unknown(*deps, Directory::of(before), request.who, answer);
-  if (!enters && std::ranges::none_of(before, [&](const auto& one) { return one.first == setting; })) {
+  if (!enters && std::ranges::none_of(before, [&](const auto& one) { return one.name == setting; })) {
     if (deps->gate->has_issuer_groups(request.who))
       co_return fail(
           Code::kConflict,
@@ -218,27 +193,23 @@ net::Task<void> keep_defaults(Shared deps) {
   if (!deps->gate->has_rules_of_its_own()) {
     for (const config::AccessRule& one : access::rules_without_any()) {
       KR_CO_TRY(std::string name, Directory::rule(one));
-      KR_CO_CHECK(co_await put(deps, std::string(Directory::kDefaults) + name, Directory::text_of(one.may)));
+      KR_CO_CHECK(co_await put(deps, metadata::kDefaultRules.of(name), Directory::text_of(one.may)));
       KR_CO_CHECK(co_await put(deps, std::move(name), Directory::text_of(one.may)));
     }
   }
-  co_return co_await put(deps, std::string(Directory::kOnlyRules), "");
+  KR_CO_CHECK(co_await put(deps, metadata::kOnlyRules.of(), ""));
+  co_return Result<>();
 }
 
 /// Compared with what stood there, so that of two changes of one rule at the same moment none is lost.
 net::Task<void> change_rule(Shared deps, std::string name, std::function<Result<>(std::vector<std::string>&)> change) {
-  for (int i = 0; i < kTries; ++i) {
-    KR_CO_TRY(const auto found, co_await list_settings(*deps->metadata, name, Read::kLinearizable));
-    const bool is_there = !found.empty() && found.front().name == name;
-    std::vector<std::string> may = is_there ? Directory::may_of(found.front().row.value) : std::vector<std::string>();
-    KR_CO_CHECK(change(may));
-    PutSetting command{.name = name,
-                       .value = may.empty() ? std::nullopt : std::optional(Directory::text_of(may)),
-                       .revision = is_there ? found.front().row.revision : 0};
-    KR_CO_TRY(const auto written, co_await put_setting(*deps->metadata, std::move(command)));
-    if (written) co_return Result<>{};
-  }
-  co_return fail(Code::kConflict, "the rule is being modified concurrently; try again");
+  return deps->metadata->settings().update_text(
+      std::move(name), [change](std::optional<std::string>& text) -> Result<> {
+        std::vector<std::string> may = Directory::may_of(text.value_or(""));
+        KR_CHECK(change(may));
+        text = may.empty() ? std::nullopt : std::optional(Directory::text_of(may));
+        return {};
+      });
 }
 
 void take_out(std::vector<std::string>& from, const std::vector<std::string>& what) {
@@ -264,11 +235,10 @@ net::Task<Saved> grant(Shared deps, const RequestHead& head, Permissions::Rule r
   KR_CO_CHECK(co_await change_rule(deps, name, change));
   for (const config::AccessRule& one : access::rules_without_any()) {
     if (one.to != rule.to || one.repositories != rule.repositories) continue;
-    KR_CO_CHECK(
-        co_await change_rule(deps, std::string(Directory::kDefaults) + name, [&rule](std::vector<std::string>& may) {
-          take_out(may, rule.may);
-          return Result<>();
-        }));
+    KR_CO_CHECK(co_await change_rule(deps, metadata::kDefaultRules.of(name), [&rule](std::vector<std::string>& may) {
+      take_out(may, rule.may);
+      return Result<>();
+    }));
   }
   KR_CO_TRY(Saved answer, co_await behind(deps));
   warn_if_unknown(*deps, Directory::of(settings), rule.to.front(), answer);
@@ -337,13 +307,6 @@ net::Task<api::Explanation> explain(Shared deps, const RequestHead& head, Permis
 }
 
 }  // namespace
-
-net::Task<Directory::Settings> rights_settings(metadata::Client& metadata, Read read) {
-  KR_CO_TRY(auto found, co_await list_settings(metadata, std::string(Directory::kPrefix), read));
-  Directory::Settings out;
-  for (metadata::state::NamedSetting& one : found) out.emplace_back(std::move(one.name), std::move(one.row.value));
-  co_return out;
-}
 
 void add_rights_routes(http::Router& router, RightsDeps deps) {
   const api::Binder serve(router, std::make_shared<const RightsDeps>(deps), [gate = deps.gate]() -> Result<> {

@@ -23,7 +23,4 @@ struct RightsDeps {
 
 void add_rights_routes(http::Router& router, RightsDeps deps);
 
-/// What stands behind them: the settings that access::Directory reads.
-net::Task<access::Directory::Settings> rights_settings(metadata::Client& metadata, metadata::Read read);
-
 }  // namespace kraken::admin

@@ -20,6 +20,7 @@
 #include "src/base/clock.h"
 #include "src/base/vitals.h"
 #include "src/blobs/forward.h"
+#include "src/metadata/settings_follower.h"
 #include "src/net/task.h"
 #include "src/remotes/waiting.h"
 
@@ -108,6 +109,7 @@ struct StatusDeps {
 
   std::shared_ptr<Monitor> monitor;  // the rest is for its checks
   metadata::Client* metadata = nullptr;
+  const metadata::SettingsFollower* followed = nullptr;
   net::FilePool* pool = nullptr;
   std::function<bool()> is_listening;                            // on all ports
   std::function<std::map<std::string, std::string>()> settings;  // that must match on all nodes

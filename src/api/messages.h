@@ -150,7 +150,7 @@ struct Explanation {
 
 /// The response to a change of users or permissions.
 struct Saved {
-  std::set<std::string> behind{};  // nodes that have not confirmed it within five seconds
+  Names behind{};  // nodes that have not confirmed it within five seconds
   std::string warning{};
   Names remains{};  // from earlier releases: what still grants the access that was to be removed
   void fields(this auto& s, auto each) { KR_REQUIRED(behind) KR_SPARSE(warning, remains) }

@@ -17,7 +17,7 @@ constexpr std::size_t kNamesPerPage = 1000, kRepositoriesPerPage = 100;
 constexpr std::size_t kRepositoriesAtOnce = 4, kImportsAtOnce = 8;
 constexpr std::uint64_t kRecentSeconds = 3600;
 
-std::string surveyed_setting(const std::string& backend) { return "backup/surveyed/" + Digest::of(backend).hex(); }
+auto surveyed_setting(const std::string& backend) { return metadata::kSurveyedBackends.of(Digest::of(backend).hex()); }
 
 class Surveyor {
  public:
@@ -147,9 +147,8 @@ net::Task<> survey_one(Job& job, const backend::Place& place, Surveyor& surveyor
   if (!listed && listed.error().code == Code::kCancelled) co_return listed;
   if (listed && surveyor.skipped == 0) co_return co_await mark_surveyed(job.metadata, place.name);
   gaps.depends_on.insert(place.title());
-  KR_CO_TRY(const auto marks, co_await metadata::list_settings(job.metadata, surveyed_setting(place.name),
-                                                               metadata::Read::kLinearizable));
-  if (marks.empty() || surveyor.skipped > 0) gaps.misses_images = true;
+  KR_CO_TRY(const auto mark, co_await job.metadata.settings().get(surveyed_setting(place.name)));
+  if (!mark.exists() || surveyor.skipped > 0) gaps.misses_images = true;
   if (!listed) KR_CO_CHECK(co_await job.note(fmt::format("cannot list {}: {}", place.title(), listed.error().detail)));
   co_return Result<>();
 }
@@ -176,7 +175,7 @@ net::Task<Survey> survey_backends(Job& job, bool reads, BackendGaps& gaps) {
 }
 
 net::Task<> mark_surveyed(metadata::Client& metadata, std::string backend) {
-  KR_CO_CHECK(co_await metadata::put_setting(metadata, {surveyed_setting(backend), backend, 0}));
+  KR_CO_CHECK(co_await metadata.settings().put(surveyed_setting(backend), backend, 0));
   co_return Result<>();
 }
 

@@ -3,7 +3,7 @@
 #include "src/backup/damage.h"
 #include "src/backup/operations.h"
 #include "src/backup/state.h"
-#include "src/metadata/state/keys.h"
+#include "src/metadata/state/shards.h"
 
 namespace kraken::backup {
 namespace {
@@ -285,7 +285,7 @@ class Creation {
     }
     KR_CO_TRY(const Part alias_part, co_await job_.finish(aliases));
     KR_CO_TRY(const Part blob_part, co_await job_.finish(blobs_));
-    KR_CO_TRY(const Part settings, co_await export_local(job_, metadata::state::keys::kSystemShard, Rows::kSettings));
+    KR_CO_TRY(const Part settings, co_await export_local(job_, metadata::kSystemShard, Rows::kSettings));
     KR_CO_CHECK(co_await save_part("aliases", alias_part, ShardCounts()));
     KR_CO_CHECK(co_await save_part("blobs", blob_part, ShardCounts()));
     KR_CO_CHECK(co_await save_part("settings", settings, ShardCounts()));

@@ -24,7 +24,4 @@ struct ShardSnapshot {
 
 Result<> export_rows(const ShardSnapshot& snapshot, Rows which, PartWriter& out);
 
-/// Users, groups, permissions, revocations and the names of enrolled agents.
-bool is_saved_setting(std::string_view name);
-
 }  // namespace kraken::backup

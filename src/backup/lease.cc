@@ -1,6 +1,6 @@
 #include "src/backup/lease.h"
 
-#include "src/metadata/state/keys.h"
+#include "src/metadata/state/shards.h"
 
 namespace kraken::backup {
 namespace {
@@ -8,7 +8,7 @@ namespace {
 constexpr std::uint64_t kLeaseSeconds = 30;
 
 net::Task<std::uint64_t> replicated_seconds(metadata::Client& metadata) {
-  KR_CO_TRY(const Duration now, co_await metadata.tick(metadata::state::keys::kSystemShard));
+  KR_CO_TRY(const Duration now, co_await metadata.tick(metadata::kSystemShard));
   co_return static_cast<std::uint64_t>(now / std::chrono::seconds(1));
 }
 

@@ -129,12 +129,18 @@ struct Service::Supervisor {
   }
 };
 
-Service::Service(Cluster cluster, LocalState& state, net::Event& settings, net::Executor executor)
+Service::Service(Cluster cluster, LocalState& state, metadata::SettingsFollower& settings, net::Executor executor)
     : cluster_(std::move(cluster)), state_(state), settings_(settings), scope_(std::move(executor)) {
   publish_metrics();
 }
 
-void Service::start() { scope_.spawn("backup.state", follow_state()); }
+void Service::start() {
+  const auto listener = [this](const auto& changes) {
+    state_.apply(changes);
+    publish_metrics();
+  };
+  scope_.spawn("backup.state", settings_.follow(cluster_.metadata.settings(), metadata::kBackupState.prefix, listener));
+}
 
 void Service::stop() {
   is_stopping_ = true;
@@ -180,8 +186,9 @@ net::Task<> Service::release(std::string operation, const Job& job, std::optiona
       state.failure.reset();
     return true;
   }));
-  KR_CO_CHECK(co_await read_state(cluster_.metadata));  // so that this node's status agrees with its response
-  co_return co_await refresh();
+  if (is_stopping_) co_return Result<>();
+  // So that this node's status agrees with its response.
+  co_return co_await settings_.catch_up(cluster_.metadata.settings(), metadata::kBackupState.of());
 }
 
 net::Task<> Service::before_write_back(std::string backend) {
@@ -195,22 +202,6 @@ net::Task<> Service::before_write_back(std::string backend) {
   const std::scoped_lock lock(mutex_);
   written_backends_.insert(backend);  // after an error, the first backup finds out
   co_return Result<>();
-}
-
-net::Task<> Service::refresh() {
-  KR_CO_CHECK(co_await state_.refresh(cluster_.metadata));
-  publish_metrics();
-  co_return Result<>();
-}
-
-net::Task<> Service::follow_state() {
-  for (;;) {
-    const std::uint64_t seen = settings_.version();
-    Result<> refreshed;
-    if (cluster_.metadata.keeps_settings()) refreshed = co_await refresh();
-    std::ignore = co_await settings_.wait(seen, refreshed ? 30s : 1s);
-    if (is_stopping_) co_return Result<>();
-  }
 }
 
 void Service::publish_metrics() const {

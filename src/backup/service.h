@@ -9,6 +9,7 @@
 #include "src/backup/request.h"
 #include "src/backup/state.h"
 #include "src/jobs/scheduler.h"
+#include "src/metadata/settings_follower.h"
 #include "src/net/event.h"
 #include "src/net/file_pool.h"
 #include "src/net/scope.h"
@@ -29,8 +30,8 @@ struct Problem {
 
 class Service {
  public:
-  /// `settings` is notified when the cluster's settings change. The references outlive the service.
-  Service(Cluster cluster, LocalState& state, net::Event& settings, net::Executor executor);
+  /// The references outlive the service.
+  Service(Cluster cluster, LocalState& state, metadata::SettingsFollower& settings, net::Executor executor);
 
   void start();
   jobs::ClusterSchedule schedule();
@@ -53,8 +54,6 @@ class Service {
   struct Supervisor;
 
   net::Task<> release(std::string operation, const Job& job, std::optional<Error> error);
-  net::Task<> refresh();
-  net::Task<> follow_state();
   net::Task<bool> is_due();
   net::Task<> run_scheduled(jobs::Run& own);
   /// In Unix seconds; 0 without a schedule.
@@ -63,7 +62,7 @@ class Service {
 
   const Cluster cluster_;
   LocalState& state_;
-  net::Event& settings_;
+  metadata::SettingsFollower& settings_;
   net::FilePool pool_{4, 1024, "backup"};
   std::atomic<bool> is_stopping_{false};
   net::Event changed_;  // the node is stopping, or an operation has ended

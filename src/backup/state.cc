@@ -1,59 +1,43 @@
 #include "src/backup/state.h"
 
 #include "src/backup/json_fields.h"
-#include "src/metadata/settings.h"
-#include "src/metadata/state/keys.h"
+#include "src/base/log.h"
 
 namespace kraken::backup {
-namespace {
 
-using metadata::state::SettingRow;
+using metadata::kBackupState;
 
-constexpr const char* kStateSetting = "backup/state";
-constexpr int kUpdateAttempts = 10;
+std::string to_setting(const State& state) { return json_text(encode_json(state)); }
 
-net::Task<SettingRow> state_row(metadata::Client& metadata, metadata::Read read) {
-  KR_CO_TRY(const auto found, co_await metadata::list_settings(metadata, kStateSetting, read));
-  co_return found.empty() ? SettingRow{.value = "{}"} : found.front().row;
+Result<State> from_setting(std::string_view text, std::type_identity<State> /*type*/) {
+  return decode_json<State>(parse_json(text));
 }
 
-Result<State> state_of(const SettingRow& row) { return decode_json<State>(parse_json(row.value)); }
-
-}  // namespace
-
-net::Task<State> read_state(metadata::Client& metadata, metadata::Read read) {
-  KR_CO_TRY(const SettingRow row, co_await state_row(metadata, read));
-  co_return state_of(row);
+net::Task<State> read_state(metadata::Client& metadata) {
+  KR_CO_TRY(const auto stored, co_await metadata.settings().get(kBackupState.of()));
+  co_return stored.exists() ? kBackupState.value_of(stored) : State();
 }
 
 net::Task<State> update_state(metadata::Client& metadata, std::function<bool(State&)> change) {
-  for (int attempt = 0; attempt < kUpdateAttempts; ++attempt) {
-    KR_CO_TRY(const SettingRow row, co_await state_row(metadata, metadata::Read::kLinearizable));
-    KR_CO_TRY(State state, state_of(row));
-    if (!change(state)) co_return state_of(row);
-    const metadata::state::PutSetting command{kStateSetting, json_text(encode_json(state)), row.revision};
-    KR_CO_TRY(const auto written, co_await metadata::put_setting(metadata, command));
-    if (written) co_return state;
+  State result;
+  const auto edit = [&](std::optional<State>& stored) {
+    if (State next = stored.value_or(State()); change(next)) stored = std::move(next);
+    result = stored.value_or(State());
+    return Result<>();
+  };
+  KR_CO_CHECK(co_await metadata.settings().update(kBackupState.of(), edit, Code::kUnavailable));
+  co_return result;
+}
+
+void LocalState::apply(const std::vector<metadata::Setting>& changes) {
+  const std::scoped_lock lock(mutex_);
+  for (const metadata::Setting& stored : changes) {
+    if (stored.revision <= revision_) continue;
+    auto state = kBackupState.value_of(stored);
+    if (!state) return log::warn("backup.state_not_read", "error=\"{}\"", state.error().detail);
+    state_ = *std::move(state);
+    revision_ = stored.revision;
   }
-  co_return fail(Code::kUnavailable, "the cluster's backup state keeps changing; try again");
-}
-
-Result<> LocalState::load(const kv::View& store) {
-  KR_TRY(const auto bytes, store.get(kv::Family::kTag, metadata::state::keys::setting(kStateSetting)));
-  if (!bytes) return {};
-  KR_TRY(const SettingRow row, metadata::state::decode<SettingRow>(*bytes));
-  const std::scoped_lock lock(mutex_);
-  KR_TRY(state_, state_of(row));
-  return {};
-}
-
-net::Task<> LocalState::refresh(metadata::Client& metadata) {
-  KR_CO_TRY(const SettingRow row, co_await state_row(metadata, metadata::Read::kLocal));
-  const std::scoped_lock lock(mutex_);
-  if (row.revision <= revision_) co_return Result<>();
-  KR_CO_TRY(state_, state_of(row));
-  revision_ = row.revision;
-  co_return Result<>();
 }
 
 State LocalState::get() const {

@@ -7,7 +7,7 @@
 
 #include "src/backup/records.h"
 #include "src/metadata/client.h"
-#include "storage/kv/view.h"
+#include "src/metadata/settings.h"
 
 namespace kraken::backup {
 
@@ -125,16 +125,15 @@ struct State {
   }
 };
 
-net::Task<State> read_state(metadata::Client& metadata, metadata::Read read = metadata::Read::kLinearizable);
+net::Task<State> read_state(metadata::Client& metadata);
 /// `change` may run more than once. Returning false leaves the state as it is.
 net::Task<State> update_state(metadata::Client& metadata, std::function<bool(State&)> change);
 
 /// This node's copy, for callers that cannot wait.
 class LocalState {
  public:
-  /// At startup, so that a paused cluster stays paused.
-  Result<> load(const kv::View& store);
-  net::Task<> refresh(metadata::Client& metadata);
+  /// The listener for metadata::kBackupState. Never goes back to an earlier revision.
+  void apply(const std::vector<metadata::Setting>& changes);
   State get() const;
   metadata::ClientOptions::Pauses pauses() const;
 

@@ -11,10 +11,8 @@ namespace kraken::jobs {
 namespace {
 
 using namespace std::chrono_literals;
-using metadata::Read;
+using metadata::kJobCancels, metadata::kJobRuns, metadata::Read;
 
-constexpr const char* kRunRows = "jobs/runs/";
-constexpr const char* kCancelRows = "jobs/cancel/";
 constexpr Duration kReportInterval = 3s;
 constexpr Duration kQuorumTimeout = 2s;
 constexpr Duration kCancelGrace = 5s;
@@ -22,6 +20,9 @@ constexpr std::int64_t kSilentMsMax = 60'000;
 constexpr std::int64_t kOutputKeptMs = 600'000;
 
 }  // namespace
+
+std::string to_setting(const Record& record) { return encode(record); }
+Result<Record> from_setting(std::string_view text, std::type_identity<Record> /*type*/) { return decode<Record>(text); }
 
 net::Task<std::shared_ptr<Run>> Runner::submit(Record record, Job job, bool has_reader) {
   if (is_stopping_) co_return fail(Code::kUnavailable, "node {} is stopping; run the command again", node_);
@@ -85,8 +86,8 @@ net::Task<> Runner::supervise(std::shared_ptr<Run> run, Job job) {
     report_at = system_clock().monotonic() + kReportInterval;
     record.updated_ms = unix_ms(clock_);
     if (const auto stored = co_await store(record); !stored || !record.is_listed) continue;
-    const auto requests = co_await metadata::list_settings(metadata_, kCancelRows + record.id, Read::kLocal);
-    if (requests && !requests->empty()) std::ignore = co_await cancel(record.id);
+    const auto request = co_await metadata_.settings().get(kJobCancels.of(record.id), Read::kLocal);
+    if (request && request->exists()) std::ignore = co_await cancel(record.id);
   }
   std::ignore = co_await work.stop(kCancelGrace);
   record.updated_ms = unix_ms(clock_);
@@ -101,7 +102,7 @@ net::Task<> Runner::supervise(std::shared_ptr<Run> run, Job job) {
 net::Task<> Runner::store(Record record) {
   if (!record.is_listed) co_return Result<>();
   KR_CO_CHECK(metadata_.require_version(kClusterVersion, "storing a job"));
-  auto storing = metadata::put_setting(metadata_, {kRunRows + record.id, encode(record), std::nullopt});
+  auto storing = metadata_.settings().put(kJobRuns.of(record.id), record);
   KR_CO_CHECK(co_await net::with_deadline(kQuorumTimeout, std::move(storing)));
   co_return Result<>();
 }
@@ -114,9 +115,9 @@ net::Task<std::shared_ptr<Run>> Runner::find(std::string id) {
 net::Task<std::vector<Record>> Runner::load(Read read) {
   std::vector<Record> records;
   if (is_replicated()) {
-    KR_CO_TRY(const auto rows, co_await metadata::list_settings(metadata_, kRunRows, read));
+    KR_CO_TRY(const auto rows, co_await metadata_.settings().list(kJobRuns.prefix, read));
     for (const auto& setting : rows) {
-      KR_CO_TRY(Record record, decode<Record>(setting.row.value));
+      KR_CO_TRY(Record record, kJobRuns.value_of(setting));
       if (runs_.contains(record.id)) continue;
       if (record.is_active() && (record.node == node_ || unix_ms(clock_) - record.updated_ms > kSilentMsMax)) {
         record.state = State::kFail;
@@ -142,7 +143,7 @@ net::Task<> Runner::cancel(std::string id) {
     own->second->stop({Code::kCancelled, "the job was cancelled"});
   } else {
     KR_CO_CHECK(metadata_.require_version(kClusterVersion, "cancelling another node's job"));
-    KR_CO_CHECK(co_await metadata::put_setting(metadata_, {kCancelRows + id, "", std::nullopt}));
+    KR_CO_CHECK(co_await metadata_.settings().put(kJobCancels.of(id), ""));
   }
   co_return Result<>();
 }
@@ -157,12 +158,13 @@ net::Task<> Runner::tidy() {
     if (unix_ms(clock_) - run->record.updated_ms > kOutputKeptMs) runs_.erase(id);
   }
   if (!is_replicated()) co_return Result<>();
-  KR_CO_TRY(const auto rows, co_await metadata::list_settings(metadata_, kRunRows, Read::kLocal));
+  KR_CO_TRY(const auto rows, co_await metadata_.settings().list(kJobRuns.prefix, Read::kLocal));
   KR_CO_TRY(auto records, co_await load(Read::kLocal));
   for (const Record& record : take_old(records)) {
-    if (std::ranges::count(rows, kRunRows + record.id, &metadata::state::NamedSetting::name) == 0) continue;
-    for (const char* prefix : {kCancelRows, kRunRows})
-      KR_CO_CHECK(co_await metadata::put_setting(metadata_, {prefix + record.id, std::nullopt, std::nullopt}));
+    const std::string name = kJobRuns.of(record.id);
+    if (std::ranges::count(rows, name, &metadata::Setting::name) == 0) continue;
+    KR_CO_CHECK(co_await metadata_.settings().erase(kJobCancels.of(record.id)));
+    KR_CO_CHECK(co_await metadata_.settings().erase(name));
   }
   co_return Result<>();
 }

@@ -21,8 +21,8 @@ std::int64_t leading_number(const std::string& text) { return std::strtoll(text.
 
 }  // namespace
 
-std::string Scheduler::Entry::row(std::string_view name) const {
-  return fmt::format("jobs/schedules/{}/{}/{}", schedule.kind, schedule.subject, name);
+metadata::SettingName<std::string> Scheduler::Entry::row(std::string_view name) const {
+  return metadata::kJobSchedules.of(fmt::format("{}/{}/{}", schedule.kind, schedule.subject, name));
 }
 
 /// Runs keep to a fixed grid, so that the shards of a node are due together.
@@ -77,37 +77,37 @@ net::Task<> Scheduler::keep_polling(ClusterSchedule schedule) {
 }
 
 net::Task<> Scheduler::forget_unused() {
-  KR_CO_TRY(const auto rows, co_await metadata::list_settings(metadata_, "jobs/schedules/", metadata::Read::kLocal));
-  for (const auto& [name, row] : rows) {
+  KR_CO_TRY(const auto rows,
+            co_await metadata_.settings().list(metadata::kJobSchedules.prefix, metadata::Read::kLocal));
+  for (const auto& [name, text, revision] : rows) {
     const bool is_used =
         std::ranges::any_of(entries_, [&](const Entry& entry) { return name.starts_with(entry.row("")); });
-    if (!is_used && unix_ms(clock_) - leading_number(row.value) > std::chrono::days(30) / 1ms)
-      KR_CO_CHECK(co_await metadata::put_setting(metadata_, {name, std::nullopt, row.revision}));
+    if (!is_used && unix_ms(clock_) - leading_number(text) > std::chrono::days(30) / 1ms)
+      KR_CO_CHECK(co_await metadata_.settings().erase(name, revision));
   }
   co_return Result<>();
 }
 
 net::Task<> Scheduler::sync(Entry& entry) {
   if (!metadata_.knows(kClusterVersion)) co_return Result<>();
-  KR_CO_TRY(const auto found,
-            co_await metadata::list_settings(metadata_, entry.row(""), metadata::Read::kLinearizable));
-  std::map<std::string, metadata::state::SettingRow> rows;
-  for (const auto& [name, row] : found) rows.emplace(name, row);
+  KR_CO_TRY(const auto found, co_await metadata_.settings().list(entry.row("")));
+  std::map<std::string, metadata::Setting> rows;
+  for (const metadata::Setting& row : found) rows.emplace(row.name, row);
   for (std::uint32_t i = 0; i < metadata_.shards().count(); ++i) {
     const ShardId shard = metadata_.shards().at(i);
     const auto last = rows.find(entry.row(std::to_string(shard.value())));
-    if (last != rows.end()) entry.last_ms[shard] = leading_number(last->second.value);
+    if (last != rows.end()) entry.last_ms[shard] = leading_number(last->second.text);
   }
   // Once per process, or nodes whose settings differ would keep postponing each other.
   if (entry.is_registered) co_return Result<>();
   const auto& since = rows[entry.row("since")];
-  const std::int64_t stored_ms = leading_number(since.value);
+  const std::int64_t stored_ms = leading_number(since.text);
   const auto value = [&](std::int64_t ms) { return fmt::format("{} {}", ms, entry.schedule.settings); };
-  if (since.value == value(stored_ms) && stored_ms <= unix_ms(clock_) + kSkewMsMax) {
+  if (since.text == value(stored_ms) && stored_ms <= unix_ms(clock_) + kSkewMsMax) {
     entry.since_ms = stored_ms;
   } else {
-    const metadata::state::PutSetting command{entry.row("since"), value(entry.since_ms), since.revision};
-    KR_CO_TRY(const auto written, co_await metadata::put_setting(metadata_, command));
+    KR_CO_TRY(const bool written,
+              co_await metadata_.settings().put(entry.row("since"), value(entry.since_ms), since.revision));
     if (!written) co_return fail(Code::kConflict, "another node registered the schedule first");
   }
   entry.is_registered = true;
@@ -160,9 +160,8 @@ net::Task<> Scheduler::run_due(Entry& entry, Run& run) {
 
 net::Task<> Scheduler::mark_done(Entry& entry, ShardId shard) {
   const std::int64_t now = entry.last_ms[shard] = unix_ms(clock_);
-  const metadata::state::PutSetting command{entry.row(std::to_string(shard.value())), std::to_string(now),
-                                            std::nullopt};
-  if (metadata_.knows(kClusterVersion)) KR_CO_CHECK(co_await metadata::put_setting(metadata_, command));
+  if (metadata_.knows(kClusterVersion))
+    KR_CO_CHECK(co_await metadata_.settings().put(entry.row(std::to_string(shard.value())), std::to_string(now)));
   co_return Result<>();
 }
 

@@ -7,6 +7,7 @@
 #include <mutex>
 
 #include "src/jobs/runner.h"
+#include "src/metadata/setting_kinds.h"
 
 namespace kraken::jobs {
 
@@ -62,7 +63,7 @@ class Scheduler {
     std::uint32_t failures = 0;
     MonotonicTime retry_at{};
 
-    std::string row(std::string_view name) const;
+    metadata::SettingName<std::string> row(std::string_view name) const;
     std::int64_t due_ms(metadata::ShardId shard, std::int64_t now_ms) const;
   };
 

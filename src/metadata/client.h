@@ -55,6 +55,7 @@ struct MissingImages {
 };
 
 class Importer;  // catalog.h
+class Settings;  // settings.h
 
 struct ClientOptions {
   Duration read_deadline = std::chrono::seconds(6);
@@ -226,6 +227,7 @@ class Client {
   bool keeps_tags() const { return knows(2); }
   /// Whether there are settings that all nodes know (settings.h), and tags know when they were pulled: the same.
   bool keeps_settings() const { return supports(state::PutSetting::kWire); }
+  Settings settings();
   bool notes_pulls() const { return supports(state::NotePulled::kWire); }
   /// Whether content can be named by its SHA-512 (aliases.h): the same.
   bool knows_sha512() const { return supports(state::PutAlias::kWire); }

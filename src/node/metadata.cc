@@ -5,7 +5,6 @@
 
 #include "consensus/group/identity.h"
 #include "src/admin/inspect.h"
-#include "src/admin/rights.h"
 #include "src/base/file.h"
 #include "src/base/log.h"
 #include "src/base/memory_limit.h"
@@ -22,13 +21,15 @@ Result<> Metadata::open() {
   KR_TRY(shards, metadata::Shards::make(config_.raft.shards));
   KR_TRY(auto options, client_options());
   KR_CHECK(open_store());
-  std::ignore = backup_state.load(*store);  // an unreadable row is repaired from the other nodes, and read then
+  // So that a paused cluster stays paused. An unreadable row is repaired from the other nodes, and read then.
+  std::ignore =
+      settings.load(*store, metadata::kBackupState.prefix, std::bind_front(&backup::LocalState::apply, &backup_state));
   KR_CHECK(open_groups());
   KR_TRY(incarnation, admin::node_incarnation(*store));
   liveness = std::make_unique<Liveness>(*groups, runtime_.label);
   port = std::make_unique<metadata::GroupPort>(*groups);
   client = std::make_unique<metadata::Client>(*port, shards, blocks, std::move(options));
-  teams = std::make_unique<teams::Service>(teams::Service::Deps{*client, policy_rows, blocks, runtime_.gate.get(),
+  teams = std::make_unique<teams::Service>(teams::Service::Deps{*client, settings, blocks, runtime_.gate.get(),
                                                                 external_.backends.get(), config_.has_passthrough()},
                                            *store);
   return {};
@@ -163,7 +164,11 @@ Result<metadata::ClientOptions> Metadata::client_options() {
 
 void Metadata::start() {
   teams->start(*runtime_.watching);
-  if (runtime_.gate) runtime_.watching->spawn("node.rights", follow_rights());
+  if (!runtime_.gate) return;
+  const auto share = [this](const auto&) {
+    runtime_.gate->share(access::Directory::of(settings.below(metadata::kRightsPrefix)));
+  };
+  runtime_.watching->spawn("node.rights", settings.follow(client->settings(), metadata::kRightsPrefix, share));
 }
 
 void Metadata::stop() {
@@ -199,19 +204,6 @@ ring::Addresses Metadata::ways(std::uint16_t service_port) const {
   };
 }
 
-net::Task<void> Metadata::follow_rights() {
-  constexpr Duration kAgain = std::chrono::seconds(1);  // while the store does not answer
-  constexpr Duration kLook = std::chrono::minutes(5);   // even if nothing seems to have changed
-  for (;;) {
-    const auto seen = rights.version();
-    const auto found = co_await admin::rights_settings(*client, metadata::Read::kLocal);
-    if (!found && found.error().code == Code::kCancelled) co_return std::unexpected(found.error());
-    if (found) runtime_.gate->share(access::Directory::of(*found));
-    const auto waited = co_await rights.wait(seen, found ? kLook : kAgain);
-    if (!waited && waited.error().code == Code::kCancelled) co_return waited;
-  }
-}
-
 void Metadata::peers_changed(metadata::ShardId shard, std::span<const metadata::state::NamedPeer> peers, Duration now) {
   peer_feed->peers_changed(shard, peers, now);
 }
@@ -226,15 +218,9 @@ void Metadata::copy_lost(metadata::ShardId shard, const Digest& digest) {
 
 void Metadata::restored(metadata::ShardId shard, const kv::View& view) {
   peer_feed->restored(shard, view);
-  if (shard != group::kSystemShard) return;
-  setting_changed(access::Directory::kPrefix);
-  setting_changed(teams::kPolicyRows);
+  if (shard == group::kSystemShard) settings.changed("");
 }
 
-void Metadata::setting_changed(std::string_view name) {
-  settings.notify();
-  if (name.starts_with(access::Directory::kPrefix)) rights.notify();
-  if (name.starts_with(teams::kPolicyRows)) policy_rows.changed(name);
-}
+void Metadata::setting_changed(std::string_view name) { settings.changed(name); }
 
 }  // namespace kraken::node

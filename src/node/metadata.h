@@ -10,7 +10,7 @@
 #include "src/metadata/client.h"
 #include "src/metadata/group_port.h"
 #include "src/metadata/machine.h"
-#include "src/net/event.h"
+#include "src/metadata/settings_follower.h"
 #include "src/node/external_services.h"
 #include "src/node/liveness.h"
 #include "src/node/membership.h"
@@ -48,11 +48,9 @@ class Metadata final : private metadata::state::Observer {
   /// Where to send a request for a node: to that node, or to a third one while the link is cut.
   ring::Addresses ways(std::uint16_t service_port) const;
 
-  net::Event settings;         // notified when the cluster's settings change
-  net::Event rights;           // the same, for users, permissions and revocations
+  metadata::SettingsFollower settings;
   bool started_empty = false;  // its store belonged to no cluster
   backup::LocalState backup_state;
-  teams::PolicyRows policy_rows;
   BlockList blocks;
   metadata::Shards shards;
   std::string incarnation;
@@ -71,8 +69,6 @@ class Metadata final : private metadata::state::Observer {
   Result<> open_store();
   Result<> open_groups();
   Result<metadata::ClientOptions> client_options();
-  /// Passes the replicated users and permissions to the gate whenever they change.
-  net::Task<void> follow_rights();
 
   void peers_changed(metadata::ShardId shard, std::span<const metadata::state::NamedPeer> peers, Duration now) override;
   void tasks_added(metadata::ShardId shard) override;

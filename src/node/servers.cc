@@ -11,7 +11,6 @@
 namespace kraken::node {
 
 Result<> Servers::open() {
-  shared_settings_ = std::make_unique<SharedSettings>(*metadata_.client);
   KR_TRY(const std::string shared_secret, config::shared_secret());
   joining_ = std::make_unique<access::Joining>(
       access::Joining::Options{
@@ -21,7 +20,7 @@ Result<> Servers::open() {
           .grace = config_.enrollment.grace,
           .lifetime_max = config_.enrollment.certificate_lifetime_max,
           .has_revocations = [this] { return !runtime_.gate || !runtime_.gate->shared_state().empty(); }},
-      runtime_.certificates, *shared_settings_, *runtime_.pool, runtime_.loops->at(0).executor());
+      runtime_.certificates, metadata_.client->settings(), *runtime_.pool, runtime_.loops->at(0).executor());
   registry_aliases_ = std::make_unique<proxy::ClusterAliases>(*metadata_.client);
   mirrors_ = std::make_unique<Mirrors>(external_.backends.get(), config_, [this] {
     std::vector<std::string> hosts;
@@ -37,7 +36,7 @@ Result<> Servers::open() {
                                                      storage_.backend_names.get());
   preheat_ = std::make_unique<preheat::Service>(preheat::Deps{
       .metadata = *metadata_.client,
-      .settings_changed = metadata_.settings,
+      .settings = metadata_.settings,
       .leads = [this] { return metadata_.groups->status(group::kSystemShard).serving; },
       .blobs = *storage_.blobs,
       .is_up = [this](const std::string& label) { return metadata_.liveness->up(label); },
@@ -65,6 +64,7 @@ Result<> Servers::open() {
 admin::StatusDeps Servers::status_deps() {
   admin::StatusDeps status;
   status.groups = metadata_.groups.get();
+  status.followed = &metadata_.settings;
   status.client = runtime_.client.get();
   status.self = runtime_.label;
   status.members = [this] { return membership_.status_members(); };

@@ -14,7 +14,6 @@
 #include "src/node/install.h"
 #include "src/node/mirrors.h"
 #include "src/node/pause_relay.h"
-#include "src/node/shared_settings.h"
 #include "src/node/swarm.h"
 #include "src/preheat/routes.h"
 #include "src/proxy/cluster_aliases.h"
@@ -65,7 +64,6 @@ class Servers {
   const http::Limits http_limits_ = http::limits_of(config_.http);  // one body budget for all ports
   mutable std::mutex install_mutex_;
   config::NodeConfig::Install install_ = config_.install;
-  std::unique_ptr<SharedSettings> shared_settings_;
   std::unique_ptr<access::Joining> joining_;
   std::unique_ptr<proxy::ClusterReferrers> registry_referrers_;
   console::RateHistory rates_;

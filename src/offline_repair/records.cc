@@ -4,7 +4,7 @@
 
 #include "consensus/group/identity.h"
 #include "consensus/group/log_store.h"
-#include "src/metadata/state/keys.h"
+#include "src/metadata/state/shard_rows.h"
 #include "storage/blob/layout.h"
 #include "storage/kv/rocksdb/open.h"
 
@@ -14,17 +14,12 @@ namespace {
 namespace state = metadata::state;
 
 Result<Records::Rows> scan(const kv::View& view, kv::ShardId shard) {
-  const state::keys::Range range = state::keys::blobs(shard);
+  const state::ShardRows stored(view, shard);
   Records::Rows rows;
-  bool is_valid = true;
-  KR_CHECK(view.scan(kv::Family::kBlob, range.from, range.to, false, [&](std::string_view key, std::string_view value) {
-    const auto digest = state::keys::parse_blob(key);
-    auto row = state::decode<state::BlobRow>(value);
-    if (!digest || !row) return is_valid = false;
-    rows.emplace(*digest, *std::move(row));
+  KR_CHECK(stored.scan(stored.range(state::kBlobs), [&](Digest digest, state::BlobRow row) {
+    rows.emplace(digest, std::move(row));
     return true;
   }));
-  if (!is_valid) return fail(Code::kCorrupt, "shard {} has an invalid blob record", shard.value());
   return rows;
 }
 

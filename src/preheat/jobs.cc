@@ -13,16 +13,30 @@ namespace kraken::preheat {
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Job, id, image, repository, digest, platform, include, tag, by, warning,
                                                 created_ms, timeout_seconds, agent_count, summary)
 
+std::string to_setting(const Job& job) { return encode(job); }
+Result<Job> from_setting(std::string_view text, std::type_identity<Job> /*type*/) { return decode<Job>(text); }
+
 namespace {
 
-constexpr const char* kJobRows = "preheat/jobs/";
-constexpr const char* kAgentRows = "preheat/agents/";
+using metadata::kPreheatAgents, metadata::kPreheatJobs, metadata::Setting;
+
 constexpr auto kKeep = std::chrono::days(7);
 constexpr std::size_t kJobsMax = 1000;
 
 std::int64_t unix_ms() { return system_clock().wall().time_since_epoch() / std::chrono::milliseconds(1); }
 
-std::string agent_rows_of(const std::string& id) { return kAgentRows + id + "/"; }
+std::string agent_rows_of(const std::string& id) { return kPreheatAgents.of(id + "/"); }
+
+bool lacks_agents(const Job& job) { return job.is_active() && !job.agents; }
+
+void set_agents(Job& job, const std::vector<Setting>& parts) {
+  Targets agents;
+  for (const Setting& part : parts) {
+    std::istringstream lines(part.text);
+    for (std::string line; std::getline(lines, line);) agents.insert(line);
+  }
+  if (agents.size() == job.agent_count) job.agents = std::make_shared<Targets>(std::move(agents));
+}
 
 }  // namespace
 
@@ -45,45 +59,47 @@ Jobs::List Jobs::local() const {
 }
 
 net::Task<> Jobs::follow() {
-  for (;;) {
-    const std::uint64_t seen = changed_.version();
-    const auto loaded = co_await load(metadata::Read::kLocal);
-    if (loaded) {
-      const std::scoped_lock lock(mutex_);
-      local_ = *loaded;
-    }
-    KR_CO_CHECK(co_await net::sleep_for(std::chrono::milliseconds(200)));  // one load for a burst of changes
-    const auto waited = co_await changed_.wait(seen, std::chrono::seconds(loaded ? 60 : 1));
-    if (!waited && waited.error().code == Code::kCancelled) co_return waited;
-  }
+  constexpr std::chrono::milliseconds kBurst{200};
+  return followed_.follow(
+      client_.settings(), metadata::kPreheatPrefix, [this](const auto&) { apply_changes(); }, kBurst);
 }
 
-net::Task<Jobs::List> Jobs::load(metadata::Read read) {
+void Jobs::apply_changes() {
+  auto jobs = jobs_in(followed_.below(kPreheatJobs.prefix));
+  if (!jobs) return;
+  for (Job& job : *jobs)
+    if (lacks_agents(job)) set_agents(job, followed_.below(agent_rows_of(job.id)));
+  const std::scoped_lock lock(mutex_);
+  local_ = std::make_shared<std::vector<Job>>(*std::move(jobs));
+}
+
+net::Task<Jobs::List> Jobs::read() {
   KR_CO_CHECK(client_.require_version(kClusterVersion, "preheat"));
-  KR_CO_TRY(const auto rows, co_await metadata::list_settings(client_, kJobRows, read));
+  KR_CO_TRY(const auto rows, co_await client_.settings().list(kPreheatJobs.prefix));
+  KR_CO_TRY(auto jobs, jobs_in(rows));
+  for (Job& job : jobs) {
+    if (!lacks_agents(job)) continue;
+    KR_CO_TRY(const auto parts, co_await client_.settings().list(agent_rows_of(job.id)));
+    set_agents(job, parts);
+  }
+  co_return std::make_shared<const std::vector<Job>>(std::move(jobs));
+}
+
+Result<std::vector<Job>> Jobs::jobs_in(const std::vector<Setting>& rows) const {
   const List before = local();
   std::map<std::string, const Job*> known;
-  for (const Job& job : *before) known.emplace(kJobRows + job.id, &job);
+  for (const Job& job : *before) known.emplace(kPreheatJobs.of(job.id), &job);
 
-  auto jobs = std::make_shared<std::vector<Job>>();
-  for (const auto& [name, row] : rows) {
-    const Job* const old = known[name];
-    KR_CO_TRY(Job job, old != nullptr && old->revision == row.revision ? Result<Job>(*old) : decode<Job>(row.value));
+  std::vector<Job> jobs;
+  for (const Setting& row : rows) {
+    const Job* const old = known[row.name];
+    KR_TRY(Job job, old != nullptr && old->revision == row.revision ? Result<Job>(*old) : kPreheatJobs.value_of(row));
     job.revision = row.revision;
     if (job.is_active() && old != nullptr) job.agents = old->agents;
-    if (job.is_active() && !job.agents) {
-      KR_CO_TRY(const auto parts, co_await metadata::list_settings(client_, agent_rows_of(job.id), read));
-      Targets agents;
-      for (const auto& part : parts) {
-        std::istringstream lines(part.row.value);
-        for (std::string line; std::getline(lines, line);) agents.insert(line);
-      }
-      if (agents.size() == job.agent_count) job.agents = std::make_shared<Targets>(std::move(agents));
-    }
-    jobs->push_back(std::move(job));
+    jobs.push_back(std::move(job));
   }
-  std::ranges::sort(*jobs, {}, &Job::created_ms);
-  co_return jobs;
+  std::ranges::sort(jobs, {}, &Job::created_ms);
+  return jobs;
 }
 
 net::Task<Job> Jobs::create(Job job, Targets agents) {
@@ -118,34 +134,31 @@ net::Task<> Jobs::store_agents(std::string id, const Targets& agents) {
     std::string lines;
     while (next != agents.end() && lines.size() + next->size() < metadata::state::kSettingBytesMax)
       lines += *next++ + "\n";
-    KR_CO_CHECK(
-        co_await metadata::put_setting(client_, {agent_rows_of(id) + std::to_string(part), lines, std::nullopt}));
+    KR_CO_CHECK(co_await client_.settings().put(kPreheatAgents.of(fmt::format("{}/{}", id, part)), lines));
   }
   co_return Result<>();
 }
 
 net::Task<> Jobs::update(Job job) {
-  KR_CO_TRY(const auto revision,
-            co_await metadata::put_setting(client_, {kJobRows + job.id, encode(job), job.revision}));
-  if (!revision) co_return fail(Code::kConflict, "preheat job {} has just changed; try again", job.id);
+  KR_CO_TRY(const bool is_written, co_await client_.settings().put(kPreheatJobs.of(job.id), job, job.revision));
+  if (!is_written) co_return fail(Code::kConflict, "preheat job {} has just changed; try again", job.id);
   co_return Result<>();
 }
 
 net::Task<> Jobs::prune() {
   // In this order, the job of every part is seen.
-  KR_CO_TRY(const auto parts, co_await metadata::list_settings(client_, kAgentRows, metadata::Read::kLocal));
+  KR_CO_TRY(const auto parts, co_await client_.settings().list(kPreheatAgents.prefix, metadata::Read::kLocal));
   KR_CO_TRY(const List jobs, co_await read());
   for (const auto& part : parts) {
     const auto needs_it = [&](const Job& job) {
       return job.is_active() && part.name.starts_with(agent_rows_of(job.id));
     };
-    if (std::ranges::none_of(*jobs, needs_it))
-      KR_CO_CHECK(co_await metadata::put_setting(client_, {part.name, std::nullopt, part.row.revision}));
+    if (std::ranges::none_of(*jobs, needs_it)) KR_CO_CHECK(co_await client_.settings().erase(part.name, part.revision));
   }
   std::size_t left = jobs->size();
   for (const Job& job : *jobs) {
     if (job.is_active() || (left <= kJobsMax && job.age() < kKeep)) continue;
-    KR_CO_CHECK(co_await metadata::put_setting(client_, {kJobRows + job.id, std::nullopt, job.revision}));
+    KR_CO_CHECK(co_await client_.settings().erase(kPreheatJobs.of(job.id), job.revision));
     --left;
   }
   co_return Result<>();

@@ -7,7 +7,7 @@
 
 #include "src/jobs/record.h"
 #include "src/metadata/client.h"
-#include "src/net/event.h"
+#include "src/metadata/settings_follower.h"
 #include "src/preheat/protocol.h"
 
 namespace kraken::preheat {
@@ -64,14 +64,14 @@ class Jobs {
   static constexpr std::size_t kActiveMax = 256;
   using List = std::shared_ptr<const std::vector<Job>>;  // oldest first
 
-  /// `changed` is notified when a setting changes. Both outlive this.
-  Jobs(metadata::Client& client, net::Event& changed) : client_(client), changed_(changed) {}
+  /// Both outlive this.
+  Jobs(metadata::Client& client, metadata::SettingsFollower& followed) : client_(client), followed_(followed) {}
 
   /// Keeps local() current until cancelled.
   net::Task<> follow();
   List local() const;
   /// Linearizable.
-  net::Task<List> read() { return load(metadata::Read::kLinearizable); }
+  net::Task<List> read();
 
   /// Returns an existing job with the same id or, if the id is empty, an active one with the same image and agents.
   /// kOverloaded beyond the user's share of kActiveMax active jobs.
@@ -82,11 +82,13 @@ class Jobs {
   net::Task<> prune();
 
  private:
-  net::Task<List> load(metadata::Read read);
+  /// Oldest first. Reuses what local() has, so only an active job that is new has no agents.
+  Result<std::vector<Job>> jobs_in(const std::vector<metadata::Setting>& rows) const;
+  void apply_changes();
   net::Task<> store_agents(std::string id, const Targets& agents);
 
   metadata::Client& client_;
-  net::Event& changed_;
+  metadata::SettingsFollower& followed_;
   mutable std::mutex mutex_;
   List local_ = std::make_shared<std::vector<Job>>();
 };

@@ -214,7 +214,7 @@ net::Task<> take_notification(Service& service, Exchange& exchange) {
 
 Service::Service(Deps dependencies)
     : deps(std::move(dependencies)),
-      jobs(std::make_unique<Jobs>(deps.metadata, deps.settings_changed)),
+      jobs(std::make_unique<Jobs>(deps.metadata, deps.settings)),
       fleet(std::make_unique<Fleet>(*jobs, deps.agents, deps.ring, deps.client, deps.admin_addresses)),
       coordinator(std::make_unique<Coordinator>(*jobs, *fleet, deps)) {}
 

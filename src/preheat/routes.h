@@ -8,7 +8,7 @@
 #include "src/blobs/forward.h"
 #include "src/blobs/service.h"
 #include "src/jobs/routes.h"
-#include "src/net/event.h"
+#include "src/metadata/settings_follower.h"
 #include "src/preheat/fetch.h"
 #include "src/registry/registry.h"
 #include "src/tracker/agents.h"
@@ -22,7 +22,7 @@ class Coordinator;
 /// All of it outlives the service.
 struct Deps {
   metadata::Client& metadata;
-  net::Event& settings_changed;
+  metadata::SettingsFollower& settings;
   std::function<bool()> leads;  // the system group
   blobs::Service& blobs;
   IsUp is_up;

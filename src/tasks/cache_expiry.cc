@@ -2,7 +2,6 @@
 
 #include <nlohmann/json.hpp>
 
-#include "config/values.h"
 #include "src/base/human.h"
 #include "src/blobs/upkeep/evictable.h"
 #include "src/metadata/client_ask.h"
@@ -14,9 +13,7 @@ namespace kraken::tasks {
 namespace {
 
 namespace state = metadata::state;
-using metadata::Read;
-
-constexpr const char* kDefaultSetting = "installation/cache_expiry";
+using metadata::kDefaultCacheExpiry, metadata::Read;
 
 std::vector<Digest> subjects_of(const state::ManifestUse& use) {
   std::vector<Digest> subjects;
@@ -30,16 +27,16 @@ std::vector<Digest> subjects_of(const state::ManifestUse& use) {
 }  // namespace
 
 net::Task<> CacheExpiry::set_default() const {
-  KR_CO_CHECK(co_await metadata::put_setting(metadata_, {kDefaultSetting, std::to_string(kDefaultPeriod.count()), 0}));
+  KR_CO_CHECK(co_await metadata_.settings().put(kDefaultCacheExpiry.of(), kDefaultPeriod, 0));
   co_return Result<>();
 }
 
 net::Task<std::optional<Duration>> CacheExpiry::period() const {
   if (options_.is_disabled) co_return std::nullopt;
   if (options_.period > Duration::zero()) co_return options_.period;
-  KR_CO_TRY(const auto rows, co_await metadata::list_settings(metadata_, kDefaultSetting, Read::kLocal));
-  if (rows.empty()) co_return std::nullopt;
-  KR_CO_TRY(const Duration stored, config::parse_duration(rows.front().row.value));
+  KR_CO_TRY(const auto setting, co_await metadata_.settings().get(kDefaultCacheExpiry.of(), Read::kLocal));
+  if (!setting.exists()) co_return std::nullopt;
+  KR_CO_TRY(const Duration stored, kDefaultCacheExpiry.value_of(setting));
   co_return stored;
 }
 

@@ -7,7 +7,8 @@
 namespace kraken::tasks {
 namespace {
 
-constexpr std::string_view kPins = "cache/pins/";
+using metadata::kPins;
+
 constexpr std::size_t kPinsMax = 1000;  // each eviction resolves them all
 
 }  // namespace
@@ -41,22 +42,21 @@ net::Task<> pin_image(metadata::Client& metadata, ImageName name) {
   KR_CO_TRY(const auto pins, co_await list_pins(metadata));
   if (pins.size() >= kPinsMax && !pins.contains(name.str()))
     co_return fail(Code::kTooLarge, "the limit of {} pins is reached; unpin some, or push the image", kPinsMax);
-  KR_CO_CHECK(co_await metadata::put_setting(metadata, {std::string(kPins) + name.str(), "", std::nullopt}));
+  KR_CO_CHECK(co_await metadata.settings().put(kPins.of(name.str()), ""));
   co_return Result<>();
 }
 
 net::Task<bool> unpin_image(metadata::Client& metadata, ImageName name) {
   KR_CO_TRY(const auto pins, co_await list_pins(metadata, name.str()));
-  KR_CO_CHECK(co_await metadata::put_setting(metadata, {std::string(kPins) + name.str(), std::nullopt, std::nullopt}));
+  KR_CO_CHECK(co_await metadata.settings().erase(kPins.of(name.str())));
   co_return pins.contains(name.str());
 }
 
 net::Task<std::set<std::string>> list_pins(metadata::Client& metadata, std::string prefix) {
   std::set<std::string> names;
   if (!metadata.has_upkeep()) co_return names;
-  KR_CO_TRY(const auto rows,
-            co_await metadata::list_settings(metadata, std::string(kPins) + prefix, metadata::Read::kLinearizable));
-  for (const auto& row : rows) names.insert(row.name.substr(kPins.size()));
+  KR_CO_TRY(const auto rows, co_await metadata.settings().list(kPins.of(prefix)));
+  for (const auto& row : rows) names.insert(kPins.rest_of(row.name));
   co_return names;
 }
 

@@ -1,7 +1,7 @@
 #include "src/tasks/leftovers.h"
 
 #include "src/metadata/client_ask.h"
-#include "src/metadata/state/keys.h"
+#include "src/metadata/state/tables.h"
 #include "src/tasks/scan_pace.h"
 #include "src/tasks/usage.h"
 
@@ -44,7 +44,7 @@ net::Task<> Leftovers::remove_kind(jobs::Run& run, metadata::ShardId shard, Kind
 
 net::Task<bool> Leftovers::is_needed_elsewhere(Kind kind, state::RawRow row) const {
   if (kind == Kind::kAlias) {
-    KR_CO_TRY(const auto alias, state::decode<state::AliasRow>(row.value));
+    KR_CO_TRY(const auto alias, state::kAliases.decode(row.value));
     KR_CO_TRY(const auto needs, co_await metadata_.get_needs(alias.content));
     co_return needs.row || !needs.refs.empty();
   }
@@ -54,25 +54,26 @@ net::Task<bool> Leftovers::is_needed_elsewhere(Kind kind, state::RawRow row) con
 
 /// An upstream's objects do not count: a cache does not hide them for ever.
 net::Task<bool> Leftovers::hides_backend_object(Kind kind, std::string key) const {
-  const auto tag = kind == Kind::kTagTombstone ? state::keys::parse_tag(key) : std::nullopt;
-  const auto manifest = state::keys::parse_manifest(key);
+  const auto tag = kind == Kind::kTagTombstone ? state::kTags.parse(key) : std::nullopt;
+  const auto manifest = state::kManifests.parse(key);
   if (!tag && !manifest) co_return true;
+  const Repository& repository = tag ? std::get<Repository>(*tag) : std::get<Repository>(*manifest);
   const auto* const place =
-      tag ? backends_->for_tag(tag->repository, tag->tag) : backends_->for_blobs(manifest->repository.str());
+      tag ? backends_->for_tag(repository, std::get<TagName>(*tag)) : backends_->for_blobs(repository.str());
   if (place == nullptr || !place->is_written) co_return false;
   if (!place->deletes) co_return true;
-  if (tag) co_return co_await place->has(place->layout.tag(tag->repository, tag->tag));
-  KR_CO_TRY(const bool is_marked,
-            co_await place->has(place->layout.deletion_marker(manifest->repository, manifest->manifest)));
-  co_return co_await place->has(is_marked ? place->layout.manifest_link(manifest->repository, manifest->manifest)
-                                          : place->layout.blob("", manifest->manifest));
+  if (tag) co_return co_await place->has(place->layout.tag(repository, std::get<TagName>(*tag)));
+  const auto& digest = std::get<Digest>(*manifest);
+  KR_CO_TRY(const bool is_marked, co_await place->has(place->layout.deletion_marker(repository, digest)));
+  co_return co_await place->has(is_marked ? place->layout.manifest_link(repository, digest)
+                                          : place->layout.blob("", digest));
 }
 
 /// With a backend, a push gets the blob from there, and a pull must not be told that it is missing.
 bool Leftovers::must_hide_first(Kind kind, std::string_view key) const {
-  const auto member = kind == Kind::kMember ? state::keys::parse_member(key) : std::nullopt;
+  const auto member = kind == Kind::kMember ? state::kMembers.parse(key) : std::nullopt;
   return member && metadata_.members_only() &&
-         (backends_ == nullptr || backends_->for_blobs(member->repository.str()) == nullptr);
+         (backends_ == nullptr || backends_->for_blobs(std::get<Repository>(*member).str()) == nullptr);
 }
 
 net::Task<> Leftovers::advance_expiry_tasks(metadata::ShardId shard) const {

@@ -4,24 +4,21 @@
 #include <cstring>
 #include <iterator>
 
-#include "config/values.h"
 #include "src/base/log.h"
 #include "src/metadata/client_ask.h"
 #include "src/metadata/settings.h"
-#include "src/metadata/state/keys.h"
 #include "src/net/deadline.h"
 
 namespace kraken::tasks {
 namespace {
 
+using metadata::kPullsNotedSince, metadata::kSystemShard;
 using metadata::Read;
 using metadata::ShardId;
 using metadata::state::kPulledMax;
 using metadata::state::PulledTag;
-using metadata::state::keys::kSystemShard;
 
 /// A setting that all nodes know: the time of shard 0 when pulls began to be noted.
-constexpr const char* kSince = "pulls/noted_since";
 
 metrics::Counter& count_of(const std::string& result) {
   return metrics::counter("kraken_pull_notes_total",
@@ -192,19 +189,18 @@ void PullNotes::forget_written(std::size_t above) {
 }
 
 net::Task<void> begin_pull_notes(metadata::Client& metadata) {
-  KR_CO_TRY(const auto known, co_await metadata::list_settings(metadata, kSince, Read::kLocal));
-  if (!known.empty()) co_return Result<>{};
+  KR_CO_TRY(const auto known, co_await metadata.settings().get(kPullsNotedSince.of(), Read::kLocal));
+  if (known.exists()) co_return Result<>{};
   KR_CO_TRY(const Duration now, co_await metadata.tick(kSystemShard));
   // If it is there meanwhile, another node has begun, and its time stays.
-  metadata::state::PutSetting since{.name = kSince, .value = std::to_string(now.count()), .revision = 0};
-  KR_CO_CHECK(co_await metadata::put_setting(metadata, std::move(since)));
+  KR_CO_CHECK(co_await metadata.settings().put(kPullsNotedSince.of(), now, 0));
   co_return Result<>{};
 }
 
 net::Task<Duration> pulls_noted_for(metadata::Client& metadata) {
-  KR_CO_TRY(const auto known, co_await metadata::list_settings(metadata, kSince, Read::kLinearizable));
-  if (known.empty()) co_return Duration::zero();
-  KR_CO_TRY(const Duration since, config::parse_duration(known.front().row.value));
+  KR_CO_TRY(const auto known, co_await metadata.settings().get(kPullsNotedSince.of()));
+  if (!known.exists()) co_return Duration::zero();
+  KR_CO_TRY(const Duration since, kPullsNotedSince.value_of(known));
   // A quiet shard's time stands still.
   KR_CO_TRY(const Duration now, co_await metadata.tick(kSystemShard));
   co_return now - since;

@@ -62,12 +62,11 @@ net::Task<Applied> create_token(Context& context, const RequestHead& head, api::
     co_return fail(Code::kInvalidArgument, "a token cannot have admin, with which it could renew itself");
   if (context.service.deps.gate->robots().size() >= kRobotsMax)
     co_return fail(Code::kTooLarge, "the cluster has {} tokens; remove some", kRobotsMax);
-  KR_CO_TRY(const auto written,
-            co_await metadata::put_setting(context.metadata, {kRobotRows + robot.name, message_text(robot), 0}));
+  KR_CO_TRY(const auto written, co_await context.metadata.settings().put(metadata::kRobots.of(robot.name), robot, 0));
   if (!written)
     co_return fail(Code::kAlreadyExists, "token {} exists; choose another name, or use `kraken token rotate`",
                    robot.name);
-  co_return co_await await_nodes(context, kRobotRows + robot.name, std::move(applied));
+  co_return co_await await_nodes(context, metadata::kRobots.of(robot.name), std::move(applied));
 }
 
 net::Task<Applied> rotate_token(Context& context, const RequestHead& head, api::Teams::Robot request) {
@@ -77,7 +76,7 @@ net::Task<Applied> rotate_token(Context& context, const RequestHead& head, api::
     KR_TRY(applied, renew(*robot, head, request));
     return {};
   }));
-  co_return co_await await_nodes(context, kRobotRows + name, std::move(applied));
+  co_return co_await await_nodes(context, metadata::kRobots.of(name), std::move(applied));
 }
 
 net::Task<Applied> remove_token(Context& context, const RequestHead& head, api::Teams::Robot request) {
@@ -85,16 +84,15 @@ net::Task<Applied> remove_token(Context& context, const RequestHead& head, api::
   const auto removed = co_await context.service.change_robot(
       name, [&](std::optional<Robot>& robot) { return check_owner(head, *std::exchange(robot, std::nullopt)); });
   if (!removed && removed.error().code != Code::kNotFound) co_return std::unexpected(removed.error());
-  co_return co_await await_nodes(context, kRobotRows + name,
+  co_return co_await await_nodes(context, metadata::kRobots.of(name),
                                  {.warning = removed ? "" : "there was no token " + name + "; nothing was removed"});
 }
 
 net::Task<RobotList> list_tokens(Context& context, const RequestHead& head) {
-  KR_CO_TRY(const auto rows,
-            co_await metadata::list_settings(context.metadata, kRobotRows, metadata::Read::kLinearizable));
+  KR_CO_TRY(const auto rows, co_await context.metadata.settings().list(metadata::kRobots.prefix));
   RobotList list;
   for (const auto& one : rows) {
-    KR_CO_TRY(Robot robot, parse_message<Robot>(one.row.value));
+    KR_CO_TRY(Robot robot, metadata::kRobots.value_of(one));
     robot.secrets.clear();
     if (check_owner(head, robot)) list.tokens.push_back(std::move(robot));
   }
@@ -109,10 +107,11 @@ net::Task<Applied> set_disabled(Context& context, const RequestHead& head, api::
     co_return fail(Code::kInvalidArgument, "name one subject: user:NAME, robot:NAME or agent:LABEL");
   if (!subject.starts_with("user:") && !subject.starts_with("agent:") && !subject.starts_with(access::kRobotPrefix))
     subject.insert(0, "user:");
-  if (head.method == http::Method::kDelete)
-    co_return co_await set_row(context, kDisabledRows + subject, std::nullopt, subject + " was not disabled");
+  const auto row = metadata::kDisabledSubjects.of(subject);
+  if (head.method == http::Method::kDelete) co_return co_await remove_row(context, row, subject + " was not disabled");
   if (subject == head.subject.name) co_return fail(Code::kConflict, "you cannot disable yourself");
-  KR_CO_TRY(Applied applied, co_await set_row(context, kDisabledRows + subject, ""));
+  KR_CO_CHECK(co_await context.metadata.settings().put(row, ""));
+  KR_CO_TRY(Applied applied, co_await await_nodes(context, row));
   if (!subject.starts_with("agent:") && !context.service.deps.gate->knows(subject))
     applied.warning =
         subject + " has no password, token or issuer; check the name, unless it logs in with a certificate";
@@ -121,8 +120,8 @@ net::Task<Applied> set_disabled(Context& context, const RequestHead& head, api::
 
 net::Task<NameList> list_disabled(Context& context) {
   NameList list;
-  for (const auto& [row, value] : context.service.deps.rows.below(kDisabledRows))
-    list.names.push_back(row.substr(kDisabledRows.size()));
+  for (const auto& row : context.service.deps.settings.below(metadata::kDisabledSubjects.prefix))
+    list.names.push_back(metadata::kDisabledSubjects.rest_of(row.name));
   co_return list;
 }
 

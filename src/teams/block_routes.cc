@@ -41,7 +41,7 @@ net::Task<Applied> block(Context& context, const RequestHead& head, api::Teams::
   Block row{.reason = printable(request.reason), .by = http::actor_of(head), .at = system_clock().wall()};
   if (row.reason.empty() || row.reason.size() > kReasonBytesMax)
     co_return fail(Code::kInvalidArgument, "give a reason of 1 to {} bytes", kReasonBytesMax);
-  const std::string prefix = kBlockRows + root.str() + "/";
+  const std::string prefix = metadata::kBlocks.of(root.str() + "/");
   const std::size_t others = context.service.blocks().size();
   Applied applied;
   std::vector<Digest> covered{root};
@@ -50,7 +50,7 @@ net::Task<Applied> block(Context& context, const RequestHead& head, api::Teams::
       co_return fail(Code::kTooLarge, "at most {} digests can be blocked; unblock some, and run this again",
                      kBlocksMax);
     row.digest = applied.digests.emplace_back(covered[i].str());
-    KR_CO_CHECK(co_await metadata::put_setting(context.metadata, {prefix + row.digest, message_text(row), {}}));
+    KR_CO_CHECK(co_await context.metadata.settings().put(metadata::kBlocks.of(root.str() + "/" + row.digest), row));
     row.index = root.str();
     const auto children = co_await children_of(context, covered[i]);
     if (!children && children.error().code != Code::kNotFound)
@@ -65,11 +65,11 @@ net::Task<Applied> block(Context& context, const RequestHead& head, api::Teams::
 
 net::Task<Applied> unblock(Context& context, api::Teams::Block request) {
   KR_CO_TRY(const Digest root, co_await digest_parameter(context, request.digest));
-  const std::string prefix = kBlockRows + root.str() + "/";
-  KR_CO_TRY(const auto rows, co_await metadata::list_settings(context.metadata, prefix, metadata::Read::kLinearizable));
+  const std::string prefix = metadata::kBlocks.of(root.str() + "/");
+  KR_CO_TRY(const auto rows, co_await context.metadata.settings().list(prefix));
   Applied applied{.warning = rows.empty() ? root.str() + " was not blocked" : ""};
   for (const auto& row : rows) {
-    KR_CO_CHECK(co_await metadata::put_setting(context.metadata, {row.name, {}, {}}));
+    KR_CO_CHECK(co_await context.metadata.settings().erase(row.name));
     applied.digests.push_back(row.name.substr(prefix.size()));
   }
   for (const Block& other : context.service.blocks())

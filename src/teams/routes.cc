@@ -1,5 +1,6 @@
 #include "src/teams/routes.h"
 
+#include "src/admin/await_settings.h"
 #include "src/metadata/aliases.h"
 #include "src/metadata/settings.h"
 
@@ -7,8 +8,8 @@ namespace kraken::teams {
 namespace {
 
 net::Task<Applied> catch_up(Context& context, api::Teams::Rows rows) {
-  if (rows.prefix.starts_with(kPolicyRows))
-    KR_CO_CHECK(co_await context.service.deps.rows.catch_up(context.metadata, rows.prefix));
+  if (rows.prefix.starts_with(metadata::kPolicyPrefix))
+    KR_CO_CHECK(co_await context.service.deps.settings.catch_up(context.metadata.settings(), rows.prefix));
   co_return Applied();
 }
 
@@ -21,17 +22,14 @@ net::Task<Digest> digest_parameter(Context& context, std::string text) {
 }
 
 net::Task<Applied> await_nodes(Context& context, std::string prefix, Applied applied) {
-  const admin::Question question{.timeout = std::chrono::seconds(10), .with_leaving = true};
-  KR_CO_TRY(const auto answers, co_await admin::ask_nodes(context.cluster, api::kTeams.catch_up({prefix}),
-                                                          catch_up(context, {prefix}), question));
-  for (const auto& [label, error] : answers.errors) applied.behind.push_back(label);
+  KR_CO_TRY(applied.behind, co_await admin::wait_until_applied(context.cluster, std::move(prefix)));
   co_return applied;
 }
 
-net::Task<Applied> set_row(Context& context, std::string name, std::optional<std::string> value, std::string warning) {
-  KR_CO_TRY(const auto before, co_await metadata::get_setting(context.metadata, name));
-  KR_CO_CHECK(co_await metadata::put_setting(context.metadata, {name, value, {}}));
-  co_return co_await await_nodes(context, name, {.warning = before || value ? "" : warning});
+net::Task<Applied> remove_row(Context& context, std::string name, std::string warning) {
+  KR_CO_TRY(const auto before, co_await context.metadata.settings().get(name));
+  KR_CO_CHECK(co_await context.metadata.settings().erase(name));
+  co_return co_await await_nodes(context, name, {.warning = before.exists() ? "" : warning});
 }
 
 void add_routes(http::Router& router, Context& context) {

@@ -38,8 +38,7 @@ net::Task<Whereabouts> find_digest(Context& context, api::ByDigest request);
 net::Task<Digest> digest_parameter(Context& context, std::string text);
 /// Waits until all nodes enforce the rows that start with `prefix`.
 net::Task<Applied> await_nodes(Context& context, std::string prefix, Applied applied = {});
-/// Writes or removes a row, and waits likewise. Removing a missing one gives `warning`.
-net::Task<Applied> set_row(Context& context, std::string name, std::optional<std::string> value,
-                           std::string warning = {});
+/// Removes a row, and waits likewise. Removing a missing one gives `warning`.
+net::Task<Applied> remove_row(Context& context, std::string name, std::string warning);
 
 }  // namespace kraken::teams

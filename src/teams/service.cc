@@ -1,6 +1,5 @@
 #include "src/teams/service.h"
 
-#include "config/values.h"
 #include "src/base/json_fields.h"
 #include "src/base/log.h"
 #include "src/metadata/settings.h"
@@ -10,6 +9,7 @@
 namespace kraken::teams {
 
 using namespace std::chrono_literals;
+using metadata::kBlocks, metadata::kDisabledSubjects, metadata::kPolicyPrefix, metadata::kQuotas, metadata::kRobots;
 
 Service::Service(Deps dependencies, const kv::View& store) : deps(dependencies) {
   if (deps.gate != nullptr) deps.gate->needs_pull_secret = std::bind_front(&PullSecrets::is_private, &pull_secrets);
@@ -19,31 +19,32 @@ Service::Service(Deps dependencies, const kv::View& store) : deps(dependencies) 
     };
   publish_blocks();
   // A damaged store is repaired from the other nodes, and read then.
-  if (!deps.rows.load(store, std::bind_front(&Service::apply, this))) deps.rows.changed(kPolicyRows);
+  std::ignore = deps.settings.load(store, kPolicyPrefix, std::bind_front(&Service::apply, this));
 }
 
 void Service::start(net::Scope& scope) {
-  scope.spawn("teams.rows", deps.rows.follow(deps.metadata, std::bind_front(&Service::apply, this)));
+  scope.spawn("teams.rows",
+              deps.settings.follow(deps.metadata.settings(), kPolicyPrefix, std::bind_front(&Service::apply, this)));
   scope.spawn("teams.upkeep", keep_up());
 }
 
-void Service::apply(const PolicyRows::Changes& changes) {
+void Service::apply(const std::vector<metadata::Setting>& changes) {
   bool has_quotas = false, has_blocks = false;
-  for (const auto& [row, value] : changes) {
-    const std::string name = row.substr(row.find('/', kPolicyRows.size()) + 1);
-    if (row.starts_with(kQuotaRows)) {
+  for (const metadata::Setting& row : changes) {
+    const std::string name = row.name.substr(row.name.find('/', kPolicyPrefix.size()) + 1);
+    if (kQuotas.has(row.name)) {
       has_quotas = true;
       limits_.erase(name);
-      if (const auto bytes = config::parse_integer(value.value_or(""))) limits_[name] = *bytes;
-    } else if (row.starts_with(kBlockRows)) {
+      if (const auto bytes = kQuotas.value_of(row)) limits_[name] = *bytes;
+    } else if (kBlocks.has(row.name)) {
       has_blocks = true;
       const std::scoped_lock lock(mutex_);
       blocks_.erase(name);
-      if (const auto block = parse_message<Block>(value.value_or(""))) blocks_[name] = *block;
-    } else if (deps.gate != nullptr && row.starts_with(kDisabledRows)) {
-      deps.gate->set_disabled(name, value.has_value());
-    } else if (deps.gate != nullptr && row.starts_with(kRobotRows)) {
-      const auto robot = parse_message<access::Robot>(value.value_or(""));
+      if (const auto block = kBlocks.value_of(row)) blocks_[name] = *block;
+    } else if (deps.gate != nullptr && kDisabledSubjects.has(row.name)) {
+      deps.gate->set_disabled(name, row.exists());
+    } else if (deps.gate != nullptr && kRobots.has(row.name)) {
+      const auto robot = kRobots.value_of(row);
       deps.gate->robots().set(name, robot ? std::optional(*robot) : std::nullopt);
     }
   }
@@ -78,21 +79,10 @@ std::string Service::largest_team() const {
   return largest_team_;
 }
 
-net::Task<> Service::change_robot(std::string name,
-                                  std::function<Result<>(std::optional<access::Robot>&)> change) const {
-  constexpr int kAttemptsMax = 10;
-  for (int attempt = 0; attempt < kAttemptsMax; ++attempt) {
-    KR_CO_TRY(const auto row, co_await metadata::get_setting(deps.metadata, kRobotRows + name));
-    if (!row) co_return fail(Code::kNotFound, "token {} not found; see `kraken token ls`", name);
-    KR_CO_TRY(std::optional<access::Robot> robot, parse_message<access::Robot>(row->value));
-    KR_CO_CHECK(change(robot));
-    const auto value = robot ? std::optional(message_text(*robot)) : std::nullopt;
-    if (value == row->value) co_return Result<>();
-    KR_CO_TRY(const auto written,
-              co_await metadata::put_setting(deps.metadata, {kRobotRows + name, value, row->revision}));
-    if (written) co_return Result<>();
-  }
-  co_return fail(Code::kConflict, "token {} is being modified concurrently; try again", name);
+net::Task<> Service::change_robot(std::string name, metadata::Settings::Change<access::Robot> change) const {
+  return deps.metadata.settings().update(kRobots.of(name), [name, change](std::optional<access::Robot>& robot) {
+    return robot ? change(robot) : fail(Code::kNotFound, "token {} not found; see `kraken token ls`", name);
+  });
 }
 
 net::Task<> Service::tidy() {

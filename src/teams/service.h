@@ -3,18 +3,21 @@
 
 #include "src/access/gate.h"
 #include "src/core/agent_policy.h"
-#include "src/teams/policy_rows.h"
+#include "src/metadata/client.h"
+#include "src/metadata/settings_follower.h"
 #include "src/teams/pull_secrets.h"
 #include "src/teams/quotas.h"
 
 namespace kraken::teams {
+
+inline constexpr std::uint32_t kClusterVersion = 5;
 
 class Service {
  public:
   /// All outlive it.
   struct Deps {
     metadata::Client& metadata;
-    PolicyRows& rows;
+    metadata::SettingsFollower& settings;
     BlockList& blocks;
     access::Gate* gate;           // null without authentication
     backend::Backends* backends;  // may be null
@@ -29,7 +32,7 @@ class Service {
   /// A sentence about the team that stores most, as of a minute ago. Empty if there is none.
   std::string largest_team() const;
   /// Reads, changes and writes a robot, until no other change comes between. kNotFound.
-  net::Task<> change_robot(std::string name, std::function<Result<>(std::optional<access::Robot>&)> change) const;
+  net::Task<> change_robot(std::string name, metadata::Settings::Change<access::Robot> change) const;
   /// Records the robots' uses, and removes what has expired. `start` repeats it.
   net::Task<> tidy();
 
@@ -39,7 +42,7 @@ class Service {
   PullSecrets pull_secrets{deps.has_passthrough ? deps.backends : nullptr};
 
  private:
-  void apply(const PolicyRows::Changes& changes);
+  void apply(const std::vector<metadata::Setting>& changes);
   void publish_blocks();
   net::Task<> keep_up();
   net::Task<> measure();

@@ -19,10 +19,11 @@ net::Task<UsageReport> get_traffic(Context& context) { return context.reporter.o
 net::Task<Applied> set_quota(Context& context, const RequestHead& head, api::Teams::Quota request) {
   const std::string pattern = request.repositories;
   KR_CO_CHECK(RepositoryPattern::parse(pattern));
-  if (head.method == http::Method::kDelete)
-    co_return co_await set_row(context, kQuotaRows + pattern, std::nullopt, pattern + " had no quota");
+  const auto row = metadata::kQuotas.of(pattern);
+  if (head.method == http::Method::kDelete) co_return co_await remove_row(context, row, pattern + " had no quota");
   KR_CO_TRY(const std::uint64_t bytes, config::parse_bytes(request.size));
-  KR_CO_TRY(Applied applied, co_await set_row(context, kQuotaRows + pattern, std::to_string(bytes)));
+  KR_CO_CHECK(co_await context.metadata.settings().put(row, bytes));
+  KR_CO_TRY(Applied applied, co_await await_nodes(context, row));
   if (!pattern.contains('*') && !pattern.contains('/'))
     applied.warning = fmt::format("this covers only the repository {0}; a team is '{0}/**'", pattern);
   co_return applied;

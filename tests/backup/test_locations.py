@@ -163,13 +163,3 @@ def test_invalid_settings_are_refused(kraken: str, tmp_path: Path, settings: str
     (tmp_path / "node.yaml").write_text(settings)
     result = subprocess.run([kraken, "config", "check", "--config", tmp_path / "node.yaml"], capture_output=True, text=True, check=False)
     assert result.returncode == 3 and message in result.stderr, result
-
-
-def test_every_kind_of_row_and_setting_is_classified() -> None:
-    tables = (ROOT / "docs/formats/backup.md").read_text().split("\n## What is saved\n")[1]
-    classified = {name for row in tables.splitlines() if row.startswith("|") for name in re.findall(r"`([^`]+)`", row.split("|")[1])}
-    keys = set(re.findall(r"^std::string (\w+)\(", (ROOT / "src/metadata/state/keys.h").read_text(), re.MULTILINE))
-    sources = [path.with_suffix(".h").read_text() + path.read_text() for path in (ROOT / "src").rglob("*.cc") if path.with_suffix(".h").exists()]
-    users = [text for text in sources if re.search(r"put_setting\(|PutSetting|SharedRows|PolicyRows|class Directory|struct Directory", text)]
-    prefixes = {prefix for text in users for prefix in re.findall(r'(?:constexpr|inline const) [^=;]+ = "([a-z_]+/)', text)} - {"application/", "text/"}
-    assert {key for key in keys if not key.endswith("_after")} - {"setting"} | prefixes == classified

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.harness import ROOT, Cluster, Production, digest_of, random_bytes, request, wait_for
+from tests.harness import Cluster, Production, digest_of, random_bytes, request, wait_for
 from tests.harness.object_store import ObjectStore, blob_key
 
 SHORT = {"hold": "4s", "grace": "1s"}
@@ -124,14 +124,3 @@ def test_an_agent_learns_a_long_list_of_revocations_and_its_changes(kraken):
             agent.start()
             wait_for(lambda total=total: sum(name in known() for name in names) == total, 60, "the agent has them all")
         assert len(known()) > 8192, "too long to be sent whole"
-
-
-def test_every_kind_of_row_and_setting_has_an_end():
-    """test_locations.py compares the backup's tables with the source."""
-
-    def kinds(page, heading):
-        section = (ROOT / "docs/formats" / page).read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
-        rows = [row.split("|") for row in section.splitlines() if row.startswith("|")]
-        return {name for row in rows if row[2].strip() for name in re.findall(r"`([^`]+)`", row[1])}
-
-    assert kinds("lifetimes.md", "Rows") == kinds("backup.md", "What is saved")

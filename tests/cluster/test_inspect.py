@@ -80,6 +80,25 @@ def test_rows_match_ldb(site, data):
     assert [family["family"] for family in site.json("list_column_families", f"--db={data}")["families"]] == list(FAMILIES)
 
 
+def test_scan_shows_tags_before_settings(site, data):
+    def keys(*arguments):
+        page = site.json("scan", "tag", "--data", data, *arguments)
+        return [row["key_hex"] for row in page["rows"]], page["more"]
+
+    stored = [key[2:].lower() for key in ldb(f"--db={data}", "--column_family=tag", "scan", "--hex", "--no_value").split()]
+    settings = [key for key in stored if key.startswith("0000")]
+    tags = stored[len(settings) :]
+    assert len(settings) >= 2
+    assert keys("--limit=10000") == (tags + settings, False)
+    assert keys(f"--limit={len(tags)}") == (tags, True)
+    assert keys("--limit=2", "--after", tags[-2]) == ([tags[-1], settings[0]], True)
+    assert keys("--after", tags[-1]) == (settings, False)
+    assert keys("--after", settings[0]) == (settings[1:], False)
+    assert keys("--shard=0") == (settings, False)
+    live = site.inspect("scan", "tag")
+    assert "team-a/app:v0" in live and "setting=" not in live
+
+
 @pytest.mark.sanitized
 def test_ranges_and_secrets(site, data):
     values = re.findall(r"==> 0x(\w+)", ldb(f"--db={data}", "--column_family=tag", "dump", "--hex", "--to=0x0001"))

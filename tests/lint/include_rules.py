@@ -33,7 +33,7 @@ EDGES = {
     "src/p2p": ["src/p2p/swarm", "storage/blob", "src/net"] + GROUND,
     "src/registry": ["http", "src/net"] + GROUND,
     "src/console": ["src/admin", "src/registry", "src/metadata", "http", "src/net"] + GROUND,
-    "src/access": ["src/registry", "http", "src/net"] + GROUND,
+    "src/access": ["src/metadata/setting_kinds.h", "src/metadata/settings.h", "src/registry", "http", "src/net"] + GROUND,
     "src/agent": ["src/preheat/protocol.h", "src/access", "src/registry", "src/ring", "src/p2p", "src/p2p/swarm", "storage/blob", "http", "src/net"] + GROUND,
     "src/admin": ["src/access", "http", "src/net", "src/metadata", "src/metadata/state", "consensus/group", "storage/kv", "storage/blob/layout.h", "src/blobs", "src/tasks", "src/remotes", "src/p2p"] + GROUND,
 }

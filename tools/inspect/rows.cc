@@ -16,7 +16,8 @@ class RowReader {
   RowReader(Source& source, const RowOptions& options, std::uint64_t limit, std::function<void(const Json&)> each)
       : source_(source), options_(options), remaining_(limit), each_(std::move(each)) {}
 
-  Result<> read(const std::vector<std::string>& families) {
+  /// In key order, except that `settings_last` moves them behind the tags.
+  Result<> read(const std::vector<std::string>& families, bool settings_last = false) {
     if (source_.ignores_damage()) {
       KR_TRY(const auto directory, source_.metadata_directory());
       if (const auto checked = kv::check_rocksdb(directory); !checked) warn(checked.error().detail);
@@ -30,7 +31,11 @@ class RowReader {
                             {"to_key", options_.to}};
       if (options_.shard) parameters["shard"] = std::to_string(*options_.shard);
       if (options_.value_hex) parameters["hex"] = "true";
-      KR_CHECK(damaged_ && !is_readable(family) ? read_tables(parameters) : read_pages(parameters));
+      if (settings_last && family == kv::Family::kTag && !options_.shard && !damaged_) {
+        KR_CHECK(read_system_shard_last(parameters));
+      } else {
+        KR_CHECK(damaged_ && !is_readable(family) ? read_tables(parameters) : read_pages(parameters));
+      }
       if (more_) break;
     }
     return {};
@@ -43,6 +48,19 @@ class RowReader {
   bool is_readable(kv::Family family) {
     const auto store = source_.store();
     return store && (*store)->scan(family, "", "", false, [](std::string_view, std::string_view) { return true; });
+  }
+
+  /// A key of shard 0 in --after therefore means that the other shards were read.
+  Result<> read_system_shard_last(Parameters& parameters) {
+    const std::string system_shard = "0000";
+    if (!options_.after.starts_with(system_shard)) {
+      if (options_.after.empty()) parameters["after"] = system_shard + "ff";
+      KR_CHECK(read_pages(parameters));
+      if (more_) return {};
+      parameters["after"] = "";
+    }
+    parameters["shard"] = "0";
+    return read_pages(parameters);
   }
 
   Result<> read_pages(Parameters& parameters) {
@@ -151,7 +169,8 @@ int scan(Source& source, const RowOptions& options, Output output) {
       print_row(row, options, scan_separator(options));
     }
   });
-  if (const auto done = reader.read({options.family}); !done) return report_failure(source, done.error());
+  const bool is_like_ldb = options.key_hex || options.value_hex;
+  if (const auto done = reader.read({options.family}, !is_like_ldb); !done) return report_failure(source, done.error());
   if (output == Output::kJson) {
     fmt::print("{}\n", json_text({{"rows", std::move(rows)}, {"more", reader.more()}}, 2));
   } else if (reader.more() && !last.empty()) {

@@ -8,16 +8,23 @@
 #include <string_view>
 #include <vector>
 
-#include "src/metadata/state/keys.h"
 #include "src/metadata/state/machine.h"
+#include "src/metadata/state/shard_rows.h"
 #include "storage/kv/overlay.h"
 
 namespace kraken::metadata::state {
 
+/// Throws kv::Unreadable on an error: a replica that went on without the row would differ from the others.
+template <class T>
+T readable(Result<T> read) {
+  if (!read) throw kv::Unreadable{std::move(read).error()};
+  if constexpr (!std::is_void_v<T>) return *std::move(read);
+}
+
 class Applier {
  public:
   Applier(const ApplyContext& context, kv::Overlay& rows, const Rules& rules)
-      : at_(context), rows_(rows), rules_(rules) {}
+      : at_(context), writes_(rows), rows_(rows, context.shard), rules_(rules) {}
 
   Outcome run(const Command& command, std::size_t command_bytes);
 
@@ -93,11 +100,27 @@ class Applier {
     out_.detail = std::move(detail);
   }
 
-  template <class Row>
-  std::optional<Row> read(kv::Family family, const std::string& key) const;
-  bool has(kv::Family family, const std::string& key) const;
-  bool any(kv::Family family, const keys::Range& range) const { return !keys_in(family, range, 1).empty(); }
-  std::vector<std::string> keys_in(kv::Family family, const keys::Range& range, std::size_t limit = SIZE_MAX) const;
+  // As in ShardRows.
+  template <class T>
+  std::optional<typename T::Row> get(const T& table, const T::Key& key = {}) const { return readable(rows_.get(table, key)); }
+  template <class T>
+  bool has(const T& table, const T::Key& key = {}) const { return readable(rows_.has(table, key)); }
+  auto range(const auto& table, const auto&... leading) const { return rows_.range(table, leading...); }
+  bool any(const KeyRange& keys) const { return readable(rows_.any(keys)); }
+  auto last_parts(const auto& keys, std::size_t limit = SIZE_MAX) const { return readable(rows_.last_parts(keys, limit)); }
+
+  template <class T>
+  void put(const T& table, const T::Key& key, const T::Row& row) {
+    writes_.put(table.kFamily, table.key(at_.shard, key), table.encode(row));
+  }
+  template <class T>
+  void erase(const T& table, const T::Key& key) { writes_.erase(table.kFamily, table.key(at_.shard, key)); }
+  /// Replicas compare their writes, and one of an earlier version erases no row of a kind that it does not know.
+  template <class T>
+  void erase_if_present(const T& table, const T::Key& key) {
+    if (has(table, key)) erase(table, key);
+  }
+  void erase_all(const KeyRange& keys);
 
   // Blobs.
   std::optional<BlobRow> blob(const Digest& digest) const;
@@ -111,15 +134,9 @@ class Applier {
   /// `hold`: how long the blob is left alone where this was its last one; none: as version 1 does.
   void unref(const Digest& digest, const RefName& ref, std::optional<Duration> hold);
   void remove_ref(const Digest& digest, const RefName& name, std::optional<Duration> hold);
-  bool is_gone(const Digest& digest, const Repository& repository) const;
-  /// It has deleted the blob no more.
-  void bring_back(const Digest& digest, const Repository& repository);
   /// The repository has the blob from now on, whether a manifest of it names it or not; "": every one has.
   void take_in(const Digest& digest, const Repository& repository);
-  /// REQUIRES: the blob has a row.
-  bool has_blob(const Digest& digest, const Repository& repository) const;
   // Collection (apply_collect.cc).
-  std::optional<CollectionRow> collection(const Digest& digest) const;
   /// A task, in place of the one that there may be.
   void plan_collection(const Digest& digest, Duration delay, bool is_kept = false);
   void forget_collection(const Digest& digest);
@@ -143,7 +160,6 @@ class Applier {
   /// The tasks that tell the remotes, and the endpoints among them, what became of the manifest.
   void tell(TaskRow task, const std::vector<std::string>& remotes, const std::optional<Digest>& manifest,
             bool is_deleted);
-  void put_referrer(const Repository& repository, const Digest& manifest, const Digest& subject, const ReferrerRow& row);
   /// Of an index: what it lists cannot be deleted before it.
   void keep_listed(const Repository& repository, const Digest& index, const std::vector<Digest>& manifests);
   /// One that is no image of the repository: a blob, an index, or deleted; "": all are.
@@ -157,8 +173,6 @@ class Applier {
                    const TagTasks& tasks, const Provenance& provenance, const TagChange& change);
   bool check_sha512(const std::string& text);
   void name_push(const NamedPush& push, const Digest& manifest);
-  /// The manifest was pushed with that tag by another name than its SHA-256.
-  bool is_named(const Repository& repository, const Digest& manifest, const TagName& tag) const;
   void write_tags(const Repository& repository, const std::vector<TagName>& tags, const Digest& manifest, const TagTasks& tasks,
                   const Provenance& provenance, const TagChange& change);
   void note_elsewhere(const Repository& repository, const TagName& tag, const std::optional<Digest>& names);
@@ -168,13 +182,12 @@ class Applier {
   void add_remove_refs(const Repository& repository, const Digest& manifest, const ManifestRow& row);
 
   // Counts and expiry (apply_usage.cc, apply_expiry.cc).
-  std::optional<UpkeepRow> upkeep() const;
   bool is_counted(const NamedManifest& name) const;
   void count(const NamedManifest& name, const ManifestRow& row, const std::vector<std::uint64_t>& sizes);
   void uncount(const NamedManifest& name, const ManifestRow& row);
   /// Erases the row once it is empty.
-  template <class Row>
-  void update_count(const std::string& key, auto change);
+  template <class T>
+  void update_count(const T& table, const T::Key& key, auto change);
   void note_manifest_pulled(const NamedManifest& name);
 
   // History (apply_history.cc).
@@ -193,10 +206,8 @@ class Applier {
   void plan_manifest_write_back(const Repository& repository, const Digest& manifest, Duration delay);
 
   // Versions of tags (apply_versions.cc). `before`: the version row as it stands.
-  std::optional<TagVersionRow> version_row(const Repository& repository, const TagName& tag) const;
   /// Of the tag's row, which may have been pushed here without one.
   TagVersion version_of(const TagRow& row, const std::optional<TagVersionRow>& before, const PushStamp& here) const;
-  void put_version(const Repository& repository, const TagName& tag, TagVersionRow row);
   /// `named`: what the tag named, if it was there.
   void keep_deleted(const Repository& repository, const TagName& tag, TagVersion version,
                     const std::optional<Digest>& named, const std::vector<std::string>& remotes);
@@ -204,7 +215,6 @@ class Applier {
   // Tasks.
   TaskKey add_task(TaskRow row, Duration delay);
   void put_task(const TaskKey& key, const TaskRow& row);
-  void erase_task(const TaskKey& key);
   /// Sees to it that a task will write the tag, as it is now, to its backend.
   void plan_write_back(const Repository& repository, const TagName& tag, bool was_there);
   /// An open task becomes one for the tag as it is now; the next put adds another.
@@ -216,7 +226,8 @@ class Applier {
   void sweep_peers(std::size_t rows_max);
 
   ApplyContext at_;  // its index includes the shard's revision base
-  kv::Overlay& rows_;
+  kv::Overlay& writes_;
+  const ShardRows rows_;  // reads through writes_
   const Rules& rules_;
   Outcome out_;
   std::uint32_t ordinal_ = 0;
@@ -225,18 +236,5 @@ class Applier {
   bool settings_changed_ = false;
   const ToldDelete* told_ = nullptr;  // of the delete that is being applied
 };
-
-/// Throws kv::Unreadable: a replica that went on without the row would differ from the others.
-[[noreturn]] void unreadable(kv::Family family, std::string_view key, const Error& error);
-
-template <class Row>
-std::optional<Row> Applier::read(kv::Family family, const std::string& key) const {
-  auto bytes = rows_.get(family, key);
-  if (!bytes) unreadable(family, key, bytes.error());
-  if (!*bytes) return std::nullopt;
-  auto row = decode<Row>(**bytes);
-  if (!row) unreadable(family, key, row.error());
-  return *std::move(row);
-}
 
 }  // namespace kraken::metadata::state

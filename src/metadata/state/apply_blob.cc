@@ -10,8 +10,6 @@
 namespace kraken::metadata::state {
 namespace {
 
-using kv::Family;
-
 std::size_t good_holders(const BlobRow& row) {
   return static_cast<std::size_t>(std::ranges::count_if(row.holders, [](const Holder& h) { return !h.suspect; }));
 }
@@ -41,33 +39,27 @@ bool legal(const Holder& holder) { return holder.label.size() <= 255; }
 
 }  // namespace
 
-std::optional<BlobRow> Applier::blob(const Digest& digest) const {
-  return read<BlobRow>(Family::kBlob, keys::blob(at_.shard, digest));
-}
+std::optional<BlobRow> Applier::blob(const Digest& digest) const { return get(kBlobs, {digest}); }
 
 void Applier::put_blob(const Digest& digest, BlobRow row) {
-  rows_.put(Family::kBlob, keys::blob(at_.shard, digest), encode(row));
+  put(kBlobs, {digest}, row);
   out_.blob = std::move(row);
 }
 
 void Applier::erase_blob(const Digest& digest) {
-  rows_.erase(Family::kBlob, keys::blob(at_.shard, digest));
+  erase(kBlobs, {digest});
   out_.blob.reset();
-  for (const std::string& key : keys_in(Family::kBlob, keys::gone(at_.shard, digest))) rows_.erase(Family::kBlob, key);
-  for (const std::string& key : keys_in(Family::kBlob, keys::members(at_.shard, digest))) rows_.erase(Family::kBlob, key);
+  erase_all(range(kGone, digest));
+  erase_all(range(kMembers, digest));
   forget_collection(digest);
-  if (upkeep()) rows_.erase(Family::kMetainfo, keys::metainfo(at_.shard, digest));
+  if (get(kUpkeep)) erase(kMetainfos, {digest});
 }
 
-bool Applier::has_marks(const Digest& digest) const { return any(Family::kBlob, keys::marks(at_.shard, digest)); }
+bool Applier::has_marks(const Digest& digest) const { return any(range(kMarks, digest)); }
 
-bool Applier::has_refs(const Digest& digest) const { return any(Family::kRef, keys::refs(at_.shard, digest)); }
+bool Applier::has_refs(const Digest& digest) const { return any(range(kRefs, digest)); }
 
-std::vector<BlobUser> Applier::users(const Digest& digest) const {
-  auto found = users_of(rows_, at_.shard, digest);
-  if (!found) unreadable(Family::kRef, keys::refs(at_.shard, digest).from, found.error());
-  return *std::move(found);
-}
+std::vector<BlobUser> Applier::users(const Digest& digest) const { return readable(users_of(rows_, digest)); }
 
 void Applier::add_copy_if_short(const Digest& digest, const BlobRow& row, std::uint32_t owners) {
   const std::size_t good = good_holders(row);
@@ -95,8 +87,7 @@ void Applier::arrive(const Arrive& command) {
   } else if (row->state == BlobState::kCondemned && rules_.arrive_revives) {
     revive(*row);
   }
-  rows_.put(Family::kBlob, keys::mark(at_.shard, command.digest, command.push),
-            encode(MarkRow{at_.now + command.mark_for}));
+  put(kMarks, {command.digest, command.push}, MarkRow{at_.now + command.mark_for});
   put_blob(command.digest, *std::move(row));
 }
 
@@ -112,9 +103,9 @@ void Applier::on(const Commit& command) {
 
   auto row = blob(command.digest);
   out_.blob = row;
-  const std::string mark = keys::mark(at_.shard, command.digest, command.push);
+  const Key mark{command.digest, command.push};
   if (rules_.commit_needs_mark) {
-    if (!read<MarkRow>(Family::kBlob, mark)) return refuse(Refusal::kNoMark);
+    if (!get(kMarks, mark)) return refuse(Refusal::kNoMark);
     if (!row) return refuse(Refusal::kNoRecord);
   } else if (!row) {
     row.emplace();
@@ -126,16 +117,15 @@ void Applier::on(const Commit& command) {
   if (row->holders.size() > kHoldersMax) return malformed("too many holders");
 
   row->state = BlobState::kLive;
-  const std::string metainfo_key = keys::metainfo(at_.shard, command.digest);
   const MetainfoRow ours = MetainfoRow::of(command.metainfo);
-  if (const auto there = read<MetainfoRow>(Family::kMetainfo, metainfo_key); there && !mutant(Mutant::kMetainfoOverwritten)) {
+  if (const auto there = get(kMetainfos, {command.digest}); there && !mutant(Mutant::kMetainfoOverwritten)) {
     out_.metainfo_differs = *there != ours;
     row->size = there->length;
   } else {
-    rows_.put(Family::kMetainfo, metainfo_key, encode(ours));
+    put(kMetainfos, {command.digest}, ours);
     row->size = ours.length;
   }
-  rows_.put(Family::kBlob, mark, encode(MarkRow{at_.now + command.mark_for}));
+  put(kMarks, mark, MarkRow{at_.now + command.mark_for});
   if (command.write_back) {
     TaskRow task;
     task.kind = TaskKind::kWriteBackBlob;
@@ -159,11 +149,11 @@ void Applier::on(const Renew& command) {
 void Applier::on(const Expire& command) {
   const auto row = blob(command.digest);
   out_.blob = row;
-  const std::string key = keys::mark(at_.shard, command.digest, command.push);
-  const auto mark = read<MarkRow>(Family::kBlob, key);
+  const Key key{command.digest, command.push};
+  const auto mark = get(kMarks, key);
   if (!mark) return refuse(Refusal::kNoMark);
   if (mark->deadline > at_.now) return refuse(Refusal::kMarkNotDue);
-  rows_.erase(Family::kBlob, key);
+  erase(kMarks, key);
   if (row && row->state == BlobState::kArriving && !has_marks(command.digest)) erase_blob(command.digest);
 }
 
@@ -178,8 +168,8 @@ void Applier::on(const AddRef& command) {
     if (row->state == BlobState::kCondemned && !rules_.add_ref_revives) return refuse(Refusal::kWrongState);
   }
   // A push that was told that the blob is there goes on, also where the repository has deleted it a moment ago.
-  if (row && command.members_only && !is_gone(command.digest, command.ref.repository) &&
-      !has_blob(command.digest, command.ref.repository))
+  if (row && command.members_only && !has(kGone, {command.digest, command.ref.repository}) &&
+      !readable(is_member(rows_, command.digest, command.ref.repository)))
     return refuse(Refusal::kNoRecord);
   if (row && !is_import && std::erase(row->backends, kCacheMarker) > 0) {
     add_copy_if_short(command.digest, *row, kHoldersMax);  // some owners may have evicted it
@@ -189,9 +179,9 @@ void Applier::on(const AddRef& command) {
     revive(*row);
     put_blob(command.digest, *std::move(row));
   }
-  bring_back(command.digest, command.ref.repository);
-  const std::string key = keys::ref(at_.shard, command.digest, command.ref);
-  if (read<RefRow>(Family::kRef, key)) return;
+  erase_if_present(kGone, {command.digest, command.ref.repository});
+  const Key key{command.digest, command.ref.repository, command.ref.manifest, command.ref.push};
+  if (get(kRefs, key)) return;
   TaskRow task;
   task.kind = TaskKind::kVerifyRef;
   task.digest = command.digest;
@@ -199,31 +189,34 @@ void Applier::on(const AddRef& command) {
   task.manifest = command.ref.manifest;
   task.push = command.ref.push;
   const TaskKey verify = add_task(std::move(task), kPushIdLimit);
-  rows_.put(Family::kRef, key, encode(RefRow{verify}));
+  put(kRefs, key, RefRow{verify});
 }
 
 void Applier::remove_ref(const Digest& digest, const RefName& name, std::optional<Duration> hold) {
-  const std::string key = keys::ref(at_.shard, digest, name);
-  const auto ref = read<RefRow>(Family::kRef, key);
+  const Key key{digest, name.repository, name.manifest, name.push};
+  const auto ref = get(kRefs, key);
   if (!ref) return;
-  if (ref->verify) erase_task(*ref->verify);
-  rows_.erase(Family::kRef, key);
+  if (ref->verify) erase(kTasks, {*ref->verify});
+  erase(kRefs, key);
   if (name.push.is_import() && !blob(digest)) return;  // it was never fetched
   // From here on first. The store passes over erased rows one by one, and a base layer may just have lost a million before this one.
-  const auto other_in = [&](const keys::Range& range) {
-    const auto behind = keys_in(Family::kRef, {key, range.to}, 1);
-    return behind.empty() ? keys_in(Family::kRef, {range.from, key}, 1) : behind;
+  const auto other_in = [&](auto before) {
+    auto behind = before;
+    behind.start_at(key);
+    before.to = behind.from;
+    const auto found = readable(rows_.keys(behind, 1));
+    return found.empty() ? readable(rows_.keys(before, 1)) : found;
   };
-  const auto other = other_in(keys::refs(at_.shard, digest));
+  const auto other = other_in(range(kRefs, digest));
   const bool is_needed = !other.empty();
-  const keys::Range own = keys::refs(at_.shard, digest, name.repository);
-  const bool is_needed_here = is_needed && (other.front().starts_with(own.from) || !other_in(own).empty());
+  const bool is_needed_here = is_needed && (std::get<Repository>(other.front()) == name.repository ||
+                                            !other_in(range(kRefs, digest, name.repository)).empty());
   // Whoever was told that the blob is there may name it in another manifest.
   if (hold && !is_needed_here && !name.push.is_import() && blob(digest)) take_in(digest, name.repository);
   if (!rules_.last_ref_collects || is_needed || mutant(Mutant::kLastRefForgotten)) return;
   // What was there before version 2 stays until the walk comes to blobs, unless somebody has deleted it by name: an index of version 1 may reach it
   // without a reference. And nodes of version 1 know neither tasks of this kind nor such rows.
-  if (is_watched(digest) || any(Family::kBlob, keys::gone(at_.shard, digest))) plan_collection(digest, hold.value_or(Duration::zero()));
+  if (is_watched(digest) || any(range(kGone, digest))) plan_collection(digest, hold.value_or(Duration::zero()));
 }
 
 void Applier::on(const RemoveRef& command) { unref(command.digest, command.ref, std::nullopt); }
@@ -233,26 +226,17 @@ void Applier::unref(const Digest& digest, const RefName& ref, std::optional<Dura
   out_.blob = blob(digest);
   if (rules_.remove_ref_names_push && !mutant(Mutant::kUnrefTakesOthers)) return remove_ref(digest, ref, hold);
   // The rule switched off: every push's reference of this manifest goes.
-  std::vector<RefName> names;
-  const keys::Range range = keys::refs(at_.shard, digest);
-  const auto scanned =
-      rows_.scan(Family::kRef, range.from, range.to, false, [&](std::string_view key, std::string_view) {
-        const auto parts = keys::parse_ref(key);
-        if (parts && parts->name.repository == ref.repository && parts->name.manifest == ref.manifest)
-          names.push_back(parts->name);
-        return true;
-      });
-  if (!scanned) unreadable(Family::kRef, range.from, scanned.error());
-  for (const RefName& name : names) remove_ref(digest, name, hold);
+  for (const PushId& push : last_parts(range(kRefs, digest, ref.repository, ref.manifest)))
+    remove_ref(digest, {ref.repository, ref.manifest, push}, hold);
 }
 
 void Applier::on(const Verified& command) {
   if (command.ref.repository.str().empty()) return malformed("no repository");
-  const std::string key = keys::ref(at_.shard, command.digest, command.ref);
-  const auto ref = read<RefRow>(Family::kRef, key);
+  const Key key{command.digest, command.ref.repository, command.ref.manifest, command.ref.push};
+  const auto ref = get(kRefs, key);
   if (!ref || !ref->verify) return;
-  erase_task(*ref->verify);
-  rows_.put(Family::kRef, key, encode(RefRow{}));
+  erase(kTasks, {*ref->verify});
+  put(kRefs, key, RefRow{});
 }
 
 void Applier::on(const Condemn& command) {
@@ -367,7 +351,7 @@ void Applier::on(const Backed& command) {
   if (!row) return refuse(Refusal::kNoRecord);
   if (row->state != BlobState::kLive) return refuse(Refusal::kWrongState);
   if (command.backend.empty() || command.backend.size() > 255) return malformed("a backend without a name");
-  if (read<PurgeRow>(Family::kBlob, keys::purge(at_.shard, command.digest, command.backend))) return refuse(Refusal::kWrongState);
+  if (get(kPurges, {command.digest, command.backend})) return refuse(Refusal::kWrongState);
   if (command.backend == kCacheMarker && std::ranges::any_of(users(command.digest), &BlobUser::has_pushed))
     return refuse(Refusal::kReferenced);
   const auto at = std::ranges::lower_bound(row->backends, command.backend);

@@ -10,24 +10,18 @@
 
 namespace kraken::metadata::state {
 
-using kv::Family;
-
-std::optional<CollectionRow> Applier::collection(const Digest& digest) const {
-  return read<CollectionRow>(Family::kBlob, keys::collection(at_.shard, digest));
-}
-
 bool Applier::is_watched(const Digest& digest) const {
-  if (collection(digest)) return true;
-  const auto walk = read<WalkRow>(Family::kBlob, keys::walk(at_.shard));
+  if (get(kCollections, {digest})) return true;
+  const auto walk = get(kWalk);
   return walk && walk->may_collect();
 }
 
 // Erases only what is there: an entry of version 1, which knows no such rows, must come to the same on every node.
 void Applier::forget_collection(const Digest& digest) {
-  const auto row = collection(digest);
+  const auto row = get(kCollections, {digest});
   if (!row) return;
-  if (row->task) erase_task(*row->task);
-  rows_.erase(Family::kBlob, keys::collection(at_.shard, digest));
+  if (row->task) erase(kTasks, {*row->task});
+  erase(kCollections, {digest});
 }
 
 void Applier::plan_collection(const Digest& digest, Duration delay, bool is_kept) {
@@ -38,7 +32,7 @@ void Applier::plan_collection(const Digest& digest, Duration delay, bool is_kept
   task.kind = TaskKind::kCollect;
   task.digest = digest;
   const CollectionRow row{.task = add_task(std::move(task), delay), .is_kept = is_kept};
-  rows_.put(Family::kBlob, keys::collection(at_.shard, digest), encode(row));
+  put(kCollections, {digest}, row);
 }
 
 void Applier::plan_purge(const Digest& digest, const std::string& backend) {
@@ -47,19 +41,19 @@ void Applier::plan_purge(const Digest& digest, const std::string& backend) {
   task.digest = digest;
   task.target = backend;
   const PurgeRow row{add_task(std::move(task), Duration::zero())};
-  rows_.put(Family::kBlob, keys::purge(at_.shard, digest, backend), encode(row));
+  put(kPurges, {digest, backend}, row);
 }
 
 std::optional<Duration> Applier::collect(const Digest& digest, Duration grace, bool is_kept) {
   auto row = blob(digest);
   if (!row) return std::nullopt;
   std::optional<Duration> marked_until;
-  for (const std::string& key : keys_in(Family::kBlob, keys::marks(at_.shard, digest))) {
-    const auto mark = read<MarkRow>(Family::kBlob, key);
+  for (const PushId& push : last_parts(range(kMarks, digest))) {
+    const auto mark = get(kMarks, {digest, push});
     if (mark && mark->deadline > at_.now)
       marked_until = std::max(marked_until.value_or(Duration::zero()), mark->deadline);
     else
-      rows_.erase(Family::kBlob, key);
+      erase(kMarks, {digest, push});
   }
   if (marked_until && mutant(Mutant::kMarkEndsTask)) return std::nullopt;
   if (marked_until && !mutant(Mutant::kCollectsMarked)) return marked_until;
@@ -93,14 +87,13 @@ void Applier::on(const Collect& command) {
   if (task->kind != TaskKind::kCollect || task->digest != command.digest) return malformed("another task");
   out_.blob = blob(command.digest);
   const std::vector<std::string> backends = out_.blob ? out_.blob->backends : std::vector<std::string>();
-  const bool is_kept = collection(command.digest).value_or(CollectionRow{}).is_kept;
+  const bool is_kept = get(kCollections, {command.digest}).value_or(CollectionRow{}).is_kept;
   const auto next = collect(command.digest, command.grace, is_kept);
   out_.task_key.reset();
   out_.task.reset();
-  erase_task(command.task);
+  erase(kTasks, {command.task});
   const auto watch = [&](std::optional<TaskKey> next_task) {
-    rows_.put(Family::kBlob, keys::collection(at_.shard, command.digest),
-              encode(CollectionRow{.task = next_task, .is_kept = is_kept}));
+    put(kCollections, {command.digest}, CollectionRow{.task = next_task, .is_kept = is_kept});
   };
   if (!next) {
     if (out_.blob) return watch(std::nullopt);
@@ -116,15 +109,15 @@ void Applier::on(const Collect& command) {
 }
 
 void Applier::shorten_marks(const Digest& digest, Duration hold) {
-  for (const std::string& key : keys_in(Family::kBlob, keys::marks(at_.shard, digest))) {
-    const auto mark = read<MarkRow>(Family::kBlob, key);
-    if (mark && mark->deadline > at_.now + hold) rows_.put(Family::kBlob, key, encode(MarkRow{at_.now + hold}));
+  for (const PushId& push : last_parts(range(kMarks, digest))) {
+    const auto mark = get(kMarks, {digest, push});
+    if (mark && mark->deadline > at_.now + hold) put(kMarks, {digest, push}, MarkRow{at_.now + hold});
   }
 }
 
 void Applier::on(const ShortenHold& command) {
   const auto row = blob(command.digest);
-  const auto watch = collection(command.digest);
+  const auto watch = get(kCollections, {command.digest});
   if (!row || !watch || !watch->task) return refuse(Refusal::kNoRecord);
   if (row->state != BlobState::kLive || watch->is_kept) return refuse(Refusal::kWrongState);
   if (has_refs(command.digest)) return refuse(Refusal::kReferenced);
@@ -135,16 +128,15 @@ void Applier::on(const ShortenHold& command) {
 void Applier::on(const Enlist& command) {
   if (command.digests.size() > kEnlistMax) return malformed("too many blobs");
   for (const Digest& digest : command.digests) {
-    if (!blob(digest) || collection(digest) || has_refs(digest)) continue;
+    if (!blob(digest) || get(kCollections, {digest}) || has_refs(digest)) continue;
     // Version 1 knew no hold but a day: no push from then has more time than one of today.
     shorten_marks(digest, command.hold);
     take_in(digest, Repository());  // nothing says whose it is, and some may pull it by its digest until it goes
     plan_collection(digest, command.hold);
     ++out_.removed;
   }
-  const std::string key = keys::walk(at_.shard);
-  const auto walk = read<WalkRow>(Family::kBlob, key);
-  if (!walk || *walk < command.walked) rows_.put(Family::kBlob, key, encode(command.walked));
+  const auto walk = get(kWalk);
+  if (!walk || *walk < command.walked) put(kWalk, {}, command.walked);
 }
 
 }  // namespace kraken::metadata::state

@@ -11,9 +11,7 @@
 namespace kraken::metadata::state {
 namespace {
 
-using kv::Family;
-
-constexpr std::uint64_t kDeletedSlot = 0;
+constexpr std::uint8_t kDeletedSlot = history_slot(0);
 
 /// Appends the rows that `values` lacks, except those that only reflect a backend.
 void merge_history(std::vector<TagHistoryRow>& values, std::vector<TagHistoryRow> own) {
@@ -43,12 +41,11 @@ TagMove Applier::record_move(const Repository& repository, const TagName& tag, c
 std::uint64_t Applier::archive(const Repository& repository, const TagName& tag, const TagRow& row,
                                std::optional<TagChange> deletion) {
   TagMove last = row.last_move();
-  const auto slot = [&](std::uint64_t sequence) { return keys::tag_history(at_.shard, repository, tag, sequence); };
   if (last.archived == 0) {
-    if (const auto deleted = read<TagHistoryRow>(Family::kTag, slot(kDeletedSlot))) {
+    if (const auto deleted = get(kTagHistory, {repository, tag, kDeletedSlot})) {
       last.archived = deleted->sequence;
-      rows_.erase(Family::kTag, slot(kDeletedSlot));
-      rows_.put(Family::kTag, slot(deleted->sequence), encode(*deleted));
+      erase(kTagHistory, {repository, tag, kDeletedSlot});
+      put(kTagHistory, {repository, tag, history_slot(deleted->sequence)}, *deleted);
     }
   }
   const TagHistoryRow entry{.sequence = last.archived + 1,
@@ -58,8 +55,9 @@ std::uint64_t Applier::archive(const Repository& repository, const TagName& tag,
                             .ended = at_.now,
                             .end_revision = at_.index,
                             .deletion = std::move(deletion)};
-  if (entry.deletion && entry.sequence > kTagHistoryMax) rows_.erase(Family::kTag, slot(entry.sequence));
-  rows_.put(Family::kTag, slot(entry.deletion ? kDeletedSlot : entry.sequence), encode(entry));
+  if (entry.deletion && entry.sequence > kTagHistoryMax)
+    erase(kTagHistory, {repository, tag, history_slot(entry.sequence)});
+  put(kTagHistory, {repository, tag, entry.deletion ? kDeletedSlot : history_slot(entry.sequence)}, entry);
   return entry.sequence;
 }
 
@@ -67,9 +65,9 @@ void Applier::on(const PrependHistory& command) {
   if (!check_tags({command.tag}, {})) return;
   if (command.values.size() > kTagHistoryMax + 1) return malformed("too many values");
   std::vector<TagHistoryRow> values = command.values, own;
-  for (const std::string& key : keys_in(Family::kTag, keys::tag_history(at_.shard, command.repository, command.tag))) {
-    own.push_back(*read<TagHistoryRow>(Family::kTag, key));
-    rows_.erase(Family::kTag, key);
+  for (const std::uint8_t slot : last_parts(range(kTagHistory, command.repository, command.tag))) {
+    own.push_back(*get(kTagHistory, {command.repository, command.tag, slot}));
+    erase(kTagHistory, {command.repository, command.tag, slot});
   }
   merge_history(values, std::move(own));
 
@@ -81,27 +79,30 @@ void Applier::on(const PrependHistory& command) {
       values.pop_back();
     }
     current->move.archived = std::min<std::uint64_t>(values.size(), kTagHistoryMax);
-    rows_.put(Family::kTag, keys::tag(at_.shard, command.repository, command.tag), encode(*current));
+    put(kTags, {command.repository, command.tag}, *current);
   }
   if (values.size() > kTagHistoryMax) values.erase(values.begin(), values.end() - kTagHistoryMax);
   for (std::uint64_t sequence = 0; TagHistoryRow & value : values) {
     value.sequence = ++sequence;
     value.ended = at_.now;
-    const std::uint64_t slot = !current && sequence == values.size() ? kDeletedSlot : sequence;
-    rows_.put(Family::kTag, keys::tag_history(at_.shard, command.repository, command.tag, slot), encode(value));
+    const std::uint8_t slot = !current && sequence == values.size() ? kDeletedSlot : history_slot(sequence);
+    put(kTagHistory, {command.repository, command.tag, slot}, value);
   }
 }
 
 void Applier::on(const ExpireHistory& command) {
-  keys::Range range = keys::tag_history(at_.shard);
-  range.from += command.from;
-  const std::vector<std::string> page = keys_in(Family::kTag, range, kHistoryScanMax);
-  for (const std::string& key : page) {
-    if (at_.now - read<TagHistoryRow>(Family::kTag, key)->ended < command.keep) continue;
-    rows_.erase(Family::kTag, key);
+  auto rest = range(kTagHistory);
+  const std::size_t prefix_bytes = rest.from.size();
+  rest.from += command.from;
+  const auto page = readable(rows_.keys(rest, kHistoryScanMax));
+  for (const auto& [repository, tag, slot] : page) {
+    if (at_.now - get(kTagHistory, {repository, tag, slot})->ended < command.keep) continue;
+    erase(kTagHistory, {repository, tag, slot});
     ++out_.removed;
   }
-  if (page.size() == kHistoryScanMax) out_.detail = page.back().substr(range.from.size() - command.from.size()) + '\0';
+  if (page.size() < kHistoryScanMax) return;
+  const auto& [repository, tag, slot] = page.back();
+  out_.detail = kTagHistory.key(at_.shard, {repository, tag, slot}).substr(prefix_bytes) + '\0';
 }
 
 }  // namespace kraken::metadata::state

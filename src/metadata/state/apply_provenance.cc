@@ -6,11 +6,9 @@
 
 namespace kraken::metadata::state {
 
-using kv::Family;
-
 bool Applier::may_import(const Repository& repository, const std::vector<TagName>& tags) {
   for (const TagName& tag : tags) {
-    const auto row = read<TagRow>(Family::kTag, keys::tag(at_.shard, repository, tag));
+    const auto row = get(kTags, {repository, tag});
     if (!row || (!row->tombstone && row->provenance.is_imported()) || mutant(Mutant::kImportReplaces)) continue;
     refuse(Refusal::kExists);
     return false;
@@ -24,7 +22,7 @@ void Applier::renew_manifest(const Retag& command, ManifestRow row) {
   if (command.provenance.time_ms <= row.provenance.time_ms + resolution_ms) return;
   row.provenance = command.provenance;
   row.time = at_.now;
-  rows_.put(Family::kManifest, keys::manifest(at_.shard, command.repository, command.manifest), encode(row));
+  put(kManifests, {command.repository, command.manifest}, row);
   if (command.tags.empty()) add_manifest_tasks(command.repository, command.manifest, command.tasks);
 }
 
@@ -37,24 +35,24 @@ void Applier::plan_manifest_write_back(const Repository& repository, const Diges
 }
 
 void Applier::retire_manifest(const DeleteManifest& command, ManifestRow row) {
-  const std::string key = keys::manifest(at_.shard, command.repository, command.manifest);
+  const Key key{command.repository, command.manifest};
   const auto has_attachments = [&] {
-    const std::string prefix = keys::tags(at_.shard, command.repository).from + "sha256-" + command.manifest.hex();
-    return any(Family::kTag, {prefix, prefix + '~'}) ||
-           any(Family::kManifest, keys::referrers(at_.shard, command.repository, command.manifest));
+    auto tags = range(kTags, command.repository);
+    tags.narrow_to("sha256-" + command.manifest.hex());
+    return any(tags) || any(range(kReferrers, command.repository, command.manifest));
   };
   // Replication, retention and undelete must be able to tell a deleted manifest from one that was never pushed.
   const bool is_dated = command.provenance.is_recorded();
   const bool is_remembered =
       is_dated && (told_ != nullptr || row.subject || Manifest::is_index_type(row.media_type) || has_attachments());
-  if (!command.tombstone && !is_remembered) return rows_.erase(Family::kManifest, key);
+  if (!command.tombstone && !is_remembered) return erase(kManifests, key);
 
   row.references.clear();
   row.revision = at_.index;
   row.time = at_.now;
   row.tombstone = true;
   row.provenance.time_ms = is_dated ? std::max(command.provenance.time_ms, row.provenance.time_ms) : 0;
-  rows_.put(Family::kManifest, key, encode(row));
+  put(kManifests, key, row);
   if (!is_dated || row.provenance.is_cached()) return;
   if (command.tombstone) return plan_manifest_write_back(command.repository, command.manifest, Duration::zero());
 

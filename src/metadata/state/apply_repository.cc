@@ -10,8 +10,6 @@
 namespace kraken::metadata::state {
 namespace {
 
-using kv::Family;
-
 // By then the tag's task has usually written the image, and the manifest's own task has nothing to do.
 constexpr Duration kAfterTagWriteBack = std::chrono::seconds(2);
 
@@ -21,7 +19,7 @@ bool push_is_old(const PushId& push, Duration now) { return push.time > now || n
 }  // namespace
 
 std::optional<TagRow> Applier::live_tag(const Repository& repository, const TagName& tag) const {
-  auto row = read<TagRow>(Family::kTag, keys::tag(at_.shard, repository, tag));
+  auto row = get(kTags, {repository, tag});
   if (row && row->tombstone) row.reset();
   return row;
 }
@@ -53,7 +51,7 @@ bool Applier::check_tags(const std::vector<TagName>& tags, const TagTasks& tasks
 }
 
 bool Applier::has_manifest(const Repository& repository, const Digest& manifest) const {
-  const auto row = read<ManifestRow>(Family::kManifest, keys::manifest(at_.shard, repository, manifest));
+  const auto row = get(kManifests, {repository, manifest});
   return row && !row->tombstone;
 }
 
@@ -77,9 +75,9 @@ bool Applier::may_name(const Repository& repository, const std::vector<TagName>&
 TagRow Applier::write_tag(const Repository& repository, const TagName& tag, const std::optional<TagRow>& old,
                           const Digest& manifest, const TagTasks& tasks, const Provenance& provenance, const TagChange& change) {
   const bool moves = !old || old->digest != manifest;
-  if (old && moves) rows_.erase(Family::kTag, keys::tag_by_manifest(at_.shard, repository, old->digest, tag));
+  if (old && moves) erase(kTagsByManifest, {repository, old->digest, tag});
   // The tag takes its pull time along, although hosts may have pulled the old image a moment ago.
-  if (old && moves && old->provenance.is_cached() && upkeep()) note_manifest_pulled({repository, old->digest});
+  if (old && moves && old->provenance.is_cached() && get(kUpkeep)) note_manifest_pulled({repository, old->digest});
   TagRow row;
   row.digest = manifest;
   row.revision = at_.index;
@@ -87,9 +85,10 @@ TagRow Applier::write_tag(const Repository& repository, const TagName& tag, cons
   row.provenance = provenance;
   row.move = record_move(repository, tag, old, manifest, change);
   if (provenance.is_imported()) note_elsewhere(repository, tag, std::nullopt);
-  rows_.put(Family::kTag, keys::tag(at_.shard, repository, tag), encode(row));
-  if (moves || is_named(repository, manifest, tag))
-    rows_.put(Family::kTag, keys::tag_by_manifest(at_.shard, repository, manifest, tag), "");
+  put(kTags, {repository, tag}, row);
+  // This also drops the SHA-512 name of an earlier push.
+  const Key by_manifest{repository, manifest, tag};
+  if (moves || get(kTagsByManifest, by_manifest).value_or(std::nullopt)) put(kTagsByManifest, by_manifest, {});
   if (tasks.write_back) plan_write_back(repository, tag, old.has_value());
   TaskRow task;
   task.repository = repository;
@@ -100,17 +99,17 @@ TagRow Applier::write_tag(const Repository& repository, const TagName& tag, cons
 }
 
 void Applier::note_elsewhere(const Repository& repository, const TagName& tag, const std::optional<Digest>& names) {
-  const std::string key = keys::elsewhere(at_.shard, repository, tag);
-  const auto noted = read<ElsewhereRow>(Family::kTag, key);
-  if (names && (!noted || noted->digest != *names)) rows_.put(Family::kTag, key, encode(ElsewhereRow{*names}));
-  if (!names && noted) rows_.erase(Family::kTag, key);
+  const Key key{repository, tag};
+  const auto noted = get(kElsewhere, key);
+  if (names && (!noted || noted->digest != *names)) put(kElsewhere, key, ElsewhereRow{*names});
+  if (!names && noted) erase(kElsewhere, key);
 }
 
 void Applier::on(const NotePulled& command) {
   if (command.tags.size() > kPulledMax) return malformed("too many tags");
   for (const PulledTag& pulled : command.tags)
     if (live_tag(pulled.repository, pulled.tag))
-      rows_.put(Family::kTag, keys::pulled(at_.shard, pulled.repository, pulled.tag), encode(PulledRow{at_.now}));
+      put(kTagPulls, {pulled.repository, pulled.tag}, PulledRow{at_.now});
 }
 
 void Applier::on(const NoteElsewhere& command) { note_elsewhere(command.repository, command.tag, command.names); }
@@ -120,24 +119,23 @@ std::optional<TagRow> Applier::remove_tag(const Repository& repository, const Ta
                                           bool tombstone, const TagChange& change) {
   if (change.is_recorded() || row.move.is_recorded()) archive(repository, tag, row, change);
   if (told_ != nullptr) {
-    const TagVersion deleted = version_of(row, version_row(repository, tag), told_->here);
+    const TagVersion deleted = version_of(row, get(kTagVersions, {repository, tag}), told_->here);
     keep_deleted(repository, tag,
                  deleted.followed_by({std::max(told_->here.time_ms, deleted.push.time_ms + 1), told_->here.cluster}),
                  row.digest, told_->remotes);
   }
-  rows_.erase(Family::kTag, keys::tag_by_manifest(at_.shard, repository, row.digest, tag));
-  if (const std::string pulled = keys::pulled(at_.shard, repository, tag); read<PulledRow>(Family::kTag, pulled))
-    rows_.erase(Family::kTag, pulled);
-  const std::string key = keys::tag(at_.shard, repository, tag);
+  erase(kTagsByManifest, {repository, row.digest, tag});
+  erase_if_present(kTagPulls, {repository, tag});
+  const Key key{repository, tag};
   if (!tombstone) {
-    if (!mutant(Mutant::kDeleteKeepsTag)) rows_.erase(Family::kTag, key);
+    if (!mutant(Mutant::kDeleteKeepsTag)) erase(kTags, key);
     return std::nullopt;
   }
   TagRow left = row;
   left.revision = at_.index;
   left.time = at_.now;
   left.tombstone = true;
-  rows_.put(Family::kTag, key, encode(left));
+  put(kTags, key, left);
   note_elsewhere(repository, tag, std::nullopt);
   TaskRow task;
   task.kind = TaskKind::kDeleteBackendTag;
@@ -151,8 +149,8 @@ std::optional<TagRow> Applier::remove_tag(const Repository& repository, const Ta
 void Applier::remember_tag(const Repository& repository, const TagName& tag, const TagRow& row, Duration lasts,
                            bool with_manifest) {
   if (lasts == Duration::zero()) return;
-  rows_.put(Family::kTag, keys::deleted_tag(at_.shard, repository, tag),
-            encode(DeletedTagRow{.digest = row.digest, .revision = at_.index, .time = at_.now, .with_manifest = with_manifest}));
+  put(kDeletedTags, {repository, tag},
+      {.digest = row.digest, .revision = at_.index, .time = at_.now, .with_manifest = with_manifest});
   TaskRow task;
   task.kind = TaskKind::kForgetTag;
   task.repository = repository;
@@ -186,10 +184,10 @@ void Applier::on(const PutManifest& command) {
   // From a node that had not heard yet that version 2 is in force.
   const bool is_index = Manifest::is_index_type(command.media_type);
   if (!out_.done() || (!command.subject && !is_index)) return;
-  if (!read<ReferrersIndexed>(Family::kManifest, keys::referrers_indexed(at_.shard, command.repository))) return;
+  if (!get(kReferrersIndexed, {command.repository})) return;
   if (command.subject)
-    put_referrer(command.repository, command.manifest, *command.subject,
-                 {.media_type = command.media_type, .size = command.size, .artifact_type = {}, .annotations = {}});
+    put(kReferrers, {command.repository, *command.subject, command.manifest},
+        {.media_type = command.media_type, .size = command.size, .artifact_type = {}, .annotations = {}});
   if (is_index) keep_listed(command.repository, command.manifest, command.references);
 }
 
@@ -199,7 +197,7 @@ void Applier::push(const PutManifest& command) {
   if (!check_tags(command.tags, command.tasks)) return;
   if (rules_.put_refuses_old_push && push_is_old(command.push, at_.now)) return refuse(Refusal::kPushTooOld);
   if (command.provenance.is_imported()) {
-    const auto old = read<ManifestRow>(Family::kManifest, keys::manifest(at_.shard, command.repository, command.manifest));
+    const auto old = get(kManifests, {command.repository, command.manifest});
     if (old && (old->tombstone || !old->opaque())) return refuse(Refusal::kExists);
     if (!may_import(command.repository, command.tags)) return;
   }
@@ -247,8 +245,8 @@ void Applier::tell(TaskRow task, const std::vector<std::string>& remotes, const 
 }
 
 void Applier::put_manifest(const PutManifest& command) {
-  const std::string key = keys::manifest(at_.shard, command.repository, command.manifest);
-  if (const auto old = read<ManifestRow>(Family::kManifest, key); old && !old->tombstone) {
+  const Key key{command.repository, command.manifest};
+  if (const auto old = get(kManifests, key); old && !old->tombstone) {
     // A tag to any blob must not take the references of a manifest that was pushed meanwhile.
     if (command.media_type.empty() && !old->opaque()) return;
     if (old->push != command.push) add_remove_refs(command.repository, command.manifest, *old);
@@ -263,7 +261,7 @@ void Applier::put_manifest(const PutManifest& command) {
   row.provenance = command.provenance;
   row.revision = at_.index;
   row.time = at_.now;
-  rows_.put(Family::kManifest, key, encode(row));
+  put(kManifests, key, row);
   count({command.repository, command.manifest}, row, command.sizes);
 }
 
@@ -279,65 +277,53 @@ void Applier::on(const PutReferrer& command) {
     out_.detail = other_than_image(command.repository, command.references);
   }
   if (!command.subject) return;
-  put_referrer(command.repository, command.manifest, *command.subject,
-               {.media_type = command.media_type,
+  put(kReferrers, {command.repository, *command.subject, command.manifest},
+      {.media_type = command.media_type,
                 .size = command.size,
                 .described = command.described,
                 .artifact_type = command.artifact_type,
                 .annotations = command.annotations});
 }
 
-void Applier::put_referrer(const Repository& repository, const Digest& manifest, const Digest& subject,
-                           const ReferrerRow& row) {
-  rows_.put(Family::kManifest, keys::referrer(at_.shard, repository, subject, manifest), encode(row));
-}
-
 void Applier::keep_listed(const Repository& repository, const Digest& index, const std::vector<Digest>& manifests) {
   for (const Digest& manifest : manifests)
-    rows_.put(Family::kManifest, keys::listed(at_.shard, repository, manifest, index), "");
+    put(kListings, {repository, manifest, index}, {});
 }
 
 std::string Applier::other_than_image(const Repository& repository, const std::vector<Digest>& listed) const {
   for (const Digest& manifest : listed) {
-    const auto row = read<ManifestRow>(Family::kManifest, keys::manifest(at_.shard, repository, manifest));
+    const auto row = get(kManifests, {repository, manifest});
     if (!row || row->tombstone || row->opaque() || Manifest::is_index_type(row->media_type)) return manifest.str();
   }
   return {};
 }
 
 void Applier::on(const IndexReferrers& command) {
-  const std::string key = keys::referrers_indexed(at_.shard, command.repository);
-  auto indexed = read<ReferrersIndexed>(Family::kManifest, key);
+  const Key key{command.repository};
+  auto indexed = get(kReferrersIndexed, key);
   if (indexed && !indexed->after) return;
-  const keys::Range range = keys::manifests(at_.shard, command.repository);
-  const std::string from =
-      indexed ? keys::manifest(at_.shard, command.repository, *indexed->after) + '\0' : range.from;
-  std::vector<Digest> manifests;
-  const auto scanned = rows_.scan(Family::kManifest, from, range.to, false, [&](std::string_view at, std::string_view) {
-    if (const auto parts = keys::parse_manifest(at)) manifests.push_back(parts->manifest);
-    return manifests.size() < kIndexedAtOnce;
-  });
-  if (!scanned) unreadable(Family::kManifest, from, scanned.error());
+  auto rest = range(kManifests, command.repository);
+  if (indexed) rest.start_after({command.repository, *indexed->after});
+  const std::vector<Digest> manifests = last_parts(rest, kIndexedAtOnce);
   for (const Digest& manifest : manifests) {
-    const auto row = read<ManifestRow>(Family::kManifest, keys::manifest(at_.shard, command.repository, manifest));
+    const auto row = get(kManifests, {command.repository, manifest});
     if (!row || row->tombstone) continue;
     if (Manifest::is_index_type(row->media_type)) keep_listed(command.repository, manifest, row->references);
     if (!row->subject) continue;
-    if (read<ReferrerRow>(Family::kManifest, keys::referrer(at_.shard, command.repository, *row->subject, manifest))) continue;
-    put_referrer(command.repository, manifest, *row->subject,
-                 {.media_type = row->media_type, .size = row->size, .artifact_type = {}, .annotations = {}});
+    if (get(kReferrers, {command.repository, *row->subject, manifest})) continue;
+    put(kReferrers, {command.repository, *row->subject, manifest},
+        {.media_type = row->media_type, .size = row->size, .artifact_type = {}, .annotations = {}});
   }
   out_.removed = static_cast<std::uint32_t>(manifests.size());
   indexed = ReferrersIndexed{manifests.size() < kIndexedAtOnce ? std::nullopt : std::optional(manifests.back())};
-  rows_.put(Family::kManifest, key, encode(*indexed));
+  put(kReferrersIndexed, key, *indexed);
 }
 
 void Applier::on(const Retag& command) {
   if (command.tags.empty() && !command.provenance.is_recorded()) return malformed("no tag");
   if (!command.pushed_as.empty() && !check_sha512(command.pushed_as)) return;
   if (!check_tags(command.tags, command.tasks)) return;
-  const auto row =
-      read<ManifestRow>(Family::kManifest, keys::manifest(at_.shard, command.repository, command.manifest));
+  const auto row = get(kManifests, {command.repository, command.manifest});
   const bool there = row && !row->tombstone && (!row->opaque() || command.opaque);
   if (rules_.retag_needs_row && !there) return refuse(Refusal::kNoManifest);
   if (command.provenance.is_imported()) {
@@ -355,28 +341,20 @@ void Applier::on(const Retag& command) {
 }
 
 void Applier::on(const DeleteManifest& command) {
-  const std::string key = keys::manifest(at_.shard, command.repository, command.manifest);
-  const auto row = read<ManifestRow>(Family::kManifest, key);
+  const Key key{command.repository, command.manifest};
+  const auto row = get(kManifests, key);
   if (!row || row->tombstone) return refuse(Refusal::kNoManifest);
   if (command.provenance.origin == Origin::kReplicated && row->provenance.time_ms > command.provenance.time_ms)
     return refuse(Refusal::kExists);
-  const auto listing = keys_in(Family::kManifest, keys::listing(at_.shard, command.repository, command.manifest), 1);
-  if (!listing.empty()) {
-    if (const auto parts = keys::parse_listed(listing.front())) out_.detail = parts->index.str();
+  if (const auto indexes = last_parts(range(kListings, command.repository, command.manifest), 1); !indexes.empty()) {
+    out_.detail = indexes.front().str();
     return refuse(Refusal::kReferenced);
   }
   if (command.only.is_detached && row->subject && has_manifest(command.repository, *row->subject)) {
     out_.detail = row->subject->str();
     return refuse(Refusal::kReferenced);
   }
-  const keys::Range naming = keys::tags_by_manifest(at_.shard, command.repository, command.manifest);
-  std::vector<TagName> tags;
-  const auto scanned =
-      rows_.scan(Family::kTag, naming.from, naming.to, false, [&tags](std::string_view tag_key, std::string_view) {
-        if (auto parts = keys::parse_tag_by_manifest(tag_key)) tags.push_back(parts->tag);
-        return true;
-      });
-  if (!scanned) unreadable(Family::kTag, naming.from, scanned.error());
+  const std::vector<TagName> tags = last_parts(range(kTagsByManifest, command.repository, command.manifest));
   if (command.only_untagged && !tags.empty()) return refuse(Refusal::kTagged);
   if (const auto& may_go = command.only.tags) {
     const auto other = std::ranges::find_if(tags, [&](const TagName& tag) { return std::ranges::find(*may_go, tag) == may_go->end(); });
@@ -392,16 +370,10 @@ void Applier::on(const DeleteManifest& command) {
     remember_tag(command.repository, tag, *tag_row, command.only.remember, true);
     ++out_.removed;
   }
-  // Only where it is there: nodes that know no such rows erase nothing, and must come to the same digest.
-  if (row->subject) {
-    const std::string referrer = keys::referrer(at_.shard, command.repository, *row->subject, command.manifest);
-    if (read<ReferrerRow>(Family::kManifest, referrer)) rows_.erase(Family::kManifest, referrer);
-  }
+  if (row->subject) erase_if_present(kReferrers, {command.repository, *row->subject, command.manifest});
   if (Manifest::is_index_type(row->media_type)) {
-    for (const Digest& manifest : row->references) {
-      const std::string listed = keys::listed(at_.shard, command.repository, manifest, command.manifest);
-      if (has(Family::kManifest, listed)) rows_.erase(Family::kManifest, listed);
-    }
+    for (const Digest& manifest : row->references)
+      erase_if_present(kListings, {command.repository, manifest, command.manifest});
   }
   if (rules_.delete_adds_remove_tasks) add_remove_refs(command.repository, command.manifest, *row);
   uncount({command.repository, command.manifest}, *row);
@@ -421,16 +393,16 @@ void Applier::on(const DeleteTag& command) {
 void Applier::on(const ClearTombstone& command) {
   if (command.tag.has_value() == command.manifest.has_value()) return malformed("want either a tag or a manifest");
   if (command.tag) {
-    const std::string key = keys::tag(at_.shard, command.repository, *command.tag);
-    const auto row = read<TagRow>(Family::kTag, key);
+    const Key key{command.repository, *command.tag};
+    const auto row = get(kTags, key);
     if (!row || !row->tombstone || row->revision != command.revision) return refuse(Refusal::kNoTombstone);
-    rows_.erase(Family::kTag, key);
+    erase(kTags, key);
     return;
   }
-  const std::string key = keys::manifest(at_.shard, command.repository, *command.manifest);
-  const auto row = read<ManifestRow>(Family::kManifest, key);
+  const Key key{command.repository, *command.manifest};
+  const auto row = get(kManifests, key);
   if (!row || !row->tombstone || row->revision != command.revision) return refuse(Refusal::kNoTombstone);
-  rows_.erase(Family::kManifest, key);
+  erase(kManifests, key);
 }
 
 }  // namespace kraken::metadata::state

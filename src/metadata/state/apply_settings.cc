@@ -4,20 +4,18 @@
 
 namespace kraken::metadata::state {
 
-using kv::Family;
-
 void Applier::on(const PutSetting& command) {
   if (command.name.empty() || command.name.size() > kSettingNameMax)
     return malformed(fmt::format("the name of a setting has 1 to {} bytes", kSettingNameMax));
   if (command.value && command.value->size() > kSettingBytesMax)
     return malformed(fmt::format("a setting has at most {} bytes", kSettingBytesMax));
-  const std::string key = keys::setting(command.name);
-  const auto row = read<SettingRow>(Family::kTag, key);
+  const Key key{command.name};
+  const auto row = get(kSettings, key);
   if (command.revision && *command.revision != (row ? row->revision : 0)) return refuse(Refusal::kRevision);
   if (command.value)
-    rows_.put(Family::kTag, key, encode(SettingRow{.value = *command.value, .revision = at_.index}));
+    put(kSettings, key, SettingRow{.value = *command.value, .revision = at_.index});
   else if (row)
-    rows_.erase(Family::kTag, key);
+    erase(kSettings, key);
   settings_changed_ = command.value || row;
 }
 

@@ -7,8 +7,6 @@
 namespace kraken::metadata::state {
 namespace {
 
-using kv::Family;
-
 // Expired peers that one batch removes at most, beside twice its own records: so the sweep keeps up with what comes in.
 constexpr std::size_t kSweepRows = 16;
 
@@ -26,14 +24,12 @@ TaskKey Applier::add_task(TaskRow row, Duration delay) {
 }
 
 void Applier::put_task(const TaskKey& key, const TaskRow& row) {
-  rows_.put(Family::kTask, keys::task(at_.shard, key), encode(row));
+  put(kTasks, {key}, row);
   if (key.due <= at_.now && !row.claim) tasks_due_ = true;
 }
 
-void Applier::erase_task(const TaskKey& key) { rows_.erase(Family::kTask, keys::task(at_.shard, key)); }
-
 std::optional<TaskRow> Applier::task_at(const TaskKey& key, std::uint64_t revision) {
-  auto row = read<TaskRow>(Family::kTask, keys::task(at_.shard, key));
+  auto row = get(kTasks, {key});
   if (!row) {
     refuse(Refusal::kNoTask);
     return std::nullopt;
@@ -50,10 +46,10 @@ std::optional<TaskRow> Applier::task_at(const TaskKey& key, std::uint64_t revisi
 void Applier::plan_write_back(const Repository& repository, const TagName& tag, bool was_there) {
   std::uint64_t revision = at_.index;
   if (was_there) {
-    const std::string key = keys::open_task(at_.shard, repository, tag);
-    if (has(Family::kTag, key)) return;
-    if (has(Family::kBlob, keys::walk(at_.shard))) {
-      rows_.put(Family::kTag, key, "");
+    const Key key{repository, tag};
+    if (has(kOpenTasks, key)) return;
+    if (has(kWalk)) {
+      put(kOpenTasks, key, {});
       revision = kOpenRevision;
     }
   }
@@ -67,7 +63,7 @@ void Applier::plan_write_back(const Repository& repository, const TagName& tag, 
 
 void Applier::close(TaskRow& task) {
   if (!task.is_open()) return;
-  rows_.erase(Family::kTag, keys::open_task(at_.shard, task.repository, task.tag));
+  erase(kOpenTasks, {task.repository, task.tag});
   task.tag_revision = live_tag(task.repository, task.tag).value_or(TagRow{}).revision;
 }
 
@@ -75,26 +71,26 @@ void Applier::close(TaskRow& task) {
 // What a deleted tag named is remembered until its task ends.
 void Applier::moved(const TaskRow& task, const TaskKey& from, std::optional<TaskKey> to) {
   if (task.kind == TaskKind::kCollect) {
-    auto row = collection(task.digest);
+    auto row = get(kCollections, {task.digest});
     if (!row || row->task != from) return;
     row->task = to;
-    rows_.put(Family::kBlob, keys::collection(at_.shard, task.digest), encode(*row));
+    put(kCollections, {task.digest}, *row);
     return;
   }
   if (task.kind == TaskKind::kPurge) {
-    const std::string key = keys::purge(at_.shard, task.digest, task.target);
-    return to ? rows_.put(Family::kBlob, key, encode(PurgeRow{*to})) : rows_.erase(Family::kBlob, key);
+    const Key key{task.digest, task.target};
+    return to ? put(kPurges, key, PurgeRow{*to}) : erase(kPurges, key);
   }
   if (task.kind == TaskKind::kForgetTag && !to) {
-    const std::string key = keys::deleted_tag(at_.shard, task.repository, task.tag);
-    const auto row = read<DeletedTagRow>(Family::kTag, key);
-    if (row && row->revision == task.tag_revision) rows_.erase(Family::kTag, key);  // else it was deleted again
+    const Key key{task.repository, task.tag};
+    const auto row = get(kDeletedTags, key);
+    if (row && row->revision == task.tag_revision) erase(kDeletedTags, key);  // else it was deleted again
     return;
   }
   if (task.kind != TaskKind::kVerifyRef) return;
-  const std::string key = keys::ref(at_.shard, task.digest, {task.repository, task.manifest, task.push});
-  const auto ref = read<RefRow>(Family::kRef, key);
-  if (ref && ref->verify == from) rows_.put(Family::kRef, key, encode(RefRow{to}));
+  const Key key{task.digest, task.repository, task.manifest, task.push};
+  const auto ref = get(kRefs, key);
+  if (ref && ref->verify == from) put(kRefs, key, RefRow{to});
 }
 
 void Applier::on(const AddTask& command) {
@@ -125,7 +121,7 @@ void Applier::on(const FinishTask& command) {
   auto row = task_at(command.task, command.revision);
   if (!row) return;
   close(*row);
-  erase_task(command.task);
+  erase(kTasks, {command.task});
   moved(*row, command.task, std::nullopt);
   out_.task_key.reset();
   out_.task.reset();
@@ -134,7 +130,7 @@ void Applier::on(const FinishTask& command) {
 void Applier::on(const PostponeTask& command) {
   auto row = task_at(command.task, command.revision);
   if (!row) return;
-  erase_task(command.task);
+  erase(kTasks, {command.task});
   close(*row);
   row->claim.reset();
   row->revision = at_.index;
@@ -158,12 +154,12 @@ void Applier::on(const PeerBatch& command) {
     if (record.ip.size() > 255) return malformed("an address of more than 255 characters");
   }
   for (const PeerRecord& record : command.records) {
-    const std::string key = keys::peer(at_.shard, record.infohash, record.peer_id);
+    const Key key{record.infohash, record.peer_id};
     const PeerRow row{record.ip, record.port, record.complete, at_.now + record.lasts};
     if (record.lasts == Duration::zero())
-      rows_.erase(Family::kPeer, key);
+      erase(kPeers, key);
     else
-      rows_.put(Family::kPeer, key, encode(row));
+      put(kPeers, key, row);
     peers_.push_back({record.infohash, record.peer_id, row});
   }
   sweep_peers(2 * command.records.size() + kSweepRows);
@@ -171,28 +167,23 @@ void Applier::on(const PeerBatch& command) {
 
 // Looks at the next `rows_max` peers from where the last sweep stopped, and starts again behind the last one.
 void Applier::sweep_peers(std::size_t rows_max) {
-  const keys::Range range = keys::peers(at_.shard);
-  const std::string place_key = keys::peer_sweep(at_.shard);
-  auto place = rows_.get(Family::kPeer, place_key);
-  if (!place) unreadable(Family::kPeer, place_key, place.error());
-  const std::string from = *place && **place >= range.from && **place < range.to ? **place : range.from;
+  auto rest = range(kPeers);
+  std::string next = rest.from;
+  if (const auto place = get(kPeerSweep); place && rest.contains(*place)) rest.from = *place;
   std::vector<std::string> expired;
-  std::string next = range.from;
   std::size_t seen = 0;
-  const auto scanned =
-      rows_.scan(Family::kPeer, from, range.to, false, [&](std::string_view key, std::string_view value) {
-        if (seen++ == rows_max) {
-          next = key;
-          return false;
-        }
-        const auto row = decode<PeerRow>(value);
-        // Soft state: a row that does not decode is as good as expired.
-        if (!row || row->expires <= at_.now) expired.emplace_back(key);
-        return true;
-      });
-  if (!scanned) unreadable(Family::kPeer, from, scanned.error());
-  for (const std::string& key : expired) rows_.erase(Family::kPeer, key);
-  if (next != from) rows_.put(Family::kPeer, place_key, next);
+  readable(rows_.scan_bytes(rest, [&](std::string_view key, std::string_view value) {
+    if (seen++ == rows_max) {
+      next = key;
+      return false;
+    }
+    const auto row = kPeers.decode(value);
+    // Soft state: a row that does not decode is as good as expired.
+    if (!row || row->expires <= at_.now) expired.emplace_back(key);
+    return true;
+  }));
+  for (const std::string& key : expired) writes_.erase(rest.family, key);
+  if (next != rest.from) put(kPeerSweep, {}, next);
 }
 
 }  // namespace kraken::metadata::state

@@ -8,16 +8,6 @@
 
 namespace kraken::metadata::state {
 
-using kv::Family;
-
-std::optional<TagVersionRow> Applier::version_row(const Repository& repository, const TagName& tag) const {
-  return read<TagVersionRow>(Family::kTag, keys::tag_version(at_.shard, repository, tag));
-}
-
-void Applier::put_version(const Repository& repository, const TagName& tag, TagVersionRow row) {
-  rows_.put(Family::kTag, keys::tag_version(at_.shard, repository, tag), encode(row));
-}
-
 TagVersion Applier::version_of(const TagRow& row, const std::optional<TagVersionRow>& before,
                                const PushStamp& here) const {
   if (before && !before->deleted && before->revision == row.revision) return before->version;
@@ -33,7 +23,7 @@ TagVersion Applier::version_of(const TagRow& row, const std::optional<TagVersion
 
 void Applier::keep_deleted(const Repository& repository, const TagName& tag, TagVersion version,
                            const std::optional<Digest>& named, const std::vector<std::string>& remotes) {
-  put_version(repository, tag, {.version = std::move(version), .revision = at_.index, .deleted = true});
+  put(kTagVersions, {repository, tag}, {.version = std::move(version), .revision = at_.index, .deleted = true});
   TaskRow task;
   task.repository = repository;
   task.tag = tag;
@@ -47,21 +37,20 @@ void Applier::on(const StampTag& command) {
   out_.tag = live_tag(command.repository, command.tag);
   if (!out_.tag) return refuse(Refusal::kNoTag);
   if (out_.tag->revision != command.revision) return refuse(Refusal::kRevision);
-  const auto before = version_row(command.repository, command.tag);
+  const auto before = get(kTagVersions, {command.repository, command.tag});
   if (before && !before->deleted && before->revision == command.revision) return;
-  put_version(command.repository, command.tag,
-              {.version = version_of(*out_.tag, before, command.here), .revision = command.revision});
+  put(kTagVersions, {command.repository, command.tag},
+      {.version = version_of(*out_.tag, before, command.here), .revision = command.revision});
 }
 
 void Applier::on(const TakeTag& command) {
   if (!check_tags({command.tag}, command.tasks)) return;
   if (command.version.seen.size() > TagVersion::kSeenMax) return malformed("a version of too many clusters");
   if (command.manifest) {
-    const auto row =
-        read<ManifestRow>(Family::kManifest, keys::manifest(at_.shard, command.repository, *command.manifest));
+    const auto row = get(kManifests, {command.repository, *command.manifest});
     if (!row || row->tombstone) return refuse(Refusal::kNoManifest);
   }
-  const auto before = version_row(command.repository, command.tag);
+  const auto before = get(kTagVersions, {command.repository, command.tag});
   const auto stands = live_tag(command.repository, command.tag);
   out_.tag = stands;
   const std::optional<Digest> digest = stands ? std::optional(stands->digest) : std::nullopt;
@@ -75,7 +64,7 @@ void Applier::on(const TakeTag& command) {
     if (!is_later) {
       const TagVersionRow row{
           .version = known, .revision = stands ? stands->revision : before->revision, .deleted = !stands};
-      if (before != row) put_version(command.repository, command.tag, row);
+      if (before != row) put(kTagVersions, {command.repository, command.tag}, row);
       return;
     }
   }
@@ -92,7 +81,7 @@ void Applier::on(const TakeTag& command) {
   // Also where the digest is the same: whoever is told of it next needs the later version.
   out_.tag = write_tag(command.repository, command.tag, stands, *command.manifest, command.tasks, command.provenance,
                        command.change);
-  put_version(command.repository, command.tag, {.version = command.version, .revision = at_.index});
+  put(kTagVersions, {command.repository, command.tag}, {.version = command.version, .revision = at_.index});
 }
 
 void Applier::on(const DeleteTagTold& command) {
@@ -110,9 +99,9 @@ void Applier::on(const DeleteManifestTold& command) {
 }
 
 void Applier::on(const ForgetVersion& command) {
-  const auto row = version_row(command.repository, command.tag);
+  const auto row = get(kTagVersions, {command.repository, command.tag});
   if (!row || !row->deleted || row->revision != command.revision) return;
-  rows_.erase(Family::kTag, keys::tag_version(at_.shard, command.repository, command.tag));
+  erase(kTagVersions, {command.repository, command.tag});
 }
 
 }  // namespace kraken::metadata::state

@@ -5,26 +5,43 @@
 
 #include "src/base/hex.h"
 #include "src/metadata/state/commands.h"
-#include "src/metadata/state/keys.h"
+#include "src/metadata/state/tables.h"
 #include "storage/kv/keys.h"
 
 namespace kraken::metadata::state {
 namespace {
 
-using kv::Family;
-
 std::string seconds(Duration time) { return fmt::format("{:.3f}s", std::chrono::duration<double>(time).count()); }
 
 // What a stranger may have chosen does not reach a terminal as it is.
-std::string in_quotes(std::string_view text) {
-  std::string out = "\"";
+std::string escaped(std::string_view text) {
+  std::string out;
   for (const char c : text.substr(0, 300)) {
     if (c >= ' ' && c <= '~' && c != '"' && c != '\\')
       out += c;
     else
       out += fmt::format("\\x{:02x}", static_cast<unsigned char>(c));
   }
-  return out + '"';
+  return out;
+}
+
+std::string in_quotes(std::string_view text) { return '"' + escaped(text) + '"'; }
+
+std::string part_text(const auto& part) { return part.str(); }
+std::string part_text(const Repository& part) { return part.str().empty() ? "every repository" : part.str(); }
+std::string part_text(const std::string& part) { return escaped(part); }
+std::string part_text(const HashedName& part) { return part.hex(); }
+std::string part_text(const TaskKey& part) { return fmt::format("{} due={}", part.id(), seconds(part.due)); }
+std::string part_text(std::uint8_t part) { return std::to_string(part); }
+template <class Tag>
+std::string part_text(const Bytes20<Tag>& part) { return part.hex(); }
+
+/// None for bytes that are no key of the table.
+std::optional<std::string> key_text(const auto& table, std::string_view key) {
+  const auto parts = table.parse(key);
+  if (!parts) return std::nullopt;
+  const auto pattern = fmt::runtime(std::string_view(table.shown));
+  return std::apply([&](const auto&... part) { return fmt::format(pattern, part_text(part)...); }, *parts);
 }
 
 std::string list(const std::vector<Digest>& digests) {
@@ -85,7 +102,7 @@ std::string line(const ReferrerRow& row) {
   return text + fmt::format(" artifact_type={} annotations={}", in_quotes(row.artifact_type), in_quotes(row.annotations));
 }
 
-std::string line(const PushedAs& row) { return "pushed_as=" + in_quotes(row.digest); }
+std::string line(const std::optional<PushedAs>& row) { return row ? "pushed_as=" + in_quotes(row->digest) : ""; }
 
 std::string line(const TagVersionRow& row) {
   return fmt::format("version={} revision={}{}", in_quotes(row.version.str()), row.revision, row.deleted ? " deleted" : "");
@@ -156,66 +173,9 @@ std::string line(const PeerRow& row) {
                      seconds(row.expires));
 }
 
-template <class Row>
-std::string value_line(std::string_view value) {
-  const auto row = decode<Row>(value);
-  if (!row) return fmt::format("unreadable ({}): {}", row.error().detail, to_hex(value.substr(0, 64)));
-  return line(*row);
-}
+std::string line(NoValue) { return ""; }
 
-// Empty for a key that is none of ours.
-std::string row_key(Family family, std::string_view key) {
-  switch (family) {
-    case Family::kTag:
-      if (const auto parts = keys::parse_tag(key)) return parts->repository.str() + ":" + parts->tag.str();
-      break;
-    case Family::kManifest:
-      if (const auto parts = keys::parse_manifest(key)) return parts->repository.str() + "@" + parts->manifest.str();
-      break;
-    case Family::kBlob:
-    case Family::kMetainfo:
-      if (const auto digest = keys::parse_blob(key)) return digest->str();
-      break;
-    case Family::kRef:
-      if (const auto parts = keys::parse_ref(key))
-        return fmt::format("{} for {}@{} push={}", parts->digest.str(), parts->name.repository.str(),
-                           parts->name.manifest.str(), parts->name.push.str());
-      break;
-    case Family::kTask:
-      if (const auto parts = keys::parse_task(key)) return fmt::format("{} due={}", parts->id(), seconds(parts->due));
-      break;
-    case Family::kPeer:
-      if (const auto parts = keys::parse_peer(key)) return parts->infohash.hex() + " " + parts->peer_id.hex();
-      break;
-    case Family::kRaft:
-    case Family::kSession:
-      break;
-  }
-  return {};
-}
-
-std::string row_value(Family family, std::string_view value) {
-  switch (family) {
-    case Family::kTag:
-      return value_line<TagRow>(value);
-    case Family::kManifest:
-      return value_line<ManifestRow>(value);
-    case Family::kBlob:
-      return value_line<BlobRow>(value);
-    case Family::kMetainfo:
-      return value_line<MetainfoRow>(value);
-    case Family::kRef:
-      return value_line<RefRow>(value);
-    case Family::kTask:
-      return value_line<TaskRow>(value);
-    case Family::kPeer:
-      return value_line<PeerRow>(value);
-    case Family::kRaft:
-    case Family::kSession:
-      break;
-  }
-  return to_hex(value.substr(0, 64));
-}
+std::string line(const std::string& sweep) { return "next=" + key_text(kPeers, sweep).value_or(""); }
 
 }  // namespace
 
@@ -223,96 +183,15 @@ Described describe(kv::Family family, std::string_view key, std::string_view val
   const std::string front = key.size() < 2
                                 ? fmt::format("{}", kv::name(family))
                                 : fmt::format("{} shard={}", kv::name(family), kv::shard_of_key(key).value());
-  const std::uint8_t kind = key.size() > 2 ? static_cast<std::uint8_t>(key[2]) : 0;
-  if (kind == keys::kRows) {
-    if (const std::string text = row_key(family, key); !text.empty())
-      return {front + " " + text, row_value(family, value)};
-  }
-  if (kind == keys::kSecond && family == Family::kTag) {
-    if (const auto parts = keys::parse_tag_by_manifest(key))
-      return {
-          fmt::format("{} {}@{} is tagged {}", front, parts->repository.str(), parts->manifest.str(), parts->tag.str()),
-          value.empty() ? "" : value_line<PushedAs>(value)};
-  }
-  if (kind == keys::kElsewhere && family == Family::kTag) {
-    if (const auto parts = keys::parse_elsewhere(key))
-      return {fmt::format("{} {}:{} in a backend", front, parts->repository.str(), parts->tag.str()), value_line<ElsewhereRow>(value)};
-  }
-  if (kind == keys::kDeletedTag && family == Family::kTag) {
-    if (const auto parts = keys::parse_deleted_tag(key))
-      return {fmt::format("{} {}:{} deleted", front, parts->repository.str(), parts->tag.str()), value_line<DeletedTagRow>(value)};
-  }
-  if (kind == keys::kPulled && family == Family::kTag) {
-    if (const auto parts = keys::parse_pulled(key))
-      return {fmt::format("{} {}:{} last pulled", front, parts->repository.str(), parts->tag.str()), value_line<PulledRow>(value)};
-  }
-  if (kind == keys::kOpenTask && family == Family::kTag) {
-    if (const auto parts = keys::parse_open_task(key))
-      return {fmt::format("{} {}:{} has a pending write-back task", front, parts->repository.str(), parts->tag.str()), ""};
-  }
-  if (kind == keys::kTagHistory && family == Family::kTag) {
-    if (const auto parts = keys::parse_tag_history(key))
-      return {fmt::format("{} {}:{} history", front, parts->repository.str(), parts->tag.str()), value_line<TagHistoryRow>(value)};
-  }
-  if (kind == keys::kSetting && family == Family::kTag) {
-    if (const auto name = keys::parse_setting(key)) return {fmt::format("{} setting={}", front, in_quotes(*name)), value_line<SettingRow>(value)};
-  }
-  if (kind == keys::kVersions && family == Family::kTag) {
-    if (const auto parts = keys::parse_tag_version(key))
-      return {fmt::format("{} {}:{} replication version", front, parts->repository.str(), parts->tag.str()), value_line<TagVersionRow>(value)};
-  }
-  if (kind == keys::kSecond && family == Family::kManifest) {
-    if (const auto parts = keys::parse_referrer(key))
-      return {fmt::format("{} {}@{} referrer={}", front, parts->repository.str(), parts->subject.str(), parts->manifest.str()),
-              value_line<ReferrerRow>(value)};
-  }
-  if (kind == keys::kListed && family == Family::kManifest) {
-    if (const auto parts = keys::parse_listed(key))
-      return {fmt::format("{} {}@{} is listed by {}", front, parts->repository.str(), parts->manifest.str(), parts->index.str()), ""};
-  }
-  if (kind == keys::kIndexed && family == Family::kManifest)
-    return {fmt::format("{} {} referrers indexed", front, in_quotes(key.substr(3, key.size() - 4))), value_line<ReferrersIndexed>(value)};
-  if (kind == keys::kSecond && family == Family::kMetainfo) {
-    if (const auto name = keys::parse_alias(key))
-      return {fmt::format("{} alias={}", front, name->hex()), value_line<AliasRow>(value)};
-  }
-  if (kind == keys::kSecond && family == Family::kBlob) {
-    if (const auto parts = keys::parse_mark(key))
-      return {fmt::format("{} {} mark={}", front, parts->digest.str(), parts->push.str()), value_line<MarkRow>(value)};
-  }
-  if (kind == keys::kGone && family == Family::kBlob) {
-    if (const auto parts = keys::parse_gone(key))
-      return {fmt::format("{} {} deleted from {}", front, parts->digest.str(), parts->repository.str()), value_line<GoneRow>(value)};
-  }
-  if (kind == keys::kMember && family == Family::kBlob) {
-    if (const auto parts = keys::parse_member(key)) {
-      const std::string& name = parts->repository.str();
-      return {fmt::format("{} {} is in {}", front, parts->digest.str(), name.empty() ? "every repository" : name), value_line<MemberRow>(value)};
-    }
-  }
-  if (kind == keys::kCollection && family == Family::kBlob) {
-    if (const auto digest = keys::parse_collection(key))
-      return {fmt::format("{} {} collection", front, digest->str()), value_line<CollectionRow>(value)};
-  }
-  if (kind == keys::kPurge && family == Family::kBlob) {
-    if (const auto parts = keys::parse_purge(key))
-      return {fmt::format("{} {} being deleted from {}", front, parts->digest.str(), parts->backend), value_line<PurgeRow>(value)};
-  }
-  if (const auto repository = family == Family::kManifest ? keys::parse_repository(key) : std::nullopt) {
-    const std::string name = fmt::format("{} {}", front, repository->str());
-    const std::string digest = "@sha256:" + to_hex(key.substr(repository->str().size() + 4));
-    if (kind == keys::kUsage) return {name + " usage", value_line<UsageRow>(value)};
-    if (kind == keys::kShare) return {name + digest + " share", value_line<ShareRow>(value)};
-    if (kind == keys::kManifestPulled) return {name + digest + " last pulled", value_line<PulledRow>(value)};
-  }
-  if (kind == keys::kUpkeep && family == Family::kManifest) return {front + " upkeep", value_line<UpkeepRow>(value)};
-  if (kind == keys::kGone && family == Family::kMetainfo) return {front + " unused alias=" + to_hex(key.substr(3)), value_line<GoneRow>(value)};
-  if (kind == keys::kRevisionBase && family == Family::kTag) return {front + " revision base", value_line<RevisionBaseRow>(value)};
-  if (kind == keys::kWalk && family == Family::kBlob)
-    return {front + " upgrade scan of version 1 data", value_line<WalkRow>(value)};
-  if (kind == keys::kSecond && family == Family::kPeer && key.size() == 3)
-    return {front + " sweep", "next=" + row_key(family, value)};
-  return {fmt::format("{} key={}", front, to_hex(key)), to_hex(value.substr(0, 64))};
+  std::optional<Described> found;
+  for_each_table([&](const auto& table) {
+    const auto name = table.kFamily == family ? key_text(table, key) : std::nullopt;
+    if (!name) return;
+    const auto row = table.decode(value);
+    found = {front + " " + *name,
+             row ? line(*row) : fmt::format("unreadable ({}): {}", row.error().detail, to_hex(value.substr(0, 64)))};
+  });
+  return found ? *std::move(found) : Described{fmt::format("{} key={}", front, to_hex(key)), to_hex(value.substr(0, 64))};
 }
 
 std::string describe_command(std::string_view bytes) {

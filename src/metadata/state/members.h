@@ -6,21 +6,18 @@
 
 #include <vector>
 
-#include "src/metadata/state/rows.h"
-#include "storage/kv/keys.h"
-#include "storage/kv/view.h"
+#include "src/metadata/state/shard_rows.h"
 
 namespace kraken::metadata::state {
 
 /// REQUIRES: the blob has a row. Whether the repository has deleted it since is another question (GoneRow).
-Result<bool> is_member(const kv::View& rows, kv::ShardId shard, const Digest& digest, const Repository& repository);
+Result<bool> is_member(const ShardRows& rows, const Digest& digest, const Repository& repository);
 
 /// The first `limit` that somebody wrote down, in byte order.
-Result<std::vector<Repository>> members_of(const kv::View& rows, kv::ShardId shard, const Digest& digest,
-                                           std::size_t limit);
+Result<std::vector<Repository>> members_of(const ShardRows& rows, const Digest& digest, std::size_t limit);
 
 /// The repositories that have the blob or reference it, in byte order starting at `from`; at most kBlobUsersMax.
-Result<std::vector<BlobUser>> users_of(const kv::View& rows, kv::ShardId shard, const Digest& digest,
-                                       const Repository& from = {}, std::size_t limit = kBlobUsersMax);
+Result<std::vector<BlobUser>> users_of(const ShardRows& rows, const Digest& digest, const Repository& from = {},
+                                       std::size_t limit = kBlobUsersMax);
 
 }  // namespace kraken::metadata::state

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "src/core/manifest.h"
-#include "src/metadata/state/keys.h"
 #include "src/metadata/state/machine.h"
 #include "src/metadata/state/members.h"
 #include "src/metadata/state/upkeep_reads.h"
@@ -13,7 +12,7 @@ namespace {
 
 class Reading : ShardRows {
  public:
-  using ShardRows::ShardRows;
+  Reading(const ShardRows& rows, Duration now) : ShardRows(rows), now_(now) {}
 
   Result<Answer> on(const GetTag& query) const;
   Result<Answer> on(const ListTags& query) const;
@@ -46,79 +45,55 @@ class Reading : ShardRows {
   Result<Answer> on(const GetBlobUsers& query) const;
   Result<Answer> on(const ListElsewhere& query) const;
   Result<Answer> on(const ListDeletedReferrers& query) const;
-  Result<Answer> on(const GetUsage& query) const { return UpkeepReads(shard_, rows_, now_).answer(query); }
-  Result<Answer> on(const ListManifests& query) const { return UpkeepReads(shard_, rows_, now_).answer(query); }
-  Result<Answer> on(const SeekManifest& query) const { return UpkeepReads(shard_, rows_, now_).answer(query); }
-  Result<Answer> on(const ListUsages& query) const { return UpkeepReads(shard_, rows_, now_).answer(query); }
-  Result<Answer> on(const ListLeftovers& query) const { return UpkeepReads(shard_, rows_, now_).answer(query); }
+  Result<Answer> on(const GetUsage& query) const { return upkeep().answer(query); }
+  Result<Answer> on(const ListManifests& query) const { return upkeep().answer(query); }
+  Result<Answer> on(const SeekManifest& query) const { return upkeep().answer(query); }
+  Result<Answer> on(const ListUsages& query) const { return upkeep().answer(query); }
+  Result<Answer> on(const ListLeftovers& query) const { return upkeep().answer(query); }
   Result<Answer> on(const GetTime&) const { return TimeAnswer{{now_}}; }
 
  private:
-  /// What `parse` makes of the first kNeedsShown keys.
-  template <class Item, class Parse>
-  Result<std::vector<Item>> first_of(Family family, const keys::Range& range, Parse parse) const {
-    std::vector<Item> found;
-    KR_CHECK(rows_.scan(family, range.from, range.to, false, [&](std::string_view key, std::string_view) {
-      if (std::optional<Item> item = parse(key)) found.push_back(*std::move(item));
-      return found.size() < kNeedsShown;
-    }));
-    return found;
-  }
-
-  /// At most `limit` digests, by the keys of the range from `after` on.
-  template <class Parse>
-  Result<std::vector<Digest>> digests_in(const keys::Range& range, const std::string& after, std::uint32_t limit, Parse parse) const {
-    std::vector<Digest> found;
-    KR_CHECK(rows_.scan(Family::kBlob, std::max(range.from, after), range.to, false, [&](std::string_view key, std::string_view) {
-      if (const auto digest = parse(key)) found.push_back(*digest);
-      return found.size() < limit;
-    }));
-    return found;
-  }
-
+  UpkeepReads upkeep() const { return {*this, now_}; }
   Result<std::vector<NamedMark>> marks_of(const Digest& digest) const;
+
+  Duration now_;
 };
 
 Result<Answer> Reading::on(const GetTag& query) const {
   TagAnswer answer{{now_}, {}};
-  KR_TRY(answer.row, read<TagRow>(Family::kTag, keys::tag(shard_, query.repository, query.tag)));
+  KR_TRY(answer.row, get(kTags, {query.repository, query.tag}));
   return answer;
 }
 
 Result<Answer> Reading::on(const GetPushedTag& query) const {
   PushedTagAnswer answer;
   answer.now = now_;
-  KR_TRY(answer.row, read<TagRow>(Family::kTag, keys::tag(shard_, query.repository, query.tag)));
+  KR_TRY(answer.row, get(kTags, {query.repository, query.tag}));
   if (!answer.row || answer.row->tombstone) return answer;
-  KR_TRY(const auto value,
-         rows_.get(Family::kTag, keys::tag_by_manifest(shard_, query.repository, answer.row->digest, query.tag)));
-  if (!value || value->empty()) return answer;
-  KR_TRY(auto name, decode<PushedAs>(*value));
-  answer.pushed_as = std::move(name.digest);
+  KR_TRY(const auto name, get(kTagsByManifest, {query.repository, answer.row->digest, query.tag}));
+  if (name && *name) answer.pushed_as = (*name)->digest;
   return answer;
 }
 
 Result<Answer> Reading::on(const GetElsewhere& query) const {
   ElsewhereAnswer answer{{now_}, {}};
-  KR_TRY(answer.row, read<ElsewhereRow>(Family::kTag, keys::elsewhere(shard_, query.repository, query.tag)));
+  KR_TRY(answer.row, get(kElsewhere, {query.repository, query.tag}));
   return answer;
 }
 
 Result<Answer> Reading::on(const GetTagVersion& query) const {
   TagVersionAnswer answer;
   answer.now = now_;
-  KR_TRY(answer.row, read<TagRow>(Family::kTag, keys::tag(shard_, query.repository, query.tag)));
-  KR_TRY(answer.version,
-         read<TagVersionRow>(Family::kTag, keys::tag_version(shard_, query.repository, query.tag)));
+  KR_TRY(answer.row, get(kTags, {query.repository, query.tag}));
+  KR_TRY(answer.version, get(kTagVersions, {query.repository, query.tag}));
   return answer;
 }
 
 Result<Answer> Reading::on(const GetTagHistory& query) const {
   TagHistoryAnswer answer;
   answer.now = now_;
-  KR_TRY(answer.row, read<TagRow>(Family::kTag, keys::tag(shard_, query.repository, query.tag)));
-  const keys::Range range = keys::tag_history(shard_, query.repository, query.tag);
-  KR_CHECK(each_row<TagHistoryRow>(Family::kTag, range.from, range.to, [&](std::string_view, TagHistoryRow row) -> Result<bool> {
+  KR_TRY(answer.row, get(kTags, {query.repository, query.tag}));
+  KR_CHECK(scan(range(kTagHistory, query.repository, query.tag), [&](auto&&, auto&&, std::uint8_t, TagHistoryRow row) {
     answer.history.push_back(std::move(row));
     return true;
   }));
@@ -130,26 +105,23 @@ Result<Answer> Reading::on(const ListUntagged& query) const {
   UntaggedAnswer answer;
   answer.now = now_;
   const std::uint32_t limit = std::min(query.limit, kPageMax);
-  const keys::Range range = keys::manifests(shard_);
-  const std::string from =
-      query.after ? keys::manifest(shard_, query.after->repository, query.after->manifest) + '\0' : range.from;
+  auto rest = range(kManifests);
+  if (query.after) rest.start_after({query.after->repository, query.after->manifest});
   std::uint32_t seen = 0;
   std::vector<std::pair<UntaggedManifest, std::optional<Digest>>> looked_at;  // with their subjects
-  KR_CHECK(each_row<ManifestRow>(Family::kManifest, from, range.to,
-                                 [&](std::string_view key, const ManifestRow& row) -> Result<bool> {
-                                   KR_TRY(auto parts, parsed(keys::parse_manifest(key), "manifest"));
-                                   answer.last = NamedManifest{std::move(parts.repository), parts.manifest};
-                                   if (!row.tombstone && (query.with_opaque || !row.opaque()))
-                                     looked_at.push_back({{*answer.last, row.time, row.size, false}, row.subject});
-                                   return ++seen < limit;
-                                 }));
+  KR_CHECK(scan(rest, [&](Repository repository, Digest manifest, const ManifestRow& row) {
+    answer.last = NamedManifest{std::move(repository), manifest};
+    if (!row.tombstone && (query.with_opaque || !row.opaque()))
+      looked_at.push_back({{*answer.last, row.time, row.size, false}, row.subject});
+    return ++seen < limit;
+  }));
   if (seen < limit) answer.last.reset();
   for (auto& [one, subject] : looked_at) {
-    KR_TRY(const bool is_named, any(Family::kTag, keys::tags_by_manifest(shard_, one.repository, one.manifest)));
-    KR_TRY(const bool is_listed, any(Family::kManifest, keys::listing(shard_, one.repository, one.manifest)));
+    KR_TRY(const bool is_named, any(range(kTagsByManifest, one.repository, one.manifest)));
+    KR_TRY(const bool is_listed, any(range(kListings, one.repository, one.manifest)));
     if (is_named || is_listed) continue;
     if (subject) {
-      KR_TRY(const auto row, read<ManifestRow>(Family::kManifest, keys::manifest(shard_, one.repository, *subject)));
+      KR_TRY(const auto row, get(kManifests, {one.repository, *subject}));
       one.is_attached = row && !row->tombstone;
     }
     answer.manifests.push_back(std::move(one));
@@ -159,7 +131,7 @@ Result<Answer> Reading::on(const ListUntagged& query) const {
 
 Result<Answer> Reading::on(const GetAlias& query) const {
   AliasAnswer answer{{now_}, {}};
-  KR_TRY(answer.row, read<AliasRow>(Family::kMetainfo, keys::alias(shard_, query.digest)));
+  KR_TRY(answer.row, get(kAliases, {query.digest}));
   return answer;
 }
 
@@ -167,23 +139,17 @@ Result<Answer> Reading::on(const ListTags& query) const {
   TagsAnswer answer;
   answer.now = now_;
   const std::uint32_t limit = std::min(query.limit, kPageMax);
-  const keys::Range range = keys::tags(shard_, query.repository);
-  const std::string from = keys::tag_after(shard_, query.repository, query.after);
-  KR_CHECK(each_row<TagRow>(Family::kTag, std::max(from, range.from), range.to,
-                            [&](std::string_view key, TagRow row) -> Result<bool> {
-                              if (row.tombstone) return true;
-                              if (answer.tags.size() >= limit) {
-                                answer.more = true;
-                                return false;
-                              }
-                              KR_TRY(auto parts, parsed(keys::parse_tag(key), "tag"));
-                              answer.tags.push_back({std::move(parts.tag), std::move(row)});
-                              return true;
-                            }));
+  auto rest = range(kTags, query.repository);
+  rest.skip_past_name(query.after);
+  KR_CHECK(scan(rest, [&](const Repository&, TagName tag, TagRow row) {
+    if (row.tombstone) return true;
+    answer.more = answer.tags.size() >= limit;
+    if (!answer.more) answer.tags.push_back({std::move(tag), std::move(row)});
+    return !answer.more;
+  }));
   answer.repository_known = !answer.tags.empty();
-  if (!answer.repository_known) {
-    const keys::Range manifests = keys::manifests(shard_, query.repository);  // every tag has one
-    KR_CHECK(each_row<ManifestRow>(Family::kManifest, manifests.from, manifests.to, [&](std::string_view, const ManifestRow& row) -> Result<bool> {
+  if (!answer.repository_known) {  // every tag has a manifest
+    KR_CHECK(scan(range(kManifests, query.repository), [&](const Repository&, Digest, const ManifestRow& row) {
       answer.repository_known = !row.tombstone;
       return row.tombstone;
     }));
@@ -195,17 +161,16 @@ Result<Answer> Reading::on(const ListTombstones& query) const {
   TagsAnswer answer;
   answer.now = now_;
   answer.repository_known = true;
-  const keys::Range range = keys::tags(shard_, query.repository);
-  const std::string from = keys::tag_after(shard_, query.repository, query.after);
-  const std::string to = keys::tag_after(shard_, query.repository, query.until);
-  KR_CHECK(each_row<TagRow>(Family::kTag, std::max(from, range.from), std::min(to, range.to),
-                            [&](std::string_view key, TagRow row) -> Result<bool> {
-                              if (!row.tombstone) return true;
-                              KR_TRY(auto parts, parsed(keys::parse_tag(key), "tag"));
-                              answer.tags.push_back({std::move(parts.tag), std::move(row)});
-                              answer.more = answer.tags.size() == kPageMax;
-                              return !answer.more;
-                            }));
+  auto rest = range(kTags, query.repository), behind = rest;
+  behind.skip_past_name(query.until);
+  rest.to = behind.from;
+  rest.skip_past_name(query.after);
+  KR_CHECK(scan(rest, [&](const Repository&, TagName tag, TagRow row) {
+    if (!row.tombstone) return true;
+    answer.tags.push_back({std::move(tag), std::move(row)});
+    answer.more = answer.tags.size() == kPageMax;
+    return !answer.more;
+  }));
   return answer;
 }
 
@@ -213,31 +178,29 @@ Result<Answer> Reading::on(const ListRepositories& query) const {
   RepositoriesAnswer answer;
   answer.now = now_;
   const std::uint32_t limit = std::min(query.limit, kPageMax);
-  const keys::Range range = keys::tags(shard_);
-  std::string from = keys::repository_after(shard_, query.after);
   // One seek a repository: its first tag that is no tombstone.
-  for (;;) {
+  for (std::string after = query.after;;) {
+    auto rest = range(kTags);
+    // 01 is behind the 00 that ends the name, and before every letter that a longer name could go on with.
+    rest.skip_past_name(after, '\1');
     std::optional<Repository> next;
-    KR_CHECK(each_row<TagRow>(Family::kTag, std::max(from, range.from), range.to,
-                              [&](std::string_view key, const TagRow& row) -> Result<bool> {
-                                if (row.tombstone) return true;
-                                KR_TRY(auto parts, parsed(keys::parse_tag(key), "tag"));
-                                next = std::move(parts.repository);
-                                return false;
-                              }));
+    KR_CHECK(scan(rest, [&](Repository repository, const TagName&, const TagRow& row) {
+      if (!row.tombstone) next = std::move(repository);
+      return row.tombstone;
+    }));
     if (!next) return answer;
     if (answer.repositories.size() >= limit) {
       answer.more = true;
       return answer;
     }
-    from = keys::repository_after(shard_, next->str());
+    after = next->str();
     answer.repositories.push_back(*std::move(next));
   }
 }
 
 Result<Answer> Reading::on(const GetManifest& query) const {
   ManifestAnswer answer{{now_}, {}};
-  KR_TRY(answer.row, read<ManifestRow>(Family::kManifest, keys::manifest(shard_, query.repository, query.manifest)));
+  KR_TRY(answer.row, get(kManifests, {query.repository, query.manifest}));
   return answer;
 }
 
@@ -247,7 +210,7 @@ Result<Answer> Reading::on(const ListReferrers& query) const {
   const std::uint32_t limit = std::min(query.limit, kPageMax);
   std::size_t bytes = 0;
   const auto take = [&](const Digest& manifest, ReferrerRow row) {
-    if (answer.referrers.size() >= limit || bytes > kPageBytesMax) {
+    if (answer.referrers.size() >= limit || bytes > kAnswerBytesMax) {
       answer.more = true;
       return false;
     }
@@ -255,30 +218,26 @@ Result<Answer> Reading::on(const ListReferrers& query) const {
     answer.referrers.push_back({manifest, std::move(row)});
     return true;
   };
-  const keys::Range manifests = keys::manifests(shard_, query.repository);
-  KR_TRY(const auto indexed, read<ReferrersIndexed>(Family::kManifest, keys::referrers_indexed(shard_, query.repository)));
+  const auto manifests = range(kManifests, query.repository);
+  KR_TRY(const auto indexed, get(kReferrersIndexed, {query.repository}));
   answer.indexed = indexed && !indexed->after;
   if (answer.indexed) {
-    const keys::Range range = keys::referrers(shard_, query.repository, query.subject);
-    const std::string from =
-        query.after ? keys::referrer(shard_, query.repository, query.subject, *query.after) + '\0' : range.from;
-    KR_CHECK(each_row<ReferrerRow>(Family::kManifest, from, range.to, [&](std::string_view key, ReferrerRow row) -> Result<bool> {
-      KR_TRY(const auto parts, parsed(keys::parse_referrer(key), "referrer"));
-      return take(parts.manifest, std::move(row));
-    }));
+    auto rest = range(kReferrers, query.repository, query.subject);
+    if (query.after) rest.start_after({query.repository, query.subject, *query.after});
+    KR_CHECK(scan(rest, [&](const Repository&, Digest, Digest manifest, ReferrerRow row) { return take(manifest, std::move(row)); }));
     return answer;
   }
-  const std::string from = query.after ? keys::manifest(shard_, query.repository, *query.after) + '\0' : manifests.from;
-  KR_CHECK(each_row<ManifestRow>(Family::kManifest, from, manifests.to, [&](std::string_view key, ManifestRow row) -> Result<bool> {
+  auto rest = manifests;
+  if (query.after) rest.start_after({query.repository, *query.after});
+  KR_CHECK(scan(rest, [&](const Repository&, Digest manifest, ManifestRow row) -> Result<bool> {
     if (row.tombstone || row.subject != query.subject) return true;
-    KR_TRY(const auto parts, parsed(keys::parse_manifest(key), "manifest"));
-    KR_TRY(auto known, read<ReferrerRow>(Family::kManifest, keys::referrer(shard_, query.repository, query.subject, parts.manifest)));
+    KR_TRY(auto known, get(kReferrers, {query.repository, query.subject, manifest}));
     if (!known) known = ReferrerRow{.media_type = std::move(row.media_type), .size = row.size, .artifact_type = {}, .annotations = {}};
-    return take(parts.manifest, *std::move(known));
+    return take(manifest, *std::move(known));
   }));
   // Nothing was pushed there: a row that says so would be one for every name that somebody asks for.
   if (answer.referrers.empty()) {
-    KR_TRY(const bool known, any(Family::kManifest, manifests));
+    KR_TRY(const bool known, any(manifests));
     answer.indexed = !known;
   }
   return answer;
@@ -286,38 +245,34 @@ Result<Answer> Reading::on(const ListReferrers& query) const {
 
 Result<std::vector<NamedMark>> Reading::marks_of(const Digest& digest) const {
   std::vector<NamedMark> found;
-  const keys::Range marks = keys::marks(shard_, digest);
-  KR_CHECK(
-      each_row<MarkRow>(Family::kBlob, marks.from, marks.to, [&](std::string_view key, MarkRow row) -> Result<bool> {
-        if (found.size() >= kMarksShown) return false;
-        KR_TRY(const auto parts, parsed(keys::parse_mark(key), "mark"));
-        found.push_back({parts.push, row});
-        return true;
-      }));
+  KR_CHECK(scan(range(kMarks, digest), [&](Digest, PushId push, MarkRow row) {
+    found.push_back({push, row});
+    return found.size() < kMarksShown;
+  }));
   return found;
 }
 
 Result<Answer> Reading::on(const GetBlob& query) const {
   BlobAnswer answer;
   answer.now = now_;
-  KR_TRY(answer.row, read<BlobRow>(Family::kBlob, keys::blob(shard_, query.digest)));
+  KR_TRY(answer.row, get(kBlobs, {query.digest}));
   if (query.with_metainfo) {
-    KR_TRY(answer.metainfo, read<MetainfoRow>(Family::kMetainfo, keys::metainfo(shard_, query.digest)));
+    KR_TRY(answer.metainfo, get(kMetainfos, {query.digest}));
   }
   if (!answer.row) return answer;
   KR_TRY(answer.marks, marks_of(query.digest));
-  KR_TRY(answer.referenced, any(Family::kRef, keys::refs(shard_, query.digest)));
+  KR_TRY(answer.referenced, any(range(kRefs, query.digest)));
   return answer;
 }
 
 Result<Answer> Reading::on(const GetBlobIn& query) const {
   BlobAnswer answer;
   answer.now = now_;
-  KR_TRY(const auto gone, read<GoneRow>(Family::kBlob, keys::gone(shard_, query.digest, query.repository)));
+  KR_TRY(const auto gone, get(kGone, {query.digest, query.repository}));
   if (gone) return answer;
-  KR_TRY(answer.row, read<BlobRow>(Family::kBlob, keys::blob(shard_, query.digest)));
+  KR_TRY(answer.row, get(kBlobs, {query.digest}));
   if (!answer.row || !query.members_only) return answer;
-  KR_TRY(const bool has_it, is_member(rows_, shard_, query.digest, query.repository));
+  KR_TRY(const bool has_it, is_member(*this, query.digest, query.repository));
   if (!has_it) answer.row.reset();
   return answer;
 }
@@ -325,36 +280,33 @@ Result<Answer> Reading::on(const GetBlobIn& query) const {
 Result<Answer> Reading::on(const GetMembers& query) const {
   MembersAnswer answer;
   answer.now = now_;
-  KR_TRY(answer.repositories, members_of(rows_, shard_, query.digest, kMembersShown));
+  KR_TRY(answer.repositories, members_of(*this, query.digest, kMembersShown));
   return answer;
 }
 
 Result<Answer> Reading::on(const GetBlobUsers& query) const {
   BlobUsersAnswer answer{{now_}, {}};
-  KR_TRY(answer.users, users_of(rows_, shard_, query.digest, query.from, query.first_only ? 1 : kBlobUsersMax));
+  KR_TRY(answer.users, users_of(*this, query.digest, query.from, query.first_only ? 1 : kBlobUsersMax));
   return answer;
 }
 
 Result<Answer> Reading::on(const ListElsewhere& query) const {
-  keys::Range range = keys::elsewhere(shard_);
-  if (query.after) range.from = keys::elsewhere(shard_, query.after->repository, query.after->tag) + '\0';
-  const auto parse = [](std::string_view key) {
-    return keys::parse_elsewhere(key).transform([](const keys::TagParts& parts) { return PulledTag{parts.repository, parts.tag}; });
-  };
+  auto rest = range(kElsewhere);
+  if (query.after) rest.start_after({query.after->repository, query.after->tag});
+  KR_TRY(const auto found, keys(rest, kNeedsShown));
   ElsewhereTagsAnswer answer{{now_}, {}};
-  KR_TRY(answer.tags, first_of<PulledTag>(Family::kTag, range, parse));
+  for (const auto& [repository, tag] : found) answer.tags.push_back({repository, tag});
   return answer;
 }
 
 Result<Answer> Reading::on(const ListDeletedReferrers& query) const {
   DeletedReferrersAnswer answer{{now_}, {}, {}};
-  keys::Range range = keys::manifests(shard_, query.repository);
-  if (query.after) range.from = keys::manifest(shard_, query.repository, *query.after) + '\0';
+  auto rest = range(kManifests, query.repository);
+  if (query.after) rest.start_after({query.repository, *query.after});
   std::uint32_t seen = 0;
-  KR_CHECK(each_row<ManifestRow>(Family::kManifest, range.from, range.to, [&](std::string_view key, const ManifestRow& row) -> Result<bool> {
-    KR_TRY(const auto parts, parsed(keys::parse_manifest(key), "manifest"));
-    if (row.tombstone && row.subject == query.subject && row.provenance.time_ms >= query.since) answer.manifests.push_back(parts.manifest);
-    if (++seen == kPageMax) answer.last = parts.manifest;
+  KR_CHECK(scan(rest, [&](const Repository&, Digest manifest, const ManifestRow& row) {
+    if (row.tombstone && row.subject == query.subject && row.provenance.time_ms >= query.since) answer.manifests.push_back(manifest);
+    if (++seen == kPageMax) answer.last = manifest;
     return !answer.last;
   }));
   return answer;
@@ -362,7 +314,7 @@ Result<Answer> Reading::on(const ListDeletedReferrers& query) const {
 
 Result<Answer> Reading::on(const GetMetainfo& query) const {
   MetainfoAnswer answer{{now_}, {}};
-  KR_TRY(answer.row, read<MetainfoRow>(Family::kMetainfo, keys::metainfo(shard_, query.digest)));
+  KR_TRY(answer.row, get(kMetainfos, {query.digest}));
   return answer;
 }
 
@@ -370,18 +322,12 @@ Result<Answer> Reading::on(const ListBlobs& query) const {
   BlobsAnswer answer;
   answer.now = now_;
   const std::uint32_t limit = std::min(query.limit, kPageMax);
-  const keys::Range range = keys::blobs(shard_);
-  std::string from = range.from;
-  // A key has no longer one that begins with it, so the next possible one is one byte longer.
-  if (query.after) from = keys::blob(shard_, *query.after) + '\0';
-  KR_CHECK(each_row<BlobRow>(Family::kBlob, from, range.to, [&](std::string_view key, BlobRow row) -> Result<bool> {
-    if (answer.blobs.size() >= limit) {
-      answer.more = true;
-      return false;
-    }
-    KR_TRY(const Digest digest, parsed(keys::parse_blob(key), "blob"));
-    answer.blobs.push_back({digest, std::move(row)});
-    return true;
+  auto rest = range(kBlobs);
+  if (query.after) rest.start_after({*query.after});
+  KR_CHECK(scan(rest, [&](Digest digest, BlobRow row) {
+    answer.more = answer.blobs.size() >= limit;
+    if (!answer.more) answer.blobs.push_back({digest, std::move(row)});
+    return !answer.more;
   }));
   return answer;
 }
@@ -390,22 +336,22 @@ Result<Answer> Reading::on(const ListUnneeded& query) const {
   UnneededAnswer answer;
   answer.now = now_;
   const std::uint32_t limit = std::clamp(query.limit, 1u, kPageMax);
-  const std::string after = query.after ? keys::blob(shard_, *query.after) + '\0' : "";
+  auto rest = range(kBlobs);
+  if (query.after) rest.start_after({*query.after});
   KR_TRY(const std::vector<Digest> digests,
-         query.enlisted ? UpkeepReads(shard_, rows_, now_).awaiting_collection(query.after, limit)
-                        : digests_in(keys::blobs(shard_), after, limit, keys::parse_blob));
+         query.enlisted ? upkeep().awaiting_collection(query.after, limit) : last_parts(rest, limit));
   if (digests.size() == limit) answer.last = digests.back();
   for (const Digest& digest : digests) {
-    KR_TRY(const auto collection, read<CollectionRow>(Family::kBlob, keys::collection(shard_, digest)));
+    KR_TRY(const auto collection, get(kCollections, {digest}));
     if (query.enlisted ? !collection || !collection->task || collection->is_kept : collection.has_value()) continue;
-    KR_TRY(const bool is_needed, any(Family::kRef, keys::refs(shard_, digest)));
+    KR_TRY(const bool is_needed, any(range(kRefs, digest)));
     if (is_needed) continue;
-    KR_TRY(const auto row, read<BlobRow>(Family::kBlob, keys::blob(shard_, digest)));
+    KR_TRY(const auto row, get(kBlobs, {digest}));
     if (!row) continue;
     UnneededBlob found{.digest = digest, .state = row->state, .size = row->size, .condemned_at = row->condemned_at};
     if (collection) {
       found.task = collection->task;
-      KR_TRY(const auto task, read<TaskRow>(Family::kTask, keys::task(shard_, *found.task)));
+      KR_TRY(const auto task, get(kTasks, {*found.task}));
       if (task) found.revision = task->revision;
     }
     answer.blobs.push_back(found);
@@ -415,7 +361,7 @@ Result<Answer> Reading::on(const ListUnneeded& query) const {
 
 Result<Answer> Reading::on(const GetWalk&) const {
   WalkAnswer answer{{now_}, {}};
-  KR_TRY(answer.row, read<WalkRow>(Family::kBlob, keys::walk(shard_)));
+  KR_TRY(answer.row, get(kWalk));
   return answer;
 }
 
@@ -423,12 +369,11 @@ Result<Answer> Reading::on(const ListIndexes& query) const {
   IndexesAnswer answer;
   answer.now = now_;
   const std::uint32_t limit = std::clamp(query.limit, 1u, kPageMax);
-  const keys::Range range = keys::manifests(shard_);
-  const std::string from = query.after ? keys::manifest(shard_, query.after->repository, query.after->manifest) + '\0' : range.from;
+  auto rest = range(kManifests);
+  if (query.after) rest.start_after({query.after->repository, query.after->manifest});
   std::uint32_t seen = 0;
-  KR_CHECK(each_row<ManifestRow>(Family::kManifest, from, range.to, [&](std::string_view key, const ManifestRow& row) -> Result<bool> {
-    KR_TRY(auto parts, parsed(keys::parse_manifest(key), "manifest"));
-    answer.last = NamedManifest{std::move(parts.repository), parts.manifest};
+  KR_CHECK(scan(rest, [&](Repository repository, Digest manifest, const ManifestRow& row) {
+    answer.last = NamedManifest{std::move(repository), manifest};
     if (!row.tombstone && Manifest::is_index_type(row.media_type)) answer.indexes.push_back(*answer.last);
     return ++seen < limit;
   }));
@@ -440,18 +385,16 @@ Result<Answer> Reading::on(const ListDeletedTags& query) const {
   DeletedTagsAnswer answer;
   answer.now = now_;
   if (query.only) {
-    KR_TRY(auto row, read<DeletedTagRow>(Family::kTag, keys::deleted_tag(shard_, query.repository, *query.only)));
+    KR_TRY(auto row, get(kDeletedTags, {query.repository, *query.only}));
     if (row) answer.tags.push_back({*query.only, *std::move(row)});
     return answer;
   }
-  const keys::Range range = keys::deleted_tags(shard_, query.repository);
-  const std::string from = query.after.empty() ? range.from : range.from + query.after + '\0';
-  KR_CHECK(each_row<DeletedTagRow>(Family::kTag, from, range.to, [&](std::string_view key, DeletedTagRow row) -> Result<bool> {
+  auto rest = range(kDeletedTags, query.repository);
+  rest.skip_past_name(query.after);
+  KR_CHECK(scan(rest, [&](const Repository&, TagName tag, const DeletedTagRow& row) {
     answer.more = answer.tags.size() == kPageMax;
-    if (answer.more) return false;
-    KR_TRY(auto parts, parsed(keys::parse_deleted_tag(key), "deleted tag"));
-    answer.tags.push_back({std::move(parts.tag), std::move(row)});
-    return true;
+    if (!answer.more) answer.tags.push_back({std::move(tag), row});
+    return !answer.more;
   }));
   return answer;
 }
@@ -459,13 +402,12 @@ Result<Answer> Reading::on(const ListDeletedTags& query) const {
 Result<Answer> Reading::on(const ListSettings& query) const {
   SettingsAnswer answer;
   answer.now = now_;
-  const keys::Range range = keys::settings(query.prefix);
-  const std::string from = query.after.empty() ? range.from : std::max(range.from, keys::setting(query.after) + '\0');
+  auto rest = range(kSettings, query.prefix);
+  if (!query.after.empty()) rest.start_after({query.after});
   std::size_t bytes = 0;
-  KR_CHECK(each_row<SettingRow>(Family::kTag, from, range.to, [&](std::string_view key, SettingRow row) -> Result<bool> {
-    answer.more = answer.settings.size() == kPageMax || bytes > kPageBytesMax;
+  KR_CHECK(scan(rest, [&](std::string name, SettingRow row) {
+    answer.more = answer.settings.size() == kPageMax || bytes > kAnswerBytesMax;
     if (answer.more) return false;
-    KR_TRY(std::string name, parsed(keys::parse_setting(key), "setting"));
     bytes += name.size() + row.value.size();
     answer.settings.push_back({std::move(name), std::move(row)});
     return true;
@@ -476,14 +418,12 @@ Result<Answer> Reading::on(const ListSettings& query) const {
 Result<Answer> Reading::on(const ListPulled& query) const {
   PulledAnswer answer;
   answer.now = now_;
-  const keys::Range range = keys::pulled(shard_, query.repository);
-  const std::string from = query.after.empty() ? range.from : range.from + query.after + '\0';
-  KR_CHECK(each_row<PulledRow>(Family::kTag, from, range.to, [&](std::string_view key, PulledRow row) -> Result<bool> {
+  auto rest = range(kTagPulls, query.repository);
+  rest.skip_past_name(query.after);
+  KR_CHECK(scan(rest, [&](const Repository&, TagName tag, const PulledRow& row) {
     answer.more = answer.tags.size() == kPageMax;
-    if (answer.more) return false;
-    KR_TRY(auto parts, parsed(keys::parse_pulled(key), "last pull"));
-    answer.tags.push_back({std::move(parts.tag), row});
-    return true;
+    if (!answer.more) answer.tags.push_back({std::move(tag), row});
+    return !answer.more;
   }));
   return answer;
 }
@@ -491,34 +431,26 @@ Result<Answer> Reading::on(const ListPulled& query) const {
 Result<Answer> Reading::on(const GetNeeds& query) const {
   NeedsAnswer answer;
   answer.now = now_;
-  KR_TRY(answer.row, read<BlobRow>(Family::kBlob, keys::blob(shard_, query.digest)));
-  KR_TRY(answer.collection, read<CollectionRow>(Family::kBlob, keys::collection(shard_, query.digest)));
-  KR_TRY(answer.refs, first_of<RefName>(Family::kRef, keys::refs(shard_, query.digest), [](std::string_view key) {
-           return keys::parse_ref(key).transform([](keys::RefParts parts) { return std::move(parts.name); });
-         }));
-  KR_TRY(answer.gone, first_of<Repository>(Family::kBlob, keys::gone(shard_, query.digest), [](std::string_view key) {
-           return keys::parse_gone(key).transform([](keys::GoneParts parts) { return std::move(parts.repository); });
-         }));
+  KR_TRY(answer.row, get(kBlobs, {query.digest}));
+  KR_TRY(answer.collection, get(kCollections, {query.digest}));
+  KR_TRY(const auto refs, keys(range(kRefs, query.digest), kNeedsShown));
+  for (const auto& [digest, repository, manifest, push] : refs) answer.refs.push_back({repository, manifest, push});
+  KR_TRY(answer.gone, last_parts(range(kGone, query.digest), kNeedsShown));
   KR_TRY(answer.marks, marks_of(query.digest));
   return answer;
 }
 
 Result<Answer> Reading::on(const GetPurge& query) const {
   PurgeAnswer answer{{now_}, {}};
-  KR_TRY(answer.row, read<PurgeRow>(Family::kBlob, keys::purge(shard_, query.digest, query.backend)));
+  KR_TRY(answer.row, get(kPurges, {query.digest, query.backend}));
   return answer;
 }
 
 Result<Answer> Reading::on(const GetNames& query) const {
   NamesAnswer answer;
   answer.now = now_;
-  KR_TRY(answer.tags, first_of<TagName>(Family::kTag, keys::tags_by_manifest(shard_, query.repository, query.manifest),
-                                        [](std::string_view key) {
-                                          return keys::parse_tag_by_manifest(key).transform([](keys::TagByManifestParts parts) { return std::move(parts.tag); });
-                                        }));
-  KR_TRY(answer.indexes, first_of<Digest>(Family::kManifest, keys::listing(shard_, query.repository, query.manifest), [](std::string_view key) {
-           return keys::parse_listed(key).transform([](const keys::ListedParts& parts) { return parts.index; });
-         }));
+  KR_TRY(answer.tags, last_parts(range(kTagsByManifest, query.repository, query.manifest), kNeedsShown));
+  KR_TRY(answer.indexes, last_parts(range(kListings, query.repository, query.manifest), kNeedsShown));
   return answer;
 }
 
@@ -526,16 +458,15 @@ Result<Answer> Reading::on(const ListTasks& query) const {
   TasksAnswer answer;
   answer.now = now_;
   const std::uint32_t limit = std::min(query.limit, kPageMax);
-  const keys::Range range = keys::tasks(shard_);
-  const std::string from = query.after ? keys::task(shard_, *query.after) + '\0' : range.from;
+  auto rest = range(kTasks);
+  if (query.after) rest.start_after({*query.after});
   const auto later = [&answer](Duration when) {
     if (!answer.next_due || when < *answer.next_due) answer.next_due = when;
   };
   std::size_t bytes = 0;
-  KR_CHECK(each_row<TaskRow>(Family::kTask, from, range.to, [&](std::string_view key, TaskRow row) -> Result<bool> {
-    KR_TRY(const TaskKey parts, parsed(keys::parse_task(key), "task"));
-    if (query.runnable && parts.due > now_) {
-      later(parts.due);
+  KR_CHECK(scan(rest, [&](TaskKey key, TaskRow row) {
+    if (query.runnable && key.due > now_) {
+      later(key.due);
       return false;
     }
     if (query.kind && row.kind != *query.kind) return true;
@@ -543,12 +474,12 @@ Result<Answer> Reading::on(const ListTasks& query) const {
       later(row.claim->until);
       return true;
     }
-    if (answer.tasks.size() >= limit || bytes > kPageBytesMax) {
+    if (answer.tasks.size() >= limit || bytes > kAnswerBytesMax) {
       answer.more = true;
       return false;
     }
     bytes += 256 + row.digests.size() * 32;
-    answer.tasks.push_back({parts, std::move(row)});
+    answer.tasks.push_back({key, std::move(row)});
     return true;
   }));
   return answer;
@@ -558,19 +489,13 @@ Result<Answer> Reading::on(const ListPeers& query) const {
   PeersAnswer answer;
   answer.now = now_;
   const std::uint32_t limit = std::min(query.limit, kPageMax);
-  const keys::Range range = query.infohash ? keys::peers(shard_, *query.infohash) : keys::peers(shard_);
-  std::string from = range.from;
-  if (query.after_infohash && query.after_peer)
-    from = std::max(from, keys::peer(shard_, *query.after_infohash, *query.after_peer) + '\0');
-  KR_CHECK(each_row<PeerRow>(Family::kPeer, from, range.to, [&](std::string_view key, PeerRow row) -> Result<bool> {
+  auto rest = query.infohash ? range(kPeers, *query.infohash) : range(kPeers);
+  if (query.after_infohash && query.after_peer) rest.start_after({*query.after_infohash, *query.after_peer});
+  KR_CHECK(scan(rest, [&](InfoHash infohash, PeerId peer, PeerRow row) {
     if (row.expires <= now_) return true;
-    if (answer.peers.size() >= limit) {
-      answer.more = true;
-      return false;
-    }
-    KR_TRY(const auto parts, parsed(keys::parse_peer(key), "peer"));
-    answer.peers.push_back({parts.infohash, parts.peer_id, std::move(row)});
-    return true;
+    answer.more = answer.peers.size() >= limit;
+    if (!answer.more) answer.peers.push_back({infohash, peer, std::move(row)});
+    return !answer.more;
   }));
   return answer;
 }
@@ -590,7 +515,7 @@ std::string Machine::query(ShardId shard, std::string_view bytes, const kv::View
   const ShardKey shard_key = std::visit([](const auto& q) { return q.shard_key(); }, *query);
   if (!shard_key.allows(shard, shards_))
     return answer_error(Error{Code::kInternal, "the query belongs to another shard"});
-  const Reading reading(shard, rows, now);
+  const Reading reading({rows, shard}, now);
   const Result<Answer> answer = std::visit([&reading](const auto& q) { return reading.on(q); }, *query);
   if (!answer) return answer_error(answer.error());
   return encode(*answer);

@@ -1,6 +1,5 @@
 #pragma once
-// The rows of the replicated metadata: what stands in the column families `tag`, `manifest`, `blob`, `metainfo`, `ref`,
-// `task` and `peer` (design §5). Keys are in keys.h, the bytes of both in docs/formats/metadata.md.
+// The values of the rows that tables.h declares. docs/formats/metadata.md has their bytes.
 //
 // Each encoding starts with a version byte. Decoding is total: any bytes give a row or kCorrupt. Times are the shard's
 // replicated time (nanoseconds since the shard began; no wall clock). Threads: plain values.
@@ -474,91 +473,5 @@ struct PeerRow {
   auto fields(this auto& s) { return std::tie(s.ip, s.port, s.complete, s.expires); }
   friend bool operator==(const PeerRow&, const PeerRow&) = default;
 };
-
-std::string encode(const BlobRow& row);
-std::string encode(const MarkRow& row);
-std::string encode(const GoneRow& row);
-std::string encode(const MemberRow& row);
-std::string encode(const CollectionRow& row);
-std::string encode(const PurgeRow& row);
-std::string encode(const WalkRow& row);
-std::string encode(const DeletedTagRow& row);
-std::string encode(const PulledRow& row);
-std::string encode(const SettingRow& row);
-std::string encode(const TagRow& row);
-std::string encode(const TagHistoryRow& row);
-std::string encode(const ManifestRow& row);
-std::string encode(const ReferrerRow& row);
-std::string encode(const ReferrersIndexed& row);
-std::string encode(const PushedAs& row);
-std::string encode(const TagVersionRow& row);
-std::string encode(const AliasRow& row);
-std::string encode(const ElsewhereRow& row);
-std::string encode(const MetainfoRow& row);
-std::string encode(const RefRow& row);
-std::string encode(const TaskRow& row);
-std::string encode(const PeerRow& row);
-std::string encode(const RevisionBaseRow& row);
-std::string encode(const UpkeepRow& row);
-std::string encode(const ShareRow& row);
-std::string encode(const UsageRow& row);
-
-/// decode<BlobRow>(bytes); kCorrupt says which row. Of the rows above only.
-template <class Row>
-Result<Row> decode(std::string_view bytes);
-template <>
-Result<BlobRow> decode(std::string_view bytes);
-template <>
-Result<MarkRow> decode(std::string_view bytes);
-template <>
-Result<GoneRow> decode(std::string_view bytes);
-template <>
-Result<MemberRow> decode(std::string_view bytes);
-template <>
-Result<CollectionRow> decode(std::string_view bytes);
-template <>
-Result<PurgeRow> decode(std::string_view bytes);
-template <>
-Result<WalkRow> decode(std::string_view bytes);
-template <>
-Result<DeletedTagRow> decode(std::string_view bytes);
-template <>
-Result<PulledRow> decode(std::string_view bytes);
-template <>
-Result<SettingRow> decode(std::string_view bytes);
-template <>
-Result<TagRow> decode(std::string_view bytes);
-template <>
-Result<TagHistoryRow> decode(std::string_view bytes);
-template <>
-Result<ManifestRow> decode(std::string_view bytes);
-template <>
-Result<ReferrerRow> decode(std::string_view bytes);
-template <>
-Result<ReferrersIndexed> decode(std::string_view bytes);
-template <>
-Result<PushedAs> decode(std::string_view bytes);
-template <>
-Result<TagVersionRow> decode(std::string_view bytes);
-template <>
-Result<AliasRow> decode(std::string_view bytes);
-template <>
-Result<ElsewhereRow> decode(std::string_view bytes);
-template <>
-Result<MetainfoRow> decode(std::string_view bytes);
-template <>
-Result<RefRow> decode(std::string_view bytes);
-template <>
-Result<TaskRow> decode(std::string_view bytes);
-template <>
-Result<PeerRow> decode(std::string_view bytes);
-template <>
-Result<RevisionBaseRow> decode(std::string_view bytes);
-template <>
-Result<UpkeepRow> decode(std::string_view bytes);
-template <>
-Result<ShareRow> decode(std::string_view bytes);
-template <>
-Result<UsageRow> decode(std::string_view bytes);
 
 }  // namespace kraken::metadata::state

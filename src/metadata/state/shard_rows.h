@@ -1,63 +1,87 @@
 #pragma once
-// Typed reads of one shard, for queries and for the conditions that commands share with them.
+// Typed reads of one shard's tables. An error names the row that could not be read. Threads: as the view.
 
-#include "src/metadata/state/keys.h"
-#include "storage/kv/view.h"
+#include <functional>
+#include <vector>
+
+#include "src/metadata/state/tables.h"
 
 namespace kraken::metadata::state {
 
+/// Decodes a stored row of the table T, and returns `visit(parts of the key..., row)`. A good Result<> is true.
+template <class T>
+Result<bool> visit_row(std::string_view key, std::string_view value, auto&& visit) {
+  auto parts = T::parse(key);
+  auto row = parts ? T::decode(value) : fail(Code::kCorrupt, "invalid key");
+  if (!row) return std::unexpected(in_row(T::kFamily, key, row.error()));
+  auto visited = std::apply([&](auto&... part) { return visit(std::move(part)..., *std::move(row)); }, *parts);
+  if constexpr (std::same_as<decltype(visited), Result<>>) {
+    KR_CHECK(std::move(visited));
+    return true;
+  } else {
+    return visited;
+  }
+}
+
 class ShardRows {
  public:
-  ShardRows(kv::ShardId shard, const kv::View& rows, Duration now) : shard_(shard), rows_(rows), now_(now) {}
+  /// `view` outlives it.
+  ShardRows(const kv::View& view, kv::ShardId shard) : view_(view), shard_(shard) {}
 
- protected:
-  using Family = kv::Family;
-  // An answer stays well below a frame between nodes.
-  static constexpr std::size_t kPageBytesMax = 2U << 20;
-
-  template <class Row>
-  Result<std::optional<Row>> read(Family family, const std::string& key) const {
-    KR_TRY(const auto bytes, rows_.get(family, key));
-    if (!bytes) return std::optional<Row>();
-    KR_TRY(Row row, decode<Row>(*bytes));
-    return std::optional<Row>(std::move(row));
+  template <class T>
+  Result<std::optional<typename T::Row>> get(const T& table, const T::Key& key = {}) const {
+    return table.get(view_, shard_, key);
   }
 
-  // Calls each(key, row) until it gives false; a row or key that cannot be read ends the scan with an error.
-  template <class Row, class Each>
-  Result<> each_row(Family family, const std::string& from, const std::string& to, Each each) const {
-    Result<> outcome;
-    KR_CHECK(rows_.scan(family, from, to, false, [&](std::string_view key, std::string_view value) {
-      auto row = decode<Row>(value);
-      if (!row) {
-        outcome = std::unexpected(std::move(row).error());
-        return false;
-      }
-      Result<bool> more = each(key, *std::move(row));
-      if (!more) outcome = std::unexpected(more.error());
-      return more.value_or(false);
-    }));
-    return outcome;
+  template <class T>
+  Result<bool> has(const T& table, const T::Key& key = {}) const {
+    KR_TRY(const auto bytes, bytes_at(table.kFamily, table.key(shard_, key)));
+    return bytes.has_value();
   }
 
-  Result<bool> any(Family family, const keys::Range& range) const {
-    bool found = false;
-    KR_CHECK(rows_.scan(family, range.from, range.to, false, [&found](std::string_view, std::string_view) {
-      found = true;
-      return false;
+  /// The rows whose keys start with these parts.
+  template <class T>
+  Range<T> range(const T& table, const auto&... leading) const {
+    return table.range(shard_, leading...);
+  }
+
+  Result<bool> any(const KeyRange& range) const;
+
+  /// Calls `each(parts of the key..., row)` until it returns false or an error.
+  template <class T>
+  Result<> scan(const Range<T>& range, auto each) const {
+    return scan_bytes(range, [&](auto key, auto value) { return visit_row<T>(key, value, each); });
+  }
+
+  /// The first `limit` valid keys.
+  template <class T>
+  Result<std::vector<typename T::Parts>> keys(const Range<T>& range, std::size_t limit = SIZE_MAX) const {
+    std::vector<typename T::Parts> found;
+    KR_CHECK(scan_bytes(range, [&](std::string_view key, std::string_view) {
+      if (auto parts = T::parse(key)) found.push_back(*std::move(parts));
+      return found.size() < limit;
     }));
     return found;
   }
 
-  template <class Parts>
-  static Result<Parts> parsed(std::optional<Parts> parts, std::string_view what) {
-    if (!parts) return fail(Code::kCorrupt, "{} key", what);
-    return *std::move(parts);
+  /// The last part of each of those keys.
+  template <class T, std::size_t Last = std::tuple_size_v<typename T::Parts> - 1,
+            class Part = std::tuple_element_t<Last, typename T::Parts>>
+  Result<std::vector<Part>> last_parts(const Range<T>& range, std::size_t limit = SIZE_MAX) const {
+    KR_TRY(auto all, keys(range, limit));
+    std::vector<Part> found;
+    for (auto& parts : all) found.push_back(std::get<Last>(std::move(parts)));
+    return found;
   }
 
+  // For keys that arrive as bytes, and for rows that may be damaged.
+  using EachRow = std::function<Result<bool>(std::string_view key, std::string_view value)>;
+  Result<> scan_bytes(const KeyRange& range, const EachRow& each) const;
+  Result<std::optional<std::string>> bytes_at(kv::Family family, std::string_view key) const;
+
+ private:
+  const kv::View& view_;
   kv::ShardId shard_;
-  const kv::View& rows_;
-  Duration now_;
 };
 
 }  // namespace kraken::metadata::state

@@ -15,6 +15,9 @@ namespace kraken::metadata {
 
 using kv::ShardId;
 
+/// Has the settings.
+inline constexpr ShardId kSystemShard{0};
+
 /// How many data shards there are. Fixed for the life of a cluster.
 class Shards {
  public:

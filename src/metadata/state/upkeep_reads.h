@@ -6,9 +6,12 @@
 
 namespace kraken::metadata::state {
 
+/// An answer stays well below a frame between nodes.
+inline constexpr std::size_t kAnswerBytesMax = 2U << 20;
+
 class UpkeepReads : ShardRows {
  public:
-  using ShardRows::ShardRows;
+  UpkeepReads(const ShardRows& rows, Duration now) : ShardRows(rows), now_(now) {}
 
   Result<UsageAnswer> answer(const GetUsage& query) const;
   Result<UsagesAnswer> answer(const ListUsages& query) const;
@@ -21,19 +24,17 @@ class UpkeepReads : ShardRows {
   /// None unless the manifest and its tags are cached, and no index lists it.
   Result<std::optional<ManifestUse>> cached_use(const NamedManifest& name, const ManifestRow& row) const;
 
-  struct Location {
-    kv::Family family;
-    keys::Range range;
-  };
-  Location location_of(Leftover kind) const;
+  KeyRange range_of(Leftover kind) const;
   /// As far as this shard can tell. The proposer checks an alias's content and a tombstone's backend.
   Result<bool> is_leftover(Leftover kind, Duration keep, std::string_view key, std::string_view value) const;
 
  private:
   /// Earlier uses were not all recorded.
   Result<Duration> tracked_since() const;
-  Result<bool> is_unused_member(Duration keep, std::string_view key, std::string_view value) const;
-  Result<bool> lacks(kv::Family family, const std::string& key) const;
+  Result<bool> is_unused_member(Duration keep, const Digest& digest, const Repository& repository,
+                                const MemberRow& member) const;
+
+  Duration now_;
 };
 
 }  // namespace kraken::metadata::state

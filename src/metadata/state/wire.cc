@@ -1,13 +1,11 @@
 #include "src/metadata/state/wire.h"
 
-#include "src/metadata/state/keys.h"
-
 namespace kraken::metadata::state {
 
 std::optional<ShardId> ShardKey::shard(const Shards& shards) const {
   if (digest_ != nullptr) return shards.of(*digest_);
   if (repository_ != nullptr) return shards.of(*repository_);
-  if (is_system_) return keys::kSystemShard;
+  if (is_system_) return kSystemShard;
   return std::nullopt;
 }
 

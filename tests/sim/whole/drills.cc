@@ -1,7 +1,7 @@
 #include "tests/sim/whole/drills.h"
 
 #include "src/base/fatal.h"
-#include "src/metadata/state/keys.h"
+#include "src/metadata/state/tables.h"
 #include "tests/sim/whole/process.h"
 
 namespace kraken::sim::whole {
@@ -156,7 +156,7 @@ void Drills::corrupt_all() {
   for (size_t i = 0; i < 3; ++i) request(*voters_[i], What::kPutTag, tag(i));
   wait(ms(200));
   for (size_t i = 0; i < 3; ++i) {
-    const std::string key = metadata::state::keys::tag(shard_, repository_, *TagName::parse(tag(i)));
+    const std::string key = metadata::state::kTags.key(shard_, {repository_, *TagName::parse(tag(i))});
     // With the row still cached, the last replica goes on writing to the corrupt range.
     voters_[i]->process().corrupt(key, key + '\0',
                                   {.family = kv::Family::kTag, .from = key, .to = key + '\0', .table = tag(i)},

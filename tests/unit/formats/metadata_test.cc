@@ -2,8 +2,9 @@
 
 #include <gtest/gtest.h>
 
-#include "src/metadata/state/keys.h"
+#include "src/metadata/state/describe.h"
 #include "src/metadata/state/machine.h"
+#include "src/metadata/state/tables.h"
 #include "storage/kv/memory/memory_store.h"
 #include "tests/unit/formats/golden_file.h"
 #include "tests/unit/formats/metadata_samples.h"
@@ -60,9 +61,18 @@ void check_alternatives(GoldenFile& file, std::type_identity<std::variant<T...>>
   (check_type(file, Sample<T>::kName, encode_sample<T, Decode>, describer), ...);
 }
 
-template <class... Row>
-void check_rows(GoldenFile& file) {
-  (check_type(file, Sample<Row>::kName, encode_sample<Row, decode<Row>>), ...);
+template <class Row>
+Row sampled_type(const Row&);
+template <class Row>
+Row sampled_type(const std::optional<Row>&);
+
+template <class T, class Row>
+Encoded encode_row(Sampler& sampler) {
+  Row row;
+  sampler.fill_each(row);
+  const std::string bytes = T::encode(row);
+  const auto decoded = T::decode(bytes);
+  return {bytes, decoded && *decoded == row};
 }
 
 // With 256 shards, every digest of a sample falls in a different one.
@@ -133,11 +143,11 @@ TEST(MetadataFormat, AnswersAndOutcomes) {
 
 TEST(MetadataFormat, Rows) {
   GoldenFile file("metadata_rows.txt");
-  check_rows<BlobRow, MarkRow, GoneRow, MemberRow, CollectionRow, PurgeRow, WalkRow, DeletedTagRow, PulledRow,
-             SettingRow, TagRow, ManifestRow, ReferrerRow, ReferrersIndexed, PushedAs, TagVersionRow, AliasRow,
-             ElsewhereRow, MetainfoRow, RefRow, TaskRow, PeerRow, RevisionBaseRow, TagHistoryRow, UsageRow, ShareRow,
-             UpkeepRow>(file);
-  EXPECT_GT(file.expect_declared("src/metadata/state/rows.h", "std::string encode(const ", "&"), 0);
+  for_each_table([&]<class T>(const T&) {
+    using Row = decltype(sampled_type(typename T::Row()));
+    if constexpr (!std::same_as<Row, NoValue> && !std::same_as<Row, std::string>)
+      check_type(file, Sample<Row>::kName, encode_row<T, Row>);
+  });
 }
 
 template <class Enum>
@@ -220,62 +230,56 @@ TEST(MetadataFormat, Keys) {
   Sampler({}).fill_each(repository, tag, digest, other, push, ref, task, infohash, peer, text);
 
   GoldenFile file("metadata_keys.txt");
-  const auto pinned = [&](const char* label, const std::string& key) {
-    file.expect_bytes(label, key);
-    return key;
+  GoldenFile families("metadata_families.txt");
+  std::set<std::string_view> pinned;
+  const auto pin = [&]<class T>(const T& table, const T::Key& key) {
+    const std::string bytes = table.key(table.name == kSettings.name ? kSystemShard : shard, key);
+    file.expect_bytes(std::string(table.name), bytes);
+    EXPECT_TRUE(table.parse(bytes) == typename T::Parts(key.parts)) << table.name;
+    families.expect_text(std::string(table.name), std::string(kv::name(table.kFamily)));
+    EXPECT_FALSE(describe(table.kFamily, bytes, "").key.contains(" key=")) << table.name;
+    pinned.insert(table.name);
   };
-  const auto is_tag = [&](const auto& parts) { return parts && parts->repository == repository && parts->tag == tag; };
-  const auto is_blob_in = [&](const auto& parts) {
-    return parts && parts->digest == digest && parts->repository == repository;
-  };
-#define KR_KEY(function, ...) pinned(#function, keys::function(__VA_ARGS__))
-  EXPECT_TRUE(is_tag(keys::parse_tag(KR_KEY(tag, shard, repository, tag))));
-  EXPECT_TRUE(is_tag(keys::parse_elsewhere(KR_KEY(elsewhere, shard, repository, tag))));
-  EXPECT_TRUE(is_tag(keys::parse_deleted_tag(KR_KEY(deleted_tag, shard, repository, tag))));
-  EXPECT_TRUE(is_tag(keys::parse_tag_version(KR_KEY(tag_version, shard, repository, tag))));
-  EXPECT_TRUE(is_tag(keys::parse_pulled(KR_KEY(pulled, shard, repository, tag))));
-  EXPECT_TRUE(is_tag(keys::parse_open_task(KR_KEY(open_task, shard, repository, tag))));
-  EXPECT_TRUE(is_tag(keys::parse_tag_history(KR_KEY(tag_history, shard, repository, tag, 107))));
-  EXPECT_TRUE(is_blob_in(keys::parse_gone(KR_KEY(gone, shard, digest, repository))));
-  EXPECT_TRUE(is_blob_in(keys::parse_member(KR_KEY(member, shard, digest, repository))));
-  EXPECT_TRUE(keys::parse_setting(KR_KEY(setting, text)) == text);
-  EXPECT_TRUE(keys::parse_blob(KR_KEY(blob, shard, digest)) == digest);
-  EXPECT_TRUE(keys::parse_blob(KR_KEY(metainfo, shard, digest)) == digest);
-  EXPECT_TRUE(keys::parse_alias(KR_KEY(alias, shard, digest)) == digest);
-  EXPECT_TRUE(keys::parse_collection(KR_KEY(collection, shard, digest)) == digest);
-  EXPECT_TRUE(keys::parse_task(KR_KEY(task, shard, task)) == task);
+  pin(kTags, {repository, tag});
+  pin(kTagsByManifest, {repository, digest, tag});
+  pin(kTagVersions, {repository, tag});
+  pin(kElsewhere, {repository, tag});
+  pin(kDeletedTags, {repository, tag});
+  pin(kTagPulls, {repository, tag});
+  pin(kSettings, {text});
+  pin(kOpenTasks, {repository, tag});
+  pin(kTagHistory, {repository, tag, history_slot(107)});
+  pin(kRevisionBase, {});
+  pin(kManifests, {repository, digest});
+  pin(kReferrers, {repository, digest, other});
+  pin(kListings, {repository, digest, other});
+  pin(kReferrersIndexed, {repository});
+  pin(kUsages, {repository});
+  pin(kShares, {repository, digest});
+  pin(kManifestPulls, {repository, digest});
+  pin(kUpkeep, {});
+  pin(kBlobs, {digest});
+  pin(kMarks, {digest, push});
+  pin(kGone, {digest, repository});
+  pin(kCollections, {digest});
+  pin(kWalk, {});
+  pin(kMembers, {digest, repository});
+  pin(kPurges, {digest, text});
+  pin(kMetainfos, {digest});
+  pin(kAliases, {digest});
+  pin(kUnusedAliases, {digest});
+  pin(kRefs, {digest, ref.repository, ref.manifest, ref.push});
+  pin(kTasks, {task});
+  pin(kPeers, {infohash, peer});
+  pin(kPeerSweep, {});
+  for_each_table(
+      [&](const auto& table) { EXPECT_TRUE(pinned.contains(table.name)) << table.name << " has no golden key"; });
 
-  const auto tagged = keys::parse_tag_by_manifest(KR_KEY(tag_by_manifest, shard, repository, digest, tag));
-  EXPECT_TRUE(is_tag(tagged) && tagged->manifest == digest);
-  const auto manifest = keys::parse_manifest(KR_KEY(manifest, shard, repository, digest)).value();
-  EXPECT_TRUE(manifest.repository == repository && manifest.manifest == digest);
-  const auto referrer = keys::parse_referrer(KR_KEY(referrer, shard, repository, digest, other)).value();
-  EXPECT_TRUE(referrer.repository == repository && referrer.subject == digest && referrer.manifest == other);
-  const auto listed = keys::parse_listed(KR_KEY(listed, shard, repository, digest, other)).value();
-  EXPECT_TRUE(listed.repository == repository && listed.manifest == digest && listed.index == other);
-  const auto mark = keys::parse_mark(KR_KEY(mark, shard, digest, push)).value();
-  EXPECT_TRUE(mark.digest == digest && mark.push == push);
-  const auto purge = keys::parse_purge(KR_KEY(purge, shard, digest, text)).value();
-  EXPECT_TRUE(purge.digest == digest && purge.backend == text);
-  const auto reference = keys::parse_ref(KR_KEY(ref, shard, digest, ref)).value();
-  EXPECT_TRUE(reference.digest == digest && reference.name == ref);
-  const auto announced = keys::parse_peer(KR_KEY(peer, shard, infohash, peer)).value();
-  EXPECT_TRUE(announced.infohash == infohash && announced.peer_id == peer);
-
-  // These have no parser.
-  KR_KEY(tag_after, shard, repository, text);
-  KR_KEY(repository_after, shard, text);
-  KR_KEY(referrers_indexed, shard, repository);
-  KR_KEY(walk, shard);
-  KR_KEY(usage, shard, repository);
-  KR_KEY(share, shard, repository, digest);
-  KR_KEY(manifest_pulled, shard, repository, digest);
-  KR_KEY(upkeep, shard);
-  KR_KEY(unused_alias, shard, digest);
-  KR_KEY(revision_base, shard);
-  KR_KEY(peer_sweep, shard);
-#undef KR_KEY
-  EXPECT_GT(file.expect_declared("src/metadata/state/keys.h", "std::string ", "("), 0);
+  KeyRange tags = kTags.range(shard, repository), repositories = kTags.range(shard);
+  tags.skip_past_name(text);
+  repositories.skip_past_name(text, '\1');
+  file.expect_bytes("tag_after", tags.from);
+  file.expect_bytes("repository_after", repositories.from);
 }
 
 }  // namespace

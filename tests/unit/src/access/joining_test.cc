@@ -10,6 +10,7 @@
 #include "src/net/loop.h"
 #include "src/net/signature.h"
 #include "src/net/x509.h"
+#include "tests/unit/src/metadata/meddling_port.h"
 #include "tests/unit/src/net/agents_authority.h"
 #include "tests/unit/temporary_folder.h"
 
@@ -23,30 +24,6 @@ using ::testing::Not;
 const std::string kId = "0123456789abcdef";
 const std::string kSecret(64, '5');
 const std::string kShared = "what all of them know";
-
-/// As the cluster has them. `meddle` changes one between somebody's look at it and his change.
-class Rows final : public SharedRows {
- public:
-  net::Task<std::vector<Row>> list(std::string prefix) override {
-    std::vector<Row> found;
-    for (const auto& [name, row] : rows)
-      if (name.starts_with(prefix)) found.push_back(row);
-    co_return found;
-  }
-  net::Task<bool> put(std::string name, std::optional<std::string> value, std::uint64_t revision) override {
-    if (meddle) std::exchange(meddle, nullptr)();
-    const auto found = rows.find(name);
-    if (revision != (found == rows.end() ? 0 : found->second.revision)) co_return false;
-    if (value)
-      rows[name] = {.name = name, .value = *value, .revision = ++last};
-    else
-      rows.erase(name);
-    co_return true;
-  }
-  std::map<std::string, Row> rows;
-  std::uint64_t last = 0;
-  std::function<void()> meddle;
-};
 
 class JoiningTest : public ::testing::Test {
  protected:
@@ -100,10 +77,12 @@ class JoiningTest : public ::testing::Test {
   net::test::AgentsAuthority agents_{authority_};
   net::Loop loop_;
   net::FilePool pool_{1, 16};
-  Rows rows_;
+  metadata::test::MeddlingPort port_;
+  metadata::Client client_{port_, {}, {}};
+  metadata::Settings settings_{client_};
   Joining joining_{{.folder = authority_.folder(), .shared_secret = kShared},
                    authority_.certify("a"),
-                   rows_,
+                   settings_,
                    pool_,
                    loop_.executor()};
 };
@@ -141,23 +120,19 @@ TEST_F(JoiningTest, ACertificateNeverHasANodesNameOrAddress) {
 TEST_F(JoiningTest, OnlyTheHashOfASecretIsKnown) {
   add_token(1);
   ASSERT_EQ(outcome(ask(new_key(), "app1")), "");
-  for (const auto& [name, row] : rows_.rows) {
-    EXPECT_THAT(row.value, Not(HasSubstr(kSecret))) << name;
-    EXPECT_THAT(row.value, Not(HasSubstr(kShared))) << name;
+  const auto stored = wait(settings_.list("")).value();
+  ASSERT_EQ(stored.size(), 2U);
+  for (const auto& [name, text, revision] : stored) {
+    EXPECT_THAT(text, Not(HasSubstr(kSecret))) << name;
+    EXPECT_THAT(text, Not(HasSubstr(kShared))) << name;
   }
 }
 
 TEST_F(JoiningTest, TwoNodesNeverTakeTheSameUse) {
   add_token(1);
-  SharedRows::Row& row = rows_.rows.at("join/" + kId);
-  const std::string used_up = [&] {
-    std::string text = row.value;
-    return text.replace(text.find("\"uses\":1"), 8, "\"uses\":0");
-  }();
-  rows_.meddle = [&row, used_up] {
-    row.value = used_up;
-    ++row.revision;
-  };
+  std::string used_up = wait(settings_.get("join/" + kId))->text;
+  used_up.replace(used_up.find("\"uses\":1"), 8, "\"uses\":0");
+  port_.meddle("join/" + kId, used_up);
   EXPECT_THAT(outcome(ask(new_key(), "app1")), HasSubstr("the token has no uses left"));
 }
 
@@ -187,7 +162,7 @@ TEST_F(JoiningTest, ATokenThatHasEndedOrWasRevokedIsNone) {
   add_token(5, -hours(1));
   EXPECT_THAT(outcome(ask(new_key(), "app1")), HasSubstr("the token has expired"));
   ASSERT_TRUE(wait(joining_.tokens().forget(system_clock().wall())));
-  EXPECT_TRUE(rows_.rows.empty());
+  EXPECT_TRUE(wait(settings_.list(""))->empty());
   add_token(5);
   ASSERT_TRUE(wait(joining_.tokens().forget(system_clock().wall())));
   ASSERT_TRUE(wait(joining_.tokens().revoke(kId)));
@@ -239,7 +214,7 @@ TEST_F(JoiningTest, ANodeWithoutTheAuthorityForAgentsSaysSo) {
   std::filesystem::remove(authority_.folder() / "agents-ca.key");
   EXPECT_THAT(outcome(ask(new_key(), "app1")), HasSubstr("this node cannot sign agent certificates"));
   EXPECT_EQ(uses_left(), 1U);
-  Joining plain({.folder = {}, .shared_secret = {}}, net::Certificates::open({}, "node").value(), rows_, pool_,
+  Joining plain({.folder = {}, .shared_secret = {}}, net::Certificates::open({}, "node").value(), settings_, pool_,
                 loop_.executor());
   EXPECT_EQ(plain.authority().error().code, Code::kUnsupported);
 }

@@ -7,7 +7,7 @@
 
 #include "consensus/group/identity.h"
 #include "consensus/group/log_store.h"
-#include "src/metadata/state/keys.h"
+#include "src/metadata/state/tables.h"
 #include "src/metadata/state/rows.h"
 #include "storage/kv/memory/memory_store.h"
 #include "tests/unit/http/http_fixture.h"
@@ -26,7 +26,7 @@ void fill(kv::MemoryStore& store) {
   kv::Batch batch;
   const auto tag = [&](std::uint16_t shard, const char* repository, const char* name) {
     const metadata::state::TagRow row{.digest = kDigest, .revision = 12, .time = std::chrono::hours(1), .tombstone = false};
-    batch.put(Family::kTag, metadata::state::keys::tag(ShardId(shard), *Repository::parse(repository), *TagName::parse(name)), encode(row));
+    batch.put(Family::kTag, metadata::state::kTags.key(ShardId(shard), {*Repository::parse(repository), *TagName::parse(name)}), metadata::state::kTags.encode(row));
   };
   tag(7, "library/app", "v1");
   tag(7, "team/tool", "v2");

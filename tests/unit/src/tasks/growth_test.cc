@@ -3,13 +3,11 @@
 #include <gtest/gtest.h>
 
 #include "src/access/agent_names.h"
-#include "src/access/directory.h"
 #include "src/metadata/aliases.h"
 #include "src/metadata/manifest_push.h"
 #include "src/metadata/ref_sweeper.h"
 #include "src/metadata/settings.h"
 #include "src/metadata/tag_history.h"
-#include "src/node/shared_settings.h"
 #include "src/tasks/cache_expiry.h"
 #include "src/tasks/leftovers.h"
 #include "src/tasks/usage.h"
@@ -73,7 +71,7 @@ class Growth : public ::testing::Test {
     const auto unix_time = [](WallTime time) { return std::to_string(std::chrono::system_clock::to_time_t(time)); };
     must(names_.take(name + "-off", {"key", today() + days(7)}, 0));
     must(settings_.put(access::AgentNames::expiry_row_of(name), unix_time(today() + days(7)), 0));
-    must(settings_.put(fmt::format("{}agent/{}", access::Directory::kRevokedNames, name), unix_time(today()), 0));
+    must(settings_.put(metadata::kRevokedNames.of("agent/" + name), unix_time(today()), 0));
   }
 
   void run_task(metadata::ShardId shard, const state::Task& task) {
@@ -122,7 +120,7 @@ class Growth : public ::testing::Test {
       {.random = {}, .version = [this] { return version_; }, .members_only = true, .clock = &system_clock()}};
   Leftovers leftovers_{client_, nullptr, days(90)};
   CacheExpiry expiry_{{}, client_};
-  node::SharedSettings settings_{client_};
+  metadata::Settings settings_{client_};
   access::AgentNames names_{settings_};
 };
 
@@ -203,7 +201,7 @@ TEST_F(Growth, APushThatSawABlobBeforeItsMembershipExpiredSucceeds) {
 }
 
 TEST_F(Growth, ARevocationOfUnknownCertificatesNeedsALifetime) {
-  const std::string row = fmt::format("{}agent/manual", access::Directory::kRevokedNames);
+  const auto row = metadata::kRevokedNames.of("agent/manual");
   must(settings_.put(row, std::to_string(std::chrono::system_clock::to_time_t(today())), 0));
   for (const auto& [lifetime, left] : {std::pair(0, 1U), {500, 1U}, {365, 0U}}) {
     must(names_.forget(today() + days(400), {}, days(lifetime)));

@@ -512,7 +512,7 @@ TEST(Observer, HearsOfPeersAndDueTasksOnceTheyAreVisible) {
 TEST(Apply, StopsWhereARowCannotBeRead) {
   World world;
   kv::Batch batch;
-  batch.put(kv::Family::kBlob, keys::blob(world.shard, kBlob), "\xff");
+  batch.put(kv::Family::kBlob, kBlobs.key(world.shard, {kBlob}), "\xff");
   world.rows.write(batch);
   EXPECT_THROW(world.apply(Condemn{kBlob}), kv::Unreadable);
 }

@@ -432,41 +432,44 @@ void expect_total(const std::string& bytes, Decode decode) {
   }
 }
 
-template <class Row>
-void expect_row(const Row& row, kv::Family family) {
-  const std::string bytes = encode(row);
-  const auto decoded = decode<Row>(bytes);
+template <class T>
+void expect_row(const T& table, const typename T::Row& row) {
+  const std::string bytes = table.encode(row);
+  const auto decoded = table.decode(bytes);
   ASSERT_TRUE(decoded) << decoded.error().to_string();
   EXPECT_EQ(*decoded, row);
   expect_total(bytes, [&](std::string_view damaged) {
-    static_cast<void>(describe(family, damaged, damaged));
-    return decode<Row>(damaged).has_value();
+    static_cast<void>(describe(table.kFamily, damaged, damaged));
+    const auto read = table.decode(damaged);
+    // The index of tags has rows without a value.
+    if constexpr (requires { read->has_value(); }) return read && read->has_value();
+    return read.has_value();
   });
 }
 
 TEST(Codec, RowsComeBackAndDamageIsAnError) {
   for (std::uint64_t seed = 0; seed < 30; ++seed) {
     Some some(seed);
-    expect_row(some.blob_row(), kv::Family::kBlob);
-    expect_row(MarkRow{some.time()}, kv::Family::kBlob);
-    expect_row(MemberRow{some.time()}, kv::Family::kBlob);
-    expect_row(some.collection_row(), kv::Family::kBlob);
-    expect_row(some.walk_row(), kv::Family::kBlob);
-    expect_row(some.deleted_tag_row(), kv::Family::kTag);
-    expect_row(PulledRow{some.time()}, kv::Family::kTag);
-    expect_row(SettingRow{some.text(), some.number()}, kv::Family::kTag);
-    expect_row(some.tag_row(), kv::Family::kTag);
-    expect_row(some.manifest_row(), kv::Family::kManifest);
-    expect_row(some.referrer_row(), kv::Family::kManifest);
-    expect_row(ReferrersIndexed{some.maybe([&] { return some.digest(); })}, kv::Family::kManifest);
-    expect_row(PushedAs{some.text()}, kv::Family::kTag);
-    expect_row(some.version_row(), kv::Family::kTag);
-    expect_row(some.metainfo_row(), kv::Family::kMetainfo);
-    expect_row(AliasRow{some.digest()}, kv::Family::kMetainfo);
-    expect_row(ElsewhereRow{some.digest()}, kv::Family::kTag);
-    expect_row(RefRow{some.maybe([&] { return some.task_key(); })}, kv::Family::kRef);
-    expect_row(some.task_row(), kv::Family::kTask);
-    expect_row(some.peer_row(), kv::Family::kPeer);
+    expect_row(kBlobs, some.blob_row());
+    expect_row(kMarks, MarkRow{some.time()});
+    expect_row(kMembers, MemberRow{some.time()});
+    expect_row(kCollections, some.collection_row());
+    expect_row(kWalk, some.walk_row());
+    expect_row(kDeletedTags, some.deleted_tag_row());
+    expect_row(kTagPulls, PulledRow{some.time()});
+    expect_row(kSettings, SettingRow{some.text(), some.number()});
+    expect_row(kTags, some.tag_row());
+    expect_row(kManifests, some.manifest_row());
+    expect_row(kReferrers, some.referrer_row());
+    expect_row(kReferrersIndexed, ReferrersIndexed{some.maybe([&] { return some.digest(); })});
+    expect_row(kTagsByManifest, PushedAs{some.text()});
+    expect_row(kTagVersions, some.version_row());
+    expect_row(kMetainfos, some.metainfo_row());
+    expect_row(kAliases, AliasRow{some.digest()});
+    expect_row(kElsewhere, ElsewhereRow{some.digest()});
+    expect_row(kRefs, RefRow{some.maybe([&] { return some.task_key(); })});
+    expect_row(kTasks, some.task_row());
+    expect_row(kPeers, some.peer_row());
   }
 }
 
@@ -537,15 +540,15 @@ TEST(Codec, ACountThatCannotBeReservesNothing) {
                                 "0000000000000001"
                                 "ffffffff")
                                 .value();
-  const auto row = decode<BlobRow>(bytes);
+  const auto row = kBlobs.decode(bytes);
   ASSERT_FALSE(row);
   EXPECT_EQ(row.error().code, Code::kCorrupt);
 }
 
 TEST(Codec, AVersionOfTheFutureIsUnsupported) {
-  std::string row = encode(TagRow{});
+  std::string row = kTags.encode(TagRow{});
   row[0] = 2;
-  EXPECT_EQ(decode<TagRow>(row).error().code, Code::kUnsupported);
+  EXPECT_EQ(kTags.decode(row).error().code, Code::kUnsupported);
   std::string command = encode(Command(Tick{}));
   command[0] = 2;
   EXPECT_EQ(decode_command(command).error().code, Code::kUnsupported);
@@ -564,7 +567,7 @@ TEST(Codec, CommandsOfTheFutureAreToldFromMalformedOnes) {
 TEST(Codec, RowsAndCommandsHaveTheseBytes) {
   const Digest of = Digest::parse("sha256:" + std::string(62, 'a') + "01").value();
   const std::string of_hex = std::string(62, 'a') + "01";
-  EXPECT_EQ(to_hex(encode(TagRow{of, 12, 3s, false})), "01" + of_hex +
+  EXPECT_EQ(to_hex(kTags.encode(TagRow{of, 12, 3s, false})), "01" + of_hex +
                                                            "000000000000000c"
                                                            "00000000b2d05e00"
                                                            "00");
@@ -573,7 +576,7 @@ TEST(Codec, RowsAndCommandsHaveTheseBytes) {
   blob.size = 8;
   blob.generation = 5;
   blob.holders = {{store(1), "o1", false}};
-  EXPECT_EQ(to_hex(encode(blob)),
+  EXPECT_EQ(to_hex(kBlobs.encode(blob)),
             "01"
             "02"
             "0000000000000008"
@@ -605,8 +608,8 @@ TEST(Describe, ShowsKeysAndValuesAsLines) {
     }
   }
   EXPECT_GT(lines, 10);
-  const std::string key = keys::tag(world.shard, repository(), tag());
-  const Described line = describe(kv::Family::kTag, key, encode(TagRow{digest(2), 12, 3s, false}));
+  const std::string key = kTags.key(world.shard, {repository(), tag()});
+  const Described line = describe(kv::Family::kTag, key, kTags.encode(TagRow{digest(2), 12, 3s, false}));
   EXPECT_EQ(line.key, "tag shard=1 library/app:v1");
   EXPECT_EQ(line.value, "digest=" + digest(2).str() + " revision=12 time=3.000s");
 }

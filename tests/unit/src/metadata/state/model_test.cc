@@ -555,9 +555,9 @@ void Sim::settle() {
 std::string Sim::unsettled() const {
   if (!world.tasks().empty()) return "L1: a task stays: " + std::string(name(world.tasks()[0].row.kind));
   for (const auto& [key, value] : world.rows.rows(kv::Family::kRef)) {
-    const auto parts = keys::parse_ref(key).value();
-    const auto manifest = world.ask(GetManifest{parts.name.repository, parts.name.manifest}).row;
-    if (!manifest || manifest->push != parts.name.push) return "L1: a reference stays without its manifest";
+    const auto [of, in, needed_by, push] = kRefs.parse(key).value();
+    const auto manifest = world.ask(GetManifest{in, needed_by}).row;
+    if (!manifest || manifest->push != push) return "L1: a reference stays without its manifest";
   }
   for (int i = 0; i < kBlobs; ++i) {
     const auto answer = world.ask(GetBlob{digest(i), false});

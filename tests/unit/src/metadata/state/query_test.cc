@@ -153,7 +153,7 @@ TEST(Query, OfAnotherShardOrWithoutSenseIsAnErrorAnswer) {
 TEST(Query, OfARowThatCannotBeReadIsAnErrorAnswer) {
   World world;
   kv::Batch batch;
-  batch.put(kv::Family::kBlob, keys::blob(world.shard, digest(1)), "\xff");
+  batch.put(kv::Family::kBlob, kBlobs.key(world.shard, {digest(1)}), "\xff");
   world.rows.write(batch);
   const auto answer =
       decode_answer(world.machine.query(world.shard, encode(Query(GetBlob{digest(1), false})), world.rows, 1s)).value();

@@ -379,17 +379,17 @@ const std::vector<Row> kRows{
      [](World&) -> Command { return NotePulled{std::vector<PulledTag>(kPulledMax + 1)}; }},
     {"PutSettingWithoutAName", Refusal::kMalformed,
      [](World& w) -> Command {
-       w.shard = keys::kSystemShard;
+       w.shard = kSystemShard;
        return PutSetting{"", "value", {}};
      }},
     {"PutSettingTooLong", Refusal::kMalformed,
      [](World& w) -> Command {
-       w.shard = keys::kSystemShard;
+       w.shard = kSystemShard;
        return PutSetting{"a", std::string(kSettingBytesMax + 1, 'a'), {}};
      }},
     {"PutSettingThatIsThere", Refusal::kRevision,
      [](World& w) -> Command {
-       w.shard = keys::kSystemShard;
+       w.shard = kSystemShard;
        w.apply(PutSetting{"a", "first", 0});
        return PutSetting{"a", "second", 0};
      }},

@@ -15,7 +15,7 @@ struct Heard final : Observer {
 TEST(Settings, AreWrittenComparedAndRemoved) {
   Heard heard;
   World world({}, &heard);
-  world.shard = keys::kSystemShard;
+  world.shard = kSystemShard;
   const std::uint64_t first = world.apply(PutSetting{"user/alice", "one", 0}).index;
   ASSERT_TRUE(world.apply(PutSetting{"user/alice", "two", first}).done());
   EXPECT_EQ(world.apply(PutSetting{"user/alice", "three", first}).refusal, Refusal::kRevision);
@@ -36,7 +36,7 @@ TEST(Settings, AreWrittenComparedAndRemoved) {
 
 TEST(Settings, ComeInPages) {
   World world;
-  world.shard = keys::kSystemShard;
+  world.shard = kSystemShard;
   for (std::uint32_t i = 0; i <= kPageMax; ++i) world.apply(PutSetting{fmt::format("{:05}", i), "", {}});
   const auto page = world.ask(ListSettings{"", ""});
   EXPECT_EQ(page.settings.size(), kPageMax);

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "src/metadata/state/keys.h"
+#include "src/metadata/state/tables.h"
 #include "src/metadata/state/machine.h"
 #include "tests/unit/src/metadata/fake_port.h"
 
@@ -155,9 +155,9 @@ class World {
 
 inline std::string World::broken() const {
   for (const auto& [key, value] : rows.rows(kv::Family::kBlob)) {
-    const auto of = keys::parse_blob(key);
+    const auto of = kBlobs.parse(key).transform([](const auto& parts) { return std::get<Digest>(parts); });
     if (!of) continue;
-    const auto row = decode<BlobRow>(value);
+    const auto row = kBlobs.decode(value);
     if (!row) return "a blob row does not decode";
     for (const Holder& h : row->holders) {
       if (retired.contains(number(h.store)) || has_file(number(h.store), *of)) continue;
@@ -165,22 +165,22 @@ inline std::string World::broken() const {
     }
   }
   for (const auto& [key, value] : rows.rows(kv::Family::kManifest)) {
-    const auto parts = keys::parse_manifest(key);
-    const auto row = decode<ManifestRow>(value);
+    const auto parts = kManifests.parse(key);
+    const auto row = kManifests.decode(value);
     if (!parts || !row) return "a manifest row does not decode";
     if (row->tombstone) continue;
     std::vector<Digest> needs = row->references;
-    needs.push_back(parts->manifest);
+    needs.push_back(std::get<Digest>(*parts));
     for (const Digest& of : needs) {
       const auto ref =
-          rows.get(kv::Family::kRef, keys::ref(shard, of, {parts->repository, parts->manifest, row->push})).value();
-      if (!ref) return fmt::format("I5: {} lacks its reference to {}", parts->manifest.str(), of.str());
-      const auto bytes = rows.get(kv::Family::kBlob, keys::blob(shard, of)).value();
-      if (!bytes) return fmt::format("I1: {} needs {}, which has no record", parts->manifest.str(), of.str());
-      const auto record = decode<BlobRow>(*bytes).value();
+          rows.get(kv::Family::kRef, kRefs.key(shard, {of, std::get<Repository>(*parts), std::get<Digest>(*parts), row->push})).value();
+      if (!ref) return fmt::format("I5: {} lacks its reference to {}", std::get<Digest>(*parts).str(), of.str());
+      const auto bytes = rows.get(kv::Family::kBlob, kBlobs.key(shard, {of})).value();
+      if (!bytes) return fmt::format("I1: {} needs {}, which has no record", std::get<Digest>(*parts).str(), of.str());
+      const auto record = kBlobs.decode(*bytes).value();
       if (record.state != BlobState::kLive)
-        return fmt::format("I1: {} needs {}, which is not live", parts->manifest.str(), of.str());
-      if (!held(of, record)) return fmt::format("I1: {} needs {}, which nobody has", parts->manifest.str(), of.str());
+        return fmt::format("I1: {} needs {}, which is not live", std::get<Digest>(*parts).str(), of.str());
+      if (!held(of, record)) return fmt::format("I1: {} needs {}, which nobody has", std::get<Digest>(*parts).str(), of.str());
     }
   }
   std::set<Digest> collected;
@@ -190,43 +190,43 @@ inline std::string World::broken() const {
     if (!needs.collection || needs.collection->task != task.key) return fmt::format("{} does not know its task", task.row.digest.str());
   }
   for (const auto& [key, value] : rows.rows(kv::Family::kBlob)) {
-    const auto of = keys::parse_blob(key);
+    const auto of = kBlobs.parse(key).transform([](const auto& parts) { return std::get<Digest>(parts); });
     if (!collects || !of) continue;
     const auto needs = ask(GetNeeds{*of});
     const bool is_known = needs.collection && (needs.collection->task || needs.collection->is_kept);
     if (needs.refs.empty() && !is_known) return fmt::format("G8: nothing refers to {}, and no task collects it", of->str());
   }
   for (const auto& [key, value] : rows.rows(kv::Family::kBlob)) {
-    const auto member = keys::parse_member(key);
-    if (member && !blob(member->digest)) return fmt::format("G7: {} is in {}, and has no record", member->digest.str(), member->repository.str());
-    const auto gone = keys::parse_gone(key);
+    const auto member = kMembers.parse(key);
+    if (member && !blob(std::get<Digest>(*member))) return fmt::format("G7: {} is in {}, and has no record", std::get<Digest>(*member).str(), std::get<Repository>(*member).str());
+    const auto gone = kGone.parse(key);
     if (!gone) continue;
-    const auto answer = ask(GetBlob{gone->digest, false});
-    if (!answer.row) return fmt::format("G7: {} is gone from {}, and has no record", gone->digest.str(), gone->repository.str());
-    if (!answer.referenced && !collected.contains(gone->digest))
-      return fmt::format("G8: {} was deleted, nothing needs it, and no task collects it", gone->digest.str());
+    const auto answer = ask(GetBlob{std::get<Digest>(*gone), false});
+    if (!answer.row) return fmt::format("G7: {} is gone from {}, and has no record", std::get<Digest>(*gone).str(), std::get<Repository>(*gone).str());
+    if (!answer.referenced && !collected.contains(std::get<Digest>(*gone)))
+      return fmt::format("G8: {} was deleted, nothing needs it, and no task collects it", std::get<Digest>(*gone).str());
   }
   std::size_t named = 0;
   for (const auto& [key, value] : rows.rows(kv::Family::kTag)) {
-    const auto parts = keys::parse_tag(key);
+    const auto parts = kTags.parse(key);
     if (!parts) continue;
-    const auto row = decode<TagRow>(value).value();
+    const auto row = kTags.decode(value).value();
     if (row.tombstone) continue;
     ++named;
-    if (!rows.get(kv::Family::kManifest, keys::manifest(shard, parts->repository, row.digest)).value())
-      return fmt::format("I1: tag {} names {}, which the repository lacks", parts->tag.str(), row.digest.str());
-    if (!rows.get(kv::Family::kTag, keys::tag_by_manifest(shard, parts->repository, row.digest, parts->tag)).value())
-      return fmt::format("tag {} is not found by its manifest", parts->tag.str());
+    if (!rows.get(kv::Family::kManifest, kManifests.key(shard, {std::get<Repository>(*parts), row.digest})).value())
+      return fmt::format("I1: tag {} names {}, which the repository lacks", std::get<TagName>(*parts).str(), row.digest.str());
+    if (!rows.get(kv::Family::kTag, kTagsByManifest.key(shard, {std::get<Repository>(*parts), row.digest, std::get<TagName>(*parts)})).value())
+      return fmt::format("tag {} is not found by its manifest", std::get<TagName>(*parts).str());
   }
   std::size_t by_manifest = 0;
-  for (const auto& [key, value] : rows.rows(kv::Family::kTag)) by_manifest += keys::parse_tag_by_manifest(key) ? 1 : 0;
+  for (const auto& [key, value] : rows.rows(kv::Family::kTag)) by_manifest += kTagsByManifest.parse(key) ? 1 : 0;
   if (named != by_manifest) return fmt::format("{} tags, {} of them by manifest", named, by_manifest);
   for (const auto& [of, until] : promises) {
     if (now >= until) continue;
-    const auto bytes = rows.get(kv::Family::kBlob, keys::blob(shard, of)).value();
-    if (!bytes || !decode<BlobRow>(*bytes).value().readable())
+    const auto bytes = rows.get(kv::Family::kBlob, kBlobs.key(shard, {of})).value();
+    if (!bytes || !kBlobs.decode(*bytes).value().readable())
       return fmt::format("I2: {} was promised and has no record", of.str());
-    if (!held(of, decode<BlobRow>(*bytes).value()))
+    if (!held(of, kBlobs.decode(*bytes).value()))
       return fmt::format("I2: {} was promised and nobody has it", of.str());
   }
   return {};
