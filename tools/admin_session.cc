@@ -4,7 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <sstream>
 
-#include "src/admin/problems.h"
+#include "src/admin/health/problems.h"
 
 namespace kraken::tools {
 

@@ -9,7 +9,7 @@
 #include "config/host.h"
 #include "src/net/certificates.h"
 #include "src/net/dial.h"
-#include "tools/sso.h"
+#include "tools/access/sso.h"
 
 namespace kraken::tools {
 namespace {

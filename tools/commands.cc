@@ -1,7 +1,7 @@
 #include <CLI/CLI.hpp>
 
 #include "src/base/assert.h"
-#include "tools/backup_command.h"
+#include "tools/cluster/backup_command.h"
 #include "tools/command.h"
 #include "tools/diagnose/commands.h"
 

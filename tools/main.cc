@@ -15,7 +15,7 @@
 #include "config/values.h"
 #include "src/base/build_info.h"
 #include "tools/command.h"
-#include "tools/credential_helper.h"
+#include "tools/access/credential_helper.h"
 
 namespace {
 

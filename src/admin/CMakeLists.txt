@@ -1,4 +1,8 @@
 kraken_library(kraken_src_admin
-  SOURCES ask_node.cc cache.cc catalog.cc cluster_status.cc collection.cc inspect.cc inspect_log.cc inspect_requests.cc inspect_check.cc inspect_files.cc node_status.cc outlook.cc problems.cc process.cc repair.cc repair_jobs.cc repositories.cc retention.cc rights.cc ring_routes.cc spoken_error.cc status.cc swarm.cc tasks.cc zone_risks.cc
-          await_settings.cc diagnosis.cc disk_watch.cc fleet.cc messages.cc monitor.cc peer_watch.cc problem_history.cc problem_kinds.cc symptoms.cc task_watch.cc
+  SOURCES
+    ask_node.cc messages.cc spoken_error.cc
+    cluster/await_settings.cc cluster/fleet.cc cluster/repair.cc cluster/repair_jobs.cc cluster/rights.cc cluster/ring_routes.cc
+    content/cache.cc content/catalog.cc content/collection.cc content/repositories.cc content/retention.cc content/tasks.cc
+    health/cluster_status.cc health/diagnosis.cc health/disk_watch.cc health/monitor.cc health/node_status.cc health/outlook.cc health/peer_watch.cc health/problem_history.cc health/problem_kinds.cc health/problems.cc health/process.cc health/status.cc health/swarm.cc health/symptoms.cc health/task_watch.cc health/zone_risks.cc
+    inspect/inspect.cc inspect/inspect_check.cc inspect/inspect_files.cc inspect/inspect_log.cc inspect/inspect_requests.cc
   DEPS kraken_src_access kraken_http kraken_src_net kraken_src_metadata kraken_src_blobs kraken_src_tasks kraken_consensus_group kraken_storage_blob kraken_storage_kv kraken_src_base nlohmann_json::nlohmann_json)

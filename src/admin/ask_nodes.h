@@ -2,7 +2,7 @@
 // For routes at which any node responds for the whole cluster. Threads: any loop.
 
 #include "src/admin/ask_node.h"
-#include "src/admin/status.h"
+#include "src/admin/health/status.h"
 #include "src/net/parallel.h"
 
 namespace kraken::admin {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "src/admin/upkeep_messages.h"
+#include "src/admin/content/upkeep_messages.h"
 #include "src/base/json_fields.h"
 
 namespace kraken::admin {

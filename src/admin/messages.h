@@ -3,7 +3,7 @@
 // the routes. Member names are JSON keys.
 // Threads: plain values.
 
-#include "src/admin/status_messages.h"
+#include "src/admin/health/status_messages.h"
 
 namespace kraken::admin {
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "src/admin/status.h"
+#include "src/admin/health/status.h"
 
 namespace kraken::console {
 

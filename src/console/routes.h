@@ -4,7 +4,7 @@
 
 #include <cstdint>
 
-#include "src/admin/status.h"
+#include "src/admin/health/status.h"
 #include "src/console/image.h"
 #include "src/console/rates.h"
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "src/admin/status_messages.h"
+#include "src/admin/health/status_messages.h"
 #include "src/deploy/goal.h"
 
 namespace kraken::tools::deploy {

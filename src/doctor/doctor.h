@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "config/config.h"
-#include "src/admin/status_messages.h"
+#include "src/admin/health/status_messages.h"
 #include "src/base/error.h"
 #include "src/base/file.h"
 #include "src/base/human.h"

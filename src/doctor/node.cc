@@ -5,7 +5,7 @@
 
 #include "config/load.h"
 #include "src/access/gate.h"
-#include "src/admin/problems.h"
+#include "src/admin/health/problems.h"
 #include "src/doctor/doctor.h"
 #include "src/node/placement.h"
 #include "storage/kv/rocksdb/open.h"

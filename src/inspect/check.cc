@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <thread>
 
-#include "src/admin/inspect_check.h"
+#include "src/admin/inspect/inspect_check.h"
 #include "storage/kv/rocksdb/open.h"
 
 namespace kraken::tools::inspect {

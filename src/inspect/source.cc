@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "http/url.h"
-#include "src/admin/inspect_requests.h"
+#include "src/admin/inspect/inspect_requests.h"
 #include "storage/blob/layout.h"
 #include "storage/kv/rocksdb/open.h"
 #include "storage/kv/rocksdb/tables.h"

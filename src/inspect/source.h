@@ -31,7 +31,7 @@ class Source {
 
   bool is_running() const { return options_.data.empty(); }
   bool ignores_damage() const { return options_.ignore_damage; }
-  /// One of the requests of src/admin/inspect_requests.h.
+  /// One of the requests of src/admin/inspect/inspect_requests.h.
   Result<Json> get(const std::string& path, Parameters parameters = {});
   Result<Json> checkpoint(const std::string& directory);
   /// For a stopped node, verifies every table and works even if the store does not open.

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <set>
 
-#include "src/admin/problems.h"
+#include "src/admin/health/problems.h"
 #include "src/base/file.h"
 #include "src/blobs/backends/backend_cache.h"
 #include "src/blobs/upkeep/disk.h"

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "config/shared.h"
-#include "src/admin/status.h"
+#include "src/admin/health/status.h"
 #include "src/base/outcomes.h"
 #include "src/node/background_jobs.h"
 

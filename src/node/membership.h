@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "consensus/group/node.h"
-#include "src/admin/status.h"
+#include "src/admin/health/status.h"
 #include "src/node/runtime.h"
 #include "src/ring/current.h"
 

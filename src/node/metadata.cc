@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "consensus/group/identity.h"
-#include "src/admin/inspect.h"
+#include "src/admin/inspect/inspect.h"
 #include "src/base/file.h"
 #include "src/base/log.h"
 #include "src/base/memory_limit.h"

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "src/admin/outlook.h"
+#include "src/admin/health/outlook.h"
 #include "src/base/build_info.h"
 #include "src/base/events.h"
 #include "src/base/log.h"

@@ -1,6 +1,6 @@
 #include "src/node/runtime.h"
 
-#include "src/admin/problems.h"
+#include "src/admin/health/problems.h"
 #include "src/base/log.h"
 #include "src/node/placement.h"
 

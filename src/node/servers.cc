@@ -3,8 +3,8 @@
 #include <thread>
 
 #include "config/shared_secret.h"
-#include "src/admin/monitor.h"
-#include "src/admin/repair.h"
+#include "src/admin/cluster/repair.h"
+#include "src/admin/health/monitor.h"
 #include "src/blobs/receiving/uploads.h"
 #include "src/registry/answers.h"
 

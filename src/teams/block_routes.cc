@@ -1,7 +1,7 @@
 // `kraken block` and `kraken unblock`.
 
 #include "http/request_info.h"
-#include "src/admin/fleet.h"
+#include "src/admin/cluster/fleet.h"
 #include "src/api/uber.h"
 #include "src/base/printable.h"
 #include "src/metadata/settings.h"

@@ -1,6 +1,6 @@
 #include "src/teams/routes.h"
 
-#include "src/admin/await_settings.h"
+#include "src/admin/cluster/await_settings.h"
 #include "src/metadata/aliases.h"
 #include "src/metadata/settings.h"
 

@@ -1,7 +1,7 @@
 #pragma once
 // `kraken usage`: who stores and does how much. Threads: any loop.
 
-#include "src/admin/status.h"
+#include "src/admin/health/status.h"
 #include "src/teams/service.h"
 #include "src/teams/stored.h"
 

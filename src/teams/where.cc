@@ -1,6 +1,6 @@
 // `kraken where`: the repositories, tags, nodes and agents that have a digest.
 
-#include "src/admin/fleet.h"
+#include "src/admin/cluster/fleet.h"
 #include "src/api/uber.h"
 #include "src/metadata/undelete.h"
 #include "src/teams/routes.h"

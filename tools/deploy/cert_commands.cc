@@ -6,8 +6,8 @@
 #include "src/base/file.h"
 #include "src/deploy/pki.h"
 #include "tools/command.h"
-#include "tools/kubernetes.h"
-#include "tools/signals.h"
+#include "tools/run/kubernetes.h"
+#include "tools/run/signals.h"
 
 namespace kraken::tools {
 namespace {

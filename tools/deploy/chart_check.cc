@@ -6,7 +6,7 @@
 #include "tools/admin_session.h"
 #include "tools/command.h"
 #include "tools/host_config.h"
-#include "tools/kubernetes.h"
+#include "tools/run/kubernetes.h"
 
 namespace kraken::tools {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "src/base/file.h"
 #include "tools/command.h"
-#include "tools/kubernetes.h"
+#include "tools/run/kubernetes.h"
 
 namespace kraken::tools {
 namespace {

@@ -10,8 +10,8 @@
 #include "tools/admin_session.h"
 #include "tools/confirm.h"
 #include "tools/diagnose/commands.h"
+#include "tools/diagnose/doctor_remote.h"
 #include "tools/diagnose/redactor.h"
-#include "tools/doctor_remote.h"
 #include "tools/file_kind.h"
 #include "tools/host_config.h"
 

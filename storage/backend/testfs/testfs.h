@@ -1,6 +1,6 @@
 #pragma once
-// The development backend: files over HTTP, as `kraken testfs` serves them (tools/testfs.h) and stock's testfs. Stock's
-// deletes nothing: kUnsupported.
+// The development backend: files over HTTP, as `kraken testfs` serves them (tools/run/testfs.h) and stock's testfs.
+// Stock's deletes nothing: kUnsupported.
 
 #include "storage/backend/backend.h"
 #include "storage/backend/http_service.h"

@@ -1,6 +1,6 @@
 // The development backend, as stock's clients speak to it (facts §1.8).
 
-#include "tools/testfs.h"
+#include "tools/run/testfs.h"
 
 #include "tests/unit/http/http_fixture.h"
 #include "tests/unit/temporary_folder.h"

@@ -1,6 +1,6 @@
 // What `kraken inspect` and GET /inspect show of a store, decoded.
 
-#include "src/admin/inspect_requests.h"
+#include "src/admin/inspect/inspect_requests.h"
 
 #include <gmock/gmock.h>
 #include <nlohmann/json.hpp>

@@ -6,7 +6,7 @@
 #include <fstream>
 #include <nlohmann/json.hpp>
 
-#include "src/admin/cluster_status.h"
+#include "src/admin/health/cluster_status.h"
 
 namespace kraken::admin {
 namespace {

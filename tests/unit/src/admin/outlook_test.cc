@@ -1,11 +1,11 @@
 // When the next node may go, in words: one table row for each state that an operator waits in.
 
-#include "src/admin/outlook.h"
+#include "src/admin/health/outlook.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "src/admin/cluster_status.h"
+#include "src/admin/health/cluster_status.h"
 
 namespace kraken::admin {
 namespace {

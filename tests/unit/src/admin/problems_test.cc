@@ -1,6 +1,6 @@
 // What is wrong, in one list: a table row for each kind, of a node alone and of a cluster.
 
-#include "src/admin/problems.h"
+#include "src/admin/health/problems.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,6 +1,6 @@
 // /livez, /readyz, /health, /readiness and /metrics of a process.
 
-#include "src/admin/process.h"
+#include "src/admin/health/process.h"
 
 #include <gmock/gmock.h>
 

@@ -1,6 +1,6 @@
 // When failures become a problem, and when it ends.
 
-#include "src/admin/symptoms.h"
+#include "src/admin/health/symptoms.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

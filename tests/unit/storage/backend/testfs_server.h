@@ -11,7 +11,7 @@
 #include "src/net/loop.h"
 #include "storage/backend/backends.h"
 #include "tests/unit/temporary_folder.h"
-#include "tools/testfs.h"
+#include "tools/run/testfs.h"
 
 namespace kraken::backend::test {
 

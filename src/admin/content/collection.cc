@@ -1,0 +1,183 @@
+#include "src/admin/content/collection.h"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+
+#include "src/admin/content/upkeep_messages.h"
+#include "src/api/admin.h"
+#include "src/api/binder.h"
+#include "src/blobs/upkeep/collector.h"
+#include "src/metadata/aliases.h"
+#include "src/metadata/client_ask.h"
+#include "src/net/parallel.h"
+#include "src/tasks/garbage_run.h"
+
+namespace kraken::admin {
+namespace {
+
+using metadata::BlobState;
+using metadata::ShardId;
+using metadata::state::ListUnneeded;
+
+constexpr std::size_t kShardsAtOnce = 16;
+constexpr std::size_t kNeedsAtOnce = 16;
+
+double seconds(Duration time) { return std::chrono::duration<double>(time).count(); }
+
+/// Empty: it goes on.
+std::string why_off(const CollectionDeps& deps) {
+  if (!deps.metadata->collects()) return "it requires cluster version 2; run `kraken rollout finish`";
+  if (deps.metadata->references_lost())
+    return "the cluster was recovered from quorum loss, so blob references may be missing; run `kraken repair images`";
+  if (deps.metadata->pauses().deletion) return "it is paused by a backup or restore; see `kraken status`";
+  if (deps.is_disabled) return "gc.disabled is set";
+  return {};
+}
+
+net::Task<GcStatus> sums_of(metadata::Client* metadata, ShardId shard) {
+  GcStatus sums;
+  KR_CO_TRY(const auto walk, co_await ask(*metadata, shard, metadata::state::GetWalk{}, metadata::Read::kLocal));
+  sums.shards_looked_through = walk.row && walk.row->stage == metadata::state::WalkStage::kDone ? 1 : 0;
+  ListUnneeded query{.enlisted = true, .after = std::nullopt};
+  for (;;) {
+    KR_CO_TRY(const auto page, co_await metadata->list_unneeded(shard, query));
+    for (const auto& blob : page.blobs) {
+      const Duration left = std::max((blob.task ? blob.task->due : page.now) - page.now, Duration::zero());
+      const bool is_condemned = blob.state == BlobState::kCondemned;
+      (is_condemned ? sums.condemned : sums.waiting).add({.blobs = 1, .bytes = blob.size, .next_s = seconds(left)});
+    }
+    if (!page.last) co_return sums;
+    query.after = page.last;
+  }
+}
+
+net::Task<GcStatus> status(const CollectionDeps& deps) {
+  const auto& options = deps.metadata->options();
+  GcStatus all{why_off(deps), seconds(options.hold), seconds(options.grace)};
+  std::vector<net::Task<GcStatus>> questions;
+  const auto& shards = deps.metadata->shards();
+  for (std::uint32_t i = 0; i < shards.count() && deps.metadata->collects(); ++i)
+    questions.push_back(sums_of(deps.metadata, shards.at(i)));
+  auto answers = co_await net::parallel(std::move(questions), kShardsAtOnce);
+  for (const auto& answer : answers) {
+    if (!answer) co_return std::unexpected(answer.error());
+    all.waiting.add(answer->waiting);
+    all.condemned.add(answer->condemned);
+    all.shards_looked_through += answer->shards_looked_through;
+  }
+  all.shards = shards.count();
+  co_return all;
+}
+
+net::Task<BlobReference> needed_by(metadata::Client* metadata, metadata::state::RefName ref) {
+  KR_CO_TRY(const auto names, co_await metadata->get_names(ref.repository, ref.manifest));
+  BlobReference out{ref.repository.str(), ref.manifest.str()};
+  for (const TagName& tag : names.tags) out.tags.push_back(tag.str());
+  for (const Digest& index : names.indexes) out.indexes.push_back(index.str());
+  co_return out;
+}
+
+net::Task<BlobExplanation> explain(const CollectionDeps& deps, api::ByDigest request) {
+  KR_CO_TRY(DigestName name, DigestName::parse(request.digest));
+  if (!deps.metadata->collects()) co_return fail(Code::kUnsupported, "{}\n", why_off(deps));
+  KR_CO_TRY(const Digest digest, co_await metadata::content_of(*deps.metadata, std::move(name)));
+  KR_CO_TRY(const auto needs, co_await deps.metadata->get_needs(digest));
+  if (!needs.row) co_return fail(Code::kNotFound, "blob {} not found\n", digest.str());
+  BlobExplanation out{digest.str(), std::string(metadata::state::name(needs.row->state)), needs.row->size};
+  for (const auto& holder : needs.row->holders) out.holders.push_back(holder.label);
+  for (const std::string& backend : needs.row->backends)
+    out.backends.push_back(backend.substr(backend.starts_with('~') ? 1 : 0));
+  for (const Repository& repository : needs.gone) out.deleted_from.push_back(repository.str());
+
+  std::vector<net::Task<BlobReference>> questions;
+  for (const auto& ref : needs.refs) questions.push_back(needed_by(deps.metadata, ref));
+  auto answers = co_await net::parallel(std::move(questions), kNeedsAtOnce);
+  for (auto& answer : answers) {
+    if (!answer) co_return std::unexpected(std::move(answer).error());
+    out.needed_by.push_back(*std::move(answer));
+  }
+  out.more = needs.refs.size() >= metadata::state::kNeedsShown;
+
+  Duration pushed{};
+  for (const auto& mark : needs.marks) pushed = std::max(pushed, mark.row.deadline - needs.now);
+  out.pushed_until_s = seconds(pushed);
+  const auto collection = needs.collection.value_or(metadata::state::CollectionRow{});
+  out.kept = needs.refs.empty() && collection.is_kept;
+  const bool may_go = needs.refs.empty() && !collection.is_kept && collection.task && why_off(deps).empty();
+  if (may_go) {
+    const Duration looked_at = std::max(std::max(collection.task->due - needs.now, pushed), Duration::zero());
+    const bool is_condemned = needs.row->state == BlobState::kCondemned;
+    out.goes_in_s = seconds(looked_at + (is_condemned ? Duration::zero() : deps.metadata->options().grace));
+  }
+  co_return out;
+}
+
+net::Task<void> report_page(jobs::Run& run, std::vector<tasks::DueGarbage> due) {
+  for (const tasks::DueGarbage& one : due) {
+    ++run.record.counts[one.goes ? "blobs" : "condemned"];
+    if (!one.goes) continue;
+    run.record.counts["bytes"] += one.bytes;
+    std::ignore = co_await run.emit({{"digest", one.task.row.digest.str()}, {"bytes", one.bytes}});
+  }
+  co_return run.check();  // only now, so that all deletions are reported
+}
+
+net::Task<void> collect_one(CollectionDeps deps, std::optional<Duration> grace, metadata::state::Task task) {
+  if (deps.metadata->pauses().deletion)
+    co_return fail(Code::kUnavailable, "a backup or restore has paused garbage collection");
+  co_return co_await deps.blobs->collector.collect({std::move(task)}, grace);
+}
+
+net::Task<void> run_page(CollectionDeps deps, jobs::Run& run, std::vector<tasks::DueGarbage> due) {
+  if (!run.record.dry_run) {
+    KR_CO_TRY(due, co_await tasks::collect_now(*deps.metadata, std::bind_front(collect_one, deps, std::nullopt),
+                                               std::move(due)));
+  }
+  co_return co_await report_page(run, std::move(due));
+}
+
+net::Task<void> run_shard(CollectionDeps deps, jobs::Run& run, ShardId shard) {
+  if (!run.record.dry_run) KR_CO_CHECK(co_await tasks::apply_hold(*deps.metadata, shard));
+  co_return co_await tasks::each_due(*deps.metadata, shard, std::bind_front(run_page, deps, std::ref(run)));
+}
+
+net::Task<void> free_space(CollectionDeps deps, RepositoryPattern pattern, jobs::Run& run) {
+  metadata::Client& client = *deps.metadata;
+  KR_CO_CHECK(co_await run.each_shard(client.shards(),
+                                      [&](jobs::Run&, ShardId shard) { return tasks::await_released(client, shard); }));
+  co_return co_await run.each_shard(client.shards(), [&](jobs::Run&, ShardId shard) {
+    return tasks::free_now(client, shard, pattern, std::bind_front(collect_one, deps, Duration()),
+                           std::bind_front(report_page, std::ref(run)));
+  });
+}
+
+net::Task<void> start_freeing(const CollectionDeps& deps, http::Exchange& exchange, api::Upkeep::Repositories request) {
+  KR_CO_CHECK(deps.metadata->require_version(metadata::state::ShortenHold::kWire.since, "freeing space at once"));
+  const std::string& text = request.repositories;
+  KR_CO_TRY(const auto pattern, RepositoryPattern::parse(text));
+  if (const std::string off = why_off(deps); !off.empty()) co_return fail(Code::kUnsupported, "{}", off);
+  const jobs::Record record{
+      .kind = "gc-free", .subject = text, .counts = {{"blobs", 0}, {"bytes", 0}, {"condemned", 0}}};
+  co_return co_await jobs::serve(exchange, *deps.runner, record, std::bind_front(free_space, deps, pattern));
+}
+
+net::Task<void> run_all(const CollectionDeps& deps, http::Exchange& exchange, api::DryRun request) {
+  if (const std::string off = why_off(deps); !off.empty()) co_return fail(Code::kUnsupported, "{}", off);
+  const jobs::Record record{
+      .kind = "gc", .dry_run = request.dry_run, .counts = {{"blobs", 0}, {"bytes", 0}, {"condemned", 0}}};
+  co_return co_await jobs::serve(exchange, *deps.runner, record, [deps](jobs::Run& run) {
+    return run.each_shard(deps.metadata->shards(), std::bind_front(run_shard, deps));
+  });
+}
+
+}  // namespace
+
+void add_collection_routes(http::Router& router, CollectionDeps deps) {
+  const api::Binder serve(router, deps);
+  serve(api::kUpkeep.gc_status, status);
+  serve(api::kUpkeep.gc, run_all);
+  serve(api::kUpkeep.gc_free, start_freeing);
+  serve(api::kUpkeep.gc_explain, explain);
+}
+
+}  // namespace kraken::admin

@@ -1,0 +1,43 @@
+#include "src/admin/health/process.h"
+
+#include "http/router.h"
+#include "src/api/registry.h"
+#include "src/base/vitals.h"
+
+namespace kraken::admin {
+namespace {
+
+const http::Headers& plain() {
+  static const http::Headers headers{{"Content-Type", "text/plain; charset=utf-8"}};
+  return headers;
+}
+
+net::Task<void> answer(http::Exchange& exchange, Result<> state, std::string note = {}) {
+  if (state) {
+    co_return co_await exchange.reply(200, plain(), note.empty() ? "OK\n" : "OK\n" + note + "\n");
+  }
+  http::Headers headers = plain();
+  headers.set("Retry-After", "1");
+  std::string text = state.error().detail + "\n";
+  co_return co_await exchange.reply(503, std::move(headers), std::move(text));
+}
+
+net::Task<void> metrics_page(http::Exchange& exchange, const std::function<void()>& measure) {
+  if (measure) measure();
+  http::Headers headers{{"Content-Type", "text/plain; version=0.0.4; charset=utf-8"}};
+  return exchange.reply(200, std::move(headers), vitals::scrape());
+}
+
+}  // namespace
+
+void add_process_routes(http::Router& router, Health health) {
+  const auto live = [check = health.live](http::Exchange& exchange) { return answer(exchange, check ? check() : Result<>{}); };
+  const auto ready = [check = health.ready ? health.ready : health.live, note = health.note](http::Exchange& exchange) {
+    return answer(exchange, check ? check() : Result<>{}, note ? note() : std::string());
+  };
+  for (const auto& route : {api::kProbes.node_livez, api::kProbes.node_health}) router.add(route, live);
+  for (const auto& route : {api::kProbes.node_readyz, api::kProbes.node_readiness}) router.add(route, ready);
+  router.add(api::kProbes.metrics, [measure = health.measure](http::Exchange& exchange) { return metrics_page(exchange, measure); });
+}
+
+}  // namespace kraken::admin

@@ -1,0 +1,85 @@
+// kraken cert revoke
+
+#include <fmt/chrono.h>
+
+#include <CLI/CLI.hpp>
+
+#include "src/net/identity.h"
+#include "src/net/x509.h"
+#include "tools/access/rights.h"
+#include "tools/command.h"
+
+namespace kraken::tools {
+namespace {
+
+struct RevokeArguments {
+  std::string host;
+  std::string what;
+  bool list = false;
+};
+
+struct Revocation {
+  api::Permissions::Certificate certificate;
+  std::string description;
+};
+
+Result<Revocation> revocation_of(const std::string& what) {
+  for (const auto& [prefix, role] :
+       {std::pair("user:", "client"), {"client:", "client"}, {"agent:", "agent"}, {"node:", "node"}})
+    if (what.starts_with(prefix))
+      return Revocation{{.name = fmt::format("{}/{}", role, what.substr(what.find(':') + 1))},
+                        "all certificates issued so far to " + what};
+
+  const auto file = net::PemFile::read(what);
+  if (!file)
+    return fail(Code::kInvalidArgument, "{}; specify a certificate file, user:NAME, agent:NAME or node:LABEL",
+                file.error().detail);
+  KR_TRY(const auto chain, net::read_certificates(*file));
+  const net::CertificateFacts& certificate = chain.front();
+  if (certificate.is_authority && certificate.subject == certificate.issuer)
+    return fail(Code::kInvalidArgument, "{} is a root CA; remove it from ca.crt on every host instead", what);
+  Revocation revocation{{.key = certificate.key}, "the key of " + what};
+  if (const auto identity = net::Identity::parse(certificate.identity))  // for the audit log
+    revocation.certificate.name = identity->role + "/" + identity->label;
+  return revocation;
+}
+
+int list_revocations(const std::string& host, Output output) {
+  const auto revoked = AdminSession(host).call(api::kPermissions.revocations());
+  if (!revoked) return report(revoked.error(), "cert revoke");
+  std::vector<std::vector<std::string>> rows{{"REVOKED", "IF ISSUED BY"}};
+  for (const auto& [name, time] : revoked->names) rows.push_back({name, fmt::format("{:%FT%TZ}", fmt::gmtime(time))});
+  for (const auto& key : revoked->keys) rows.push_back({"key " + key, "any time"});
+  fmt::print("{}", output == Output::kJson ? message_text(*revoked, 2) + "\n" : format_table(rows));
+  return kExitOk;
+}
+
+int run_revoke(const RevokeArguments& arguments, Output output) {
+  if (arguments.list) return list_revocations(arguments.host, output);
+  const auto revocation = revocation_of(arguments.what);
+  if (!revocation) return refused(revocation.error());
+  return change_rights(arguments.host, api::kPermissions.revoke_certificate(revocation->certificate),
+                       "Revoked " + revocation->description);
+}
+
+}  // namespace
+
+void add_cert_revoke(CLI::App& cert, Invocation& invocation) {
+  auto arguments = std::make_shared<RevokeArguments>();
+  CLI::App* command = add_command(cert, "revoke", "Revoke certificates, including on open connections");
+  CLI::Option* what = command->add_option(
+      "what", arguments->what,
+      "A certificate file, or user:NAME, agent:NAME or node:LABEL for all certificates issued so far to that name");
+  command->add_flag("--list", arguments->list, "List revocations")->excludes(what);
+  add_host_option(*command, arguments->host);
+  add_output_option(*command, invocation);
+  command->footer(
+      "Examples:\n  kraken cert revoke agent:app1\n  kraken cert revoke pki/ci/client.cert\n\nRequires authentication "
+      "to be enabled. A revocation is permanent; issue a new certificate to restore access.");
+  command->callback([&invocation, arguments] {
+    if (!arguments->list && arguments->what.empty()) throw CLI::RequiredError("what");
+    invocation.run = [&invocation, arguments] { return run_revoke(*arguments, invocation.output); };
+  });
+}
+
+}  // namespace kraken::tools

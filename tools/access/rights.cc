@@ -1,0 +1,27 @@
+#include "tools/access/rights.h"
+
+#include <nlohmann/json.hpp>
+
+namespace kraken::tools {
+
+std::string json_list(const std::string& message, const char* key) {
+  return nlohmann::ordered_json::parse(message).at(key).dump(2);
+}
+
+int change_rights(const std::string& host, api::Call<api::Saved> change, const std::string& done) {
+  const auto saved = AdminSession(host).call(std::move(change));
+  if (!saved) return report(saved.error());
+  const auto& [behind, warning, remains] = *saved;
+  if (!warning.empty()) fmt::print(stderr, "kraken: warning: {}\n", warning);
+  if (!remains.empty())
+    return report(Error{Code::kConflict, fmt::format("the change is saved, but {}", fmt::join(remains, "\n"))});
+  if (behind.empty()) {
+    fmt::print("{}\n", done);
+    return kExitOk;
+  }
+  return report(Error{Code::kUnavailable, fmt::format("the change is saved but not yet applied on {}; it takes effect "
+                                                      "there once the node is reachable and up to date",
+                                                      fmt::join(behind, ", "))});
+}
+
+}  // namespace kraken::tools

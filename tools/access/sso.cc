@@ -1,0 +1,153 @@
+#include "tools/access/sso.h"
+
+#include <nlohmann/json.hpp>
+#include <thread>
+
+#include "config/issuers.h"
+#include "http/client.h"
+#include "http/url.h"
+#include "src/access/tokens.h"
+#include "src/base/printable.h"
+#include "src/core/base64.h"
+#include "src/core/json_text.h"
+#include "src/net/deadline.h"
+#include "src/net/file_pool.h"
+#include "src/net/loop.h"
+
+namespace kraken::tools {
+namespace {
+
+using namespace std::chrono_literals;
+
+class Provider {
+ public:
+  using Json = nlohmann::json;
+  using Form = std::map<std::string, std::string>;
+
+  explicit Provider(const Login& login) : login_(login) {}
+
+  /// A GET, or a POST of the form. An OAuth error is a success, with the field "error".
+  Result<Json> call(const std::string& address, const Form& form = {}) {
+    if (!config::is_secure_url(address))
+      return fail(Code::kUnsupported, "the provider's endpoint \"{}\" is not an https:// URL", printable(address));
+    KR_TRY(const http::Url url, http::parse_url(address));
+    http::ClientRequest request{.host = url.host,
+                                .port = url.port,
+                                .target = url.target,
+                                .headers = {{"Accept", "application/json"}},
+                                .body = {}};
+    if (url.scheme == "https") {
+      KR_TRY(request.tls,
+             net::TlsClient::make(
+                 {.ca_file = login_.ca, .system_roots = true, .cert_file = {}, .key_file = {}, .name = {}}));
+    }
+    if (!form.empty()) {
+      std::string body = "client_id=" + http::query_escape(login_.client_id);
+      for (const auto& [key, value] : form) body += "&" + key + "=" + http::query_escape(value);
+      request.method = http::Method::kPost;
+      request.headers.set("Content-Type", "application/x-www-form-urlencoded");
+      request.body = std::move(body);
+    }
+    return net::block_on(loop_.executor(), net::with_deadline(30s, send(std::move(request))));
+  }
+
+ private:
+  net::Task<Json> send(http::ClientRequest request) {
+    KR_CO_TRY(auto response, co_await client_.send(std::move(request)));
+    KR_CO_TRY(const std::string body, co_await response.read_all(1 << 20));
+    Json json = Json::parse(body, nullptr, false);
+    if (!json.is_object() || response.status >= 500)
+      co_return fail(Code::kUnavailable, "the provider returned HTTP {} without a valid response", response.status);
+    co_return json;
+  }
+
+  const Login& login_;
+  net::Loop loop_{"sso"};
+  net::FilePool pool_{1, 64};
+  http::Client client_{pool_, http::outbound()};
+};
+
+Result<> check_granted(const Provider::Json& response) {
+  if (!response.contains("error")) return {};
+  return fail(Code::kDenied, "the provider refused: {}",
+              printable(text_at(response, "error") + " " + text_at(response, "error_description")));
+}
+
+Result<> take_tokens(Login& login, const Provider::Json& response) {
+  KR_CHECK(check_granted(response));
+  if (text_at(response, "id_token").empty()) return fail(Code::kDenied, "the provider returned no ID token");
+  login.authorization = "Basic " + base64("sso:" + text_at(response, "id_token"));
+  if (response.contains("refresh_token")) login.refresh_token = text_at(response, "refresh_token");
+  return {};
+}
+
+std::chrono::seconds seconds_at(const Provider::Json& response, const char* key, std::chrono::seconds fallback) {
+  if (!response.contains(key) || !response[key].is_number_unsigned()) return fallback;
+  return std::chrono::seconds(std::clamp<std::uint64_t>(response[key], 1, 3600));
+}
+
+/// Docker keeps a password for a whole push, so a token is renewed when a quarter of its life is over.
+bool is_fresh(const Login& login, bool until_its_end = false) {
+  if (login.client_id.empty()) return true;
+  const auto claims = access::unverified_claims(login.basic().second);
+  const WallTime end = access::time_at(claims, "exp").value_or(WallTime());
+  const WallTime issued = access::time_at(claims, "iat").value_or(end - 1min);
+  return system_clock().wall() < (until_its_end ? end : issued + (end - issued) / 4);
+}
+
+Result<> redeem_refresh_token(Login& login) {
+  // A refresh token may be good only once, and another process may just have used it.
+  KR_TRY(const UniqueFd lock, lock_login());
+  const auto saved = saved_login();
+  if (!saved || saved->host != login.host) return fail(Code::kDenied, "you have logged out");
+  login = *saved;
+  if (is_fresh(login)) return {};
+  if (login.refresh_token.empty()) return fail(Code::kDenied, "the provider gave no refresh token");
+  KR_TRY(const auto response, Provider(login).call(login.token_endpoint, {{"grant_type", "refresh_token"},
+                                                                          {"refresh_token", login.refresh_token}}));
+  KR_CHECK(take_tokens(login, response));
+  KR_CHECK(save_login(login));
+  return {};
+}
+
+}  // namespace
+
+Result<> sign_on(Login& login, const std::string& settings) {
+  const auto said = Provider::Json::parse(settings, nullptr, false);
+  const std::string issuer = text_at(said, "issuer");
+  login.client_id = text_at(said, "client_id");
+  Provider provider(login);
+  KR_TRY(const auto endpoints,
+         provider.call(issuer + (issuer.ends_with('/') ? "" : "/") + ".well-known/openid-configuration"));
+  login.token_endpoint = text_at(endpoints, "token_endpoint");
+  const std::string start = text_at(endpoints, "device_authorization_endpoint");
+  if (start.empty()) return fail(Code::kUnsupported, "{} does not offer the device authorization grant", issuer);
+  KR_TRY(const auto device, provider.call(start, {{"scope", text_at(said, "scopes")}}));
+  KR_CHECK(check_granted(device));
+  const std::string page =
+      text_at(device, device.contains("verification_uri_complete") ? "verification_uri_complete" : "verification_uri");
+  fmt::print(stderr, "Open {} and confirm the code {}\n", printable(page), printable(text_at(device, "user_code")));
+
+  const Provider::Form poll{{"grant_type", "urn:ietf:params:oauth:grant-type:device_code"},
+                            {"device_code", text_at(device, "device_code")}};
+  const MonotonicTime end = system_clock().monotonic() + seconds_at(device, "expires_in", 10min);
+  for (auto interval = seconds_at(device, "interval", 5s); system_clock().monotonic() < end;) {
+    std::this_thread::sleep_for(interval);
+    const auto response = provider.call(login.token_endpoint, poll);
+    if (!response && !response.error().retryable()) return std::unexpected(response.error());
+    const std::string error = response ? text_at(*response, "error") : "slow_down";
+    if (error == "slow_down") interval += 5s;
+    if (error != "slow_down" && error != "authorization_pending") return take_tokens(login, *response);
+  }
+  return fail(Code::kDenied, "the code has expired; run `kraken login --sso` again");
+}
+
+Result<> refresh(Login& login) {
+  if (is_fresh(login)) return {};
+  const auto renewed = redeem_refresh_token(login);
+  if (renewed || is_fresh(login, true)) return {};
+  return fail(renewed.error().code, "your login has expired ({}); run `kraken login --sso --host {}`",
+              renewed.error().detail, login.host);
+}
+
+}  // namespace kraken::tools

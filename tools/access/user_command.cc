@@ -1,0 +1,137 @@
+// kraken user: those who log in. kraken group: who belongs together.
+
+#include <CLI/CLI.hpp>
+
+#include "src/access/htpasswd.h"
+#include "tools/access/rights.h"
+#include "tools/command.h"
+#include "tools/credentials.h"
+#include "tools/teams/team_output.h"
+
+namespace kraken::tools {
+namespace {
+
+struct Words {
+  std::string host;
+  std::string name;
+  std::vector<std::string> who;
+};
+
+int make_line(const Words& words, Output /*output*/) {
+  const auto line = access::line_of(words.name, read_password());
+  if (!line) return report(line.error(), "user hash");
+  fmt::print("{}\n", *line);
+  return kExitOk;
+}
+
+/// The password stays here: nodes get its hash.
+int add(const Words& words, Output /*output*/) {
+  const auto line = access::line_of(words.name, read_password());
+  if (!line) return report(line.error(), "user add");
+  return change_rights(words.host, api::kPermissions.put_user({words.name}, line->substr(words.name.size() + 1)),
+                       words.name + " can log in with this password");
+}
+
+int remove(const Words& words, Output /*output*/) {
+  return change_rights(words.host, api::kPermissions.remove_user({words.name}),
+                       words.name + " was deleted, along with their group memberships and permissions");
+}
+
+int list(const Words& words, Output output) {
+  const auto answer = AdminSession(words.host).call(api::kPermissions.list());
+  if (!answer) return report(answer.error(), "user list");
+  if (output == Output::kJson) {
+    fmt::print("{}\n", json_list(message_text(*answer), "users"));
+    return kExitOk;
+  }
+  std::vector<std::vector<std::string>> rows{{"USER", "GROUPS"}};
+  for (const auto& user : answer->users) rows.push_back({user.name, fmt::to_string(fmt::join(user.groups, " "))});
+  fmt::print("{}", format_table(rows));
+  return kExitOk;
+}
+
+Result<int> set_disabled(const std::shared_ptr<Words>& words, bool disables, const AdminSession& cluster) {
+  if (words->name.empty() && disables) {
+    KR_TRY(const auto list, cluster.call(api::kTeams.disabled()));
+    cluster.print_message(
+        "disabled", list,
+        list.names.empty() ? "No subject is disabled.\n" : fmt::format("{}\n", fmt::join(list.names, "\n")));
+    return kExitOk;
+  }
+  KR_TRY(const auto applied, cluster.call((disables ? api::kTeams.disable : api::kTeams.enable)({words->name})));
+  return print_applied(cluster, "user", applied, words->name + (disables ? " is disabled\n" : " is enabled\n"));
+}
+
+int change_group(const Words& words, const auto& route, std::string_view verb) {
+  for (const std::string& who : words.who) {
+    const int code =
+        change_rights(words.host, route({words.name, who}), fmt::format("{} {} group:{}", who, verb, words.name));
+    if (code != kExitOk) return code;
+  }
+  return kExitOk;
+}
+
+int enter(const Words& words, Output /*output*/) { return change_group(words, api::kPermissions.add_member, "is in"); }
+int leave(const Words& words, Output /*output*/) {
+  return change_group(words, api::kPermissions.remove_member, "is no longer in");
+}
+
+using Run = int (*)(const Words&, Output);
+
+CLI::App* add_verb(CLI::App& above, Invocation& invocation, const std::string& verb, const std::string& help,
+                   const std::shared_ptr<Words>& words, Run run) {
+  CLI::App* command = add_command(above, verb, help);
+  command->callback([&invocation, words, run] {
+    invocation.run = [&invocation, words, run] { return run(*words, invocation.output); };
+  });
+  return command;
+}
+
+}  // namespace
+
+void add_user(CLI::App& app, Invocation& invocation) {
+  CLI::App* user = add_command(app, "user", "Manage users", kAccessGroup);
+  user->require_subcommand(1);
+  auto words = std::make_shared<Words>();
+  CLI::App* added = add_verb(*user, invocation, "add",
+                             "Create a user or change their password, read from standard input", words, add);
+  added->footer("Example:\n  kraken user add alice");
+  CLI::App* removed = add_verb(*user, invocation, "remove",
+                               "Delete a user and revoke their permissions and certificates", words, remove);
+  for (CLI::App* command : {added, removed}) {
+    command->add_option("name", words->name, "User name")->required();
+    add_host_option(*command, words->host);
+  }
+  CLI::App* listed = add_verb(*user, invocation, "list", "List the users created with `kraken user add`", words, list);
+  add_host_option(*listed, words->host);
+  add_output_option(*listed, invocation);
+  for (const bool disables : {true, false}) {
+    const std::string verb = disables ? "disable" : "enable";
+    const char* const help = disables ? "Reject a subject's credentials at once, or list the disabled ones"
+                                      : "Accept a disabled subject again";
+    add_admin_command(*user, invocation, verb, help, std::bind_front(set_disabled, words, disables))
+        ->footer("Example:\n  kraken user " + verb + " user:https://sso.example.com/carol")
+        ->add_option("subject", words->name, "NAME, user:ISSUER/NAME, robot:NAME or agent:LABEL")
+        ->required(!disables);
+  }
+  CLI::App* hash = add_verb(*user, invocation, "hash",
+                            "Print an access.htpasswd line for a password read from standard input", words, make_line);
+  hash->add_option("name", words->name, "User name")->required();
+  hash->footer("Example:\n  kraken user hash alice >> /etc/kraken/users");
+}
+
+void add_group(CLI::App& app, Invocation& invocation) {
+  CLI::App* group = add_command(app, "group", "Manage groups of users and agents", kAccessGroup);
+  group->require_subcommand(1);
+  auto words = std::make_shared<Words>();
+  for (CLI::App* command : {add_verb(*group, invocation, "add", "Add members to a group", words, enter),
+                            add_verb(*group, invocation, "remove", "Remove members from a group", words, leave)}) {
+    command->add_option("name", words->name, "Group name, such as team-a; rules refer to it as group:team-a")
+        ->required();
+    command->add_option("who", words->who, "Members: user:NAME or agent:LABEL")->required();
+    add_host_option(*command, words->host);
+    command->footer(fmt::format("Example:\n  kraken group {} team-a user:alice user:bob", command->get_name()));
+  }
+}
+
+}  // namespace kraken::tools

@@ -1,0 +1,13 @@
+#pragma once
+// What `kraken status` and `kraken rollout status` say of an upgrade.
+
+#include <string>
+
+#include "src/admin/health/status_messages.h"
+
+namespace kraken::tools {
+
+/// Lines, from a node's /status: the version in force, and what the next one waits for.
+std::string rollout_text(const std::optional<admin::RolloutStatus>& rollout);
+
+}  // namespace kraken::tools

@@ -1,0 +1,277 @@
+// kraken runtime check | configure | remove
+
+#include <sys/stat.h>
+
+#include <CLI/CLI.hpp>
+#include <sstream>
+
+#include "config/registry_name.h"
+#include "src/runtime/changes.h"
+#include "src/runtime/restart.h"
+#include "src/runtime/selection.h"
+#include "tools/asked.h"
+#include "tools/command.h"
+#include "tools/confirm.h"
+#include "tools/host_config.h"
+#include "tools/run/kubernetes.h"
+#include "tools/run/signals.h"
+
+namespace kraken::tools {
+namespace runtime {
+namespace {
+
+struct RuntimeArguments {
+  std::vector<std::string> runtimes;
+  std::vector<std::string> registries;
+  bool adds_cluster_list = false;
+  std::string taint;
+  std::string socket;
+  std::uint16_t port = 0;
+  std::string root = "/";
+  bool yes = false;
+  bool restarts = false;
+  bool until_stopped = false;
+};
+
+/// Prints the lines that only one side has, ignoring their layout and any that may hold a credential.
+void print_difference(const FileChange& change) {
+  const auto print_missing = [](char sign, const Content& from, const Content& in) {
+    std::multiset<std::string> others;
+    std::istringstream other_lines(in.value_or(""));
+    for (std::string line; std::getline(other_lines >> std::ws, line);) others.insert(line);
+    std::istringstream lines(from.value_or(""));
+    for (std::string line; std::getline(lines >> std::ws, line);) {
+      const bool is_secret =
+          line.contains("password") || line.contains("token") || line.contains("auth") || line.contains('@');
+      if (others.extract(line).empty()) fmt::print("{} {}\n", sign, is_secret ? "(hidden)" : line);
+    }
+  };
+  fmt::print("--- {}{}\n", change.path, !change.before ? " (new)" : !change.after ? " (deleted)" : "");
+  print_missing('-', change.before, change.after);
+  print_missing('+', change.after, change.before);
+}
+
+/// A mirror that accepts connections but serves nothing would block every pull, so this resolves a tag through it.
+Result<> probe_agent(std::uint16_t port) {
+  Caller caller(net::Servers::kNamedOrAgents);
+  KR_CHECK(caller.get("127.0.0.1", port, "/readiness"));
+  KR_TRY(const Reply reply, caller.call({.host = "127.0.0.1",
+                                         .port = port,
+                                         .target = "/v2/kraken/dist/manifests/latest",
+                                         .headers = {},
+                                         .body = {},
+                                         .timeout = std::chrono::seconds(10)}));
+  if (reply.headers.has("Docker-Content-Digest") || (reply.status < 500 && reply.body.contains("\"errors\"")))
+    return {};
+  return fail(Code::kUnavailable, "it does not respond as a registry (status {})", reply.status);
+}
+
+class RuntimeCommand {
+ public:
+  RuntimeCommand(RuntimeArguments arguments, HostFiles files)
+      : arguments_(std::move(arguments)), files_(std::move(files)) {
+    std::ranges::replace(arguments_.runtimes, "crio", "podman");  // they share their files
+    if (arguments_.port != 0) return;
+    const auto agent = load_enrolled_agent(service_options(kAgentFile));
+    arguments_.port = (agent ? agent->config : config::AgentConfig()).agent.registry_port;
+  }
+
+  int check() {
+    const auto selection = select();
+    if (!selection) return report(selection.error());
+    const auto changes = plan(&*selection);
+    if (!changes) return report(changes.error());
+    return changes->files.empty() ? int{kExitOk}
+                                  : report({Code::kConflict, "run `kraken runtime configure` to make these changes"});
+  }
+
+  int configure() {
+    if (!arguments_.until_stopped) {
+      const auto done = configure_once();
+      return done ? int{kExitOk} : report(done.error());
+    }
+    block_stop_signals();
+    for (;;) {
+      auto done = configure_once();
+      if (!done && done.error().code != Code::kUnavailable) return report(done.error());
+      is_repeating_ = is_repeating_ || done;
+      if (done) done = restart_once();
+      if (done) done = release_pods();
+      if (!done) report(done.error());
+      flush_output();
+      const bool is_settled = is_repeating_ && arguments_.taint.empty();
+      if (stops_within(std::chrono::seconds(is_settled ? 30 : 3))) return is_repeating_ ? kExitOk : kExitUnavailable;
+    }
+  }
+
+  int remove() {
+    if (arguments_.until_stopped) block_stop_signals();
+    const auto changes = plan(nullptr);
+    if (!changes) return report(changes.error());
+    if (const auto done = apply(changes->files, std::nullopt); !done) return report(done.error());
+    if (!changes->conflicts.empty()) return kExitFailed;
+    if (std::ranges::all_of(runtimes(), [this](const Runtime& one) { return files_.written(one.name).empty(); }))
+      if (const auto done = files_.save_choices(std::nullopt); !done) return report(done.error());
+    flush_output();
+    if (arguments_.until_stopped) wait_for_stop();
+    return kExitOk;
+  }
+
+ private:
+  Result<Selection> select() const {
+    if (const auto probed = is_repeating_ ? Result<>() : probe_agent(arguments_.port); !probed)
+      return fail(Code::kUnavailable, "no agent serves pulls on port {}: {}", arguments_.port, probed.error().detail);
+    const auto& chosen = arguments_.registries;
+    const auto listed = Caller(net::Servers::kNamedOrAgents).get("127.0.0.1", arguments_.port, "/registries");
+    return select_registries(files_, arguments_.port, listed, {chosen.begin(), chosen.end()},
+                             chosen.empty() || arguments_.adds_cluster_list);
+  }
+
+  Result<> configure_once() {
+    KR_TRY(files_, HostFiles::open(arguments_.root));
+    KR_TRY(const Selection selection, select());
+    KR_TRY(const Changes changes, plan(&selection));
+    return apply(changes.files, selection.choices);
+  }
+
+  Result<Changes> plan(const Selection* selection) const {
+    KR_TRY(Changes changes,
+           plan_changes(files_, arguments_.runtimes, selection == nullptr ? nullptr : &selection->mirror));
+    if (is_repeating_ && changes.files.empty()) return changes;
+    if (selection != nullptr) std::ranges::copy(selection->notes, std::back_inserter(changes.notes));
+    for (const Error& conflict : changes.conflicts) report(conflict);
+    for (const std::string& note : changes.notes) fmt::print("{}\n", note);
+    std::ranges::for_each(changes.files, print_difference);
+    return changes;
+  }
+
+  Result<> apply(const std::vector<FileChange>& changes, const Content& choices) {
+    flush_output();
+    if (!changes.empty() && !arguments_.yes && !confirm("Make these changes?").value_or(false))
+      return fail(Code::kCancelled, "nothing was changed; confirm at a terminal, or pass --yes");
+    ::umask(022);                                         // rootless Podman reads these directories too
+    if (choices) KR_CHECK(files_.save_choices(choices));  // first, or the files would pass for those of 0.3.0
+    KR_CHECK(apply_changes(files_, changes));
+    for (const FileChange& change : changes)
+      if (needs_activation(change.path))
+        fmt::print("{}: to apply the change, {}\n", change.runtime->name, change.runtime->activation);
+    if (!is_repeating_ || !changes.empty()) fmt::print("Files changed: {}\n", changes.size());
+    return {};
+  }
+
+  /// A file that was written after the runtime started, and that it reads only then.
+  std::optional<std::string> inactive_file() const {
+    for (const Runtime& runtime : runtimes())
+      for (const std::string& path : files_.written(runtime.name))
+        if (!arguments_.socket.empty() && needs_activation(path) && files_.is_newer(path, arguments_.socket))
+          return path;
+    return std::nullopt;
+  }
+
+  Result<> restart_once() {
+    const auto path = inactive_file();
+    if (!path) is_restarting_ = false;
+    if (!path || !arguments_.restarts || is_restarting_) return {};
+    KR_CHECK(restart_runtime(arguments_.root + arguments_.socket));
+    fmt::print("Restarting the runtime to apply {}\n", *path);
+    is_restarting_ = true;
+    return {};
+  }
+
+  Result<> release_pods() {
+    if (arguments_.taint.empty()) return {};
+    if (const auto path = inactive_file())
+      return fail(Code::kUnavailable, "keeping the taint {} until the runtime has restarted with {}", arguments_.taint,
+                  *path);
+    KR_CHECK(remove_taint(service_variable("HOST_NAME").value_or(""), arguments_.taint));
+    arguments_.taint.clear();
+    return {};
+  }
+
+  RuntimeArguments arguments_;
+  HostFiles files_;
+  bool is_repeating_ = false;
+  bool is_restarting_ = false;
+};
+
+std::string registry_problem(const std::string& name) {
+  const auto valid = config::check_registry_name(name);
+  return valid || name == config::kEveryRegistry || name == "_default" ? "" : valid.error().detail;
+}
+
+}  // namespace
+}  // namespace runtime
+
+void add_runtime(CLI::App& app, Invocation& invocation) {
+  using runtime::RuntimeCommand;
+  CLI::App* parent = add_command(app, "runtime", "Make container runtimes pull through this host's agent", kSetupGroup);
+  parent->require_subcommand(1);
+  auto arguments = std::make_shared<runtime::RuntimeArguments>();
+  const auto add = [&](const char* name, const char* help, int (RuntimeCommand::*verb)(), const char* footer) {
+    CLI::App* command = add_command(*parent, name, help);
+    command->add_option("--runtime", arguments->runtimes, "Act on these runtimes (default: all that are installed)")
+        ->check(CLI::IsMember({"containerd", "docker", "podman", "crio", "k3s", "rke2"}));
+    command->add_option("--root", arguments->root, "Find the host's files under this directory")
+        ->check(CLI::ExistingDirectory);
+    command->footer(footer);
+    command->callback([&invocation, arguments, verb] {
+      invocation.run = [arguments, verb] {
+        auto files = runtime::HostFiles::open(arguments->root);
+        return files ? (RuntimeCommand(*arguments, *std::move(files)).*verb)() : report(files.error());
+      };
+    });
+    return command;
+  };
+  CLI::App* check = add("check", "Check the agent and the runtimes' mirror settings", &RuntimeCommand::check,
+                        "Example:\n  kraken runtime check\n\nExits with 1 if a file needs a "
+                        "change, and with 4 if the agent is not serving.");
+  CLI::App* configure =
+      add("configure", "Add the agent as a registry mirror, keeping the original files", &RuntimeCommand::configure,
+          "Example:\n  kraken runtime configure --registry docker.io quay.io\n\nExits with 4 "
+          "and changes nothing if the agent is not serving.\nExits with 1 and changes nothing if a mirror could break "
+          "a pull.");
+  CLI::App* remove = add(
+      "remove", "Restore the files that `configure` changed", &RuntimeCommand::remove,
+      "Example:\n  kraken runtime remove\n\nExits with 1 if it left a file that another program has changed since.");
+  for (CLI::App* command : {check, configure}) {
+    command
+        ->add_option("--registry", arguments->registries,
+                     "Mirror exactly these registries, or * for all (default: the cluster's list and the last ones "
+                     "given, or else docker.io)")
+        ->delimiter(',')
+        ->check(runtime::registry_problem);
+    command->add_flag("--with-cluster-list", arguments->adds_cluster_list,
+                      "Mirror the cluster's list in addition to --registry");
+    command->add_option("--port", arguments->port, "Use the agent on this port (default: agent.registry_port)");
+  }
+  for (CLI::App* command : {configure, remove}) {
+    command->add_flag("--yes", arguments->yes, "Do not ask for confirmation");
+    command->add_flag(
+        "--until-stopped", arguments->until_stopped,
+        "Run as a DaemonSet's container: wait for the agent, follow the cluster's list, and exit only on SIGTERM");
+  }
+  configure
+      ->add_option("--remove-taint", arguments->taint,
+                   "Remove this taint from the Kubernetes node $HOST_NAME once the mirror is ready")
+      ->needs(configure->get_option("--until-stopped"));
+  configure->add_option("--socket", arguments->socket,
+                        "Keep the taint until this socket of the runtime is newer than the files that need a restart");
+  configure
+      ->add_flag("--restart", arguments->restarts,
+                 "If a change needs it, end the process behind --socket so that its supervisor restarts it")
+      ->needs("--socket", "--until-stopped");
+
+  auto daemon_set = std::make_shared<std::string>();
+  CLI::App* wait = add_command(
+      *parent, "wait", "Wait in a pod until a DaemonSet of the Helm chart is ready on every worker that responds");
+  wait->add_option("daemonset", *daemon_set, "Name of the DaemonSet")->required();
+  wait->footer("Example:\n  kraken runtime wait kraken-cleanup\n\nExits with 4 after three minutes.");
+  wait->callback([&invocation, daemon_set] {
+    invocation.run = [daemon_set] {
+      const auto ready = wait_for_daemon_set(*daemon_set, std::chrono::minutes(3));
+      return ready ? int{kExitOk} : report(ready.error());
+    };
+  });
+}
+
+}  // namespace kraken::tools
