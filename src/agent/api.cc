@@ -32,10 +32,6 @@ net::Task<void> not_here(http::Exchange& exchange) {
   return exchange.reply(404, std::move(headers), "404 page not found\n");
 }
 
-net::Task<void> reply_error(http::Exchange& exchange, int status, std::string text) {
-  return exchange.reply(status, text_headers(), std::move(text));
-}
-
 /// Stock takes a bare SHA-256 here too.
 Result<Digest> digest_param(const std::string& text) {
   auto digest = text.starts_with("sha256:") ? Digest::parse(text) : Digest::from_hex(text);
@@ -45,22 +41,22 @@ Result<Digest> digest_param(const std::string& text) {
 
 net::Task<void> get_health(Api api, http::Exchange& exchange) {
   auto alive = co_await api.scheduler->probe(api.probe_timeout);
-  if (!alive) co_return co_await reply_error(exchange, 500, "probe torrent client: " + alive.error().detail);
-  co_return co_await exchange.reply(200, text_headers(), "OK");
+  if (!alive) co_return co_await api::reply_text(exchange, "probe torrent client: " + alive.error().detail, 500);
+  co_return co_await api::reply_text(exchange, "OK");
 }
 
 net::Task<void> get_readiness(Api api, http::Exchange& exchange) {
   KR_CO_TRY(const Condition::Seen seen, co_await api.condition->look());
-  if (!seen.not_ready.empty()) co_return co_await reply_error(exchange, 503, "agent not ready: " + seen.not_ready);
-  co_return co_await exchange.reply(200, text_headers(), seen.lacks.empty() ? "OK" : "OK\n" + seen.lacks + "\n");
+  if (!seen.not_ready.empty()) co_return co_await api::reply_text(exchange, "agent not ready: " + seen.not_ready, 503);
+  co_return co_await api::reply_text(exchange, seen.lacks.empty() ? "OK" : "OK\n" + seen.lacks + "\n");
 }
 
 /// This process answers; whether it can do its work is another question.
-net::Task<void> get_livez(http::Exchange& exchange) { return exchange.reply(200, text_headers(), "OK"); }
+net::Task<void> get_livez(const Api& /*api*/, http::Exchange& exchange) { return api::reply_text(exchange, "OK"); }
 
 net::Task<void> get_tag(Api api, http::Exchange& exchange) {
   auto tag = QualifiedTag::parse(exchange.param(0));
-  if (!tag) co_return co_await reply_error(exchange, 400, tag.error().detail);
+  if (!tag) co_return co_await api::reply_text(exchange, tag.error().detail, 400);
   auto found = co_await api.tags->find(*tag);
   if (!found && found.error().code == Code::kNotFound) co_return co_await exchange.reply(404);
   if (!found && found.error().code == Code::kUnavailable) {
@@ -69,7 +65,7 @@ net::Task<void> get_tag(Api api, http::Exchange& exchange) {
     co_return co_await exchange.reply(503, std::move(headers), "get tag: " + found.error().detail);
   }
   if (!found && found.error().refused == Refused::kObject) co_return std::unexpected(found.error());
-  if (!found) co_return co_await reply_error(exchange, 500, "get tag: " + found.error().detail);
+  if (!found) co_return co_await api::reply_text(exchange, "get tag: " + found.error().detail, 500);
   KR_CO_TRY(auto permit, content::Permit::for_request(exchange.request(), tag->repository));
   KR_CO_CHECK(api.store->check(std::move(permit), found->digest));
   http::Headers headers = text_headers();
@@ -83,16 +79,16 @@ net::Task<void> send_blob(http::Exchange& exchange, content::SourcePtr source) {
 
 net::Task<void> get_blob(Api api, http::Exchange& exchange) {
   auto ns = Namespace::parse(exchange.param(0));
-  if (!ns) co_return co_await reply_error(exchange, 400, ns.error().detail);
+  if (!ns) co_return co_await api::reply_text(exchange, ns.error().detail, 400);
   auto digest = digest_param(exchange.param(1));
-  if (!digest) co_return co_await reply_error(exchange, 400, digest.error().detail);
+  if (!digest) co_return co_await api::reply_text(exchange, digest.error().detail, 400);
   KR_CO_TRY(const auto permit, content::Permit::for_request(exchange.request(), *ns));
   KR_CO_CHECK(api.store->check(permit, *digest));  // a refusal is 403, unlike the failures below
   auto blob = co_await api.store->open(permit, *digest, {.must_be_complete = true});
   if (!blob && blob.error().code == Code::kNotFound) co_return co_await exchange.reply(404);
   if (!blob) {
     const int status = blob.error().code == Code::kDiskFull ? 507 : 500;
-    co_return co_await reply_error(exchange, status, "download torrent: " + blob.error().detail);
+    co_return co_await api::reply_text(exchange, "download torrent: " + blob.error().detail, status);
   }
   co_return co_await send_blob(exchange, *std::move(blob));
 }
@@ -119,26 +115,26 @@ net::Task<void> get_cached(Api api, http::Exchange& exchange) {
 
 net::Task<void> delete_blob(Api api, http::Exchange& exchange) {
   auto digest = digest_param(exchange.param(0));
-  if (!digest) co_return co_await reply_error(exchange, 400, digest.error().detail);
+  if (!digest) co_return co_await api::reply_text(exchange, digest.error().detail, 400);
   auto removed = co_await api.blobs->remove_blob(*digest);
-  if (!removed) co_return co_await reply_error(exchange, 500, "remove torrent: " + removed.error().detail);
+  if (!removed) co_return co_await api::reply_text(exchange, "remove torrent: " + removed.error().detail, 500);
   co_return co_await exchange.reply(200);
 }
 
 net::Task<void> get_preload(Api api, http::Exchange& exchange) {
   auto tag = QualifiedTag::parse(exchange.param(0));
-  if (!tag) co_return co_await reply_error(exchange, 400, tag.error().detail);
+  if (!tag) co_return co_await api::reply_text(exchange, tag.error().detail, 400);
   const std::string runtime = exchange.request().query("runtime").value_or("docker");
   const std::string ns = exchange.request().query("namespace").value_or("");
   auto pulled = co_await api.preload(*tag, runtime, ns);
-  if (!pulled) co_return co_await reply_error(exchange, pulled.error().code == Code::kInvalidArgument ? 400 : 500, pulled.error().detail);
+  if (!pulled) co_return co_await api::reply_text(exchange, pulled.error().detail, pulled.error().code == Code::kInvalidArgument ? 400 : 500);
   co_return co_await exchange.reply(200);
 }
 
 net::Task<void> patch_scheduler(Api api, http::Exchange& exchange) {
   KR_CO_TRY(const auto body, co_await exchange.read_all(kConfigBytesMax));
   auto config = parse_scheduler_config(body);
-  if (!config) co_return co_await reply_error(exchange, 400, config.error().detail);
+  if (!config) co_return co_await api::reply_text(exchange, config.error().detail, 400);
   KR_CO_CHECK(co_await api.scheduler->reconfigure(scheduler_options(*config)));
   co_return co_await exchange.reply(200);
 }
@@ -156,7 +152,7 @@ net::Task<void> get_blacklist(Api api, http::Exchange& exchange) {
     body += fmt::format(R"({}{{"peer_id":{},"info_hash":{},"remaining":{}}})", body.empty() ? "[" : ",", numbers(entry.peer_id.raw()),
                         numbers(entry.infohash.raw()), entry.remaining.count());
   body += body.empty() ? "null\n" : "]\n";
-  co_return co_await exchange.reply(200, text_headers(), std::move(body));
+  co_return co_await api::reply_text(exchange, std::move(body));
 }
 
 net::Task<void> get_swarm(Api api, http::Exchange& exchange) {
@@ -202,7 +198,7 @@ void add_routes(http::Router& router, Api deps) {
       if (!route.methods.has(other)) router.add(route.rejecting(other, route.ports), not_here);
   };
   add(kProbes.agent_health, get_health);
-  add(kProbes.agent_livez, [](const Api&, http::Exchange& exchange) { return get_livez(exchange); });
+  add(kProbes.agent_livez, get_livez);
   add(kProbes.agent_readiness, get_readiness);
   add(kProbes.agent_readyz, get_readiness);
   add(kProbes.metrics, get_metrics);

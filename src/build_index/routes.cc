@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-#include "http/errors.h"
 #include "http/exchange.h"
 #include "http/request_info.h"
 #include "http/router.h"
@@ -29,15 +28,6 @@ constexpr std::size_t kUnpagedMax = 100'000;  // names; stock has no bound, and 
 
 http::Headers text_headers() { return {{"Content-Type", "text/plain; charset=utf-8"}}; }
 
-net::Task<> refuse(http::Exchange& exchange, const Error& error) {
-  auto answer = http::plain_error(exchange.request(), error);
-  return exchange.reply(answer.status, std::move(answer.headers), std::move(answer.body));
-}
-
-net::Task<> refuse(http::Exchange& exchange, int status, std::string text) {
-  return exchange.reply(status, text_headers(), std::move(text));
-}
-
 /// The tag and, where the route has one, the digest of a path; the error is stock's text.
 Result<QualifiedTag> tag_of(const http::Exchange& exchange) {
   auto tag = QualifiedTag::parse(exchange.param(0));
@@ -62,7 +52,7 @@ class Handlers {
   net::Task<> list_prefix(http::Exchange& exchange) { return list(exchange, exchange.param(0)); }
   net::Task<> list_all(http::Exchange& exchange) { return list(exchange, ""); }
   net::Task<> replicate(http::Exchange& exchange);
-  net::Task<> origin(http::Exchange& exchange) { return exchange.reply(200, text_headers(), deps_.origin_address); }
+  net::Task<> origin(http::Exchange& exchange) { return api::reply_text(exchange, deps_.origin_address); }
   net::Task<> duplicate_replicate(http::Exchange& exchange);
   net::Task<> duplicate_put(http::Exchange& exchange);
 
@@ -95,32 +85,30 @@ std::optional<std::string> Handlers::manifest_to_enclose(const http::RequestHead
 }
 
 net::Task<> Handlers::get_tag(http::Exchange& exchange) {
-  auto tag = tag_of(exchange);
-  if (!tag) co_return co_await refuse(exchange, tag.error());
-  const auto reads = reads_of(exchange.request());
-  if (!reads) co_return co_await refuse(exchange, reads.error());
-  if (exchange.request().headers.has(registry::kHedgeHeader) && *reads == Reads::kWithoutQuorum) {
+  KR_CO_TRY(auto tag, tag_of(exchange));
+  KR_CO_TRY(const auto reads, reads_of(exchange.request()));
+  if (exchange.request().headers.has(registry::kHedgeHeader) && reads == Reads::kWithoutQuorum) {
     // The other node is probably asking a backend, which should not get each request twice.
-    const auto local = co_await deps_.tags->get(*tag, Reads::kReplica);
+    const auto local = co_await deps_.tags->get(tag, Reads::kReplica);
     if (local && !local->value) KR_CO_CHECK(co_await net::sleep_for(kHedgeDelay));
   }
-  auto reading = deps_.tags->get(*tag, *reads);
+  auto reading = deps_.tags->get(tag, reads);
   auto found = co_await std::move(reading);
   // A stale 404 proves nothing. Only a client that chose the mode knows to ask again.
-  if (found && !found->value && found->stale && *reads == Reads::kWithoutQuorum && !exchange.request().headers.has(registry::kTagsHeader))
-    found = co_await deps_.tags->get(*tag, Reads::kStrict);
-  if (!found) co_return co_await refuse(exchange, found.error());
+  if (found && !found->value && found->stale && reads == Reads::kWithoutQuorum && !exchange.request().headers.has(registry::kTagsHeader))
+    found = co_await deps_.tags->get(tag, Reads::kStrict);
+  if (!found) co_return std::unexpected(found.error());
   http::Headers headers;
   if (found->value || found->stale) headers = text_headers();
   if (found->stale) registry::add_stale_headers(headers, *found->stale);
   if (const std::string cluster = deps_.replicas == nullptr ? "" : deps_.replicas->cluster(); !cluster.empty())
     headers.add(std::string(kClusterHeader), cluster);
   if (!found->value) co_return co_await exchange.reply(404, std::move(headers), "");
-  KR_CO_TRY(auto permit, content::Permit::for_request(exchange.request(), tag->repository));
+  KR_CO_TRY(auto permit, content::Permit::for_request(exchange.request(), tag.repository));
   KR_CO_TRY(const content::Checked checked, deps_.store->check(std::move(permit), found->value->digest));
   // Another cluster only looks whether it has the same.
   const bool is_pull = exchange.request().method == http::Method::kGet && exchange.request().headers.first(kClusterHeader).empty();
-  if (deps_.pulls != nullptr && is_pull) deps_.pulls->resolved(*tag);
+  if (deps_.pulls != nullptr && is_pull) deps_.pulls->resolved(tag);
   headers.add(kRevisionHeader, std::to_string(found->value->revision));
   if (found->value->pushed_as) headers.add(std::string(registry::kPushedAsHeader), found->value->pushed_as->str());
   std::string body = found->value->digest.str();
@@ -145,18 +133,16 @@ net::Task<> Handlers::answer_put(http::Exchange& exchange, const Precondition& p
     // every half a minute, for ever (uber/kraken lib/persistedretry/manager.go exec, pollRetries); a stock proxy tells its client that the push
     // has failed, whatever the code (lib/dockerregistry/transfer/rw_transferer.go PutTag).
     if (outcome.error().code == Code::kInvalidArgument)
-      return refuse(exchange, 500, "resolve dependencies: download manifest: " + outcome.error().detail);
+      return api::reply_text(exchange, "resolve dependencies: download manifest: " + outcome.error().detail, 500);
     if (outcome.error().code == Code::kNotFound)
-      return refuse(exchange, 500,
-                    "resolve dependencies: download manifest: blob not found: " + outcome.error().detail);
-    return refuse(exchange, outcome.error());
+      return api::reply_text(exchange, "resolve dependencies: download manifest: blob not found: " + outcome.error().detail, 500);
+    return api::failure(outcome.error());
   }
   switch (outcome->what) {
     case PutOutcome::What::kReferencesMissing:
-      return refuse(exchange, 500,
-                    "cannot upload tag, missing dependency " +
+      return api::reply_text(exchange, "cannot upload tag, missing dependency " +
                         (outcome->missing.empty() ? std::string() : outcome->missing.front().str()) +
-                        (outcome->why.empty() ? std::string() : ": " + outcome->why));
+                        (outcome->why.empty() ? std::string() : ": " + outcome->why), 500);
     case PutOutcome::What::kConflict:
       return answer_conflict(exchange, precondition, outcome->winner);
     case PutOutcome::What::kStored:
@@ -169,23 +155,19 @@ net::Task<> Handlers::answer_put(http::Exchange& exchange, const Precondition& p
 }
 
 net::Task<> Handlers::put_tag(http::Exchange& exchange) {
-  auto tag = tag_of(exchange);
-  if (!tag) co_return co_await refuse(exchange, tag.error());
-  const auto digest = digest_of(exchange);
-  if (!digest) co_return co_await refuse(exchange, digest.error());
-  KR_CO_CHECK(deps_.store->check_push(*digest));
+  KR_CO_TRY(auto tag, tag_of(exchange));
+  KR_CO_TRY(const auto digest, digest_of(exchange));
+  KR_CO_CHECK(deps_.store->check_push(digest));
   if (const auto replicate = exchange.request().query("replicate");
       replicate && *replicate != "true" && *replicate != "false" && !replicate->empty())
-    co_return co_await refuse(exchange, 400, "parse query arg `replicate`: '" + *replicate + "': expected true or false");
-  const auto told = registry::parse_replicated(exchange.request());
-  if (!told) co_return co_await refuse(exchange, told.error());
-  if (deps_.replicas != nullptr && *told && (*told)->version)
-    co_return co_await take_tag(exchange, *std::move(tag), *digest, **told);
-  const auto precondition = registry::parse_precondition(exchange.request().headers);
-  if (!precondition) co_return co_await refuse(exchange, precondition.error());
-  auto putting = deps_.tags->put(std::move(*tag), *digest, *precondition, http::actor_of(exchange.request()));
+    co_return co_await api::reply_text(exchange, "parse query arg `replicate`: '" + *replicate + "': expected true or false", 400);
+  KR_CO_TRY(const auto told, registry::parse_replicated(exchange.request()));
+  if (deps_.replicas != nullptr && told && told->version)
+    co_return co_await take_tag(exchange, std::move(tag), digest, *told);
+  KR_CO_TRY(const auto precondition, registry::parse_precondition(exchange.request().headers));
+  auto putting = deps_.tags->put(std::move(tag), digest, precondition, http::actor_of(exchange.request()));
   auto outcome = co_await std::move(putting);
-  co_return co_await answer_put(exchange, *precondition, std::move(outcome));
+  co_return co_await answer_put(exchange, precondition, std::move(outcome));
 }
 
 /// Of another cluster of ours that speaks stock's protocol. It reads the tag back, and so hears of a later value.
@@ -201,31 +183,25 @@ net::Task<> Handlers::take_tag(http::Exchange& exchange, QualifiedTag tag, Diges
 }
 
 net::Task<> Handlers::delete_tag(http::Exchange& exchange) {
-  auto tag = tag_of(exchange);
-  if (!tag) co_return co_await refuse(exchange, tag.error());
-  const auto precondition = registry::parse_precondition(exchange.request().headers);
-  if (!precondition) co_return co_await refuse(exchange, precondition.error());
-  auto removing = deps_.tags->remove(std::move(*tag), *precondition, http::actor_of(exchange.request()));
-  const auto outcome = co_await std::move(removing);
-  if (!outcome) co_return co_await refuse(exchange, outcome.error());
-  if (outcome->conflict) co_return co_await answer_conflict(exchange, *precondition, outcome->winner);
+  KR_CO_TRY(auto tag, tag_of(exchange));
+  KR_CO_TRY(const auto precondition, registry::parse_precondition(exchange.request().headers));
+  auto removing = deps_.tags->remove(std::move(tag), precondition, http::actor_of(exchange.request()));
+  KR_CO_TRY(const auto outcome, co_await std::move(removing));
+  if (outcome.conflict) co_return co_await answer_conflict(exchange, precondition, outcome.winner);
   co_return co_await exchange.reply(202);
 }
 
 net::Task<> Handlers::list_repository(http::Exchange& exchange) {
-  auto repository = Repository::parse(exchange.param(0));
-  if (!repository) co_return co_await refuse(exchange, repository.error());
-  const auto asked = parse_list_request(exchange.request());
-  if (!asked) co_return co_await refuse(exchange, asked.error());
-  const auto reads = reads_of(exchange.request());
-  if (!reads) co_return co_await refuse(exchange, reads.error());
-  const std::size_t offset_from = asked->offset.rfind(':') + 1;  // 0 without one
-  const std::size_t count = asked->paged ? asked->limit : kUnpagedMax;
+  KR_CO_TRY(auto repository, Repository::parse(exchange.param(0)));
+  KR_CO_TRY(const auto asked, parse_list_request(exchange.request()));
+  KR_CO_TRY(const auto reads, reads_of(exchange.request()));
+  const std::size_t offset_from = asked.offset.rfind(':') + 1;  // 0 without one
+  const std::size_t count = asked.paged ? asked.limit : kUnpagedMax;
   registry::Page page;
-  std::string after = asked->offset.substr(offset_from);
+  std::string after = asked.offset.substr(offset_from);
   do {
     KR_CO_TRY(auto more,
-              co_await deps_.tags->tags(*repository, after, std::min(count - page.names.size(), registry::kPageMax), *reads));
+              co_await deps_.tags->tags(repository, after, std::min(count - page.names.size(), registry::kPageMax), reads));
     registry::add_staleness(page.stale, more.stale);
     page.more = more.more && !more.names.empty();
     if (!more.names.empty()) after = more.names.back();
@@ -234,37 +210,30 @@ net::Task<> Handlers::list_repository(http::Exchange& exchange) {
   const std::string next = page.more ? page.names.back() : "";
   auto headers = text_headers();
   if (page.stale) registry::add_stale_headers(headers, *page.stale);
-  auto json = listing_json(exchange.request(), *asked, page.names, next);
+  auto json = listing_json(exchange.request(), asked, page.names, next);
   co_return co_await exchange.reply(200, std::move(headers), std::move(json));
 }
 
 net::Task<> Handlers::list(http::Exchange& exchange, std::string prefix_text) {
-  auto prefix = parse_prefix(prefix_text);
-  if (!prefix) co_return co_await refuse(exchange, prefix.error());
-  const auto asked = parse_list_request(exchange.request());
-  if (!asked) co_return co_await refuse(exchange, asked.error());
-  const auto reads = reads_of(exchange.request());
-  if (!reads) co_return co_await refuse(exchange, reads.error());
-  auto listing = list_tags(*deps_.tags, std::move(*prefix), asked->offset, asked->paged ? asked->limit : kUnpagedMax, *reads);
-  const auto page = co_await std::move(listing);
-  if (!page) co_return co_await refuse(exchange, page.error());
-  const std::string next = page->more && !page->names.empty() ? page->names.back() : "";
+  KR_CO_TRY(auto prefix, parse_prefix(prefix_text));
+  KR_CO_TRY(const auto asked, parse_list_request(exchange.request()));
+  KR_CO_TRY(const auto reads, reads_of(exchange.request()));
+  auto listing = list_tags(*deps_.tags, std::move(prefix), asked.offset, asked.paged ? asked.limit : kUnpagedMax, reads);
+  KR_CO_TRY(const auto page, co_await std::move(listing));
+  const std::string next = page.more && !page.names.empty() ? page.names.back() : "";
   auto headers = text_headers();
-  if (page->stale) registry::add_stale_headers(headers, *page->stale);
-  auto json = listing_json(exchange.request(), *asked, page->names, next);
+  if (page.stale) registry::add_stale_headers(headers, *page.stale);
+  auto json = listing_json(exchange.request(), asked, page.names, next);
   co_return co_await exchange.reply(200, std::move(headers), std::move(json));
 }
 
 net::Task<> Handlers::replicate(http::Exchange& exchange) {
-  auto tag = tag_of(exchange);
-  if (!tag) co_return co_await refuse(exchange, tag.error());
-  auto reading = deps_.tags->get(*tag, Reads::kStrict);
-  const auto found = co_await std::move(reading);
-  if (!found) co_return co_await refuse(exchange, found.error());
-  if (!found->value) co_return co_await exchange.reply(404);
+  KR_CO_TRY(auto tag, tag_of(exchange));
+  auto reading = deps_.tags->get(tag, Reads::kStrict);
+  KR_CO_TRY(const auto found, co_await std::move(reading));
+  if (!found.value) co_return co_await exchange.reply(404);
   if (deps_.replicate) {
-    const auto added = co_await deps_.replicate(*std::move(tag));
-    if (!added) co_return co_await refuse(exchange, added.error());
+    KR_CO_CHECK(co_await deps_.replicate(std::move(tag)));
   }
   co_return co_await exchange.reply(200);
 }
@@ -276,32 +245,27 @@ Result<> check_duplicate(const std::string& body) {
 }
 
 net::Task<> Handlers::duplicate_replicate(http::Exchange& exchange) {
-  auto tag = tag_of(exchange);
-  if (!tag) co_return co_await refuse(exchange, tag.error());
-  const auto digest = digest_of(exchange);
-  if (!digest) co_return co_await refuse(exchange, digest.error());
+  KR_CO_TRY(auto tag, tag_of(exchange));
+  KR_CO_CHECK(digest_of(exchange));
   KR_CO_TRY(const auto body, co_await exchange.read_all(kBodyBytesMax));
-  if (const auto checked = check_duplicate(body); !checked) co_return co_await refuse(exchange, checked.error());
+  KR_CO_CHECK(check_duplicate(body));
   // The put itself, which comes to this cluster too, has made the tasks; where the tag is there already, they are made again.
   if (deps_.replicate) {
-    const auto added = co_await deps_.replicate(*std::move(tag));
-    if (!added && added.error().code != Code::kNotFound) co_return co_await refuse(exchange, added.error());
+    const auto added = co_await deps_.replicate(std::move(tag));
+    if (!added && added.error().code != Code::kNotFound) co_return std::unexpected(added.error());
   }
   co_return co_await exchange.reply(200);
 }
 
 net::Task<> Handlers::duplicate_put(http::Exchange& exchange) {
-  auto tag = tag_of(exchange);
-  if (!tag) co_return co_await refuse(exchange, tag.error());
-  const auto digest = digest_of(exchange);
-  if (!digest) co_return co_await refuse(exchange, digest.error());
+  KR_CO_TRY(auto tag, tag_of(exchange));
+  KR_CO_TRY(const auto digest, digest_of(exchange));
   KR_CO_TRY(const auto body, co_await exchange.read_all(kBodyBytesMax));
-  if (const auto checked = check_duplicate(body); !checked) co_return co_await refuse(exchange, checked.error());
-  const auto stands = co_await deps_.tags->get(*tag, Reads::kStrict);
-  if (!stands) co_return co_await refuse(exchange, stands.error());
-  if (stands->value && stands->value->digest == *digest) co_return co_await exchange.reply(200);
+  KR_CO_CHECK(check_duplicate(body));
+  KR_CO_TRY(const auto stands, co_await deps_.tags->get(tag, Reads::kStrict));
+  if (stands.value && stands.value->digest == digest) co_return co_await exchange.reply(200);
   const Precondition none;
-  auto putting = deps_.tags->put(std::move(*tag), *digest, none, http::actor_of(exchange.request()));
+  auto putting = deps_.tags->put(std::move(tag), digest, none, http::actor_of(exchange.request()));
   auto outcome = co_await std::move(putting);
   // A neighbour sends its duplicate again after 429, 502, 503 and 504, and not after the 500 that says the same to whoever puts a tag
   // (uber/kraken build-index/tagclient/client.go DuplicatePut, utils/httputil/httputil.go retryableCodes).

@@ -21,9 +21,6 @@ Result<> check_namespace(const http::Exchange& exchange, std::size_t param);
 
 /// As whom a request under this namespace reads: as its repository, where a repository reads only what it has. kNotFound: it is none.
 Result<std::optional<Repository>> reader_of(const Context& context, const std::string& name);
-net::Task<void> reply_text(http::Exchange& exchange, int status, std::string text);
-/// 200 and nothing else, as stock answers what went well.
-net::Task<void> reply_empty(http::Exchange& exchange, int status);
 
 /// A route that the registry port does not have is refused there with 403.
 void add_route(http::Router& router, const http::Route& route, http::Handler handler);

@@ -4,6 +4,7 @@
 
 #include "config/host.h"
 #include "http/range.h"
+#include "src/api/binder.h"
 #include "src/api/uber.h"
 #include "src/base/hex.h"
 #include "src/blobs/endpoints.h"
@@ -46,19 +47,10 @@ Result<std::optional<Repository>> reader_of(const Context& context, const std::s
   return *std::move(repository);
 }
 
-net::Task<void> reply_text(http::Exchange& exchange, int status, std::string text) {
-  http::Headers headers{{"Content-Type", "text/plain; charset=utf-8"}};
-  return exchange.reply(status, std::move(headers), std::move(text));
-}
-
-net::Task<void> reply_empty(http::Exchange& exchange, int status) {
-  return exchange.reply(status, http::Headers{}, std::string());
-}
-
 namespace {
 
 net::Task<void> refuse_here(http::Exchange& exchange) {
-  return reply_text(exchange, 403, "this route is read-only on this port; send " + exchange.request().method_name + " to the origin port (default 15002)\n");
+  return api::reply_text(exchange, "this route is read-only on this port; send " + exchange.request().method_name + " to the origin port (default 15002)\n", 403);
 }
 
 net::Task<void> locations(Shared context, http::Exchange& exchange) {
@@ -71,8 +63,7 @@ net::Task<void> locations(Shared context, http::Exchange& exchange) {
     joined += (joined.empty() ? "" : ",") + config::host_with_port(found->host, found->port);
   }
   http::Headers headers{{"Origin-Locations", joined}};
-  auto replied = co_await exchange.reply(200, std::move(headers), std::string());
-  co_return replied;
+  co_return co_await exchange.reply(200, std::move(headers), std::string());
 }
 
 /// The blob that the path names after its namespace.
@@ -122,7 +113,7 @@ net::Task<void> arriving(Shared context, http::Exchange& exchange) {
   KR_CO_CHECK(Repository::parse(exchange.param(0)));
   KR_CO_TRY(const content::Checked blob, blob_of(*context, exchange));
   KR_CO_TRY(const auto source, co_await context->store.open(blob.permit, blob.digest, {.from = content::ReadOptions::From::kPush}));
-  if (exchange.request().method == http::Method::kHead) co_return co_await reply_empty(exchange, 202);
+  if (exchange.request().method == http::Method::kHead) co_return co_await exchange.reply(202);
   co_return co_await send_blob(context, exchange, 200, {{"Content-Type", "application/octet-stream"}}, blob.digest, *source);
 }
 
@@ -137,8 +128,7 @@ net::Task<void> head_blob(Shared context, http::Exchange& exchange) {
   } else if (local == "false" || local == "0") {
     KR_CO_TRY(bytes, co_await context->store.stat(blob.permit, blob.digest));
   } else {
-    auto replied = co_await reply_text(exchange, 500, fmt::format("parse arg `local`: \"{:.40}\" is neither true nor false", local));
-    co_return replied;
+    co_return co_await api::reply_text(exchange, fmt::format("parse arg `local`: \"{:.40}\" is neither true nor false", local), 500);
   }
   KR_CO_CHECK(co_await exchange.start(200, http::Headers{}, bytes));
   auto finished = co_await exchange.finish();
@@ -149,8 +139,7 @@ net::Task<void> get_metainfo(Shared context, http::Exchange& exchange) {
   KR_CO_TRY(const content::Checked blob, blob_of(*context, exchange));
   KR_CO_CHECK(co_await context->blobs.reader.check_member(blob));
   KR_CO_TRY(const auto known, co_await context->blobs.reader.metainfo(blob.digest));
-  auto replied = co_await reply_text(exchange, 200, known->json);
-  co_return replied;
+  co_return co_await api::reply_text(exchange, known->json);
 }
 
 /// Metainfo never changes here: every infohash would. What is the same is accepted.
@@ -164,19 +153,15 @@ net::Task<void> overwrite_metainfo(Shared context, http::Exchange& exchange) {
   }
   KR_CO_TRY(const auto known, co_await context->blobs.reader.metainfo(digest));
   const bool same = known->metainfo.piece_length == piece_length;
-  auto replied = co_await reply_text(
-      exchange, same ? 200 : 409,
-      same ? std::string()
+  co_return co_await api::reply_text(exchange, same ? std::string()
            : fmt::format("cannot change the piece length of {} from {} bytes: its infohash is in use",
-                         digest.str(), known->metainfo.piece_length));
-  co_return replied;
+                         digest.str(), known->metainfo.piece_length), same ? 200 : 409);
 }
 
 net::Task<void> prefetch(Shared context, http::Exchange& exchange) {
   KR_CO_TRY(const content::Checked blob, blob_of(*context, exchange));
   KR_CO_CHECK(co_await context->blobs.reader.renew(blob));
-  auto replied = co_await reply_empty(exchange, 200);
-  co_return replied;
+  co_return co_await exchange.reply(200);
 }
 
 /// Whoever asks says where to, so only the configured remotes count: else a node could be sent anywhere.
@@ -186,20 +171,17 @@ net::Task<void> replicate(Shared context, http::Exchange& exchange) {
   if (!context->to_remote) co_return fail(Code::kDenied, "no remotes are configured");
   KR_CO_CHECK(co_await context->store.stat(content::Permit::for_replication(), digest));
   KR_CO_CHECK(co_await context->to_remote(exchange.param(0), digest, exchange.param(2)));
-  auto replied = co_await reply_empty(exchange, 200);
-  co_return replied;
+  co_return co_await exchange.reply(200);
 }
 
 net::Task<void> delete_blob(Shared context, http::Exchange& exchange) {
   KR_CO_TRY(const Digest digest, digest_of(exchange, 0));
   auto removed = co_await context->blobs.collector.remove(digest);
   if (!removed && removed.error().code == Code::kConflict) {
-    auto replied = co_await reply_text(exchange, 409, std::move(removed).error().detail);
-    co_return replied;
+    co_return co_await api::reply_text(exchange, std::move(removed).error().detail, 409);
   }
   if (!removed) co_return removed;
-  auto replied = co_await reply_empty(exchange, 202);
-  co_return replied;
+  co_return co_await exchange.reply(202);
 }
 
 net::Task<void> peer_context(Shared context, http::Exchange& exchange) {
@@ -213,8 +195,7 @@ net::Task<void> peer_context(Shared context, http::Exchange& exchange) {
   json["zone"] = own.zone;
   json["cluster"] = own.cluster;
   json["origin"] = true;
-  auto replied = co_await reply_text(exchange, 200, json.dump() + "\n");
-  co_return replied;
+  co_return co_await api::reply_text(exchange, json.dump() + "\n");
 }
 
 bool is_integer(const std::optional<std::string>& text) {
@@ -230,16 +211,14 @@ net::Task<void> force_cleanup(Shared, http::Exchange& exchange) {
   if (!is_integer(hours)) {
     co_return fail(Code::kInvalidArgument, "query arg ttl_hr is required and must be an integer, not \"{:.40}\"", hours.value_or(""));
   }
-  auto replied = co_await reply_text(exchange, 200, R"({"deleted":null,"errors":null})" "\n");
-  co_return replied;
+  co_return co_await api::reply_text(exchange, R"({"deleted":null,"errors":null})" "\n");
 }
 
 net::Task<void> force_cleanup_v2(Shared, http::Exchange& exchange) {
   if (!is_integer(exchange.request().query("target_util_percent"))) {
     co_return fail(Code::kInvalidArgument, "query arg target_util_percent is required and must be an integer");
   }
-  auto replied = co_await reply_text(exchange, 501, "migration to disk.Store not yet done");
-  co_return replied;
+  co_return co_await api::reply_text(exchange, "migration to disk.Store not yet done", 501);
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 
 #include "http/client.h"
 #include "http/url.h"
+#include "src/api/binder.h"
 #include "src/api/uber.h"
 #include "src/blobs/backends/backend_cache.h"
 #include "src/blobs/endpoints.h"
@@ -85,8 +86,7 @@ net::Task<void> start(Shared context, http::Exchange& exchange, std::size_t dige
   KR_CO_TRY(const bool there, co_await context->blobs.placement.present(digest, in));
   if (there) {
     if (digest_param > 0) KR_CO_CHECK(co_await context->blobs.cache.plan_write_back(exchange.param(0), digest));
-    auto replied = co_await reply_empty(exchange, 409);
-    co_return replied;
+    co_return co_await exchange.reply(409);
   }
   blobs::UploadHints hints{.digest = digest, .bytes = std::nullopt, .repository = std::move(pushed), .is_kept = true, .user = exchange.request().subject.name, .is_metered = true};
   if (const auto size = exchange.request().query("size")) {
@@ -105,8 +105,7 @@ net::Task<void> start(Shared context, http::Exchange& exchange, std::size_t dige
   }
   if (!id) co_return std::unexpected(id.error());
   http::Headers headers{{"Location", id->str()}};
-  auto replied = co_await exchange.reply(200, std::move(headers), std::string());
-  co_return replied;
+  co_return co_await exchange.reply(200, std::move(headers), std::string());
 }
 
 net::Task<void> patch(Shared context, http::Exchange& exchange, std::size_t digest_param) {
@@ -123,13 +122,11 @@ net::Task<void> patch(Shared context, http::Exchange& exchange, std::size_t dige
     // A hole is a bad seek to stock's clients, a body that ends early its copy error.
     if (error.code == Code::kRangeNotSatisfiable) error.code = Code::kInvalidArgument;
     else if (error.code == Code::kInvalidArgument) {
-      auto replied = co_await reply_text(exchange, 500, std::move(error.detail));
-      co_return replied;
+      co_return co_await api::reply_text(exchange, std::move(error.detail), 500);
     }
     co_return std::unexpected(std::move(error));
   }
-  auto replied = co_await reply_empty(exchange, 200);
-  co_return replied;
+  co_return co_await exchange.reply(200);
 }
 
 net::Task<void> commit(Shared context, http::Exchange& exchange, std::size_t digest_param) {
@@ -139,14 +136,12 @@ net::Task<void> commit(Shared context, http::Exchange& exchange, std::size_t dig
   if (elsewhere) co_return Result<>();
   auto pushed = co_await context->blobs.uploads.commit(id, digest);
   if (!pushed && pushed.error().code == Code::kDigestMismatch) {
-    auto replied = co_await reply_text(exchange, 500, "move upload file to cache: verify digest: " + pushed.error().detail);
-    co_return replied;
+    co_return co_await api::reply_text(exchange, "move upload file to cache: verify digest: " + pushed.error().detail, 500);
   }
   if (!pushed) co_return std::unexpected(std::move(pushed).error());
   if (digest_param > 0) KR_CO_CHECK(co_await context->blobs.cache.plan_write_back(exchange.param(0), digest));
   const int status = *pushed ? 409 : 200;  // 409: it was there already, which stock's clients take for success
-  auto replied = co_await reply_empty(exchange, status);
-  co_return replied;
+  co_return co_await exchange.reply(status);
 }
 
 }  // namespace

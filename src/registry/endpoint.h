@@ -32,6 +32,8 @@ template <>
 std::optional<Reference> parse(Asked& asked, std::size_t index);
 template <>
 std::optional<NamedReference> parse(Asked& asked, std::size_t index);
+template <>
+std::optional<UploadId> parse(Asked& asked, std::size_t index);
 
 /// The second capture, where it is a SHA-512.
 std::optional<DigestName> sha512_in(const http::Exchange& exchange);

@@ -27,13 +27,11 @@ class Handlers {
   net::Task<> get_blob(http::Exchange& exchange, Repository repository, Digest digest);
   net::Task<> head_blob(http::Exchange& exchange, Repository repository, Digest digest);
   net::Task<> delete_blob(http::Exchange& exchange, Repository repository, Digest digest);
-  // Captures: name.
-  net::Task<> start_upload(http::Exchange& exchange);
-  // Captures: name, upload id.
-  net::Task<> patch_upload(http::Exchange& exchange);
-  net::Task<> put_upload(http::Exchange& exchange);
-  net::Task<> get_upload(http::Exchange& exchange);
-  net::Task<> delete_upload(http::Exchange& exchange);
+  net::Task<> start_upload(http::Exchange& exchange, Repository repository);
+  net::Task<> patch_upload(http::Exchange& exchange, Repository repository, UploadId id);
+  net::Task<> put_upload(http::Exchange& exchange, Repository repository, UploadId id);
+  net::Task<> get_upload(http::Exchange& exchange, Repository repository, UploadId id);
+  net::Task<> delete_upload(http::Exchange& exchange, Repository repository, UploadId id);
   net::Task<> get_manifest(http::Exchange& exchange, Repository repository, Reference reference);  // HEAD too
   net::Task<> put_manifest(http::Exchange& exchange, Repository repository, NamedReference reference);
   net::Task<> delete_manifest(http::Exchange& exchange, Repository repository, Reference reference);

@@ -1,6 +1,6 @@
 #include <charconv>
 
-#include "src/registry/handlers.h"
+#include "src/registry/endpoint.h"
 
 namespace kraken::registry {
 
@@ -117,11 +117,9 @@ net::Task<bool> Handlers::mount_blob(const http::RequestHead& request, Repositor
   co_return false;
 }
 
-net::Task<> Handlers::start_upload(http::Exchange& exchange) {
+net::Task<> Handlers::start_upload(http::Exchange& exchange, Repository repository) {
   http::Answer refusal;
   const auto& request = exchange.request();
-  const auto repository = parse_name(exchange.param(0), refusal);
-  if (!repository) co_return co_await send(exchange, std::move(refusal));
   for (const char* key : {"digest", "mount"}) KR_CO_CHECK(co_await check_push(request.query(key)));
   const std::string algorithm = request.query("digest-algorithm").value_or("sha256");
   if (algorithm != "sha256" && algorithm != "sha512")
@@ -130,20 +128,20 @@ net::Task<> Handlers::start_upload(http::Exchange& exchange) {
   if (const auto mount = request.query("mount"); mount) {
     const auto name = DigestName::parse(*mount);
     const auto digest = name ? co_await content_of(*name) : std::unexpected(name.error());
-    const auto mounted = digest ? co_await mount_blob(request, *repository, *digest) : std::unexpected(digest.error());
-    if (mounted && *mounted) co_return co_await exchange.reply(201, created_headers(*repository, *name), "");
+    const auto mounted = digest ? co_await mount_blob(request, repository, *digest) : std::unexpected(digest.error());
+    if (mounted && *mounted) co_return co_await exchange.reply(201, created_headers(repository, *name), "");
     // Whatever kept it from being mounted: the client may always upload instead.
   }
   if (const auto text = request.query("digest"); text) {
     auto digest = name_to_push(*text, refusal);
     if (!digest) co_return co_await send(exchange, std::move(refusal));
-    co_return co_await push_in_one(exchange, *repository, *std::move(digest));
+    co_return co_await push_in_one(exchange, repository, *std::move(digest));
   }
 
-  auto starting = algorithm == "sha512" ? interfaces_.writer->start_sha512(*repository, exchange.request().subject.name) : interfaces_.writer->start(*repository, exchange.request().subject.name);
+  auto starting = algorithm == "sha512" ? interfaces_.writer->start_sha512(repository, exchange.request().subject.name) : interfaces_.writer->start(repository, exchange.request().subject.name);
   const auto id = co_await std::move(starting);
   if (!id) co_return co_await not_started(exchange, id.error());
-  co_return co_await exchange.reply(202, upload_headers(*repository, *id, 0), "");
+  co_return co_await exchange.reply(202, upload_headers(repository, *id, 0), "");
 }
 
 net::Task<> Handlers::push_in_one(http::Exchange& exchange, Repository repository, DigestName digest) {
@@ -182,37 +180,35 @@ net::Task<bool> Handlers::answered_elsewhere(http::Exchange& exchange, UploadId 
   co_return true;
 }
 
-net::Task<> Handlers::patch_upload(http::Exchange& exchange) {
-  http::Answer refusal;
-  const auto repository = parse_name(exchange.param(0), refusal);
-  if (!repository) co_return co_await send(exchange, std::move(refusal));
-  const auto id = UploadId::parse(exchange.param(1));
-  if (!id) co_return co_await send(exchange, upload_unknown(exchange.param(1)));
-  KR_CO_TRY(const bool answered, co_await answered_elsewhere(exchange, *id));
+template <>
+std::optional<UploadId> parse(Asked& asked, std::size_t index) {
+  if (const auto id = UploadId::parse(asked.exchange.param(index))) return *id;
+  asked.refusal = upload_unknown(asked.exchange.param(index));
+  return std::nullopt;
+}
+
+net::Task<> Handlers::patch_upload(http::Exchange& exchange, Repository repository, UploadId id) {
+  KR_CO_TRY(const bool answered, co_await answered_elsewhere(exchange, id));
   if (answered) co_return Result<>{};
   const auto chunk = parse_chunk(exchange.request());
   if (!chunk) co_return co_await send(exchange, answer_of(chunk.error(), kUploadErrors));
   auto body = body_of(exchange);
   const auto bytes =
-      co_await interfaces_.writer->append(*repository, *id, chunk->offset, chunk->length, std::move(body));
-  if (bytes) co_return co_await exchange.reply(202, upload_headers(*repository, *id, *bytes), "");
-  KR_CO_TRY(auto answer, co_await refused_upload(*interfaces_.writer, *repository, *id, bytes.error()));
+      co_await interfaces_.writer->append(repository, id, chunk->offset, chunk->length, std::move(body));
+  if (bytes) co_return co_await exchange.reply(202, upload_headers(repository, id, *bytes), "");
+  KR_CO_TRY(auto answer, co_await refused_upload(*interfaces_.writer, repository, id, bytes.error()));
   co_return co_await send(exchange, std::move(answer));
 }
 
-net::Task<> Handlers::put_upload(http::Exchange& exchange) {
+net::Task<> Handlers::put_upload(http::Exchange& exchange, Repository repository, UploadId id) {
   http::Answer refusal;
   const auto& request = exchange.request();
-  const auto repository = parse_name(exchange.param(0), refusal);
-  if (!repository) co_return co_await send(exchange, std::move(refusal));
-  const auto id = UploadId::parse(exchange.param(1));
-  if (!id) co_return co_await send(exchange, upload_unknown(exchange.param(1)));
   const auto digest_text = request.query("digest");
   if (!digest_text) co_return co_await send(exchange, digest_missing());
   KR_CO_CHECK(co_await check_push(digest_text));
   const auto digest = name_to_push(*digest_text, refusal);
   if (!digest) co_return co_await send(exchange, std::move(refusal));
-  KR_CO_TRY(const bool answered, co_await answered_elsewhere(exchange, *id));
+  KR_CO_TRY(const bool answered, co_await answered_elsewhere(exchange, id));
   if (answered) co_return Result<>{};
 
   Result<> done;
@@ -220,40 +216,30 @@ net::Task<> Handlers::put_upload(http::Exchange& exchange) {
     const auto chunk = parse_chunk(request);
     if (!chunk) co_return co_await send(exchange, answer_of(chunk.error(), kUploadErrors));
     auto body = body_of(exchange);
-    done = co_await interfaces_.writer->append_last(*repository, *id, *digest, chunk->offset, chunk->length,
+    done = co_await interfaces_.writer->append_last(repository, id, *digest, chunk->offset, chunk->length,
                                                     std::move(body));
   }
-  if (done) done = co_await interfaces_.writer->finish(*repository, *id, *digest);
-  if (done) co_return co_await exchange.reply(201, created_headers(*repository, *digest), "");
-  KR_CO_TRY(auto answer, co_await refused_upload(*interfaces_.writer, *repository, *id, done.error()));
+  if (done) done = co_await interfaces_.writer->finish(repository, id, *digest);
+  if (done) co_return co_await exchange.reply(201, created_headers(repository, *digest), "");
+  KR_CO_TRY(auto answer, co_await refused_upload(*interfaces_.writer, repository, id, done.error()));
   co_return co_await send(exchange, std::move(answer));
 }
 
-net::Task<> Handlers::get_upload(http::Exchange& exchange) {
-  http::Answer refusal;
-  const auto repository = parse_name(exchange.param(0), refusal);
-  if (!repository) co_return co_await send(exchange, std::move(refusal));
-  const auto id = UploadId::parse(exchange.param(1));
-  if (!id) co_return co_await send(exchange, upload_unknown(exchange.param(1)));
-  KR_CO_TRY(const bool answered, co_await answered_elsewhere(exchange, *id));
+net::Task<> Handlers::get_upload(http::Exchange& exchange, Repository repository, UploadId id) {
+  KR_CO_TRY(const bool answered, co_await answered_elsewhere(exchange, id));
   if (answered) co_return Result<>{};
-  const auto bytes = co_await interfaces_.writer->status(*repository, *id);
-  if (bytes) co_return co_await exchange.reply(204, upload_headers(*repository, *id, *bytes), "");
-  KR_CO_TRY(auto answer, co_await refused_upload(*interfaces_.writer, *repository, *id, bytes.error()));
+  const auto bytes = co_await interfaces_.writer->status(repository, id);
+  if (bytes) co_return co_await exchange.reply(204, upload_headers(repository, id, *bytes), "");
+  KR_CO_TRY(auto answer, co_await refused_upload(*interfaces_.writer, repository, id, bytes.error()));
   co_return co_await send(exchange, std::move(answer));
 }
 
-net::Task<> Handlers::delete_upload(http::Exchange& exchange) {
-  http::Answer refusal;
-  const auto repository = parse_name(exchange.param(0), refusal);
-  if (!repository) co_return co_await send(exchange, std::move(refusal));
-  const auto id = UploadId::parse(exchange.param(1));
-  if (!id) co_return co_await send(exchange, upload_unknown(exchange.param(1)));
-  KR_CO_TRY(const bool answered, co_await answered_elsewhere(exchange, *id));
+net::Task<> Handlers::delete_upload(http::Exchange& exchange, Repository repository, UploadId id) {
+  KR_CO_TRY(const bool answered, co_await answered_elsewhere(exchange, id));
   if (answered) co_return Result<>{};
-  const auto cancelled = co_await interfaces_.writer->cancel(*repository, *id);
+  const auto cancelled = co_await interfaces_.writer->cancel(repository, id);
   if (cancelled) co_return co_await exchange.reply(204, base_headers(), "");
-  KR_CO_TRY(auto answer, co_await refused_upload(*interfaces_.writer, *repository, *id, cancelled.error()));
+  KR_CO_TRY(auto answer, co_await refused_upload(*interfaces_.writer, repository, id, cancelled.error()));
   co_return co_await send(exchange, std::move(answer));
 }
 

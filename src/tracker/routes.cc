@@ -19,13 +19,6 @@ namespace {
 
 constexpr std::size_t kHoldersMax = 16;
 
-http::Headers text_headers() { return {{"Content-Type", "text/plain; charset=utf-8"}}; }
-
-net::Task<> refuse(http::Exchange& exchange, const Error& error) {
-  auto answer = http::plain_error(exchange.request(), error);
-  return exchange.reply(answer.status, std::move(answer.headers), std::move(answer.body));
-}
-
 class Handlers {
  public:
   explicit Handlers(Deps deps) : deps_(std::move(deps)) {}
@@ -69,59 +62,45 @@ net::Task<std::vector<PeerInfo>> Handlers::handout(InfoHash infohash, Digest dig
 
 net::Task<> Handlers::announce(http::Exchange& exchange, bool infohash_in_path) {
   KR_CO_TRY(const auto body, co_await exchange.read_all(kAnnounceBytesMax));
-  auto parsed = parse_announce(body);
-  if (!parsed) co_return co_await refuse(exchange, parsed.error());
+  KR_CO_TRY(auto parsed, parse_announce(body));
   if (infohash_in_path) {
     const auto infohash = InfoHash::parse(exchange.param(0));
-    if (!infohash) {
-      const Error error{Code::kInvalidArgument, "parse infohash: " + infohash.error().detail};
-      co_return co_await refuse(exchange, error);
-    }
-    parsed->infohash = *infohash;
+    if (!infohash) co_return fail(Code::kInvalidArgument, "parse infohash: {}", infohash.error().detail);
+    parsed.infohash = *infohash;
   }
-  if (!parsed->infohash) {
-    const Error error{Code::kInvalidArgument, "announce: \"info_hash\" is missing"};
-    co_return co_await refuse(exchange, error);
-  }
+  if (!parsed.infohash) co_return fail(Code::kInvalidArgument, "announce: \"info_hash\" is missing");
   if (deps_.forward) {
-    KR_CO_TRY(const bool forwarded, co_await deps_.forward(exchange, parsed->digest, body));
+    KR_CO_TRY(const bool forwarded, co_await deps_.forward(exchange, parsed.digest, body));
     if (forwarded) co_return Result<>{};
   }
   const bool ours = !exchange.request().headers.first(kOursHeader).empty();
-  const bool complete = parsed->peer.complete;
-  auto capability = co_await grant(exchange.request(), *parsed);
-  if (!capability) co_return co_await refuse(exchange, capability.error());
+  const bool complete = parsed.peer.complete;
+  KR_CO_TRY(auto capability, co_await grant(exchange.request(), parsed));
   std::vector<std::string> growing_at;
-  const auto permit = parsed->is_growing && parsed->ns ? content::Permit::for_request(exchange.request(), *parsed->ns) : std::unexpected(Error());
+  const auto permit = parsed.is_growing && parsed.ns ? content::Permit::for_request(exchange.request(), *parsed.ns) : std::unexpected(Error());
   if (permit) {
-    auto described = co_await deps_.metainfo->describe(*permit, parsed->digest, {.known = HashQuery::kNone});
-    if (!described) co_return co_await refuse(exchange, described.error());
-    growing_at = std::move(described->nodes);
+    KR_CO_TRY(auto described, co_await deps_.metainfo->describe(*permit, parsed.digest, {.known = HashQuery::kNone}));
+    growing_at = std::move(described.nodes);
   }
-  auto chosen = co_await handout(*parsed->infohash, parsed->digest, std::move(parsed->peer), ours, std::move(growing_at));
-  if (!chosen) co_return co_await refuse(exchange, chosen.error());
-  auto json = announce_json(complete || chosen->empty() ? nullptr : &*chosen, deps_.announce_interval, nullptr, *capability);
-  co_return co_await exchange.reply(200, text_headers(), std::move(json));
+  KR_CO_TRY(auto chosen, co_await handout(*parsed.infohash, parsed.digest, std::move(parsed.peer), ours, std::move(growing_at)));
+  auto json = announce_json(complete || chosen.empty() ? nullptr : &chosen, deps_.announce_interval, nullptr, capability);
+  co_return co_await api::reply_text(exchange, std::move(json));
 }
 
 net::Task<> Handlers::announce_digest(http::Exchange& exchange) {
   KR_CO_TRY(const auto body, co_await exchange.read_all(kAnnounceBytesMax));
-  auto parsed = parse_digest_announce(body);
-  if (!parsed) co_return co_await refuse(exchange, parsed.error());
-  KR_CO_TRY(const auto permit, content::Permit::for_request(exchange.request(), parsed->ns));
+  KR_CO_TRY(auto parsed, parse_digest_announce(body));
+  KR_CO_TRY(const auto permit, content::Permit::for_request(exchange.request(), parsed.ns));
   if (deps_.forward) {
-    KR_CO_TRY(const bool forwarded, co_await deps_.forward(exchange, parsed->digest, body));
+    KR_CO_TRY(const bool forwarded, co_await deps_.forward(exchange, parsed.digest, body));
     if (forwarded) co_return Result<>{};
   }
-  const auto found = co_await deps_.metainfo->metainfo(permit, parsed->digest);
-  if (!found) co_return co_await refuse(exchange, found.error());
-  const auto& metainfo = **found;
-  const bool complete = parsed->peer.complete;
-  auto capability = co_await grant(exchange.request(), {parsed->digest, metainfo.infohash, parsed->peer, parsed->ns, parsed->wants_capability});
-  if (!capability) co_return co_await refuse(exchange, capability.error());
-  auto chosen = co_await handout(metainfo.infohash, parsed->digest, std::move(parsed->peer), true, {});
-  if (!chosen) co_return co_await refuse(exchange, chosen.error());
-  auto json = announce_json(complete || chosen->empty() ? nullptr : &*chosen, deps_.announce_interval, &metainfo.json, *capability);
+  KR_CO_TRY(const auto found, co_await deps_.metainfo->metainfo(permit, parsed.digest));
+  const auto& metainfo = *found;
+  const bool complete = parsed.peer.complete;
+  KR_CO_TRY(auto capability, co_await grant(exchange.request(), {parsed.digest, metainfo.infohash, parsed.peer, parsed.ns, parsed.wants_capability}));
+  KR_CO_TRY(auto chosen, co_await handout(metainfo.infohash, parsed.digest, std::move(parsed.peer), true, {}));
+  auto json = announce_json(complete || chosen.empty() ? nullptr : &chosen, deps_.announce_interval, &metainfo.json, capability);
   http::Headers headers{{"Content-Type", "application/json"}};
   co_return co_await exchange.reply(200, std::move(headers), std::move(json));
 }
@@ -129,14 +108,15 @@ net::Task<> Handlers::announce_digest(http::Exchange& exchange) {
 net::Task<> Handlers::describe(http::Exchange& exchange, content::Permit permit, Digest digest, std::string known) {
   HashQuery query{.waits = exchange.request().query("wait") == "true"};
   const auto [end, ec] = std::from_chars(known.data(), known.data() + known.size(), query.known);
-  if (ec != std::errc() || end != known.data() + known.size()) co_return co_await refuse(exchange, {Code::kInvalidArgument, "hashes must be a number of pieces"});
+  if (ec != std::errc() || end != known.data() + known.size()) co_return fail(Code::kInvalidArgument, "hashes must be a number of pieces");
   const auto described = co_await deps_.metainfo->describe(permit, digest, query);
   if (described && described->info.growth && exchange.request().query("stream") == "true")
     co_return co_await blobs::stream_hashes(exchange, described->info, std::bind_front(&Handlers::poll, this, permit, digest));
   if (described) co_return co_await exchange.reply(200, {{"Content-Type", "application/json"}}, described->info.json());
   // The backend has failed, so the downloader need not try other nodes.
   const bool is_final = query.waits && described.error().code == Code::kDeadlineExceeded;
-  co_return co_await (is_final ? exchange.reply(409, text_headers(), described.error().detail) : refuse(exchange, described.error()));
+  if (!is_final) co_return std::unexpected(described.error());
+  co_return co_await api::reply_text(exchange, described.error().detail, 409);
 }
 
 net::Task<TorrentInfo> Handlers::poll(content::Permit permit, Digest digest, HashQuery query) {
@@ -145,21 +125,17 @@ net::Task<TorrentInfo> Handlers::poll(content::Permit permit, Digest digest, Has
 }
 
 net::Task<> Handlers::metainfo(http::Exchange& exchange) {
-  const auto ns = Namespace::parse(exchange.param(0));
-  if (!ns) co_return co_await refuse(exchange, ns.error());
+  KR_CO_TRY(const auto ns, Namespace::parse(exchange.param(0)));
   const auto digest = Digest::parse(exchange.param(1));
-  if (!digest) {
-    const Error error{Code::kInvalidArgument, "parse digest: " + digest.error().detail};
-    co_return co_await refuse(exchange, error);
-  }
-  KR_CO_TRY(const auto permit, content::Permit::for_request(exchange.request(), *ns));
+  if (!digest) co_return fail(Code::kInvalidArgument, "parse digest: {}", digest.error().detail);
+  KR_CO_TRY(const auto permit, content::Permit::for_request(exchange.request(), ns));
   if (const auto known = exchange.request().query("hashes")) co_return co_await describe(exchange, permit, *digest, *known);
   const auto found = co_await deps_.metainfo->metainfo(permit, *digest);
   if (found) {
     http::Headers headers{{"Content-Type", "application/json"}};
     co_return co_await exchange.reply(200, std::move(headers), (*found)->json);
   }
-  if (found.error().code == Code::kDenied) co_return co_await refuse(exchange, found.error());
+  if (found.error().code == Code::kDenied) co_return std::unexpected(found.error());
   // Stock's tracker passes the origin's status on, with the origin's body (empty for 202 and 404) behind "origin: ".
   auto answer = http::plain_error(exchange.request(), found.error());
   if (answer.body.empty()) answer.headers.set("Content-Type", "text/plain; charset=utf-8");

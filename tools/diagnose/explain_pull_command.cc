@@ -21,7 +21,6 @@ constexpr std::size_t kPullsShown = 20;
 constexpr double kOutlierFactor = 3;
 
 struct ExplainPullArguments {
-  std::string host;
   std::string image;
   std::string agent;
 };
@@ -151,11 +150,10 @@ void print_pulls(const PullExplanation& found) {
   fmt::print("{}\n", printable(found.verdict));
 }
 
-int show_pulls(const ExplainPullArguments& arguments, Output output) {
-  AdminSession cluster(arguments.host);
+int show_pulls(const ExplainPullArguments& arguments, AdminSession& cluster) {
   const auto found = explain_pull(cluster, arguments);
   if (!found) return report(found.error());
-  if (output == Output::kJson) {
+  if (cluster.output == Output::kJson) {
     fmt::print("{}\n", cluster.document("explain_pull", json_fields::encode(*found)).dump(2));
   } else {
     print_pulls(*found);
@@ -167,19 +165,15 @@ int show_pulls(const ExplainPullArguments& arguments, Output output) {
 
 void add_explain_pull(CLI::App& explain, Invocation& invocation) {
   auto arguments = std::make_shared<ExplainPullArguments>();
-  CLI::App* command =
-      add_command(explain, "pull", "Show which agents pulled an image slowly, and what they waited for");
+  CLI::App* command = add_admin_command(explain, invocation, "pull",
+                                        "Show which agents pulled an image slowly, and what they waited for",
+                                        [arguments](AdminSession& cluster) { return show_pulls(*arguments, cluster); });
   command->add_option("image", arguments->image, "REPOSITORY:TAG or REPOSITORY@DIGEST")->required();
   command->add_option("--agent", arguments->agent, "Ask only agents whose name starts with this");
-  add_host_option(*command, arguments->host);
-  add_output_option(*command, invocation);
   command->footer(
       "Example:\n  kraken explain pull team-a/app:v1\n\nEach node asks up to 256 agents, which remember their last "
       "1,024 blob requests.\n"
       "The table has the 20 slowest. Exits with 5 for an unknown image, and with 8 if a host did not answer.");
-  command->callback([&invocation, arguments] {
-    invocation.run = [&invocation, arguments] { return show_pulls(*arguments, invocation.output); };
-  });
 }
 
 }  // namespace kraken::tools

@@ -1,25 +1,15 @@
 #include "src/admin/health/process.h"
 
-#include "http/router.h"
+#include "src/api/binder.h"
 #include "src/api/registry.h"
 #include "src/base/vitals.h"
 
 namespace kraken::admin {
 namespace {
 
-const http::Headers& plain() {
-  static const http::Headers headers{{"Content-Type", "text/plain; charset=utf-8"}};
-  return headers;
-}
-
 net::Task<void> answer(http::Exchange& exchange, Result<> state, std::string note = {}) {
-  if (state) {
-    co_return co_await exchange.reply(200, plain(), note.empty() ? "OK\n" : "OK\n" + note + "\n");
-  }
-  http::Headers headers = plain();
-  headers.set("Retry-After", "1");
-  std::string text = state.error().detail + "\n";
-  co_return co_await exchange.reply(503, std::move(headers), std::move(text));
+  if (!state) return api::failure({Code::kUnavailable, state.error().detail + "\n"});
+  return api::reply_text(exchange, note.empty() ? "OK\n" : "OK\n" + note + "\n");
 }
 
 net::Task<void> metrics_page(http::Exchange& exchange, const std::function<void()>& measure) {

@@ -191,9 +191,9 @@ def test_no_route_opens_a_blocked_image_a_private_image_or_a_full_quota(kraken: 
 
         for chosen in ([route for route in routes if route.method != "DELETE"], [route for route in routes if route.method == "DELETE"]):
             for name, identity in everybody.items():
-                # Repair and backup copy files between nodes and from agents, whatever they hold.
+                # Repair copies files between nodes, whatever they hold.
                 is_admin = "admin" in identity.permissions
-                tried = [route for route in chosen if not (is_admin and route.permission == "admin" and route.action in ("coordinate", "read blob"))]
+                tried = [route for route in chosen if not (is_admin and route.action == "coordinate")]
                 assert revealing(identity, blocked.mark, in_team, tried) == set(), name
                 if identity is not node:
                     assert revealing(identity, private.mark, at_upstream, tried) == set(), name
