@@ -78,7 +78,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   check_tokens(first, rest);
   check_pattern(first, rest);
   if (const auto review = access::Review::decode(text))
-    require(access::Review::decode(review->encode()).value().need == review->need);
+    require(access::Review::decode(review->encode()).value().head.route.need == review->head.route.need);
   ignore(access::ReviewResult::decode(text), access::TrustUpdate::decode(text), access::read_jwks(text),
          access::parse_scopes({std::string(text)}), access::Htpasswd::parse(text, "users"));
   return 0;

@@ -23,7 +23,7 @@ class Route:
 def routes_of(kraken: str) -> list[Route]:
     table = json.loads(subprocess.check_output([kraken, "routes", "-o", "json"]))["routes"]
     return [
-        Route(port, method, row["path"], row["query"], row["permission"], row["action"], port in row["client_certificate"])
+        Route(port, method, row["path"], row["query"], row["permission"], row["action"], port in row["client_certificate"] and method not in ("GET", "HEAD"))
         for row in table
         for port in row["ports"]
         for method in row["methods"]

@@ -101,7 +101,7 @@ def identities(site: Site, directory: Path) -> dict[str, Identity]:
         "stranger's CI job": Identity(PUBLIC | {"token"}, 403, {"Authorization": "Bearer " + issuer.sign(sub="other/app")}),
         "agent": Identity(READER | {"agent"}, 403, tls=certificate("agent", "neighbor"), is_certified=True),
         "node": Identity(EVERYTHING, 403, tls=site.context_of(site.node), is_certified=True),
-        "removed node": Identity(PUBLIC, 401, tls=certificate("node", "removed")),
+        "removed node": Identity(PUBLIC, 401, tls=certificate("node", "removed"), is_certified=True),
         "node of another CA": Identity(PUBLIC, 401, tls=certificate("node", "origin0", f"{directory}/other")),
         "revoked certificate": Identity(PUBLIC, 401, tls=site.ci),
     }
@@ -195,8 +195,9 @@ def test_no_route_opens_a_blocked_image_a_private_image_or_a_full_quota(kraken: 
                 is_admin = "admin" in identity.permissions
                 tried = [route for route in chosen if not (is_admin and route.action == "coordinate")]
                 assert revealing(identity, blocked.mark, in_team, tried) == set(), name
-                if identity is not node:
-                    assert revealing(identity, private.mark, at_upstream, tried) == set(), name
+                if identity is not node:  # and administrators may read an agent's cache, for repair
+                    by_name = [route for route in tried if not (is_admin and route.port in AGENT_PORTS and route.permission == "admin")]
+                    assert revealing(identity, private.mark, at_upstream, by_name) == set(), name
                 for route, answer in try_routes(site, site.node, identity, {}, [route for route in adding if route in chosen], full):
                     is_allowed = route.permission in identity.permissions and (identity.is_certified or not route.needs_certificate)
                     assert answer.status in (401, 403) and (b"quota exceeded" in answer.body) == is_allowed, (name, route, answer)

@@ -19,10 +19,10 @@ struct PushSearch : testing::Test {
 
   void push_half() {
     Service& receiver = cluster.service(1);
-    const auto upload = run(
-        receiver.start_upload({.digest = digest, .bytes = content.size(), .repository = *Repository::parse("app")}));
+    const auto upload = run(receiver.uploads.start_upload(
+        {.digest = digest, .bytes = content.size(), .repository = *Repository::parse("app")}));
     ASSERT_TRUE(upload);
-    ASSERT_TRUE(run(receiver.append(*upload, 0, 500, Cluster::body(content.substr(0, 500)))));
+    ASSERT_TRUE(run(receiver.uploads.append(*upload, 0, 500, Cluster::body(content.substr(0, 500)))));
   }
 
   void delay(const std::string& label, Duration by) { cluster.node(0).wire->describe_delays[label] = by; }

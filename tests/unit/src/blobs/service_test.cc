@@ -443,9 +443,9 @@ TEST(Upload, ACommitThatIsRepeatedWhileItStoresWaitsForTheOutcome) {
   static constexpr auto kPut = [](Service* to, UploadId upload, std::string body, std::atomic<int>* done, std::atomic<int>* all) -> net::Task<void> {
     const Digest named = Digest::of(body);
     const std::uint64_t bytes = body.size();
-    auto appended = co_await to->append_last(upload, named, std::nullopt, bytes, Cluster::body(std::move(body)));
+    auto appended = co_await to->uploads.append_last(upload, named, std::nullopt, bytes, Cluster::body(std::move(body)));
     EXPECT_TRUE(appended) << appended.error().to_string();
-    const auto pushed = co_await to->commit(upload, named);
+    const auto pushed = co_await to->uploads.commit(upload, named);
     EXPECT_TRUE(pushed) << pushed.error().to_string();
     if (pushed && !*pushed) ++*done;
     ++*all;
@@ -483,7 +483,7 @@ TEST(Upload, ARequestWaitsForTheOneBeforeWhoseClientIsGoing) {
     co_return fail(Code::kClosed, "the client went away");
   };
   static constexpr auto kAppend = [](Service* to, UploadId upload, BodyReader body) -> net::Task<void> {
-    const auto appended = co_await to->append(upload, std::nullopt, std::nullopt, std::move(body));
+    const auto appended = co_await to->uploads.append(upload, std::nullopt, std::nullopt, std::move(body));
     EXPECT_FALSE(appended);
     co_return Result<>();
   };

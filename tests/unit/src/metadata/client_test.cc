@@ -492,7 +492,7 @@ class Garbage final : public Port {
 
 TEST_F(MetadataClient, GarbageFromAnotherNodeIsAnError) {
   Garbage garbage;
-  Client confused(garbage, Shards());
+  Client confused(garbage, Shards(), port.blocks);
   for (const std::string& bytes :
        {std::string(), std::string("\x01"), state::encode(state::Answer(state::TimeAnswer{}))}) {
     garbage.answer = bytes;

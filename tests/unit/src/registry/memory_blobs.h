@@ -11,6 +11,7 @@
 #include <mutex>
 #include <string>
 
+#include "http/exchange.h"
 #include "src/registry/registry.h"
 
 namespace kraken::registry::test {
