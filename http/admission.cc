@@ -8,7 +8,7 @@ namespace kraken::http {
 
 bool needs_client_certificate(const Route& route) {
   const bool gets_credentials = route.action == Action::kLogIn || route.action == Action::kEnroll;
-  return route.api == Api::kUber && !gets_credentials;
+  return route.api == Api::kUber && !gets_credentials && route.action != Action::kReject;
 }
 
 Result<> admit(const Operation& operation, const Security& security) {

@@ -112,7 +112,7 @@ class Engine(http.server.BaseHTTPRequestHandler):
             return
         words = dict(word.split("=") for word in query.split("&"))
         host, repository = words["fromImage"].replace("%2F", "/").replace("%3A", ":").split("/", 1)
-        found = request("GET", *host.split(":"), f"/v2/{repository}/manifests/{words['tag']}")
+        found = request("GET", host.split(":")[0], int(host.split(":")[1]), f"/v2/{repository}/manifests/{words['tag']}")
         PULLED.append((repository, words["tag"], found.status))
         self.answer(200, b'{"status":"Pulling"}\r\n' + (b"" if found.status == 200 else b'{"error":"manifest unknown"}\r\n'))
 
