@@ -10,7 +10,7 @@ namespace kraken::config {
 namespace {
 
 constexpr std::size_t kRulesMax = 10'000;
-constexpr std::array<std::string_view, 6> kVerbs{"list", "pull", "push", "overwrite", "delete", "admin"};
+constexpr std::array<std::string_view, 7> kVerbs{"list", "pull", "push", "overwrite", "delete", "admin", "preheat"};
 
 Result<> check_pattern(const std::string& text) {
   if (const auto pattern = RepositoryPattern::parse(text); !pattern) return std::unexpected(pattern.error());
@@ -20,11 +20,12 @@ Result<> check_pattern(const std::string& text) {
 Result<> check_subject(const std::string& text) {
   if (text == "anyone" || text == "group:agents" || text == "group:users") return {};
   // Which groups there are depends on `access.issuers`: load.cc looks at both.
-  for (const std::string_view kind : {"user:", "agent:", "group:"})
+  for (const std::string_view kind : {"user:", "agent:", "robot:", "group:"})
     if (text.starts_with(kind) && text.size() > kind.size()) return {};
-  return fail(Code::kInvalidArgument,
-              "invalid subject \"{}\"; use user:NAME, agent:LABEL, group:users, group:agents, group:NAME or anyone",
-              text);
+  return fail(
+      Code::kInvalidArgument,
+      "invalid subject \"{}\"; use user:NAME, robot:NAME, agent:LABEL, group:users, group:agents, group:NAME or anyone",
+      text);
 }
 
 Result<> check_verb(const std::string& text) {
@@ -65,6 +66,29 @@ Result<AccessRule> rule_of(const Tree& tree) {
 }
 
 }  // namespace
+
+bool has_pattern_admin(const std::vector<AccessRule>& rules) { return with_preheat_for_pattern_admin(rules) != rules; }
+
+std::vector<AccessRule> with_preheat_for_pattern_admin(const std::vector<AccessRule>& rules) {
+  std::vector<AccessRule> out = rules;
+  for (AccessRule& rule : out)
+    if (std::ranges::count(rule.repositories, "**") == 0)
+      std::ranges::replace(rule.may, std::string("admin"), std::string("preheat"));
+  return out;
+}
+
+std::string pattern_admin_note(const Access& access, std::optional<bool> had_teams) {
+  if (!has_pattern_admin(access.rules)) return {};
+  const std::string start = "`admin` on a pattern in access.rules ";
+  const bool is_auto = access.pattern_admin == "auto";
+  if (is_auto && !had_teams)
+    return start +
+           "makes a team administrator in a new cluster and in one that has run at version 5, and otherwise allows "
+           "only "
+           "preheating; `kraken status` shows which, and access.pattern_admin sets it";
+  if (is_auto ? *had_teams : access.pattern_admin == "team") return start + "makes a team administrator";
+  return start + "allows only preheating, as in 0.4.0; to make team administrators, set `access.pattern_admin: team`";
+}
 
 Result<> check(const AccessRule& rule) {
   for (const std::string& text : rule.repositories) KR_CHECK(check_pattern(text));

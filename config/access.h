@@ -2,9 +2,11 @@
 // The section `access`: who logs in, and who may do what (docs/guides/authorization.md). Threads: plain values.
 
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "src/base/clock.h"
 #include "src/base/error.h"
 
 namespace kraken::config {
@@ -14,8 +16,8 @@ struct Tree;
 /// Rules add up: none takes away what another gives.
 struct AccessRule {
   std::vector<std::string> repositories;  // patterns: RepositoryPattern
-  std::vector<std::string> to;            // "anyone", "user:NAME", "agent:LABEL", "group:users", "group:agents"
-  std::vector<std::string> may;           // "list", "pull", "push", "overwrite", "delete", "admin"
+  std::vector<std::string> to;            // "anyone", "user:NAME", "agent:LABEL", "robot:NAME", "group:NAME"
+  std::vector<std::string> may;           // "list", "pull", "push", "overwrite", "delete", "admin", "preheat"
   friend bool operator==(const AccessRule&, const AccessRule&) = default;
 };
 
@@ -33,10 +35,12 @@ struct Issuer {
   std::string ca = {};                  // file: the only CAs trusted when keys are fetched
   std::string token_file = {};          // bearer token sent when keys are fetched
   using Lists = std::map<std::string, std::vector<std::string>>;
-  Lists claims = {};           // each claim must match one of its patterns
-  Lists group_map = {};        // the issuer's group -> local groups; if set, other groups are ignored
-  std::string client_id = {};  // for `kraken login --sso`
-  std::string scopes = {};     // that it requests; empty: the usual ones
+  Lists claims = {};                            // each claim must match one of its patterns
+  Lists group_map = {};                         // the issuer's group -> local groups; if set, other groups are ignored
+  std::string client_id = {};                   // for `kraken login --sso`
+  std::string scopes = {};                      // that it requests; empty: the usual ones
+  std::string client_secret = {};               // that it sends; nodes publish it
+  std::optional<Duration> login_lifetime = {};  // of the credential that a node gives for a token
 
   /// Whether members of the public can get an accepted token: a well-known shared issuer, and no required claims.
   bool admits_strangers() const;
@@ -47,6 +51,7 @@ struct Access {
   bool enabled = false;  // also without any of the next three: users and rights are the cluster's own
   std::string htpasswd;
   std::vector<AccessRule> rules;
+  std::string pattern_admin = "auto";  // or "team", "preheat"
   std::vector<Issuer> issuers;
   std::string realm;
   struct Audit {
@@ -57,6 +62,14 @@ struct Access {
   /// Without any of it everybody may do everything, as before there was this section.
   bool is_on() const { return enabled || !htpasswd.empty() || !rules.empty() || !issuers.empty(); }
 };
+
+/// Whether a rule has `admin` on a pattern other than "**".
+bool has_pattern_admin(const std::vector<AccessRule>& rules);
+/// The rules as 0.4.0 read them: such an `admin` becomes `preheat`.
+std::vector<AccessRule> with_preheat_for_pattern_admin(const std::vector<AccessRule>& rules);
+/// A sentence on what such an `admin` allows; empty without one. `had_teams`: whether the cluster was created at
+/// version 5 or later, or has run at version 5; none if that is unknown.
+std::string pattern_admin_note(const Access& access, std::optional<bool> had_teams);
 
 /// kInvalidArgument: which of its words is none.
 Result<> check(const AccessRule& rule);

@@ -5,6 +5,7 @@
 
 #include "config/host.h"
 #include "config/tree.h"
+#include "config/values.h"
 
 namespace kraken::config {
 namespace {
@@ -16,7 +17,7 @@ struct Member {
   std::string_view name;
   std::string Issuer::* at;
 };
-constexpr std::array<Member, 12> kMembers{{{"issuer", &Issuer::issuer},
+constexpr std::array<Member, 13> kMembers{{{"issuer", &Issuer::issuer},
                                            {"audience", &Issuer::audience},
                                            {"jwks", &Issuer::jwks},
                                            {"certificates", &Issuer::certificates},
@@ -27,6 +28,7 @@ constexpr std::array<Member, 12> kMembers{{{"issuer", &Issuer::issuer},
                                            {"ca", &Issuer::ca},
                                            {"token_file", &Issuer::token_file},
                                            {"client_id", &Issuer::client_id},
+                                           {"client_secret", &Issuer::client_secret},
                                            {"scopes", &Issuer::scopes}}};
 
 /// These sign tokens for all their customers under one `iss`, and the customer chooses the audience.
@@ -62,6 +64,13 @@ Result<Issuer> issuer_of(const Tree& entry) {
       out.*member->at = value.scalar;
       continue;
     }
+    if (member != kMembers.end()) return fail(Code::kInvalidArgument, "has an invalid `{}`; it must be text", key);
+    if (key == "login_lifetime") {
+      out.login_lifetime = parse_duration(value.scalar).value_or(Duration());
+      if (*out.login_lifetime < std::chrono::seconds(1) || *out.login_lifetime > kLoginLifetimeMax)
+        return fail(Code::kInvalidArgument, "has an invalid login_lifetime; use a duration from 1s to 30d, such as 4h");
+      continue;
+    }
     if ((key == "claims" || key == "group_map") && value.kind == Tree::Kind::kMap) {
       KR_TRY((key == "claims" ? out.claims : out.group_map), lists_of(key, value));
       continue;
@@ -69,7 +78,8 @@ Result<Issuer> issuer_of(const Tree& entry) {
     if (key != "algorithms" || value.kind != Tree::Kind::kList)
       return fail(Code::kInvalidArgument,
                   "has the unknown or malformed key \"{}\"; valid keys are issuer, audience, jwks, certificates, "
-                  "algorithms (a list), user, groups, realm, discovery, ca, token_file, client_id, scopes, claims (a "
+                  "algorithms (a list), user, groups, realm, discovery, ca, token_file, client_id, client_secret, "
+                  "scopes, login_lifetime, claims (a "
                   "map) and group_map (a map)",
                   key);
     for (const Tree& one : value.list) {
@@ -123,6 +133,9 @@ Tree tree_of(const std::vector<Issuer>& issuers) {
     Tree entry;
     for (const Member& member : kMembers)
       if (!(issuer.*member.at).empty()) entry.at_path(member.name) = Tree::text(issuer.*member.at);
+    if (issuer.login_lifetime)
+      entry.at_path("login_lifetime") =
+          Tree::text(fmt::format("{}s", *issuer.login_lifetime / std::chrono::seconds(1)));
     entry.at_path("algorithms") = Tree::texts(issuer.algorithms);
     for (const auto& [key, lists] : {std::pair("claims", &issuer.claims), std::pair("group_map", &issuer.group_map)}) {
       for (const auto& [name, values] : *lists) {

@@ -7,6 +7,8 @@
 
 namespace kraken::config {
 
+inline constexpr std::chrono::days kLoginLifetimeMax{30};
+
 /// kInvalidArgument names the entry's line and what is wrong.
 Result<std::vector<Issuer>> issuers_of(const Tree& tree);
 Tree tree_of(const std::vector<Issuer>& issuers);

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "config/host.h"
+
 namespace kraken::config {
 namespace {
 
@@ -74,6 +76,15 @@ std::vector<std::string> find_pitfalls(const Tree& tree, const NodeConfig& confi
                     "set access.enabled",
                     access->where()));
   return out;
+}
+
+std::string open_ports_warning(const NodeConfig& config, const std::string& own_host) {
+  const std::string& host = is_loopback(config.node.host) && !own_host.empty() ? own_host : config.node.host;
+  if (config.access.is_on() || is_loopback(host)) return {};
+  return fmt::format(
+      "the admin port ({}) and the registry port ({}) are open without authentication on an address that is not "
+      "loopback; set `access.enabled: true`, or restrict them with a firewall",
+      config.admin.port, config.proxy.port);
 }
 
 }  // namespace kraken::config

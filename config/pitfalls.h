@@ -13,4 +13,7 @@ namespace kraken::config {
 /// Each with its file, line and correction. `config` was loaded from `tree`.
 std::vector<std::string> find_pitfalls(const Tree& tree, const NodeConfig& config);
 
+/// Empty unless other hosts can use the node without authentication. `own_host` is its address in the ring.
+std::string open_ports_warning(const NodeConfig& config, const std::string& own_host);
+
 }  // namespace kraken::config

@@ -82,6 +82,7 @@ void RequestHead::take_route(const Route& matched, std::vector<std::string> capt
   const std::size_t colon = is_oci ? std::string::npos : params.front().find(':');
   repository = params.front().substr(0, colon);
   object = params.size() > 1 ? params[1] : colon == std::string::npos ? "" : params.front().substr(colon + 1);
+  mounts = is_oci && route.action == Action::kStartUpload && query("mount");
   if (is_oci && is_read() && !query_string.empty()) registry = query("ns").value_or("");
 }
 

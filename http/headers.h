@@ -86,12 +86,14 @@ struct Operation {
   std::string repository;  // if the route names one; not validated yet
   std::string object;      // the tag or digest in it
   std::string registry;    // containerd's `?ns=`
+  bool mounts = false;     // an upload that names a blob to mount
 
   // Set by rules:
   enum class Mirror : std::uint8_t { kNone, kUpstream, kOtherRegistry };
   Mirror mirror = Mirror::kNone;  // what the client's registry is; for an upstream, `repository` is its name here
   std::optional<Digest> content;  // of an `object` that is a SHA-512
   Subject subject;
+  bool prepares_delete = false;  // reads a manifest with a token that was requested for deleting it
   std::function<bool(Verb, std::string_view repository)> permits = nullptr;  // null: the caller is not restricted
   std::shared_ptr<AuditEntry> audit = nullptr;                               // null: the request is not logged
 

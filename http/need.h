@@ -7,7 +7,7 @@
 namespace kraken::http {
 
 /// What somebody may do with a repository. The later ones bring the earlier as access/rules.h has it.
-enum class Verb : std::uint8_t { kList, kPull, kPush, kOverwrite, kDelete, kAdmin };
+enum class Verb : std::uint8_t { kList, kPull, kPush, kOverwrite, kDelete, kAdmin, kPreheat };
 
 /// In place of a repository name: asks for a permission on all repositories.
 inline constexpr std::string_view kEveryRepository = "";

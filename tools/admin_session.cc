@@ -30,8 +30,10 @@ Result<std::string> AdminSession::text(api::Request call) const {
   last_status_ = reply.status;
   if (reply.status == 412) return fail(Code::kConflict, "{}", reply.body);
   if (reply.status == 404 && reply.body.starts_with("404 page not found"))
-    return fail(Code::kUnsupported, "{} does not support this command; use --host to choose an upgraded node",
-                node.host);
+    return fail(
+        Code::kUnsupported,
+        "{} does not support this command; use --host to choose an upgraded node, with its admin or registry port",
+        node.host);
   if (reply.status != 200) return std::unexpected(error_of(reply, node.host));
   return reply.body;
 }

@@ -51,12 +51,19 @@ std::optional<C> read(const Surroundings& here, const char* name,
 
 class Places {
  public:
-  Places(Asked asked, Ports ports) : asked_(asked), ports_(ports) {}
+  Places(Asked asked, Ports ports, const Surroundings& here) : asked_(asked), ports_(ports), logins_(here.logins) {}
 
   void add_node(std::string_view host) {
     if (asked_ == Asked::kOwnAgent) return;
+    const auto login = std::ranges::find_if(
+        logins_, [&](const Target& one) { return config::likeness(one.host, host) == config::Likeness::kSame; });
+    const std::uint16_t saved = login == logins_.end() || login->port == ports_.admin ? std::uint16_t{0} : login->port;
+    // Another port than a node's own is a load balancer's, which has no admin port beside it.
+    const bool is_balancer = saved != ports_.proxy && saved != ports_.balanced;
+    if (saved != 0 && (asked_ == Asked::kPush || asked_ == Asked::kPull || (asked_ == Asked::kCatalog && is_balancer)))
+      return add(host, saved);
     add(host, asked_ == Asked::kPush || asked_ == Asked::kPull ? ports_.proxy : ports_.admin);
-    if (asked_ == Asked::kCatalog) add(host, ports_.balanced);
+    if (asked_ == Asked::kCatalog) add(host, saved != 0 ? saved : ports_.balanced);
   }
   void add_agent(std::string_view host) {
     if (asked_ == Asked::kPull) add(host, ports_.agent);
@@ -88,6 +95,7 @@ class Places {
   }
   const Asked asked_;
   const Ports ports_;
+  const std::vector<Target>& logins_;
   std::vector<Target> places_;
 };
 
@@ -125,7 +133,7 @@ CLI::Option* add_host_option(CLI::App& command, std::string& host, const std::st
 Result<std::vector<Target>> places_to_ask(const std::string& host, Asked asked, const Surroundings& here,
                                           std::vector<std::string>& notes) {
   if (!host.empty()) {
-    Places named(asked, {});
+    Places named(asked, {}, here);
     KR_CHECK(named.add_named(host));
     return named.take();
   }
@@ -136,7 +144,7 @@ Result<std::vector<Target>> places_to_ask(const std::string& host, Asked asked, 
     const bool is_agents = !node && agent && config::likeness(variable, agent->agent.host) == config::Likeness::kSame &&
                            config::is_this_host(variable, here.identity);
     if (!is_agents) {
-      Places named(asked, {});
+      Places named(asked, {}, here);
       if (auto good = named.add_named(variable); !good)
         return std::unexpected(std::move(good).error().within(kVariable));
       return named.take();
@@ -147,14 +155,14 @@ Result<std::vector<Target>> places_to_ask(const std::string& host, Asked asked, 
   if (node) ports = {.admin = node->admin.port, .proxy = node->proxy.port, .agent = ports.agent};
   if (agent) ports.agent = agent->agent.registry_port;
   if (agent) ports.agent_api = agent->agent.server_port;
-  Places places(asked, ports);
+  Places places(asked, ports, here);
   places.add_agent(agent ? agent->agent.host : kLoopback);
   if (node) {
     add_nodes_of(*node, asked, here.identity, places);
   } else if (agent) {
     add_nodes_of(*agent, places);
   } else {
-    places.add_node(here.logged_in.empty() ? kLoopback : here.logged_in);
+    places.add_node(here.logins.empty() ? kLoopback : here.logins.front().host);
   }
   return places.take();
 }
@@ -165,11 +173,11 @@ int refused(const Error& error) {
 }
 
 Result<Target> find_asked(Caller& caller, const std::string& host, Asked asked) {
-  const Surroundings here{.folder = "/etc/kraken",
-                          .environment = process_environment,
-                          .identity = config::host_identity(),
-                          .service_environment = service_variable,
-                          .logged_in = saved_login().value_or(Login{}).host};
+  Surroundings here{.folder = "/etc/kraken",
+                    .environment = process_environment,
+                    .identity = config::host_identity(),
+                    .service_environment = service_variable};
+  for (const Login& login : saved_logins()) here.logins.push_back({login.host, login.port});
   std::vector<std::string> notes;
   KR_TRY(const std::vector<Target> places, places_to_ask(host, asked, here, notes));
   if (places.size() == 1 && notes.empty()) return places.front();

@@ -49,7 +49,7 @@ struct Surroundings {
   config::HostIdentity identity;
   /// Fills in the files; never names the process to ask.
   std::function<std::optional<std::string>(const std::string&)> service_environment = nullptr;
-  std::string logged_in = {};  // the host of `kraken login`
+  std::vector<Target> logins = {};  // of `kraken login`, the latest first
 };
 /// In the order to try; never empty. `notes` gets a sentence about each configuration that could not be read.
 Result<std::vector<Target>> places_to_ask(const std::string& host, Asked asked, const Surroundings& here,

@@ -43,14 +43,17 @@ net::Task<Reply> streamed(http::Client& client, http::ClientRequest request, con
 
 Caller::Caller(net::Servers servers)
     : servers_(servers),
-      login_(std::getenv("KRAKEN_CERT") == nullptr ? saved_login() : std::nullopt),
       loop_("tool"),
       pool_(1, 64),
       client_(pool_, {.certificates = cli_certificates()}) {}
 
 Result<Reply> Caller::send(http::ClientRequest request, const std::function<net::Task<Reply>(http::ClientRequest)>& how) {
   request.servers = servers_;
-  if (login_ && !request.tls && config::likeness(login_->host, request.host) == config::Likeness::kSame) {
+  if (!request.tls && std::getenv("KRAKEN_CERT") == nullptr && (!login_ || config::likeness(login_->host, request.host) != config::Likeness::kSame)) {
+    login_ = saved_login(request.host, request.port);
+    login_tls_ = nullptr;
+  }
+  if (login_ && !request.tls) {
     KR_CHECK(refresh(*login_));
     if (!login_tls_) {
       KR_TRY(login_tls_, tls_for(*login_));

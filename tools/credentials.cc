@@ -11,6 +11,7 @@
 #include <nlohmann/json.hpp>
 
 #include "config/doubts.h"
+#include "config/host.h"
 #include "src/base/file.h"
 #include "src/core/base64.h"
 #include "src/core/json_text.h"
@@ -20,7 +21,7 @@
 namespace kraken::tools {
 namespace {
 
-constexpr std::size_t kLoginBytesMax = 64 * 1024;
+constexpr std::size_t kLoginBytesMax = 1 << 20;
 
 std::string variable_or_empty(const char* name) {
   const char* const value = std::getenv(name);
@@ -32,6 +33,33 @@ Result<std::filesystem::path> login_file() {
     return directory + "/kraken/login.json";
   if (const std::string home = variable_or_empty("HOME"); !home.empty()) return home + "/.config/kraken/login.json";
   return fail(Code::kNotFound, "there is no place for credentials; set HOME or XDG_CONFIG_HOME");
+}
+
+bool is_at(const Login& login, std::string_view host) {
+  return config::likeness(login.host, host) == config::Likeness::kSame;
+}
+
+/// The latest stands at the top level, where earlier releases read it.
+Result<std::string> write_logins(const std::vector<Login>& logins) {
+  KR_TRY(const auto path, login_file());
+  nlohmann::json all = nlohmann::json::array();
+  for (const Login& login : logins) {
+    all.push_back({{"host", login.host},
+                   {"port", login.port},
+                   {"cluster", login.cluster},
+                   {"authorization", login.authorization},
+                   {"ca", login.ca}});
+    if (login.client_id.empty()) continue;
+    all.back().update({{"token_endpoint", login.token_endpoint},
+                       {"client_id", login.client_id},
+                       {"client_secret", login.client_secret},
+                       {"refresh_token", login.refresh_token}});
+  }
+  nlohmann::json saved = all.front();
+  all.erase(0);
+  if (!all.empty()) saved["others"] = std::move(all);
+  KR_CHECK(file::replace(path, saved.dump(2) + "\n", 0600));
+  return path.string();
 }
 
 config::Tls tls_of_this_host() {
@@ -77,34 +105,62 @@ std::pair<std::string, std::string> Login::basic() const {
 
 Result<UniqueFd> lock_login() {
   KR_TRY(const auto path, login_file());
+  KR_CHECK(file::make_folders(path.parent_path()));
   KR_TRY(UniqueFd directory, file::open(path.parent_path(), O_RDONLY | O_DIRECTORY));  // the file itself is replaced
   if (::flock(directory.get(), LOCK_EX) != 0) return fail_errno(errno, path.string());
   return directory;
 }
 
-std::optional<Login> saved_login() {
+std::vector<Login> saved_logins() {
   const auto path = login_file();
-  if (!path) return std::nullopt;
-  const auto saved = nlohmann::json::parse(file::read_all(*path, kLoginBytesMax).value_or(""), nullptr, false);
-  if (!saved.is_object()) return std::nullopt;
-  return Login{text_at(saved, "host"),           text_at(saved, "authorization"), text_at(saved, "ca"),
-               text_at(saved, "token_endpoint"), text_at(saved, "client_id"),     text_at(saved, "refresh_token")};
+  const auto saved =
+      nlohmann::json::parse(path ? file::read_all(*path, kLoginBytesMax).value_or("") : "", nullptr, false);
+  std::vector<Login> logins;
+  const auto add = [&](const nlohmann::json& one) {
+    if (!one.is_object()) return;
+    const nlohmann::json port = one.value("port", nlohmann::json());
+    logins.push_back(
+        {text_at(one, "host"), text_at(one, "authorization"), text_at(one, "ca"), text_at(one, "token_endpoint"),
+         text_at(one, "client_id"), text_at(one, "refresh_token"), text_at(one, "client_secret"),
+         port.is_number_unsigned() ? port.get<std::uint16_t>() : std::uint16_t{0}, text_at(one, "cluster")});
+  };
+  add(saved);
+  if (saved.contains("others")) std::for_each(saved["others"].begin(), saved["others"].end(), add);
+  return logins;
 }
 
-Result<std::string> save_login(const Login& login) {
-  KR_TRY(const auto path, login_file());
-  KR_CHECK(file::make_folders(path.parent_path()));
-  nlohmann::json saved{{"host", login.host}, {"authorization", login.authorization}, {"ca", login.ca}};
-  if (!login.client_id.empty())
-    saved.update({{"token_endpoint", login.token_endpoint},
-                  {"client_id", login.client_id},
-                  {"refresh_token", login.refresh_token}});
-  KR_CHECK(file::replace(path, saved.dump(2) + "\n", 0600));
-  return path.string();
+std::optional<Login> saved_login(std::string_view host, std::uint16_t port) {
+  std::optional<Login> found;
+  for (const Login& login : saved_logins())
+    if (is_at(login, host) && (!found || login.port == port)) found = login;
+  return found;
 }
 
-Result<> forget_login() {
+Result<std::string> save_login(const Login& login, bool is_new) {
+  std::vector<Login> logins = saved_logins();
+  const auto is_replaced = [&](const Login& old) {
+    return is_at(old, login.host) && (old.port == login.port || old.cluster == login.cluster || old.cluster.empty());
+  };
+  if (is_new) {
+    std::erase_if(logins, is_replaced);
+    logins.insert(logins.begin(), login);
+  }
+  std::ranges::replace_if(logins, is_replaced, login);
+  if (logins.empty()) return fail(Code::kNotFound, "not logged in");
+  return write_logins(logins);
+}
+
+Result<> forget_logins(std::string_view host) {
   KR_TRY(const auto path, login_file());
+  KR_TRY(const UniqueFd lock, lock_login());
+  std::vector<Login> logins = saved_logins();
+  if (std::erase_if(logins, [&](const Login& login) { return host.empty() || is_at(login, host); }) == 0 &&
+      !host.empty())
+    return fail(Code::kNotFound, "not logged in to {}", host);
+  if (!logins.empty()) {
+    KR_CHECK(write_logins(logins));
+    return {};
+  }
   if (::unlink(path.c_str()) == 0) return {};
   return errno == ENOENT ? fail(Code::kNotFound, "not logged in") : fail_errno(errno, path.string());
 }

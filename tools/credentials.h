@@ -16,7 +16,9 @@ struct Login {
   std::string authorization;  // the header's value
   std::string ca;             // a file; empty: the system's CAs
   // After single sign-on:
-  std::string token_endpoint = {}, client_id = {}, refresh_token = {};
+  std::string token_endpoint = {}, client_id = {}, refresh_token = {}, client_secret = {};
+  std::uint16_t port = 0;    // of the registry; 0: unknown
+  std::string cluster = {};  // its name
 
   /// User name and password.
   std::pair<std::string, std::string> basic() const;
@@ -25,11 +27,15 @@ struct Login {
 /// Held while the saved login is read and replaced.
 Result<UniqueFd> lock_login();
 
-std::optional<Login> saved_login();
-/// Returns the path of the file, which only its owner can read.
-Result<std::string> save_login(const Login& login);
-/// kNotFound if there is none.
-Result<> forget_login();
+/// One for each cluster, the latest first.
+std::vector<Login> saved_logins();
+/// The one for that host. The port decides between several clusters there.
+std::optional<Login> saved_login(std::string_view host, std::uint16_t port);
+/// Replaces the cluster's login; a new one also becomes the latest. Returns the path of the file, which only its owner
+/// can read. REQUIRES: lock_login.
+Result<std::string> save_login(const Login& login, bool is_new);
+/// Of that host, or all. kNotFound if there is none.
+Result<> forget_logins(std::string_view host);
 
 /// For connections that carry the login: no client certificate, and never plain HTTP or an enrolled agent.
 Result<std::shared_ptr<const net::TlsClient>> tls_for(const Login& login);

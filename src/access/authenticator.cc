@@ -55,6 +55,8 @@ net::Task<Caller> Authenticator::by_password(std::string login, Source source) {
   const std::string password = login.substr(std::min(colon + 1, login.size()));
   if (auto robot = by_robot_secret(password)) co_return *std::move(robot);
   if (issuers_.is_theirs(password)) co_return co_await by_issuer(password, seconds::zero());
+  if (password.starts_with("eyJ") && unverified_claims(password).contains("login"))
+    co_return by_token(tokens_.read(password, system_clock().wall()));
 
   const auto now = [] { return system_clock().monotonic(); };
   const bool is_relayed = !source.agent.empty();
@@ -87,23 +89,21 @@ net::Task<Caller> Authenticator::by_password(std::string login, Source source) {
 std::optional<Caller> Authenticator::by_robot_secret(std::string_view secret) {
   if (!secret.starts_with(Robots::kSecretPrefix)) return std::nullopt;
   std::string hash = Digest::of(secret).hex();
-  auto subject = robots_.use(hash, system_clock().wall());
-  if (subject) return Caller{.subject = *std::move(subject), .proof = "password", .robot_secret = std::move(hash)};
+  auto use = robots_.use(hash, system_clock().wall());
+  if (use)
+    return Caller{.subject = use->subject, .proof = "password", .robot_secret = std::move(hash), .until = use->until};
   // A user's password may start alike.
   if (secret.size() != Robots::kSecretPrefix.size() + hash.size()) return std::nullopt;
-  return rejected("password", subject.error().detail);
+  return rejected("password", use.error().detail);
 }
 
-bool Authenticator::is_own(const std::string& authorization, bool by_user_name) const {
+bool Authenticator::is_own(const std::string& authorization) const {
   http::RequestHead head;
   head.headers.set("Authorization", authorization);
   const std::string login = from_base64(credentials(head, "Basic")).value_or("");
   const std::string secret =
       login.empty() ? std::string(credentials(head, "Bearer")) : login.substr(login.find(':') + 1);
-  if (secret.starts_with(Robots::kSecretPrefix) ||
-      text_at(unverified_claims(secret), "iss").starts_with(net::kClusterScheme))
-    return true;
-  return by_user_name && (issuers_.is_theirs(secret) || !passwords_.mark_of(login.substr(0, login.find(':'))).empty());
+  return robots_.has_secret(Digest::of(secret).hex()) || tokens_.is_own(secret);
 }
 
 net::Task<Caller> Authenticator::by_issuer(std::string text, seconds grace) {

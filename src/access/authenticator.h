@@ -24,6 +24,7 @@ struct Caller {
   std::string tried = {};                     // the user name of a wrong password
   std::chrono::seconds wait{};                // until the address may try another password
   std::string robot_secret = {};              // its hash
+  std::optional<WallTime> until = {};         // of that secret
 
   std::string name() const { return subject.substr(0, subject.find(' ')); }
   bool is_limited() const { return token && token->is_limited; }
@@ -46,14 +47,13 @@ class Authenticator {
   /// By the Authorization header, or else by the certificate. A request that continues an upload may use a
   /// recently expired token.
   net::Task<Caller> identify(const http::Operation& head, Source source);
-  /// `login` is "user:password". The password may be an issuer's token.
+  /// `login` is "user:password". The password may be a robot's secret, an issuer's token, or the login made of one.
   net::Task<Caller> by_password(std::string login, Source source);
   /// The subject of a node of this cluster is "node:<label>".
   Caller by_certificate(const http::Way& way) const;
 
-  /// Whether an Authorization header holds one of this cluster's tokens or, with `by_user_name`, names one of its
-  /// users.
-  bool is_own(const std::string& authorization, bool by_user_name) const;
+  /// Whether an Authorization header holds a token or robot secret of this cluster.
+  bool is_own(const std::string& authorization) const;
 
   Passwords& passwords() { return passwords_; }
   Robots& robots() { return robots_; }

@@ -50,6 +50,12 @@ std::vector<std::string> local_groups(const config::Issuer& issuer, const std::s
 }  // namespace
 
 Result<std::string> subject_of_claims(const config::Issuer& issuer, const json& claims) {
+  const json verified = claim_at(claims, "email_verified");  // Cognito sends it as text
+  const auto relies_on = [&](const std::string& claim) {
+    return issuer.user == claim || issuer.claims.contains(claim);
+  };
+  if ((verified == false || verified == "false") && (relies_on("email") || relies_on("/email")))
+    return fail(Code::kDenied, "the identity provider has not verified the email address; verify it there");
   for (const auto& [name, patterns] : issuer.claims)
     if (!matches_any(as_list(claim_at(claims, name)), patterns))
       return fail(Code::kDenied, "token claim \"{}\" is missing or does not have a required value", name);

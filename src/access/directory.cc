@@ -19,10 +19,10 @@ std::pair<std::string, std::string> words_of(std::string_view text) {
 }
 
 Result<> check_who(const std::string& who) {
-  const bool is_known = who.starts_with("user:") || who.starts_with("agent:");
+  const bool is_known = who.starts_with("user:") || who.starts_with("agent:") || who.starts_with(kRobotPrefix);
   const bool is_word = std::ranges::none_of(who, [](unsigned char c) { return c <= ' ' || c >= 0x7F; });
   if (is_known && is_word && !who.ends_with(':')) return {};
-  return fail(Code::kInvalidArgument, "invalid member \"{:.100}\": expected user:NAME or agent:LABEL", who);
+  return fail(Code::kInvalidArgument, "invalid member \"{:.100}\": expected user:NAME, robot:NAME or agent:LABEL", who);
 }
 
 }  // namespace
@@ -46,10 +46,10 @@ Result<std::string> Directory::user(const std::string& name) {
 Result<std::string> Directory::member(const std::string& group, const std::string& who) {
   KR_CHECK(check_who(who));
   const bool is_word = std::ranges::all_of(group, [](unsigned char c) {
-    return std::isalnum(c) != 0 || std::string_view("-_.").contains(static_cast<char>(c));
+    return std::isalnum(c) != 0 || std::string_view("-_./").contains(static_cast<char>(c));
   });
   if (group.empty() || group.size() > 128 || !is_word)
-    return fail(Code::kInvalidArgument, "invalid group name: use 1 to 128 letters, digits, '-', '_' or '.'");
+    return fail(Code::kInvalidArgument, "invalid group name: use 1 to 128 letters, digits, '-', '_', '.' or '/'");
   if (group == "users" || group == "agents")
     return fail(Code::kInvalidArgument, "group:{} is built in and cannot be changed", group);
   return kGroupMembers.of(group + " " + who);
@@ -58,6 +58,10 @@ Result<std::string> Directory::member(const std::string& group, const std::strin
 Result<std::string> Directory::rule(const config::AccessRule& one) {
   KR_CHECK(config::check(one));
   return kRules.of(escape_name(one.to.front()) + " " + one.repositories.front());
+}
+
+bool Directory::is_about(std::string_view name, const std::string& subject) {
+  return kGroupMembers.has(name) ? name.ends_with(" " + subject) : name.starts_with(kRules.of(subject + " "));
 }
 
 Result<> Directory::take(std::string_view name, const std::string& value) {

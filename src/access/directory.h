@@ -31,6 +31,8 @@ class Directory {
   static Result<std::string> rule(const config::AccessRule& one);  // with one `repositories` and one `to`; text_of(may)
   static std::string text_of(const std::vector<std::string>& may);
   static std::vector<std::string> may_of(std::string_view text);
+  /// Whether the setting is a rule for the subject, or its membership of a group.
+  static bool is_about(std::string_view name, const std::string& subject);
 
   const Htpasswd& users() const { return users_; }
   const Groups& groups() const { return groups_; }

@@ -51,6 +51,25 @@ Caller read_caller(const Operation& operation) {
   return caller;
 }
 
+/// Completes a token that is given for another one.
+Gate::Login exchanged(const Token& proof, Token token, bool gives_credential) {
+  const WallTime now = system_clock().wall();
+  token.lists_catalog = proof.lists_catalog;
+  token.issuer = proof.issuer;
+  if (!proof.exchange_for) {
+    token.began = proof.began;
+    token.until = proof.is_login ? proof.until : std::min(token.until, proof.until);
+    return {.token = std::move(token), .refusal = std::nullopt};
+  }
+  token.began = now;
+  token.until = now + *proof.exchange_for;
+  Gate::Login login{.token = token, .refusal = std::nullopt};
+  token.scopes.clear();
+  token.is_login = true;
+  if (gives_credential && !proof.outlasts_login) login.credential = std::move(token);
+  return login;
+}
+
 Result<Htpasswd> read_users(const config::Access& access) {
   if (access.htpasswd.empty()) return Htpasswd();
   auto users = Htpasswd::read(access.htpasswd);
@@ -121,7 +140,16 @@ void Gate::share(Directory directory) {
 }
 
 Result<Gate::Policy> Gate::make_policy(const config::Access& access) const {
-  std::vector<config::AccessRule> all = access.rules;
+  KR_TRY(Policy policy, make_policy(access, access.pattern_admin != "preheat"));
+  if (access.pattern_admin == "auto" && config::has_pattern_admin(access.rules)) {
+    KR_TRY(Policy before_teams, make_policy(access, false));
+    policy.before_teams = std::make_shared<const Policy>(std::move(before_teams));
+  }
+  return policy;
+}
+
+Result<Gate::Policy> Gate::make_policy(const config::Access& access, bool has_team_admins) const {
+  auto all = has_team_admins ? access.rules : config::with_preheat_for_pattern_admin(access.rules);
   all.insert(all.end(), directory_.rules().begin(), directory_.rules().end());
   if (all.empty() && !directory_.has_only_rules()) all = rules_without_any();
   KR_TRY(Rules rules, Rules::make(std::move(all), directory_.groups(), access.issuers));
@@ -137,8 +165,10 @@ void Gate::publish(Policy policy) {
 }
 
 std::shared_ptr<const Gate::Policy> Gate::policy() const {
-  const std::scoped_lock lock(mutex_);
-  return policy_;
+  std::unique_lock lock(mutex_);
+  auto current = policy_;
+  lock.unlock();
+  return current && current->before_teams && !had_teams() ? current->before_teams : current;
 }
 
 void Gate::refresh() {
@@ -202,6 +232,11 @@ Realm Gate::realm(const Policy& policy) {
   return {policy.config.realm, tokens().service()};
 }
 
+bool Gate::has_issuer(std::string_view subject) const {
+  return std::ranges::any_of(issuers(),
+                             [&](const config::Issuer& one) { return subject.starts_with(subject_prefix(one)); });
+}
+
 bool Gate::has_issuer_groups(std::string_view subject) const {
   return std::ranges::any_of(issuers(), [&](const config::Issuer& one) {
     return !one.groups.empty() && subject.starts_with(subject_prefix(one));
@@ -210,15 +245,19 @@ bool Gate::has_issuer_groups(std::string_view subject) const {
 
 bool Gate::knows(const std::string& subject) {
   if (subject.starts_with(kRobotPrefix)) return robots().rules_of(subject) != nullptr;
-  return !authenticator_.passwords().mark_of(subject.substr(subject.find(':') + 1)).empty() ||
-         std::ranges::any_of(issuers(),
-                             [&](const config::Issuer& one) { return subject.starts_with(subject_prefix(one)); });
+  return !authenticator_.passwords().mark_of(subject.substr(subject.find(':') + 1)).empty() || has_issuer(subject);
 }
 
 void Gate::set_disabled(const std::string& subject, bool is_disabled) {
   const std::scoped_lock lock(mutex_);
   disabled_.erase(subject);
   if (is_disabled) disabled_.insert(subject);
+}
+
+void Gate::end_logins(const std::string& subject, std::optional<WallTime> until) {
+  const std::scoped_lock lock(mutex_);
+  logins_ended_.erase(subject);
+  if (until) logins_ended_[subject] = *until;
 }
 
 void Gate::vet(Caller& caller, const Rules& rules) const {
@@ -229,20 +268,37 @@ void Gate::vet(Caller& caller, const Rules& rules) const {
     caller.failure = fmt::format("the names of the {} groups that give {} permissions exceed {} bytes",
                                  subject.groups.size(), subject.name, kSubjectBytesMax);
   const std::scoped_lock lock(mutex_);
+  if (caller.token && caller.token->began)
+    if (const auto end = logins_ended_.find(subject.name);
+        end != logins_ended_.end() && *caller.token->began <= end->second)
+      caller.failure = "the login was ended by `kraken user disable`; log in again";
   if (disabled_.contains(subject.name)) caller.failure = subject.name + " is disabled";
 }
 
 void Gate::restrict_to(Operation& operation, std::shared_ptr<const Rules> rules, Caller caller) const {
   operation.subject = subject_of(caller.name());
   // For the repository in the path, the pull secret rule decides whether it is public.
-  const std::string own = operation.route.need == Need::right(Verb::kPull) ? operation.repository : "";
-  operation.permits = [this, own, checks_secrets = checks_pull_secrets(operation), rules = std::move(rules),
+  const std::string own = operation.route.need == Need::right(Verb::kPull)
+                              ? operation.repository
+                              : "";  // A scraper has a certificate and belongs to no team. It gets the metrics of all.
+  if (operation.route.need == Need::a_monitor() && caller.proof == "certificate" &&
+      rules->patterns_granted_to(caller.subject).empty()) {
+    operation.permits = [](Verb verb, std::string_view) { return verb == Verb::kList; };
+    return;
+  }
+  // skopeo reads a manifest to learn the digest that it will delete.
+  operation.prepares_delete = caller.is_limited() && operation.route.action == http::Action::kReadManifest &&
+                              caller.token->covers(Verb::kDelete, own) &&
+                              rules->allow(caller.subject, Verb::kDelete, own);
+
+  operation.permits = [this, own, is_monitor = operation.route.need == Need::a_monitor(),
+                       checks_secrets = checks_pull_secrets(operation), rules = std::move(rules),
                        caller = std::move(caller)](Verb verb, std::string_view repository) {
     const auto& token = caller.token;
     if (token && !(verb == Verb::kList && token->lists_catalog) && !token->covers(verb, repository)) return false;
     if (verb == Verb::kAdmin) return rules->administers(caller.subject, repository);
-    const bool is_exempt =
-        verb == Verb::kDelete || (verb == Verb::kPull && (checks_secrets || (!own.empty() && repository == own)));
+    const bool is_exempt = verb == Verb::kDelete || is_monitor ||
+                           (verb == Verb::kPull && (checks_secrets || (!own.empty() && repository == own)));
     return rules->allow(caller.subject, verb, repository) && (is_exempt || !needs_pull_secret(repository));
   };
 }
@@ -334,12 +390,9 @@ net::Task<Gate::Login> Gate::log_in(const Operation& operation, std::string logi
   if (const auto colon = caller.subject.find(':'); colon != std::string::npos)
     token.mark = authenticator_.passwords().mark_of(caller.subject.substr(colon + 1));
   if (!caller.robot_secret.empty()) token.mark = caller.robot_secret;
-  if (caller.token) {
-    token.until = std::min(token.until, caller.token->until);
-    token.lists_catalog = caller.token->lists_catalog;
-    token.issuer = caller.token->issuer;
-  }
-  co_return Login{.token = std::move(token), .refusal = std::nullopt};
+  if (caller.until) token.until = std::min(token.until, *caller.until);
+  if (!caller.token) co_return Login{.token = std::move(token), .refusal = std::nullopt};
+  co_return exchanged(*caller.token, std::move(token), accepts_logins());
 }
 
 }  // namespace kraken::access

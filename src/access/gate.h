@@ -43,6 +43,7 @@ class Gate {
   struct Login {
     Token token;
     std::optional<http::Answer> refusal;
+    std::optional<Token> credential = std::nullopt;  // to use instead of the issuer's token that the caller has shown
   };
   /// A token for the permitted part of `asked`. Its subject comes from Basic authentication, or else from `login`
   /// ("user:password"), and is anonymous without either. `agent` is as in Source.
@@ -52,14 +53,26 @@ class Gate {
   Robots& robots() { return authenticator_.robots(); }
   const Authenticator& authenticator() const { return authenticator_; }
   std::vector<config::Issuer> issuers() const { return policy()->config.issuers; }
+  bool has_issuer(std::string_view subject) const;
   /// Whether the subject gets groups from its issuer.
   bool has_issuer_groups(std::string_view subject) const;
   /// Whether the subject has a password, a robot token or an issuer.
   bool knows(const std::string& subject);
   void set_disabled(const std::string& subject, bool is_disabled);
-  /// Whether a repository needs a pull secret, so that only agents which check those may read it. Set before the first
-  /// request.
+  /// Rejects what a node gave for the subject's issuer tokens until then. None: nothing.
+  void end_logins(const std::string& subject, std::optional<WallTime> until);
+  std::set<std::string> patterns_granted_to(std::string_view subject) const {
+    return policy()->rules.patterns_granted_to(subject);
+  }
+  std::string pattern_admin_note() const { return config::pattern_admin_note(policy()->config, had_teams()); }
+
+  // Set these before the first request.
+  /// Whether a repository needs a pull secret, so that only agents which check those may read it.
   std::function<bool(std::string_view repository)> needs_pull_secret = [](std::string_view) { return false; };
+  /// As config::pattern_admin_note has it.
+  std::function<bool()> had_teams = [] { return true; };
+  /// Whether all nodes accept Login::credential.
+  std::function<bool()> accepts_logins = [] { return true; };
 
   /// Applies the configuration. An error changes nothing. Blocks.
   Result<> take(const config::Access& access);
@@ -85,13 +98,16 @@ class Gate {
     config::Access config;
     Rules rules;
     std::string shared_state;
+    std::shared_ptr<const Policy> before_teams = nullptr;  // applies instead, unless had_teams()
   };
 
   Gate(std::shared_ptr<const net::Certificates> certificates, net::FilePool& pool);
   std::shared_ptr<const Policy> policy() const;
-  /// REQUIRES for both: changing_ is held.
+  /// REQUIRES for these three: changing_ is held.
   Result<Policy> make_policy(const config::Access& access) const;
   void publish(Policy policy);
+  /// Reads `admin` on a pattern in the configuration as `preheat`, or not.
+  Result<Policy> make_policy(const config::Access& access, bool has_team_admins) const;
   Realm realm(const Policy& policy);
   /// Drops unused groups, and rejects a disabled subject.
   void vet(Caller& caller, const Rules& rules) const;
@@ -109,6 +125,7 @@ class Gate {
   mutable std::mutex mutex_;
   std::shared_ptr<const Policy> policy_;
   std::set<std::string> disabled_;
+  std::map<std::string, WallTime> logins_ended_;
 };
 
 }  // namespace kraken::access

@@ -211,7 +211,9 @@ Result<Token> Issuers::check(const Issuer& issuer, std::string_view text, WallTi
                .until = *until,
                .is_limited = is_limited,
                .lists_catalog = !is_limited || has_catalog_scope(claims),
-               .issuer = issuer.fingerprint};
+               .issuer = issuer.fingerprint,
+               .exchange_for = is_limited ? std::nullopt : std::optional(said.login_lifetime.value_or(kLoginLasts)),
+               .outlasts_login = !said.login_lifetime && *until > now + kLoginLasts};
 }
 
 net::Task<void> Issuers::fetch_soon(std::shared_ptr<Issuer> issuer) {

@@ -28,7 +28,7 @@ void Robots::set(const std::string& name, std::optional<Robot> robot) {
   by_name_.emplace(name, Entry{*std::move(robot), std::move(rules)});
 }
 
-Result<std::string> Robots::use(const std::string& hash, WallTime now) {
+Result<Robots::Use> Robots::use(const std::string& hash, WallTime now) {
   const std::scoped_lock lock(mutex_);
   const auto found = names_by_hash_.find(hash);
   if (found == names_by_hash_.end()) return fail(Code::kNotFound, "the robot token was removed or replaced");
@@ -39,7 +39,26 @@ Result<std::string> Robots::use(const std::string& hash, WallTime now) {
                 secret == robot.secrets.begin() ? "renew it with `kraken token rotate " + robot.name + "`"
                                                 : "use the one that replaced it");
   if (std::string day = to_rfc3339(now).substr(0, 10); day > robot.last_used) uses_[robot.name] = std::move(day);
-  return std::string(kRobotPrefix) + robot.name;
+  return Use{std::string(kRobotPrefix) + robot.name, secret->until};
+}
+
+bool Robots::has_secret(const std::string& hash) const {
+  const std::scoped_lock lock(mutex_);
+  return names_by_hash_.contains(hash);
+}
+
+std::vector<Robots::Expiry> Robots::in_use(WallTime now) const {
+  const std::string since = to_rfc3339(now - std::chrono::days(30)).substr(0, 10);
+  std::vector<Expiry> found;
+  const std::scoped_lock lock(mutex_);
+  for (const auto& [name, entry] : by_name_) {
+    const Robot& robot = entry.robot;
+    if (robot.expires <= now || robot.last_used < since) continue;
+    const Duration notice = std::min<Duration>(std::chrono::days(14), std::chrono::seconds(robot.ttl_s) / 3);
+    found.push_back({robot.expires, name, robot.expires - now <= notice});
+  }
+  std::ranges::sort(found);
+  return found;
 }
 
 std::shared_ptr<const Rules> Robots::rules_of(std::string_view subject) const {

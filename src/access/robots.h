@@ -38,13 +38,26 @@ class Robots {
 
   /// None removes it.
   void set(const std::string& name, std::optional<Robot> robot);
+  struct Use {
+    std::string subject;
+    WallTime until;
+  };
   /// The subject that has a secret with this hash. kNotFound. kDenied: it has expired.
-  Result<std::string> use(const std::string& hash, WallTime now);
+  Result<Use> use(const std::string& hash, WallTime now);
+  bool has_secret(const std::string& hash) const;
   /// Null if the subject is no robot.
   std::shared_ptr<const Rules> rules_of(std::string_view subject) const;
   /// The names and days of the uses that their robots do not record yet.
   std::map<std::string, std::string> take_uses();
   std::vector<std::string> expired_before(WallTime time) const;
+  struct Expiry {
+    WallTime at;
+    std::string name;
+    bool is_near;  // within two weeks, and in the last third of its lifetime
+    friend auto operator<=>(const Expiry&, const Expiry&) = default;
+  };
+  /// The valid tokens that were used in the last 30 days, the next to expire first.
+  std::vector<Expiry> in_use(WallTime now) const;
   std::size_t size() const;
 
  private:

@@ -11,12 +11,13 @@ namespace {
 
 using http::Verb;
 
-constexpr std::array<std::pair<Verb, std::string_view>, 6> kVerbs{{{Verb::kList, "list"},
+constexpr std::array<std::pair<Verb, std::string_view>, 7> kVerbs{{{Verb::kList, "list"},
                                                                    {Verb::kPull, "pull"},
                                                                    {Verb::kPush, "push"},
                                                                    {Verb::kOverwrite, "overwrite"},
                                                                    {Verb::kDelete, "delete"},
-                                                                   {Verb::kAdmin, "admin"}}};
+                                                                   {Verb::kAdmin, "admin"},
+                                                                   {Verb::kPreheat, "preheat"}}};
 
 constexpr std::size_t kMatchedBytesMax = 256;  // a longer name is invalid, and its handler rejects it
 
@@ -31,9 +32,16 @@ constexpr unsigned with_implied(Verb verb) {
       return bit(Verb::kPush) | bit(Verb::kPull) | bit(Verb::kList);
     case Verb::kOverwrite:
       return bit(Verb::kOverwrite) | with_implied(Verb::kPush);
+    case Verb::kAdmin:
+      return bit(Verb::kAdmin) | bit(Verb::kPreheat);
     default:
       return bit(verb);
   }
+}
+
+/// With `admin`, a robot could renew its own token.
+bool can_have(std::string_view subject, Verb verb) {
+  return verb != Verb::kAdmin || !subject.starts_with(kRobotPrefix);
 }
 
 std::string_view group_of(std::string_view subject) {
@@ -111,6 +119,7 @@ std::vector<const Rules::Grantee*> Rules::grantees_of(std::string_view subject) 
 }
 
 const config::AccessRule* Rules::find(std::string_view subject, Verb verb, std::string_view repository) const {
+  if (!can_have(subject, verb)) return nullptr;
   for (const Grantee* grantee : grantees_of(subject)) {
     const auto rule_at = [&](PatternSet::Id pattern) -> const config::AccessRule* {
       for (const Grant& grant : grantee->grants.at(pattern))
@@ -151,6 +160,7 @@ Subject Rules::narrowed(Subject subject) const {
 }
 
 std::vector<std::string> Rules::patterns(std::string_view subject, Verb verb) const {
+  if (!can_have(subject, verb)) return {};
   std::set<std::size_t> rules;
   for (const Grantee* grantee : grantees_of(subject))
     for (const auto& [pattern, grants] : grantee->grants)
@@ -159,6 +169,17 @@ std::vector<std::string> Rules::patterns(std::string_view subject, Verb verb) co
   std::vector<std::string> out;
   if (const auto own = own_rules_of(subject)) out = own->patterns(subject, verb);
   for (const std::size_t rule : rules) std::ranges::copy(rules_[rule].repositories, std::back_inserter(out));
+  return out;
+}
+
+std::set<std::string> Rules::patterns_granted_to(std::string_view subject) const {
+  std::set<std::string> out;
+  for (const Grantee* grantee : grantees_of(subject)) {
+    if (grantee->name != subject && (grantee->name == kAnyone || grantee->name == group_of(subject))) continue;
+    for (const auto& [pattern, grants] : grantee->grants)
+      for (const Grant& grant : grants)
+        std::ranges::copy(rules_[grant.rule].repositories, std::inserter(out, out.end()));
+  }
   return out;
 }
 

@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -47,7 +48,9 @@ class Rules {
   /// Whether it may do so with all there is, named or not: "**".
   bool allow_everywhere(std::string_view subject, http::Verb verb) const;
   /// The repository patterns on which it has that permission.
-  std::vector<std::string> patterns(std::string_view subject, http::Verb verb) const;
+  std::vector<std::string> patterns(std::string_view subject, http::Verb verb)
+      const;  /// The patterns of all rules that name it or one of its groups, other than the built-in ones.
+  std::set<std::string> patterns_granted_to(std::string_view subject) const;
   /// Whether it is a customer of a shared issuer whom no rule names.
   bool is_stranger(std::string_view subject) const;
   /// Whether the rule's `to` covers it.

@@ -26,9 +26,10 @@ std::string text_of(WallTime time) {
 struct Asked {
   std::string login;  // "user:password" of a form
   std::vector<std::string> scopes;
+  bool wants_refresh_token = false;
 };
 
-/// GET has it in the query, POST in a form (docker's "OAuth2" tokens). kUnsupported: another way than a password.
+/// GET has it in the query, POST in a form (docker's "OAuth2" tokens). kUnsupported: an unknown grant type.
 Result<Asked> asked_in(std::string_view form, bool is_form) {
   Asked asked;
   std::string grant;
@@ -38,10 +39,13 @@ Result<Asked> asked_in(std::string_view form, bool is_form) {
     if (key == "scope") asked.scopes.push_back(value);
     if (key == "grant_type") grant = value;
     if (key == "username") user = value;
-    if (key == "password") password = value;
+    if (key == "password" || key == "refresh_token") password = value;
+    asked.wants_refresh_token |=
+        (key == "offline_token" && value == "true") || (key == "access_type" && value == "offline");
   }
   if (!is_form) return asked;
-  if (grant != "password") return fail(Code::kUnsupported, "unsupported grant type; use grant_type=password");
+  if (grant != "password" && grant != "refresh_token")
+    return fail(Code::kUnsupported, "unsupported grant type; use password or refresh_token");
   asked.login = user + ":" + password;
   return asked;
 }
@@ -55,10 +59,10 @@ net::Task<> answer_token(Gate& gate, Exchange& exchange) {
 net::Task<> describe_sso(const Gate& gate, Exchange& exchange) {
   for (const config::Issuer& issuer : gate.issuers()) {
     if (issuer.client_id.empty()) continue;
-    const nlohmann::json body{
-        {"issuer", issuer.issuer},
-        {"client_id", issuer.client_id},
-        {"scopes", issuer.scopes.empty() ? "openid profile email offline_access" : issuer.scopes}};
+    nlohmann::json body{{"issuer", issuer.issuer},
+                        {"client_id", issuer.client_id},
+                        {"scopes", issuer.scopes.empty() ? "openid profile email offline_access" : issuer.scopes}};
+    if (!issuer.client_secret.empty()) body["client_secret"] = issuer.client_secret;
     return api::reply_json(exchange, body.dump());
   }
   return exchange.reply(404);
@@ -81,10 +85,14 @@ net::Task<http::Answer> issue_token(Gate& gate, const http::RequestHead& head, s
   login.token.lists_catalog = login.token.lists_catalog && wants_catalog;
   const WallTime now = system_clock().wall();
   KR_CO_TRY(const std::string text, gate.tokens().sign(login.token, now));
-  const nlohmann::ordered_json body{{"token", text},
-                                    {"access_token", text},
-                                    {"expires_in", std::chrono::seconds(kTokenLasts).count()},
-                                    {"issued_at", text_of(now)}};
+  // Nodes accept a token for a minute beyond its end, and clients read 0 as "a minute".
+  const auto lifetime =
+      std::max(std::chrono::round<std::chrono::seconds>(login.token.until - now), std::chrono::seconds(1));
+  nlohmann::ordered_json body{
+      {"token", text}, {"access_token", text}, {"expires_in", lifetime.count()}, {"issued_at", text_of(now)}};
+  if (asked->wants_refresh_token && login.credential) {
+    KR_CO_TRY(body["refresh_token"], gate.tokens().sign(*login.credential, now));
+  }
   http::Headers headers{{"Content-Type", "application/json"}, {"Cache-Control", "no-store"}};
   co_return http::Answer{200, std::move(headers), body.dump() + "\n"};
 }

@@ -141,6 +141,8 @@ Result<std::string> Tokens::sign(const Token& token, WallTime now) const {
               {"access", std::move(access)}};
   if (!token.lists_catalog) claims["catalog"] = false;
   if (!token.issuer.empty()) claims["via"] = token.issuer;
+  if (token.is_login) claims["login"] = true;
+  if (token.began) claims["began_ms"] = token.began->time_since_epoch() / std::chrono::milliseconds(1);
   const net::TlsFiles own = certificates_->files();
   KR_TRY(const std::string certificate, net::certificate_of(own));
   const json header{{"alg", kAlgorithm}, {"typ", "JWT"}, {"x5c", {base64(certificate)}}};
@@ -175,13 +177,32 @@ Result<Tokens::Verified> Tokens::verify(const std::string& text, WallTime now) c
   const auto end = time_at(claims, "exp");
   if (!begin || !end || *begin > now + kSkew)
     return fail(Code::kDenied, "the token's validity period is missing or has not started");
+  const bool is_login = claims.value("login", json()) == true;
+  std::optional<WallTime> began;
+  if (const json ms = claims.value("began_ms", json()); ms.is_number_integer())
+    began = WallTime(std::chrono::milliseconds(ms.get<std::int64_t>()));
   return Verified{.token = {.subject = text_at(claims, "sub"),
                             .mark = text_at(claims, "mark"),
                             .scopes = scopes_in(claims),
                             .until = *end,
+                            .is_limited = !is_login,
                             .lists_catalog = claims.value("catalog", json(true)) == true,
-                            .issuer = text_at(claims, "via")},
+                            .issuer = text_at(claims, "via"),
+                            .is_login = is_login,
+                            .began = began},
                   .signer_expires = signer_expires};
+}
+
+bool Tokens::is_own(std::string_view text) const {
+  if (text_at(unverified_claims(text), "aud") != service()) return false;
+  const json chain = object_in(text.substr(0, text.find('.'))).value("x5c", json());
+  if (!chain.is_array() || chain.empty() || !chain.front().is_string()) return false;
+  // Two clusters may have the same name.
+  const auto last = text.rfind('.');
+  const auto issued = time_at(unverified_claims(text), "iat");
+  return issued && net::signer_of(text.substr(0, last), from_base64url(text.substr(last + 1)).value_or(""),
+                                  from_base64(chain.front().get<std::string>()).value_or(""),
+                                  certificates_->files().authorities, *issued);
 }
 
 std::string Tokens::cache_key(std::string_view text) const {
@@ -202,7 +223,8 @@ Result<Token> Tokens::read(const std::string& text, WallTime now, seconds grace)
     token = verified.token;
     known_.add(std::move(key), *token, std::min<WallTime>(token->until + kKeep, verified.signer_expires), now);
   }
-  if (now > token->until + kSkew + grace) return fail(Code::kDenied, "the token has expired");
+  if (now > token->until + kSkew + grace)
+    return fail(Code::kDenied, "{}", token->is_login ? "the login has expired; log in again" : "the token has expired");
   return *std::move(token);
 }
 

@@ -44,14 +44,19 @@ struct Token {
   std::string mark;     // Passwords::mark_of, or the hash of a robot's secret
   std::vector<Scope> scopes;
   WallTime until;
-  bool is_limited = true;     // to its scopes
-  bool lists_catalog = true;  // may list repositories beyond its scopes
-  std::string issuer = {};    // the fingerprint of the issuer's settings, if an issuer vouched for the subject
+  bool is_limited = true;              // to its scopes
+  bool lists_catalog = true;           // may list repositories beyond its scopes
+  std::string issuer = {};             // the fingerprint of the issuer's settings, if an issuer vouched for the subject
+  bool is_login = false;               // a node's own credential for an issuer's subject; works as a password
+  std::optional<WallTime> began = {};  // when a node accepted the issuer's token that it stems from
+  std::optional<Duration> exchange_for = {};  // an issuer's token only: the lifetime of what a node gives for it
+  bool outlasts_login = false;                // so that its holder does better to keep it
 
   bool covers(http::Verb verb, std::string_view repository) const;
 };
 
 inline constexpr std::chrono::minutes kTokenLasts{10};
+inline constexpr std::chrono::hours kLoginLasts{1};
 
 class Tokens {
  public:
@@ -64,7 +69,9 @@ class Tokens {
   /// kDenied: it is none of this cluster. One that has ended is none either, unless it was good within `grace`.
   Result<Token> read(const std::string& text, WallTime now, std::chrono::seconds grace = {}) const;
   /// The same, of one that was read before and is still good.
-  std::optional<Token> known(std::string_view text, WallTime now, std::chrono::seconds grace) const;
+  std::optional<Token> known(std::string_view text, WallTime now, std::chrono::seconds grace)
+      const;  /// Whether a node of this cluster has signed it. It may have expired or been revoked.
+  bool is_own(std::string_view text) const;
 
  private:
   struct Verified {

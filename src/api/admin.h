@@ -122,9 +122,15 @@ inline constexpr struct Repair {
 } kRepair;
 
 inline constexpr struct Upkeep {
-  struct Repositories {
+  struct Free {
     std::string repositories{};  // a pattern
-    void fields(this auto& s, auto each) { KR_REQUIRED(repositories) }
+    bool untagged = false;       // first deletes the manifests that no tag reaches
+    void fields(this auto& s, auto each) { KR_REQUIRED(repositories) KR_SPARSE(untagged) }
+  };
+  struct Retain {
+    std::string repositories{};
+    bool dry_run = false;
+    void fields(this auto& s, auto each) { KR_REQUIRED(repositories, dry_run) }
   };
   struct Tasks {
     std::uint64_t limit = 100;
@@ -138,7 +144,8 @@ inline constexpr struct Upkeep {
   Typed<void, admin::GcStatus> gc_status{admin(kGet, "/gc")};
   Typed<ByDigest, admin::BlobExplanation> gc_explain{admin(kGet, "/gc/blobs/<digest>")};
   Typed<DryRun, JobOutput> gc{admin(kPost, "/gc")}, retention{admin(kPost, "/retention")};
-  Typed<Repositories, JobOutput> gc_free{admin(kPost, "/gc/free")};
+  Typed<Free, JobOutput> gc_free{team(kPost, "/gc/free")};
+  Typed<Retain, JobOutput> team_retention{team(kPost, "/retention/run")};
   Typed<Remote, JobOutput> replicate{admin(kPost, "/replicate")};
   Typed<Tasks, admin::PendingTasks> tasks{admin(kGet, "/tasks")};
 } kUpkeep;

@@ -7,6 +7,9 @@ namespace kraken::admin {
 struct RightsState;
 }
 
+namespace kraken::tasks {
+struct StoredRetentions;
+}
 namespace kraken::teams {
 struct Applied;
 struct Blocks;
@@ -77,7 +80,8 @@ inline constexpr struct Permissions {
   Typed<Rule, Saved> grant{team(kPut, "/rights/rules"), 2}, revoke{team(kDelete, "/rights/rules"), 2};
   /// The body of a PUT is the password's bcrypt hash.
   Typed<ByName, Saved> put_user{admin(kPut, "/rights/users"), 2}, remove_user{admin(kDelete, "/rights/users"), 2};
-  Typed<Member, Saved> add_member{admin(kPut, "/rights/groups"), 2}, remove_member{admin(kDelete, "/rights/groups"), 2};
+  Typed<void, Saved> change_password{team(kPut, "/rights/password", kAuthenticated), 2};
+  Typed<Member, Saved> add_member{team(kPut, "/rights/groups"), 2}, remove_member{team(kDelete, "/rights/groups"), 2};
   Typed<void, Revocations> revocations{admin(kGet, "/rights/revocations"), 2};
   Typed<Certificate, Saved> revoke_certificate{admin(kPut, "/rights/revocations"), 2};
 } kPermissions;
@@ -98,7 +102,16 @@ inline constexpr struct Teams {
   struct Quota {
     std::string repositories{}, size{};
     void fields(this auto& s, auto each) { KR_SPARSE(repositories, size) }
+  };  /// Periods are durations such as "30d".
+  struct Retention {
+    std::string repositories{}, tags{};
+    std::uint64_t newest = 0;
+    std::string pushed_within{}, pulled_within{}, untagged{};
+    void fields(this auto& s, auto each) {
+      KR_REQUIRED(repositories) KR_SPARSE(tags, newest, pushed_within, pulled_within, untagged)
+    }
   };
+
   struct Rows {
     std::string prefix{};
     void fields(this auto& s, auto each) { KR_ADDED(prefix) }
@@ -117,6 +130,10 @@ inline constexpr struct Teams {
   Typed<ByDigest, teams::Whereabouts> where{admin(kGet, "/where")};
   Typed<Quota, teams::UsageReport> usage{admin(kGet, "/usage", kAuthenticated, kClientPorts)};
   Typed<Quota, teams::Applied> set_quota{admin(kPut, "/quotas")}, remove_quota{admin(kDelete, "/quotas")};
+  Typed<void, tasks::StoredRetentions> retention_rules{team(kGet, "/retention/rules")};
+  Typed<Retention, teams::Applied> set_retention{team(kPut, retention_rules.path)},
+      remove_retention{team(kDelete, retention_rules.path)};
+  Typed<Quota, teams::Applied> open_cached{admin(kPost, "/cache/open")};
   Typed<Subject, teams::CancelledUploads> cancel_uploads{admin(kDelete, "/uploads")},
       cancel_node_uploads{cancel_uploads.with(kThisNode)};
   Typed<void, teams::UsageReport> node_traffic{admin(kGet, "/internal/v1/traffic")};

@@ -53,6 +53,10 @@ struct SettingsWriter {
       if (!job.request.dry_run) own = std::move(next);
       return Result<>();
     }));
+    if (is_added && metadata::kRobots.has(name)) {  // it may have been removed because it had leaked
+      const std::string token = metadata::kRobots.rest_of(name);
+      co_return co_await job.emit("token", "robot token: " + token, {{"token", token}});
+    }
     if (!is_added || !kUsers.has(name)) co_return Result<>();
     const std::string user = kUsers.rest_of(name);
     co_return co_await job.emit("user", "user: " + user, {{"user", user}});

@@ -257,7 +257,7 @@ class Restore {
 
   /// Restored images keep their age, so retention may delete them again.
   net::Task<> report_expiring() {
-    if (job_.cluster.config.retention.empty()) co_return Result<>();
+    if (!job_.cluster.retention.has_rules()) co_return Result<>();
     std::map<metadata::ShardId, std::set<Repository>> restored;
     KR_CO_CHECK(co_await job_.visit(contents_.repositories, [&](const Records& records) {
       for (const ManifestRecord& one : records.manifests)

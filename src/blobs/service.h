@@ -48,9 +48,9 @@ inline constexpr std::uint64_t kFollowBytesMin = 1 << 20;
 class UploadMeter {
  public:
   virtual ~UploadMeter() = default;
-  /// The upload will have at least so many bytes. kDenied ends it.
-  virtual net::Task<> grow(std::uint64_t bytes) = 0;
-  virtual void stored(const Digest& digest) = 0;
+  /// The upload will have at least so many bytes, which end with `last`. kDenied ends it.
+  virtual net::Task<> grow(std::uint64_t bytes, std::string_view last) = 0;
+  virtual void stored() = 0;
 };
 
 struct Options {

@@ -12,7 +12,8 @@ Error error_of(int status, std::string_view body, std::string_view what) {
   if (status == 400 && body.find("this port speaks TLS") != std::string::npos)
     return {Code::kDenied,
             fmt::format("{} requires TLS, but no CA is configured; set KRAKEN_CA to the CA certificate file", what)};
-  const std::string_view remedy = status == 401 ? "; run `kraken login`, or set KRAKEN_CERT" : "";
+  const std::string_view remedy =
+      status == 401 && body.contains("authentication required") ? "; run `kraken login`, or set KRAKEN_CERT" : "";
   const auto json = nlohmann::json::parse(body, nullptr, false);
   if (json.is_object() && json.contains("errors") && json["errors"].is_array() && !json["errors"].empty()) {
     const auto& first = json["errors"][0];

@@ -10,7 +10,7 @@ Result<Permit> Permit::for_request(const http::RequestHead& head, const Name& na
   if (!http::may(head, http::Verb::kPull, std::string_view(text).substr(0, text.find(':'))))
     return fail(Code::kDenied, "no pull permission on {}", text);
   const Scope scope = std::holds_alternative<Repository>(name) ? Scope::kRepository : Scope::kNamespace;
-  return Permit(std::move(text), scope, false);
+  return Permit(std::move(text), scope, head.prepares_delete);
 }
 
 Result<Repository> Permit::repository() const {

@@ -27,7 +27,7 @@ class Permit {
   static Permit for_installer(const Repository& repository) { return {repository.str(), Scope::kRepository, false}; }
   /// For copies to other hosts and clusters. `name` selects a backend; by default those of all users of the blob.
   static Permit for_replication(std::string name = {}) { return {std::move(name), Scope::kCluster, false}; }
-  // Only these two read blocked content.
+  // Only these two read blocked content, and a request that prepares to delete a manifest.
   static Permit for_backup() { return {"", Scope::kCluster, true}; }
   /// Also for other upkeep of the catalog, which parses manifests and serves none.
   static Permit for_repair(const Repository& repository) { return {repository.str(), Scope::kRepository, true}; }

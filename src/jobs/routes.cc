@@ -27,8 +27,9 @@ net::Task<> stream(Exchange& exchange, Runner& runner, Run& run, std::uint64_t f
 
 Result<> check_access(const http::RequestHead& head, const Record& record) {
   const auto administers = std::bind_front(http::may, std::cref(head), http::Verb::kAdmin);
-  if (record.kind == kRepositoryRemoval ? administers(record.subject)
-                                        : head.route.ports.has(api::kAdminPort) && administers("**"))
+  const bool has_repositories = !record.subject.empty() && (record.kind == kRepositoryRemoval ||
+                                                            record.kind == kFreeing || record.kind == kRetention);
+  if (has_repositories ? administers(record.subject) : head.route.ports.has(api::kAdminPort) && administers("**"))
     return {};
   return fail(Code::kDenied, "this job requires admin permission on the cluster, and the admin port");
 }

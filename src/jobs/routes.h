@@ -16,6 +16,8 @@ class ClusterJobs {
 
 /// The kind of job that its repository's administrators may follow and cancel.
 inline constexpr const char* kRepositoryRemoval = "repo-rm";
+inline constexpr const char* kFreeing = "gc-free";
+inline constexpr const char* kRetention = "retention";
 
 struct Deps {
   Runner& runner;

@@ -11,6 +11,7 @@
 #include "src/metadata/client_ask.h"
 #include "src/metadata/image.h"
 #include "src/metadata/protected_tags.h"
+#include "src/metadata/quota_port.h"
 #include "src/net/parallel.h"
 
 namespace kraken::metadata {
@@ -137,6 +138,7 @@ state::TagChange Client::tag_change(TagAction usual, const RequestInfo& request)
 template <class Delete>
 net::Task<state::Outcome> Client::propose_deletion(Delete command, std::string reference, RequestInfo request) {
   command.change = tag_change(TagAction::kDelete, request);
+  if constexpr (std::same_as<Delete, state::DeleteManifest>) command.releases = knows(6) && quota_of(command.repository) != nullptr;
   if (!options_.remotes || !keeps_versions()) return propose(command);
   constexpr bool kIsTag = std::same_as<Delete, state::DeleteTag>;
   // With a manifest go its tags, whose names only the entry knows: whoever runs a task sees whether it is the remote's.
@@ -279,6 +281,10 @@ net::Task<std::uint32_t> Client::delete_manifest(Repository repository, Digest m
     co_return fail(Code::kUnavailable, "{}: it was tagged {} at the same time; try again", what, outcome.detail);
   if (!outcome.done()) co_return std::unexpected(state::error_of(outcome, what));
   co_return outcome.removed;
+}
+
+QuotaPort* Client::quota_of(const Repository& repository) const {
+  return options_.quotas != nullptr && options_.quotas->covers(repository) ? options_.quotas : nullptr;
 }
 
 net::Task<bool> Client::delete_unneeded(Repository repository, Digest manifest) {

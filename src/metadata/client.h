@@ -55,6 +55,7 @@ struct MissingImages {
 };
 
 class Importer;  // catalog.h
+class QuotaPort;  // quota_port.h
 class Settings;  // settings.h
 
 struct ClientOptions {
@@ -107,6 +108,7 @@ struct ClientOptions {
   std::function<void(std::string words)> conflict = {};
   /// Brings content from backends into the catalog. Null: there are no backends.
   Importer* importer = nullptr;
+  QuotaPort* quotas = nullptr;
   /// Dates pushes and deletes. Null: rows get no provenance.
   const Clock* clock = nullptr;
 };
@@ -175,6 +177,9 @@ class Client {
   const BlockList& blocks() const { return blocks_; }
   /// The importer itself needs the client. REQUIRES: before the first request.
   void set_importer(Importer* importer) { options_.importer = importer; }
+  void set_quotas(QuotaPort* quotas) { options_.quotas = quotas; }
+  /// Null unless a quota covers the repository.
+  QuotaPort* quota_of(const Repository& repository) const;
 
   // ---- tags and manifests
   net::Task<TagFound> get_tag(Repository repository, TagName tag, Read read = Read::kLinearizable);
@@ -257,8 +262,8 @@ class Client {
   /// From a replica where it is there, which is right for ever, else by a linearizable read. kNotFound.
   net::Task<MetaInfo> get_metainfo(Digest digest);
   /// A push of this blob, into the repository if it is for one, begins; nothing may be renamed into blobs/ before this returns. A retry is
-  /// safe. `is_kept`: also where no manifest names it.
-  net::Task<BlobRow> arrive(Digest digest, PushId push, std::optional<Repository> repository = std::nullopt, bool is_kept = false);
+  /// safe. `is_kept`: also where no manifest names it. `is_charged`: as state::ArriveIn has it.
+  net::Task<BlobRow> arrive(Digest digest, PushId push, std::optional<Repository> repository = std::nullopt, bool is_kept = false, bool is_charged = false);
   /// kConflict: begin again at arrive. kTooLarge: more than kPiecesMax pieces.
   net::Task<BlobCommitted> commit(state::Commit command);
   /// kConflict: a holder left since, the file stays, unnamed. kNotFound.

@@ -104,13 +104,15 @@ static net::Task<BlobRow> blob_after(net::Task<state::Outcome> proposing, std::s
   co_return blob_of(std::move(outcome), what);
 }
 
-net::Task<BlobRow> Client::arrive(Digest digest, PushId push, std::optional<Repository> repository, bool is_kept) {
+net::Task<BlobRow> Client::arrive(Digest digest, PushId push, std::optional<Repository> repository, bool is_kept,
+                                  bool is_charged) {
   state::Arrive begins;
   begins.digest = digest;
   begins.push = push;
   begins.mark_for = std::max(options_.hold, kPlacedWithin);
   auto proposing = supports(state::ArriveIn::kWire)
-                       ? propose(state::ArriveIn{begins, std::move(repository).value_or(Repository()), is_kept})
+                       ? propose(state::ArriveIn{begins, std::move(repository).value_or(Repository()), is_kept,
+                                                 is_charged && supports(state::ListGarbage::kWire)})
                        : propose(begins);
   auto row = co_await blob_after(std::move(proposing), fmt::format("push of {}", digest.str()));
   co_return row;
@@ -196,8 +198,10 @@ net::Task<> Client::delete_blob_in(Repository repository, Digest digest) {
 }
 
 net::Task<> Client::unref(Digest digest, state::RefName ref) {
-  auto proposing = supports(state::Unref::kWire) ? propose(state::Unref{digest, ref, options_.hold})
-                                                 : propose(state::RemoveRef{digest, ref});
+  auto proposing = supports(state::Unref::kWire)
+                       ? propose(state::Unref{digest, ref, options_.hold,
+                                              !ref.push.is_import() && supports(state::ListGarbage::kWire)})
+                       : propose(state::RemoveRef{digest, ref});
   KR_CO_TRY(const auto outcome, co_await std::move(proposing));
   if (!outcome.done()) co_return std::unexpected(state::error_of(outcome, "removal of a reference"));
   co_return Result<>();

@@ -5,6 +5,7 @@
 
 #include "src/metadata/aliases.h"
 #include "src/metadata/catalog.h"
+#include "src/metadata/client_ask.h"
 
 namespace kraken::metadata {
 
@@ -83,6 +84,18 @@ net::Task<Sha512Names> sha512_names(Client& client, std::string text, std::strin
     if (content) names.emplace(*content, name);
   }
   co_return names;
+}
+
+net::Task<std::vector<state::ShareRow>> shares_of(Client& client, Repository repository, std::vector<Digest> digests) {
+  if (!client.supports(state::GetShares::kWire)) co_return std::vector<state::ShareRow>(digests.size());
+  std::vector<state::ShareRow> shares;
+  for (auto next = digests.begin(); next != digests.end();) {
+    const auto end = std::ranges::next(next, state::kPageMax, digests.end());
+    const state::GetShares query{repository, {std::exchange(next, end), end}};
+    KR_CO_TRY(const auto page, co_await ask(client, client.shards().of(repository), query, Read::kLinearizable));
+    shares.insert(shares.end(), page.shares.begin(), page.shares.end());
+  }
+  co_return shares;
 }
 
 Digest checksum_of(const std::vector<state::NamedTag>& tags) {

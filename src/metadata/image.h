@@ -33,6 +33,9 @@ net::Task<std::vector<state::NamedTag>> attached_tags(Client& client, Repository
 /// All tags that start with `prefix`, in byte order.
 net::Task<std::vector<state::NamedTag>> tags_of(Client& client, Repository repository, std::string prefix);
 
+/// What each digest contributes to the repository's usage. All empty before cluster version 6.
+net::Task<std::vector<state::ShareRow>> shares_of(Client& client, Repository repository, std::vector<Digest> digests);
+
 /// Equal in two clusters that have the same names and digests.
 Digest checksum_of(const std::vector<state::NamedTag>& tags);
 

@@ -8,6 +8,7 @@
 #include "src/metadata/image.h"
 #include "src/metadata/lost.h"
 #include "src/metadata/protected_tags.h"
+#include "src/metadata/quota_port.h"
 #include "src/metadata/reach.h"
 #include "src/net/parallel.h"
 
@@ -15,7 +16,6 @@ namespace kraken::metadata {
 namespace {
 
 using state::Refusal;
-
 
 // References of one manifest that are added at once.
 constexpr std::size_t kAtOnce = 64;
@@ -142,11 +142,12 @@ state::PutReferrer referrer_of(state::PutManifest command, const ManifestPush& p
   return referrer;
 }
 
-net::Task<state::Outcome> put(Client& client, const ManifestPush& push, PushId id, Sizes& sizes) {
+net::Task<state::Outcome> put(Client& client, const ManifestPush& push, PushId id, Sizes& sizes, state::Admission admission = {}) {
   state::PutManifest command{push.repository, push.manifest, id,        push.media_type, push.size,
                              push.references, push.subject,  push.tags, push.expect,     tasks_of(client, push), kept_tags(client, push),
                        provenance_of(client, push)};
   command.change = client.tag_change(TagAction::kPush, push.request);
+  command.admission = admission;
   if (client.has_upkeep()) {
     for (const Digest& digest : push.references) command.sizes.push_back(sizes[digest]);
     command.sizes.push_back(sizes[push.manifest]);
@@ -238,6 +239,37 @@ net::Task<Below> gather(Client& client, ManifestReader read, const ManifestPush&
   co_return below;
 }
 
+net::Task<bool> is_attachment(Client& client, const ManifestPush& push) {
+  const auto subject = push.subject || push.tags.size() != 1 ? push.subject : subject_of(push.tags.front().str());
+  if (!subject) co_return false;
+  KR_CO_TRY(const auto image, co_await client.get_manifest(push.repository, *subject));
+  co_return image.row.has_value();
+}
+
+/// `sizes` has all that the push references. What a backup restores is not refused.
+net::Task<QuotaPort::Admitted> ask_quota(Client& client, const ManifestPush& push, const Sizes& sizes) {
+  QuotaPort* const quota = client.quota_of(push.repository);
+  if (quota == nullptr || provenance_of(client, push).origin == Origin::kRestored) co_return QuotaPort::Admitted();
+  Addition addition{.repository = push.repository, .is_index = Manifest::is_index_type(push.media_type)};
+  addition.is_part = push.tags.empty() && !push.subject && push.request.action != TagAction::kUndelete;
+  KR_CO_TRY(addition.is_attachment, co_await is_attachment(client, push));
+  std::vector<Digest> digests;
+  for (const auto& [digest, bytes] : sizes) digests.push_back(digest);
+  KR_CO_TRY(const auto shares, co_await shares_of(client, push.repository, digests));
+  for (std::size_t i = 0; i < digests.size(); ++i)
+    if (shares[i].uses == 0) addition.bytes += sizes.at(digests[i]);
+  co_return co_await quota->admit(std::move(addition));
+}
+
+/// The references of a failed push expire after an hour. Until then, a quota would not count their blobs at all.
+net::Task<> withdraw(Client& client, std::vector<state::AddRef> refs) {
+  if (client.quota_of(refs.front().ref.repository) == nullptr) co_return Result<>();
+  std::vector<net::Task<>> removals;
+  for (const state::AddRef& one : refs) removals.push_back(client.unref(one.digest, one.ref));
+  for (const auto& removed : co_await net::parallel(std::move(removals), kAtOnce)) KR_CO_CHECK(removed);
+  co_return Result<>();
+}
+
 Result<> check_blocks(const Client& client, const Digest& manifest, std::span<const Digest> references = {}) {
   const BlockList& blocks = client.blocks();
   KR_CHECK(blocks.check(manifest));
@@ -323,15 +355,21 @@ net::Task<ManifestPushed> push_manifest(Client& client, ManifestPush push, Manif
     list_refs(refs, push, id);
     for (const auto& level : below.brought)
       for (const ManifestPush& child : level) list_refs(refs, child, id);
-    KR_CO_TRY(const auto without_record, co_await add_refs(client, std::move(refs), sizes));
+    KR_CO_TRY(const auto without_record, co_await add_refs(client, refs, sizes));
     std::vector<DigestName> missing = names_of(without_record, push, below);
     missing.insert(missing.end(), below.missing.begin(), below.missing.end());
+    Result<QuotaPort::Admitted> admitted;
+    if (missing.empty()) admitted = co_await ask_quota(client, push, sizes);
+    if (!admitted || !missing.empty()) KR_CO_CHECK(co_await withdraw(client, refs));
+    KR_CO_CHECK(admitted);
     if (!missing.empty()) co_return ManifestPushed{ManifestPushed::What::kMissing, each_once(missing), std::nullopt, std::move(gathered.why)};
 
     KR_CO_TRY(const bool in_time, co_await put_brought(client, below.brought, id, sizes));
     if (!in_time) continue;
-    KR_CO_TRY(auto outcome, co_await put(client, push, id, sizes));
+    KR_CO_TRY(auto outcome, co_await put(client, push, id, sizes, admitted->how));
     if (outcome.refusal == Refusal::kPushTooOld) continue;
+    std::erase_if(refs, [&](const state::AddRef& one) { return one.ref.manifest != push.manifest; });
+    if (!outcome.done()) KR_CO_CHECK(co_await withdraw(client, std::move(refs)));
     if (outcome.refusal == Refusal::kRevision)
       co_return ManifestPushed{ManifestPushed::What::kConflict, {}, std::move(outcome.tag)};
     if (outcome.refusal == Refusal::kExists) co_return std::unexpected(tag_stays(client, push, outcome.detail));

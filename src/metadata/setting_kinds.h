@@ -27,6 +27,10 @@ struct Job;
 }
 namespace teams {
 struct Block;
+struct CachedFrom;
+}  // namespace teams
+namespace tasks {
+struct StoredRetention;
 }
 }  // namespace kraken
 
@@ -168,6 +172,30 @@ inline constexpr SettingKind<teams::Block> kBlocks{
     .backup = kSaved,
     .ends = kByOperator};
 
+inline constexpr SettingKind<std::uint64_t> kLoginsEnded{
+    .prefix = "policy/logins-ended/",
+    .since = 6,
+    .about = "`SUBJECT`: when it was last disabled, in Unix milliseconds",
+    .backup = kSaved,
+    .ends = "After 30 days, the longest login"};
+inline constexpr SettingKind<> kHadTeams{
+    .prefix = "policy/had-teams",
+    .since = 6,
+    .about = "Empty. Written when a cluster is created, or just before it leaves version 5; see `access.pattern_admin`",
+    .backup = state::kPerCluster,
+    .ends = state::kFixed};
+inline constexpr SettingKind<teams::CachedFrom> kCachedFrom{
+    .prefix = "policy/cached-from/",
+    .since = 6,
+    .about = "`REPOSITORY`: a JSON `CachedFrom` (`src/teams/messages.h`), its upstream and whether it is private there",
+    .backup = kSaved,
+    .ends = "30 days after the repository's last manifest, and no sooner than two undo periods"};
+inline constexpr SettingKind<tasks::StoredRetention> kRetentionRules{
+    .prefix = "policy/retention/",
+    .since = 6,
+    .about = "`PATTERN`: a JSON `StoredRetention` (`src/tasks/stored_retention.h`)",
+    .backup = kSaved,
+    .ends = kByOperator};
 inline constexpr SettingKind<> kPins{
     .prefix = "cache/pins/", .since = 5, .about = "`IMAGE`: empty", .backup = kSaved, .ends = kByOperator};
 
@@ -236,8 +264,9 @@ constexpr void for_each_setting_kind(auto each) {
   [&](const auto&... kind) {
     (each(kind), ...);
   }(kUsers, kGroupMembers, kRules, kOnlyRules, kRevokedKeys, kRevokedNames, kRevocationEnds, kDefaultRules, kAgentNames,
-    kJoinTokens, kRobots, kDisabledSubjects, kQuotas, kBlocks, kPins, kDefaultCacheExpiry, kPullsNotedSince,
-    kBackupState, kSurveyedBackends, kPreheatJobs, kPreheatAgents, kJobRuns, kJobCancels, kJobSchedules);
+    kJoinTokens, kRobots, kDisabledSubjects, kQuotas, kBlocks, kLoginsEnded, kHadTeams, kCachedFrom, kRetentionRules,
+    kPins, kDefaultCacheExpiry, kPullsNotedSince, kBackupState, kSurveyedBackends, kPreheatJobs, kPreheatAgents,
+    kJobRuns, kJobCancels, kJobSchedules);
 }
 
 /// Whether a declared kind has this name.

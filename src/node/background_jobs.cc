@@ -37,7 +37,8 @@ Result<> BackgroundJobs::open() {
                                   .has_retention = std::bind_front(&tasks::RetentionRules::looks_at_tags, rules)},
       *metadata_.client);
   leftovers = std::make_unique<tasks::Leftovers>(*metadata_.client, external_.backends.get(), config_.gc.history);
-  retention = std::make_unique<tasks::Retention>(std::move(rules), *metadata_.client, cache_expiry.get());
+  retention =
+      std::make_unique<tasks::Retention>(std::move(rules), *metadata_.client, cache_expiry.get(), &metadata_.settings);
   upgrade_walk = std::make_unique<tasks::UpgradeWalk>(tasks::UpgradeWalk::Options{}, *metadata_.client,
                                                       storage_.manifest_reader(), *runtime_.jobs_loop);
   executor = std::make_unique<tasks::Executor>(
@@ -88,7 +89,7 @@ void BackgroundJobs::add_schedules() {
     return metadata_.client->pauses().deletion ? "a backup or restore is in progress" : retention->why_off();
   };
   scheduler->add({.kind = "retention",
-                  .first = std::chrono::hours(24),  // leaves time to review what changed rules would delete
+                  .first = tasks::Retention::kReviewTime,
                   .settings = config::shared_values(config_)["retention"] + config::shared_values(config_)["protect"],
                   .why_paused = why_paused,
                   .job = std::bind_front(&tasks::Retention::run_scheduled, retention.get())});
@@ -125,7 +126,8 @@ void BackgroundJobs::add_schedules() {
 net::Task<void> BackgroundJobs::set_new_cluster_defaults() {
   while (metadata_.groups->ring()->epoch == 0) KR_CO_CHECK(co_await net::sleep_for(100ms));
   while (metadata_.groups->ring()->epoch == 1 && metadata_.client->has_upkeep()) {
-    if (const auto stored = co_await cache_expiry->set_default()) break;
+    const auto recorded = co_await metadata_.client->settings().put(metadata::kHadTeams.of(), "");
+    if (const auto stored = co_await cache_expiry->set_default(); stored && recorded) break;
     KR_CO_CHECK(co_await net::sleep_for(1s));
   }
   co_return Result<>();

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "config/pitfalls.h"
 #include "src/admin/health/problems.h"
 #include "src/base/file.h"
 #include "src/blobs/backends/backend_cache.h"
@@ -182,6 +183,9 @@ admin::Condition Health::condition() const {
     if (const std::string team = metadata_.teams->largest_team();
         !team.empty() && reason->code == admin::disk_full_code("blobs"))
       reason->text += ". " + team;
+  out.notes = metadata_.teams->notes();
+  if (std::string warning = config::open_ports_warning(config_, membership_.own_host()); !warning.empty())
+    out.notes.push_back(std::move(warning));
   add_content_problems(out);
   if (const Outcomes rejected = rejected_agents_.recent(); rejected.keeps_failing())
     out.problems.push_back({"agents_refused", runtime_.label, runtime_.label,

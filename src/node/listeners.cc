@@ -70,9 +70,10 @@ http::Rules Servers::rules() {
   rules.insert(rules.end(), {http::Rule::wait_for_turn(),
                              {expects_other_cluster, refuse_other_cluster},
                              registry::mirror_rule(*mirrors_),
-                             teams::pull_secret_rule(teams.pull_secrets),
+                             teams::pull_secret_rule(teams.pull_secrets, runtime_.gate != nullptr),
                              registry::mirror_permission_rule(),  // now that it is known whether the repository is public
-                             teams::quota_rule(teams.quotas, teams.activity),
+                             teams::quota_rule(teams.quotas),
+                             teams::push_counter(teams.activity),
                              registry::alias_rule(*registry_aliases_)});
   return rules;
 }

@@ -29,9 +29,11 @@ Result<> Metadata::open() {
   liveness = std::make_unique<Liveness>(*groups, runtime_.label);
   port = std::make_unique<metadata::GroupPort>(*groups);
   client = std::make_unique<metadata::Client>(*port, shards, blocks, std::move(options));
-  teams = std::make_unique<teams::Service>(teams::Service::Deps{*client, settings, blocks, runtime_.gate.get(),
-                                                                external_.backends.get(), config_.has_passthrough()},
-                                           *store);
+  teams = std::make_unique<teams::Service>(
+      teams::Service::Deps{*client, settings, blocks, runtime_.gate.get(), external_.backends.get(),
+                           config_.has_passthrough(),
+                           [this] { return started_empty && groups->ring()->epoch == 1 && client->has_upkeep(); }},
+      *store);
   return {};
 }
 

@@ -53,6 +53,8 @@ Result<> Servers::open() {
                                               metadata_.ways(config_.origin.port), runtime_.loops->at(0).executor());
   status_ = status_deps();
   teams_ = std::make_unique<teams::Context>(*metadata_.teams, status_, *storage_.blobs, storage_.manifest_reader());
+  metadata_.teams->quotas.uploads_elsewhere = std::bind_front(teams::uploads_elsewhere, std::cref(status_),
+                                                              std::bind_front(&Liveness::up, metadata_.liveness.get()));
   if (external_.backends)
     external_.backends->secrets().borrow = std::bind_front(teams::borrow_secrets, std::cref(status_),
                                                            std::bind_front(&Liveness::up, metadata_.liveness.get()));

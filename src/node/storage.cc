@@ -51,7 +51,6 @@ Result<void> Storage::open() {
   manifests =
       std::make_unique<proxy::ClusterManifests>(*metadata_.client, manifest_reader(), *registry_blobs,
                                                 config_.node.tags == registry::kTagsWithoutQuorum, backend_names.get());
-  manifests->on_push = std::bind_front(&teams::Quotas::note_referenced, &metadata_.teams->quotas);
   content = std::make_unique<content::Store>(metadata_.blocks, blobs->reader, *manifests);
   hub_importer = std::make_unique<hub::Importer>(
       hub::Importer::Deps{external_.backends.get(), *metadata_.client, *blobs, *content, manifest_reader(),

@@ -40,7 +40,7 @@ net::Task<std::string> read_json(Exchange& exchange) {
 }
 
 bool may_see(const RequestHead& head, std::string_view repository) {
-  return may(head, http::Verb::kPull, repository) || may(head, http::Verb::kAdmin, repository);
+  return may(head, http::Verb::kPull, repository) || may(head, http::Verb::kPreheat, repository);
 }
 
 bool is_word(std::string_view text, std::string_view punctuation) {
@@ -94,8 +94,9 @@ net::Task<Job> start_job(Service& service, const RequestHead& head, api::Preheat
     co_return fail(Code::kDenied, "preheat requires pull permission on {}", repository.str());
   // It can evict other images from the agents' caches.
   if (!request.agents.empty() && !may(head, http::Verb::kPush, repository.str()) &&
-      !may(head, http::Verb::kAdmin, repository.str()))
-    co_return fail(Code::kDenied, "preheating agents requires push or admin permission on {}", repository.str());
+      !may(head, http::Verb::kPreheat, repository.str()))
+    co_return fail(Code::kDenied, "preheating agents requires push, preheat or admin permission on {}",
+                   repository.str());
   if (!request.include.empty()) KR_CO_CHECK(service.deps.metadata.require_version(4, "preheat --include"));
   if (encode(request.include).size() > kIncludeBytesMax || std::ranges::any_of(request.include, &std::string::empty))
     co_return fail(Code::kInvalidArgument, "file patterns must not be empty, or exceed {} bytes in total",
@@ -155,7 +156,7 @@ net::Task<api::PreheatJob> get_job(Service& service, const RequestHead& head, ap
 
 net::Task<api::PreheatJob> cancel_job(Service& service, const RequestHead& head, api::ById request) {
   KR_CO_TRY(const Job job, co_await find_job(service, head, request.id));
-  if (job.by != http::actor_of(head) && !may(head, http::Verb::kAdmin, job.repository))
+  if (job.by != http::actor_of(head) && !may(head, http::Verb::kPreheat, job.repository))
     co_return fail(Code::kDenied, "only the user who started a job, or an administrator, may cancel it");
   KR_CO_CHECK(co_await service.cancel(job.id));
   co_return co_await get_job(service, head, request);

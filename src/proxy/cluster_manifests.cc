@@ -8,6 +8,7 @@
 #include "src/metadata/available.h"
 #include "src/metadata/catalog.h"
 #include "src/metadata/manifest_push.h"
+#include "src/metadata/quota_port.h"
 #include "src/net/deadline.h"
 #include "src/registry/conditional_write.h"
 
@@ -142,6 +143,7 @@ net::Task<registry::ManifestContent> ClusterManifests::content_of(metadata::Clie
 }
 
 net::Task<> ClusterManifests::push_body(Repository repository, Digest digest, const std::string& body) {
+  if (metadata::QuotaPort* const quota = metadata_.quota_of(repository)) KR_CO_CHECK(co_await quota->admit_body(repository, body.size()));
   Result<> done;
   for (int attempt = 0; attempt < kBodyAttempts; ++attempt) {
     KR_CO_TRY(const auto id, co_await writer_.start_manifest(repository));
@@ -198,7 +200,6 @@ net::Task<registry::PutOutcome> ClusterManifests::put_if(metadata::ManifestPush 
   registry::PutOutcome outcome;
   if (pushed_as) KR_CO_CHECK(co_await metadata::put_alias(metadata_, *pushed_as, push.manifest));
   KR_CO_TRY(auto pushed, co_await metadata::push_manifest(metadata_, push, reader_));
-  if (on_push && pushed.what == metadata::ManifestPushed::What::kStored) on_push(push.repository, push.references);
   if (pushed_as && pushed.what == metadata::ManifestPushed::What::kStored) {
     auto naming = metadata::name_pushed(metadata_, std::move(push.repository), push.manifest, std::move(push.tags), *std::move(pushed_as));
     // The push stands: without its name the tag answers with the SHA-256.

@@ -18,9 +18,6 @@ class ClusterManifests final : public content::Manifests, public registry::Manif
                    blobs::BackendNames* elsewhere = nullptr)
       : metadata_(metadata), reader_(std::move(reader)), writer_(writer), without_quorum_(without_quorum), elsewhere_(elsewhere) {}
 
-  /// Gets the blobs of each pushed manifest. Set before the first request.
-  std::function<void(const Repository&, const std::vector<Digest>&)> on_push;
-
   net::Task<registry::PutOutcome> put(registry::ManifestPut put) override;
   net::Task<registry::RemoveOutcome> remove(Repository repository, registry::Reference reference,
                                             registry::Precondition precondition, RequestInfo request) override;

@@ -43,8 +43,12 @@ net::Task<void> end_hold_if_only_in(metadata::Client& metadata, Digest digest, c
                                     std::set<Digest>& ended) {
   KR_CO_TRY(const auto users, co_await metadata.get_users(digest));
   const auto matches = [&](const auto& user) { return pattern.matches(user.repository); };
-  if (users.empty() || users.size() == metadata::state::kBlobUsersMax || !std::ranges::all_of(users, matches))
+  if (users.empty() || users.size() == metadata::state::kBlobUsersMax || !std::ranges::all_of(users, matches)) {
+    for (const auto& user : users)
+      if (matches(user) && metadata.supports(metadata::state::Disown::kWire))
+        KR_CO_CHECK(co_await metadata.propose(metadata::state::Disown{digest, user.repository}));
     co_return Result<>();
+  }
   ended.insert(digest);
   co_return co_await shorten_hold(metadata, digest, {});
 }

@@ -24,8 +24,8 @@ net::Task<void> each_due(metadata::Client& metadata, metadata::ShardId shard, Du
 net::Task<void> apply_hold(metadata::Client& metadata, metadata::ShardId shard);
 /// Waits until deleted manifests have released their blobs.
 net::Task<void> await_released(metadata::Client& metadata, metadata::ShardId shard);
-/// Deletes the shard's garbage that only matching repositories had, without hold or grace. `collector` must apply no
-/// grace.
+/// Deletes the shard's garbage that only matching repositories had, without hold or grace, and leaves the rest of
+/// theirs to the other repositories. `collector` must apply no grace.
 net::Task<void> free_now(metadata::Client& metadata, metadata::ShardId shard, RepositoryPattern pattern,
                          Collector collector, DuePage freed);
 /// What the shard's leader would do with them. Those that it did; a push or another node may have been quicker.

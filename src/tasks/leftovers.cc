@@ -15,6 +15,8 @@ net::Task<> Leftovers::remove(jobs::Run& run, metadata::ShardId shard) const {
   using enum Kind;
   for (const Kind kind : {kMetainfo, kMark, kMember, kAlias, kReferrersIndexed, kTagVersion})
     KR_CO_CHECK(co_await remove_kind(run, shard, kind, metadata_.remembers()));
+  if (metadata_.knows(state::kReleased.since))
+    KR_CO_CHECK(co_await remove_kind(run, shard, kReleased, metadata_.remembers()));
   if (deletes_kept_ < state::kDeletedVersionKeep) KR_CO_CHECK(co_await advance_expiry_tasks(shard));
   for (const Kind kind : {kTagTombstone, kManifestTombstone})  // last, because a backend may be down
     KR_CO_CHECK(co_await remove_kind(run, shard, kind, std::max(deletes_kept_, metadata_.remembers())));

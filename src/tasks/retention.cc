@@ -10,6 +10,7 @@
 #include "src/metadata/client_ask.h"
 #include "src/metadata/image.h"
 #include "src/tasks/pull_notes.h"
+#include "src/tasks/stored_retention.h"
 #include "src/tasks/untagged.h"
 
 namespace kraken::tasks {
@@ -65,14 +66,19 @@ net::Task<void> report(jobs::Run& run, const Going& going, const NamedTag* tag) 
 
 }  // namespace
 
-Retention::Retention(RetentionRules rules, metadata::Client& metadata, const CacheExpiry* cache)
-    : rules_(std::move(rules)), metadata_(metadata), cache_(cache) {
+Retention::Retention(RetentionRules rules, metadata::Client& metadata, const CacheExpiry* cache,
+                     const metadata::SettingsFollower* settings)
+    : rules_(std::move(rules)), metadata_(metadata), cache_(cache), settings_(settings) {
   removed("tag");  // served from the start
   removed("manifest");
 }
 
+bool Retention::has_rules() const {
+  return !rules_.empty() || (settings_ != nullptr && !settings_->below(metadata::kRetentionRules.prefix).empty());
+}
+
 std::string Retention::why_off() const {
-  if (rules_.empty()) return "no `retention` rules are configured";
+  if (!has_rules()) return "no `retention` rules are configured";
   if (!metadata_.collects())
     return "retention requires cluster version 2; upgrade all nodes and run `kraken rollout finish`";
   if (metadata_.references_lost())
@@ -98,7 +104,10 @@ net::Task<void> Retention::run_scheduled(jobs::Run& run, ShardId shard) const {
 }
 
 net::Task<void> Retention::execute(jobs::Run& run, ShardId shard, bool is_scheduled) const {
-  KR_CO_TRY(RetentionPlan found, co_await plan(shard));
+  KR_CO_TRY(RetentionPlan found, co_await plan(shard, is_scheduled ? kReviewTime : Duration()));
+  const bool is_for_all = is_scheduled || run.record.subject.empty();
+  KR_CO_TRY(const auto pattern, RepositoryPattern::parse(is_for_all ? "**" : run.record.subject));
+  std::erase_if(found.going, [&](const Going& going) { return !pattern.matches(going.repository); });
   if (!is_scheduled) found.held.clear();
   if (found.more) ++run.record.counts["unfinished_shards"];
   if (!found.held.empty()) run.record.counts["held_repositories"] += found.held.size();
@@ -118,11 +127,32 @@ net::Task<void> Retention::execute(jobs::Run& run, ShardId shard, bool is_schedu
     KR_CO_CHECK(co_await report(run, going, going.tag ? &*going.tag : nullptr));
     for (const NamedTag& signature : going.signatures) KR_CO_CHECK(co_await report(run, going, &signature));
   }
-  if (cache_ != nullptr && !is_scheduled) KR_CO_CHECK(co_await cache_->expire(run, shard));  // it has its own schedule
+  if (cache_ != nullptr && !is_scheduled && is_for_all)
+    KR_CO_CHECK(co_await cache_->expire(run, shard));  // it has its own schedule
   co_return Result<>{};
 }
 
-net::Task<RetentionPlan> Retention::plan(ShardId shard) const {
+net::Task<RetentionPlan> Retention::plan(ShardId shard, Duration rules_age_min) const {
+  RetentionRules rules = rules_;
+  auto rows =
+      settings_ == nullptr ? std::vector<metadata::Setting>() : settings_->below(metadata::kRetentionRules.prefix);
+  std::ranges::sort(rows, std::greater(), [](const metadata::Setting& row) { return row.name.size(); });
+  for (const metadata::Setting& row : rows) {
+    KR_CO_TRY(StoredRetention stored, metadata::kRetentionRules.value_of(row));
+    config::RetentionRule rule = stored.rule();
+    if (rules_age_min > Duration() && system_clock().wall() < stored.at + rules_age_min) {
+      // It keeps everything meanwhile, so that no wider rule takes its place.
+      for (config::TagRule& tags : rule.tags) tags.keep.newest = UINT32_MAX;
+      if (rule.untagged) rule.untagged = Duration::max();
+    }
+    KR_CO_TRY(const RetentionRules later, RetentionRules::make({rule}));
+    rules.append(later);
+  }
+  const Retention merged(std::move(rules), metadata_);
+  co_return co_await merged.plan_own(shard);
+}
+
+net::Task<RetentionPlan> Retention::plan_own(ShardId shard) const {
   RetentionPlan plan;
   // A quiet shard's time stands still.
   KR_CO_TRY(const Duration time, co_await metadata_.tick(shard));

@@ -12,6 +12,7 @@
 
 #include "src/jobs/run.h"
 #include "src/metadata/client.h"
+#include "src/metadata/settings_follower.h"
 #include "src/tasks/cache_expiry.h"
 #include "src/tasks/retention_rules.h"
 
@@ -42,24 +43,32 @@ class Retention {
  public:
   static constexpr std::size_t kGoingMax = 100'000;
 
-  /// `cache` may be null.
-  Retention(RetentionRules rules, metadata::Client& metadata, const CacheExpiry* cache = nullptr);
+  /// The wait before a schedule applies a changed rule, which leaves time to review what it would delete.
+  static constexpr std::chrono::hours kReviewTime{24};
+
+  /// `cache` may be null. `settings` has the stored rules, and may be null too.
+  Retention(RetentionRules rules, metadata::Client& metadata, const CacheExpiry* cache = nullptr,
+            const metadata::SettingsFollower* settings = nullptr);
+  bool has_rules() const;
 
   /// Why nothing goes; "": it does.
   std::string why_off() const;
 
-  /// Applies the rules and the cache's expiry to all shards, and emits a line for each tag and manifest.
+  /// Applies the rules and the cache's expiry to all shards, and emits a line for each tag and manifest. If the
+  /// job has a subject, it applies only the rules, to the repositories of that pattern.
   net::Task<void> run_now(jobs::Run& run) const;
   /// The same for one shard, but spares the repositories of `RetentionPlan::held`.
   net::Task<void> run_scheduled(jobs::Run& run, metadata::ShardId shard) const;
 
   /// What goes of a shard now. Nothing that becomes free by the plan itself: that is the next one's.
-  net::Task<RetentionPlan> plan(metadata::ShardId shard) const;
+  net::Task<RetentionPlan> plan(metadata::ShardId shard, Duration rules_age_min = {}) const;
   /// Whether it went. What was pushed or named since the plan stays.
   net::Task<bool> remove(const Going& going) const;
 
  private:
   net::Task<void> execute(jobs::Run& run, metadata::ShardId shard, bool is_scheduled) const;
+  /// By `rules_` alone.
+  net::Task<RetentionPlan> plan_own(metadata::ShardId shard) const;
   net::Task<void> plan_untagged(metadata::ShardId shard, Now now, RetentionPlan& plan) const;
   /// Signature tags whose image was deleted.
   net::Task<void> plan_orphans(Repository repository, Now now, RetentionPlan& plan) const;
@@ -68,6 +77,7 @@ class Retention {
   const RetentionRules rules_;
   metadata::Client& metadata_;
   const CacheExpiry* const cache_;
+  const metadata::SettingsFollower* const settings_;
 };
 
 }  // namespace kraken::tasks

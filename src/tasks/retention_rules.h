@@ -32,6 +32,8 @@ class RetentionRules {
  public:
   static Result<RetentionRules> make(const std::vector<config::RetentionRule>& rules);
   bool empty() const { return rules_.empty(); }
+  /// Adds rules that apply where these do not.
+  void append(const RetentionRules& later) { rules_.insert(rules_.end(), later.rules_.begin(), later.rules_.end()); }
 
   /// Whether any tag there may go.
   bool looks_at_tags(const Repository& repository) const;

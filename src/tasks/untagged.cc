@@ -1,8 +1,11 @@
 #include "src/tasks/untagged.h"
 
+#include <map>
 #include <set>
 
+#include "src/core/manifest.h"
 #include "src/metadata/client_ask.h"
+#include "src/metadata/image.h"
 
 namespace kraken::tasks {
 namespace {
@@ -20,6 +23,16 @@ net::Task<bool> index_all(metadata::Client& metadata, ShardId shard, Repository 
     if (answer.indexed) co_return is_first;
     KR_CO_CHECK(co_await metadata.index_referrers(repository));
   }
+}
+
+/// Those with neither a tag, an index nor a subject.
+net::Task<std::vector<Digest>> next_roots(metadata::Client& metadata, Repository repository,
+                                          std::optional<metadata::state::NamedManifest>& after) {
+  KR_CO_TRY(const auto page, co_await next_untagged(metadata, std::move(repository), after));
+  std::vector<Digest> roots;
+  for (const auto& one : page)
+    if (!one.is_attached) roots.push_back(one.manifest);
+  co_return roots;
 }
 
 }  // namespace
@@ -48,6 +61,58 @@ net::Task<std::vector<metadata::state::UntaggedManifest>> next_untagged(
   std::erase_if(page.manifests,
                 [&](const metadata::state::UntaggedManifest& one) { return one.repository != repository; });
   co_return std::move(page.manifests);
+}
+
+net::Task<std::optional<std::uint64_t>> untagged_bytes(metadata::Client& metadata, Repository repository,
+                                                       MonotonicTime deadline) {
+  const auto is_late = [&] { return system_clock().monotonic() > deadline; };
+  std::vector<Digest> open;
+  for (std::optional after = metadata::state::NamedManifest{repository, Digest()}; after;) {
+    if (is_late()) co_return std::nullopt;
+    KR_CO_TRY(const auto roots, co_await next_roots(metadata, repository, after));
+    open.insert(open.end(), roots.begin(), roots.end());
+  }
+  std::set<Digest> going(open.begin(), open.end());
+  std::map<Digest, std::uint64_t> uses;
+  for (std::size_t i = 0; i < open.size(); ++i) {
+    if (is_late()) co_return std::nullopt;
+    KR_CO_TRY(const auto found, co_await metadata.get_manifest(repository, open[i], Read::kLocal));
+    if (!found.row || found.row->push.is_import()) continue;
+    ++uses[open[i]];
+    for (const Digest& part : found.row->references) {
+      ++uses[part];
+      if (!Manifest::is_index_type(found.row->media_type)) continue;
+      KR_CO_TRY(const auto names, co_await metadata.get_names(repository, part));
+      const bool is_free = std::ranges::all_of(names.indexes, [&](const Digest& one) { return going.contains(one); });
+      if (is_free && names.tags.empty() && going.insert(part).second) open.push_back(part);
+    }
+  }
+  std::vector<Digest> digests;
+  for (const auto& [digest, count] : uses) digests.push_back(digest);
+  KR_CO_TRY(const auto shares, co_await metadata::shares_of(metadata, repository, digests));
+  std::uint64_t bytes = 0;
+  for (std::size_t i = 0; i < digests.size(); ++i)
+    if (shares[i].uses <= uses[digests[i]]) bytes += shares[i].bytes;
+  co_return bytes;
+}
+
+net::Task<> delete_untagged(metadata::Client& metadata, Repository repository,
+                            std::function<Result<>(const Digest&)> deleted) {
+  constexpr int kPassesMax = 8;  // each frees what the last one's manifests listed, or had attached
+  bool has_deleted = true;
+  for (int pass = 0; pass < kPassesMax && std::exchange(has_deleted, false); ++pass) {
+    for (std::optional after = metadata::state::NamedManifest{repository, Digest()}; after;) {
+      KR_CO_TRY(const auto roots, co_await next_roots(metadata, repository, after));
+      for (const Digest& manifest : roots) {
+        KR_CO_TRY(const auto found, co_await metadata.get_manifest(repository, manifest));
+        if (!found.row || found.row->push.is_import()) continue;
+        KR_CO_TRY(const bool has_gone, co_await metadata.delete_unneeded(repository, manifest));
+        if (has_gone) KR_CO_CHECK(deleted(manifest));
+        has_deleted |= has_gone;
+      }
+    }
+  }
+  co_return Result<>();
 }
 
 }  // namespace kraken::tasks

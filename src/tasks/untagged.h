@@ -16,4 +16,12 @@ net::Task<metadata::state::UntaggedAnswer> list_untagged(metadata::Client& metad
 net::Task<std::vector<metadata::state::UntaggedManifest>> next_untagged(
     metadata::Client& metadata, Repository repository, std::optional<metadata::state::NamedManifest>& after);
 
+/// The bytes that `delete_untagged` would take from the repository's usage. None if they could not be counted by then.
+net::Task<std::optional<std::uint64_t>> untagged_bytes(metadata::Client& metadata, Repository repository,
+                                                       MonotonicTime deadline);
+
+/// Deletes the pushed manifests that no tag reaches, and tells each to `deleted`, whose error stops it.
+net::Task<> delete_untagged(metadata::Client& metadata, Repository repository,
+                            std::function<Result<>(const Digest&)> deleted);
+
 }  // namespace kraken::tasks

@@ -60,6 +60,15 @@ net::Task<Applied> create_token(Context& context, const RequestHead& head, api::
   KR_CO_TRY(Applied applied, renew(robot, head, request));
   if (std::ranges::count(robot.may, "admin") > 0)
     co_return fail(Code::kInvalidArgument, "a token cannot have admin, with which it could renew itself");
+  if (std::ranges::count(robot.may, "preheat") > 0)
+    KR_CO_CHECK(context.metadata.require_version(6, "granting preheat"));
+  for (const std::string& pattern :
+       context.service.deps.gate->patterns_granted_to(std::string(access::kRobotPrefix) + robot.name))
+    if (!may(head, http::Verb::kAdmin, pattern))
+      co_return fail(Code::kAlreadyExists,
+                     "robot:{} already has permissions on repositories that you do not administer; choose another "
+                     "name, or have them revoked and granted again once the token exists",
+                     robot.name);
   if (context.service.deps.gate->robots().size() >= kRobotsMax)
     co_return fail(Code::kTooLarge, "the cluster has {} tokens; remove some", kRobotsMax);
   KR_CO_TRY(const auto written, co_await context.metadata.settings().put(metadata::kRobots.of(robot.name), robot, 0));
@@ -111,10 +120,19 @@ net::Task<Applied> set_disabled(Context& context, const RequestHead& head, api::
   if (head.method == http::Method::kDelete) co_return co_await remove_row(context, row, subject + " was not disabled");
   if (subject == head.subject.name) co_return fail(Code::kConflict, "you cannot disable yourself");
   KR_CO_CHECK(co_await context.metadata.settings().put(row, ""));
+  if (context.metadata.knows(metadata::kLoginsEnded.since) && context.service.deps.gate->has_issuer(subject)) {
+    KR_CO_CHECK(co_await await_nodes(context, row));  // so that no node gives a later login
+    KR_CO_CHECK(
+        co_await context.metadata.settings().put(metadata::kLoginsEnded.of(subject), context.metadata.here().time_ms));
+    KR_CO_CHECK(co_await await_nodes(context, metadata::kLoginsEnded.of(subject)));
+  }
   KR_CO_TRY(Applied applied, co_await await_nodes(context, row));
   if (!subject.starts_with("agent:") && !context.service.deps.gate->knows(subject))
     applied.warning =
         subject + " has no password, token or issuer; check the name, unless it logs in with a certificate";
+  if (const auto issuers = context.service.deps.gate->issuers(); !applied.warning.empty() && !issuers.empty())
+    applied.warning += fmt::format(". A user of an issuer is named {}{}", access::subject_prefix(issuers.front()),
+                                   subject.substr(subject.find(':') + 1));
   co_return applied;
 }
 

@@ -13,8 +13,11 @@ struct Applied {
   std::string warning{};
   std::string secret{};  // of a token
   std::optional<WallTime> expires{};
-  Names digests{};  // that a block covers
-  void fields(this auto& s, auto each) { KR_REQUIRED(behind) KR_SPARSE(warning, secret, expires, digests) }
+  Names digests{};       // that a block covers
+  Names repositories{};  // that were opened
+  void fields(this auto& s, auto each) {
+    KR_REQUIRED(behind) KR_SPARSE(warning, secret, expires, digests, repositories)
+  }
 };
 
 struct RobotList {
@@ -58,10 +61,14 @@ struct Usage {
   std::optional<std::uint64_t> quota_bytes{};
   std::uint64_t stored_bytes = 0, manifests = 0, unreferenced_bytes = 0, uploads = 0, upload_bytes = 0;
   std::uint64_t pushes = 0, pushed_bytes = 0, upstream_requests = 0;  // in the last hour
+  std::optional<std::uint64_t> unreferenced_limit_bytes{};
+  std::uint64_t cached_manifests = 0;  // those of `manifests` that came from an upstream or a bucket
+  // Under a quota or for a pattern, unless counting takes too long:
+  std::optional<std::uint64_t> untagged_bytes{}, cached_bytes{};
   void fields(this auto& s, auto each) {
     KR_REQUIRED(name, stored_bytes, manifests, unreferenced_bytes, uploads, upload_bytes, pushes, pushed_bytes,
                 upstream_requests)
-    KR_SPARSE(subject, quota_bytes)
+    KR_SPARSE(subject, quota_bytes, unreferenced_limit_bytes, cached_manifests, untagged_bytes, cached_bytes)
   }
   void add(const Usage& other);
 };
@@ -70,6 +77,14 @@ struct UsageReport {
   std::vector<Usage> teams{}, repositories{}, subjects{};  // the largest first
   Names incomplete{};                                      // what is missing, and why
   void fields(this auto& s, auto each) { KR_REQUIRED(teams, repositories, subjects, incomplete) }
+};
+
+/// Of a repository that an upstream with passthrough has filled.
+struct CachedFrom {
+  std::string upstream{};  // "HOST:PORT/NAME"
+  bool is_private = true;
+  std::optional<WallTime> empty_since{};
+  void fields(this auto& s, auto each) { KR_REQUIRED(upstream, is_private) KR_SPARSE(empty_since) }
 };
 
 struct CancelledUploads {

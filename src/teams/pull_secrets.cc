@@ -16,6 +16,7 @@ using access::SecretVerdict;
 constexpr Duration kCheckTimeout = 20s;
 constexpr Duration kRecheckTimeout = 8s;  // the earlier approval is the fallback
 constexpr Duration kRecheckAfter = 1min;  // during an outage
+constexpr Duration kRecordTimeout = 1s;
 
 /// Clients choose the text, which must not lead to another repository.
 std::string safe_object(const std::string& object) {
@@ -27,11 +28,17 @@ std::string safe_object(const std::string& object) {
   return "tags/list?n=1";
 }
 
+/// Empty if the backend cannot be set up.
+std::string upstream_of(const backend::Place& place, const Repository& repository) {
+  return place.secret_check ? (*place.secret_check)->full_name(place.layout.upstream_name(repository.str())) : "";
+}
+
 }  // namespace
 
-PullSecrets::PullSecrets(const backend::Backends* backends, const Clock& clock)
-    : backends_(backends), clock_(clock), salt_(32, '\0') {
+PullSecrets::PullSecrets(const backend::Backends* backends, CachedRepositories& cached, const Clock& clock)
+    : backends_(backends), cached_(cached), clock_(clock), salt_(32, '\0') {
   random_bytes(std::as_writable_bytes(std::span(salt_)));
+  if (backends_ != nullptr) backends_->secrets().on_rejected = std::bind_front(&PullSecrets::forget, this);
   for (const char* result : {"approved", "denied", "missing", "failed"})
     counters_[result] = &metrics::counter("kraken_pull_secret_checks_total",
                                           "Requests for private upstream images, by what became of their pull secret",
@@ -45,23 +52,68 @@ std::map<std::string, std::uint64_t> PullSecrets::counts() const {
   return all;
 }
 
-std::string PullSecrets::key_of(const Repository& repository, const std::string& secret) const {
-  return hmac_sha256(salt_, repository.str() + " " + secret);
+const backend::Place* PullSecrets::place_of(const Repository& repository) const {
+  return backends_ == nullptr ? nullptr : backends_->passthrough_of(repository);
+}
+
+std::string PullSecrets::key_of(const std::string& upstream, const std::string& secret,
+                                const std::string& object) const {
+  return hmac_sha256(salt_, fmt::format("{} {} {}", upstream, object, secret));
+}
+
+void PullSecrets::forget(const std::string& upstream, const std::string& secret) {
+  known_.add(key_of(upstream, secret), {}, clock_.wall(), clock_.wall());
+}
+
+void PullSecrets::note_record(const CachedFrom& record) {
+  const auto known = known_.find(key_of(record.upstream, ""), clock_.wall());
+  if (record.is_private && known && known->verdict.status == 200) forget(record.upstream, "");
+}
+
+std::string PullSecrets::why_closed(const Repository& repository) const {
+  const auto record = cached_.find(repository.str());
+  const backend::Place* const place = place_of(repository);
+  const bool is_closed =
+      record ? record->is_private &&
+                   (place == nullptr || (place->secret_check && upstream_of(*place, repository) != record->upstream))
+             : backends_ != nullptr && repository.str().starts_with("ns--") &&
+                   backends_->for_blobs(repository.str()) == nullptr;
+  if (!is_closed) return {};
+  return fmt::format(
+      "{0} may hold private images, and the registry that they came from no longer checks pull secrets for it; "
+      "configure "
+      "that again, or have an administrator run `kraken cache open {0}`",
+      repository.str());
 }
 
 bool PullSecrets::is_private(std::string_view repository) const {
   if (!is_on()) return false;
   const auto name = Repository::parse(repository);
   if (!name) return repository.empty();
-  if (backends_->passthrough_of(*name) == nullptr) return false;
-  const auto known = known_.find(key_of(*name, ""), clock_.wall());
-  return !known || known->verdict.status != 200 || known->fresh_until + 5s <= clock_.wall();  // a request in progress
+  if (!why_closed(*name).empty()) return true;
+  const backend::Place* const place = place_of(*name);
+  if (place == nullptr) return false;
+  const std::string upstream = upstream_of(*place, *name);
+  const auto known = known_.find(key_of(upstream, ""), clock_.wall());
+  if (known && known->fresh_until + 5s > clock_.wall()) return known->verdict.status != 200;  // a request in progress
+  const auto record = cached_.find(repository);
+  return !record || record->is_private || (!upstream.empty() && record->upstream != upstream);
+}
+
+net::Task<> PullSecrets::record_if_missing(Repository repository) {
+  const backend::Place* const place = place_of(repository);
+  if (place == nullptr || !place->secret_check || cached_.find(repository.str())) co_return Result<>();
+  co_return co_await cached_.record(repository, {upstream_of(*place, repository), is_private(repository.str())});
 }
 
 net::Task<> PullSecrets::check_public(Repository repository, std::string object) {
-  const backend::Place* const place = is_on() ? backends_->passthrough_of(repository) : nullptr;
+  if (std::string why = why_closed(repository); !why.empty())
+    co_return std::unexpected(Error{Code::kDenied, std::move(why), Refused::kObject});
+  const backend::Place* const place = place_of(repository);
   if (place == nullptr) co_return Result<>();
-  KR_CO_TRY(const SecretVerdict verdict, co_await judge(*place, repository, std::move(object), ""));
+  KR_CO_TRY(const Known known,
+            co_await judge_anonymous({*place, repository, upstream_of(*place, repository), safe_object(object), ""}));
+  const SecretVerdict& verdict = known.verdict;
   if (verdict.status == 200) co_return Result<>();
   if (verdict.status > 403)
     co_return fail(verdict.status == 404 ? Code::kNotFound : Code::kUnavailable, "{}", verdict.message);
@@ -72,42 +124,93 @@ net::Task<> PullSecrets::check_public(Repository repository, std::string object)
 }
 
 net::Task<SecretVerdict> PullSecrets::review(access::SecretReview request) {
-  const SecretVerdict not_needed{.outage_s = kOutageLasts / 1s};
-  const backend::Place* const place = is_on() ? backends_->passthrough_of(request.repository) : nullptr;
-  if (place == nullptr) co_return not_needed;
-  KR_CO_TRY(SecretVerdict verdict, co_await judge(*place, request.repository, request.object, ""));
-  if (verdict.status == 200) co_return SecretVerdict{.outage_s = verdict.outage_s};
-  if (request.names_other_registry) {
-    verdict = {.status = 403, .message = request.repository.str() + " is private; pull it by its upstream's name"};
+  const Repository& repository = request.repository;
+  if (std::string why = why_closed(repository); !why.empty())
+    co_return SecretVerdict{.status = 403, .message = std::move(why)};
+  const backend::Place* const place = place_of(repository);
+  if (place == nullptr) co_return SecretVerdict{.outage_s = kOutageLasts / 1s};
+  Question question{*place, repository, upstream_of(*place, repository), safe_object(request.object), ""};
+  KR_CO_TRY(Known known, co_await judge_anonymous(question));
+  if (known.verdict.status == 200) co_return SecretVerdict{.outage_s = known.verdict.outage_s};
+  if (!request.names_upstream) {
+    // The client would answer a challenge with the credentials that it has for another host.
+    if (known.verdict.status <= 403)
+      known.verdict = {
+          .status = 403,
+          .message = repository.str() +
+                     " is private or does not exist; pull private images by their upstream's name, with containerd"};
   } else if (!request.secret.empty()) {
-    KR_CO_TRY(verdict, co_await judge(*place, request.repository, request.object, request.secret));
+    question.secret = request.secret;
+    KR_CO_TRY(known, co_await judge(question));
+    if (known.verdict.status == 200) KR_CO_CHECK(co_await cached_.record(repository, {question.upstream, true}));
   }
-  const char* const refusal = verdict.status == 503 ? "failed" : request.secret.empty() ? "missing" : "denied";
+  const SecretVerdict& verdict = known.verdict;
+  const char* const refusal = verdict.status == 503 ? "failed" : question.secret.empty() ? "missing" : "denied";
   counters_.at(verdict.status == 200 ? "approved" : refusal)->add();
   co_return verdict;
 }
 
-net::Task<SecretVerdict> PullSecrets::judge(const backend::Place& place, Repository repository, std::string object,
-                                            std::string secret) {
-  if (!place.secret_check)
-    co_return SecretVerdict{.status = 503, .message = place.title() + ": " + place.secret_check.error().detail};
-  const std::string key = key_of(repository, secret);
-  auto known = known_.find(key, clock_.wall());
-  if (!known || known->fresh_until <= clock_.wall()) {
-    KR_CO_TRY(known, co_await checks_.run(key + object, ask_upstream(place, repository, safe_object(object), secret)));
-  }
-  if (known->verdict.status == 200) (*place.secret_check)->lend(place.layout.upstream_name(repository.str()), secret);
-  known->verdict.outage_s = (known->given + kOutageLasts - clock_.wall()) / 1s;
-  co_return known->verdict;
+net::Task<PullSecrets::Known> PullSecrets::judge_anonymous(Question question) {
+  KR_CO_TRY(Known known, co_await judge(question));
+  const int status = known.verdict.status;
+  const bool is_refused = (status == 401 || status == 403) && known.is_certain;
+  const auto record = cached_.find(question.repository.str());
+  const bool was_public =
+      record && !record->is_private && (question.upstream.empty() || record->upstream == question.upstream);
+  // A record that cannot be written now is written with a later request.
+  if (!known.is_narrow && (status == 200 || (is_refused && was_public)))
+    std::ignore = co_await net::with_deadline(kRecordTimeout,
+                                              cached_.record(question.repository, {question.upstream, is_refused}));
+  if (status == 200 || is_refused || !was_public) co_return known;
+  // The upstream has not taken it back, and no secret is lent for it, so nothing private gets into it.
+  known = {{.status = 200, .outage_s = kOutageLasts / 1s}, clock_.wall(), clock_.wall() + kRecheckAfter};
+  if (status == 503 || status == 429) known_.add(key_of(question.upstream, ""), known, known.fresh_until, known.given);
+  co_return known;
 }
 
-net::Task<PullSecrets::Known> PullSecrets::ask_upstream(const backend::Place& place, Repository repository,
-                                                        std::string object, std::string secret) {
-  const std::string key = key_of(repository, secret);
+net::Task<PullSecrets::Known> PullSecrets::judge(Question question) {
+  const backend::Place& place = question.place;
+  if (!place.secret_check)
+    co_return Known{{.status = 503, .message = place.title() + ": " + place.secret_check.error().detail}, {}, {}};
+  // Only a manifest approves a secret for the repository: a registry may let it list tags or check blobs, but not pull.
+  const std::string key = key_of(question.upstream, question.secret);
+  const bool is_manifest = question.object.starts_with("manifests/");
+  std::optional<Known> known = known_.find(key, clock_.wall());
+  if (!known || known->fresh_until <= clock_.wall()) {
+    const auto manifest =
+        is_manifest ? std::nullopt : (co_await cached_.any_manifest(question.repository)).value_or(std::nullopt);
+    Question by_manifest = question;
+    if (manifest) by_manifest.object = "manifests/" + manifest->str();
+    known.reset();
+    if (is_manifest || manifest) {
+      KR_CO_TRY(known, co_await ask(std::move(by_manifest), key));
+    }
+    const bool is_refused_list =
+        known && known->verdict.status / 100 == 4 && !question.secret.empty() && !question.object.starts_with("blobs/");
+    if (!is_manifest && (!known || known->verdict.status == 404 || !known->is_certain || is_refused_list)) {
+      KR_CO_TRY(known, co_await ask(question, key_of(question.upstream, question.secret, question.object)));
+      known->is_narrow = true;
+    }
+  }
+  if (known->verdict.status == 200) (*place.secret_check)->lend(question.upstream, question.secret);
+  known->verdict.outage_s = known->is_narrow ? 0 : (known->given + kOutageLasts - clock_.wall()) / 1s;
+  co_return *known;
+}
+
+net::Task<PullSecrets::Known> PullSecrets::ask(Question question, std::string key) {
+  if (const auto known = known_.find(key, clock_.wall()); known && known->fresh_until > clock_.wall()) co_return *known;
+  const std::string flight = key + question.object;
+  co_return co_await checks_.run(flight, ask_upstream(std::move(question), std::move(key)));
+}
+
+net::Task<PullSecrets::Known> PullSecrets::ask_upstream(Question question, std::string key) {
+  const auto& [place, repository, upstream, object, secret] = question;
   auto earlier = known_.find(key, clock_.wall());
+  const auto record = cached_.find(repository.str());
+  const bool has_fallback = earlier || (record && !record->is_private);
   backends_->on_upstream_request(repository.str());
   auto asking = (*place.secret_check)->run(place.layout.upstream_name(repository.str()), object, secret);
-  const auto outcome = co_await net::with_deadline(earlier ? kRecheckTimeout : kCheckTimeout, std::move(asking));
+  const auto outcome = co_await net::with_deadline(has_fallback ? kRecheckTimeout : kCheckTimeout, std::move(asking));
   if (!outcome && outcome.error().code == Code::kCancelled) co_return std::unexpected(outcome.error());
   const WallTime now = clock_.wall();
   if (earlier && (!outcome || outcome->status == 429)) {
@@ -123,7 +226,7 @@ net::Task<PullSecrets::Known> PullSecrets::ask_upstream(const backend::Place& pl
 
   const std::string message = fmt::format("{} returned HTTP {} for {} {} pull secret", place.title(), outcome->status,
                                           repository.str(), secret.empty() ? "without a" : "with this");
-  Known known{{outcome->status, outcome->challenge, message}, now, now + kApprovalLasts};
+  Known known{{outcome->status, outcome->challenge, message}, now, now + kApprovalLasts, outcome->is_certain};
   // An expired token could not fetch the layers, so its client must be challenged again.
   if (const auto expiry = access::time_at(access::unverified_claims(secret), "exp"))
     known.fresh_until = std::min(known.fresh_until, *expiry);

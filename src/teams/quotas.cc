@@ -1,16 +1,16 @@
 #include "src/teams/quotas.h"
 
-#include "src/base/human.h"
+#include "src/core/repository_pattern.h"
+#include "src/metadata/client_ask.h"
 #include "src/teams/stored.h"
 
 namespace kraken::teams {
 namespace {
 
 constexpr Duration kFreshFor = std::chrono::seconds(2);
-constexpr std::uint64_t kAllowanceFactor = 2;  // a failed push of the quota's size leaves room for another
-constexpr std::size_t kUnreferencedMax = 200'000;
-
-std::string size_text(std::uint64_t bytes) { return human_bytes(static_cast<double>(bytes)); }
+constexpr int kIdleFactor = 20;  // a slow measurement is repeated less often
+/// The other nodes are asked for their open uploads once this node's hold this part of the quota.
+constexpr std::uint64_t kOpenFraction = 16;
 
 }  // namespace
 
@@ -20,8 +20,12 @@ std::string default_team(std::string_view repository) {
 
 class Quotas::Meter final : public blobs::UploadMeter {
  public:
-  Meter(Quotas& owner, UploadId upload, Usage initial)
-      : id(upload), usage(std::move(initial)), owner_(owner), quotas_(owner.matching(usage.name)) {
+  Meter(Quotas& owner, UploadId upload, Repository repository, std::string subject)
+      : id(upload),
+        usage{.name = repository.str(), .subject = std::move(subject), .uploads = 1},
+        owner_(owner),
+        repository_(std::move(repository)),
+        quotas_(owner.matching(usage.name)) {
     const std::scoped_lock lock(owner_.mutex_);
     owner_.meters_.insert(this);
   }
@@ -31,27 +35,29 @@ class Quotas::Meter final : public blobs::UploadMeter {
     end();
   }
 
-  net::Task<> grow(std::uint64_t bytes) override {
+  net::Task<> grow(std::uint64_t bytes, std::string_view last) override {
     if (is_cancelled) co_return fail(Code::kDenied, "an administrator has cancelled the upload");
-    if (bytes <= usage.upload_bytes) co_return Result<>();
-    {
+    if (!starts_document_ && !last.empty()) starts_document_ = starts_document(last);
+    if (bytes > usage.upload_bytes) {
       const std::scoped_lock lock(owner_.mutex_);
-      for (const QuotaPtr& quota : quotas_) quota->pending += bytes - usage.upload_bytes;
+      for (const QuotaPtr& quota : quotas_) quota->bytes.open_here += bytes - usage.upload_bytes;
       usage.upload_bytes = bytes;
     }
-    for (const QuotaPtr& quota : quotas_) {
-      if (owner_.check_pending(*quota, bytes)) continue;
-      KR_CO_CHECK(co_await owner_.settling_.run(quota->pattern, owner_.settle(quota)));
-      KR_CO_CHECK(owner_.check_pending(*quota, bytes));
-    }
-    co_return Result<>();
+    if (quotas_.empty() || bytes == 0) co_return Result<>();
+    const bool is_document = starts_document_.value_or(true) && usage.upload_bytes <= kDocumentBytesMax;
+    if (!is_document && !is_admitted_) KR_CO_CHECK(co_await owner_.check_room(quotas_, repository_));
+    is_admitted_ = !is_document;
+    co_return co_await owner_.check(
+        quotas_, [=](const TeamBytes& team) { return check_unreferenced(team, bytes, is_document); });
   }
 
-  void stored(const Digest& digest) override {
+  void stored() override {
     owner_.activity_.add({.name = usage.name, .subject = usage.subject, .pushed_bytes = usage.upload_bytes});
     const std::scoped_lock lock(owner_.mutex_);
-    for (const QuotaPtr& quota : quotas_)
-      if (quota->unreferenced.emplace(digest, usage.upload_bytes).second) quota->pending += usage.upload_bytes;
+    for (const QuotaPtr& quota : quotas_) {
+      quota->bytes.unreferenced += usage.upload_bytes;
+      quota->uploaded += usage.upload_bytes;
+    }
     end();
   }
 
@@ -62,29 +68,32 @@ class Quotas::Meter final : public blobs::UploadMeter {
  private:
   void end() {
     if (owner_.meters_.erase(this) == 0) return;
-    for (const QuotaPtr& quota : quotas_) quota->pending -= usage.upload_bytes;
+    for (const QuotaPtr& quota : quotas_) quota->bytes.open_here -= usage.upload_bytes;
   }
 
   Quotas& owner_;
+  const Repository repository_;
   const std::vector<QuotaPtr> quotas_;
+  std::optional<bool> starts_document_;
+  bool is_admitted_ = false;  // as a layer
 };
 
 void Quotas::set(const Limits& limits) {
   const std::scoped_lock lock(mutex_);
   std::map<std::string, QuotaPtr> known;
-  for (const auto& [id, quota] : std::exchange(quotas_, {})) known[quota->pattern] = quota;
+  for (const auto& [id, quota] : std::exchange(quotas_, {})) known[quota->bytes.pattern] = quota;
   patterns_ = {};
   for (const auto& [pattern, limit] : limits) {
     QuotaPtr& quota = quotas_[patterns_.add(pattern)];
-    quota = known.contains(pattern) ? known[pattern] : std::make_shared<Quota>(pattern);
-    quota->limit = limit;
+    quota = known.contains(pattern) ? known[pattern] : std::make_shared<Quota>(TeamBytes{pattern});
+    quota->bytes.limit = limit;
   }
 }
 
 Quotas::Limits Quotas::limits() const {
   const std::scoped_lock lock(mutex_);
   Limits all;
-  for (const auto& [id, quota] : quotas_) all[quota->pattern] = quota->limit;
+  for (const auto& [id, quota] : quotas_) all[quota->bytes.pattern] = quota->bytes.limit;
   return all;
 }
 
@@ -97,95 +106,136 @@ std::vector<Quotas::QuotaPtr> Quotas::matching(std::string_view repository) cons
 
 std::set<std::string> Quotas::teams_of(std::string_view repository) const {
   std::set<std::string> teams{default_team(repository)};
-  for (const QuotaPtr& quota : matching(repository)) teams.insert(quota->pattern);
+  for (const QuotaPtr& quota : matching(repository)) teams.insert(quota->bytes.pattern);
   return teams;
 }
 
-Result<> Quotas::check_stored(const Quota& quota) const {
+Result<> Quotas::check_now(const std::vector<QuotaPtr>& quotas, const Check& check) const {
   const std::scoped_lock lock(mutex_);
-  if (quota.stored < quota.limit) return {};
-  return fail(Code::kDenied,
-              "quota exceeded: {} stores {}, and its limit is {}; delete images, or have the quota raised",
-              quota.pattern, size_text(quota.stored), size_text(quota.limit));
+  for (const QuotaPtr& quota : quotas) KR_CHECK(check(quota->bytes));
+  return {};
 }
 
-Result<> Quotas::check_pending(const Quota& quota, std::uint64_t blob_bytes) const {
-  const std::scoped_lock lock(mutex_);
-  if (blob_bytes > quota.limit)
-    return fail(Code::kDenied, "quota exceeded: the blob has at least {}; {} stores {}, and its limit is {}",
-                size_text(blob_bytes), quota.pattern, size_text(quota.stored), size_text(quota.limit));
-  if (quota.pending / kAllowanceFactor <= quota.limit && quota.unreferenced.size() < kUnreferencedMax) return {};
-  return fail(Code::kDenied,
-              "quota exceeded: unfinished pushes to {} hold {} with {} stored blobs (limits: {} and {}); finish them, "
-              "or have an administrator run `kraken gc free`",
-              quota.pattern, size_text(quota.pending), quota.unreferenced.size(),
-              size_text(kAllowanceFactor * quota.limit), kUnreferencedMax);
-}
-
-net::Task<> Quotas::admit(std::string repository) {
-  const std::vector<QuotaPtr> quotas = matching(repository);
-  for (const QuotaPtr& quota : quotas) {
-    // If another shard is unavailable, the last sum stands.
-    std::ignore = co_await measuring_.run(quota->pattern, measure(quota, metadata::Read::kLocal));
-    if (check_stored(*quota)) continue;
-    std::ignore = co_await measuring_.run(quota->pattern,
-                                          measure(quota, metadata::Read::kLinearizable));  // a delete counts at once
-    KR_CO_CHECK(check_stored(*quota));
+net::Task<> Quotas::check(std::vector<QuotaPtr> quotas, Check check) {
+  Result<> checked;
+  for (const auto read : {metadata::Read::kLocal, metadata::Read::kLinearizable}) {
+    for (const QuotaPtr& quota : quotas) {
+      std::unique_lock lock(mutex_);
+      if (read == metadata::Read::kLocal ? system_clock().monotonic() < quota->fresh_until
+                                         : check(quota->bytes).has_value())
+        continue;
+      lock.unlock();
+      // If a shard is unavailable, the last sums stand.
+      std::ignore = co_await measuring_.run({quota->bytes.pattern, read}, measure(quota, read));
+    }
+    checked = check_now(quotas, check);
+    if (checked) break;
   }
-  co_return Result<>();
+  co_return checked;
 }
 
 net::Task<> Quotas::measure(QuotaPtr quota, metadata::Read read) {
-  {
-    const std::scoped_lock lock(mutex_);
-    if (read == metadata::Read::kLocal && system_clock().monotonic() < quota->fresh_until) co_return Result<>();
+  std::unique_lock lock(mutex_);
+  const Quota before = *quota;
+  lock.unlock();
+  const MonotonicTime began = system_clock().monotonic();
+  const std::string& pattern = before.bytes.pattern;
+  // In this order, a manifest that commits in between is counted twice rather than not at all.
+  const auto garbage = co_await garbage_in(metadata_, pattern, read);
+  const auto repositories = co_await stored_in(metadata_, pattern, read);
+  Result<std::vector<Usage>> uploads;
+  if (uploads_elsewhere && before.bytes.open_here > before.bytes.limit / kOpenFraction)
+    uploads = co_await uploads_elsewhere();
+  KR_CO_TRY(const auto parsed, RepositoryPattern::parse(pattern));
+
+  lock.lock();
+  TeamBytes& team = quota->bytes;
+  if (const MonotonicTime now = system_clock().monotonic();
+      repositories || repositories.error().code != Code::kCancelled)
+    quota->fresh_until = now + (metadata_.supports(metadata::state::ListGarbage::kWire)
+                                    ? kFreshFor
+                                    : std::max(kFreshFor, kIdleFactor * (now - began)));
+  team.open_elsewhere = 0;
+  for (const Usage& one : uploads.value_or(std::vector<Usage>()))
+    if (parsed.matches(std::string_view(one.name))) team.open_elsewhere += one.upload_bytes;
+  if (garbage) {
+    team.unreferenced = quota->uploaded - before.uploaded;
+    team.unreferenced_blobs = garbage->blobs;
+    for (const auto& [repository, bytes] : garbage->bytes) team.unreferenced += bytes;
   }
-  const auto repositories = co_await stored_in(metadata_, quota->pattern, read);
-  const std::scoped_lock lock(mutex_);
-  if (repositories || repositories.error().code != Code::kCancelled)
-    quota->fresh_until = system_clock().monotonic() + kFreshFor;
   KR_CO_CHECK(repositories);
-  quota->stored = 0;
-  for (const Usage& one : *repositories) quota->stored += one.stored_bytes;
+  team.stored = quota->committed - before.committed;
+  for (const Usage& one : *repositories) team.stored += one.stored_bytes;
   co_return Result<>();
 }
 
-void Quotas::note_referenced(const Repository& repository, const std::vector<Digest>& blobs) {
-  for (const QuotaPtr& quota : matching(repository.str())) {
-    const std::scoped_lock lock(mutex_);
-    for (const Digest& blob : blobs)
-      if (const auto upload = quota->unreferenced.extract(blob)) quota->pending -= upload.mapped();
-  }
+net::Task<metadata::state::SharesAnswer> Quotas::allowance_of(Repository repository) {
+  if (!metadata_.supports(metadata::state::GetShares::kWire)) co_return metadata::state::SharesAnswer();
+  const metadata::ShardId shard = metadata_.shards().of(repository);
+  co_return co_await ask(metadata_, shard, metadata::state::GetShares{std::move(repository)},
+                         metadata::Read::kLinearizable);
 }
 
-net::Task<> Quotas::settle(QuotaPtr quota) {
-  std::map<Digest, std::uint64_t> blobs;
-  {
-    const std::scoped_lock lock(mutex_);
-    blobs = quota->unreferenced;
-  }
-  for (const auto& [digest, bytes] : blobs) {
-    KR_CO_TRY(const auto needs, co_await metadata_.get_needs(digest));
-    const std::scoped_lock lock(mutex_);
-    const bool is_unreferenced = needs.refs.empty() && needs.row && needs.row->readable();
-    if (!is_unreferenced && quota->unreferenced.erase(digest) > 0) quota->pending -= bytes;
-  }
-  co_return Result<>();
+net::Task<> Quotas::check_room(std::vector<QuotaPtr> quotas, Repository repository) {
+  const Result<> within = co_await check(quotas, [](const TeamBytes& team) { return check_stored(team); });
+  if (within) co_return within;
+  KR_CO_TRY(const auto allowance, co_await allowance_of(std::move(repository)));
+  co_return check_now(quotas, [&](const TeamBytes& team) { return check_stored(team, allowance.open_bytes); });
 }
 
-net::Task<> Quotas::settle_all() {
-  std::vector<QuotaPtr> all;
-  {
-    const std::scoped_lock lock(mutex_);
-    for (const auto& [id, quota] : quotas_) all.push_back(quota);
-  }
-  for (const QuotaPtr& quota : all) KR_CO_CHECK(co_await settle(quota));
-  co_return Result<>();
+net::Task<> Quotas::admit_upload(Repository repository) {
+  const std::vector<QuotaPtr> quotas = matching(repository.str());
+  if (quotas.empty()) co_return Result<>();
+  KR_CO_CHECK(co_await check_room(quotas, std::move(repository)));
+  co_return co_await check(quotas, [](const TeamBytes& team) { return check_unreferenced(team, 0, false); });
+}
+
+net::Task<> Quotas::admit_body(Repository repository, std::uint64_t bytes) {
+  const std::vector<QuotaPtr> quotas = matching(repository.str());
+  const bool is_document = bytes <= kDocumentBytesMax;
+  if (!is_document) KR_CO_CHECK(co_await check_room(quotas, std::move(repository)));
+  co_return co_await check(quotas, [=](const TeamBytes& team) { return check_unreferenced(team, bytes, is_document); });
+}
+
+std::shared_ptr<void> Quotas::reserve(std::vector<QuotaPtr> quotas, std::uint64_t bytes, const Check& check) {
+  const std::scoped_lock lock(mutex_);
+  if (!std::ranges::all_of(quotas, [&](const QuotaPtr& quota) { return check(quota->bytes).has_value(); }))
+    return nullptr;
+  for (const QuotaPtr& quota : quotas) quota->bytes.committing += bytes;
+  return {this, [quotas = std::move(quotas), bytes](Quotas* self) {
+            const std::scoped_lock ending(self->mutex_);
+            for (const QuotaPtr& quota : quotas) {
+              quota->bytes.committing -= bytes;
+              quota->bytes.stored += bytes;  // if the commit has failed, the next measurement corrects it
+              quota->committed += bytes;
+            }
+          }};
+}
+
+net::Task<Quotas::Admitted> Quotas::admit(metadata::Addition addition) {
+  using enum metadata::state::Admission;
+  if (addition.bytes == 0) co_return Admitted();
+  const std::vector<QuotaPtr> quotas = matching(addition.repository.str());
+  const bool has_allowance = metadata_.supports(metadata::state::GetShares::kWire);
+  const auto recorded = [&](auto how) { return has_allowance ? how : kUnrecorded; };
+  const Check is_within = [](const TeamBytes& team) { return check_stored(team); };
+  std::ignore = co_await check(quotas, is_within);
+  if (auto reservation = reserve(quotas, addition.bytes, is_within))
+    co_return Admitted{recorded(addition.is_part ? kPart : kWithin), std::move(reservation)};
+
+  KR_CO_TRY(const auto allowance, co_await allowance_of(addition.repository));
+  const Check completes = [&](const TeamBytes& team) { return check_stored(team, allowance.open_bytes); };
+  if (auto reservation = reserve(quotas, addition.bytes, completes))
+    co_return Admitted{recorded(addition.is_part ? kPart : kUnrecorded), std::move(reservation)};
+
+  const bool is_exempt = has_allowance && (addition.is_attachment || (addition.is_index && allowance.open_bytes > 0)) &&
+                         allowance.excess_bytes + addition.bytes <= kExcessBytesMax;
+  if (!is_exempt) KR_CO_CHECK(check_now(quotas, completes));
+  co_return Admitted{recorded(kExcess), reserve(quotas, addition.bytes, [](const TeamBytes&) { return Result<>(); })};
 }
 
 std::shared_ptr<blobs::UploadMeter> Quotas::meter(UploadId id, const Repository& repository, std::string subject) {
-  return std::make_shared<Meter>(*this, id,
-                                 Usage{.name = repository.str(), .subject = std::move(subject), .uploads = 1});
+  return std::make_shared<Meter>(*this, id, repository, std::move(subject));
 }
 
 std::vector<Usage> Quotas::open_uploads() const {

@@ -38,6 +38,7 @@ void add_routes(http::Router& router, Context& context) {
   add_account_routes(serve);
   add_block_routes(serve);
   add_usage_routes(serve);
+  add_retention_routes(serve);
   serve(api::kTeams.where, find_digest);
   serve(api::kTeams.catch_up, catch_up);
   add_secret_routes(router, context);

@@ -24,12 +24,17 @@ void add_routes(http::Router& router, Context& context);
 net::Task<Names> borrow_secrets(const admin::StatusDeps& cluster, std::function<bool(const std::string&)> is_up,
                                 std::string repository);
 
+/// The open uploads of the other nodes that are up.
+net::Task<std::vector<Usage>> uploads_elsewhere(const admin::StatusDeps& cluster,
+                                                std::function<bool(const std::string&)> is_up);
+
 // The rest is private to this folder.
 
 using Binder = api::Binder<std::reference_wrapper<Context>>;
 void add_account_routes(const Binder& serve);
 void add_block_routes(const Binder& serve);
 void add_usage_routes(const Binder& serve);
+void add_retention_routes(const Binder& serve);
 /// Also before the cluster version of the others.
 void add_secret_routes(http::Router& router, Context& context);
 net::Task<Whereabouts> find_digest(Context& context, api::ByDigest request);

@@ -8,8 +8,9 @@
 namespace kraken::teams {
 
 /// Only an agent that checks its clients' pull secrets may use a repository that is private at its upstream.
-http::Rule pull_secret_rule(PullSecrets& secrets);
-/// A team at its quota can neither start an upload nor commit a manifest. Also counts the pushes.
-http::Rule quota_rule(Quotas& quotas, Activity& activity);
+http::Rule pull_secret_rule(PullSecrets& secrets, bool has_authentication);
+/// Refuses an upload of a team at its quota before it starts. Manifests are checked where they commit.
+http::Rule quota_rule(Quotas& quotas);
+http::Rule push_counter(Activity& activity);
 
 }  // namespace kraken::teams

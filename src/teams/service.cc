@@ -1,7 +1,11 @@
 #include "src/teams/service.h"
 
+#include <ranges>
+
+#include "config/issuers.h"
 #include "src/base/json_fields.h"
 #include "src/base/log.h"
+#include "src/metadata/had_teams.h"
 #include "src/metadata/settings.h"
 #include "src/net/deadline.h"
 #include "src/teams/stored.h"
@@ -9,10 +13,27 @@
 namespace kraken::teams {
 
 using namespace std::chrono_literals;
-using metadata::kBlocks, metadata::kDisabledSubjects, metadata::kPolicyPrefix, metadata::kQuotas, metadata::kRobots;
+using metadata::kBlocks, metadata::kDisabledSubjects, metadata::kLoginsEnded, metadata::kPolicyPrefix,
+    metadata::kQuotas, metadata::kRobots;
+
+namespace {
+
+std::optional<WallTime> logins_end(const metadata::Setting& row) {
+  const auto unix_ms = kLoginsEnded.value_of(row);
+  return unix_ms ? std::optional(WallTime(std::chrono::milliseconds(*unix_ms + 1))) : std::nullopt;
+}
+
+}  // namespace
 
 Service::Service(Deps dependencies, const kv::View& store) : deps(dependencies) {
-  if (deps.gate != nullptr) deps.gate->needs_pull_secret = std::bind_front(&PullSecrets::is_private, &pull_secrets);
+  deps.metadata.set_quotas(&quotas);
+  if (deps.gate != nullptr) {
+    deps.gate->needs_pull_secret = std::bind_front(&PullSecrets::is_private, &pull_secrets);
+    deps.gate->accepts_logins = [this] { return deps.metadata.knows(metadata::kLoginsEnded.since); };
+    deps.gate->had_teams = [this] {
+      return metadata::had_teams(deps.metadata.options().version(), has_teams_record_ || deps.is_new_cluster());
+    };
+  }
   if (deps.backends != nullptr)
     deps.backends->on_upstream_request = [this](const std::string& repository) {
       activity.add({.name = repository, .upstream_requests = 1});
@@ -41,6 +62,15 @@ void Service::apply(const std::vector<metadata::Setting>& changes) {
       const std::scoped_lock lock(mutex_);
       blocks_.erase(name);
       if (const auto block = kBlocks.value_of(row)) blocks_[name] = *block;
+    } else if (metadata::kHadTeams.has(row.name)) {
+      has_teams_record_ = row.exists();
+    } else if (metadata::kCachedFrom.has(row.name)) {
+      const CachedFrom record = metadata::kCachedFrom.value_of(row).value_or(CachedFrom());
+      cached.set(name, row.exists() ? std::optional(record) : std::nullopt);
+      pull_secrets.note_record(record);
+      has_blocks |= pull_secrets.is_on() != agent_policy()->passthrough;
+    } else if (deps.gate != nullptr && kLoginsEnded.has(row.name)) {
+      deps.gate->end_logins(name, logins_end(row));
     } else if (deps.gate != nullptr && kDisabledSubjects.has(row.name)) {
       deps.gate->set_disabled(name, row.exists());
     } else if (deps.gate != nullptr && kRobots.has(row.name)) {
@@ -79,16 +109,66 @@ std::string Service::largest_team() const {
   return largest_team_;
 }
 
+std::vector<std::string> Service::notes() const {
+  constexpr std::size_t kNamedMax = 10;
+  if (deps.gate == nullptr) return {};
+  std::vector<std::string> notes;
+  auto tokens = deps.gate->robots().in_use(system_clock().wall());
+  std::erase_if(tokens, std::not_fn(&access::Robots::Expiry::is_near));
+  for (const auto& token : tokens | std::views::take(kNamedMax))
+    notes.push_back(fmt::format("token {0} is in use and expires at {1}; renew it with `kraken token rotate {0}`",
+                                token.name, to_rfc3339(token.at)));
+  if (tokens.size() > kNamedMax)
+    notes.push_back(fmt::format("{} more tokens in use expire soon; see `kraken token ls`", tokens.size() - kNamedMax));
+  if (std::string note = deps.gate->pattern_admin_note(); !note.empty()) notes.push_back(std::move(note));
+  return notes;
+}
+
 net::Task<> Service::change_robot(std::string name, metadata::Settings::Change<access::Robot> change) const {
-  return deps.metadata.settings().update(kRobots.of(name), [name, change](std::optional<access::Robot>& robot) {
-    return robot ? change(robot) : fail(Code::kNotFound, "token {} not found; see `kraken token ls`", name);
-  });
+  bool is_removed = false;
+  KR_CO_CHECK(co_await deps.metadata.settings().update(kRobots.of(name), [&](std::optional<access::Robot>& robot) {
+    const Result<> changed =
+        robot ? change(robot) : fail(Code::kNotFound, "token {} not found; see `kraken token ls`", name);
+    is_removed = !robot;
+    return changed;
+  }));
+  if (is_removed) KR_CO_CHECK(co_await forget_permissions(std::string(access::kRobotPrefix) + name));
+  co_return Result<>();
+}
+
+/// A later token of that name must not get them.
+net::Task<> Service::forget_permissions(std::string subject) const {
+  KR_CO_TRY(const auto rows, co_await deps.metadata.settings().list(metadata::kRightsPrefix));
+  for (const metadata::Setting& row : rows)
+    if (access::Directory::is_about(row.name, subject)) KR_CO_CHECK(co_await deps.metadata.settings().erase(row.name));
+  co_return Result<>();
+}
+
+net::Task<> Service::tidy_cached(std::vector<Usage> repositories) {
+  std::set<std::string> filled;
+  for (const Usage& one : repositories) {
+    filled.insert(one.name);
+    if (const auto name = Repository::parse(one.name); name && one.cached_manifests > 0)
+      KR_CO_CHECK(co_await pull_secrets.record_if_missing(*name));
+  }
+  co_return co_await cached.forget_empty(std::move(filled));
 }
 
 net::Task<> Service::tidy() {
   constexpr std::chrono::days kExpiredKept{90};  // so that its users learn why it fails
   if (deps.backends != nullptr) deps.backends->secrets().drop_expired();
   if (deps.gate == nullptr) co_return Result<>();
+  constexpr std::size_t kSeriesMax = 100;
+  std::map<std::string, double> expiries;
+  const auto tokens = deps.gate->robots().in_use(system_clock().wall());
+  for (const auto& token : tokens | std::views::take(kSeriesMax))
+    expiries[token.name] = in_seconds(token.at.time_since_epoch());
+  metrics::set_gauges("kraken_token_expiry_timestamp_seconds",
+                      "When a robot token expires, for the next 100 of those that were used in the last 30 days",
+                      "token", expiries);
+  for (const metadata::Setting& row : deps.settings.below(kLoginsEnded.prefix))
+    if (logins_end(row) < system_clock().wall() - config::kLoginLifetimeMax)
+      KR_CO_CHECK(co_await deps.metadata.settings().erase(row.name, row.revision));
   const WallTime limit = system_clock().wall() - kExpiredKept;
   auto uses = deps.gate->robots().take_uses();
   for (const std::string& name : deps.gate->robots().expired_before(limit)) uses.emplace(name, "");
@@ -121,11 +201,13 @@ net::Task<> Service::measure() {
   metrics::set_gauges("kraken_team_stored_bytes",
                       "Bytes of pushed images, for the 100 largest teams and those with a quota", "team", shown);
   metrics::set_gauges("kraken_team_quota_bytes", "The team's quota", "team", limits);
-  const std::scoped_lock lock(mutex_);
-  largest_team_ = by_size.empty() ? ""
-                                  : fmt::format("{} stores the most, {}; see `kraken usage`", by_size.begin()->second,
-                                                human_bytes(by_size.begin()->first));
-  co_return Result<>();
+  {
+    const std::scoped_lock lock(mutex_);
+    largest_team_ = by_size.empty() ? ""
+                                    : fmt::format("{} stores the most, {}; see `kraken usage`", by_size.begin()->second,
+                                                  human_bytes(by_size.begin()->first));
+  }
+  co_return co_await tidy_cached(repositories);
 }
 
 net::Task<> Service::keep_up() {
@@ -135,10 +217,7 @@ net::Task<> Service::keep_up() {
     Result<> done = co_await tidy();
     const MonotonicTime began = system_clock().monotonic();
     if (done && began >= measure_at && deps.metadata.knows(kClusterVersion)) {
-      // Soon, because the manifest may have gone to another node, and a deleted image's blobs look like a failed push.
-      const Result<> settled = co_await quotas.settle_all();
       done = co_await measure();
-      if (done) done = settled;
       const MonotonicTime ended = system_clock().monotonic();
       measure_at = ended + std::min<Duration>(kIdleFactor * (ended - began), 1min);
     }

@@ -22,6 +22,7 @@ class Service {
     access::Gate* gate;           // null without authentication
     backend::Backends* backends;  // may be null
     bool has_passthrough;
+    std::function<bool()> is_new_cluster = [] { return false; };  // before kHadTeams is written
   };
   /// Applies the rows in `store`.
   Service(Deps dependencies, const kv::View& store);
@@ -31,6 +32,8 @@ class Service {
   std::vector<Block> blocks() const;
   /// A sentence about the team that stores most, as of a minute ago. Empty if there is none.
   std::string largest_team() const;
+  /// For `kraken status`.
+  std::vector<std::string> notes() const;
   /// Reads, changes and writes a robot, until no other change comes between. kNotFound.
   net::Task<> change_robot(std::string name, metadata::Settings::Change<access::Robot> change) const;
   /// Records the robots' uses, and removes what has expired. `start` repeats it.
@@ -39,15 +42,19 @@ class Service {
   const Deps deps;
   Activity activity;
   Quotas quotas{deps.metadata, activity};
-  PullSecrets pull_secrets{deps.has_passthrough ? deps.backends : nullptr};
+  CachedRepositories cached{deps.metadata};
+  PullSecrets pull_secrets{deps.has_passthrough ? deps.backends : nullptr, cached};
 
  private:
   void apply(const std::vector<metadata::Setting>& changes);
   void publish_blocks();
   net::Task<> keep_up();
   net::Task<> measure();
+  net::Task<> forget_permissions(std::string subject) const;
+  net::Task<> tidy_cached(std::vector<Usage> repositories);
 
-  Quotas::Limits limits_;                // only `apply` uses it
+  Quotas::Limits limits_;  // only `apply` uses it
+  std::atomic<bool> has_teams_record_ = false;
   mutable std::mutex mutex_;             // guards the rest
   std::map<std::string, Block> blocks_;  // by row
   std::shared_ptr<const AgentPolicy> agent_policy_;

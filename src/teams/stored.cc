@@ -16,13 +16,31 @@ net::Task<> add_stored(metadata::Client& metadata, metadata::ShardId shard, std:
   for (state::ListUsages query{prefix};;) {
     KR_CO_TRY(const auto page, co_await ask(metadata, shard, query, read));
     for (const auto& [repository, row] : page.usages)
-      all.push_back({.name = repository.str(), .stored_bytes = row.bytes, .manifests = row.manifests});
+      all.push_back({.name = repository.str(),
+                     .stored_bytes = row.bytes,
+                     .manifests = row.manifests,
+                     .cached_manifests = row.imported});
     if (page.usages.size() < state::kPageMax) co_return Result<>();
     query.after = page.usages.back().repository;
   }
 }
 
-net::Task<> add_garbage(metadata::Client& metadata, metadata::ShardId shard, MonotonicTime deadline, Garbage& garbage) {
+net::Task<> add_garbage(metadata::Client& metadata, metadata::ShardId shard, state::ListGarbage query,
+                        metadata::Read read, const RepositoryPattern& pattern, Garbage& garbage) {
+  for (;;) {
+    KR_CO_TRY(const auto page, co_await ask(metadata, shard, query, read));
+    for (const auto& [repository, sum] : page.sums) {
+      if (!pattern.matches(repository)) continue;
+      garbage.bytes[repository.str()] += sum.bytes;
+      garbage.blobs += sum.blobs;
+    }
+    if (page.sums.size() < state::kPageMax) co_return Result<>();
+    query.after = page.sums.back().repository;
+  }
+}
+
+net::Task<> scan_garbage(metadata::Client& metadata, metadata::ShardId shard, MonotonicTime deadline,
+                         const RepositoryPattern& pattern, Garbage& garbage) {
   for (state::ListUnneeded query;;) {
     KR_CO_TRY(const auto page, co_await metadata.list_unneeded(shard, query));
     for (const state::UnneededBlob& blob : page.blobs) {
@@ -30,7 +48,8 @@ net::Task<> add_garbage(metadata::Client& metadata, metadata::ShardId shard, Mon
       if (!garbage.is_complete) co_return Result<>();
       KR_CO_TRY(const auto members,
                 co_await ask(metadata, shard, state::GetMembers{blob.digest}, metadata::Read::kLocal));
-      for (const Repository& repository : members.repositories) garbage.bytes[repository.str()] += blob.size;
+      for (const Repository& repository : members.repositories)
+        if (pattern.matches(repository)) garbage.bytes[repository.str()] += blob.size;
     }
     if (!page.last) co_return Result<>();
     query.after = page.last;
@@ -56,11 +75,14 @@ net::Task<std::vector<Usage>> stored_in(metadata::Client& metadata, std::string 
   co_return all;
 }
 
-net::Task<Garbage> garbage_by_repository(metadata::Client& metadata, Duration limit) {
-  const MonotonicTime deadline = system_clock().monotonic() + limit;
+net::Task<Garbage> garbage_in(metadata::Client& metadata, std::string pattern, metadata::Read read) {
+  KR_CO_TRY(const auto parsed, RepositoryPattern::parse(pattern));
+  const MonotonicTime deadline = system_clock().monotonic() + std::chrono::seconds(5);
   Garbage garbage;
-  KR_CO_CHECK(co_await on_each_shard(
-      metadata.shards(), [&](metadata::ShardId shard) { return add_garbage(metadata, shard, deadline, garbage); }));
+  KR_CO_CHECK(co_await on_each_shard(metadata.shards(), [&](metadata::ShardId shard) {
+    if (!metadata.supports(state::ListGarbage::kWire)) return scan_garbage(metadata, shard, deadline, parsed, garbage);
+    return add_garbage(metadata, shard, {pattern.substr(0, pattern.find('*'))}, read, parsed, garbage);
+  }));
   co_return garbage;
 }
 

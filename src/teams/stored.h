@@ -10,10 +10,11 @@ namespace kraken::teams {
 net::Task<std::vector<Usage>> stored_in(metadata::Client& metadata, std::string pattern, metadata::Read read);
 
 struct Garbage {
-  std::map<std::string, std::uint64_t> bytes;  // by the repositories that had them
+  std::map<std::string, std::uint64_t> bytes;  // by repository
+  std::uint64_t blobs = 0;
   bool is_complete = true;
 };
-/// The blobs that await garbage collection, as far as it gets within `limit`.
-net::Task<Garbage> garbage_by_repository(metadata::Client& metadata, Duration limit);
+/// The matching repositories' unreferenced blobs. Before cluster version 6 it scans them, for a few seconds at most.
+net::Task<Garbage> garbage_in(metadata::Client& metadata, std::string pattern, metadata::Read read);
 
 }  // namespace kraken::teams

@@ -2,6 +2,7 @@
 // `kraken usage`: who stores and does how much. Threads: any loop.
 
 #include "src/admin/health/status.h"
+#include "src/tasks/repository_size.h"
 #include "src/teams/service.h"
 #include "src/teams/stored.h"
 
@@ -17,13 +18,14 @@ class UsageReporter {
   net::Task<UsageReport> own_traffic();
 
  private:
-  net::Task<Garbage> garbage();
+  /// Fills in `untagged_bytes` and `cached_bytes`, unless that takes beyond the deadline.
+  net::Task<> survey(Usage& repository, MonotonicTime deadline);
   net::Task<std::vector<Usage>> gather(std::string pattern, Names& incomplete);
 
   Service& service_;
   const admin::StatusDeps& cluster_;
-  net::SingleFlight<std::monostate, Garbage> scans_;
-  TtlCache<Garbage> last_scan_{1};
+  tasks::RepositorySizes sizes_{service_.deps.metadata};
+  TtlCache<std::optional<std::uint64_t>> untagged_{10'000};
 };
 
 }  // namespace kraken::teams

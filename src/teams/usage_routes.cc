@@ -24,6 +24,12 @@ net::Task<Applied> set_quota(Context& context, const RequestHead& head, api::Tea
   KR_CO_TRY(const std::uint64_t bytes, config::parse_bytes(request.size));
   KR_CO_CHECK(co_await context.metadata.settings().put(row, bytes));
   KR_CO_TRY(Applied applied, co_await await_nodes(context, row));
+  const std::string example = pattern.substr(0, pattern.find('*')) + (pattern.contains('*') ? "x" : "");
+  const backend::Backends* const backends = context.service.deps.backends;
+  if (const auto* place = backends != nullptr ? backends->for_blobs(example) : nullptr;
+      place != nullptr && !place->is_written)
+    applied.warning =
+        "a quota limits only what is pushed; cached images show in `kraken usage`, and eviction bounds them";
   if (!pattern.contains('*') && !pattern.contains('/'))
     applied.warning = fmt::format("this covers only the repository {0}; a team is '{0}/**'", pattern);
   co_return applied;
@@ -50,6 +56,19 @@ net::Task<CancelledUploads> cancel_uploads(Context& context, api::Teams::Subject
 }
 
 }  // namespace
+
+net::Task<std::vector<Usage>> uploads_elsewhere(const admin::StatusDeps& cluster,
+                                                std::function<bool(const std::string&)> is_up) {
+  admin::Question question{.only = std::move(is_up)};
+  question.timeout = std::chrono::seconds(1);
+  KR_CO_TRY(const auto nodes,
+            co_await admin::ask_nodes(cluster, api::kTeams.node_traffic(), admin::ready(UsageReport()), question));
+  std::vector<Usage> uploads;
+  for (const UsageReport& node : nodes.values)
+    std::ranges::copy_if(node.repositories, std::back_inserter(uploads),
+                         [](const Usage& one) { return one.uploads > 0; });
+  co_return uploads;
+}
 
 void add_usage_routes(const Binder& serve) {
   serve(api::kTeams.usage, get_usage);

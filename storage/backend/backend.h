@@ -15,6 +15,7 @@
 #include <string>
 #include <vector>
 
+#include "src/base/clock.h"
 #include "src/core/digest.h"
 #include "src/net/scope.h"
 #include "src/net/task.h"
@@ -31,7 +32,8 @@ struct Object {
 class Download {
  public:
   virtual ~Download() = default;
-  std::optional<std::uint64_t> bytes;  // that will come, where the service says so
+  std::optional<std::uint64_t> bytes;     // that will come, where the service says so
+  std::optional<WallTime> reopens_until;  // after that, its credentials may not open another connection
   /// 0 only after the object's last byte.
   virtual net::Task<std::size_t> read(std::span<char> into) = 0;
   /// Allows further connections, whose tasks run in `scope` on the reader's loop. It is stopped after the last read.

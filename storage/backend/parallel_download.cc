@@ -12,6 +12,7 @@ namespace kraken::backend {
 namespace {
 
 constexpr std::uint64_t kParallelBytesMin = 8 << 20;
+constexpr Duration kLastRangesTime = std::chrono::seconds(90);
 
 /// For the ranges of all downloads.
 std::uint64_t range_memory_max() {
@@ -36,7 +37,10 @@ struct BufferedRange {
 class RangeWindow : public std::enable_shared_from_this<RangeWindow> {
  public:
   RangeWindow(std::unique_ptr<Download> first, ParallelSource source)
-      : source_(std::move(source)), end_(*first->bytes), stream_(std::move(first)) {
+      : source_(std::move(source)),
+        end_(*first->bytes),
+        reopens_until_(first->reopens_until),
+        stream_(std::move(first)) {
     plan_.opened(source_.latency);
   }
 
@@ -94,6 +98,8 @@ class RangeWindow : public std::enable_shared_from_this<RangeWindow> {
   }
 
   void add_ranges() {
+    // A connection outlasts its token, so the rest must be one stream, which opens once the running ranges have ended.
+    if (reopens_until_ && system_clock().wall() + kLastRangesTime > *reopens_until_) return;
     const std::uint64_t width = plan_.width();
     const std::uint64_t length = std::min(plan_.range_bytes(), range_memory_max() / (2 * width));
     const bool is_streaming = stream_ || streamed_until_ > at_;
@@ -138,6 +144,7 @@ class RangeWindow : public std::enable_shared_from_this<RangeWindow> {
 
   const ParallelSource source_;
   const std::uint64_t end_;
+  const std::optional<WallTime> reopens_until_;
   RangePlan plan_{now(), source_.connections_max};
   net::Scope* scope_ = nullptr;  // null: no further ranges
   std::uint64_t at_ = 0;

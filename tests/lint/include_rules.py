@@ -44,7 +44,7 @@ for user in ("src/tasks", "src/remotes", "src/backup", "src/admin"):
 for role in ("src/proxy", "src/origin", "src/tracker", "src/build_index"):
     EDGES[role] = ROLE
 EDGES["src/preheat"] = ROLE + ["src/admin/ask_node.h", "src/tracker/agents.h", "src/jobs"]
-EDGES["src/teams"] = ROLE + ["src/access", "src/admin", "storage/backend", "storage/kv"]
+EDGES["src/teams"] = ROLE + ["src/access", "src/admin", "src/tasks", "storage/backend", "storage/kv"]
 EDGES["src/artifact"] = ["src/base", "src/core"]
 EDGES["src/hub"] = ["src/artifact", "src/registry", "http", "src/net"] + GROUND
 EDGES["src/hub/import"] = EDGES["src/hub"] + ["src/hub", "src/blobs", "src/metadata", "src/ring", "storage/backend"]
@@ -58,11 +58,11 @@ EDGES["src/inspect"] = ["src/admin", "storage/kv", "storage/blob/layout.h", "htt
 EDGES["src/offline_repair"] = ["consensus/group", "src/metadata/state", "src/ring", "storage/blob", "storage/kv"] + GROUND
 EDGES["src/runtime"] = ["src/registry/mirror_request.h", "storage/backend/factory.h"] + GROUND
 EDGES["src/doctor"] = ["src/access", "src/admin", "src/agent", "src/client/target.h", "src/node", "src/runtime", "storage/kv", "src/net"] + GROUND
-EDGES["tools"] = ["src/doctor", "src/artifact", "src/client", "src/deploy", "src/inspect", "src/offline_repair", "src/runtime", "src/access", "src/admin", "src/agent", "src/backup", "src/hub/names.h", "src/jobs/record.h", "src/teams/messages.h", "src/node", "src/ring", "storage/backend", "http", "src/net"] + GROUND
+EDGES["tools"] = ["src/doctor", "src/artifact", "src/client", "src/deploy", "src/inspect", "src/offline_repair", "src/runtime", "src/access", "src/admin", "src/agent", "src/backup", "src/hub/names.h", "src/jobs/record.h", "src/teams/messages.h", "src/tasks/stored_retention.h", "src/node", "src/ring", "storage/backend", "http", "src/net"] + GROUND
 EDGES["src/content"] = ["http", "src/net"] + GROUND
 for reader in ("blobs", "registry", "agent", "hub", "hub/import", "console", "remotes", "backup", "proxy", "preheat"):
     EDGES[f"src/{reader}"].append("src/content")  # the other roles share the proxy's list
-EDGES["tools"] += ["storage/kv", "consensus/group/recovery.h"]  # for a stopped node
+EDGES["tools"] += ["storage/kv", "consensus/group/recovery.h", "consensus/group/system_state.h", "src/metadata/had_teams.h", "src/metadata/setting_kinds.h", "src/metadata/state/tables.h"]  # for a stopped node
 # The declarations of routes, for all that serve or call them.
 for edges in EDGES.values():
     if "http" in edges:

@@ -5,9 +5,10 @@ import shutil
 from pathlib import Path
 
 from tests.cluster.security.site import Site
-from tests.harness import OCI_MANIFEST, digest_of, image_manifest, random_bytes
+from tests.harness import OCI_MANIFEST, digest_of, image_manifest, random_bytes, wait_for
 from tests.harness.access import PASSWORD
 from tests.harness.private_registry import PrivateRegistry
+from tests.harness.released import NEXT_VERSION
 
 
 class Image:
@@ -19,6 +20,19 @@ class Image:
         manifest = json.loads(image_manifest((digest_of(b"{}"), 2), [(self.layer, size)]))
         manifest["layers"][0] |= {"mediaType": "application/octet-stream", "annotations": {"org.opencontainers.image.title": "weights"}}
         self.manifest = json.dumps(manifest).encode()
+        self.digest = digest_of(self.manifest)
+
+
+OCI_INDEX = "application/vnd.oci.image.index.v1+json"
+
+
+class Build:
+    """An index of several platforms, as BuildKit pushes it."""
+
+    def __init__(self, seed, *sizes):
+        self.platforms = [Image(f"{seed}/{index}", size) for index, size in enumerate(sizes)]
+        listed = [{"mediaType": OCI_MANIFEST, "digest": one.digest, "size": len(one.manifest)} for one in self.platforms]
+        self.manifest = json.dumps({"schemaVersion": 2, "mediaType": OCI_INDEX, "manifests": listed}).encode()
         self.digest = digest_of(self.manifest)
 
 
@@ -37,6 +51,12 @@ class TeamSite(Site):
             if (answer := self.upload(login, repository, content)).status != 201:
                 return answer
         return self.ask(self.nodes[-1], "PUT", f"/v2/{repository}/manifests/{tag}", login | {"Content-Type": OCI_MANIFEST}, image.manifest)
+
+    def push_build(self, login, repository, tag, build):
+        for platform in build.platforms:
+            if (answer := self.push(login, repository, platform.digest, platform)).status != 201:
+                return answer
+        return self.ask(self.node, "PUT", f"/v2/{repository}/manifests/{tag}", login | {"Content-Type": OCI_INDEX}, build.manifest)
 
     def run_as(self, user, command):
         """On port 5000, after `kraken login`."""
@@ -58,6 +78,13 @@ class TeamSite(Site):
                 shutil.rmtree(node.folder)
             node.start()
         self.wait_ready(self.nodes)
+
+    def upgrade(self, binary):
+        self.kraken = binary
+        for process in self.nodes + self.agents:
+            self.restart(process)
+        wait_for(lambda: self.cli("rollout", "finish").returncode == 0, 60, "the rollout ends", interval=0.5)
+        wait_for(lambda: all(node.status()["rollout"]["version"] == NEXT_VERSION for node in self.nodes), 20, "all nodes have the version")
 
     def add_private_registry(self, scheme):
         """Before the start."""

@@ -1,17 +1,25 @@
-"""Random changes of grants, delegation, tokens, blocks and quotas. After each, every way to read must agree with a model."""
+"""Random changes of grants, delegation, tokens, blocks, quotas, content and configuration, with an upgrade, restarts and a restore.
+
+After each, every way to read must agree with a model, and the disk must hold no more than the quota allows."""
 
 import collections
 import random
 import time
+from pathlib import Path
 
 import pytest
 
+from tests.cluster.security.test_route_matrix import Identity, Target, try_routes
 from tests.harness import request, wait_for
 from tests.harness.access import basic
-from tests.teams.site import Image
+from tests.harness.production import ADMIN_RULE, RULES
+from tests.harness.released import LATEST, released_binary
+from tests.harness.routes import routes_of
+from tests.teams.site import Build, Image, TeamSite
 
 TEAMS = ("red", "red/inner", "redder")
 USERS = ("alice", "bob")
+QUOTA = 400_000  # of churn/**
 
 
 def covers(team, name):
@@ -19,12 +27,14 @@ def covers(team, name):
 
 
 class Model:
-    def __init__(self, site, seed):
+    def __init__(self, site, seed, routes):
         self.site, self.chance = site, random.Random(seed)
         self.images = {team: Image(team) for team in TEAMS}
         self.logins = {f"user:{user}": basic(user) for user in USERS} | {"anyone": {}}
         self.grants, self.disabled, self.blocked, self.full, self.robots = set(), set(), set(), set(), {}
         self.outcomes = collections.Counter()
+        self.reads = [route for route in routes if route.action.startswith("read") and "<" in route.path and route.permission == "pull"]
+        self.builds, self.live, self.deleted, self.configured = [], {}, {}, set()
         for team, image in self.images.items():
             assert site.push(basic("replicator"), f"{team}/app", "v1", image).status == 201
         site.must("grant", "anyone", "push", "scratch/**")
@@ -32,7 +42,7 @@ class Model:
             assert site.run_as(user, "usage").returncode == 0
 
     def has(self, subject, verbs, team):
-        return subject not in self.disabled and any(who == subject and verb in verbs and covers(on, team) for who, verb, on in self.grants)
+        return subject not in self.disabled and any(who == subject and verb in verbs and covers(on, team) for who, verb, on in self.grants | self.configured)
 
     def delegate(self, team, command):
         """Each user tries it, and then the cluster's administrator. Returns the output."""
@@ -87,6 +97,52 @@ class Model:
     def quota(self, team):
         self.toggle(self.full, team, f"quota set {team}/** 1KB", f"quota rm {team}/**")
 
+    def configure(self, team):
+        self.configured ^= {(f"user:{self.chance.choice(USERS)}", "pull", team)}
+        rules = [ADMIN_RULE, *RULES] + [{"repositories": [f"{on}/**"], "to": [who], "may": [verb]} for who, verb, on in sorted(self.configured)]
+        for node in self.site.nodes:
+            self.site.configure("access", node, rules=rules)
+
+    def stored(self):
+        return next(team["stored_bytes"] for team in self.site.report("usage", "churn/**")["teams"])
+
+    def churn(self, _):
+        """Pushes, deletes and restores multi-platform images, and frees their space only when that is the remedy."""
+        site, login = self.site, basic("replicator")
+        for action in self.chance.choices(["push", "delete", "undelete"], [5, 4, 1], k=12):
+            if action == "push":
+                tag, before = f"b{len(self.builds)}", self.stored()
+                self.builds.append(build := Build(tag, *self.chance.choices([1000, 90_000, 150_000], k=2)))
+                answer = site.push_build(login, "churn/app", tag, build)
+                self.outcomes["build", answer.status == 201] += 1
+                if answer.status == 201:
+                    self.live[tag] = build
+                elif b"unfinished pushes" in answer.body:
+                    self.check_disk()
+                    site.must("gc", "free", "--untagged", "churn/**", "--yes")
+                    self.deleted.clear()
+                else:
+                    assert answer.status == 403 and self.stored() == before >= QUOTA, answer
+            elif action == "delete" and self.live:
+                tag = self.chance.choice(sorted(self.live))
+                self.deleted[tag] = self.live.pop(tag)
+                assert site.ask(site.node, "DELETE", f"/v2/churn/app/manifests/{self.deleted[tag].digest}", login).status == 202
+            elif action == "undelete" and self.deleted:
+                tag, is_full = self.chance.choice(sorted(self.deleted)), self.stored() >= QUOTA
+                done = site.cli("repo", "undelete", f"churn/app:{tag}")
+                assert ("quota exceeded" in done.stderr) == is_full, done
+                if not is_full:
+                    self.live[tag] = self.deleted.pop(tag)
+        platforms = [one for build in self.live.values() for one in build.platforms]
+        assert all(site.ask(site.node, "GET", f"/v2/churn/app/blobs/{one.layer}", login).body == one.content for one in platforms)
+        assert self.stored() == sum(len(one.content) + len(one.manifest) for one in platforms) + sum(len(one.manifest) for one in self.live.values()) + 2 * bool(platforms)
+        self.check_disk()
+
+    def check_disk(self):
+        layers = {one.layer[7:] for build in self.builds for one in build.platforms}
+        used = sum(path.stat().st_size for path in Path(self.site.node.folder, "blobs").rglob("*") if path.name in layers)
+        assert sum(len(one.content) for build in self.live.values() for one in build.platforms) <= used <= 3 * QUOTA
+
     def check(self, subject, team):
         site, image, login, base = self.site, self.images[team], self.logins[subject], f"/v2/{team}/app"
         node, (seeder, agent) = self.chance.choice(site.nodes), site.agents
@@ -106,8 +162,13 @@ class Model:
             expect("range", reads and layer, site.ask(process, "GET", f"{base}/blobs/{image.layer}", login, Range="bytes=5-9"), image.content[5:10])
             expect("hub", reads and manifest and layer, site.ask(process, "GET", f"/{team}/app/resolve/v1/weights", login), image.content)
             assert site.ask(process, "GET", f"/v2/public/app/blobs/{image.layer}", login).status in (401, 403, 404)
+        for process in (node, agent):
+            for route, answer in try_routes(site, process, Identity(set(), 0, login), {}, self.reads, Target(f"{team}/app", "v1", image.layer)):
+                assert (reads and layer) or image.content[:50] not in answer.body, (route, subject, team)
+                assert (reads and manifest) or b'"weights"' not in answer.body, (route, subject, team)
+                self.outcomes["route", answer.status == 200] += 1
         expect("mount", reads and layer, site.ask(node, "POST", f"/v2/scratch/app/blobs/uploads/?mount={image.layer}&from={team}/app", login, b""))
-        expect("push", self.has(subject, ["push"], team) and not any(covers(one, team) for one in self.full), site.upload(login, f"{team}/app", b"{}", node))
+        expect("push", self.has(subject, ["push"], team) and not any(covers(one, team) for one in self.full), site.upload(login, f"{team}/app", b"layer", node))
 
     def check_some(self, count):
         pairs = [(subject, team) for subject in self.logins for team in TEAMS]
@@ -115,11 +176,22 @@ class Model:
             self.check(*pair)
 
 
+@pytest.fixture
+def site(kraken, tmp_path):
+    with TeamSite(released_binary(str(tmp_path), LATEST), nodes=3, agents=2) as cluster:
+        yield cluster
+
+
 @pytest.mark.slow
-@pytest.mark.cluster(nodes=3, agents=2)
 @pytest.mark.parametrize("seed", [1, *(pytest.param(seed, marks=pytest.mark.long) for seed in range(2, 6))])
-def test_nobody_gets_more_or_less_than_the_model_allows(site, seed):
-    model = Model(site.start(), seed)
+def test_nobody_gets_more_or_less_than_the_model_allows(site, kraken, seed):
+    model = Model(site.start(), seed, routes_of(kraken))
+    site.must("quota", "set", "churn/**", str(QUOTA))
+    model.appoint("red")
+    for change in (model.grant, model.token, model.block, model.configure):
+        change(model.chance.choice(TEAMS))
+    site.upgrade(kraken)
+    model.check_some(5)
 
     def restart():
         site.restart_nodes()
@@ -130,12 +202,12 @@ def test_nobody_gets_more_or_less_than_the_model_allows(site, seed):
         site.must("backup", "create")
         site.restart_nodes(wipe=True)
         site.must("backup", "restore", "--yes")
+        model.deleted.clear()
         for agent in site.agents:
             site.restart(agent)
         wait_for(lambda: (done := site.cli("block", "-o", "json")).returncode == 0 and '"agents": 2' in done.stdout, 60, "the agents have the restored blocks")
 
-    changes = [model.grant, model.token, model.block, model.disable] * 2 + [model.appoint, model.grant, model.end_token, model.quota]
-    model.appoint("red")
+    changes = [model.grant, model.token, model.block, model.disable] * 2 + [model.appoint, model.configure, model.end_token, model.quota, model.churn, model.churn]
     for event in (restart, restore):
         for change in model.chance.sample(changes, len(changes)):
             change(model.chance.choice(TEAMS))

@@ -35,12 +35,12 @@ def test_cached_or_not_a_private_image_needs_its_secret(site, scheme):
             for path in ("manifests/red", f"manifests/{manifest}", f"blobs/{layer}", "tags/list", f"referrers/{manifest}"):
                 refused = get(f"red/app/{path}", login, Range="bytes=0-9")
                 assert refused.status == 401 and refused.headers["WWW-Authenticate"].startswith(f'{scheme} realm="{upstream.url}'), refused
-                assert site.ask(agent, "GET", f"/v2/{local}/red/app/{path}", login).status == 401
+                assert site.ask(agent, "GET", f"/v2/{local}/red/app/{path}", login).status == 403, "a challenge would get the agent's credentials"
                 assert site.node.registry("GET", f"/v2/{local}/red/app/{path}").status == 403
-        assert site.ask(agent, "GET", f"/v2/{local}/red/app/manifests/red", basic("alice")).status == 401
+        assert site.ask(agent, "GET", f"/v2/{local}/red/app/manifests/red", basic("alice")).status == 403
         assert site.ask(agent, "GET", f"/v2/{local}/red/app/manifests/red?ns=other.example", basic("other")).status in (403, 404)
         assert [get(f"{team}/app/blobs/{layer}", blue).status for team in ("blue", "public")] == [404, 404]
-        assert [agent.api("GET", path).status for path in (f"/x/cache/{layer}", f"/namespace/{local}%2Fred%2Fapp/blobs/{layer}")] == [401, 401]
+        assert [agent.api("GET", path).status for path in (f"/x/cache/{layer}", "/x/swarm", f"/namespace/{local}%2Fred%2Fapp/blobs/{layer}")] == [401, 401, 403]
         assert site.node.registry("POST", f"/v2/team-a/app/blobs/uploads/?mount={layer}&from={local}/red/app", body=b"").status == 202
         assert site.get(f"/v2/{local}/red/app/blobs/{layer}", tls=site.context_of(agent)).status == 403, "as for an agent of an earlier release"
         assert b"red" not in agent.registry("GET", "/v2/_catalog").body
@@ -67,6 +67,36 @@ def test_cached_or_not_a_private_image_needs_its_secret(site, scheme):
         node.stop()
     assert [get(f"red/app/blobs/{layer}", login).status for login in (None, red, blue)] == [401, 200, 503]
     assert subprocess.run(["grep", "-rlF", "--exclude=BALLAST", red["Authorization"].split()[1], site.folder], check=False).returncode == 1
+
+
+def test_privacy_outlasts_restarts_outages_and_the_configuration(site):
+    upstream = site.add_private_registry("Basic")
+    (agent,) = site.start().agents
+    red, local = upstream.login("red"), "ns--" + upstream.address.replace(":", "-")
+    for team, login in (("red", red), ("public", None)):
+        upstream.image(team, [team.encode()])
+        assert site.ask(agent, "GET", f"/v2/{team}/app/manifests/{team}?ns={upstream.address}", login).status == 200
+
+    def readable():
+        answers = {(team, one.role): site.ask(one, "GET", f"/v2/{local}/{team}/app/manifests/{team}", basic("replicator")) for team in ("red", "public") for one in (site.node, agent)}
+        return {key for key, answer in answers.items() if answer.status == 200}
+
+    def restart():
+        site.restart_nodes()
+        site.restart(agent)
+
+    public = {("public", "node"), ("public", "agent")}
+    upstream.close()
+    restart()
+    assert readable() == public
+    site.configure("registry", passthrough=False)
+    restart()
+    assert readable() == public
+    site.configure("registry", mirrors=[])
+    assert readable() == public
+    assert f"kraken cache open {local}/red/app" in site.get(f"/v2/{local}/red/app/manifests/red", basic("replicator")).body.decode()
+    assert site.report("cache", "open", f"{local}/**")["repositories"] == [f"{local}/red/app"]
+    assert len(readable()) == 4
 
 
 def newest_containerd():

@@ -3,15 +3,16 @@
 import json
 import re
 import shutil
+import subprocess
 from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
 
 from tests.cluster.test_peers import Blob
-from tests.harness import OCI_MANIFEST, Cluster, answers, digest_of, random_bytes, request, wait_for
-from tests.harness.access import basic, bearer
-from tests.teams.site import Image
+from tests.harness import OCI_MANIFEST, Cluster, answers, digest_of, image_manifest, random_bytes, request, wait_for
+from tests.harness.access import HASH, PASSWORD, basic, bearer
+from tests.teams.site import Build, Image
 
 ALICE, BOB = basic("alice"), basic("bob")
 
@@ -39,16 +40,102 @@ def test_a_flood_meets_its_quota_and_its_space_returns(site):
     assert "team-a/**" in own and "team-b" not in own and "bob" not in own
     wait_for(lambda: b"kraken_team_stored_bytes" in request("GET", site.node.host, 14002, "/metrics").body, 90, "the first measurement", interval=0.5)
     wait_for(lambda: site.node.metric("kraken_team_stored_bytes", team="team-b/**") == stored, 90, "the metric", interval=0.5)
+    own = request("GET", site.node.host, 14002, "/metrics", headers=ALICE, tls=site.no_certificate).body
+    assert b'team="team-a/**"' in own and b"team-b" not in own
     assert site.report("upload", "cancel", "bob", "--host", site.nodes[1].host)["uploads"] == 1
     assert site.ask(site.node, "GET", opened, BOB).status == 404
 
     site.must("repo", "rm", "team-b/ci", "--yes")
-    assert [site.upload(BOB, "team-b/ci", random_bytes(200_000, seed + 10)).status for seed in range(3)] == [201, 201, 403]
-    wait_for(lambda: site.report("usage", "team-b/**")["teams"][0]["unreferenced_bytes"] > 600_000, 30, "the deleted images count as unreferenced")
+    wait_for(lambda: site.report("usage", "team-b/**")["teams"][0]["unreferenced_bytes"] > 200_000, 30, "the deleted images count as unreferenced")
+    site.restart_nodes()
+    assert site.upload(BOB, "team-b/ci", random_bytes(200_000, 10)).status == 201
+    assert b"kraken gc free 'team-b/**'" in site.upload(BOB, "team-b/ci", random_bytes(200_000, 11), site.nodes[1]).body
     assert site.cli("gc", "free", "team-b/**").returncode != 0, "it needs a confirmation"
-    assert "6 blobs" in site.must("gc", "free", "team-b/**", "--yes")
+    assert "5 blobs" in site.must("gc", "free", "team-b/**", "--yes")
     assert [any(node.has_file(image.layer) for node in site.nodes) for image in flood] == [True, False, False]
     assert site.push(BOB, "team-b/ci", "v1", flood[1]).status == 201
+
+
+@pytest.mark.cluster(agents=0)
+def test_a_team_at_its_quota_helps_itself(site):
+    site.start().must("grant", "user:alice", "admin", "team-a/**")
+    site.must("quota", "set", "team-a/**", "500KB")
+    builds = [Build(seed, 150_000, 100_000, 1000) for seed in range(4)]
+    assert [site.push_build(ALICE, "team-a/app", "latest", build).status for build in builds[:3]] == [201, 201, 201]
+    refused = site.push_build(ALICE, "team-a/app", "latest", builds[3])
+    assert refused.status == 403 and b"kraken gc free --untagged 'team-a/**'" in refused.body
+
+    payload = json.dumps({"critical": {"image": builds[2].digest}}).encode()
+    signature = image_manifest((digest_of(b"{}"), 2), [(digest_of(payload), len(payload))])
+    assert site.upload(ALICE | {"User-Agent": "cosign/v3"}, "team-a/app", payload).status == 201
+    assert site.upload(ALICE | {"User-Agent": "cosign/v3"}, "team-a/app", b"a layer").status == 403
+    assert site.ask(site.node, "PUT", f"/v2/team-a/app/manifests/{builds[2].digest.replace(':', '-')}.sig", ALICE | {"Content-Type": OCI_MANIFEST}, signature).status == 201
+
+    def usage():
+        return json.loads(site.run_as("alice", "usage -o json").stdout)["teams"][0]
+
+    before = usage()
+    assert 500_000 < before["untagged_bytes"] < 510_000
+    assert "permission" in site.run_as("alice", "gc free --untagged --yes **").stderr
+    assert (done := site.run_as("alice", "gc free --untagged --yes team-a/**")).returncode == 0, done
+    assert {"stored_bytes": before["stored_bytes"] - before["untagged_bytes"], "untagged_bytes": 0, "unreferenced_bytes": 0}.items() <= usage().items()
+    assert site.push_build(ALICE, "team-a/app", "next", builds[3]).status == 201
+
+    assert site.push(BOB, "team-b/app", "old", Image(1)).status == site.push(BOB, "team-b/app", "new", Image(2)).status == 201
+    site.must("retention", "set", "team-b/**", "--newest", "1")
+    assert "permission" in site.run_as("alice", "retention set team-b/** --newest 5").stderr
+    assert "which tags to keep" in site.run_as("alice", "retention set team-a/** --tags pr-.*").stderr
+    assert site.run_as("alice", "retention set team-a/** --newest 1").returncode == 0
+    assert "team-b" not in site.run_as("alice", "retention ls").stdout
+    assert "1 tag and 0 manifests deleted" in site.run_as("alice", "retention run --yes team-a/**").stdout
+    assert [site.get(f"/v2/{name}", basic("replicator")).status for name in ("team-a/app/manifests/latest", "team-b/app/manifests/old")] == [404, 200]
+
+
+@pytest.mark.cluster(agents=0)
+def test_a_team_manages_its_people_and_robots(site):
+    site.start().must("grant", "user:alice", "admin", "team-a/**")
+    assert site.push(basic("replicator"), "base/debian", "12", Image(1)).status == 201
+    assert site.cli("user", "add", "carol", stdin=PASSWORD).returncode == 0
+    for command in ("grant group:team-a/devs push team-a/**", "grant user:carol pull team-a/app", "group add team-a/devs user:carol"):
+        assert (done := site.run_as("alice", command)).returncode == 0, done
+    assert site.push(basic("carol"), "team-a/app", "v1", Image(2)).status == 201
+    assert "keeps its permissions on team-a/app" in site.run_as("alice", "revoke user:carol all team-a/**").stderr
+    site.must("grant", "group:team-a", "pull", "base/**")
+    site.must("group", "add", "ops", "user:bob")
+    assert [site.run_as("alice", f"group add {group} user:alice").returncode for group in ("ops", "team-b", "team-a")] == [1, 1, 1]
+    assert site.run_as("alice", "group list").stdout.split()[2:] == ["team-a/devs", "user:carol"]
+
+    assert site.run_as("carol", "usage").returncode == 0
+    assert site.cli("user", "password", stdin="another one", HOME=f"{site.folder}/home-carol").returncode == 0
+    assert site.run_as("carol", "usage").returncode == 0 and site.get("/v2/", basic("carol")).status == 401
+    assert site.ask(site.node, "PUT", "/rights/password", bearer(site.node, basic("carol", "another one")), HASH.encode()).status == 400
+
+    def create():
+        return basic("ci", site.run_as("alice", "token create ci --may push --on team-a/** --ttl 20s").stdout.strip())
+
+    robot = create()
+    site.must("group", "add", "team-a", "robot:ci")
+    assert site.get("/v2/base/debian/manifests/12", robot).status == 200 and site.get("/token", robot).json()["expires_in"] <= 20
+    wait_for(lambda: "token ci is in use and expires" in site.cli("status").stdout, 20, "the announcement", interval=0.5)
+    site.must("backup", "create")
+    assert site.run_as("alice", "token rm ci").returncode == 0
+    assert site.get("/v2/base/debian/manifests/12", create()).status == 403, "a new token of that name inherits nothing"
+    site.must("token", "rm", "ci")
+    assert "robot token: ci" in site.must("backup", "restore", "--repo", "team-a/app", "--rights", "--yes")
+    site.must("grant", "robot:deploy", "pull", "base/**")
+    assert "already has permissions" in site.run_as("alice", "token create deploy --may pull --on team-a/**").stderr
+
+
+@pytest.mark.needs("skopeo")
+@pytest.mark.cluster(agents=0)
+def test_skopeo_deletes_a_blocked_image_but_does_not_read_it(site, tmp_path):
+    assert site.start().push(ALICE, "team-a/app", "v1", Image(1)).status == 201
+    site.must("block", Image(1).digest, "--reason", "backdoor")
+    shutil.copy(site.ca, tmp_path / "ca.crt")
+    options = ["--cert-dir", tmp_path, "--creds", f"alice:{PASSWORD}", f"docker://{site.node.host}:5000/team-a/app:v1"]
+    assert b"backdoor" in subprocess.run(["skopeo", "inspect", "--raw", *options], capture_output=True, check=False).stderr
+    subprocess.run(["skopeo", "delete", *options], check=True)
+    assert site.get("/v2/team-a/app/manifests/v1", ALICE).status == 404
 
 
 def test_a_team_administrator_stays_inside_the_team(site):

@@ -74,7 +74,7 @@ void add_explain(CLI::App& app, Invocation& invocation) {
   command->add_option("--repository", words->repository, "Repository name, such as team/app")->required();
   command->add_option("--verb", words->verb, "Permission to check")
       ->required()
-      ->check(CLI::IsMember({"list", "pull", "push", "overwrite", "delete", "admin"}));
+      ->check(CLI::IsMember({"list", "pull", "push", "overwrite", "delete", "preheat", "admin"}));
   command->add_option("-c,--config", words->file,
                       "Read the rules from this node configuration file instead of a running node");
   add_host_option(*command, words->host,

@@ -14,10 +14,9 @@ namespace {
 Result<nlohmann::json> credentials_for(const std::string& server) {
   const std::string address = server.substr(server.contains("://") ? server.find("://") + 3 : 0);
   const auto target = client::parse_target(address.substr(0, address.find('/')), 0);
-  auto login = saved_login();
+  auto login = target ? saved_login(target->host, target->port) : std::nullopt;
   // Clients know this sentence, and go on without credentials.
-  if (!login || !target || config::likeness(login->host, target->host) != config::Likeness::kSame)
-    return fail(Code::kNotFound, "credentials not found in native keychain");
+  if (!login) return fail(Code::kNotFound, "credentials not found in native keychain");
   KR_CHECK(refresh(*login));
   const auto [user, password] = login->basic();
   return nlohmann::json{{"ServerURL", server}, {"Username", user}, {"Secret", password}};
@@ -31,7 +30,7 @@ int run_credential_helper(std::string_view action) {
   if (std::string server; action == "get" && std::cin >> server) result = credentials_for(server);
   if (action == "list") {
     result = nlohmann::json::object();
-    if (const auto login = saved_login()) (*result)[login->host] = login->basic().first;
+    for (const Login& login : saved_logins()) (*result)[login.host] = login.basic().first;
   }
   fmt::print("{}\n", result ? result->dump() : result.error().detail);
   return result ? kExitOk : kExitFailed;

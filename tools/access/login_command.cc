@@ -21,37 +21,25 @@ struct LoginArguments {
   bool sso = false;
 };
 
-/// `unsupported` explains a 404.
-Result<std::string> get_as(Caller& caller, const Target& node, const Login& login, const http::Route& route,
-                           const char* unsupported) {
-  http::ClientRequest request{
-      .host = node.host, .port = node.port, .target = std::string(route.path), .headers = {}, .body = {}};
-  if (!login.authorization.empty()) request.headers.set("Authorization", login.authorization);
-  KR_TRY(request.tls, tls_for(login));
-  KR_TRY(const Reply reply, caller.call(std::move(request)));
-  if (reply.status == 404) return fail(Code::kUnsupported, "{} on {}", unsupported, node.host);
-  if (reply.status != 200) return std::unexpected(error_of(reply, node.host));
-  return reply.body;
-}
-
 Result<> log_in(const LoginArguments& arguments) {
   Caller caller;
   KR_TRY(const Target node, find_asked(caller, arguments.host, Asked::kPush));
   Login login{.host = node.host,
               .authorization = arguments.sso ? "" : "Basic " + base64(arguments.user + ":" + read_password()),
-              .ca = arguments.ca};
+              .ca = arguments.ca,
+              .port = node.port};
   if (const auto cas = cli_tls().cas; login.ca.empty() && !cas.empty()) login.ca = cas.front();
   if (!login.ca.empty()) login.ca = std::filesystem::absolute(login.ca);
 
   if (arguments.sso) {
     KR_TRY(const std::string settings,
-           get_as(caller, node, login, api::kCredentials.sso, "no entry of access.issuers has a client_id"));
+           get_as(login, std::string(api::kCredentials.sso.path), "no entry of access.issuers has a client_id"));
     KR_CHECK(sign_on(login, settings));
   }
-  KR_TRY(const std::string token, get_as(caller, node, login, api::kCredentials.token, "authentication is disabled"));
-  const auto claims = access::unverified_claims(text_at(nlohmann::json::parse(token, nullptr, false), "token"));
-  const std::string user = arguments.sso ? access::Subject::parse(text_at(claims, "sub")).name : arguments.user;
-  KR_TRY(const std::string file, save_login(login));
+  KR_TRY(const std::string subject, exchange(login));
+  const std::string user = arguments.sso ? subject : arguments.user;
+  KR_TRY(const UniqueFd lock, lock_login());
+  KR_TRY(const std::string file, save_login(login, true));
   fmt::print("Logged in to {} as {}; the credentials are stored unencrypted in {}\n", node.host, user, file);
   return {};
 }
@@ -82,9 +70,11 @@ void add_login(CLI::App& app, Invocation& invocation) {
 
   CLI::App* logout = add_command(app, "logout", "Delete the credentials saved by `kraken login`", kAccessGroup);
   logout->footer("Example:\n  kraken logout");
-  logout->callback([&invocation] {
-    invocation.run = [] {
-      const auto done = forget_login();
+  logout->add_option("--host", arguments->host, "Log out only from this cluster (HOST), instead of from all");
+  logout->callback([&invocation, arguments] {
+    invocation.run = [arguments] {
+      const auto target = client::parse_target(arguments->host, 0);
+      const auto done = forget_logins(target ? target->host : arguments->host);
       return done ? int{kExitOk} : report(done.error(), "logout");
     };
   });

@@ -3,16 +3,22 @@
 #include <nlohmann/json.hpp>
 #include <thread>
 
+#include "config/host.h"
 #include "config/issuers.h"
 #include "http/client.h"
 #include "http/url.h"
+#include "src/access/subject.h"
 #include "src/access/tokens.h"
+#include "src/api/registry.h"
 #include "src/base/printable.h"
+#include "src/base/rng.h"
 #include "src/core/base64.h"
+#include "src/core/digest.h"
 #include "src/core/json_text.h"
 #include "src/net/deadline.h"
 #include "src/net/file_pool.h"
 #include "src/net/loop.h"
+#include "tools/caller.h"
 
 namespace kraken::tools {
 namespace {
@@ -43,6 +49,7 @@ class Provider {
     }
     if (!form.empty()) {
       std::string body = "client_id=" + http::query_escape(login_.client_id);
+      if (!login_.client_secret.empty()) body += "&client_secret=" + http::query_escape(login_.client_secret);
       for (const auto& [key, value] : form) body += "&" + key + "=" + http::query_escape(value);
       request.method = http::Method::kPost;
       request.headers.set("Content-Type", "application/x-www-form-urlencoded");
@@ -95,41 +102,83 @@ bool is_fresh(const Login& login, bool until_its_end = false) {
   return system_clock().wall() < (until_its_end ? end : issued + (end - issued) / 4);
 }
 
+bool lists(const Provider::Json& discovered, const char* key, const char* value) {
+  const auto values = discovered.value(key, Provider::Json());
+  return std::find(values.begin(), values.end(), value) != values.end();
+}
+
 Result<> redeem_refresh_token(Login& login) {
   // A refresh token may be good only once, and another process may just have used it.
   KR_TRY(const UniqueFd lock, lock_login());
-  const auto saved = saved_login();
-  if (!saved || saved->host != login.host) return fail(Code::kDenied, "you have logged out");
+  const auto saved = saved_login(login.host, login.port);
+  if (!saved) return fail(Code::kDenied, "you have logged out");
   login = *saved;
   if (is_fresh(login)) return {};
   if (login.refresh_token.empty()) return fail(Code::kDenied, "the provider gave no refresh token");
   KR_TRY(const auto response, Provider(login).call(login.token_endpoint, {{"grant_type", "refresh_token"},
                                                                           {"refresh_token", login.refresh_token}}));
   KR_CHECK(take_tokens(login, response));
-  KR_CHECK(save_login(login));
+  KR_CHECK(save_login(login, false));  // first, because the old refresh token may be used up
+  // If no node responds, the ID token itself is still good.
+  if (login.port != 0 && exchange(login)) KR_CHECK(save_login(login, false));
   return {};
 }
 
 }  // namespace
 
+Result<std::string> get_as(const Login& login, std::string target, const char* unsupported) {
+  http::ClientRequest request{
+      .host = login.host, .port = login.port, .target = std::move(target), .headers = {}, .body = {}};
+  if (!login.authorization.empty()) request.headers.set("Authorization", login.authorization);
+  KR_TRY(request.tls, tls_for(login));
+  KR_TRY(const Reply reply, Caller().call(std::move(request)));
+  if (reply.status == 404) return fail(Code::kUnsupported, "{} on {}", unsupported, login.host);
+  if (reply.status != 200) return std::unexpected(error_of(reply, login.host));
+  return reply.body;
+}
+
+Result<std::string> exchange(Login& login) {
+  KR_TRY(const std::string body, get_as(login, fmt::format("{}?offline_token=true", api::kCredentials.token.path),
+                                        "authentication is disabled"));
+  const auto granted = nlohmann::json::parse(body, nullptr, false);
+  if (const std::string credential = text_at(granted, "refresh_token"); !credential.empty())
+    login.authorization = "Basic " + base64(login.basic().first + ":" + credential);
+  const auto claims = access::unverified_claims(text_at(granted, "token"));
+  login.cluster = text_at(claims, "aud");
+  return access::Subject::parse(text_at(claims, "sub")).name;
+}
+
 Result<> sign_on(Login& login, const std::string& settings) {
   const auto said = Provider::Json::parse(settings, nullptr, false);
   const std::string issuer = text_at(said, "issuer");
   login.client_id = text_at(said, "client_id");
+  login.client_secret = text_at(said, "client_secret");
   Provider provider(login);
   KR_TRY(const auto endpoints,
          provider.call(issuer + (issuer.ends_with('/') ? "" : "/") + ".well-known/openid-configuration"));
   login.token_endpoint = text_at(endpoints, "token_endpoint");
   const std::string start = text_at(endpoints, "device_authorization_endpoint");
   if (start.empty()) return fail(Code::kUnsupported, "{} does not offer the device authorization grant", issuer);
-  KR_TRY(const auto device, provider.call(start, {{"scope", text_at(said, "scopes")}}));
+  std::string scopes = text_at(said, "scopes");
+  constexpr std::string_view kOffline = " offline_access";  // Google refuses it, and gives a refresh token anyway
+  if (scopes.ends_with(kOffline) && endpoints.contains("scopes_supported") &&
+      !lists(endpoints, "scopes_supported", "offline_access"))
+    scopes.resize(scopes.size() - kOffline.size());
+  Provider::Form request{{"scope", scopes}}, poll{{"grant_type", "urn:ietf:params:oauth:grant-type:device_code"}};
+  if (lists(endpoints, "code_challenge_methods_supported", "S256")) {  // PKCE, RFC 7636
+    std::string random(32, '\0');
+    random_bytes(std::as_writable_bytes(std::span(random)));
+    const std::string& verifier = poll["code_verifier"] = base64url(random);
+    request.insert({{"code_challenge", base64url(Digest::of(verifier).raw())}, {"code_challenge_method", "S256"}});
+  }
+  KR_TRY(const auto device, provider.call(start, request));
   KR_CHECK(check_granted(device));
-  const std::string page =
-      text_at(device, device.contains("verification_uri_complete") ? "verification_uri_complete" : "verification_uri");
+  std::string page;
+  for (const char* key : {"verification_url", "verification_uri", "verification_uri_complete"})
+    if (device.contains(key)) page = text_at(device, key);
   fmt::print(stderr, "Open {} and confirm the code {}\n", printable(page), printable(text_at(device, "user_code")));
 
-  const Provider::Form poll{{"grant_type", "urn:ietf:params:oauth:grant-type:device_code"},
-                            {"device_code", text_at(device, "device_code")}};
+  poll["device_code"] = text_at(device, "device_code");
   const MonotonicTime end = system_clock().monotonic() + seconds_at(device, "expires_in", 10min);
   for (auto interval = seconds_at(device, "interval", 5s); system_clock().monotonic() < end;) {
     std::this_thread::sleep_for(interval);
@@ -147,7 +196,7 @@ Result<> refresh(Login& login) {
   const auto renewed = redeem_refresh_token(login);
   if (renewed || is_fresh(login, true)) return {};
   return fail(renewed.error().code, "your login has expired ({}); run `kraken login --sso --host {}`",
-              renewed.error().detail, login.host);
+              renewed.error().detail, login.port == 0 ? login.host : config::host_with_port(login.host, login.port));
 }
 
 }  // namespace kraken::tools

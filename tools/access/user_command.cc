@@ -1,8 +1,10 @@
 // kraken user: those who log in. kraken group: who belongs together.
 
 #include <CLI/CLI.hpp>
+#include <nlohmann/json.hpp>
 
 #include "src/access/htpasswd.h"
+#include "src/core/base64.h"
 #include "tools/access/rights.h"
 #include "tools/command.h"
 #include "tools/credentials.h"
@@ -30,6 +32,33 @@ int add(const Words& words, Output /*output*/) {
   if (!line) return report(line.error(), "user add");
   return change_rights(words.host, api::kPermissions.put_user({words.name}, line->substr(words.name.size() + 1)),
                        words.name + " can log in with this password");
+}
+
+Result<int> change_password(const AdminSession& cluster) {
+  KR_CHECK(cluster.connect(api::kPermissions.change_password.ports));
+  auto login = saved_login(cluster.node.host, cluster.node.port);
+  if (!login) return fail(Code::kDenied, "log in with your current password first: `kraken login NAME`");
+  const std::string user = login->basic().first, password = read_password();
+  KR_TRY(const std::string line, access::line_of(user, password));
+  api::Call<api::Saved> call = api::kPermissions.change_password();
+  call.body = line.substr(user.size() + 1);
+  KR_TRY(const api::Saved saved, cluster.call(std::move(call)));
+  login->authorization = "Basic " + base64(user + ":" + password);
+  KR_TRY(const UniqueFd lock, lock_login());
+  KR_CHECK(save_login(*login, false));
+  cluster.print_message("user.password", saved, "The password of " + user + " is changed\n");
+  return partial_unless_empty(saved.behind, "the change is saved, but not yet applied on");
+}
+
+Result<int> list_groups(const AdminSession& cluster) {
+  KR_TRY(const api::Directory directory, cluster.call(api::kPermissions.list()));
+  std::map<std::string, std::vector<std::string>> members;
+  for (const auto& [who, groups] : directory.groups)
+    for (const std::string& group : groups) members[group.substr(group.find(':') + 1)].push_back(who);
+  std::vector<std::vector<std::string>> rows{{"GROUP", "MEMBERS"}};
+  for (const auto& [group, all] : members) rows.push_back({group, fmt::to_string(fmt::join(all, " "))});
+  cluster.print("groups", {{"groups", members}}, format_table(rows));
+  return kExitOk;
 }
 
 int remove(const Words& words, Output /*output*/) {
@@ -105,6 +134,9 @@ void add_user(CLI::App& app, Invocation& invocation) {
   CLI::App* listed = add_verb(*user, invocation, "list", "List the users created with `kraken user add`", words, list);
   add_host_option(*listed, words->host);
   add_output_option(*listed, invocation);
+  add_admin_command(*user, invocation, "password", "Change your own password to the one read from standard input",
+                    change_password)
+      ->footer("Example:\n  kraken user password");
   for (const bool disables : {true, false}) {
     const std::string verb = disables ? "disable" : "enable";
     const char* const help = disables ? "Reject a subject's credentials at once, or list the disabled ones"
@@ -121,14 +153,16 @@ void add_user(CLI::App& app, Invocation& invocation) {
 }
 
 void add_group(CLI::App& app, Invocation& invocation) {
-  CLI::App* group = add_command(app, "group", "Manage groups of users and agents", kAccessGroup);
+  CLI::App* group = add_command(app, "group", "Manage groups of users, robots and agents", kAccessGroup);
   group->require_subcommand(1);
   auto words = std::make_shared<Words>();
+  add_admin_command(*group, invocation, "list", "List the groups that you administer, with their members", list_groups)
+      ->footer("Example:\n  kraken group list");
   for (CLI::App* command : {add_verb(*group, invocation, "add", "Add members to a group", words, enter),
                             add_verb(*group, invocation, "remove", "Remove members from a group", words, leave)}) {
     command->add_option("name", words->name, "Group name, such as team-a; rules refer to it as group:team-a")
         ->required();
-    command->add_option("who", words->who, "Members: user:NAME or agent:LABEL")->required();
+    command->add_option("who", words->who, "Members: user:NAME, robot:NAME or agent:LABEL")->required();
     add_host_option(*command, words->host);
     command->footer(fmt::format("Example:\n  kraken group {} team-a user:alice user:bob", command->get_name()));
   }

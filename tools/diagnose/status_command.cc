@@ -3,6 +3,7 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <iterator>
+#include <set>
 #include <thread>
 
 #include <nlohmann/json.hpp>
@@ -192,6 +193,9 @@ void print_table(const admin::ClusterStatus& status) {
   for (const admin::NodeStatus& node : status.nodes)
     for (const auto& [result, count] : node.pull_secrets) checks[result] += count;
   if (!checks.empty()) fmt::print("Requests for private images: {} approved, {} denied, {} without a pull secret\n", checks["approved"], checks["denied"], checks["missing"]);
+  std::set<std::string> notes;
+  for (const admin::NodeStatus& node : status.nodes) notes.insert(node.notes.begin(), node.notes.end());
+  for (const std::string& note : notes) fmt::print("Note: {}\n", printable(note));
   const auto& shards = status.summary;
   std::string leaders;
   for (const auto& leader : shards.leaders) leaders += fmt::format("{}{} {}", leaders.empty() ? "" : ", ", leader.first, leader.second);

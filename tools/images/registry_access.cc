@@ -1,6 +1,5 @@
 #include "tools/images/registry_access.h"
 
-#include "config/host.h"
 #include "tools/access/sso.h"
 
 namespace kraken::tools {
@@ -8,8 +7,8 @@ namespace kraken::tools {
 Result<std::unique_ptr<client::Registry>> connect_registry(const client::Target& target, Repository repository,
                                                            net::Servers servers, Duration timeout) {
   client::Credentials credentials{.servers = servers, .certificates = cli_certificates()};
-  auto login = std::getenv("KRAKEN_CERT") == nullptr ? saved_login() : std::nullopt;
-  if (login && config::likeness(login->host, target.host) == config::Likeness::kSame) {
+  auto login = std::getenv("KRAKEN_CERT") == nullptr ? saved_login(target.host, target.port) : std::nullopt;
+  if (login) {
     KR_TRY(credentials.login_tls, tls_for(*login));
     KR_CHECK(refresh(*login));
     const auto [user, password] = login->basic();

@@ -51,8 +51,8 @@ int remove(const Words& words, const AdminSession& cluster) {
     fmt::print("{}\n", removed->dump(2));
   } else {
     fmt::print(
-        "{}: {} manifests deleted, with {} tags. Garbage collection frees the space later; see `kraken gc status` and "
-        "`kraken gc free`.\n",
+        "{}: {} manifests deleted, with {} tags. Garbage collection frees the space later; `kraken gc free` does "
+        "so now.\n",
         words.name, removed->value("manifests", 0), removed->value("tags", 0));
   }
   const int left = removed->value("left", 0);

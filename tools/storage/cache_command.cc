@@ -1,9 +1,12 @@
 // kraken cache: the images and models that the nodes have cached from upstreams.
 
+#include <fmt/ranges.h>
+
 #include <CLI/CLI.hpp>
 
 #include "src/hub/names.h"
 #include "tools/admin_session.h"
+#include "tools/teams/team_output.h"
 
 namespace kraken::tools {
 namespace {
@@ -42,6 +45,19 @@ void add_cache(CLI::App& app, Invocation& invocation) {
              [](const api::Dropped& result) {
                return result.manifests == 0 ? "was not cached" : "is dropped; garbage collection frees its space later";
              });
+  const auto pattern = std::make_shared<std::string>();
+  const auto open = [pattern](const AdminSession& cluster) -> Result<int> {
+    KR_TRY(const auto applied, cluster.call(api::kTeams.open_cached({*pattern})));
+    return print_applied(
+        cluster, "cache.open", applied,
+        fmt::format("These need no pull secret any more:\n{}\n", fmt::join(applied.repositories, "\n")));
+  };
+  add_admin_command(*cache, invocation, "open",
+                    "Let the cluster's rules decide on private images whose upstream no longer checks pull secrets",
+                    open)
+      ->footer("Example:\n  kraken cache open 'ns--registry.example.com/**'")
+      ->add_option("pattern", *pattern, "Repository or pattern")
+      ->required();
   add_change(*cache, invocation, "pin", "Keep a cached image from expiry and eviction", api::kCache.pin,
              [](const api::Pinned&) { return "is pinned; layers that the nodes lack are kept from their next pull"; });
   add_change(*cache, invocation, "unpin", "Remove a pin", api::kCache.unpin, [](const api::Pinned& result) {

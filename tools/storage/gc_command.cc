@@ -20,6 +20,7 @@ struct Words {
   bool dry_run = false;
   std::string pattern;
   bool yes = false;
+  bool untagged = false;
 };
 
 std::string count_of(std::uint64_t blobs, std::uint64_t bytes) {
@@ -127,13 +128,15 @@ int run(const Words& words, const AdminSession& cluster) {
 }
 
 int free_space(const Words& words, const AdminSession& cluster) {
-  const auto answer = words.yes
-                          ? true
-                          : confirm("Deleted images of " + words.pattern +
-                                    " can then not be undeleted, and its running pushes may fail. Free their space?");
+  const auto answer =
+      words.yes
+          ? true
+          : confirm((words.untagged ? "Untagged images will be deleted, also those that are pulled by digest. " : "") +
+                    ("Deleted images of " + words.pattern) +
+                    " can then not be undeleted, and its running pushes may fail. Free their space?");
   if (!answer) return report(answer.error(), "gc free");
   if (!*answer) return report(Error{Code::kConflict, "nothing was deleted"});
-  return collect(words, api::kUpkeep.gc_free({words.pattern}), cluster);
+  return collect(words, api::kUpkeep.gc_free({words.pattern, words.untagged}), cluster);
 }
 
 }  // namespace
@@ -165,7 +168,8 @@ void add_gc(CLI::App& app, Invocation& invocation) {
   freed->add_option("pattern", words->pattern, "Repository or pattern; blobs that another repository has are kept")
       ->required();
   freed->add_flag("--yes", words->yes, "Skip the confirmation prompt");
-  freed->footer("Example:\n  kraken gc free team-b/ci");
+  freed->add_flag("--untagged", words->untagged, "First delete the images that have no tag");
+  freed->footer("Examples:\n  kraken gc free team-b/ci\n  kraken gc free --untagged 'team-a/**'");
 
   CLI::App* explained = add("explain", "Show what references a blob and when it will be deleted", explain);
   explained

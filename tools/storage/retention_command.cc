@@ -1,12 +1,15 @@
-// kraken retention: what the rules of the configuration let go.
+// kraken retention: the rules that delete old tags and manifests.
 
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
 
+#include "src/base/printable.h"
+#include "src/tasks/stored_retention.h"
 #include "tools/admin_session.h"
 #include "tools/command.h"
 #include "tools/confirm.h"
 #include "tools/job_follower.h"
+#include "tools/teams/team_output.h"
 
 namespace kraken::tools {
 namespace {
@@ -16,6 +19,7 @@ using json = nlohmann::ordered_json;
 struct Words {
   bool dry_run = false;
   bool yes = false;
+  api::Teams::Retention rule;
 };
 
 struct Sum {
@@ -47,7 +51,7 @@ void show(const json& gone, Output output) {
   flush_output();
 }
 
-Result<Sum> ask_node(const AdminSession& cluster, bool dry_run, Output output, bool shows) {
+Result<Sum> ask_node(const AdminSession& cluster, const std::string& pattern, bool dry_run, Output output, bool shows) {
   Sum sum;
   const auto take = [&](const json& said) {
     if (said.contains("tags"))
@@ -55,25 +59,56 @@ Result<Sum> ask_node(const AdminSession& cluster, bool dry_run, Output output, b
     else if (shows)
       show(said, output);
   };
-  KR_CHECK(follow_job(cluster, api::kUpkeep.retention({dry_run}), "tags", take));
+  KR_CHECK(follow_job(
+      cluster, pattern.empty() ? api::kUpkeep.retention({dry_run}) : api::kUpkeep.team_retention({pattern, dry_run}),
+      "tags", take));
   return sum;
 }
 
 int run(const Words& words, const AdminSession& cluster) {
   const Output output = cluster.output;
   const bool asks = !words.dry_run && !words.yes;
-  auto sum = ask_node(cluster, words.dry_run || asks, output, true);
+  auto sum = ask_node(cluster, words.rule.repositories, words.dry_run || asks, output, true);
   if (!sum) return report(sum.error(), "retention run");
   if (asks && sum->tags + sum->manifests > 0) {
     const auto answer = confirm("Delete " + sum->str() + "?");
     if (!answer) return report(answer.error(), "retention run");
     if (!*answer) return report(Error{Code::kConflict, "nothing was deleted"});
-    sum = ask_node(cluster, false, output, false);
+    sum = ask_node(cluster, words.rule.repositories, false, output, false);
     if (!sum) return report(sum.error(), "retention run");
   }
   if (output != Output::kJson) fmt::print("{} {}\n", sum->str(), words.dry_run ? "would be deleted" : "deleted");
   if (sum->more) fmt::print(stderr, "kraken: more remain; run the command again\n");
   return sum->more && !words.dry_run ? kExitPartial : kExitOk;
+}
+
+Result<int> set_rule(const std::shared_ptr<Words>& words, const AdminSession& cluster) {
+  KR_TRY(const auto applied, cluster.call(api::kTeams.set_retention(words->rule)));
+  return print_applied(
+      cluster, "retention", applied,
+      fmt::format(
+          "The rule for {0} applies in 24 hours. To see what it deletes: kraken retention run --dry-run '{0}'\n",
+          words->rule.repositories));
+}
+
+Result<int> remove_rule(const std::shared_ptr<Words>& words, const AdminSession& cluster) {
+  KR_TRY(const auto applied, cluster.call(api::kTeams.remove_retention(words->rule)));
+  return print_applied(cluster, "retention", applied, words->rule.repositories + " has no stored retention rule\n");
+}
+
+Result<int> list_rules(const AdminSession& cluster) {
+  KR_TRY(const auto all, cluster.call(api::kTeams.retention_rules()));
+  const auto period = [](std::uint64_t seconds) {
+    return seconds == 0 ? "-" : human_duration(static_cast<double>(seconds));
+  };
+  std::vector<std::vector<std::string>> rows{
+      {"REPOSITORIES", "TAGS", "NEWEST", "PUSHED WITHIN", "PULLED WITHIN", "UNTAGGED", "SET BY"}};
+  for (const tasks::StoredRetention& rule : all.rules)
+    rows.push_back({rule.repositories, rule.tags.empty() ? "-" : printable(rule.tags),
+                    rule.newest == 0 ? "-" : std::to_string(rule.newest), period(rule.pushed_within_s),
+                    period(rule.pulled_within_s), period(rule.untagged_s), rule.by});
+  cluster.print_message("retention.ls", all, format_table(rows));
+  return kExitOk;
 }
 
 }  // namespace
@@ -87,7 +122,26 @@ void add_retention(CLI::App& app, Invocation& invocation) {
                                         [words](AdminSession& cluster) { return run(*words, cluster); });
   command->add_flag("--dry-run", words->dry_run, "List what would be deleted without deleting it");
   command->add_flag("--yes", words->yes, "Skip the confirmation prompt");
-  command->footer("Examples:\n  kraken retention run --dry-run\n  kraken retention run --yes");
+  api::Teams::Retention& rule = words->rule;
+  command->add_option("pattern", rule.repositories, "Limit it to these repositories; a team's administrator must");
+  command->footer("Examples:\n  kraken retention run --dry-run\n  kraken retention run --yes 'team-a/**'");
+
+  CLI::App* set =
+      add_admin_command(*retention, invocation, "set", "Store a rule, which applies after those of the configuration",
+                        std::bind_front(set_rule, words))
+          ->footer("Example:\n  kraken retention set 'team-a/**' --tags 'pr-.*' --newest 20 --untagged 7d");
+  CLI::App* remove =
+      add_admin_command(*retention, invocation, "rm", "Remove a stored rule", std::bind_front(remove_rule, words))
+          ->footer("Example:\n  kraken retention rm 'team-a/**'");
+  for (CLI::App* change : {set, remove})
+    change->add_option("pattern", rule.repositories, "The repositories of the rule")->required();
+  set->add_option("--tags", rule.tags, "Delete only tags that match this regular expression (default: all)");
+  set->add_option("--newest", rule.newest, "Keep this many of those tags in each repository");
+  set->add_option("--pushed-within", rule.pushed_within, "Keep those that were pushed within this period");
+  set->add_option("--pulled-within", rule.pulled_within, "Keep those that were pulled within this period");
+  set->add_option("--untagged", rule.untagged, "Delete images without a tag this long after their push");
+  add_admin_command(*retention, invocation, "ls", "List the stored rules", list_rules)
+      ->footer("Example:\n  kraken retention ls");
 }
 
 }  // namespace kraken::tools

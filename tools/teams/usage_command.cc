@@ -13,14 +13,18 @@ struct QuotaArguments {
   std::string name, size;
 };
 
-std::string size_cell(std::uint64_t bytes) { return human_bytes(static_cast<double>(bytes)); }
+std::string size_cell(std::optional<std::uint64_t> bytes) {
+  return bytes ? human_bytes(static_cast<double>(*bytes)) : "-";
+}
 
 std::string usage_table(const char* title, const std::vector<Usage>& all, bool has_storage) {
   std::vector<std::vector<std::string>> rows{
-      {title, "STORED", "QUOTA", "UNREFERENCED", "UPSTREAM/H", "UPLOADS", "PUSHES/H"}};
+      {title, "STORED", "QUOTA", "UNTAGGED", "UNREFERENCED", "CACHED", "UPSTREAM/H", "UPLOADS", "PUSHES/H"}};
   for (const Usage& one : all)
-    rows.push_back({one.name, size_cell(one.stored_bytes), one.quota_bytes ? size_cell(*one.quota_bytes) : "-",
-                    size_cell(one.unreferenced_bytes), std::to_string(one.upstream_requests),
+    rows.push_back({one.name, size_cell(one.stored_bytes), size_cell(one.quota_bytes), size_cell(one.untagged_bytes),
+                    size_cell(one.unreferenced_bytes) +
+                        (one.unreferenced_limit_bytes ? " of " + size_cell(one.unreferenced_limit_bytes) : ""),
+                    size_cell(one.cached_bytes), std::to_string(one.upstream_requests),
                     fmt::format("{} ({})", one.uploads, size_cell(one.upload_bytes)),
                     fmt::format("{} ({})", one.pushes, size_cell(one.pushed_bytes))});
   for (auto& row : rows)

@@ -17,7 +17,5 @@ spec:
     - host: {{ $host }}
       http:
         paths:
-          {{- range list "/v2" "/token" }}
-          - {path: {{ . }}, pathType: Prefix, backend: {service: {name: {{ include "kraken.name" $ }}, port: {name: registry}}}}
-          {{- end }}
+          - {path: /, pathType: Prefix, backend: {service: {name: {{ include "kraken.name" $ }}, port: {name: registry}}}}
 {{- end }}

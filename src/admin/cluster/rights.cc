@@ -9,6 +9,7 @@
 #include "src/admin/cluster/fleet.h"
 #include "src/api/binder.h"
 #include "src/api/teams.h"
+#include "src/core/repository_pattern.h"
 #include "src/metadata/settings.h"
 
 namespace kraken::admin {
@@ -59,6 +60,8 @@ void warn_if_unknown(const RightsDeps& deps, const Directory& directory, const s
   if (subject.starts_with("user:") && !name.contains('/') && std::ranges::count(directory.users().names(), name) == 0 &&
       !deps.gate->is_in_users_file(name))
     answer.warning = fmt::format("{} has no password; check the name, unless it logs in with a certificate", subject);
+  if (subject.starts_with(access::kRobotPrefix) && !deps.gate->knows(subject))
+    answer.warning = fmt::format("there is no token {}; see `kraken token ls`", name);
   if (subject.starts_with("group:") && !name.contains('/') && name != "users" && name != "agents" &&
       std::ranges::none_of(directory.groups(), has_it))
     answer.warning = fmt::format("{} has no members yet; see `kraken group add`", subject);
@@ -146,6 +149,17 @@ net::Task<Saved> put_user(Shared deps, http::Exchange& exchange, api::ByName req
   co_return co_await behind(deps);
 }
 
+/// A token or certificate does not suffice, because the password would outlast it.
+net::Task<Saved> change_password(Shared deps, http::Exchange& exchange) {
+  const RequestHead& head = exchange.request();
+  const std::string name = head.subject.name.substr(head.subject.name.find(':') + 1);
+  if (head.subject.kind != http::Subject::Kind::kUser || access::credentials(head, "Basic").empty() ||
+      !Directory::user(name) || deps->gate->has_issuer(head.subject.name))
+    co_return fail(Code::kInvalidArgument,
+                   "only a user who has logged in with a password of this cluster can change it");
+  co_return co_await put_user(std::move(deps), exchange, {name});
+}
+
 /// Somebody who gets the name later does not get his rights.
 net::Task<Saved> delete_user(Shared deps, api::ByName request) {
   const std::string& name = request.name;
@@ -158,19 +172,37 @@ net::Task<Saved> delete_user(Shared deps, api::ByName request) {
                    name);
   // First, so that the command can be repeated if it fails halfway.
   KR_CO_CHECK(co_await revoke_name(deps, "client/" + name));
-  const std::string as_member = " user:" + name;
-  const std::string in_rules = fmt::format("/user:{} ", name);
-  KR_CO_CHECK(co_await remove(deps, [&](std::string_view one) {
-    return one == setting || one.ends_with(as_member) || one.contains(in_rules);
-  }));
+  KR_CO_CHECK(co_await remove(
+      deps, [&](std::string_view one) { return one == setting || Directory::is_about(one, "user:" + name); }));
   KR_CO_TRY(const Saved answer, co_await behind(deps));
   if (deps->gate->is_in_users_file(name))
     KR_CO_CHECK(check_nothing_remains({name + " can still log in through access.htpasswd; edit that file"}));
   co_return answer;
 }
 
-net::Task<Saved> change_group(bool enters, Shared deps, Permissions::Member request) {
+/// A team's group is named like its prefix, so that no team can fill a group that is meant for another. It has
+/// permissions only there, so that a membership gives nothing that the caller could not grant.
+Result<> check_owns_group(const RightsDeps& deps, const RequestHead& head, const std::string& group) {
+  if (may(head, http::Verb::kAdmin, "**")) return {};
+  if (!may(head, http::Verb::kAdmin, group + "/**"))
+    return fail(Code::kDenied,
+                "group:{0} belongs to the administrators of {0}/**; name your groups like your prefix, as PREFIX or "
+                "PREFIX/NAME",
+                group);
+  for (const std::string& pattern : deps.gate->patterns_granted_to("group:" + group))
+    if (!may(head, http::Verb::kAdmin, pattern))
+      return fail(
+          Code::kDenied,
+          "group:{} has permissions outside your repositories, so only the cluster's administrator can change it",
+          group);
+  return {};
+}
+
+net::Task<Saved> change_group(bool enters, Shared deps, const RequestHead& head, Permissions::Member request) {
   KR_CO_TRY(std::string setting, Directory::member(request.name, request.who));
+  KR_CO_CHECK(check_owns_group(*deps, head, request.name));
+  if (request.who.starts_with(access::kRobotPrefix) || request.name.contains('/'))
+    KR_CO_CHECK(deps->metadata->require_version(6, "a robot in a group, or a group name with a slash"));
   KR_CO_TRY(const Directory::Settings before, co_await settings_of(deps));
   KR_CO_CHECK(co_await put(deps, setting, enters ? std::optional(std::string()) : std::nullopt));
   KR_CO_TRY(Saved answer, co_await behind(deps));
@@ -220,6 +252,11 @@ net::Task<Saved> grant(Shared deps, const RequestHead& head, Permissions::Rule r
   const config::AccessRule rule{{request.repositories}, {request.to}, Directory::may_of(request.may)};
   KR_CO_TRY(const std::string name, Directory::rule(rule));
   KR_CO_CHECK(http::check_admin(head, rule.repositories.front()));
+  const bool is_robot = request.to.starts_with(access::kRobotPrefix);
+  if (is_robot && std::ranges::count(rule.may, "admin") > 0)
+    co_return fail(Code::kInvalidArgument, "a robot cannot have admin, with which it could renew its token");
+  if (is_robot || std::ranges::count(rule.may, "preheat") > 0)
+    KR_CO_CHECK(deps->metadata->require_version(6, "granting to a robot, or granting preheat"));
   if (std::ranges::count(rule.may, "admin") > 0 && rule.repositories.front() != "**") {
     if (!access::is_delegable(rule.repositories.front()))
       co_return fail(Code::kInvalidArgument, "grant admin on 'PREFIX/**' or on '**'");
@@ -245,22 +282,37 @@ net::Task<Saved> grant(Shared deps, const RequestHead& head, Permissions::Rule r
   co_return answer;
 }
 
+/// A sentence about the subject's grants inside the pattern; empty if there are none.
+std::string narrower_grants(const RightsDeps& deps, const RequestHead& head, const config::AccessRule& rule) {
+  const std::string& revoked = rule.repositories.front();
+  const auto pattern = RepositoryPattern::parse(revoked);
+  auto grants = deps.gate->patterns_granted_to(access::escape_name(rule.to.front()));
+  std::erase_if(grants, [&](const std::string& one) {
+    return one == revoked || !pattern || !pattern->matches(std::string_view(one)) ||
+           !may(head, http::Verb::kAdmin, one);
+  });
+  return grants.empty() ? "" : fmt::format("{} keeps its permissions on {}", rule.to.front(), fmt::join(grants, ", "));
+}
+
 net::Task<Saved> revoke(Shared deps, const RequestHead& head, Permissions::Rule request) {
   config::AccessRule rule{{request.repositories}, {request.to}, Directory::may_of(request.may)};
   const bool is_all = rule.may.empty();
   if (is_all) rule.may = {"list"};  // any, to name it by
   KR_CO_TRY(const std::string name, Directory::rule(rule));
   KR_CO_CHECK(http::check_admin(head, rule.repositories.front()));
+  const std::string narrower = is_all ? narrower_grants(*deps, head, rule) : "";
   const auto change = [&](std::vector<std::string>& may) -> Result<> {
     if (may.empty())
-      return fail(Code::kNotFound, "no rule found for {} on {}; `kraken grant` lists the rules", rule.to.front(),
-                  rule.repositories.front());
+      return fail(Code::kNotFound, "no rule found for {} on {}; {}", rule.to.front(), rule.repositories.front(),
+                  narrower.empty() ? "`kraken grant` lists the rules; change those of access.rules in the configuration"
+                                   : narrower);
     if (is_all) rule.may = may;
     take_out(may, rule.may);
     return {};
   };
   KR_CO_CHECK(co_await change_rule(deps, name, change));
-  KR_CO_TRY(const Saved answer, co_await behind(deps));
+  KR_CO_TRY(Saved answer, co_await behind(deps));
+  answer.warning = narrower;
   Strings remains;
   // A name that matches the pattern and no narrower one.
   std::string example = rule.repositories.front();
@@ -285,12 +337,17 @@ net::Task<api::Directory> list(Shared deps, const RequestHead& head) {
   for (const config::AccessRule& rule : directory.rules())
     if (sees_all || may(head, http::Verb::kAdmin, rule.repositories.front()))
       all.rules.push_back({rule.to.front(), rule.repositories.front(), rule.may});
+  for (auto [who, of] : directory.groups()) {
+    std::erase_if(of, [&](const std::string& group) {
+      return !sees_all && !may(head, http::Verb::kAdmin, group.substr(group.find(':') + 1) + "/**");
+    });
+    if (!of.empty()) all.groups.push_back({who, std::move(of)});
+  }
   if (!sees_all) co_return all;
   for (const std::string& name : directory.users().names()) {
     const auto groups = directory.groups().find("user:" + name);
     all.users.push_back({name, groups == directory.groups().end() ? Strings() : groups->second});
   }
-  for (const auto& [who, of] : directory.groups()) all.groups.push_back({who, of});
   co_return all;
 }
 
@@ -298,7 +355,8 @@ net::Task<api::Explanation> explain(Shared deps, const RequestHead& head, Permis
   const auto verb = access::verb_of(request.verb);
   if (!verb)
     co_return fail(Code::kInvalidArgument,
-                   "unknown permission \"{:.20}\"; use list, pull, push, overwrite, delete or admin", request.verb);
+                   "unknown permission \"{:.20}\"; use list, pull, push, overwrite, delete, preheat or admin",
+                   request.verb);
   KR_CO_CHECK(http::check_admin(head, request.repository));
   auto found = deps->gate->explain(request.as, *verb, request.repository);
   // The closest rule may be another team's.
@@ -321,6 +379,7 @@ void add_rights_routes(http::Router& router, RightsDeps deps) {
   serve(api::kPermissions.revocations, list_revocations);
   serve(api::kPermissions.revoke_certificate, revoke_certificate);
   serve(api::kPermissions.put_user, put_user);
+  serve(api::kPermissions.change_password, change_password);
   serve(api::kPermissions.remove_user, delete_user);
   serve(api::kPermissions.add_member, std::bind_front(change_group, true));
   serve(api::kPermissions.remove_member, std::bind_front(change_group, false));

@@ -2,8 +2,11 @@
 
 #include "consensus/group/node.h"
 #include "src/admin/ask_nodes.h"
+#include "src/admin/cluster/await_settings.h"
 #include "src/api/admin.h"
 #include "src/api/binder.h"
+#include "src/metadata/client.h"
+#include "src/metadata/settings.h"
 
 namespace kraken::admin {
 namespace {
@@ -61,6 +64,10 @@ net::Task<std::string> adopt(const StatusDeps& cluster, api::Ring::Force request
 }
 
 net::Task<std::string> finish_rollout(const StatusDeps& cluster) {
+  if (cluster.groups->ring()->version == metadata::kRobots.since) {
+    KR_CO_CHECK(co_await cluster.metadata->settings().put(metadata::kHadTeams.of(), ""));
+    KR_CO_CHECK(co_await wait_until_applied(cluster, metadata::kHadTeams.of()));
+  }
   auto version = co_await cluster.groups->finish_rollout();
   if (!version) co_return refusal(std::move(version));
   co_return fmt::format("cluster version {} is active; older binaries can no longer join\n", *version);

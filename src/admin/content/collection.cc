@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "http/request_info.h"
 #include "src/admin/content/upkeep_messages.h"
 #include "src/api/admin.h"
 #include "src/api/binder.h"
@@ -11,6 +12,7 @@
 #include "src/metadata/client_ask.h"
 #include "src/net/parallel.h"
 #include "src/tasks/garbage_run.h"
+#include "src/tasks/untagged.h"
 
 namespace kraken::admin {
 namespace {
@@ -141,8 +143,25 @@ net::Task<void> run_shard(CollectionDeps deps, jobs::Run& run, ShardId shard) {
   co_return co_await tasks::each_due(*deps.metadata, shard, std::bind_front(run_page, deps, std::ref(run)));
 }
 
-net::Task<void> free_space(CollectionDeps deps, RepositoryPattern pattern, jobs::Run& run) {
+net::Task<void> delete_untagged(metadata::Client& client, RepositoryPattern pattern, jobs::Run& run, ShardId shard) {
+  const auto count = [&run](const Digest&) {
+    ++run.record.counts["manifests"];
+    return run.check();
+  };
+  for (metadata::state::ListUsages query{""};;) {
+    KR_CO_TRY(const auto page, co_await ask(client, shard, query, metadata::Read::kLinearizable));
+    for (const auto& [repository, usage] : page.usages)
+      if (pattern.matches(repository) && usage.bytes > 0)
+        KR_CO_CHECK(co_await tasks::delete_untagged(client, repository, count));
+    if (page.usages.size() < metadata::state::kPageMax) co_return Result<>();
+    query.after = page.usages.back().repository;
+  }
+}
+
+net::Task<void> free_space(CollectionDeps deps, RepositoryPattern pattern, bool with_untagged, jobs::Run& run) {
   metadata::Client& client = *deps.metadata;
+  if (with_untagged)
+    KR_CO_CHECK(co_await run.each_shard(client.shards(), std::bind_front(delete_untagged, std::ref(client), pattern)));
   KR_CO_CHECK(co_await run.each_shard(client.shards(),
                                       [&](jobs::Run&, ShardId shard) { return tasks::await_released(client, shard); }));
   co_return co_await run.each_shard(client.shards(), [&](jobs::Run&, ShardId shard) {
@@ -151,14 +170,16 @@ net::Task<void> free_space(CollectionDeps deps, RepositoryPattern pattern, jobs:
   });
 }
 
-net::Task<void> start_freeing(const CollectionDeps& deps, http::Exchange& exchange, api::Upkeep::Repositories request) {
+net::Task<void> start_freeing(const CollectionDeps& deps, http::Exchange& exchange, api::Upkeep::Free request) {
   KR_CO_CHECK(deps.metadata->require_version(metadata::state::ShortenHold::kWire.since, "freeing space at once"));
   const std::string& text = request.repositories;
   KR_CO_TRY(const auto pattern, RepositoryPattern::parse(text));
+  KR_CO_CHECK(http::check_admin(exchange.request(), text));
   if (const std::string off = why_off(deps); !off.empty()) co_return fail(Code::kUnsupported, "{}", off);
   const jobs::Record record{
-      .kind = "gc-free", .subject = text, .counts = {{"blobs", 0}, {"bytes", 0}, {"condemned", 0}}};
-  co_return co_await jobs::serve(exchange, *deps.runner, record, std::bind_front(free_space, deps, pattern));
+      .kind = jobs::kFreeing, .subject = text, .counts = {{"blobs", 0}, {"bytes", 0}, {"condemned", 0}}};
+  co_return co_await jobs::serve(exchange, *deps.runner, record,
+                                 std::bind_front(free_space, deps, pattern, request.untagged));
 }
 
 net::Task<void> run_all(const CollectionDeps& deps, http::Exchange& exchange, api::DryRun request) {

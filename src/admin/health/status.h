@@ -78,6 +78,7 @@ struct Condition {
   std::vector<std::string> foreign_backends = {};  // sentences: why collected blobs stay there
   std::map<std::string, WallTime> expiries = {};   // of certificates, by name
   std::vector<Problem> problems = {};              // all that have no field above
+  std::vector<std::string> notes = {};  // for the operator; they leave the cluster healthy
 };
 
 /// In StatusDeps::settings, each member of the hashstate has this key, followed by its label.

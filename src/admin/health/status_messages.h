@@ -277,6 +277,7 @@ struct NodeStatus {
   std::map<std::string, DiskStatus, std::greater<>> disk{};  // metadata, then blobs
   std::uint64_t resident_bytes = 0, uploads = 0, agents_seen = 0, torrents_seen = 0;
   std::map<std::string, std::uint64_t> pull_secrets{};  // checks since the start, by result
+  std::vector<std::string> notes{};
   RepairStatus repair{};
   std::optional<std::vector<ClosedPorts>> closed_ports{};
   std::map<std::string, Backlog> tasks{};  // by kind
@@ -291,7 +292,7 @@ struct NodeStatus {
     KR_REQUIRED(label, host, weight, up) KR_SPARSE(error, leaves) if (!s.up) return;
     KR_REQUIRED(version, incarnation, blob_store, uptime_s, ready, roles, ring, groups, peers, disk, resident_bytes)
     KR_REQUIRED(uploads, repair, agents_seen, torrents_seen)
-    KR_SPARSE(pull_secrets)
+    KR_SPARSE(pull_secrets, notes)
     KR_SPARSE(commit, not_ready, not_ready_code, takes_no_pushes, takes_no_pushes_code, backends, remotes, conflicts)
     KR_SPARSE(certificate, users_file, audit_log, open_peers, foreign_backends, certificates, rollout, links, zone)
     KR_SPARSE(hashring, fenced, closed_ports, tasks, backend_states, failure_tolerance, traffic, problems, counters)

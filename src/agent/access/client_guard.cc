@@ -60,9 +60,9 @@ bool ClientGuard::is_exempt(const Operation& operation) const {
   if (operation.way.is_certified && operation.way.identity == deps_.certificates.identity()) return true;
   const http::Route& route = operation.route;
   using enum http::Action;
-  // These reach cached content without naming a repository.
+  // These reach cached content, or show its names, without naming a repository.
   if (deps_.cluster.checks_pull_secrets() && route.need == Need::a_node() &&
-      http::Actions(kReadBlob, kDeleteBlob, kPrefetch).has(route.action))
+      http::Actions(kReadBlob, kDeleteBlob, kPrefetch, kShow).has(route.action))
     return false;
   return is_local(operation) && (!authenticates_local_ || route.need == Need::a_monitor());
 }
@@ -114,12 +114,15 @@ net::Task<Refusal> ClientGuard::refuse_credentials(Operation& /*operation*/) {
   co_return fail(Code::kDenied, "credentials from other hosts require TLS; use https://");
 }
 
-net::Task<Refusal> ClientGuard::check_pull_secret(Operation& operation) {
-  access::SecretReview secret{.object = access::upstream_object(operation),
-                              .names_upstream = operation.mirror == Operation::Mirror::kUpstream,
-                              .names_other_registry = operation.mirror == Operation::Mirror::kOtherRegistry};
+net::Task<Refusal> ClientGuard::check_pull_secret(
+    Operation& operation) {  // Only with `?ns=` are a client's credentials those of the upstream, rather than of this
+                             // agent's address.
+  access::SecretReview secret{
+      .object = access::upstream_object(operation),
+      .names_upstream = operation.mirror == Operation::Mirror::kUpstream && !operation.registry.empty()};
+  secret.names_other_registry = !secret.names_upstream;
   KR_CO_TRY(secret.repository, Repository::parse(operation.repository));
-  if (!secret.names_other_registry) secret.secret = operation.headers.first("Authorization");
+  if (secret.names_upstream) secret.secret = operation.headers.first("Authorization");
   KR_CO_TRY(const auto verdict, co_await secrets_.review(std::move(secret), operation.remote_address));
   if (verdict.status == 200) restrict_to_approval(operation);
   if (verdict.status == 200 || verdict.status == access::SecretVerdict::kNotNeeded) co_return std::nullopt;

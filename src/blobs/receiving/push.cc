@@ -173,7 +173,8 @@ net::Task<bool> Uploads::push(std::shared_ptr<Session> session, Digest digest) {
 
   const metadata::PushId mark = metadata_.new_mark();
   for (int attempt = 0; attempt < kAttempts; ++attempt) {
-    auto arrived = co_await metadata_.arrive(digest, mark, session->hints.repository, session->hints.is_kept);
+    auto arrived = co_await metadata_.arrive(digest, mark, session->hints.repository, session->hints.is_kept,
+                                             session->hints.origin == UploadHints::Origin::kPush);
     if (!arrived && arrived.error().code == Code::kOutcomeUnknown) continue;
     if (!arrived) co_return std::unexpected(std::move(arrived).error());
     // From here on files may appear under blobs/: a scrub that finds one sees the mark.

@@ -40,7 +40,7 @@ BodyReader metered(std::shared_ptr<UploadMeter> meter, std::uint64_t received, B
     BodyReader body;
     net::Task<std::size_t> read(std::span<char> into) {
       KR_CO_TRY(const std::size_t got, co_await body(into));
-      KR_CO_CHECK(co_await meter->grow(bytes += got));
+      KR_CO_CHECK(co_await meter->grow(bytes += got, {into.data(), got}));
       co_return got;
     }
   };
@@ -115,7 +115,7 @@ void Uploads::forget(const std::shared_ptr<Session>& session) {
 
 void Uploads::end(const std::shared_ptr<Session>& session, const std::shared_ptr<Commit>& ending, Result<bool> outcome) {
   const bool stays = !outcome && is_retryable(outcome.error().code);
-  if (outcome && session->meter) session->meter->stored(ending->digest);
+  if (outcome && session->meter) session->meter->stored();
   ending->outcome = std::move(outcome);
   {
     const std::scoped_lock lock(mutex_);
@@ -294,7 +294,7 @@ net::Task<std::uint64_t> Uploads::receive(UploadId id, std::optional<std::uint64
   }
   const std::optional<std::uint64_t> then = length ? std::optional(there + *length) : std::nullopt;
   if (session->meter) {
-    const auto admitted = co_await session->meter->grow(then.value_or(there));
+    const auto admitted = co_await session->meter->grow(then.value_or(there), {});
     if (!admitted) forget(session);
     KR_CO_CHECK(admitted);
     body = metered(session->meter, there, std::move(body));

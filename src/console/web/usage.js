@@ -20,7 +20,9 @@ const TRAFFIC = {
 
 const STORAGE = {
   Stored: row => bytes(row.stored_bytes),
+  Untagged: row => row.untagged_bytes === undefined ? "–" : bytes(row.untagged_bytes),
   Unreferenced: row => bytes(row.unreferenced_bytes),
+  Cached: row => row.cached_bytes === undefined ? "–" : bytes(row.cached_bytes),
   ...TRAFFIC,
   "Upstream requests": row => count(row.upstream_requests),
 };

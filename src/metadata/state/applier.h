@@ -58,6 +58,7 @@ class Applier {
   void on(const Suspect& command);
   void on(const Backed& command);
   void on(const Unbacked& command);
+  void on(const Disown& command);
   // The repository's shard.
   void on(const PutManifest& command);
   void on(const PutReferrer& command);
@@ -132,8 +133,8 @@ class Applier {
   bool has_refs(const Digest& digest) const;
   std::vector<BlobUser> users(const Digest& digest) const;
   /// `hold`: how long the blob is left alone where this was its last one; none: as version 1 does.
-  void unref(const Digest& digest, const RefName& ref, std::optional<Duration> hold);
-  void remove_ref(const Digest& digest, const RefName& name, std::optional<Duration> hold);
+  void unref(const Digest& digest, const RefName& ref, std::optional<Duration> hold, bool is_charged = false);
+  void remove_ref(const Digest& digest, const RefName& name, std::optional<Duration> hold, bool is_charged);
   /// The repository has the blob from now on, whether a manifest of it names it or not; "": every one has.
   void take_in(const Digest& digest, const Repository& repository);
   // Collection (apply_collect.cc).
@@ -183,12 +184,26 @@ class Applier {
 
   // Counts and expiry (apply_usage.cc, apply_expiry.cc).
   bool is_counted(const NamedManifest& name) const;
-  void count(const NamedManifest& name, const ManifestRow& row, const std::vector<std::uint64_t>& sizes);
+  /// Returns the bytes that it adds.
+  std::uint64_t count(const NamedManifest& name, const ManifestRow& row, const std::vector<std::uint64_t>& sizes);
   void uncount(const NamedManifest& name, const ManifestRow& row);
   /// Erases the row once it is empty.
   template <class T>
-  void update_count(const T& table, const T::Key& key, auto change);
+  void update_count(const T& table, const T::Key& key, auto change) {
+    const typename T::Row empty;
+    auto row = get(table, key).value_or(empty);
+    change(row);
+    row == empty ? erase(table, key) : put(table, key, row);
+  }
   void note_manifest_pulled(const NamedManifest& name);
+  // Quotas (apply_quota.cc).
+  /// The repository pays for the blob from now on, instead of any other. REQUIRES: no manifest references it.
+  void charge(const Digest& digest, const Repository& repository, std::uint64_t bytes);
+  /// Returns what was charged.
+  std::optional<GarbageRow> discharge(const Digest& digest);
+  /// `bytes`: what the manifest has added to the repository's usage.
+  void record_admission(const PutManifest& command, std::uint64_t bytes);
+  void release_listed(const DeleteManifest& command, const ManifestRow& index);
 
   // History (apply_history.cc).
   /// Archives `old` if the digest changes. Returns the new row's move.

@@ -52,6 +52,7 @@ void Applier::erase_blob(const Digest& digest) {
   erase_all(range(kGone, digest));
   erase_all(range(kMembers, digest));
   forget_collection(digest);
+  discharge(digest);
   if (get(kUpkeep)) erase(kMetainfos, {digest});
 }
 
@@ -125,6 +126,7 @@ void Applier::on(const Commit& command) {
     put(kMetainfos, {command.digest}, ours);
     row->size = ours.length;
   }
+  if (const auto charged = get(kGarbage, {command.digest})) charge(command.digest, charged->repository, row->size);
   put(kMarks, mark, MarkRow{at_.now + command.mark_for});
   if (command.write_back) {
     TaskRow task;
@@ -182,6 +184,7 @@ void Applier::on(const AddRef& command) {
   erase_if_present(kGone, {command.digest, command.ref.repository});
   const Key key{command.digest, command.ref.repository, command.ref.manifest, command.ref.push};
   if (get(kRefs, key)) return;
+  discharge(command.digest);
   TaskRow task;
   task.kind = TaskKind::kVerifyRef;
   task.digest = command.digest;
@@ -192,7 +195,7 @@ void Applier::on(const AddRef& command) {
   put(kRefs, key, RefRow{verify});
 }
 
-void Applier::remove_ref(const Digest& digest, const RefName& name, std::optional<Duration> hold) {
+void Applier::remove_ref(const Digest& digest, const RefName& name, std::optional<Duration> hold, bool is_charged) {
   const Key key{digest, name.repository, name.manifest, name.push};
   const auto ref = get(kRefs, key);
   if (!ref) return;
@@ -213,6 +216,7 @@ void Applier::remove_ref(const Digest& digest, const RefName& name, std::optiona
                                             !other_in(range(kRefs, digest, name.repository)).empty());
   // Whoever was told that the blob is there may name it in another manifest.
   if (hold && !is_needed_here && !name.push.is_import() && blob(digest)) take_in(digest, name.repository);
+  if (const auto row = is_charged && !is_needed ? blob(digest) : std::nullopt) charge(digest, name.repository, row->size);
   if (!rules_.last_ref_collects || is_needed || mutant(Mutant::kLastRefForgotten)) return;
   // What was there before version 2 stays until the walk comes to blobs, unless somebody has deleted it by name: an index of version 1 may reach it
   // without a reference. And nodes of version 1 know neither tasks of this kind nor such rows.
@@ -221,13 +225,13 @@ void Applier::remove_ref(const Digest& digest, const RefName& name, std::optiona
 
 void Applier::on(const RemoveRef& command) { unref(command.digest, command.ref, std::nullopt); }
 
-void Applier::unref(const Digest& digest, const RefName& ref, std::optional<Duration> hold) {
+void Applier::unref(const Digest& digest, const RefName& ref, std::optional<Duration> hold, bool is_charged) {
   if (ref.repository.str().empty()) return malformed("no repository");
   out_.blob = blob(digest);
-  if (rules_.remove_ref_names_push && !mutant(Mutant::kUnrefTakesOthers)) return remove_ref(digest, ref, hold);
+  if (rules_.remove_ref_names_push && !mutant(Mutant::kUnrefTakesOthers)) return remove_ref(digest, ref, hold, is_charged);
   // The rule switched off: every push's reference of this manifest goes.
   for (const PushId& push : last_parts(range(kRefs, digest, ref.repository, ref.manifest)))
-    remove_ref(digest, {ref.repository, ref.manifest, push}, hold);
+    remove_ref(digest, {ref.repository, ref.manifest, push}, hold, is_charged);
 }
 
 void Applier::on(const Verified& command) {

@@ -79,7 +79,7 @@ std::optional<Duration> Applier::collect(const Digest& digest, Duration grace, b
   return std::nullopt;
 }
 
-void Applier::on(const Unref& command) { unref(command.digest, command.ref, command.hold); }
+void Applier::on(const Unref& command) { unref(command.digest, command.ref, command.hold, command.is_charged); }
 
 void Applier::on(const Collect& command) {
   auto task = task_at(command.task, command.revision);

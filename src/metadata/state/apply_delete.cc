@@ -18,6 +18,8 @@ void Applier::on(const ArriveIn& command) {
   const bool is_nameless = command.repository.str().empty();
   const bool is_kept = command.is_kept || is_nameless;
   if (is_new || !is_nameless) take_in(command.digest, command.repository);
+  if (command.is_charged && !is_nameless && !has_refs(command.digest))
+    charge(command.digest, command.repository, out_.blob->size);
   if (!rules_.arrival_is_watched || mutant(Mutant::kArrivalForgotten) ||
       (!is_new && !get(kCollections, {command.digest})))
     return;
@@ -31,6 +33,7 @@ void Applier::on(const Mount& command) {
   if (!row) return refuse(Refusal::kNoRecord);
   if (!row->readable()) return refuse(Refusal::kWrongState);
   take_in(command.digest, command.repository);
+  if (has(kGarbage, {command.digest})) charge(command.digest, command.repository, row->size);
   if (row->state == BlobState::kLive || !rules_.renew_revives) return;
   row->state = BlobState::kLive;
   row->condemned_at.reset();

@@ -262,7 +262,7 @@ void Applier::put_manifest(const PutManifest& command) {
   row.revision = at_.index;
   row.time = at_.now;
   put(kManifests, key, row);
-  count({command.repository, command.manifest}, row, command.sizes);
+  record_admission(command, count({command.repository, command.manifest}, row, command.sizes));
 }
 
 void Applier::on(const PutReferrer& command) {
@@ -343,7 +343,7 @@ void Applier::on(const Retag& command) {
 void Applier::on(const DeleteManifest& command) {
   const Key key{command.repository, command.manifest};
   const auto row = get(kManifests, key);
-  if (!row || row->tombstone) return refuse(Refusal::kNoManifest);
+  if (!row || row->tombstone) return has(kReleased, key) ? erase(kReleased, key) : refuse(Refusal::kNoManifest);
   if (command.provenance.origin == Origin::kReplicated && row->provenance.time_ms > command.provenance.time_ms)
     return refuse(Refusal::kExists);
   if (const auto indexes = last_parts(range(kListings, command.repository, command.manifest), 1); !indexes.empty()) {
@@ -377,7 +377,9 @@ void Applier::on(const DeleteManifest& command) {
   }
   if (rules_.delete_adds_remove_tasks) add_remove_refs(command.repository, command.manifest, *row);
   uncount({command.repository, command.manifest}, *row);
+  erase_if_present(kReleased, key);
   retire_manifest(command, *row);
+  if (command.releases && Manifest::is_index_type(row->media_type)) release_listed(command, *row);
 }
 
 void Applier::on(const DeleteTag& command) {

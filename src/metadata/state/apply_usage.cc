@@ -4,24 +4,18 @@
 
 namespace kraken::metadata::state {
 
-template <class T>
-void Applier::update_count(const T& table, const T::Key& key, auto change) {
-  const typename T::Row empty;
-  auto row = get(table, key).value_or(empty);
-  change(row);
-  row == empty ? erase(table, key) : put(table, key, row);
-}
-
 bool Applier::is_counted(const NamedManifest& name) const {
   const auto share = get(kShares, {name.repository, name.manifest});
   return share && share->is_counted_manifest;
 }
 
-void Applier::count(const NamedManifest& name, const ManifestRow& row, const std::vector<std::uint64_t>& sizes) {
+std::uint64_t Applier::count(const NamedManifest& name, const ManifestRow& row,
+                             const std::vector<std::uint64_t>& sizes) {
   if (sizes.size() != row.references.size() + 1) {
     if (const auto state = get(kUpkeep)) put(kUpkeep, {}, UpkeepRow{state->since, at_.index});
-    return;
+    return 0;
   }
+  std::uint64_t added = 0;
   update_count(kShares, {name.repository, name.manifest}, [](ShareRow& share) { share.is_counted_manifest = true; });
   update_count(kUsages, {name.repository}, [&](UsageRow& usage) {
     ++usage.manifests;
@@ -32,10 +26,12 @@ void Applier::count(const NamedManifest& name, const ManifestRow& row, const std
     for (std::size_t i = 0; i < sizes.size(); ++i) {
       update_count(kShares, {name.repository, i < row.references.size() ? row.references[i] : name.manifest},
                    [&](ShareRow& share) {
-                     if (share.uses++ == 0) usage.bytes += share.bytes = sizes[i];
+                     if (share.uses++ == 0) added += share.bytes = sizes[i];
                    });
     }
+    usage.bytes += added;
   });
+  return added;
 }
 
 /// Erases only what exists, so that an entry of an earlier version has the same effect on every node.
@@ -44,7 +40,7 @@ void Applier::uncount(const NamedManifest& name, const ManifestRow& row) {
   if (!is_counted(name)) return;
   update_count(kShares, {name.repository, name.manifest}, [](ShareRow& share) { share.is_counted_manifest = false; });
   update_count(kUsages, {name.repository}, [&](UsageRow& usage) {
-    --usage.manifests;
+    if (--usage.manifests == 0) erase_if_present(kAllowances, {name.repository});
     if (row.push.is_import()) {
       --usage.imported;
       return;

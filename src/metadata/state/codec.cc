@@ -13,7 +13,8 @@ bool valid(Origin origin) { return origin <= Origin::kRestored; }
 
 bool valid(TagAction action) { return action <= TagAction::kRestore; }
 
-bool valid(Leftover kind) { return kind >= Leftover::kMetainfo && kind <= Leftover::kManifestTombstone; }
+bool valid(Leftover kind) { return kind >= Leftover::kMetainfo && kind <= Leftover::kReleased; }
+bool valid(Admission admission) { return admission <= Admission::kExcess; }
 bool valid(WalkStage stage) { return stage >= WalkStage::kIndexes && stage <= WalkStage::kDone; }
 
 bool valid(Expectation::Kind kind) { return kind <= Expectation::Kind::kDigest; }

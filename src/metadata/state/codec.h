@@ -39,6 +39,7 @@ bool valid(TaskKind kind);
 bool valid(Origin origin);
 bool valid(TagAction action);
 bool valid(Leftover kind);
+bool valid(Admission admission);
 bool valid(WalkStage stage);
 bool valid(Expectation::Kind kind);
 bool valid(Refusal refusal);

@@ -154,7 +154,9 @@ struct ArriveIn : Arrive {
   static constexpr Wire kWire{.type = 16, .name = "arrive_in", .since = 2};
   Repository repository;  // has the blob from now on; "": nobody said whose it is, so if it is new every one has it
   bool is_kept = false;   // also where no manifest names it: it came from a backend, or by the origins' API
+  bool is_charged = false;  // to the repository, while no manifest references it
   auto fields(this auto& s) { return std::tie(s.digest, s.push, s.mark_for, s.repository, s.is_kept); }
+  auto extensions(this auto& s) { return std::tuple(Extension{.field = s.is_charged, .since = 6}); }
   ShardKey shard_key() const { return digest; }
   friend bool operator==(const ArriveIn&, const ArriveIn&) = default;
 };
@@ -188,7 +190,9 @@ struct Unref {
   Digest digest;
   RefName ref;
   Duration hold = kHold;
+  bool is_charged = false;  // to the reference's repository, if it was the last one
   auto fields(this auto& s) { return std::tie(s.digest, s.ref, s.hold); }
+  auto extensions(this auto& s) { return std::tuple(Extension{.field = s.is_charged, .since = 6}); }
   ShardKey shard_key() const { return digest; }
   friend bool operator==(const Unref&, const Unref&) = default;
 };
@@ -348,13 +352,15 @@ struct PutManifest {
   TagChange change = {};
   /// Of each reference, then of the manifest; an import's are ignored. Empty: CountManifests counts it later.
   std::vector<std::uint64_t> sizes = {};
+  Admission admission = Admission::kUnrecorded;
   auto fields(this auto& s) {
     return std::tie(s.repository, s.manifest, s.push, s.media_type, s.size, s.references, s.subject, s.tags, s.expect,
                     s.tasks);
   }
   auto extensions(this auto& s) {
     return std::tuple(Extension{.field = s.keep, .since = 2}, Extension{.field = s.provenance, .since = 3},
-                      Extension{.field = s.change, .since = 3}, Extension{.field = s.sizes, .since = 5});
+                      Extension{.field = s.change, .since = 3}, Extension{.field = s.sizes, .since = 5},
+                      Extension{.field = s.admission, .since = 6});
   }
   ShardKey shard_key() const { return repository; }
   friend bool operator==(const PutManifest&, const PutManifest&) = default;
@@ -373,7 +379,8 @@ struct PutReferrer : PutManifest {
   }
   auto extensions(this auto& s) {
     return std::tuple(Extension{.field = s.keep, .since = 2}, Extension{.field = s.provenance, .since = 3},
-                      Extension{.field = s.change, .since = 3}, Extension{.field = s.sizes, .since = 5});
+                      Extension{.field = s.change, .since = 3}, Extension{.field = s.sizes, .since = 5},
+                      Extension{.field = s.admission, .since = 6});
   }
   ShardKey shard_key() const { return repository; }
   friend bool operator==(const PutReferrer&, const PutReferrer&) = default;
@@ -467,10 +474,11 @@ struct DeleteManifest {
   /// Where and when the delete was made. A replicated one is refused if the manifest was pushed later.
   Provenance provenance = {};
   TagChange change = {};
+  bool releases = false;  // also deletes what an index lists, unless something else needs it
   auto fields(this auto& s) { return std::tie(s.repository, s.manifest, s.only_untagged, s.tombstone); }
   auto extensions(this auto& s) {
     return std::tuple(Extension{.field = s.only, .since = 2}, Extension{.field = s.provenance, .since = 3},
-                      Extension{.field = s.change, .since = 3});
+                      Extension{.field = s.change, .since = 3}, Extension{.field = s.releases, .since = 6});
   }
   ShardKey shard_key() const { return repository; }
   friend bool operator==(const DeleteManifest&, const DeleteManifest&) = default;
@@ -571,7 +579,7 @@ struct DeleteManifestTold : DeleteManifest {
   auto fields(this auto& s) { return std::tie(s.repository, s.manifest, s.only_untagged, s.tombstone, s.told); }
   auto extensions(this auto& s) {
     return std::tuple(Extension{.field = s.only, .since = 2}, Extension{.field = s.provenance, .since = 3},
-                      Extension{.field = s.change, .since = 3});
+                      Extension{.field = s.change, .since = 3}, Extension{.field = s.releases, .since = 6});
   }
   ShardKey shard_key() const { return repository; }
   friend bool operator==(const DeleteManifestTold&, const DeleteManifestTold&) = default;
@@ -748,7 +756,7 @@ using Command = std::variant<Arrive, Commit, Renew, Expire, AddRef, RemoveRef, V
                              IndexReferrers, ArriveIn, Mount, DeleteIn, Collect, PutAlias, Unbacked, NoteElsewhere,
                              StampTag, TakeTag, DeleteTagTold, DeleteManifestTold, ForgetVersion, Unref, Enlist,
                              PutSetting, NotePulled, Evict, ExpireHistory, PutTombstone, RaiseRevisions, PrependHistory,
-                             CountManifests, NoteManifestsPulled, ForgetCached, RemoveLeftovers, ShortenHold>;
+                             CountManifests, NoteManifestsPulled, ForgetCached, RemoveLeftovers, ShortenHold, Disown>;
 
 /// "put_manifest"; for logs, metrics and `kraken inspect`.
 std::string_view name(const Command& command);

@@ -115,6 +115,9 @@ std::string line(const SettingRow& row) { return fmt::format("bytes={} revision=
 
 std::string line(const UsageRow& row) { return fmt::format("manifests={} imported={} bytes={}", row.manifests, row.imported, row.bytes); }
 std::string line(const ShareRow& row) { return fmt::format("uses={} bytes={}{}", row.uses, row.bytes, row.is_counted_manifest ? " manifest" : ""); }
+std::string line(const AllowanceRow& row) { return fmt::format("parts={} excess_bytes={}", row.parts.size(), row.excess_bytes); }
+std::string line(const GarbageRow& row) { return fmt::format("repository={} bytes={}", row.repository.str(), row.bytes); }
+std::string line(const GarbageSumRow& row) { return fmt::format("blobs={} bytes={}", row.blobs, row.bytes); }
 std::string line(const UpkeepRow& row) { return fmt::format("since={} uncounted_at={}", seconds(row.since), row.uncounted_at); }
 
 std::string line(const AliasRow& row) { return "content=" + row.content.str(); }

@@ -702,6 +702,48 @@ struct ListUsages {
   friend bool operator==(const ListUsages&, const ListUsages&) = default;
 };
 
+struct NamedGarbage {
+  Repository repository;
+  GarbageSumRow row;
+  auto fields(this auto& s) { return std::tie(s.repository, s.row); }
+  friend bool operator==(const NamedGarbage&, const NamedGarbage&) = default;
+};
+struct GarbageAnswer : AnswerBase {
+  static constexpr Wire kWire{.type = 45, .name = "garbage", .since = 6};
+  std::vector<NamedGarbage> sums;  // in byte order; the last page has fewer than kPageMax
+  auto fields(this auto& s) { return std::tie(s.now, s.sums); }
+  friend bool operator==(const GarbageAnswer&, const GarbageAnswer&) = default;
+};
+/// The shard's unreferenced blobs, by the repositories whose names start with `prefix`.
+struct ListGarbage {
+  static constexpr Wire kWire{.type = 45, .name = "list_garbage", .since = 6};
+  using Answer = GarbageAnswer;
+  std::string prefix;
+  Repository after = {};
+  auto fields(this auto& s) { return std::tie(s.prefix, s.after); }
+  ShardKey shard_key() const { return ShardKey::any(); }
+  friend bool operator==(const ListGarbage&, const ListGarbage&) = default;
+};
+
+struct SharesAnswer : AnswerBase {
+  static constexpr Wire kWire{.type = 46, .name = "shares", .since = 6};
+  std::vector<ShareRow> shares;  // one for each digest
+  std::uint64_t open_bytes = 0;  // of the AllowanceRow's parts that still wait for an index
+  std::uint64_t excess_bytes = 0;
+  auto fields(this auto& s) { return std::tie(s.now, s.shares, s.open_bytes, s.excess_bytes); }
+  friend bool operator==(const SharesAnswer&, const SharesAnswer&) = default;
+};
+/// What these digests contribute to the repository's usage, and its allowance.
+struct GetShares {
+  static constexpr Wire kWire{.type = 46, .name = "get_shares", .since = 6};
+  using Answer = SharesAnswer;
+  Repository repository;
+  std::vector<Digest> digests = {};  // at most kPageMax
+  auto fields(this auto& s) { return std::tie(s.repository, s.digests); }
+  ShardKey shard_key() const { return repository; }
+  friend bool operator==(const GetShares&, const GetShares&) = default;
+};
+
 struct ManifestUse {
   NamedManifest name;
   ManifestRow row;
@@ -777,13 +819,14 @@ using Query = std::variant<GetTag, ListTags, ListRepositories, GetManifest, GetB
                            ListTombstones, GetTagVersion, ListUntagged, ListUnneeded, GetNeeds, GetNames, GetWalk,
                            ListIndexes, ListDeletedTags, GetMembers, ListSettings, ListPulled, GetPurge, GetBlobUsers,
                            ListElsewhere, ListDeletedReferrers, GetTagHistory, GetUsage, ListManifests, ListLeftovers, ListUsages,
-                           SeekManifest>;
+                           SeekManifest, ListGarbage, GetShares>;
 using Answer = std::variant<TagAnswer, TagsAnswer, RepositoriesAnswer, ManifestAnswer, BlobAnswer, MetainfoAnswer,
                             BlobsAnswer, TasksAnswer, PeersAnswer, TimeAnswer, ErrorAnswer, ReferrersAnswer, AliasAnswer,
                             PushedTagAnswer, ElsewhereAnswer, TagVersionAnswer, UntaggedAnswer, UnneededAnswer, NeedsAnswer,
                             NamesAnswer, WalkAnswer, IndexesAnswer, DeletedTagsAnswer, MembersAnswer,
                             SettingsAnswer, PulledAnswer, PurgeAnswer, BlobUsersAnswer, ElsewhereTagsAnswer,
-                            DeletedReferrersAnswer, TagHistoryAnswer, UsageAnswer, ManifestsAnswer, LeftoversAnswer, UsagesAnswer>;
+                            DeletedReferrersAnswer, TagHistoryAnswer, UsageAnswer, ManifestsAnswer, LeftoversAnswer, UsagesAnswer,
+                            GarbageAnswer, SharesAnswer>;
 
 std::string encode(const Query& query);
 Result<Query> decode_query(std::string_view bytes);

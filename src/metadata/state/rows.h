@@ -339,6 +339,41 @@ struct ShareRow {
   friend bool operator==(const ShareRow&, const ShareRow&) = default;
 };
 
+/// A manifest that was pushed by digest under a quota, and whose index may yet follow.
+struct OpenPart {
+  Digest manifest;
+  std::uint64_t bytes = 0;  // that it added
+  Duration time{};
+  auto fields(this auto& s) { return std::tie(s.manifest, s.bytes, s.time); }
+  friend bool operator==(const OpenPart&, const OpenPart&) = default;
+};
+inline constexpr Duration kPartStaysOpen = std::chrono::hours(1);
+inline constexpr std::size_t kOpenPartsMax = 256;
+
+/// Family `manifest`: what lets a repository finish and sign images once its team has reached the quota.
+struct AllowanceRow {
+  std::vector<OpenPart> parts;     // oldest first; some may have been listed, tagged or deleted since
+  std::uint64_t excess_bytes = 0;  // of the signatures and indexes that were admitted since then
+  auto fields(this auto& s) { return std::tie(s.parts, s.excess_bytes); }
+  friend bool operator==(const AllowanceRow&, const AllowanceRow&) = default;
+};
+
+/// Family `blob`, beside the row of a pushed blob that no manifest references: the repository that is charged for it.
+struct GarbageRow {
+  Repository repository;
+  std::uint64_t bytes = 0;
+  // 0 while it is arriving
+  auto fields(this auto& s) { return std::tie(s.repository, s.bytes); }
+  friend bool operator==(const GarbageRow&, const GarbageRow&) = default;
+};
+
+/// Family `blob`: the sum of a repository's GarbageRows in this shard.
+struct GarbageSumRow {
+  std::uint64_t blobs = 0, bytes = 0;
+  auto fields(this auto& s) { return std::tie(s.blobs, s.bytes); }
+  friend bool operator==(const GarbageSumRow&, const GarbageSumRow&) = default;
+};
+
 /// Family `manifest`, one per shard from cluster version 5. Older commands have their newer effects only once it exists.
 struct UpkeepRow {
   Duration since{};

@@ -168,6 +168,21 @@ inline constexpr Table<kv::Family::kManifest, 0x08, Key<>, UpkeepRow> kUpkeep{
     .backup = kRebuilt,
     .ends = kFixed};
 
+inline constexpr Table<kv::Family::kManifest, 0x09, Key<Repository>, AllowanceRow> kAllowances{
+    .name = "allowance",
+    .since = 6,
+    .about = "Allowance row: what the repository may still add at its quota",
+    .shown = "{} allowance",
+    .backup = kPerCluster,
+    .ends = kWithLastManifest};
+inline constexpr Table<kv::Family::kManifest, 0x0a, ManifestKey, GoneRow> kReleased{
+    .name = "released",
+    .since = 6,
+    .about = "Gone row: the manifest was deleted with its index, and a client may still delete it",
+    .shown = "{}@{} released",
+    .backup = kPerCluster,
+    .ends = "With that delete; or by cleanup, after an undo period"};
+
 inline constexpr Table<kv::Family::kBlob, 0x01, Key<Digest>, BlobRow> kBlobs{
     .name = "blob",
     .since = 1,
@@ -225,6 +240,20 @@ inline constexpr Table<kv::Family::kBlob, 0x07, Key<Digest, std::string>, PurgeR
     .shown = "{} being deleted from {}",
     .backup = kRebuilt,
     .ends = kWithTask};
+inline constexpr Table<kv::Family::kBlob, 0x08, Key<Digest>, GarbageRow> kGarbage{
+    .name = "garbage",
+    .since = 6,
+    .about = "Garbage row: the repository that is charged for an unreferenced blob",
+    .shown = "{} unreferenced",
+    .backup = kPerCluster,
+    .ends = "With the blob, or its first reference"};
+inline constexpr Table<kv::Family::kBlob, 0x09, Key<Repository>, GarbageSumRow> kGarbageSums{
+    .name = "garbage_sum",
+    .since = 6,
+    .about = "Garbage sum row: the repository's garbage rows in this shard",
+    .shown = "{} unreferenced",
+    .backup = kPerCluster,
+    .ends = "With the last garbage row that it counts"};
 
 inline constexpr Table<kv::Family::kMetainfo, 0x01, Key<Digest>, MetainfoRow> kMetainfos{
     .name = "metainfo",
@@ -281,7 +310,7 @@ inline constexpr Table<kv::Family::kPeer, 0x02, Key<>, std::string> kPeerSweep{
   kTags, kTagsByManifest, kTagVersions, kElsewhere, kDeletedTags, kTagPulls, kSettings, kOpenTasks, kTagHistory,      \
       kRevisionBase, kManifests, kReferrers, kListings, kReferrersIndexed, kUsages, kShares, kManifestPulls, kUpkeep, \
       kBlobs, kMarks, kGone, kCollections, kWalk, kMembers, kPurges, kMetainfos, kAliases, kUnusedAliases, kRefs,     \
-      kTasks, kPeers, kPeerSweep
+      kTasks, kPeers, kPeerSweep, kAllowances, kReleased, kGarbage, kGarbageSums
 
 constexpr void for_each_table(auto each) {
   [&](const auto&... table) { (each(table), ...); }(KR_TABLES);

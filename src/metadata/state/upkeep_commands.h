@@ -62,6 +62,24 @@ struct ShortenHold {
   friend bool operator==(const ShortenHold&, const ShortenHold&) = default;
 };
 
+/// The repository gives up an unreferenced blob that others have too. One of those is charged for it instead.
+struct Disown {
+  static constexpr Wire kWire{.type = 86, .name = "disown", .since = 6};
+  Digest digest;
+  Repository repository;
+  auto fields(this auto& s) { return std::tie(s.digest, s.repository); }
+  ShardKey shard_key() const { return digest; }
+  friend bool operator==(const Disown&, const Disown&) = default;
+};
+
+/// How a quota admitted a manifest; see AllowanceRow. Persisted: do not renumber.
+enum class Admission : std::uint8_t {
+  kUnrecorded = 0,
+  kWithin = 1,  // below the quota; clears the excess
+  kPart = 2,
+  kExcess = 3,
+};
+
 /// Rows that can outlive what they describe. Persisted: do not renumber.
 enum class Leftover : std::uint8_t {
   kMetainfo = 1,
@@ -72,6 +90,7 @@ enum class Leftover : std::uint8_t {
   kTagVersion = 6,
   kTagTombstone = 7,
   kManifestTombstone = 8,
+  kReleased = 9,
 };
 
 /// Removes those of the rows that is_leftover() still accepts.

@@ -27,6 +27,43 @@ Result<UsagesAnswer> UpkeepReads::answer(const ListUsages& query) const {
   return page;
 }
 
+Result<GarbageAnswer> UpkeepReads::answer(const ListGarbage& query) const {
+  GarbageAnswer page{{now_}, {}};
+  auto rest = range(kGarbageSums);
+  rest.narrow_to(query.prefix);
+  rest.start_after({query.after});
+  KR_CHECK(scan(rest, [&](Repository repository, GarbageSumRow row) {
+    page.sums.push_back({std::move(repository), row});
+    return page.sums.size() < kPageMax;
+  }));
+  return page;
+}
+
+Result<SharesAnswer> UpkeepReads::answer(const GetShares& query) const {
+  if (query.digests.size() > kPageMax) return fail(Code::kInvalidArgument, "too many digests");
+  SharesAnswer found{{now_}, {}};
+  for (const Digest& digest : query.digests) {
+    KR_TRY(const auto share, get(kShares, {query.repository, digest}));
+    found.shares.push_back(share.value_or(ShareRow()));
+  }
+  KR_TRY(const auto allowance, get(kAllowances, {query.repository}));
+  if (!allowance) return found;
+  found.excess_bytes = allowance->excess_bytes;
+  for (const OpenPart& part : allowance->parts) {
+    KR_TRY(const bool counts, is_open(query.repository, part));
+    if (counts) found.open_bytes += part.bytes;
+  }
+  return found;
+}
+
+Result<bool> UpkeepReads::is_open(const Repository& repository, const OpenPart& part) const {
+  if (now_ - part.time >= kPartStaysOpen) return false;
+  KR_TRY(const bool is_listed, any(range(kListings, repository, part.manifest)));
+  KR_TRY(const bool is_tagged, any(range(kTagsByManifest, repository, part.manifest)));
+  KR_TRY(const auto share, get(kShares, {repository, part.manifest}));
+  return !is_listed && !is_tagged && share && share->is_counted_manifest;
+}
+
 Result<ManifestsAnswer> UpkeepReads::answer(const ListManifests& query) const {
   ManifestsAnswer page{{now_}, {}, {}};
   auto rest = range(kManifests);
@@ -137,6 +174,8 @@ KeyRange UpkeepReads::range_of(Leftover kind) const {
       return range(kTags);
     case Leftover::kManifestTombstone:
       return range(kManifests);
+    case Leftover::kReleased:
+      return range(kReleased);
   }
   std::unreachable();
 }
@@ -175,6 +214,8 @@ Result<bool> UpkeepReads::is_leftover(Leftover kind, Duration keep, std::string_
       return check(kTags, is_old_tombstone);
     case Leftover::kManifestTombstone:
       return check(kManifests, is_old_tombstone);
+    case Leftover::kReleased:
+      return check(kReleased, [&](const Repository&, Digest, GoneRow row) { return now_ - row.time >= keep; });
   }
   std::unreachable();
 }

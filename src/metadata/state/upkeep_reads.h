@@ -15,6 +15,8 @@ class UpkeepReads : ShardRows {
 
   Result<UsageAnswer> answer(const GetUsage& query) const;
   Result<UsagesAnswer> answer(const ListUsages& query) const;
+  Result<GarbageAnswer> answer(const ListGarbage& query) const;
+  Result<SharesAnswer> answer(const GetShares& query) const;
   Result<ManifestsAnswer> answer(const ListManifests& query) const;
   Result<ManifestsAnswer> answer(const SeekManifest& query) const;
   Result<LeftoversAnswer> answer(const ListLeftovers& query) const;
@@ -22,7 +24,9 @@ class UpkeepReads : ShardRows {
   Result<std::vector<Digest>> awaiting_collection(const std::optional<Digest>& after, std::size_t limit) const;
 
   /// None unless the manifest and its tags are cached, and no index lists it.
-  Result<std::optional<ManifestUse>> cached_use(const NamedManifest& name, const ManifestRow& row) const;
+  Result<std::optional<ManifestUse>> cached_use(const NamedManifest& name, const ManifestRow& row)
+      const;  /// Whether it is recent, and has neither a tag nor an index.
+  Result<bool> is_open(const Repository& repository, const OpenPart& part) const;
 
   KeyRange range_of(Leftover kind) const;
   /// As far as this shard can tell. The proposer checks an alias's content and a tombstone's backend.

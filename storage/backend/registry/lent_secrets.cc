@@ -1,6 +1,10 @@
 #include "storage/backend/registry/lent_secrets.h"
 
 #include <algorithm>
+#include <nlohmann/json.hpp>
+
+#include "http/headers.h"
+#include "src/core/base64.h"
 
 namespace kraken::backend {
 
@@ -17,6 +21,7 @@ void LentSecrets::lend(const std::string& repository, const std::string& secret)
 }
 
 void LentSecrets::drop(const std::string& repository, const std::string& secret) {
+  if (on_rejected && !secret.empty()) on_rejected(repository, secret);
   const std::scoped_lock lock(mutex_);
   if (const auto found = entries_.find(repository); found != entries_.end()) std::erase(found->second.secrets, secret);
 }
@@ -25,6 +30,21 @@ LentSecrets::Secrets LentSecrets::of(const std::string& repository) const {
   const std::scoped_lock lock(mutex_);
   const auto found = entries_.find(repository);
   return found == entries_.end() ? Secrets() : found->second.secrets;
+}
+
+std::optional<WallTime> LentSecrets::valid_until(const std::string& repository) const {
+  std::optional<WallTime> latest;
+  for (const std::string& secret : of(repository)) {
+    if (!http::equal_ignoring_case(secret.substr(0, secret.find(' ')), "Bearer")) return std::nullopt;
+    const std::string rest = secret.substr(secret.find('.') + 1);
+    const auto claims =
+        nlohmann::json::parse(from_base64url(rest.substr(0, rest.find('.'))).value_or(""), nullptr, false);
+    const bool has_end = claims.contains("exp") && claims["exp"].is_number_unsigned();
+    const std::chrono::seconds end(has_end ? std::min<std::uint64_t>(claims["exp"].get<std::uint64_t>(), UINT32_MAX)
+                                           : 0);
+    latest = std::max(latest.value_or(WallTime()), WallTime(end));
+  }
+  return latest;
 }
 
 void LentSecrets::drop_expired() {

@@ -4,6 +4,7 @@
 #include <functional>
 #include <map>
 #include <mutex>
+#include <optional>
 #include <vector>
 
 #include "src/base/clock.h"
@@ -24,9 +25,13 @@ class LentSecrets {
   /// The most recent few, newest first.
   Secrets of(const std::string& repository) const;
   void drop_expired();
+  /// Until when further requests will be authorized, if all secrets are tokens. An opaque one may expire at any time.
+  std::optional<WallTime> valid_until(const std::string& repository) const;
 
   /// Those of the other nodes. Set before the first request.
   std::function<net::Task<Secrets>(std::string repository)> borrow;
+  /// Hears of `drop`. Set before the first request.
+  std::function<void(const std::string& repository, const std::string& secret)> on_rejected;
 
  private:
   struct Entry {

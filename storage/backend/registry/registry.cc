@@ -139,7 +139,10 @@ net::Task<std::unique_ptr<Download>> Registry::open(std::string key, std::uint64
   }
   if (!response) co_return std::unexpected(std::move(response).error());
   const std::uint64_t skipped = response->status == 206 ? 0 : offset;
-  co_return co_await body_of(*std::move(response), skipped);
+  KR_CO_TRY(auto download, co_await body_of(*std::move(response), skipped));
+  if (const auto& secrets = client_.options().secrets)
+    download->reopens_until = secrets->valid_until(client_.full_name(repository_of(key)));
+  co_return download;
 }
 
 net::Task<std::unique_ptr<Download>> Registry::open_range(std::string key, std::uint64_t offset, std::uint64_t length) {

@@ -19,8 +19,9 @@ class SecretCheck {
 
   /// `object` follows the repository in the URL. Without a secret, it tries an anonymous token. An error is an outage.
   net::Task<Outcome> run(std::string repository, std::string object, std::string secret);
-  void lend(const std::string& repository, const std::string& secret) const {
-    client_.options().secrets->lend(client_.full_name(repository), secret);
+  std::string full_name(const std::string& repository) const { return client_.full_name(repository); }
+  void lend(const std::string& full_name, const std::string& secret) const {
+    client_.options().secrets->lend(full_name, secret);
   }
 
  private:

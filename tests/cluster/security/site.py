@@ -92,14 +92,15 @@ class Site(Production):
         """A registry request to the first node, by default without a certificate."""
         return self.node.registry("GET", target, headers=headers, tls=tls or self.no_certificate)
 
-    def configure(self, section: str, **values: Any) -> None:
-        """Changes a section of the first node's file, and has a running node reload it."""
-        lines = Path(self.node.config).read_text().splitlines()
+    def configure(self, section: str, node: Process | None = None, **values: Any) -> None:
+        """Changes a section of a node's file, by default the first's, and has a running node reload it."""
+        node = node or self.node
+        lines = Path(node.config).read_text().splitlines()
         (index,) = (i for i, line in enumerate(lines) if line.startswith(f"{section}: "))
         lines[index] = f"{section}: {json.dumps(json.loads(lines[index].partition(': ')[2]) | values)}"
-        Path(self.node.config).write_text("\n".join(lines) + "\n")
-        if self.node.alive():
-            self.reload(self.node)
+        Path(node.config).write_text("\n".join(lines) + "\n")
+        if node.alive():
+            self.reload(node)
 
     @staticmethod
     def reload(process: Process) -> None:

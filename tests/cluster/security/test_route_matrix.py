@@ -41,6 +41,7 @@ class Target:
     repository: str = "team-a/app"
     reference: str = "-"
     digest: str = "-"
+    body: bytes | None = None  # of a PUT
 
     def of(self, route: Route) -> str:
         tag, (prefix, _, model) = f"{self.repository}:{self.reference}", self.repository.partition("/")
@@ -61,7 +62,7 @@ def try_routes(
         for route in (route for route in routes if route.port == port):
             if connection is None or connection.sock is None:  # a certificate that cannot be verified is good for one request
                 connection = site.connect(identity.tls or site.no_certificate, port, process)
-            body = json.dumps({"digests": [target.digest], "content_max": 1 << 20}) if route.method == "POST" and route.action == "read blob" else None
+            body = json.dumps({"digests": [target.digest], "content_max": 1 << 20}) if route.method == "POST" and route.action == "read blob" else target.body if route.method == "PUT" else None
             connection.request(route.method, target.of(route), body, identity.headers | origin)
             response = connection.getresponse()
             yield route, Answer(response.status, response.headers, response.read())
@@ -181,11 +182,15 @@ def test_no_route_opens_a_blocked_image_a_private_image_or_a_full_quota(kraken: 
         manifest = upstream.image("red", [private.layer], config=private.config)
         cached = f"ns--{upstream.address.replace(':', '-')}/red/app"
         at_upstream = [Target(cached, "red", digest_of(private.layer)), Target(cached, manifest, digest_of(private.config))]
-        assert len(revealing(Identity(set(), 401, upstream.login("red")), private.mark, at_upstream, reads)) >= 2, "its pull secret opens it"
+        for path in ("manifests/red", f"blobs/{digest_of(private.layer)}", f"blobs/{digest_of(private.config)}"):
+            assert site.ask(agent, "GET", f"/v2/red/app/{path}?ns={upstream.address}", upstream.login("red")).status == 200
 
+        deleted = MarkedImage(b"<deleted>")
+        deleted.push(site, "team-a/full")
+        assert site.ask(site.node, "DELETE", f"/v2/team-a/full/manifests/{digest_of(deleted.manifest)}", basic("alice")).status == 202
         MarkedImage(b"<stored>").push(site, "team-a/full")
-        site.must("quota", "set", "team-a/full", "1")
-        full = Target("team-a/full", "new", digest_of(MarkedImage(b"<stored>").manifest))
+        site.must("quota", "set", "team-a/full", "500")
+        full = Target("team-a/full", "new", digest_of(deleted.manifest), deleted.manifest)
         adding = [route for route in routes if route.action in ("start upload", "put manifest")]
         assert len(adding) >= 6
 

@@ -59,10 +59,10 @@ KR_SAMPLE(Verified, s.digest, s.ref);
 KR_SAMPLE(Condemn, s.digest);
 KR_SAMPLE(Delete, s.digest, s.grace);
 KR_SAMPLE(DeleteBlob, s.digest);
-KR_SAMPLE(ArriveIn, s.digest, s.push, s.mark_for, s.repository, s.is_kept);
+KR_SAMPLE(ArriveIn, s.digest, s.push, s.mark_for, s.repository, s.is_kept, Later{s.is_charged});
 KR_SAMPLE(Mount, s.digest, s.repository);
 KR_SAMPLE(DeleteIn, s.digest, s.repository, s.grace, s.members_only);
-KR_SAMPLE(Unref, s.digest, s.ref, s.hold);
+KR_SAMPLE(Unref, s.digest, s.ref, s.hold, Later{s.is_charged});
 KR_SAMPLE(Collect, s.digest, s.task, s.revision, s.grace, Later{s.purge});
 KR_SAMPLE(Enlist, s.digests, s.hold, s.walked);
 KR_SAMPLE(Enter, s.digest, s.holder, s.generation);
@@ -78,10 +78,10 @@ KR_SAMPLE(Unbacked, s.digest, s.backend);
 KR_SAMPLE(Expectation, s.kind, s.revision, s.digest);
 KR_SAMPLE(TagTasks, s.write_back, s.replicate_to);
 KR_SAMPLE(PutManifest, s.repository, s.manifest, s.push, s.media_type, s.size, s.references, s.subject, s.tags,
-          s.expect, s.tasks, Later{s.keep}, Later{s.provenance}, Later{s.change}, Later{s.sizes});
+          s.expect, s.tasks, Later{s.keep}, Later{s.provenance}, Later{s.change}, Later{s.sizes}, Later{s.admission});
 KR_SAMPLE(PutReferrer, s.repository, s.manifest, s.push, s.media_type, s.size, s.references, s.subject, s.tags,
           s.expect, s.tasks, s.described, s.artifact_type, s.annotations, Later{s.keep}, Later{s.provenance},
-          Later{s.change}, Later{s.sizes});
+          Later{s.change}, Later{s.sizes}, Later{s.admission});
 KR_SAMPLE(IndexReferrers, s.repository);
 KR_SAMPLE(NamedPush, s.repository, s.tags, s.name);
 KR_SAMPLE(NoteElsewhere, s.repository, s.tag, s.names);
@@ -90,7 +90,7 @@ KR_SAMPLE(Retag, s.repository, s.tags, s.manifest, s.expect, s.tasks, s.opaque, 
           Later{s.pushed_as}, Later{s.change});
 KR_SAMPLE(DeleteLimits, s.tags, s.is_detached, s.remember);
 KR_SAMPLE(DeleteManifest, s.repository, s.manifest, s.only_untagged, s.tombstone, Later{s.only}, Later{s.provenance},
-          Later{s.change});
+          Later{s.change}, Later{s.releases});
 KR_SAMPLE(DeleteTag, s.repository, s.tag, s.expect, s.tombstone, Later{s.remember}, Later{s.change});
 KR_SAMPLE(ClearTombstone, s.repository, s.tag, s.manifest, s.revision);
 KR_SAMPLE(StampTag, s.repository, s.tag, s.revision, s.here);
@@ -99,7 +99,7 @@ KR_SAMPLE(TakeTag, s.repository, s.tag, s.manifest, s.version, s.here, s.tombsto
 KR_SAMPLE(ToldDelete, s.here, s.remotes);
 KR_SAMPLE(DeleteTagTold, s.repository, s.tag, s.expect, s.tombstone, s.told, Later{s.remember}, Later{s.change});
 KR_SAMPLE(DeleteManifestTold, s.repository, s.manifest, s.only_untagged, s.tombstone, s.told, Later{s.only},
-          Later{s.provenance}, Later{s.change});
+          Later{s.provenance}, Later{s.change}, Later{s.releases});
 KR_SAMPLE(ForgetVersion, s.repository, s.tag, s.revision);
 KR_SAMPLE(PulledTag, s.repository, s.tag);
 KR_SAMPLE(ExpireHistory, s.from, s.keep);
@@ -216,5 +216,17 @@ KR_SAMPLE(NamedUsage, s.repository, s.row);
 KR_SAMPLE(UsagesAnswer, s.now, s.usages);
 KR_SAMPLE(ListUsages, s.prefix, s.after);
 KR_SAMPLE(SeekManifest, s.from);
+
+// Version 6
+KR_SAMPLE(OpenPart, s.manifest, s.bytes, s.time);
+KR_SAMPLE(AllowanceRow, s.parts, s.excess_bytes);
+KR_SAMPLE(GarbageRow, s.repository, s.bytes);
+KR_SAMPLE(GarbageSumRow, s.blobs, s.bytes);
+KR_SAMPLE(Disown, s.digest, s.repository);
+KR_SAMPLE(NamedGarbage, s.repository, s.row);
+KR_SAMPLE(GarbageAnswer, s.now, s.sums);
+KR_SAMPLE(ListGarbage, s.prefix, s.after);
+KR_SAMPLE(SharesAnswer, s.now, s.shares, s.open_bytes, s.excess_bytes);
+KR_SAMPLE(GetShares, s.repository, s.digests);
 
 }  // namespace kraken::metadata::state::samples

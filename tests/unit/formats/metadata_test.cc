@@ -272,6 +272,10 @@ TEST(MetadataFormat, Keys) {
   pin(kTasks, {task});
   pin(kPeers, {infohash, peer});
   pin(kPeerSweep, {});
+  pin(kAllowances, {repository});
+  pin(kReleased, {repository, digest});
+  pin(kGarbage, {digest});
+  pin(kGarbageSums, {repository});
   for_each_table(
       [&](const auto& table) { EXPECT_TRUE(pinned.contains(table.name)) << table.name << " has no golden key"; });
 

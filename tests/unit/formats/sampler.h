@@ -57,6 +57,7 @@ class Sampler {
   void fill(Origin& value) { set(value, Origin::kAdopted); }
   void fill(TagAction& value) { set(value, TagAction::kRevert); }
   void fill(Leftover& value) { set(value, Leftover::kMember); }
+  void fill(Admission& value) { set(value, Admission::kPart); }
   void fill(WalkStage& value) { set(value, WalkStage::kBlobs); }
   void fill(TaskKind& value) { set(value, TaskKind::kReplicateTag); }
   void fill(Expectation::Kind& value) { set(value, Expectation::Kind::kRevision); }

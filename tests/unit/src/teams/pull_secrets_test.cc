@@ -5,6 +5,7 @@
 #include "http/client.h"
 #include "http/server.h"
 #include "tests/unit/clocks.h"
+#include "tests/unit/src/metadata/fake_port.h"
 
 namespace kraken::teams {
 namespace {
@@ -34,11 +35,15 @@ class PullSecretsTest : public ::testing::Test {
       return exchange.reply(has_secret || status_ > 500 ? status_.load() : 401,
                             {{"WWW-Authenticate", "Basic realm=\"r\""}}, "");
     });
+    router.add(http::Method::kGet, "/v2/red/app/tags/list", [](http::Exchange& exchange) {
+      return exchange.reply(exchange.request().headers.has("Authorization") ? 200 : 401, {}, "");
+    });
     return router;
   }
+  std::string upstream() const { return fmt::format("127.0.0.1:{}/red/app", server_.port()); }
 
   int review(const std::string& secret, const std::string& object = "manifests/v1") {
-    return net::block_on(loops_.at(0).executor(), secrets_.review({repository_, object, secret})).value().status;
+    return net::block_on(loops_.at(0).executor(), secrets_.review({repository_, object, secret, true})).value().status;
   }
 
   kraken::test::SteppedClock clock_;
@@ -49,7 +54,10 @@ class PullSecretsTest : public ::testing::Test {
   http::Server server_{loops_, pool_, routes(), {}, nullptr, "upstream"};
   backend::Backends backends_;
   Repository repository_;
-  PullSecrets secrets_{&backends_, clock_};
+  metadata::test::FakePort port_{metadata::Shards::make(2).value()};
+  metadata::Client metadata_{port_, port_.shards(), port_.blocks};
+  CachedRepositories cached_{metadata_};
+  PullSecrets secrets_{&backends_, cached_, clock_};
 };
 
 TEST_F(PullSecretsTest, AnApprovalLastsFiveMinutesAndARefusalEndsIt) {
@@ -80,6 +88,42 @@ TEST_F(PullSecretsTest, RefusalsAreNotRemembered) {
     status_ = status;
     EXPECT_EQ(review("Basic a"), status);
   }
+}
+
+TEST_F(PullSecretsTest, AListApprovesNothingElse) {
+  status_ = 403;
+  EXPECT_EQ(review("Basic a", ""), 200);
+  EXPECT_EQ(review("Basic a"), 403);
+}
+
+TEST_F(PullSecretsTest, ASecretThatTheUpstreamRejectsLosesItsApproval) {
+  EXPECT_EQ(review("Bearer a"), 200);
+  status_ = 401;
+  backends_.secrets().drop(upstream(), "Bearer a");
+  EXPECT_EQ(review("Bearer a"), 401);
+}
+
+TEST_F(PullSecretsTest, ARecordDecidesWhileTheUpstreamCannot) {
+  status_ = 501;
+  EXPECT_EQ(review(""), 503) << "unknown";
+  cached_.set(repository_.str(), CachedFrom{upstream(), true});
+  EXPECT_EQ(review(""), 503);
+  cached_.set(repository_.str(), CachedFrom{"other.example:443/red/app", false});
+  EXPECT_EQ(review(""), 503) << "it was public at another upstream";
+  cached_.set(repository_.str(), CachedFrom{upstream(), false});
+  EXPECT_EQ(review(""), access::SecretVerdict::kNotNeeded);
+  status_ = 200;
+  clock_.advance(1min);
+  EXPECT_EQ(review(""), 401) << "the upstream has made it private";
+}
+
+TEST_F(PullSecretsTest, OnlyTheUpstreamThatARepositoryCameFromOpensIt) {
+  cached_.set(repository_.str(), CachedFrom{"other.example:443/red/app", true});
+  EXPECT_EQ(review("Basic a"), 403);
+  PullSecrets without_passthrough(nullptr, cached_, clock_);
+  EXPECT_TRUE(without_passthrough.is_on());
+  EXPECT_TRUE(without_passthrough.is_private(repository_.str()));
+  EXPECT_FALSE(without_passthrough.is_private("team-a/app"));
 }
 
 }  // namespace

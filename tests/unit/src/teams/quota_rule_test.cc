@@ -9,24 +9,24 @@
 namespace kraken::teams {
 namespace {
 
-TEST(QuotaRule, RefusesWhatAddsContentOnEveryApi) {
+TEST(QuotaRule, RefusesAnUploadOnEveryApi) {
   net::Loop loop;
   metadata::test::FakePort port{metadata::Shards::make(2).value()};
   metadata::Client client{port, port.shards(), port.blocks, {.random = {}, .version = [] { return 5U; }}};
   Activity activity;
   Quotas quotas(client, activity);
   quotas.set({{"full/**", 0}, {"roomy/**", 1000}});
-  const http::Rules rules{quota_rule(quotas, activity)};
+  const http::Rules rules{quota_rule(quotas)};
   const struct {
     http::Route route;
     const char* suffix;
     int status;
   } rows[] = {
       {api::kRegistry.start_upload, "", 403},
-      {api::kRegistry.put_manifest, "", 403},
+      {api::kRegistry.put_manifest, "", 200},
       {api::kOrigin.start_upload, "", 403},
-      {api::kBuildIndex.put_tag, ":v1", 403},
-      {api::kBuildIndex.duplicate_put, ":v1", 403},
+      {api::kBuildIndex.put_tag, ":v1", 200},
+      {api::kBuildIndex.duplicate_put, ":v1", 200},
       {api::kRegistry.put_upload, "", 200},
       {api::kRegistry.get_blob, "", 200},
       {api::kRegistry.delete_manifest, "", 200},

@@ -16,7 +16,7 @@ TEST(Robots, ARotationOverlapsAndRestartsTheLifetime) {
   const std::string second = Digest::of(robot.rotate(start + 9h, 5h)).hex();
   Robots robots;
   robots.set("ci", robot);
-  EXPECT_EQ(robots.use(first, start + 599min).value(), "robot:ci");
+  EXPECT_EQ(robots.use(first, start + 599min).value().subject, "robot:ci");
   EXPECT_EQ(robots.use(first, start + 10h).error().code, Code::kDenied) << "an overlap extends no lifetime";
   EXPECT_TRUE(robots.use(second, start + 18h));
   EXPECT_EQ(robots.use(second, start + 19h).error().code, Code::kDenied);

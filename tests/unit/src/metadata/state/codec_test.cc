@@ -235,6 +235,8 @@ class Some {
         return RemoveLeftovers{Leftover::kAlias, time(), {text()}, flag()};
       case 53:
         return ShortenHold{digest(), time()};
+      case 54:
+        return Disown{digest(), repository()};
       default:
         return PutAlias{digest(), digest(), maybe([this] { return NamedPush{repository(), tags(), text()}; })};
     }
@@ -328,6 +330,10 @@ class Some {
         return ListUsages{text(), repository()};
       case 36:
         return SeekManifest{{repository(), digest()}};
+      case 37:
+        return ListGarbage{text(), repository()};
+      case 38:
+        return GetShares{repository(), {digest()}};
       default:
         return GetPushedTag{repository(), tag()};
     }
@@ -409,6 +415,10 @@ class Some {
         return LeftoversAnswer{base, {{text(), text()}}, text()};
       case 34:
         return UsagesAnswer{base, {{repository(), {1, 2, 3}}}};
+      case 35:
+        return GarbageAnswer{base, {{repository(), {1, 2}}}};
+      case 36:
+        return SharesAnswer{base, {{1, 2, flag()}}, 3, 4};
       default:
         return PushedTagAnswer{{base, maybe([this] { return tag_row(); })}, text()};
     }
