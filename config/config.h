@@ -171,6 +171,7 @@ struct NodeConfig {
     Duration history = 90 * 24h;
     Duration cache_expiry{};  // 0: the cluster's default
     bool cache_expiry_disabled = false;
+    std::vector<std::string> scanners;
   } gc;
   std::vector<RetentionRule> retention;
   std::vector<ProtectRule> protect;

@@ -346,7 +346,7 @@ void add_process(Table<C>& table) {
   KR_OPTION(threads.loops, number(0, 256, "Number of event loop threads; 0 starts one per core that the affinity mask and the cgroup allow.", "the host is shared"));
   KR_OPTION(threads.files, number(0, 64, "Threads for file reads, writes and hashing; 0 starts one per allowed core, from 4 to 32.", "the host has many disks, or disks with deep queues"));
   KR_OPTION(threads.files_queue, number(1, 1'000'000, "Maximum queued file operations. Further requests get 503."));
-  KR_OPTION(http.connections_max, number(1, 1'000'000, "Maximum connections per port. A further connection replaces an idle one, or gets 503 if all are in use."));
+  KR_OPTION(http.connections_max, number(1, 1'000'000, "Maximum connections per port. A further connection replaces an idle one, or gets 503 if all are in use. All ports together use at most half of the open files limit."));
   KR_OPTION(http.header_bytes, bytes(1 * kKiB, 1 * kMiB, "Maximum size of the request line and headers. Larger requests get 431."));
   KR_OPTION(http.header_timeout, time(kMillisecond, kHour, "Timeout for receiving request headers."));
   KR_OPTION(http.idle_timeout, time(kMillisecond, 24 * kHour, "Time after which an idle connection is closed."));
@@ -408,6 +408,7 @@ std::vector<Option<NodeConfig>> make_node_options() {
   KR_OPTION(gc.disabled, boolean("Pause [garbage collection](../guides/garbage-collection.md). Unreferenced and deleted blobs stay on disk until it is enabled again.", "data must be preserved, as during an investigation"));
   KR_OPTION(gc.cache_expiry, time(0, 3650 * 24 * kHour, "Forget a [cached image](../guides/pull-through-cache.md#expiry) that nobody has pulled for this long. 0 is 30 days, or never in a cluster created before 0.5.0."));
   KR_OPTION(gc.cache_expiry_disabled, boolean("Keep the metadata of all cached images, also once their layers are evicted."));
+  KR_OPTION(gc.scanners, list("Users, robots (`robot:NAME`) or User-Agent products (`trivy`) whose reads from a node do not [count as pulls](../guides/retention.md#pull-tracking)."));
   KR_OPTION(gc.history, time(kSecond, 3650 * 24 * kHour, "How long a tag's earlier values are kept. Below 30 days it also limits how long deletes are remembered, so it must exceed a replica's longest outage."));
   KR_OPTION(gc.hold, time(kSecond, 365 * 24 * kHour, "How long a blob may be unreferenced before garbage collection marks it for deletion. Must match on all nodes.", "layers are pushed long before their manifest"));
   KR_OPTION(gc.grace, time(kSecond, 365 * 24 * kHour, "Time between marking a blob and deleting it. A push that checks or references the blob "

@@ -404,8 +404,8 @@ net::Task<void> Connection::refuse(int status, std::string text) {
 }
 
 net::Task<void> Connection::refuse_connection() {
-  const Error error{Code::kUnavailable, fmt::format("too many connections on this port (limit {}); retry later or raise http.connections_max",
-                                                    core_.limits.connections_max)};
+  const Error error{Code::kUnavailable, fmt::format("too many connections on this port (limit {}); retry later or raise http.connections_max and the open files limit",
+                                                    std::min(core_.limits.connections_max, core_.limits.descriptors->max))};
   route();
   auto answer = core_.error_writer(head_, error);
   core_.probe.request_done(head_.method, answer.status, Duration::zero());

@@ -94,6 +94,7 @@ struct Operation {
   std::optional<Digest> content;  // of an `object` that is a SHA-512
   Subject subject;
   bool prepares_delete = false;  // reads a manifest with a token that was requested for deleting it
+  bool has_push_token = false;   // its token was requested for pushing to the repository
   std::function<bool(Verb, std::string_view repository)> permits = nullptr;  // null: the caller is not restricted
   std::shared_ptr<AuditEntry> audit = nullptr;                               // null: the request is not logged
 

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <atomic>
 #include <memory>
+#include <sys/resource.h>
 #include <utility>
 #include <vector>
 
@@ -29,11 +30,15 @@ constexpr Duration kRoomPause = std::chrono::milliseconds(10);
 }  // namespace
 
 Limits limits_of(const config::Http& config) {
+  rlimit files{};
+  const std::size_t descriptors = ::getrlimit(RLIMIT_NOFILE, &files) == 0 ? files.rlim_cur : SIZE_MAX;
   return {.header_bytes = config.header_bytes,
           .header_timeout = config.header_timeout,
           .idle_timeout = config.idle_timeout,
           .connections_max = config.connections_max,
+          .refusals_max = std::clamp<std::size_t>(descriptors / 32, 1, Limits().refusals_max),
           .bodies = std::make_shared<BodyBudget>(config.buffered_bytes),
+          .descriptors = std::make_shared<ConnectionBudget>(descriptors / 2, descriptors / 32),
           .trusted_proxies = config::HostList::parse(config.trusted_proxies).value()};
 }
 
@@ -63,6 +68,7 @@ struct Server::Impl {
 
   void hand_to(Place& place, net::Socket socket, bool refused) {
     ++place.load;
+    ++core.limits.descriptors->used;
     (refused ? core.refusals : core.connections).fetch_add(1);
     place.scope.spawn("http.connection", serve(place, std::move(socket), refused));
   }
@@ -81,7 +87,11 @@ struct Server::Impl {
   }
 
   net::Task<void> accept(net::Acceptor& acceptor) {
-    const auto is_full = [this] { return core.connections.load() >= core.limits.connections_max; };
+    const auto is_full = [this] {
+      const std::size_t own = core.connections.load();
+      const ConnectionBudget& all = *core.limits.descriptors;
+      return own >= core.limits.connections_max || (all.used.load() >= all.max && own >= all.per_port);
+    };
     for (;;) {
       while (is_full() && core.refusals.load() >= core.limits.refusals_max) KR_CO_CHECK(co_await net::sleep_for(kRoomPause));
       Place* place = nullptr;
@@ -112,6 +122,7 @@ struct Server::Impl {
     Connection connection(core, place.connections, std::move(socket), refused);
     auto served = co_await connection.serve();
     --place.load;
+    --core.limits.descriptors->used;
     co_return served;
   }
 

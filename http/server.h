@@ -6,6 +6,7 @@
 // differently (both lengths, differing lengths, a transfer coding we do not know) is 400 and the connection closes.
 // Metrics: kr_http_requests_total{server,method,code}, kr_http_request_seconds{server}, kr_http_connections{server}.
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <functional>
@@ -37,6 +38,13 @@ namespace kraken::http {
 /// See http/errors.h for `plain_error`.
 using ErrorWriter = std::function<Answer(const Operation&, const Error&)>;
 
+/// What all ports of a process share, so that its connections leave descriptors for its files.
+struct ConnectionBudget {
+  const std::size_t max = SIZE_MAX;
+  const std::size_t per_port = 0;  // that each port may have in any case
+  std::atomic<std::size_t> used{0};
+};
+
 struct Limits {
   std::size_t header_bytes = 16 * 1024;           // of a request's head; beyond: 431
   Duration header_timeout = std::chrono::seconds(10);  // from its first byte to its end; beyond: 408
@@ -51,6 +59,7 @@ struct Limits {
   std::size_t connections_max = 4096;    // of all loops; beyond: a new one replaces an idle one, or else gets 503
   std::size_t refusals_max = 256;        // that get their 503 at a time; further ones wait in the kernel's queue
   std::shared_ptr<BodyBudget> bodies = std::make_shared<BodyBudget>(64u << 20);  // shared by copies; beyond: 429
+  std::shared_ptr<ConnectionBudget> descriptors = std::make_shared<ConnectionBudget>();  // shared by copies
   config::HostList trusted_proxies = {};
 };
 

@@ -278,14 +278,14 @@ void Gate::vet(Caller& caller, const Rules& rules) const {
 void Gate::restrict_to(Operation& operation, std::shared_ptr<const Rules> rules, Caller caller) const {
   operation.subject = subject_of(caller.name());
   // For the repository in the path, the pull secret rule decides whether it is public.
-  const std::string own = operation.route.need == Need::right(Verb::kPull)
-                              ? operation.repository
-                              : "";  // A scraper has a certificate and belongs to no team. It gets the metrics of all.
+  const std::string own = operation.route.need == Need::right(Verb::kPull) ? operation.repository : "";
+  // A scraper has a certificate and belongs to no team. It gets the metrics of all.
   if (operation.route.need == Need::a_monitor() && caller.proof == "certificate" &&
       rules->patterns_granted_to(caller.subject).empty()) {
     operation.permits = [](Verb verb, std::string_view) { return verb == Verb::kList; };
     return;
   }
+  operation.has_push_token = caller.is_limited() && !own.empty() && caller.token->covers(Verb::kPush, own);
   // skopeo reads a manifest to learn the digest that it will delete.
   operation.prepares_delete = caller.is_limited() && operation.route.action == http::Action::kReadManifest &&
                               caller.token->covers(Verb::kDelete, own) &&

@@ -231,9 +231,10 @@ net::Task<registry::ManifestContent> Blobs::content_of(Repository repository, Ta
   names_.add_children(repository, digest, *manifest);
   std::string type = std::move(manifest->media_type);
   if (!names_its_type(*body)) {
-    auto asking = names_.type(std::move(repository), digest, std::move(type));
+    auto asking = names_.type(repository, digest, std::move(type));
     KR_CO_TRY(type, co_await std::move(asking));
   }
+  if (!tagged && goes_direct() && names_.take_unreported(repository, digest)) scope_.spawn("agent.report_manifest", names_.report(repository, digest));
   co_return registry::ManifestContent{digest, std::move(type), *std::move(body), 0, found.stale, std::move(found.pushed_as)};
 }
 

@@ -50,6 +50,7 @@ Error Error::within(std::string_view what) const& { return Error{code, fmt::form
 std::unexpected<Error> fail_errno(int errno_value, std::string_view what) {
   const Code code = errno_value == ENOSPC || errno_value == EDQUOT ? Code::kDiskFull
                     : errno_value == ENOENT                        ? Code::kNotFound
+                    : errno_value == EMFILE || errno_value == ENFILE ? Code::kUnavailable
                                                                    : Code::kIo;
   return fail(code, "{}: {}", what, std::generic_category().message(errno_value));
 }

@@ -172,7 +172,7 @@ net::Task<registry::Page> ClusterTags::tags(Repository repository, std::string a
   if (elsewhere_ != nullptr && !now.stale()) {
     KR_CO_TRY(names, co_await elsewhere_->with_tags(std::move(names), std::move(repository), std::move(after), count));
   }
-  co_return registry::Page{std::move(names.names), names.more, stale_of(now.stale())};
+  co_return registry::Page{std::move(names.names), names.more, now.stale() ? stale_of(now.stale()) : names.stale};
 }
 
 net::Task<registry::Page> ClusterTags::repositories(std::string after, std::size_t count, Reads reads) {
@@ -184,7 +184,7 @@ net::Task<registry::Page> ClusterTags::repositories(std::string after, std::size
   if (elsewhere_ != nullptr && !now.stale()) {
     KR_CO_TRY(names, co_await elsewhere_->with_repositories(std::move(names), std::move(after), count));
   }
-  co_return registry::Page{std::move(names.names), names.more, stale_of(now.stale())};
+  co_return registry::Page{std::move(names.names), names.more, now.stale() ? stale_of(now.stale()) : names.stale};
 }
 
 }  // namespace kraken::build_index

@@ -15,11 +15,14 @@ namespace kraken::content {
 
 using Reference = std::variant<TagName, Digest>;
 
-/// Of a response that no quorum has confirmed.
+/// Of a response that no quorum, or no backend, has confirmed.
 struct Staleness {
   std::optional<Duration> age;  // since it was last known to be current; none: not since the process started
   std::uint64_t index = 0;      // up to which the replica has applied the log
   bool remembered = false;      // by an agent, which has no index
+  bool is_backends = false;     // the catalog is current, but a backend has not confirmed its part
+
+  static Staleness of_backend(std::optional<Duration> age) { return {.age = age, .is_backends = true}; }
 };
 
 enum class Consistency : std::uint8_t {
@@ -34,6 +37,7 @@ struct ManifestContent {
   std::uint64_t revision = 0;                          // of the tag; 0: unknown
   std::optional<Staleness> stale = std::nullopt;       // none: linearizable
   std::optional<DigestName> pushed_as = std::nullopt;  // the SHA-512 by which it was pushed with the tag
+  bool is_cached = false;                              // from an upstream; only nodes know
 };
 
 struct ReadOptions {
@@ -85,6 +89,7 @@ class Manifests {
   virtual net::Task<ManifestContent> get(Permit permit, Reference reference) = 0;
   virtual net::Task<ManifestContent> get_stale(Permit permit, TagName tag) = 0;
   virtual net::Task<bool> is_absent_locally(Permit /*permit*/, Reference /*reference*/) { co_return false; }
+  virtual bool has_upstream(const Repository& /*repository*/) const { return false; }
 };
 
 class Store {
@@ -107,6 +112,7 @@ class Store {
     return manifests_.is_absent_locally(std::move(permit), std::move(reference));
   }
 
+  bool has_upstream(const Repository& repository) const { return manifests_.has_upstream(repository); }
   /// The blob's size. kNotFound only after a linearizable read.
   net::Task<std::uint64_t> stat(Permit permit, Digest digest) const;
   /// The source fails once the digest is refused.

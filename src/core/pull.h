@@ -4,12 +4,16 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "src/core/digest.h"
 #include "src/core/names.h"
 #include "src/core/request_info.h"
 
 namespace kraken {
+
+/// On the HEAD of a manifest by an agent or another cache: one of its clients is pulling it.
+inline constexpr std::string_view kPullHeader = "Kraken-Pull";
 
 struct Pull {
   Repository repository;

@@ -4,6 +4,11 @@
 
 namespace kraken::metadata {
 
+bool has_upstream(const Client& client, const Repository& repository) {
+  const Importer* const importer = client.options().importer;
+  return importer != nullptr && importer->has_upstream(repository);
+}
+
 net::Task<TagFound> find_tag(Client& client, Repository repository, TagName tag, Intent intent) {
   KR_CO_TRY(TagFound found, co_await client.get_tag(repository, tag));
   co_return co_await follow_backend(client, std::move(repository), std::move(tag), std::move(found), intent);
@@ -69,7 +74,7 @@ net::Task<> import_repository(Client& client, Repository repository) {
 net::Task<> import_attachments(Client& client, Repository repository, DigestName subject) {
   KR_CO_CHECK(co_await import_tags(client, repository));
   if (Importer* const importer = client.options().importer)
-    co_return co_await importer->referrers(std::move(repository), std::move(subject));
+    KR_CO_CHECK(co_await importer->referrers(std::move(repository), std::move(subject)));
   co_return Result<>();
 }
 

@@ -13,6 +13,12 @@ enum class Intent : std::uint8_t {
   kChange,  // asks the backend, and waits for the row
 };
 
+/// A backend's list whose entries are all in the catalog. One that is unknown is an error.
+struct ImportedList {
+  bool exists = true;                      // false: the backend has no such lists
+  std::optional<Duration> stale_age = {};  // the backend gave it so long ago, and none since
+};
+
 /// The catalog's port to the backends. A backend's failure is kUnavailable. Before cluster version 3, nothing is
 /// committed. An import of a whole list is kPending after three seconds, and continues.
 class Importer {
@@ -22,7 +28,8 @@ class Importer {
   virtual net::Task<TagFound> tag(Repository repository, TagName tag, TagFound known, Intent intent) = 0;
   /// `is_listed`: a tag or referrer list of the repository points to it, so it needs no other proof. kNotFound.
   virtual net::Task<ManifestRow> manifest(Repository repository, Digest digest, Intent intent, bool is_listed) = 0;
-  virtual net::Task<> referrers(Repository repository, DigestName subject) = 0;
+  virtual bool has_upstream(const Repository& repository) const = 0;
+  virtual net::Task<ImportedList> referrers(Repository repository, DigestName subject) = 0;
   /// Adds to the tag's history the value that a writable backend had before the tag was first pushed here.
   virtual net::Task<> history(QualifiedTag name) = 0;
   /// Every tag that a writable backend has for the repository.
@@ -35,6 +42,8 @@ class Importer {
   virtual net::Task<Digest> alias(DigestName name) = 0;
 };
 
+/// Whether the cluster caches the repository from a backend that it only reads.
+bool has_upstream(const Client& client, const Repository& repository);
 net::Task<TagFound> find_tag(Client& client, Repository repository, TagName tag, Intent intent = Intent::kRead);
 /// The second half of find_tag, for a caller that has read the row.
 net::Task<TagFound> follow_backend(Client& client, Repository repository, TagName tag, TagFound found,

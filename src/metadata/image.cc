@@ -6,6 +6,7 @@
 #include "src/metadata/aliases.h"
 #include "src/metadata/catalog.h"
 #include "src/metadata/client_ask.h"
+#include "src/metadata/lost.h"
 
 namespace kraken::metadata {
 
@@ -15,17 +16,20 @@ std::optional<Digest> subject_of(std::string_view tag) {
   return digest ? std::optional(*digest) : std::nullopt;
 }
 
-net::Task<ImageParts> parts_of(Client& client, Repository repository, Digest root) {
+namespace {
+
+net::Task<ImageParts> find_parts(Client& client, Repository repository, Digest root, bool imports) {
   ImageParts parts;
   std::set<Digest> seen{root};
   // Each with whether an imported index lists it. Only those can still be missing from the catalog.
   for (std::deque<std::pair<Digest, bool>> open{{root, false}}; !open.empty(); open.pop_front()) {
     const auto [digest, is_lazy] = open.front();
-    auto lookup = is_lazy ? find_manifest(client, repository, digest, Intent::kChange, true)
-                          : client.get_manifest(repository, digest);
+    auto lookup = is_lazy && imports ? find_manifest(client, repository, digest, Intent::kChange, true)
+                                     : client.get_manifest(repository, digest);
     KR_CO_TRY(auto found, co_await std::move(lookup));
     if (!found.row || found.row->opaque()) {
       if (found.row || digest != root) parts.blobs.push_back(digest);
+      if (!found.row && is_lazy) parts.absent.push_back(digest);
       continue;
     }
     for (const Digest& reference : found.row->references) {
@@ -39,6 +43,26 @@ net::Task<ImageParts> parts_of(Client& client, Repository repository, Digest roo
     parts.manifests.push_back({digest, *std::move(found.row)});
   }
   co_return parts;
+}
+
+}  // namespace
+
+net::Task<ImageParts> parts_of(Client& client, Repository repository, Digest root) {
+  return find_parts(client, std::move(repository), root, true);
+}
+
+net::Task<ImageParts> known_parts_of(Client& client, Repository repository, Digest root) {
+  return find_parts(client, std::move(repository), root, false);
+}
+
+net::Task<> import_stored_parts(Client& client, Repository repository, ManifestRow index) {
+  if (!Manifest::is_index_type(index.media_type)) co_return Result<>();
+  for (const Digest& part : index.references) {
+    KR_CO_TRY(const auto stored, co_await client.get_blob(part, false, Read::kLocal));
+    if (stored.readable() && !is_lost(*stored.row))
+      KR_CO_CHECK(co_await find_manifest(client, repository, part, Intent::kChange, true));
+  }
+  co_return Result<>();
 }
 
 net::Task<std::vector<Digest>> referrers_of(Client& client, Repository repository, DigestName subject) {

@@ -22,11 +22,16 @@ struct ImageParts {
     Digest digest;
     ManifestRow row;
   };
-  std::vector<Part> manifests;  // the root first
-  std::vector<Digest> blobs;    // everything else, each once
+  std::vector<Part> manifests;   // the root first
+  std::vector<Digest> blobs;     // everything else, each once
+  std::vector<Digest> absent{};  // those of them that an imported index lists, and the catalog lacks
 };
 /// Empty if the repository lacks `root`.
 net::Task<ImageParts> parts_of(Client& client, Repository repository, Digest root);
+/// The same without importing anything, so that no backend is asked. For whatever removes content.
+net::Task<ImageParts> known_parts_of(Client& client, Repository repository, Digest root);
+/// Imports those manifests of an index that the nodes store and the catalog lacks. Earlier releases served them so.
+net::Task<> import_stored_parts(Client& client, Repository repository, ManifestRow index);
 
 net::Task<std::vector<Digest>> referrers_of(Client& client, Repository repository, DigestName subject);
 net::Task<std::vector<state::NamedTag>> attached_tags(Client& client, Repository repository, Digest subject);

@@ -323,7 +323,9 @@ net::Task<std::optional<ManifestPushed>> tag_image(Client& client, KnownImages& 
   co_return std::move(there.pushed);
 }
 
-net::Task<ManifestPushed> push_manifest(Client& client, ManifestPush push, ManifestReader read) {
+namespace {
+
+net::Task<ManifestPushed> store_manifest(Client& client, ManifestPush push, ManifestReader read) {
   if (push.tags.size() > state::kTagsMax)
     co_return fail(Code::kInvalidArgument, "the push has {} tags; the limit is {}", push.tags.size(), state::kTagsMax);
   if (push.references.size() > kManifestReferencesMax)
@@ -379,6 +381,19 @@ net::Task<ManifestPushed> push_manifest(Client& client, ManifestPush push, Manif
     co_return ManifestPushed{ManifestPushed::What::kStored, {}, std::move(outcome.tag)};
   }
   co_return fail(Code::kUnavailable, "{}: timed out; try again", what);
+}
+
+}  // namespace
+
+net::Task<ManifestPushed> push_manifest(Client& client, ManifestPush push, ManifestReader read) {
+  const bool has_allowance = Manifest::is_index_type(push.media_type) && client.quota_of(push.repository) != nullptr &&
+                             client.supports(state::EndAllowance::kWire);
+  if (!has_allowance) co_return co_await store_manifest(client, std::move(push), std::move(read));
+  const state::EndAllowance end{push.repository, push.references};
+  auto pushed = co_await store_manifest(client, std::move(push), std::move(read));
+  const bool is_refused = pushed ? pushed->what == ManifestPushed::What::kConflict : !pushed.error().retryable();
+  if (is_refused) std::ignore = co_await client.propose(end);  // otherwise it ends within the hour
+  co_return pushed;
 }
 
 net::Task<> import_manifest(Client& client, ManifestPush push) {

@@ -30,12 +30,14 @@ Result<> BackgroundJobs::open() {
   runner = std::make_unique<jobs::Runner>(runtime_.label, *metadata_.client, runtime_.jobs_loop->executor());
   scheduler = std::make_unique<jobs::Scheduler>(*runner, *metadata_.client);
   const auto note_options = pull_note_options(config_.gc);
-  cache_expiry = std::make_unique<tasks::CacheExpiry>(
-      tasks::CacheExpiry::Options{.period = config_.gc.cache_expiry,
-                                  .is_disabled = config_.gc.cache_expiry_disabled || config_.gc.disabled,
-                                  .pulls_lag = note_options.day + 2 * note_options.write_interval,
-                                  .has_retention = std::bind_front(&tasks::RetentionRules::looks_at_tags, rules)},
-      *metadata_.client);
+  tasks::CacheExpiry::Options expiry{.period = config_.gc.cache_expiry,
+                                     .is_disabled = config_.gc.cache_expiry_disabled || config_.gc.disabled,
+                                     .pulls_lag = note_options.day + 2 * note_options.write_interval,
+                                     .has_retention = std::bind_front(&tasks::RetentionRules::looks_at_tags, rules)};
+  if (external_.backends &&
+      std::ranges::any_of(external_.backends->places(), [](const auto& one) { return !one->is_written; }))
+    expiry.can_fetch = std::bind_front(&blobs::BackendImporter::can_fetch, storage_.importer.get());
+  cache_expiry = std::make_unique<tasks::CacheExpiry>(std::move(expiry), *metadata_.client);
   leftovers = std::make_unique<tasks::Leftovers>(*metadata_.client, external_.backends.get(), config_.gc.history);
   retention =
       std::make_unique<tasks::Retention>(std::move(rules), *metadata_.client, cache_expiry.get(), &metadata_.settings);
@@ -77,7 +79,7 @@ Result<> BackgroundJobs::open() {
   pull_events = std::make_unique<remotes::PullEvents>(remotes::PullEvents::Options{.address = address},
                                                       *external_.endpoints, *external_.client, *runtime_.jobs_loop);
   pull_notes = std::make_unique<tasks::PullNotes>(note_options, *metadata_.client, *runtime_.jobs_loop);
-  pulls = std::make_unique<Pulls>(*pull_notes, *pull_events, *metadata_.client);
+  pulls = std::make_unique<Pulls>(*pull_notes, *pull_events, *metadata_.client, config_.gc.scanners);
   make_repair();
   make_backup();
   add_schedules();
@@ -150,7 +152,10 @@ bool BackgroundJobs::task_failed(kv::ShardId shard, const metadata::state::TaskR
 }
 
 void BackgroundJobs::make_repair() {
+  pins = std::make_unique<tasks::PinKeeper>(
+      *metadata_.client, metadata_.settings, [this] { repair->request(); }, *runtime_.jobs_loop);
   tasks::RepairOptions options;
+  options.is_pinned = std::bind_front(&tasks::PinKeeper::is_pinned, pins.get());
   options.copies_max = config_.repair.copies_max;
   options.bytes_per_second = config_.repair.bytes_per_second;
   options.records_per_second = config_.repair.records_per_second;
@@ -209,8 +214,8 @@ void BackgroundJobs::make_backup() {
 
 void BackgroundJobs::start() {
   const auto start_all = [](const auto&... part) { ((part ? part->start() : void()), ...); };
-  start_all(runner, scheduler, pull_notes, backup, notifier, pull_events, executor, repair, scrubber, hash_scrubber,
-            evictor);
+  start_all(runner, scheduler, pull_notes, backup, notifier, pull_events, executor, repair, pins, scrubber,
+            hash_scrubber, evictor);
   upgrade_walk->start(*scheduler);
   if (metadata_.started_empty)
     scope_.emplace(runtime_.jobs_loop->executor()).spawn("node.defaults", set_new_cluster_defaults());
@@ -222,7 +227,8 @@ void BackgroundJobs::drain() { stop_all(backup, scheduler, runner, pull_notes); 
 void BackgroundJobs::stop() {
   metadata_.set_listener(nullptr);
   if (scope_) scope_->stop_and_wait();
-  stop_all(notifier, pull_events, upgrade_walk, missing_images, executor, repair, scrubber, hash_scrubber, evictor);
+  stop_all(notifier, pull_events, upgrade_walk, missing_images, executor, pins, repair, scrubber, hash_scrubber,
+           evictor);
 }
 
 void BackgroundJobs::leadership(kv::ShardId shard, bool leads) {
@@ -230,6 +236,7 @@ void BackgroundJobs::leadership(kv::ShardId shard, bool leads) {
   notifier->leadership(shard, leads);
   executor->leadership(shard, leads);
   repair->leadership(shard, leads);
+  pins->leadership(shard, leads);
 }
 
 void BackgroundJobs::tasks_added(kv::ShardId shard) {

@@ -14,6 +14,7 @@
 #include "src/tasks/backend_repair.h"
 #include "src/tasks/executor.h"
 #include "src/tasks/leftovers.h"
+#include "src/tasks/pin_keeper.h"
 #include "src/tasks/purge.h"
 #include "src/tasks/repair.h"
 #include "src/tasks/retention.h"
@@ -47,6 +48,7 @@ class BackgroundJobs final : private ShardListener {
   std::unique_ptr<tasks::PullNotes> pull_notes;
   std::unique_ptr<Pulls> pulls;
   std::unique_ptr<tasks::Repair> repair;
+  std::unique_ptr<tasks::PinKeeper> pins;
   std::unique_ptr<tasks::CacheExpiry> cache_expiry;
   std::unique_ptr<tasks::Leftovers> leftovers;
   std::unique_ptr<tasks::Retention> retention;

@@ -135,6 +135,7 @@ void Health::add_content_problems(admin::Condition& out) const {
   if (const std::size_t count = runtime_.certificates->trust().revocation_count(); count > 100'000)
     add("many_revocations", "revocations", {fmt::format("every agent holds {} revocations", count)});
   add("content", "webhooks", jobs_.notifier->failures());
+  add("content", "pins", jobs_.pins->failures());
   add("no_copy", runtime_.label + ":evicted blobs", storage_.blobs->cache.losses());
   for (const auto* remotes : {&config_.remotes, &config_.build_index.remotes})
     for (const config::Remote& remote : *remotes) add("remote", remote.name, remote.wrong);

@@ -57,15 +57,25 @@ Result<> readiness(const Health& health) {
 
 net::Task<http::Refusal> refuse_other_cluster(http::Operation&) { co_return http::Answer{421, {}, "this node belongs to another cluster\n"}; }
 
+net::Task<http::Refusal> refuse_as_removed(http::Operation&) {
+  co_return fail(Code::kUnavailable, "this node is not in the cluster's ring; use another one");
+}
+
 }  // namespace
 
-http::Rules Servers::rules() {
+http::Rules Servers::rules(http::Ports ports) {
+  // The others may still copy blobs from it, and operators ask for its status.
+  const auto is_removed = [this, is_admin = ports.has(http::Port::kAdminPort)](const http::Operation& operation) {
+    return membership_.is_removed() && !is_admin && operation.route.action != http::Action::kProbe &&
+           !(operation.is_read() && operation.route.path == api::kBetweenNodes.get.path);
+  };
   const auto expects_other_cluster = [this](const http::Operation& operation) {
     const std::string_view expected = operation.headers.first(kExpectedClusterHeader);
     const std::string own = expected.empty() ? "" : metadata_.cluster_id();
     return !own.empty() && own != expected;
   };
   http::Rules rules = runtime_.gate ? hub::for_hub_clients({runtime_.gate->rule()}) : http::Rules();
+  rules.insert(rules.begin(), {is_removed, refuse_as_removed});
   teams::Service& teams = *metadata_.teams;
   rules.insert(rules.end(), {http::Rule::wait_for_turn(),
                              {expects_other_cluster, refuse_other_cluster},
@@ -194,7 +204,7 @@ void Servers::make_servers() {
   add_admin_routes(router);
   using enum http::Port;
   const auto server = [&](const char* name, http::Ports ports) {
-    http::Security security{.certificates = runtime_.certificates, .certifies_writers = ports.overlaps(api::kRolePorts), .rules = rules()};
+    http::Security security{.certificates = runtime_.certificates, .certifies_writers = ports.overlaps(api::kRolePorts), .rules = rules(ports)};
     if (ports.has(kTrackerPort)) security.rejected = std::bind_front(&Health::note_rejected_agent, &health_);
     return std::make_unique<http::Server>(*runtime_.loops, *runtime_.pool, api::routes_on(router, ports), http_limits_, write_error, name, std::move(security));
   };

@@ -22,6 +22,7 @@ bool Membership::adopt(const group::AdoptedRing& adopted) {
   if (adopted.epoch == 0) return false;
   std::set<std::string> labels;  // the hashstate adds those that are about to join
   for (const group::RingNode& node : adopted.nodes) labels.insert(node.label);
+  is_removed_ = !labels.contains(runtime_.label);
   for (const config::Member& member : hashstate()) labels.insert(member.label);
   runtime_.certificates->trust().set_nodes(std::move(labels));
   std::vector<ring::Member> leaving;

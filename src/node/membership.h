@@ -2,6 +2,7 @@
 // The nodes of the cluster: those in the configuration, those in the adopted ring, and those that are leaving.
 // Threads: any.
 
+#include <atomic>
 #include <map>
 #include <mutex>
 #include <string>
@@ -23,6 +24,8 @@ class Membership {
   ring::CurrentRing& ring() { return ring_; }
   /// Returns whether the ring has changed.
   bool adopt(const group::AdoptedRing& adopted);
+  /// This node has left the ring, and the others no longer accept it.
+  bool is_removed() const { return is_removed_; }
   std::vector<config::Member> hashstate() const;
   Result<> set_hashstate(const config::NodeConfig& config, group::Node& groups);
   std::string own_host() const { return ring_.host_of(runtime_.label).value_or(config_.node.host); }
@@ -35,6 +38,7 @@ class Membership {
   Runtime& runtime_;
   const config::NodeConfig& config_ = runtime_.config;
   ring::CurrentRing ring_;
+  std::atomic<bool> is_removed_{false};
   mutable std::mutex mutex_;  // guards the rest
   std::vector<config::Member> members_;
   std::map<std::string, ring::Member> left_;  // removed from the ring, but possibly still running

@@ -49,7 +49,7 @@ class Servers {
   admin::StatusDeps status_deps();
   void add_admin_routes(http::Router& router);
   void add_role_routes(http::Router& router);
-  http::Rules rules();
+  http::Rules rules(http::Ports ports);
   Result<Installer> installer() const;
 
   Runtime& runtime_;

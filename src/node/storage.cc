@@ -45,8 +45,10 @@ Result<void> Storage::open() {
                                            *runtime_.loops);
   registry_blobs = std::make_unique<proxy::ClusterBlobs>(*blobs, *metadata_.client, *runtime_.client, runtime_.label,
                                                          metadata_.ways(config_.proxy.port));
+  upstream_lists =
+      std::make_unique<blobs::UpstreamLists>(runtime_.jobs_loop->executor(), config_.build_index.upstream_tag_ttl);
   if (external_.backends)
-    backend_names = std::make_unique<blobs::BackendNames>(*external_.backends, *metadata_.client,
+    backend_names = std::make_unique<blobs::BackendNames>(*external_.backends, *metadata_.client, *upstream_lists,
                                                           config_.build_index.write_through);
   manifests =
       std::make_unique<proxy::ClusterManifests>(*metadata_.client, manifest_reader(), *registry_blobs,
@@ -58,9 +60,9 @@ Result<void> Storage::open() {
       runtime_.jobs_loop->executor());
   if (external_.backends) {
     external_.backends->set_hub_catalog(*hub_importer);
-    importer =
-        std::make_unique<blobs::BackendImporter>(*external_.backends, *metadata_.client, *blobs, manifest_reader(),
-                                                 *runtime_.jobs_loop, config_.build_index.upstream_tag_ttl);
+    importer = std::make_unique<blobs::BackendImporter>(*external_.backends, *metadata_.client, *blobs, *upstream_lists,
+                                                        manifest_reader(), *runtime_.jobs_loop,
+                                                        config_.build_index.upstream_tag_ttl);
     metadata_.client->set_importer(importer.get());
   }
   return {};
@@ -84,6 +86,7 @@ void Storage::start() {
 void Storage::stop() {
   hub_importer->stop();
   if (importer) importer->stop();
+  upstream_lists->stop();
   blobs->stop();
 }
 

@@ -36,6 +36,7 @@ class Storage {
   std::unique_ptr<blobs::HttpPeers> peers;
   std::unique_ptr<blobs::Service> blobs;
   std::unique_ptr<proxy::ClusterBlobs> registry_blobs;
+  std::unique_ptr<blobs::UpstreamLists> upstream_lists;
   std::unique_ptr<blobs::BackendNames> backend_names;  // null without backends
   std::unique_ptr<proxy::ClusterManifests> manifests;
   std::unique_ptr<content::Store> content;

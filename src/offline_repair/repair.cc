@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "src/metadata/worth.h"
 #include "src/offline_repair/blob_directory.h"
 #include "src/offline_repair/records.h"
 #include "storage/blob/layout.h"
@@ -29,7 +30,7 @@ struct Blob {
   std::map<std::string, Kind> damage{};       // by label
   std::map<std::string, fs::path> sources{};  // by label
 
-  bool is_in_backend() const { return row != nullptr && (row->has_durable_backend() || row->is_cached()); }
+  bool is_in_backend() const { return row != nullptr && metadata::worth_of(*row) != metadata::Worth::kRequired; }
   /// Garbage is not. Without its shard's records, any file may be.
   bool is_needed() const { return row != nullptr ? !row->condemned_at : !is_shard_read; }
 };

@@ -132,6 +132,7 @@ net::Task<registry::ManifestContent> ClusterManifests::content_of(metadata::Clie
   auto row = co_await row_of(metadata, repository, content.digest, tagged);
   if (!row) co_return std::unexpected(std::move(row).error());
   content.media_type = std::move(row->media_type);
+  content.is_cached = row->provenance.is_cached();
   auto body = co_await reader_(repository, content.digest);
   if (!body) {
     // The row says that it exists, so a blob that is not there is trouble, and never a 404.
@@ -261,9 +262,11 @@ net::Task<registry::Page> ClusterManifests::list(Repository repository, std::str
   if (elsewhere_ != nullptr && !stale) {
     KR_CO_TRY(names, co_await elsewhere_->with_tags(std::move(names), std::move(repository), std::move(after), limit));
   }
+  if (!found.repository_known && names.names.empty() && names.stale && !names.stale->age)
+    co_return fail(Code::kUnavailable, "the cluster has no repository {}, and its backend could not be listed", name);
   if (!found.repository_known && names.names.empty()) co_return fail(Code::kNotFound, "repository {} not found", name);
   registry::Page page;
-  page.stale = stale_of(stale);
+  page.stale = stale ? stale_of(stale) : names.stale;
   if (count == 0) co_return page;
   page.more = names.more;
   page.names = std::move(names.names);
@@ -282,7 +285,7 @@ net::Task<registry::Page> ClusterManifests::catalog(std::string after, std::size
     KR_CO_TRY(names, co_await elsewhere_->with_repositories(std::move(names), std::move(after), count));
   }
   page.more = names.more;
-  page.stale = stale_of(now.stale());
+  page.stale = now.stale() ? stale_of(now.stale()) : names.stale;
   page.names = std::move(names.names);
   co_return page;
 }

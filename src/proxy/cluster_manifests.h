@@ -6,6 +6,7 @@
 // Threads: any. What is passed to the constructor outlives it.
 
 #include "src/blobs/backends/backend_names.h"
+#include "src/metadata/catalog.h"
 #include "src/metadata/client.h"
 #include "src/metadata/manifest_push.h"
 #include "src/registry/registry.h"
@@ -28,6 +29,7 @@ class ClusterManifests final : public content::Manifests, public registry::Manif
   net::Task<registry::ManifestContent> get(content::Permit permit, registry::Reference reference) override;
   net::Task<registry::ManifestContent> get_stale(content::Permit permit, TagName tag) override;
   net::Task<bool> is_absent_locally(content::Permit permit, registry::Reference reference) override;
+  bool has_upstream(const Repository& repository) const override { return metadata::has_upstream(metadata_, repository); }
 
   // As `metadata` reads, which is metadata_ or a client that does without a quorum.
   net::Task<registry::ManifestContent> read(metadata::Client& metadata, Repository repository, registry::Reference reference);

@@ -7,6 +7,7 @@
 #include "src/metadata/aliases.h"
 #include "src/metadata/available.h"
 #include "src/metadata/catalog.h"
+#include "src/metadata/client_ask.h"
 
 namespace kraken::proxy {
 
@@ -39,8 +40,8 @@ net::Task<> ClusterReferrers::describe(Repository repository, registry::Referrer
 }
 
 /// Entries of the repository's own manifests that name no other subject.
-net::Task<std::vector<registry::Referrer>> ClusterReferrers::in_fallback_tag(Repository repository,
-                                                                             DigestName subject) {
+net::Task<std::optional<std::vector<registry::Referrer>>> ClusterReferrers::in_fallback_tag(Repository repository,
+                                                                                            DigestName subject) {
   std::vector<registry::Referrer> found;
   auto tag = TagName::parse(fallback_tag(subject));
   if (!tag) co_return found;
@@ -48,7 +49,7 @@ net::Task<std::vector<registry::Referrer>> ClusterReferrers::in_fallback_tag(Rep
   auto reading = store_.manifest(permit, registry::Reference(*tag));
   const auto content = co_await std::move(reading);
   if (!content && content.error().code == Code::kNotFound) co_return found;
-  if (!content && (co_await store_.is_absent_locally(permit, *tag)).value_or(false)) co_return found;
+  if (!content && (co_await store_.is_absent_locally(permit, *tag)).value_or(false)) co_return std::nullopt;
   if (!content) co_return std::unexpected(content.error());
   const nlohmann::json index = nlohmann::json::parse(content->body, nullptr, false);
   const auto entries = index.is_object() ? index.find("manifests") : index.end();
@@ -62,6 +63,7 @@ net::Task<std::vector<registry::Referrer>> ClusterReferrers::in_fallback_tag(Rep
     if (!digest && digest.error().code != Code::kNotFound) co_return std::unexpected(digest.error());
     if (!digest) continue;
     auto lookup = co_await metadata::find_manifest(metadata_, repository, *digest);
+    if (!lookup && metadata::has_upstream(metadata_, repository)) co_return std::nullopt;
     if (!lookup) lookup = co_await metadata_.get_manifest(repository, *digest);  // its backend is down
     KR_CO_TRY(const auto row, std::move(lookup));
     if (!row.row || row.row->opaque() || row.row->subject.value_or(subject.key()) != subject.key()) continue;
@@ -78,6 +80,25 @@ net::Task<std::vector<registry::Referrer>> ClusterReferrers::in_fallback_tag(Rep
   co_return found;
 }
 
+net::Task<std::optional<registry::Staleness>> ClusterReferrers::judge(Repository repository, DigestName subject,
+                                                                      std::optional<Error> problem) {
+  namespace state = metadata::state;
+  const auto stale = problem ? std::optional(registry::Staleness::of_backend({})) : std::nullopt;
+  if (!metadata::has_upstream(metadata_, repository)) co_return stale;
+  const auto image = co_await metadata_.get_manifest(repository, subject.key(), metadata::Read::kLocal);
+  const bool is_known = image && image->row;
+  if (is_known && !image->row->provenance.is_cached()) co_return stale;  // its referrers are pushed here too
+  if (is_known && metadata_.supports(state::NoteReferrersCached::kWire)) {
+    const auto noted = co_await ask(metadata_, metadata_.shards().of(repository),
+                                    state::GetReferrersCached{repository, subject.key()}, metadata::Read::kLocal);
+    if (noted && noted->is_cached) co_return stale;
+    if (noted && !problem)
+      std::ignore = co_await metadata_.propose(state::NoteReferrersCached{repository, subject.key()});
+  }
+  if (!problem) co_return std::nullopt;
+  co_return fail(Code::kUnavailable, "the referrers of {} are unknown: {}", subject.str(), problem->detail);
+}
+
 net::Task<registry::ReferrersPage> ClusterReferrers::list(Repository repository, DigestName subject,
                                                           std::optional<DigestName> behind) {
   if (!in_force())
@@ -88,11 +109,11 @@ net::Task<registry::ReferrersPage> ClusterReferrers::list(Repository repository,
   if (behind) {
     KR_CO_TRY(after, co_await metadata::content_of(metadata_, *std::move(behind)));
   }
-  if (metadata::Importer* const importer = metadata_.options().importer) {
-    const auto imported = co_await importer->referrers(repository, subject);
-    if (!imported)
-      log::info("blobs.backend_not_listed", "repository={} error=\"{}\"", repository.str(), imported.error().detail);
-  }
+  Result<metadata::ImportedList> imported;
+  if (metadata::Importer* const importer = metadata_.options().importer)
+    imported = co_await importer->referrers(repository, subject);
+  if (!imported)
+    log::info("blobs.backend_not_listed", "repository={} error=\"{}\"", repository.str(), imported.error().detail);
   metadata::Available now(metadata_);
   metadata::Client& metadata = without_quorum_ ? now.client() : metadata_;
   KR_CO_TRY(auto answer, co_await metadata.list_referrers(repository, subject.key(), after));
@@ -117,7 +138,15 @@ net::Task<registry::ReferrersPage> ClusterReferrers::list(Repository repository,
     page.referrers.push_back(std::move(one));
   }
 
-  KR_CO_TRY(auto others, co_await in_fallback_tag(std::move(repository), subject));
+  KR_CO_TRY(auto tagged, co_await in_fallback_tag(repository, subject));
+  std::optional<Error> problem;
+  if (!imported) problem = imported.error();
+  if (imported && !imported->exists && !tagged)
+    problem = Error{Code::kUnavailable, "the upstream could not be asked for its referrers tag"};
+  KR_CO_TRY(auto stale, co_await judge(repository, subject, std::move(problem)));
+  if (!stale && imported->stale_age) stale = registry::Staleness::of_backend(imported->stale_age);
+  if (!page.stale) page.stale = stale;
+  auto others = std::move(tagged).value_or(std::vector<registry::Referrer>());
   const auto by_digest = [](const registry::Referrer& one) { return one.digest; };
   std::erase_if(others, [&](const registry::Referrer& one) {
     const bool on_other_page =

@@ -20,7 +20,11 @@ class ClusterReferrers final : public registry::Referrers {
 
  private:
   net::Task<> describe(Repository repository, registry::Referrer& referrer);
-  net::Task<std::vector<registry::Referrer>> in_fallback_tag(Repository repository, DigestName subject);
+  /// None: the cluster lacks the tag, and its backend cannot be asked.
+  net::Task<std::optional<std::vector<registry::Referrer>>> in_fallback_tag(Repository repository, DigestName subject);
+  /// How current the catalog's list is. `problem`: why the backend's is not all in it. kUnavailable: it may be a part.
+  net::Task<std::optional<registry::Staleness>> judge(Repository repository, DigestName subject,
+                                                      std::optional<Error> problem);
 
   metadata::Client& metadata_;
   const content::Store& store_;

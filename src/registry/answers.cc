@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "http/errors.h"
+#include "src/base/human.h"
 #include "src/registry/registry.h"
 
 namespace kraken::registry {
@@ -112,6 +113,11 @@ net::Task<> send(http::Exchange& exchange, http::Answer answer) {
 }
 
 void add_stale_headers(http::Headers& headers, const Staleness& stale) {
+  if (stale.is_backends) {
+    headers.add("Kraken-Stale", stale.age ? fmt::format("age={:.3f}, index=0", in_seconds(*stale.age)) : "age=unknown, index=0");
+    headers.add("Warning", "110 kraken \"stale: the backend of this repository could not be listed in time\"");
+    return;
+  }
   if (!stale.age) {
     headers.add("Kraken-Stale", fmt::format("age=unknown, index={}", stale.index));
     headers.add("Warning", stale.remembered ? "110 kraken \"stale: remembered by this agent since an unknown time\""

@@ -99,7 +99,12 @@ net::Task<> Handlers::send_parts(http::Exchange& exchange, content::Source& sour
 net::Task<> Handlers::head_blob(http::Exchange& exchange, Repository repository, Digest digest) {
   KR_CO_TRY(auto permit, content::Permit::for_request(exchange.request(), repository));
   const auto bytes = co_await interfaces_.store->stat(std::move(permit), digest);
-  if (!bytes) co_return co_await send(exchange, blob_refused(exchange, bytes.error()));
+  if (!bytes) {
+    auto answer = blob_refused(exchange, bytes.error());
+    if (answer.status == 404 && bytes.error().retry_after_s > 0)
+      answer.headers.add("Warning", warning_of("the backend of this repository could not be checked"));
+    co_return co_await send(exchange, std::move(answer));
+  }
   auto headers = blob_headers(exchange, digest);
   const int status = status_of_read(exchange.request().headers, {digest, 0});
   if (status != 200) co_return co_await exchange.reply(status, std::move(headers), "");

@@ -61,6 +61,12 @@ http::Answer conflict(const std::optional<TagValue>& winner) {
   return answer;
 }
 
+/// By its token, or because it names the one type that it has, as containerd and BuildKit do.
+bool prepares_push(const http::RequestHead& request) {
+  const std::string_view accepted = request.headers.first("Accept");
+  return request.has_push_token || (std::ranges::count(accepted, ',') == 1 && accepted.ends_with("*/*"));
+}
+
 }  // namespace
 
 http::Answer manifest_unknown(const std::string& repository, const std::string& reference) {
@@ -85,8 +91,8 @@ net::Task<> Handlers::get_manifest(http::Exchange& exchange, Repository reposito
   if (!content) {
     if (content.error().code == Code::kNotFound)
       co_return co_await send(exchange, manifest_unknown(repository.str(), exchange.param(1)));
-    // Clients send HEAD before a push, and give up on anything but 200 or 404.
-    if (is_head && (co_await store.is_absent_locally(permit, reference)).value_or(false)) {
+    // Clients send HEAD before a push, and give up on anything but 200 or 404. What has an upstream is mostly pulled.
+    if (is_head && (!store.has_upstream(repository) || prepares_push(exchange.request())) && (co_await store.is_absent_locally(permit, reference)).value_or(false)) {
       auto answer = manifest_unknown(repository.str(), exchange.param(1));
       answer.headers.add("Warning", warning_of("the backend of this repository could not be checked"));
       co_return co_await send(exchange, std::move(answer));
@@ -103,10 +109,12 @@ net::Task<> Handlers::get_manifest(http::Exchange& exchange, Repository reposito
   if (content->stale) add_stale_headers(headers, *content->stale);
   const int status = status_of_read(exchange.request().headers, {content->digest, content->revision});
   // Also what the client has already: it is in use.
-  if (interfaces_.pulls != nullptr && exchange.request().method == http::Method::kGet && status != 412)
-    interfaces_.pulls->pulled({.repository = repository, .tag = tag == nullptr ? std::nullopt : std::optional(*tag), .digest = content->digest,
-                               .media_type = content->media_type, .size = content->body.size(), .request = http::info_of(exchange.request())});
-  if (interfaces_.pulls != nullptr && is_head && exchange.request().headers.has(kPullHeader)) interfaces_.pulls->served(repository, content->digest);
+  const bool is_use = !is_head || content->is_cached || exchange.request().headers.has(kPullHeader);
+  if (interfaces_.pulls != nullptr && is_use && status != 412) {
+    const Pull pull{.repository = repository, .tag = tag == nullptr ? std::nullopt : std::optional(*tag), .digest = content->digest,
+                    .media_type = content->media_type, .size = content->body.size(), .request = http::info_of(exchange.request())};
+    is_head ? interfaces_.pulls->checked(pull) : interfaces_.pulls->pulled(pull);
+  }
   if (status != 200) co_return co_await exchange.reply(status, std::move(headers), "");
   co_return co_await exchange.reply(200, std::move(headers), std::move(content->body));
 }

@@ -241,12 +241,11 @@ class PullListener {
   virtual void pulled(const Pull& pull) = 0;
   /// An agent was told what the tag names: it gets the manifest from whoever has it.
   virtual void resolved(const QualifiedTag& tag) = 0;
-  /// An agent serves the manifest by its digest (kPullHeader).
+  /// A HEAD that stands for a pull: it has kPullHeader, or the manifest is cached from an upstream.
+  virtual void checked(const Pull& /*pull*/) {}
+  /// A model's revision was read.
   virtual void served(const Repository& /*repository*/, const Digest& /*manifest*/) {}
 };
-
-/// On an agent's HEAD of a manifest: a client of the agent is pulling it.
-inline constexpr std::string_view kPullHeader = "Kraken-Pull";
 
 /// Resolves containerd's `?ns=HOST`.
 class Mirrors {

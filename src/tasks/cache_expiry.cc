@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "src/base/human.h"
+#include "src/base/log.h"
 #include "src/blobs/upkeep/evictable.h"
 #include "src/metadata/client_ask.h"
 #include "src/metadata/image.h"
@@ -57,35 +58,55 @@ net::Task<std::string> CacheExpiry::why_kept(Use use) const {
   co_return "";
 }
 
-net::Task<bool> CacheExpiry::is_evicted(Use use) const {
-  KR_CO_TRY(const auto parts, co_await metadata::parts_of(metadata_, use.name.repository, use.name.manifest));
+net::Task<CacheExpiry::Layers> CacheExpiry::layers_of(Use use) const {
+  KR_CO_TRY(const auto parts, co_await metadata::known_parts_of(metadata_, use.name.repository, use.name.manifest));
   bool has_lost = false;
+  bool has_any = false;
   std::vector<Digest> held;
   for (const Digest& digest : parts.blobs) {
     KR_CO_TRY(const auto blob, co_await metadata_.get_blob(digest, false, Read::kLocal));
     has_lost |= blob.row && !blob.readable();
+    has_any |= blob.readable();
     if (blob.readable() && blob.row->size > blobs::kSmallBlobBytes) held.push_back(digest);
   }
-  if (!has_lost) co_return false;
+  if (!has_lost) co_return has_any ? Layers::kUsable : Layers::kNone;
   const auto is_own = [&](const state::RefName& ref) {
     return std::ranges::count(parts.manifests, ref.manifest, &metadata::ImageParts::Part::digest) > 0;
   };
   for (const Digest& digest : held) {
     KR_CO_TRY(const auto needs, co_await metadata_.get_needs(digest));
-    if (std::ranges::all_of(needs.refs, is_own)) co_return false;
+    if (std::ranges::all_of(needs.refs, is_own)) co_return Layers::kUsable;
   }
-  co_return true;
+  co_return Layers::kEvicted;
 }
 
-net::Task<std::optional<Duration>> CacheExpiry::due_after(Use use, std::optional<Duration> period) const {
-  if (!period || use.idle < *period + options_.pulls_lag) {
+net::Task<std::optional<CacheExpiry::Due>> CacheExpiry::due(Use use, std::optional<Duration> period) const {
+  const bool is_over = period && use.idle >= *period + options_.pulls_lag;
+  if (!is_over)
     period = options_.has_retention(use.name.repository) ? metadata_.remembers() : period.value_or(kDefaultPeriod);
-    if (use.idle < *period + options_.pulls_lag) co_return std::nullopt;
-    KR_CO_TRY(const bool is_unusable, co_await is_evicted(use));
-    if (!is_unusable) co_return std::nullopt;
-  }
+  if (use.idle < *period + options_.pulls_lag) co_return std::nullopt;
+  KR_CO_TRY(const Layers layers, co_await layers_of(use));
+  if (!is_over && layers != Layers::kEvicted) co_return std::nullopt;
   KR_CO_TRY(const std::string reason, co_await why_kept(use));
-  co_return reason.empty() ? std::optional(*period + options_.pulls_lag) : std::nullopt;
+  co_return reason.empty() ? std::optional(Due{*period + options_.pulls_lag, layers}) : std::nullopt;
+}
+
+net::Task<bool> CacheExpiry::forget(Use use, Due due) const {
+  const auto& [repository, manifest] = use.name;
+  // Without its layers, nobody can pull it from here anyway.
+  if (due.layers == Layers::kUsable) {
+    if (!options_.can_fetch) co_return false;
+    const auto is_there = co_await options_.can_fetch(use);
+    if (!is_there && is_there.error().code == Code::kCancelled) co_return is_there;
+    if (!is_there.value_or(false)) {
+      log::info("cache.kept", "image={}@{} why=\"{}\"", repository.str(), manifest.str(),
+                is_there ? "its upstream no longer has it" : is_there.error().detail);
+      co_return false;
+    }
+  }
+  if (metadata_.pauses().deletion) co_return fail(Code::kConflict, "cache expiry is paused by a backup or restore");
+  KR_CO_TRY(const auto outcome, co_await metadata_.propose(state::ForgetCached{repository, manifest, due.idle}));
+  co_return outcome.done();
 }
 
 net::Task<> CacheExpiry::expire(jobs::Run& run, metadata::ShardId shard) const {
@@ -97,14 +118,17 @@ net::Task<> CacheExpiry::expire(jobs::Run& run, metadata::ShardId shard) const {
     KR_CO_CHECK(run.check());
     KR_CO_TRY(auto page, co_await ask(metadata_, shard, query, Read::kLinearizable));
     for (const Use& use : page.manifests) {
-      KR_CO_TRY(const auto idle, co_await due_after(use, limit));
-      if (!idle) continue;
       const auto& [repository, manifest] = use.name;
       if (!run.record.dry_run) {
-        if (metadata_.pauses().deletion)
-          co_return fail(Code::kConflict, "cache expiry is paused by a backup or restore");
-        KR_CO_TRY(const auto outcome, co_await metadata_.propose(state::ForgetCached{repository, manifest, *idle}));
-        if (!outcome.done()) continue;
+        const auto imported = co_await metadata::import_stored_parts(metadata_, repository, use.row);
+        if (!imported && imported.error().code == Code::kCancelled) co_return imported;
+        if (!imported) continue;  // forgetting the index would leave its layers behind
+      }
+      KR_CO_TRY(const auto when, co_await due(use, limit));
+      if (!when) continue;
+      if (!run.record.dry_run) {
+        KR_CO_TRY(const bool has_gone, co_await forget(use, *when));
+        if (!has_gone) continue;
       }
       ++run.record.counts["manifests"];
       KR_CO_CHECK(co_await run.emit({{"repository", repository.str()},
@@ -174,6 +198,7 @@ net::Task<std::uint64_t> CacheExpiry::drop(std::string name) const {
         if (!is_orphan) kept = reason;
         continue;
       }
+      KR_CO_CHECK(co_await metadata::import_stored_parts(metadata_, repository, use.row));
       KR_CO_TRY(const auto outcome, co_await metadata_.propose(state::ForgetCached{repository, digest, {}}));
       if (outcome.done()) gone.insert(digest);
       freed.insert(use.row.references.begin(), use.row.references.end());

@@ -17,9 +17,12 @@ class CacheExpiry {
     Duration pulls_lag{};  // by which a recorded pull time may be too early
     /// Where an evicted image is kept only as long as a deleted one, instead of kDefaultPeriod.
     std::function<bool(const Repository&)> has_retention = [](const Repository&) { return false; };
+    /// Asks the upstream whether a pull of the image would succeed.
+    std::function<net::Task<bool>(const metadata::state::ManifestUse&)> can_fetch = nullptr;  // null: there is none
   };
   CacheExpiry(Options options, metadata::Client& metadata) : options_(std::move(options)), metadata_(metadata) {}
 
+  bool is_on() const { return !options_.is_disabled && options_.can_fetch != nullptr; }
   /// For a cluster that has just formed. An upgraded one has no default.
   net::Task<> set_default() const;
   /// None: images that can still be pulled stay.
@@ -36,10 +39,21 @@ class CacheExpiry {
 
   /// Empty if nothing keeps it.
   net::Task<std::string> why_kept(Use use) const;
-  /// Whether the nodes have lost some of its layers, and hold none for this image alone.
-  net::Task<bool> is_evicted(Use use) const;
-  /// For how long it must be unused to go. None: it stays.
-  net::Task<std::optional<Duration>> due_after(Use use, std::optional<Duration> period) const;
+  /// What the nodes have of an image's layers.
+  enum class Layers : std::uint8_t {
+    kUsable,
+    kNone,     // none was ever fetched
+    kEvicted,  // some are gone, and none is held for this image alone
+  };
+  net::Task<Layers> layers_of(Use use) const;
+  struct Due {
+    Duration idle;  // for how long it must be unused
+    Layers layers;
+  };
+  /// From the catalog alone. None: it stays.
+  net::Task<std::optional<Due>> due(Use use, std::optional<Duration> period) const;
+  /// False: it stays after all.
+  net::Task<bool> forget(Use use, Due due) const;
   net::Task<std::vector<Use>> list_cached(Repository repository) const;
   net::Task<> clear_tombstones(ImageName name) const;
 

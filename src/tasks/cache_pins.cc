@@ -42,6 +42,8 @@ net::Task<> pin_image(metadata::Client& metadata, ImageName name) {
   KR_CO_TRY(const auto pins, co_await list_pins(metadata));
   if (pins.size() >= kPinsMax && !pins.contains(name.str()))
     co_return fail(Code::kTooLarge, "the limit of {} pins is reached; unpin some, or push the image", kPinsMax);
+  // So that every node knows the layers once it hears of the pin. During an outage, PinKeeper catches up.
+  std::ignore = co_await metadata::parts_of(metadata, name.repository, *digest);
   KR_CO_CHECK(co_await metadata.settings().put(kPins.of(name.str()), ""));
   co_return Result<>();
 }
@@ -60,6 +62,21 @@ net::Task<std::set<std::string>> list_pins(metadata::Client& metadata, std::stri
   co_return names;
 }
 
+net::Task<std::set<Digest>> blobs_of_pin(metadata::Client& metadata, Repository repository, Digest root) {
+  KR_CO_TRY(std::vector<Digest> images, co_await metadata::referrers_of(metadata, repository, root));
+  KR_CO_TRY(const auto tags, co_await metadata::attached_tags(metadata, repository, root));
+  for (const auto& tag : tags) images.push_back(tag.row.digest);
+  images.push_back(root);
+  std::set<Digest> blobs;
+  for (const Digest& image : images) {
+    KR_CO_TRY(const auto parts, co_await metadata::known_parts_of(metadata, repository, image));
+    blobs.insert(parts.blobs.begin(), parts.blobs.end());
+    for (const auto& part : parts.manifests) blobs.insert(part.digest);
+    for (const Digest& digest : parts.absent) blobs.erase(digest);
+  }
+  co_return blobs;
+}
+
 net::Task<std::set<Digest>> pinned_blobs(metadata::Client& metadata) {
   std::set<Digest> blobs;
   KR_CO_TRY(const auto pins, co_await list_pins(metadata));
@@ -67,9 +84,8 @@ net::Task<std::set<Digest>> pinned_blobs(metadata::Client& metadata) {
     KR_CO_TRY(const auto name, ImageName::parse(pin));
     KR_CO_TRY(const auto digest, co_await resolve_image(metadata, name));
     if (!digest) continue;
-    KR_CO_TRY(const auto parts, co_await metadata::parts_of(metadata, name.repository, *digest));
-    blobs.insert(parts.blobs.begin(), parts.blobs.end());
-    for (const auto& part : parts.manifests) blobs.insert(part.digest);
+    KR_CO_TRY(auto own, co_await blobs_of_pin(metadata, name.repository, *digest));
+    blobs.merge(own);
   }
   co_return blobs;
 }

@@ -25,6 +25,9 @@ net::Task<> pin_image(metadata::Client& metadata, ImageName name);
 /// Whether it was pinned.
 net::Task<bool> unpin_image(metadata::Client& metadata, ImageName name);
 net::Task<std::set<std::string>> list_pins(metadata::Client& metadata, std::string prefix = {});
+/// The manifests and blobs of an image and its attachments, from the catalog alone.
+net::Task<std::set<Digest>> blobs_of_pin(metadata::Client& metadata, Repository repository, Digest root);
+/// The same for all pins.
 net::Task<std::set<Digest>> pinned_blobs(metadata::Client& metadata);
 
 }  // namespace kraken::tasks

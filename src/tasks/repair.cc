@@ -17,9 +17,6 @@ constexpr Duration kProbeTimeout = std::chrono::seconds(3);
 constexpr std::uint64_t kRestPerScan = 100;
 constexpr std::size_t kLostKept = 16;  // digests, of a shard and in the status
 
-bool has_no_copy(const metadata::BlobRow& row, const blobs::Plan& plan) {
-  return !plan.satisfied() && plan.good == 0 && !row.has_durable_backend();
-}
 
 /// Rises across restarts, so that what a caller remembers of an earlier process is in the past.
 std::uint64_t first_number() {
@@ -48,6 +45,12 @@ blobs::LiveStores Repair::Impl::live() const {
     if (store) answering.emplace(label, *store);
   }
   return answering;
+}
+
+blobs::Plan Repair::Impl::plan_for(const Digest& digest, const metadata::BlobRow& row, const std::vector<std::string>& owners,
+                                   const ring::Ring& ring, const blobs::LiveStores& answering) const {
+  const auto in_ring = [&ring](const std::string& label) { return ring.find(label) != nullptr; };
+  return blobs::plan(row, owners, in_ring, answering, evicting, options.is_pinned(digest));
 }
 
 void Repair::Impl::want(Led& shard, Duration in) {
@@ -147,10 +150,9 @@ net::Task<bool> Repair::Impl::is_abandoned(Digest digest) {
 
 net::Task<bool> Repair::Impl::is_lost(Digest digest) {
   const auto ring = blobs.ring();
-  const auto in_ring = [&ring](const std::string& label) { return ring->find(label) != nullptr; };
   KR_CO_TRY(const auto found, co_await metadata.get_blob(digest, false, metadata::Read::kLocal));
   const auto& row = found.row;
-  if (!row || !has_no_copy(*row, blobs::plan(*row, ring->owners(digest, blobs.max_replica()), in_ring, live(), evicting))) co_return false;
+  if (!row || !plan_for(digest, *row, ring->owners(digest, blobs.max_replica()), *ring, live()).has_no_copy()) co_return false;
   const auto abandoned = co_await is_abandoned(digest);
   co_return !abandoned.value_or(false);
 }
@@ -189,8 +191,8 @@ net::Task<void> Repair::Impl::records(ShardId shard, std::shared_ptr<const ring:
         if (!in_ring(holder.label) && strangers.size() < 256) strangers.insert(holder.label);
       }
       const std::vector<std::string> owners = ring->owners(record.digest, blobs.max_replica());
-      const blobs::Plan plan = blobs::plan(record.row, owners, in_ring, answering, evicting);
-      if (record.row.readable() && has_no_copy(record.row, plan) && plan.lost.empty()) {
+      const blobs::Plan plan = plan_for(record.digest, record.row, owners, *ring, answering);
+      if (record.row.readable() && plan.has_no_copy() && plan.lost.empty()) {
         const auto abandoned = co_await is_abandoned(record.digest);
         if (abandoned.value_or(false)) continue;
       }
@@ -217,14 +219,14 @@ net::Task<void> Repair::Impl::walk(ShardId shard, std::shared_ptr<Led> state) {
   Each each = [this, to, walk](const Digest& digest, const metadata::BlobRow& row, const std::vector<std::string>& owners,
                                const blobs::Plan& plan) {
     ++walk->records;
-    if (row.readable() && (plan.good > 0 || has_no_copy(row, plan))) ++walk->by_copies[std::min<std::size_t>(plan.good, 3)];
+    if (row.readable() && (plan.good > 0 || plan.has_no_copy())) ++walk->by_copies[std::min<std::size_t>(plan.good, 3)];
     if (plan.satisfied()) return true;
     ++walk->open;
     std::set<std::string> labels(owners.begin(), owners.end());
     for (const metadata::Holder& holder : row.holders) labels.insert(holder.label);
     for (const std::string& label : labels) ++walk->open_of[label];
     walk->waits_for.insert(plan.waits_for.begin(), plan.waits_for.end());
-    if (has_no_copy(row, plan) && ++walk->without_copy <= kLostKept) walk->lost.insert(digest);
+    if (plan.has_no_copy() && ++walk->without_copy <= kLostKept) walk->lost.insert(digest);
     // Without anybody to copy from only a node that comes back, or a push, helps.
     if (plan.idle() || (plan.good == 0 && plan.lost.empty())) return true;
     const Todo todo{.digest = digest, .copies = plan.copy.size(), .bytes = plan.copy.size() * row.size, .let_go = plan.let_go.size()};

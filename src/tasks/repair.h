@@ -41,6 +41,7 @@ struct RepairOptions {
   std::uint32_t events_max = 20'000;
   Duration events_kept = std::chrono::hours(1);
   bool evicts_idle_blobs = false;
+  std::function<bool(const Digest&)> is_pinned = [](const Digest&) { return false; };
 };
 
 /// One copy made, or let go of.

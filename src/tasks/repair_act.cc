@@ -79,9 +79,7 @@ net::Task<void> Repair::Impl::act_now(Digest digest) {
     const metadata::BlobRow& row = *found.row;
     const std::vector<std::string> owners = ring->owners(digest, blobs.max_replica());
     const std::vector<std::string> labels = labels_of(row, owners);
-    const blobs::Plan plan =
-        blobs::plan(row, owners, [&ring](const std::string& label) { return ring->find(label) != nullptr; }, live(),
-                    evicting);
+    const blobs::Plan plan = plan_for(digest, row, owners, *ring, live());
     if (plan.idle()) co_return Result<>();
     std::optional<Error> failed;
     for (const std::string& label : plan.copy) {
@@ -165,6 +163,15 @@ net::Task<void> Repair::Impl::forget(Digest digest, metadata::Holder holder, std
   if (lost || lost.error().code == Code::kNotFound) co_return Result<>();
   if (lost.error().code != Code::kConflict) co_return std::unexpected(std::move(lost).error());
   // It was the last holder, or is none any more.
+  KR_CO_TRY(const auto found, co_await metadata.get_blob(digest));
+  if (found.row && metadata::worth_of(*found.row) != metadata::Worth::kRequired) {
+    // Its upstream has it, so the record ends as after an eviction.
+    KR_CO_TRY(auto users, co_await metadata.get_users(digest));
+    const metadata::state::Evict evict{digest, holder.store, found.row->generation, std::move(users), found.row->backends};
+    KR_CO_TRY(const auto outcome, co_await metadata.propose(evict));
+    if (outcome.done()) co_return Result<>();
+    co_return std::unexpected(metadata::state::error_of(outcome, "forgetting the lost copy of " + digest.str()));
+  }
   auto marked = co_await metadata.suspect(digest, holder.store);
   if (marked) {
     log::error("repair.last_copy_lost", "digest={} store={} of={} what=\"push it again\"", digest.str(), holder.store.str(), holder.label);

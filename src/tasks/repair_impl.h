@@ -79,6 +79,8 @@ struct Repair::Impl : std::enable_shared_from_this<Impl> {
   void want_all(Duration in);
   void worked(Led& led);
   blobs::LiveStores live() const;
+  blobs::Plan plan_for(const Digest& digest, const metadata::BlobRow& row, const std::vector<std::string>& owners,
+                       const ring::Ring& ring, const blobs::LiveStores& answering) const;
   void publish();
 
   // repair_act.cc

@@ -64,6 +64,8 @@ net::Task<void> report(jobs::Run& run, const Going& going, const NamedTag* tag) 
   return run.emit(line);
 }
 
+constexpr const char* kNoRules = "no `retention` rules are configured";
+
 }  // namespace
 
 Retention::Retention(RetentionRules rules, metadata::Client& metadata, const CacheExpiry* cache,
@@ -77,8 +79,10 @@ bool Retention::has_rules() const {
   return !rules_.empty() || (settings_ != nullptr && !settings_->below(metadata::kRetentionRules.prefix).empty());
 }
 
-std::string Retention::why_off() const {
-  if (!has_rules()) return "no `retention` rules are configured";
+std::string Retention::why_off() const { return has_rules() ? why_no_run() : kNoRules; }
+
+std::string Retention::why_no_run() const {
+  if (!has_rules() && (cache_ == nullptr || !cache_->is_on())) return kNoRules;
   if (!metadata_.collects())
     return "retention requires cluster version 2; upgrade all nodes and run `kraken rollout finish`";
   if (metadata_.references_lost())

@@ -53,6 +53,8 @@ class Retention {
 
   /// Why nothing goes; "": it does.
   std::string why_off() const;
+  /// The same for `run_now` on all repositories, which also expires cached images.
+  std::string why_no_run() const;
 
   /// Applies the rules and the cache's expiry to all shards, and emits a line for each tag and manifest. If the
   /// job has a subject, it applies only the rules, to the repositories of that pattern.

@@ -34,6 +34,7 @@ class Download {
   virtual ~Download() = default;
   std::optional<std::uint64_t> bytes;     // that will come, where the service says so
   std::optional<WallTime> reopens_until;  // after that, its credentials may not open another connection
+  std::uint64_t bytes_after = 0;          // of the object, after the range that the service has chosen to send
   /// 0 only after the object's last byte.
   virtual net::Task<std::size_t> read(std::span<char> into) = 0;
   /// Allows further connections, whose tasks run in `scope` on the reader's loop. It is stopped after the last read.

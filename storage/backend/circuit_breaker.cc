@@ -4,6 +4,7 @@
 
 #include "src/base/backoff.h"
 #include "src/net/deadline.h"
+#include "storage/backend/continued_download.h"
 #include "storage/backend/parallel_download.h"
 
 namespace kraken::backend {
@@ -133,11 +134,13 @@ net::Task<std::unique_ptr<Download>> CircuitBreaker::open_for(std::string reposi
   ParallelSource source{
       .open =
           [=, this](std::uint64_t at) {
-            return read<std::unique_ptr<Download>>("open " + key, [=, this] { return inner_->open(key, offset + at); });
+            return open_whole([=, this](std::uint64_t skipped) {
+              return read<std::unique_ptr<Download>>("open " + key,
+                                                     [=, this] { return inner_->open(key, offset + at + skipped); });
+            });
           },
       // A refused range only narrows this download. If the service refuses the stream too, that pauses it.
-      .open_range = [=, this](std::uint64_t at,
-                              std::uint64_t length) { return inner_->open_range(key, offset + at, length); },
+      .open_range = [=, this](std::uint64_t at, std::uint64_t length) { return whole_range(key, offset + at, length); },
       .connections_max = download_concurrency_};
   const MonotonicTime began = system_clock().monotonic();
   KR_CO_TRY(auto download, co_await source.open(0));
@@ -145,12 +148,18 @@ net::Task<std::unique_ptr<Download>> CircuitBreaker::open_for(std::string reposi
   co_return std::make_unique<Transfer>(in_parallel(std::move(download), std::move(source)), std::move(slot), reads_);
 }
 
+net::Task<std::unique_ptr<Download>> CircuitBreaker::whole_range(std::string key, std::uint64_t offset,
+                                                                 std::uint64_t length) {
+  return open_whole(
+      [=, this](std::uint64_t skipped) { return inner_->open_range(key, offset + skipped, length - skipped); }, length);
+}
+
 net::Task<std::unique_ptr<Download>> CircuitBreaker::open_range(std::string key, std::uint64_t offset,
                                                                 std::uint64_t length) {
   KR_CO_CHECK(check_answering());
   KR_CO_TRY(Slots::Slot slot, co_await small_slots_.take(key));
   KR_CO_TRY(auto download, co_await read<std::unique_ptr<Download>>(
-                               "range " + key, [=, this] { return inner_->open_range(key, offset, length); }));
+                               "range " + key, [=, this] { return whole_range(key, offset, length); }));
   co_return std::make_unique<Transfer>(std::move(download), std::move(slot), reads_);
 }
 

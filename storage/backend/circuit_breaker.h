@@ -53,6 +53,7 @@ class CircuitBreaker final : public Backend {
   Result<> check_answering() const;
   /// The same, and this is the request that tries it.
   Result<> may_ask();
+  net::Task<std::unique_ptr<Download>> whole_range(std::string key, std::uint64_t offset, std::uint64_t length);
   void note(const Error* error, Duration took, const std::string& object);
 
   const std::unique_ptr<Backend> inner_;

@@ -1,6 +1,7 @@
 #include "storage/backend/http_service.h"
 
 #include <algorithm>
+#include <charconv>
 #include <vector>
 
 #include "http/errors.h"
@@ -68,10 +69,26 @@ std::uint32_t seconds_to_wait(const http::ClientResponse& response) {
   return static_cast<std::uint32_t>(reset > now / 2 ? std::max<std::int64_t>(reset - now, 0) : reset);
 }
 
+/// "bytes FIRST-LAST/TOTAL". An unknown total counts as the end of the range.
+bool parse_content_range(std::string_view text, std::uint64_t& first, std::uint64_t& last, std::uint64_t& total) {
+  const auto read_after = [text](char mark, std::uint64_t& number) {
+    const std::size_t at = text.find(mark);
+    return at != std::string_view::npos && std::from_chars(text.begin() + at + 1, text.end(), number).ec == std::errc();
+  };
+  if (!read_after(' ', first) || !read_after('-', last) || first > last || last == UINT64_MAX) return false;
+  if (!read_after('/', total)) total = last + 1;
+  return last < total;
+}
+
 class HttpDownload final : public Download {
  public:
   HttpDownload(http::ClientResponse response, std::uint64_t skipped) : response_(std::move(response)) {
     if (response_.content_length && *response_.content_length >= skipped) bytes = *response_.content_length - skipped;
+    std::uint64_t first = 0, last = 0, total = 0;
+    if (response_.status != 206 || !parse_content_range(response_.headers.first("Content-Range"), first, last, total))
+      return;
+    bytes = last + 1 - first - std::min(skipped, last + 1 - first);
+    bytes_after = total - (last + 1);
   }
   net::Task<std::size_t> read(std::span<char> into) override { return response_.read(into); }
 
@@ -95,7 +112,10 @@ net::Task<http::ClientResponse> accepted(http::ClientResponse response, std::str
   std::string_view said = text ? std::string_view(*text).substr(0, kErrorShown) : std::string_view();
   while (said.ends_with('\n') || said.ends_with('\r')) said.remove_suffix(1);
   std::string detail = fmt::format("{} returned HTTP {}{}{}", host, response.status, said.empty() ? "" : ": ", said);
-  co_return std::unexpected(as_refusal({meaning_of(response.status), std::move(detail)}, response));
+  // Another Kraken cluster adds a warning to a 404 that it could not confirm.
+  const bool is_unsure = response.status == 404 && response.headers.first("Warning").contains(" kraken ");
+  co_return std::unexpected(
+      as_refusal({is_unsure ? Code::kUnavailable : meaning_of(response.status), std::move(detail)}, response));
 }
 
 net::Task<std::unique_ptr<Download>> body_of(http::ClientResponse response, std::uint64_t skipped) {

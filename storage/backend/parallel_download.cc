@@ -13,6 +13,9 @@ namespace {
 
 constexpr std::uint64_t kParallelBytesMin = 8 << 20;
 constexpr Duration kLastRangesTime = std::chrono::seconds(90);
+// A range is given up after this long without a byte, and several times what the slowest response has taken.
+constexpr Duration kRangePatienceMin = std::chrono::seconds(2);
+constexpr int kRangePatienceFactor = 4;
 
 /// For the ranges of all downloads.
 std::uint64_t range_memory_max() {
@@ -69,7 +72,10 @@ class RangeWindow : public std::enable_shared_from_this<RangeWindow> {
         ranges_.pop_front();
         if (is_whole) add_ranges();
       } else {
-        KR_CO_CHECK(co_await range.changed.wait(range.changed.version(), std::chrono::hours(1)));
+        const Duration patience = std::max(kRangePatienceMin, kRangePatienceFactor * slowest_);
+        const auto woken = co_await range.changed.wait(range.changed.version(), patience);
+        if (!woken && woken.error().code == Code::kCancelled) co_return std::unexpected(woken.error());
+        if (!woken && used == range.filled) range.has_ended = true;  // the stream takes over
       }
     }
     co_return co_await read_stream(into);
@@ -131,6 +137,8 @@ class RangeWindow : public std::enable_shared_from_this<RangeWindow> {
     const MonotonicTime began = now();
     KR_CO_TRY(const auto body, co_await source_.open_range(range.offset, range.length));
     plan_.opened(now() - began);
+    if (range.has_ended) co_return Result<>();
+    slowest_ = std::max(slowest_, now() - began);
     range.data = std::make_unique_for_overwrite<char[]>(range.length);
     while (range.filled < range.length && !range.has_ended) {
       const auto rest = std::span(range.data.get(), range.length).subspan(range.filled);
@@ -146,6 +154,7 @@ class RangeWindow : public std::enable_shared_from_this<RangeWindow> {
   const std::uint64_t end_;
   const std::optional<WallTime> reopens_until_;
   RangePlan plan_{now(), source_.connections_max};
+  Duration slowest_ = source_.latency;
   net::Scope* scope_ = nullptr;  // null: no further ranges
   std::uint64_t at_ = 0;
   std::unique_ptr<Download> stream_;  // stands at `at_`

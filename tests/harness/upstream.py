@@ -69,6 +69,7 @@ class Upstream:
         self.rate: int | None = None  # bytes per second of a blob
         self.blobs: dict[str, bytes] = {}
         self.tags: dict[str, str] = {}
+        self.referrers: dict[str, list[dict[str, object]]] | None = None  # by subject; if set, tags are listed too
         self.requests: list[str] = []  # their paths
         self.refusals: dict[str, int] = {}  # a status for the paths that contain the key
         self.password: str | None = None  # USER:PASSWORD that every request needs
@@ -143,6 +144,11 @@ class Upstream:
             )
         if fault == "error_page":
             return self.reply(exchange, 200, b"<html>the database is away</html>", {"Content-Type": "text/html"}, with_body)
+        if self.referrers is not None and reference.startswith("list"):
+            return self.reply(exchange, 200, json.dumps({"tags": sorted(self.tags)}).encode(), {}, with_body)
+        if self.referrers is not None and "/referrers/" in exchange.path:
+            index = {"schemaVersion": 2, "manifests": self.referrers.get(reference, [])}
+            return self.reply(exchange, 200, json.dumps(index).encode(), {}, with_body)
         digest = reference if reference.startswith("sha256:") else self.tags.get(reference, "")
         content = self.blobs.get(digest)
         if content is None or fault == "deleted":

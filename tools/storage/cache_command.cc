@@ -59,7 +59,7 @@ void add_cache(CLI::App& app, Invocation& invocation) {
       ->add_option("pattern", *pattern, "Repository or pattern")
       ->required();
   add_change(*cache, invocation, "pin", "Keep a cached image from expiry and eviction", api::kCache.pin,
-             [](const api::Pinned&) { return "is pinned; layers that the nodes lack are kept from their next pull"; });
+             [](const api::Pinned&) { return "is pinned; the nodes fetch what they lack of it"; });
   add_change(*cache, invocation, "unpin", "Remove a pin", api::kCache.unpin, [](const api::Pinned& result) {
     return result.was_pinned == true ? "is no longer pinned" : "was not pinned";
   });

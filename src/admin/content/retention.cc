@@ -10,7 +10,7 @@ namespace {
 
 net::Task<void> run(jobs::Runner& runner, const tasks::Retention& retention, http::Exchange& exchange,
                     api::DryRun request) {
-  if (const std::string off = retention.why_off(); !off.empty()) co_return fail(Code::kUnsupported, "{}", off);
+  if (const std::string off = retention.why_no_run(); !off.empty()) co_return fail(Code::kUnsupported, "{}", off);
   co_return co_await jobs::serve(exchange, runner, {.kind = jobs::kRetention, .dry_run = request.dry_run},
                                  std::bind_front(&tasks::Retention::run_now, &retention));
 }

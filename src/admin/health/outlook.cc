@@ -18,13 +18,6 @@ void add(std::string& list, const std::string& one, const char* between = ", ") 
   list += (list.empty() ? "" : between) + one;
 }
 
-/// In a hashstate, but not in the ring that the others have: it waits to be taken in, and what it waits for may be
-/// their restart.
-bool is_guest(const NodeStatus& node, const std::vector<NodeStatus>& nodes) {
-  return node.up && node.ring.epoch == 0 &&
-         std::ranges::any_of(nodes, [](const NodeStatus& other) { return other.ring.epoch > 0; });
-}
-
 struct Held {
   std::string why;  // empty: by nothing
   bool lag = true;  // only by those that have not caught up: it passes by itself
@@ -140,6 +133,11 @@ std::string service_text(const ClusterStatus& status, const std::string& unrepor
 }
 
 }  // namespace
+
+bool is_guest(const NodeStatus& node, const std::vector<NodeStatus>& nodes) {
+  return node.up && node.ring.epoch == 0 &&
+         std::ranges::any_of(nodes, [](const NodeStatus& other) { return other.ring.epoch > 0; });
+}
 
 std::set<std::string> missing_for_quorum(const ClusterStatus& status) {
   const auto& nodes = status.nodes;

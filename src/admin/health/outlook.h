@@ -8,6 +8,10 @@ namespace kraken::admin {
 /// From the nodes, shards and repair of `status`. `max_replica`: on how many disks each blob is.
 NextNode next_node(const ClusterStatus& status, std::size_t max_replica);
 
+/// In a hashstate, but not in the ring that the others have: it waits to be taken in, and what it waits for may be
+/// their restart.
+bool is_guest(const NodeStatus& node, const std::vector<NodeStatus>& nodes);
+
 /// The voters, unreachable or on an empty disk, without which some shard has no majority.
 std::set<std::string> missing_for_quorum(const ClusterStatus& status);
 

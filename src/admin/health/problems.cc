@@ -251,6 +251,10 @@ Problems problems_of(const ClusterStatus& status) {
   const Problems views = merge_views(status.nodes);
   Problems all = views;
   std::erase_if(all, needs_all_views);
+  // A node outside the ring takes no pushes, however well the cluster works.
+  for (const NodeStatus& node : status.nodes)
+    if (node.leaves || is_guest(node, status.nodes))
+      std::erase_if(all, [&](const Problem& one) { return one.code == "no_pushes" && one.node == node.label; });
   for (const Problem& symptom : symptoms_of(status.traffic.value_or(Traffic()))) {
     std::erase_if(all, same_as(symptom));  // one node's share of it
     all.push_back(symptom);

@@ -335,7 +335,7 @@ net::Task<registry::Page> Cluster::catalog(std::string after, std::size_t count)
 
 net::Task<std::string> Cluster::manifest_type(Repository repository, Digest digest) {
   NodeRequest question{.method = http::Method::kHead, .target = fmt::format("/v2/{}/manifests/{}", repository.str(), digest.str())};
-  question.headers.set(std::string(registry::kPullHeader), "1");
+  question.headers.set(std::string(kPullHeader), "1");
   KR_CO_TRY(const auto answer, co_await requests_.send(*hosts_.build_indexes, std::move(question)));
   if (answer.status == 404 && is_registrys(answer.headers)) co_return fail(Code::kNotFound, "{} has no manifest {}", repository.str(), digest.str());
   const std::string type(answer.headers.first("Content-Type"));

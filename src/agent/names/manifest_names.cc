@@ -38,6 +38,21 @@ net::Task<void> ManifestNames::check(Repository repository, Digest digest) {
   co_return std::unexpected(type.error());
 }
 
+bool ManifestNames::take_unreported(const Repository& repository, const Digest& digest) {
+  const std::scoped_lock lock(mutex_);
+  const auto known = known_.find(name_of(repository, digest));
+  if (known == known_.end() || (known->second.reported && *known->second.reported + kFresh > now())) return false;
+  known->second.reported = now();
+  return true;
+}
+
+net::Task<void> ManifestNames::report(Repository repository, Digest digest) {
+  // If this fails, cache expiry imports the manifest.
+  if (const auto type = co_await cluster_.manifest_type(repository, digest))
+    learn(name_of(repository, digest), *type, now());
+  co_return Result<>{};
+}
+
 net::Task<std::string> ManifestNames::type(Repository repository, Digest digest, std::string guess) {
   const std::string name = name_of(repository, digest);
   {
@@ -73,7 +88,9 @@ void ManifestNames::learn(const std::string& name, std::string type, MonotonicTi
   if (known_.size() >= kMax && !known_.contains(name)) known_.erase(known_.begin());
   Known& known = known_[name];
   known.confirmed = std::max(known.confirmed, confirmed);
-  if (!type.empty()) known.type = std::move(type);
+  if (type.empty()) return;
+  known.type = std::move(type);
+  known.reported = confirmed;
 }
 
 }  // namespace kraken::agent

@@ -19,6 +19,10 @@ class ManifestNames {
  public:
   ManifestNames(Cluster& cluster, NamedBlobs& blobs) : cluster_(cluster), blobs_(blobs) {}
 
+  /// Whether only an index has vouched for the manifest. True once per minute: the caller then calls `report`.
+  bool take_unreported(const Repository& repository, const Digest& digest);
+  /// Tells a node that the manifest was served, so that it is in the catalog.
+  net::Task<void> report(Repository repository, Digest digest);
   /// kNotFound: the repository has no such manifest.
   net::Task<void> check(Repository repository, Digest digest);
   /// For a manifest that does not say its type itself; `guess` where no node says it.
@@ -34,6 +38,7 @@ class ManifestNames {
   struct Known {
     std::string type;  // "": not asked for
     MonotonicTime confirmed{};
+    std::optional<MonotonicTime> reported;  // when a node last heard of this manifest itself
   };
   void learn(const std::string& name, std::string type, MonotonicTime confirmed);
 

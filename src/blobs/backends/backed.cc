@@ -8,6 +8,7 @@
 #include "src/blobs/counters.h"
 #include "src/blobs/upkeep/garbage.h"
 #include "src/metadata/lost.h"
+#include "src/metadata/worth.h"
 #include "storage/backend/backends.h"
 
 namespace kraken::blobs {
@@ -233,7 +234,8 @@ net::Task<void> BackendCache::note_loss(const backend::Place& place, Digest dige
   log::warn("blobs.lost_by_backend", "digest={} backend={} what=\"the object is missing or corrupt\"", digest.str(),
             place.name);
   const std::scoped_lock lock(mutex_);
-  if (metadata::is_lost(row) && losses_.size() < kLossesMax) losses_.emplace(digest, place.title());
+  if (metadata::is_lost(row) && metadata::worth_of(row) == metadata::Worth::kRequired && losses_.size() < kLossesMax)
+    losses_.emplace(digest, place.title());
   co_return Result<>();
 }
 

@@ -1,12 +1,16 @@
 #include "src/blobs/backends/backend_importer.h"
 
+#include <fmt/ranges.h>
+
 #include "src/base/backoff.h"
 #include "src/base/log.h"
 #include "src/blobs/backends/backend_versions.h"
 #include "src/blobs/backends/proof.h"
 #include "src/blobs/backends/stall_watch.h"
+#include "src/blobs/upkeep/evictable.h"
 #include "src/metadata/aliases.h"
 #include "src/metadata/client_ask.h"
+#include "src/metadata/image.h"
 #include "src/net/deadline.h"
 #include "src/net/parallel.h"
 
@@ -27,6 +31,7 @@ constexpr Duration kImportTimeout = 20s;
 constexpr Duration kLateLookup = 15s;
 constexpr Duration kUpstreamLookupMax = 10min;  // its `timeout` normally ends it sooner
 constexpr Duration kScanTimeout = 1h;
+constexpr Duration kReferrersPatience = 5s;
 constexpr std::size_t kScanPage = 1000;
 constexpr std::size_t kImportsAtOnce = 8;
 
@@ -73,7 +78,12 @@ net::Task<TagFound> BackendImporter::tag(Repository repository, TagName tag, Tag
   const auto committed =
       co_await share(name.str(), [=, this] { return commit_tag(name, digest, expect); }, patience, kImportTimeout);
   if (!metadata_.records_origins()) co_return uncommitted(*place, digest);
-  if (committed) co_return co_await metadata_.get_tag(std::move(repository), std::move(tag));
+  if (committed) {
+    KR_CO_TRY(TagFound found, co_await metadata_.get_tag(repository, tag));
+    if (found.row || found.tombstone || !digest || !current) co_return found;
+    // The old value has expired meanwhile, so the commit was refused.
+    co_return co_await this->tag(std::move(repository), std::move(tag), std::move(found), Intent::kChange);
+  }
   if (committed.error().code != Code::kPending)
     log::info("blobs.tag_not_noted", "tag={} error=\"{}\"", name.str(), committed.error().detail);
   if (current) co_return known;
@@ -187,7 +197,9 @@ net::Task<> BackendImporter::commit_tag(QualifiedTag name, std::optional<Digest>
                                        .provenance = imported_from(backends_.for_tag(repository, tag)),
                                        .pushed_as = sha512 ? sha512->str() : "",
                                        .change = metadata_.tag_change(TagAction::kImport)};
-  KR_CO_CHECK(co_await metadata_.propose(command));
+  KR_CO_TRY(const auto outcome, co_await metadata_.propose(command));
+  if (outcome.refusal == metadata::state::Refusal::kNoManifest)
+    co_return fail(Code::kUnavailable, "{} expired while {} was imported", digest->str(), name.str());
   co_return Result<>();
 }
 
@@ -342,11 +354,73 @@ net::Task<> BackendImporter::visit_manifest(Repository repository, std::string h
   co_return Result<>();
 }
 
-net::Task<> BackendImporter::referrers(Repository repository, DigestName subject) {
+net::Task<> BackendImporter::import_all(Repository repository, std::vector<std::string> hexes) {
+  std::vector<net::Task<>> visits;
+  for (std::string& hex : hexes) visits.push_back(visit_manifest(repository, std::move(hex)));
+  for (const auto& visited : co_await net::parallel(std::move(visits), kImportsAtOnce)) KR_CO_CHECK(visited);
+  co_return Result<>();
+}
+
+bool BackendImporter::has_upstream(const Repository& repository) const {
   const backend::Place* const place = backends_.for_blobs(repository.str());
-  if (place == nullptr) co_return Result<>();
-  co_return co_await scan(*place, place->layout.referrers(repository, subject),
-                          std::bind_front(&BackendImporter::visit_manifest, this, repository));
+  return place != nullptr && !place->is_written;
+}
+
+net::Task<metadata::ImportedList> BackendImporter::referrers(Repository repository, DigestName subject) {
+  const backend::Place* const place = backends_.for_blobs(repository.str());
+  if (place == nullptr || !metadata_.records_origins()) co_return metadata::ImportedList();
+  const std::string prefix = place->layout.referrers(repository, subject);
+  if (place->is_written) {
+    KR_CO_CHECK(co_await scan(*place, prefix, std::bind_front(&BackendImporter::visit_manifest, this, repository)));
+    co_return metadata::ImportedList();
+  }
+  KR_CO_TRY(const auto list, co_await lists_.get(*place, prefix));
+  // Compared each time, because expiry may have forgotten some since.
+  std::vector<std::string> missing = *list.names;
+  if (!missing.empty()) {
+    KR_CO_TRY(const auto known, co_await metadata::referrers_of(metadata_, repository, subject));
+    std::erase_if(missing, [&](const std::string& hex) {
+      return std::ranges::binary_search(known, Digest::from_hex(hex).value_or(Digest()));
+    });
+  }
+  if (!missing.empty()) {
+    const std::string key = fmt::format("{} {}", prefix, Digest::of(fmt::format("{}", fmt::join(missing, ""))).hex());
+    const auto done =
+        co_await share(key, [=, this] { return import_all(repository, missing); }, kReferrersPatience, kScanTimeout);
+    if (!done) co_return as_outage(Error(done.error()).within(place->title()));
+  }
+  co_return metadata::ImportedList{list.exists, list.stale_age};
+}
+
+/// The hub has no manifests, so a file stands for the model.
+net::Task<bool> BackendImporter::can_fetch_model(const backend::Place& hub, metadata::state::ManifestUse model) {
+  for (const Digest& file : model.row.references) {
+    KR_CO_TRY(const auto blob, co_await metadata_.get_blob(file, false, metadata::Read::kLocal));
+    if (!blob.readable() || blob.row->size <= kSmallBlobBytes) continue;
+    co_return co_await net::with_deadline(kLateLookup, hub.has(hub.layout.blob(model.name.repository.str(), file)));
+  }
+  co_return true;
+}
+
+net::Task<bool> BackendImporter::can_fetch(metadata::state::ManifestUse image) {
+  const auto& [repository, manifest] = image.name;
+  const backend::Place* const place = backends_.for_blobs(repository.str());
+  if (place == nullptr) co_return false;
+  if (place->backend->hub() != nullptr) co_return co_await can_fetch_model(*place, image);
+  bool is_confirmed = false;
+  for (const TagName& tag : image.tags) {
+    const backend::Place* const of_tag = backends_.for_tag(repository, tag);
+    if (of_tag == nullptr) co_return false;
+    const auto digest = co_await net::with_deadline(kLateLookup, of_tag->tag(repository, tag));
+    if (!digest && digest.error().code == Code::kNotFound) co_return false;
+    KR_CO_CHECK(digest);
+    is_confirmed |= *digest == manifest;
+  }
+  if (is_confirmed) co_return true;
+  const auto& layout = place->layout;
+  const std::string key = layout.lists_repositories() ? layout.blob(repository.str(), manifest)
+                                                      : layout.manifest_link(repository, manifest);
+  co_return co_await net::with_deadline(kLateLookup, place->has(key));
 }
 
 net::Task<> BackendImporter::history(QualifiedTag name) {
@@ -374,12 +448,8 @@ net::Task<> BackendImporter::migrate_tag(QualifiedTag name) {
   if (!found.row || !found.row->provenance.is_imported())
     co_return co_await metadata_.note_elsewhere(name.repository, name.tag, std::nullopt);
   KR_CO_TRY(const auto root, co_await metadata_.get_manifest(name.repository, found.row->digest));
-  if (!root.row || !Manifest::is_index_type(root.row->media_type)) co_return Result<>();
-  for (const Digest& child : root.row->references) {
-    KR_CO_TRY(const auto stored, co_await metadata_.get_blob(child));
-    if (stored.readable()) KR_CO_CHECK(co_await visit_manifest(name.repository, child.hex()));
-  }
-  co_return Result<>();
+  if (!root.row) co_return Result<>();
+  co_return co_await metadata::import_stored_parts(metadata_, name.repository, *root.row);
 }
 
 net::Task<> BackendImporter::migrate_shard(metadata::ShardId shard) {

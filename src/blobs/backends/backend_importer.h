@@ -6,6 +6,7 @@
 
 #include "src/base/ttl_cache.h"
 #include "src/blobs/backends/backend_cache.h"
+#include "src/blobs/backends/upstream_lists.h"
 #include "src/blobs/runs.h"
 #include "src/blobs/service.h"
 #include "src/metadata/catalog.h"
@@ -16,11 +17,12 @@ namespace kraken::blobs {
 
 class BackendImporter final : public metadata::Importer {
  public:
-  BackendImporter(const backend::Backends& backends, metadata::Client& metadata, Service& blobs,
+  BackendImporter(const backend::Backends& backends, metadata::Client& metadata, Service& blobs, UpstreamLists& lists,
                   metadata::ManifestReader read, net::Loop& loop, Duration upstream_ttl)
       : backends_(backends),
         metadata_(metadata),
         blobs_(blobs),
+        lists_(lists),
         read_(std::move(read)),
         upstream_ttl_(upstream_ttl),
         scope_(loop.executor()) {}
@@ -32,7 +34,8 @@ class BackendImporter final : public metadata::Importer {
                                     metadata::Intent intent) override;
   net::Task<metadata::ManifestRow> manifest(Repository repository, Digest digest, metadata::Intent intent,
                                             bool is_listed) override;
-  net::Task<> referrers(Repository repository, DigestName subject) override;
+  bool has_upstream(const Repository& repository) const override;
+  net::Task<metadata::ImportedList> referrers(Repository repository, DigestName subject) override;
   net::Task<> history(QualifiedTag name) override;
   net::Task<> tags(Repository repository) override;
   net::Task<> manifests(Repository repository) override;
@@ -42,6 +45,8 @@ class BackendImporter final : public metadata::Importer {
   net::Task<Digest> alias(DigestName name) override;
   /// Looks an absent or imported tag up now, and commits its value. kNotFound leaves the tag as it is.
   net::Task<> refresh(QualifiedTag name);
+  /// Asks the upstream whether it still has a cached image, under each of its names.
+  net::Task<bool> can_fetch(metadata::state::ManifestUse image);
 
  private:
   using Work = std::function<net::Task<>()>;
@@ -53,6 +58,8 @@ class BackendImporter final : public metadata::Importer {
   net::Task<> scan_now(const backend::Place& place, std::string prefix, Visitor visit);
   net::Task<> visit_tag(Repository repository, std::string name);
   net::Task<> visit_manifest(Repository repository, std::string hex);
+  net::Task<> import_all(Repository repository, std::vector<std::string> hexes);
+  net::Task<bool> can_fetch_model(const backend::Place& hub, metadata::state::ManifestUse model);
 
   struct Lookup {
     Result<Digest> digest;
@@ -79,6 +86,7 @@ class BackendImporter final : public metadata::Importer {
   const backend::Backends& backends_;
   metadata::Client& metadata_;
   Service& blobs_;
+  UpstreamLists& lists_;
   const metadata::ManifestReader read_;
   const Duration upstream_ttl_;
   TtlCache<std::optional<Digest>> resolved_{10'000};  // by repository:tag

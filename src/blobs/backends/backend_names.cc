@@ -166,10 +166,17 @@ net::Task<std::vector<std::string>> repositories_in(const backend::Place& place,
 }
 
 net::Task<std::vector<std::string>> BackendNames::visible_tags(const backend::Place& place, Repository repository,
-                                                               std::string after, std::size_t count) {
+                                                               std::string after, std::size_t count,
+                                                               std::optional<UpstreamList> list) {
   std::vector<std::string> visible;
   for (std::size_t limit = count; visible.size() < count; limit = kNamesAtOnce) {
-    KR_CO_TRY(const auto names, co_await place.backend->names(place.layout.tags(repository), after, limit));
+    std::vector<std::string> names;
+    if (list) {
+      const auto first = std::ranges::upper_bound(*list->names, after);
+      names.assign(first, std::ranges::next(first, static_cast<std::ptrdiff_t>(limit), list->names->end()));
+    } else {
+      KR_CO_TRY(names, co_await place.backend->names(place.layout.tags(repository), after, limit));
+    }
     if (names.empty()) break;
     KR_CO_TRY(const auto deleted, co_await metadata_.list_tombstones(repository, after, names.back()));
     after = deleted.size() == metadata::state::kPageMax ? deleted.back() : names.back();
@@ -185,10 +192,18 @@ net::Task<NamesPage> BackendNames::with_tags(NamesPage own, Repository repositor
                                              std::size_t count) {
   const backend::Place* const place = backends_.for_tags(repository);
   if (place == nullptr) co_return own;
+  if (!place->is_written) {
+    KR_CO_TRY(const auto list, co_await lists_.get(*place, place->layout.tags(repository)));
+    KR_CO_TRY(auto names, co_await visible_tags(*place, repository, after, count, list));
+    merge(own, std::move(names), count);
+    if (list.stale_age) own.stale = content::Staleness::of_backend(list.stale_age);
+    co_return own;
+  }
   auto names = co_await net::with_deadline(kListMax, visible_tags(*place, repository, after, count));
   if (!names && names.error().code == Code::kCancelled) co_return std::unexpected(names.error());
   if (!names) {
     log::info("blobs.backend_not_listed", "repository={} error=\"{}\"", repository.str(), names.error().detail);
+    if (names.error().code != Code::kNotFound) own.stale = content::Staleness::of_backend({});
     co_return own;
   }
   merge(own, *std::move(names), count);
@@ -206,6 +221,7 @@ net::Task<NamesPage> BackendNames::with_repositories(NamesPage own, std::string 
       merge(own, *std::move(names), count);
     } else {
       log::info("blobs.backend_not_listed", "backend={} error=\"{}\"", place->name, names.error().detail);
+      if (names.error().code != Code::kNotFound) own.stale = content::Staleness::of_backend({});
     }
   }
   co_return own;

@@ -7,6 +7,8 @@
 #include <vector>
 
 #include "src/base/clock.h"
+#include "src/blobs/backends/upstream_lists.h"
+#include "src/content/store.h"
 #include "src/core/digest.h"
 #include "src/core/names.h"
 #include "src/net/task.h"
@@ -24,7 +26,8 @@ namespace kraken::blobs {
 /// Names in byte order.
 struct NamesPage {
   std::vector<std::string> names;
-  bool more = false;  // others come after the last
+  bool more = false;                             // others come after the last
+  std::optional<content::Staleness> stale = {};  // a backend's part of it is old, or missing
 };
 
 /// The first `count` repositories after `after` in a backend, with or without tags. Fewer are the last ones.
@@ -32,26 +35,29 @@ net::Task<std::vector<std::string>> repositories_in(const backend::Place& place,
 
 class BackendNames {
  public:
-  /// Both outlive it.
-  BackendNames(const backend::Backends& backends, metadata::Client& metadata, bool write_through = false)
-      : backends_(backends), metadata_(metadata), write_through_(write_through) {}
+  /// The references outlive it.
+  BackendNames(const backend::Backends& backends, metadata::Client& metadata, UpstreamLists& lists, bool write_through)
+      : backends_(backends), metadata_(metadata), lists_(lists), write_through_(write_through) {}
 
   /// Where pushes are to wait for that: returns once the backend names this manifest too. What speaks against it, for
   /// the client; empty: nothing does.
   net::Task<std::string> arrive(Repository repository, std::vector<TagName> tags, Digest digest);
 
-  // A page of the cluster's own names behind `after`, at most `count`, with those that a backend has besides; without
-  // them where it does not answer within two seconds.
+  // A page of the cluster's own names behind `after`, at most `count`, with those that a backend has besides.
+  // Without those of a writable backend that takes over two seconds, it is stale. kUnavailable: an upstream's are
+  // unknown.
   net::Task<NamesPage> with_tags(NamesPage own, Repository repository, std::string after, std::size_t count);
   net::Task<NamesPage> with_repositories(NamesPage own, std::string after, std::size_t count);
 
  private:
-  /// The first `count` tags after `after` that `place` has and that were not deleted here.
+  /// The first `count` tags after `after` that `place` has, or else `list`, and that were not deleted here.
   net::Task<std::vector<std::string>> visible_tags(const backend::Place& place, Repository repository,
-                                                   std::string after, std::size_t count);
+                                                   std::string after, std::size_t count,
+                                                   std::optional<UpstreamList> list = {});
 
   const backend::Backends& backends_;
   metadata::Client& metadata_;
+  UpstreamLists& lists_;
   const bool write_through_;
 };
 

@@ -47,6 +47,11 @@ net::Task<std::uint64_t> BackendCache::stat_anywhere(Repository repository, Dige
     const auto bytes = co_await net::with_deadline(kTimeout, prove(*place, metadata_, repository, digest));
     if (bytes) co_return bytes;
     if (bytes.error().code == Code::kCancelled) co_return std::unexpected(bytes.error());
+    if (bytes.error().code != Code::kNotFound) {  // a client that pushes accepts no other error
+      Error unsure{Code::kNotFound, fmt::format("blob {} not found", digest.str())};
+      unsure.retry_after_s = 1;
+      co_return std::unexpected(std::move(unsure));
+    }
   }
   co_return fail(Code::kNotFound, "blob {} not found", digest.str());
 }

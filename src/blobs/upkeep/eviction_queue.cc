@@ -1,10 +1,13 @@
 #include "src/blobs/upkeep/eviction_queue.h"
 
+#include "src/metadata/worth.h"
+
 namespace kraken::blobs {
 
 std::optional<EvictionQueue::Kind> EvictionQueue::kind_of(const metadata::state::BlobRow& row) {
   if (row.size <= kSmallBlobBytes) return row.is_cached() ? std::optional(Kind::kSmall) : std::nullopt;
-  return row.has_durable_backend() ? Kind::kDurable : row.is_cached() ? Kind::kCached : Kind::kUnknown;
+  if (metadata::worth_of(row) == metadata::Worth::kRequired) return Kind::kUnknown;
+  return row.has_durable_backend() ? Kind::kDurable : Kind::kCached;
 }
 
 void EvictionQueue::begin_scan() {

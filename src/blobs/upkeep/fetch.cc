@@ -5,6 +5,7 @@
 #include "src/blobs/counters.h"
 #include "src/blobs/upkeep/replicas.h"
 #include "src/blobs/receiving/spans.h"
+#include "src/metadata/worth.h"
 #include "src/net/deadline.h"
 
 namespace kraken::blobs {
@@ -105,7 +106,7 @@ net::Task<std::shared_ptr<blob::Upload>> Replicas::download(Digest digest, metad
   const metadata::Holder* const named = row.holder(store_.id());
   // The mark adds a task that retries. Once every holder has marked its copy, the record shows that the blob is lost.
   if (named != nullptr && !named->suspect) {
-    if (answered && row.holders.size() == 1)
+    if (answered && row.holders.size() == 1 && metadata::worth_of(row) == metadata::Worth::kRequired)
       log::error("blobs.last_copy_lost", "digest={} what=\"the only replica is missing or corrupt; push it again\"", digest.str());
     auto noted = co_await metadata_.suspect(digest, store_.id());
     (void)noted;  // for the operator; the next attempt notes it again

@@ -32,8 +32,10 @@ bool may_have_been_idle(const BlobRow& row, const std::vector<std::string>& owne
 
 Plan plan(const BlobRow& row, const std::vector<std::string>& owners,
           const std::function<bool(const std::string& label)>& in_ring, const LiveStores& live,
-          const Evicting& evicting) {
+          const Evicting& evicting, bool is_pinned) {
+  using enum metadata::Worth;
   Plan plan;
+  plan.worth = metadata::worth_of(row, is_pinned);
   // A push that goes on places its own copies, and nothing may leave under it (lifecycle §3 "orphan").
   if (row.state == BlobState::kArriving) return plan;
 
@@ -47,7 +49,7 @@ Plan plan(const BlobRow& row, const std::vector<std::string>& owners,
     const Holder* const holder = row.holder(now->second);
     if (holder != nullptr && !holder->suspect) {
       ++owners_good;
-    } else if (!(row.has_durable_backend() || row.is_cached()) || !evicting.full.contains(owner)) {
+    } else if (plan.worth != kRefetchable || !evicting.full.contains(owner)) {
       plan.copy.push_back(owner);
     }
   }
@@ -67,10 +69,10 @@ Plan plan(const BlobRow& row, const std::vector<std::string>& owners,
     if (live.contains(holder.label)) {
       // The node is back with another store: this one is no more. A suspect that nobody can replace stays named.
       const bool replaceable = std::ranges::any_of(row.holders, [&](const Holder& h) { return &h != &holder && !h.suspect; });
-      if (!holder.suspect || replaceable || row.has_durable_backend()) plan.lost.push_back(holder);
+      if (!holder.suspect || replaceable || plan.worth != kRequired) plan.lost.push_back(holder);
       continue;
     }
-    if (!in_ring(holder.label) && row.has_durable_backend()) {
+    if (!in_ring(holder.label) && plan.worth == kRefetchable) {
       plan.lost.push_back(holder);  // nobody has to wait for it
       continue;
     }
@@ -82,8 +84,8 @@ Plan plan(const BlobRow& row, const std::vector<std::string>& owners,
     }
   }
   // Evicted everywhere: whoever wants it next gets it from the backend.
-  if (plan.good == 0 && row.has_durable_backend()) plan.copy.clear();
-  if (evicting.idle_blobs && may_have_been_idle(row, owners, live)) plan.copy.clear();
+  if (plan.good == 0 && plan.worth != kRequired) plan.copy.clear();
+  if (evicting.idle_blobs && plan.worth == kRefetchable && may_have_been_idle(row, owners, live)) plan.copy.clear();
   return plan;
 }
 

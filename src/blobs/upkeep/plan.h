@@ -11,6 +11,7 @@
 
 #include "src/core/store_id.h"
 #include "src/metadata/state/rows.h"
+#include "src/metadata/worth.h"
 
 namespace kraken::blobs {
 
@@ -28,10 +29,13 @@ struct Plan {
   std::vector<std::string> waits_for;
   /// Holders from whom a copy can be had, as far as anybody knows.
   std::size_t good = 0;
+  metadata::Worth worth = metadata::Worth::kRequired;
 
   bool idle() const { return copy.empty() && let_go.empty() && lost.empty(); }
   /// The record is as this ring wants it, and every owner has been heard.
   bool satisfied() const { return idle() && waits_for.empty(); }
+  /// The blob is needed, and can be had from nowhere.
+  bool has_no_copy() const { return !satisfied() && good == 0 && worth == metadata::Worth::kRequired; }
 };
 
 /// Repair does not bring back what eviction removes.
@@ -43,6 +47,6 @@ struct Evicting {
 /// `owners`: the digest's, best first. `in_ring`: whether a label is in the adopted ring.
 Plan plan(const metadata::state::BlobRow& row, const std::vector<std::string>& owners,
           const std::function<bool(const std::string& label)>& in_ring, const LiveStores& live,
-          const Evicting& evicting = {});
+          const Evicting& evicting = {}, bool is_pinned = false);
 
 }  // namespace kraken::blobs

@@ -59,6 +59,7 @@ class Applier {
   void on(const Backed& command);
   void on(const Unbacked& command);
   void on(const Disown& command);
+  void on(const EndAllowance& command);
   // The repository's shard.
   void on(const PutManifest& command);
   void on(const PutReferrer& command);
@@ -88,6 +89,7 @@ class Applier {
   void on(const RaiseRevisions& command);
   void on(const CountManifests& command);
   void on(const NoteManifestsPulled& command);
+  void on(const NoteReferrersCached& command);
   void on(const RemoveLeftovers& command);
   void on(const AddTask& command);
   void on(const ClaimTask& command);

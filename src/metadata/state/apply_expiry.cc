@@ -16,6 +16,12 @@ void Applier::on(const NoteManifestsPulled& command) {
   for (const NamedManifest& name : command.manifests) note_manifest_pulled(name);
 }
 
+void Applier::on(const NoteReferrersCached& command) {
+  const auto row = get(kManifests, {command.repository, command.subject});
+  if (!row || row->tombstone || !row->provenance.is_cached()) return refuse(Refusal::kNoManifest);
+  put(kReferrersCached, {command.repository, command.subject}, NoValue());
+}
+
 void Applier::on(const ForgetCached& command) {
   const auto row = get(kManifests, {command.repository, command.manifest});
   if (!row || row->tombstone) return refuse(Refusal::kNoManifest);

@@ -45,6 +45,14 @@ void Applier::record_admission(const PutManifest& command, std::uint64_t bytes) 
   if (row != before) update_count(kAllowances, {command.repository}, [&](AllowanceRow& stored) { stored = row; });
 }
 
+void Applier::on(const EndAllowance& command) {
+  if (!get(kAllowances, {command.repository})) return;
+  update_count(kAllowances, {command.repository}, [&](AllowanceRow& row) {
+    std::erase_if(row.parts,
+                  [&](const OpenPart& part) { return std::ranges::count(command.parts, part.manifest) > 0; });
+  });
+}
+
 void Applier::release_listed(const DeleteManifest& command, const ManifestRow& index) {
   const Outcome outcome = out_;
   DeleteManifest part = command;

@@ -36,7 +36,11 @@ std::uint64_t Applier::count(const NamedManifest& name, const ManifestRow& row,
 
 /// Erases only what exists, so that an entry of an earlier version has the same effect on every node.
 void Applier::uncount(const NamedManifest& name, const ManifestRow& row) {
-  if (row.provenance.is_cached()) erase_if_present(kManifestPulls, {name.repository, name.manifest});
+  if (row.provenance.is_cached()) {
+    erase_if_present(kManifestPulls, {name.repository, name.manifest});
+    erase_if_present(kReferrersCached, {name.repository, name.manifest});
+    if (row.subject) erase_if_present(kReferrersCached, {name.repository, *row.subject});
+  }
   if (!is_counted(name)) return;
   update_count(kShares, {name.repository, name.manifest}, [](ShareRow& share) { share.is_counted_manifest = false; });
   update_count(kUsages, {name.repository}, [&](UsageRow& usage) {

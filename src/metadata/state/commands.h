@@ -756,7 +756,8 @@ using Command = std::variant<Arrive, Commit, Renew, Expire, AddRef, RemoveRef, V
                              IndexReferrers, ArriveIn, Mount, DeleteIn, Collect, PutAlias, Unbacked, NoteElsewhere,
                              StampTag, TakeTag, DeleteTagTold, DeleteManifestTold, ForgetVersion, Unref, Enlist,
                              PutSetting, NotePulled, Evict, ExpireHistory, PutTombstone, RaiseRevisions, PrependHistory,
-                             CountManifests, NoteManifestsPulled, ForgetCached, RemoveLeftovers, ShortenHold, Disown>;
+                             CountManifests, NoteManifestsPulled, ForgetCached, RemoveLeftovers, ShortenHold, Disown,
+                             EndAllowance, NoteReferrersCached>;
 
 /// "put_manifest"; for logs, metrics and `kraken inspect`.
 std::string_view name(const Command& command);

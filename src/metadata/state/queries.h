@@ -744,6 +744,23 @@ struct GetShares {
   friend bool operator==(const GetShares&, const GetShares&) = default;
 };
 
+struct ReferrersCachedAnswer : AnswerBase {
+  static constexpr Wire kWire{.type = 47, .name = "referrers_cached", .since = 6};
+  bool is_cached = false;
+  auto fields(this auto& s) { return std::tie(s.now, s.is_cached); }
+  friend bool operator==(const ReferrersCachedAnswer&, const ReferrersCachedAnswer&) = default;
+};
+/// See NoteReferrersCached.
+struct GetReferrersCached {
+  static constexpr Wire kWire{.type = 47, .name = "get_referrers_cached", .since = 6};
+  using Answer = ReferrersCachedAnswer;
+  Repository repository;
+  Digest subject;
+  auto fields(this auto& s) { return std::tie(s.repository, s.subject); }
+  ShardKey shard_key() const { return repository; }
+  friend bool operator==(const GetReferrersCached&, const GetReferrersCached&) = default;
+};
+
 struct ManifestUse {
   NamedManifest name;
   ManifestRow row;
@@ -819,14 +836,14 @@ using Query = std::variant<GetTag, ListTags, ListRepositories, GetManifest, GetB
                            ListTombstones, GetTagVersion, ListUntagged, ListUnneeded, GetNeeds, GetNames, GetWalk,
                            ListIndexes, ListDeletedTags, GetMembers, ListSettings, ListPulled, GetPurge, GetBlobUsers,
                            ListElsewhere, ListDeletedReferrers, GetTagHistory, GetUsage, ListManifests, ListLeftovers, ListUsages,
-                           SeekManifest, ListGarbage, GetShares>;
+                           SeekManifest, ListGarbage, GetShares, GetReferrersCached>;
 using Answer = std::variant<TagAnswer, TagsAnswer, RepositoriesAnswer, ManifestAnswer, BlobAnswer, MetainfoAnswer,
                             BlobsAnswer, TasksAnswer, PeersAnswer, TimeAnswer, ErrorAnswer, ReferrersAnswer, AliasAnswer,
                             PushedTagAnswer, ElsewhereAnswer, TagVersionAnswer, UntaggedAnswer, UnneededAnswer, NeedsAnswer,
                             NamesAnswer, WalkAnswer, IndexesAnswer, DeletedTagsAnswer, MembersAnswer,
                             SettingsAnswer, PulledAnswer, PurgeAnswer, BlobUsersAnswer, ElsewhereTagsAnswer,
                             DeletedReferrersAnswer, TagHistoryAnswer, UsageAnswer, ManifestsAnswer, LeftoversAnswer, UsagesAnswer,
-                            GarbageAnswer, SharesAnswer>;
+                            GarbageAnswer, SharesAnswer, ReferrersCachedAnswer>;
 
 std::string encode(const Query& query);
 Result<Query> decode_query(std::string_view bytes);

@@ -183,6 +183,14 @@ inline constexpr Table<kv::Family::kManifest, 0x0a, ManifestKey, GoneRow> kRelea
     .backup = kPerCluster,
     .ends = "With that delete; or by cleanup, after an undo period"};
 
+inline constexpr Table<kv::Family::kManifest, 0x0b, ManifestKey, NoValue> kReferrersCached{
+    .name = "referrers_cached",
+    .since = 6,
+    .about = "Empty: the catalog has had all of the upstream's referrers of this cached manifest",
+    .shown = "{}@{} referrers cached",
+    .backup = kRebuilt,
+    .ends = "With the manifest, or one of its referrers"};
+
 inline constexpr Table<kv::Family::kBlob, 0x01, Key<Digest>, BlobRow> kBlobs{
     .name = "blob",
     .since = 1,
@@ -310,7 +318,7 @@ inline constexpr Table<kv::Family::kPeer, 0x02, Key<>, std::string> kPeerSweep{
   kTags, kTagsByManifest, kTagVersions, kElsewhere, kDeletedTags, kTagPulls, kSettings, kOpenTasks, kTagHistory,      \
       kRevisionBase, kManifests, kReferrers, kListings, kReferrersIndexed, kUsages, kShares, kManifestPulls, kUpkeep, \
       kBlobs, kMarks, kGone, kCollections, kWalk, kMembers, kPurges, kMetainfos, kAliases, kUnusedAliases, kRefs,     \
-      kTasks, kPeers, kPeerSweep, kAllowances, kReleased, kGarbage, kGarbageSums
+      kTasks, kPeers, kPeerSweep, kAllowances, kReleased, kGarbage, kGarbageSums, kReferrersCached
 
 constexpr void for_each_table(auto each) {
   [&](const auto&... table) { (each(table), ...); }(KR_TABLES);

@@ -72,6 +72,26 @@ struct Disown {
   friend bool operator==(const Disown&, const Disown&) = default;
 };
 
+/// The push of these parts has failed, so they no longer let others pass the quota; see AllowanceRow.
+struct EndAllowance {
+  static constexpr Wire kWire{.type = 87, .name = "end_allowance", .since = 6};
+  Repository repository;
+  std::vector<Digest> parts;
+  auto fields(this auto& s) { return std::tie(s.repository, s.parts); }
+  ShardKey shard_key() const { return repository; }
+  friend bool operator==(const EndAllowance&, const EndAllowance&) = default;
+};
+
+/// The catalog has every referrer that the upstream lists for this manifest. Refused unless that is cached.
+struct NoteReferrersCached {
+  static constexpr Wire kWire{.type = 88, .name = "note_referrers_cached", .since = 6};
+  Repository repository;
+  Digest subject;
+  auto fields(this auto& s) { return std::tie(s.repository, s.subject); }
+  ShardKey shard_key() const { return repository; }
+  friend bool operator==(const NoteReferrersCached&, const NoteReferrersCached&) = default;
+};
+
 /// How a quota admitted a manifest; see AllowanceRow. Persisted: do not renumber.
 enum class Admission : std::uint8_t {
   kUnrecorded = 0,

@@ -39,6 +39,11 @@ Result<GarbageAnswer> UpkeepReads::answer(const ListGarbage& query) const {
   return page;
 }
 
+Result<ReferrersCachedAnswer> UpkeepReads::answer(const GetReferrersCached& query) const {
+  KR_TRY(const auto row, get(kReferrersCached, {query.repository, query.subject}));
+  return ReferrersCachedAnswer{{now_}, row.has_value()};
+}
+
 Result<SharesAnswer> UpkeepReads::answer(const GetShares& query) const {
   if (query.digests.size() > kPageMax) return fail(Code::kInvalidArgument, "too many digests");
   SharesAnswer found{{now_}, {}};

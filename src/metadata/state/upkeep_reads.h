@@ -17,6 +17,7 @@ class UpkeepReads : ShardRows {
   Result<UsagesAnswer> answer(const ListUsages& query) const;
   Result<GarbageAnswer> answer(const ListGarbage& query) const;
   Result<SharesAnswer> answer(const GetShares& query) const;
+  Result<ReferrersCachedAnswer> answer(const GetReferrersCached& query) const;
   Result<ManifestsAnswer> answer(const ListManifests& query) const;
   Result<ManifestsAnswer> answer(const SeekManifest& query) const;
   Result<LeftoversAnswer> answer(const ListLeftovers& query) const;
@@ -24,8 +25,8 @@ class UpkeepReads : ShardRows {
   Result<std::vector<Digest>> awaiting_collection(const std::optional<Digest>& after, std::size_t limit) const;
 
   /// None unless the manifest and its tags are cached, and no index lists it.
-  Result<std::optional<ManifestUse>> cached_use(const NamedManifest& name, const ManifestRow& row)
-      const;  /// Whether it is recent, and has neither a tag nor an index.
+  Result<std::optional<ManifestUse>> cached_use(const NamedManifest& name, const ManifestRow& row) const;
+  /// Whether it is recent, and has neither a tag nor an index.
   Result<bool> is_open(const Repository& repository, const OpenPart& part) const;
 
   KeyRange range_of(Leftover kind) const;

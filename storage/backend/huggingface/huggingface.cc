@@ -34,6 +34,7 @@ class RangeChain final : public Download {
       auto opened = co_await hub_.open_range(key_, offset_, left_);
       if (!opened && opened.error().code == Code::kTooLarge && left_ > kResponseBytesMin) continue;
       KR_CO_TRY(range_, std::move(opened));
+      left_ = std::min(left_, range_->bytes.value_or(left_));
       co_return Result<>();
     }
   }

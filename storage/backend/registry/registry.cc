@@ -6,6 +6,7 @@
 
 #include "src/core/manifest.h"
 #include "src/core/names.h"
+#include "src/core/pull.h"
 #include "storage/backend/http_service.h"
 #include "storage/backend/text_download.h"
 
@@ -106,7 +107,9 @@ net::Task<void> Registry::check_login() {
 }
 
 net::Task<Digest> Registry::tag(std::string key) {
-  auto asked = co_await get(http::Method::kHead, key, accepting_manifests());
+  http::Headers headers = accepting_manifests();
+  headers.add(std::string(kPullHeader), "1");
+  auto asked = co_await get(http::Method::kHead, key, std::move(headers));
   if (!asked) co_return std::unexpected(std::move(asked).error());
   if (auto digest = Digest::parse(asked->headers.first("Docker-Content-Digest")); digest) co_return digest;
   KR_CO_TRY(auto whole, co_await get(http::Method::kGet, key, accepting_manifests()));

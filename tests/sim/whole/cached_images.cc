@@ -2,6 +2,10 @@
 
 #include <algorithm>
 
+#include "src/tasks/cache_expiry.h"
+#include "src/tasks/garbage_run.h"
+#include "src/tasks/leftovers.h"
+#include "src/tasks/usage.h"
 #include "tests/sim/violation.h"
 #include "tests/sim/whole/blobs.h"
 
@@ -46,9 +50,38 @@ net::Task<void> cache_and_evict(Client& client, size_t node, uint64_t number) {
   co_return Result<>();
 }
 
+net::Task<void> collect_now(Client& client, state::Task task) {
+  KR_CO_CHECK(co_await client.collect(std::move(task), Duration()));
+  co_return Result<>();
+}
+
+/// The nodes' own jobs, on the shard of the cached images or on any.
+net::Task<void> run_upkeep(Client& client, uint64_t number) {
+  if (!client.has_upkeep()) co_return Result<>();
+  const ShardId shard = client.shards().at(static_cast<uint32_t>((number >> 8) % client.shards().count()));
+  jobs::Run run({});
+  if (number % 4 == 0) co_return co_await tasks::count_manifests(client, shard);
+  if (number % 4 == 1) {
+    const tasks::Leftovers leftovers(client, nullptr, std::chrono::days(90));
+    co_return co_await leftovers.remove(run, shard);
+  }
+  if (number % 4 == 2) {
+    const auto collect = [&client](state::Task task) -> net::Task<void> {
+      return collect_now(client, std::move(task));
+    };
+    const auto ignore = [](const std::vector<tasks::DueGarbage>&) -> net::Task<void> { co_return Result<>(); };
+    co_return co_await tasks::free_now(client, shard, *RepositoryPattern::parse(cache_repository().str()), collect,
+                                       ignore);
+  }
+  const auto can_fetch = [](const state::ManifestUse&) -> net::Task<bool> { co_return true; };
+  const tasks::CacheExpiry expiry({.period = std::chrono::milliseconds(100), .can_fetch = can_fetch}, client);
+  co_return co_await expiry.expire(run, client.shards().of(cache_repository()));
+}
+
 }  // namespace
 
 net::Task<void> change_cached(Client& client, size_t node, uint64_t number) {
+  if ((number >> 24) % 3 == 0) return run_upkeep(client, number);
   return number % 2 == 0 ? write_cached_tag(client, number / 2) : cache_and_evict(client, node, number / 2);
 }
 
@@ -67,12 +100,15 @@ void CachedImages::check(const state::Command& command, const state::Outcome& ou
   if (const auto* put = std::get_if<state::PutManifest>(&command); put && put->repository == cache_repository()) {
     if (!put->provenance.is_imported()) {
       changed_by_clients_.insert(put->tags.front());
+      pushed_.insert(put->manifest);
     } else if (changed_by_clients_.contains(put->tags.front())) {
       violated("27 imports", "an import replaced tag " + put->tags.front().str());
     }
   } else if (const auto* gone = std::get_if<state::DeleteTag>(&command);
              gone && gone->repository == cache_repository()) {
     changed_by_clients_.insert(gone->tag);
+  } else if (const auto* forgotten = std::get_if<state::ForgetCached>(&command)) {
+    if (pushed_.contains(forgotten->manifest)) violated("38 expiry", forgotten->manifest.str() + " was pushed");
   } else if (const auto* mount = std::get_if<state::Mount>(&command)) {
     mounts_[mount->digest].insert(mount->repository);
   } else if (const auto* collect = std::get_if<state::Collect>(&command); collect && !outcome.blob) {

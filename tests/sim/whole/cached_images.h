@@ -4,6 +4,7 @@
 // 27 imports     an import never replaces a tag that a client has pushed or deleted
 // 28 evictions   a cached blob is evicted only while no pushed manifest references it, and only by a proposer that knew
 //                every repository to which it had been added
+// 38 expiry      expiry, cleanup, usage counting and `gc free` run meanwhile, and forget no pushed manifest
 
 #include <map>
 #include <set>
@@ -28,6 +29,7 @@ class CachedImages final : public CommitListener {
 
   CommitListener& next_;
   std::set<TagName> changed_by_clients_;
+  std::set<Digest> pushed_;
   std::map<Digest, std::set<Repository>> mounts_;
   std::map<Digest, std::set<metadata::state::RefName>> pushed_refs_;
 };

@@ -223,10 +223,14 @@ KR_SAMPLE(AllowanceRow, s.parts, s.excess_bytes);
 KR_SAMPLE(GarbageRow, s.repository, s.bytes);
 KR_SAMPLE(GarbageSumRow, s.blobs, s.bytes);
 KR_SAMPLE(Disown, s.digest, s.repository);
+KR_SAMPLE(EndAllowance, s.repository, s.parts);
+KR_SAMPLE(NoteReferrersCached, s.repository, s.subject);
 KR_SAMPLE(NamedGarbage, s.repository, s.row);
 KR_SAMPLE(GarbageAnswer, s.now, s.sums);
 KR_SAMPLE(ListGarbage, s.prefix, s.after);
 KR_SAMPLE(SharesAnswer, s.now, s.shares, s.open_bytes, s.excess_bytes);
 KR_SAMPLE(GetShares, s.repository, s.digests);
+KR_SAMPLE(ReferrersCachedAnswer, s.now, s.is_cached);
+KR_SAMPLE(GetReferrersCached, s.repository, s.subject);
 
 }  // namespace kraken::metadata::state::samples

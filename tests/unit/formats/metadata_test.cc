@@ -257,6 +257,7 @@ TEST(MetadataFormat, Keys) {
   pin(kUsages, {repository});
   pin(kShares, {repository, digest});
   pin(kManifestPulls, {repository, digest});
+  pin(kReferrersCached, {repository, digest});
   pin(kUpkeep, {});
   pin(kBlobs, {digest});
   pin(kMarks, {digest, push});

@@ -232,6 +232,15 @@ TEST_F(LimitsTest, AtTheConnectionLimitANewOneReplacesTheLongestIdle) {
   EXPECT_NE(200, get(*idle.front()));
 }
 
+TEST_F(LimitsTest, IdleConnectionsLeaveDescriptorsForFiles) {
+  const auto budget = std::make_shared<ConnectionBudget>(8, 2, 8);  // other ports have used it up
+  serve(Limits{.descriptors = budget});
+  const auto get = [](RawClient& client) { return client.send("GET /a HTTP/1.1\r\nHost: x\r\n\r\n") ? client.read_reply().status : 0; };
+  std::vector<std::unique_ptr<RawClient>> idle;
+  for (int i = 0; i < 20; ++i) ASSERT_EQ(200, get(*idle.emplace_back(std::make_unique<RawClient>(port())))) << i;
+  EXPECT_NE(200, get(*idle.front()));
+}
+
 TEST_F(LimitsTest, ConnectionsThatNobodyCanRefuseNowWaitForTheirTurn) {
   serve(Limits{.connections_max = 1, .refusals_max = 0});
   auto first = std::make_unique<RawClient>(port());

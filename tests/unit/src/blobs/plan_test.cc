@@ -181,5 +181,27 @@ TEST(Plan, CarriedOutNeverGivesUpTheLastCopyAndEnds) {
   }
 }
 
+TEST(PlanWorth, OnlyARequiredBlobIsEverWithoutACopy) {
+  BlobRow row{.state = BlobState::kLive, .size = 1 << 20, .generation = 1, .holders = {{store(1), "a"}}, .backends = {}, .condemned_at = {}};
+  const LiveStores replaced{{"a", store(7)}, {"b", store(2)}};
+  const auto anybody = [](const std::string&) { return true; };
+  EXPECT_TRUE(plan(row, {"a", "b"}, anybody, replaced).has_no_copy());
+  row.backends = {"~"};
+  for (const bool is_pinned : {false, true}) {
+    const Plan cached = plan(row, {"a", "b"}, anybody, replaced, {}, is_pinned);
+    EXPECT_FALSE(cached.has_no_copy());
+    EXPECT_THAT(told(cached.lost), ElementsAre("a:1"));
+    EXPECT_THAT(cached.copy, IsEmpty());
+  }
+}
+
+TEST(PlanWorth, AFullNodeGetsOnlyAPinnedCachedBlob) {
+  const BlobRow row{.state = BlobState::kLive, .size = 1 << 20, .generation = 1, .holders = {{store(1), "a"}}, .backends = {"~"}, .condemned_at = {}};
+  const LiveStores live{{"a", store(1)}, {"b", store(2)}};
+  const auto anybody = [](const std::string&) { return true; };
+  EXPECT_THAT(plan(row, {"a", "b"}, anybody, live, {.full = {"b"}}).copy, IsEmpty());
+  EXPECT_THAT(plan(row, {"a", "b"}, anybody, live, {.full = {"b"}}, true).copy, ElementsAre("b"));
+}
+
 }  // namespace
 }  // namespace kraken::blobs

@@ -119,10 +119,34 @@ class Growth : public ::testing::Test {
       port_.blocks,
       {.random = {}, .version = [this] { return version_; }, .members_only = true, .clock = &system_clock()}};
   Leftovers leftovers_{client_, nullptr, days(90)};
-  CacheExpiry expiry_{{}, client_};
+  Result<bool> upstream_has_ = true;
+  int upstream_requests_ = 0;
+  CacheExpiry expiry_{{.can_fetch = [this](const state::ManifestUse&) -> net::Task<bool> {
+                        ++upstream_requests_;
+                        co_return upstream_has_;
+                      }},
+                      client_};
   metadata::Settings settings_{client_};
   access::AgentNames names_{settings_};
 };
+
+TEST_F(Growth, ExpiryKeepsWhatItsUpstreamDoesNotConfirm) {
+  must(expiry_.set_default());
+  pass(1);
+  const Image image = add("hub/a", "v1");
+  pass(29);
+  EXPECT_EQ(upstream_requests_, 0);
+  for (const Result<bool>& answer : {Result<bool>(false), Result<bool>(fail(Code::kUnavailable, "down"))}) {
+    upstream_has_ = answer;
+    pass(2);
+    EXPECT_TRUE(exists(image));
+  }
+  upstream_has_ = true;
+  upstream_requests_ = 0;
+  pass(2);
+  EXPECT_FALSE(exists(image));
+  EXPECT_EQ(upstream_requests_, 1);
+}
 
 TEST_F(Growth, RowsLevelOffAndEndWithTheirContent) {
   must(expiry_.set_default());

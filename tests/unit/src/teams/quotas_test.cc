@@ -69,6 +69,17 @@ TEST_F(QuotasTest, AMultiPlatformPushThatCrossesTheQuotaCompletes) {
   EXPECT_FALSE(push_image("e"));
 }
 
+TEST_F(QuotasTest, ThePlatformsOfARefusedIndexLetNoOtherPushPass) {
+  limit(5);
+  ASSERT_TRUE(push_image("a") && push_image("b"));
+  const std::string body = index({Digest::of(image("a")), Digest::of(image("b"))});
+  auto refused = metadata::push_of(repository(), push_blob(body), body.size(), Manifest::parse(body, "").value());
+  refused.tags = {tag()};
+  refused.expect = metadata::Expectation::at(12345);
+  ASSERT_EQ(run(push_manifest(client_, refused, reader_)).value().what, metadata::ManifestPushed::What::kConflict);
+  EXPECT_FALSE(push_image("c"));
+}
+
 TEST_F(QuotasTest, PushesByDigestEndAtTwiceTheQuota) {
   limit(6);
   int pushed = 0;

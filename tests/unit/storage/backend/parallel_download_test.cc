@@ -7,6 +7,7 @@
 #include "src/net/deadline.h"
 #include "src/net/loop.h"
 #include "src/net/manual_clock.h"
+#include "storage/backend/continued_download.h"
 
 namespace kraken::backend {
 namespace {
@@ -52,8 +53,7 @@ class ParallelDownloads : public ::testing::Test {
   }
 
   ParallelSource::Opening open_range(std::uint64_t offset, std::uint64_t length) {
-    ++ranges_;
-    KR_CO_CHECK(co_await net::sleep_for(latency_));
+    KR_CO_CHECK(co_await net::sleep_for(++ranges_ == unanswered_range_ ? 1h : latency_));
     if (!has_ranges_) co_return fail(Code::kUnsupported, "no ranges");
     co_return std::make_unique<Body>(*this, offset, length);
   }
@@ -83,6 +83,7 @@ class ParallelDownloads : public ::testing::Test {
   Rng rng_{1};
   int slowdown_ = 5;  // of one connection against the link
   bool has_ranges_ = true;
+  int unanswered_range_ = 0;
   double break_chance_ = 0;
   Duration latency_ = 10ms, link_free_{};
   int open_ = 0, most_open_ = 0, streams_ = 0, ranges_ = 0;
@@ -92,6 +93,30 @@ class ParallelDownloads : public ::testing::Test {
 TEST_F(ParallelDownloads, FillTheLinkWithOneCopy) {
   EXPECT_LT(seconds(), 12.5);
   EXPECT_EQ(sent_, kObjectBytes);
+}
+
+TEST_F(ParallelDownloads, LoseSecondsToAnUnansweredRange) {
+  unanswered_range_ = 8;
+  EXPECT_LT(seconds(), 25);
+  EXPECT_GT(ranges_, unanswered_range_);
+}
+
+TEST_F(ParallelDownloads, ContinueAfterAShorterResponse) {
+  const auto open_short = [this](std::uint64_t offset) -> ParallelSource::Opening {
+    const std::uint64_t length = std::min(3 * kStep, kObjectBytes - offset);
+    auto body = std::make_unique<Body>(*this, offset, length);
+    body->bytes_after = kObjectBytes - offset - length;
+    co_return body;
+  };
+  const auto read = [&](std::uint64_t length) -> net::Task<std::string> {
+    KR_CO_TRY(const auto download, co_await open_whole(open_short, length));
+    std::string received, buffer(100'000, '\0');
+    while (const std::size_t count = (co_await download->read(buffer)).value()) received.append(buffer, 0, count);
+    EXPECT_EQ(download->bytes, received.size());
+    co_return received;
+  };
+  EXPECT_TRUE(clock_.run(loop_.executor(), read(UINT64_MAX)).value() == object_);
+  EXPECT_TRUE(clock_.run(loop_.executor(), read(10 * kStep)).value() == object_.substr(0, 10 * kStep));
 }
 
 TEST_F(ParallelDownloads, KeepToTheirLimit) {

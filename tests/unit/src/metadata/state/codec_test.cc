@@ -237,6 +237,10 @@ class Some {
         return ShortenHold{digest(), time()};
       case 54:
         return Disown{digest(), repository()};
+      case 55:
+        return EndAllowance{repository(), {digest()}};
+      case 56:
+        return NoteReferrersCached{repository(), digest()};
       default:
         return PutAlias{digest(), digest(), maybe([this] { return NamedPush{repository(), tags(), text()}; })};
     }
@@ -334,6 +338,8 @@ class Some {
         return ListGarbage{text(), repository()};
       case 38:
         return GetShares{repository(), {digest()}};
+      case 39:
+        return GetReferrersCached{repository(), digest()};
       default:
         return GetPushedTag{repository(), tag()};
     }
@@ -419,6 +425,8 @@ class Some {
         return GarbageAnswer{base, {{repository(), {1, 2}}}};
       case 36:
         return SharesAnswer{base, {{1, 2, flag()}}, 3, 4};
+      case 37:
+        return ReferrersCachedAnswer{base, flag()};
       default:
         return PushedTagAnswer{{base, maybe([this] { return tag_row(); })}, text()};
     }
